@@ -142,8 +142,8 @@ impl Protocol {
         }
         let document = serde_json::from_slice(&document).map_err(|error| Unwritable(error.to_string()))?;
         let body = match self {
-            Self::RestJson => return rest::answer(model, operation, document, false),
-            Self::RestXml => return rest::answer(model, operation, document, true),
+            Self::RestJson => return rest::answer(model, operation, &document, false),
+            Self::RestXml => return rest::answer(model, operation, &document, true),
             Self::Cbor => cbor::answer(model, operation, &document),
             Self::Ec2 => xml::answer(model, operation, &document, id, true),
             _ => xml::answer(model, operation, &document, id, false),

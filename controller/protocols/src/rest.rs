@@ -249,7 +249,7 @@ fn by_names(
 }
 
 /// What a client is answered.
-pub(crate) fn answer(model: &Model<'_>, operation: &str, document: Value, is_xml: bool) -> Result<Answer, Unwritable> {
+pub(crate) fn answer(model: &Model<'_>, operation: &str, document: &Value, is_xml: bool) -> Result<Answer, Unwritable> {
     let status = model.http(operation).map_or(200, |http| http.status);
     let mut answer = Answer { status, headers: Vec::new(), body: Vec::new() };
     let Some(structure) = model.answer(operation) else { return Ok(answer) };
@@ -281,7 +281,7 @@ pub(crate) fn answer(model: &Model<'_>, operation: &str, document: Value, is_xml
             None => Vec::new(),
         };
     } else if answer.status != 204 {
-        answer.body = written(model, structure, &Type::Structure(structure), &document, is_xml)?;
+        answer.body = written(model, structure, &Type::Structure(structure), document, is_xml)?;
     }
     Ok(answer)
 }

@@ -60,7 +60,7 @@ pub(super) const SERVICE: Service = Service {
         Operation::new("CreateSchedule", Does::Create, SCHEDULE, ARN).forgets(&["ClientToken"]),
         Operation::new("GetSchedule", Does::Get, SCHEDULE, WHOLE),
         Operation::new("ListSchedules", Does::List, SCHEDULE, r#"{ "Schedules": ["{*}"] }"#).by(&[
-            By::Is("ScheduleGroup", "GroupName"),
+            By::Is("GroupName", "GroupName"),
             By::Begins("NamePrefix", "Name"),
             By::Is("State", "State"),
         ]),
