@@ -117,56 +117,24 @@ SERVICES = {
         "rpcs": "ResourceGroupsTaggingApi", "operations": {"tag": "GetResources GetTagKeys GetTagValues"},
     },
 }
-# Services of which resources are only remembered (controller/state/src/services/recorded): the folder for wire.txt, which is all that
-# they have here, their name, botocore's folder and API version, and the operations that are declared there.
+# Services that are declared by a table in TABLES: the folder for wire.txt, which is all that they have here, their name, and
+# botocore's folder and API version. Their operations are read from the table. A service of SERVICES may have a table, too.
 RECORDED = {
-    "application-autoscaling": {"title": "Application Auto Scaling", "model": ("application-autoscaling", "2016-02-06"), "operations": (
-        "RegisterScalableTarget DescribeScalableTargets DeregisterScalableTarget PutScalingPolicy DescribeScalingPolicies "
-        "DeleteScalingPolicy PutScheduledAction DescribeScheduledActions DeleteScheduledAction DescribeScalingActivities "
-        "ListTagsForResource TagResource UntagResource")},
-    "servicediscovery": {"title": "Cloud Map", "model": ("servicediscovery", "2017-03-14"), "operations": (
-        "CreateHttpNamespace CreatePrivateDnsNamespace CreatePublicDnsNamespace UpdateHttpNamespace UpdatePrivateDnsNamespace "
-        "UpdatePublicDnsNamespace GetNamespace ListNamespaces DeleteNamespace GetOperation CreateService GetService "
-        "ListServices UpdateService DeleteService ListInstances ListTagsForResource TagResource UntagResource")},
-    "cloudwatch": {"title": "CloudWatch", "model": ("cloudwatch", "2010-08-01"), "operations": (
-        "PutMetricAlarm DescribeAlarms DeleteAlarms EnableAlarmActions DisableAlarmActions SetAlarmState PutDashboard "
-        "GetDashboard ListDashboards DeleteDashboards ListTagsForResource TagResource UntagResource")},
-    "events": {"title": "EventBridge", "model": ("events", "2015-10-07"), "operations": (
-        "PutRule DescribeRule ListRules EnableRule DisableRule DeleteRule PutTargets ListTargetsByRule RemoveTargets "
-        "ListTagsForResource TagResource UntagResource")},
-    "sqs": {"title": "SQS", "model": ("sqs", "2012-11-05"), "operations": (
-        "CreateQueue GetQueueUrl GetQueueAttributes SetQueueAttributes DeleteQueue ListQueues PurgeQueue ListQueueTags "
-        "TagQueue UntagQueue")},
-    "sns": {"title": "SNS", "model": ("sns", "2010-03-31"), "operations": (
-        "CreateTopic GetTopicAttributes SetTopicAttributes DeleteTopic ListTopics Subscribe GetSubscriptionAttributes "
-        "SetSubscriptionAttributes Unsubscribe ListSubscriptions ListSubscriptionsByTopic ListTagsForResource TagResource "
-        "UntagResource")},
-    "kms": {"title": "KMS", "model": ("kms", "2014-11-01"), "operations": (
-        "CreateKey DescribeKey ListKeys GetKeyPolicy PutKeyPolicy GetKeyRotationStatus EnableKeyRotation DisableKeyRotation "
-        "EnableKey DisableKey UpdateKeyDescription ScheduleKeyDeletion CreateAlias UpdateAlias DeleteAlias ListAliases "
-        "ListResourceTags TagResource UntagResource")},
-    "ecr": {"title": "ECR", "model": ("ecr", "2015-09-21"), "operations": (
-        "CreateRepository DescribeRepositories DeleteRepository PutImageTagMutability PutImageScanningConfiguration "
-        "DescribeImages ListImages PutLifecyclePolicy GetLifecyclePolicy DeleteLifecyclePolicy SetRepositoryPolicy "
-        "GetRepositoryPolicy DeleteRepositoryPolicy ListTagsForResource TagResource UntagResource")},
-    "rds": {"title": "RDS", "model": ("rds", "2014-10-31"), "operations": (
-        "CreateDBSubnetGroup DescribeDBSubnetGroups ModifyDBSubnetGroup DeleteDBSubnetGroup CreateDBInstance "
-        "DescribeDBInstances ModifyDBInstance DeleteDBInstance ListTagsForResource AddTagsToResource RemoveTagsFromResource")},
-    "dynamodb": {"title": "DynamoDB", "model": ("dynamodb", "2012-08-10"), "operations": (
-        "CreateTable DescribeTable UpdateTable DeleteTable ListTables DescribeContinuousBackups UpdateContinuousBackups "
-        "DescribeTimeToLive UpdateTimeToLive ListTagsOfResource TagResource UntagResource")},
-    "route53": {"title": "Route 53", "model": ("route53", "2013-04-01"), "operations": (
-        "CreateHostedZone GetHostedZone ListHostedZones UpdateHostedZoneComment DeleteHostedZone ChangeResourceRecordSets "
-        "ListResourceRecordSets GetChange ListTagsForResource ChangeTagsForResource")},
-    "efs": {"title": "EFS", "model": ("efs", "2015-02-01"), "operations": (
-        "CreateFileSystem DescribeFileSystems UpdateFileSystem DeleteFileSystem PutLifecycleConfiguration "
-        "DescribeLifecycleConfiguration PutBackupPolicy DescribeBackupPolicy CreateMountTarget DescribeMountTargets "
-        "DescribeMountTargetSecurityGroups ModifyMountTargetSecurityGroups DeleteMountTarget CreateAccessPoint "
-        "DescribeAccessPoints DeleteAccessPoint ListTagsForResource TagResource UntagResource")},
-    "scheduler": {"title": "EventBridge Scheduler", "model": ("scheduler", "2021-06-30"), "operations": (
-        "CreateScheduleGroup GetScheduleGroup ListScheduleGroups DeleteScheduleGroup CreateSchedule GetSchedule ListSchedules "
-        "UpdateSchedule DeleteSchedule ListTagsForResource TagResource UntagResource")},
+    "application-autoscaling": {"title": "Application Auto Scaling", "model": ("application-autoscaling", "2016-02-06")},
+    "servicediscovery": {"title": "Cloud Map", "model": ("servicediscovery", "2017-03-14")},
+    "cloudwatch": {"title": "CloudWatch", "model": ("cloudwatch", "2010-08-01")},
+    "events": {"title": "EventBridge", "model": ("events", "2015-10-07")},
+    "sqs": {"title": "SQS", "model": ("sqs", "2012-11-05")},
+    "sns": {"title": "SNS", "model": ("sns", "2010-03-31")},
+    "kms": {"title": "KMS", "model": ("kms", "2014-11-01")},
+    "ecr": {"title": "ECR", "model": ("ecr", "2015-09-21")},
+    "rds": {"title": "RDS", "model": ("rds", "2014-10-31")},
+    "dynamodb": {"title": "DynamoDB", "model": ("dynamodb", "2012-08-10")},
+    "route53": {"title": "Route 53", "model": ("route53", "2013-04-01")},
+    "efs": {"title": "EFS", "model": ("efs", "2015-02-01")},
+    "scheduler": {"title": "EventBridge Scheduler", "model": ("scheduler", "2021-06-30")},
 }
+TABLES = os.path.join(HERE, "..", "controller", "state", "src", "services", "recorded")
 # What operations that change nothing begin with.
 READS = ("Describe", "Discover", "Filter", "Get", "List")
 # These are carried out by the leader all the same, as writes are: what they read is with the agents, whose sessions it has.
@@ -473,6 +441,13 @@ class Writer:
         return "\n".join(head) + "\n" + body + "\n"
 
 
+def declared(package):
+    """The operations in a service's table: a file, or a folder of them."""
+    table = os.path.join(TABLES, package.replace("-", "_"))
+    paths = glob.glob(table + ".rs") + glob.glob(os.path.join(table, "*.rs"))
+    return [name for path in paths for name in re.findall(r'Operation::new\(\s*"(\w+)"', open(path).read())]
+
+
 def files():
     """The text of each file, by path."""
     for package, service in SERVICES.items():
@@ -485,10 +460,10 @@ def files():
         if model["metadata"]["protocols"] != ["json"]:
             head = "# Written by proto/from_botocore.py from AWS's model of %s.\n" % service["title"]
             operations = " ".join(service["operations"].values()).split()
-            yield os.path.join(writer.out, "wire.txt"), head + wire.table(model, operations) + "\n"
+            yield os.path.join(writer.out, "wire.txt"), head + wire.table(model, operations, declared(package)) + "\n"
     for package, service in RECORDED.items():
         head = "# Written by proto/from_botocore.py from AWS's model of %s.\n" % service["title"]
-        table = wire.table(read_model(*service["model"]), service["operations"].split(), with_needs=True)
+        table = wire.table(read_model(*service["model"]), [], declared(package))
         yield os.path.join(HERE, "drydock", package, "v1", "wire.txt"), head + table + "\n"
 
 

@@ -8,10 +8,10 @@ SCALARS = {
 }
 
 
-def table(model, operations, with_needs=False):
+def table(model, operations, untyped=()):
     """What protocols other than JSON need to know of a service beyond its shapes: names on the wire, what is flattened, codes
-    and HTTP statuses of exceptions. `with_needs`: also which members a structure must have and the words that are allowed in one, for services
-    without generated types. controller/protocols/src/model.rs says what the lines mean, and reads them."""
+    and HTTP statuses of exceptions. `untyped`: more operations, without generated types, of which it also says which members a
+    structure must have and the words that are allowed in one. controller/protocols/src/model.rs says what the lines mean, and reads them."""
     shapes, protocol = model["shapes"], model["metadata"]["protocol"]
     is_ec2, is_rest = protocol == "ec2", protocol.startswith("rest-")
     structures, exceptions, open_ends = {}, {}, []
@@ -68,7 +68,7 @@ def table(model, operations, with_needs=False):
         return model["metadata"].get("xmlNamespace") or next((uri for uri in found if uri), "-")
 
     lines = ["service " + namespace()]
-    for name in sorted(operations):
+    for name in sorted({*operations, *untyped}):
         ends = [model["operations"][name].get(end, {}).get("shape") for end in ("input", "output")]
         lines.append("operation %s %s %s" % (name, *[end or "-" for end in ends]) + http(model["operations"][name]))
         open_ends += [end for end in ends if end]
@@ -84,8 +84,8 @@ def table(model, operations, with_needs=False):
             structures[name] = None
             payload = shapes[name].get("payload")
             structures[name] = " ".join([name] + [member(*one, payload) for one in shapes[name]["members"].items()])
-    if with_needs:
-        asked, ends = set(), [model["operations"][name].get("input", {}).get("shape") for name in operations]
+    if untyped:
+        asked, ends = set(), [model["operations"][name].get("input", {}).get("shape") for name in untyped]
         while ends:
             name = ends.pop()
             if name and name not in asked:

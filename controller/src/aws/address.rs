@@ -95,9 +95,9 @@ impl Address {
         self.service.as_ref().map_or(&NO_WIRE, |service| service.model())
     }
 
-    /// Whether resources of its service are only remembered.
+    /// Whether it is about resources that are only remembered.
     pub(super) fn is_recorded(&self) -> bool {
-        self.service.as_ref().is_ok_and(|service| service.is_recorded())
+        self.service.as_ref().is_ok_and(|service| service.only_remembers(&self.operation.name))
     }
 
     /// What the request is counted as: its operation where there is such a one, and one word for all else, so that nothing that a

@@ -26,11 +26,6 @@ static NAMES: LazyLock<BTreeMap<&'static str, Operations>> = LazyLock::new(|| {
     all.filter(|(_, operations)| !operations.is_empty()).collect()
 });
 
-/// Whether resources of a service are only remembered.
-pub(super) fn has(package: &str) -> bool {
-    NAMES.contains_key(package)
-}
-
 /// What an operation is counted as; `None` where there is no such one.
 pub(super) fn name_of(package: &str, operation: &str) -> Option<&'static str> {
     NAMES.get(package)?.get(operation).map(|(name, _)| name.as_str())

@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 
 use drydock_model::error::{EcsError, ExceptionName};
 use drydock_protocols::{Model, NO_WIRE, Protocol, Sent};
+use drydock_state::services::recorded::{has_no_effect, only_remembers};
 
 use super::address::Operation;
 use super::beyond::beyond;
@@ -332,9 +333,14 @@ impl Service {
         }
     }
 
-    /// Whether its resources are only remembered.
+    /// Whether all its resources are only remembered.
     pub(super) fn is_recorded(&self) -> bool {
-        recorded::has(self.package)
+        has_no_effect(self.package)
+    }
+
+    /// Whether those are that an operation is about.
+    pub(super) fn only_remembers(&self, operation: &str) -> bool {
+        only_remembers(self.package, operation)
     }
 
     /// Whether it is ECS itself.
@@ -371,7 +377,7 @@ impl Service {
             return Err(self.lacks(asked));
         }
         let document = protocol.read(self.model(), &asked.name, sent)?;
-        if self.is_recorded() {
+        if recorded::name_of(self.package, &asked.name).is_some() {
             let held = self.model().held(&asked.name, &document);
             let held = held.map_err(|misfit| Failure::misfit(misfit, self.invalid))?;
             return recorded::request(self.package, &asked.name, &held).ok_or_else(|| self.lacks(asked));
@@ -440,7 +446,8 @@ mod tests {
             let is_json = |protocol: &Protocol| matches!(protocol, Protocol::Json10 | Protocol::Json11);
             let has_wire = MODELS.contains_key(service.package);
             let speaks_more = !service.protocols.iter().all(is_json);
-            assert_eq!(has_wire, speaks_more || service.is_recorded(), "{}", service.title);
+            let has_table = drydock_state::services::recorded::operations(service.package).next().is_some();
+            assert_eq!(has_wire, speaks_more || has_table, "{}", service.title);
         }
     }
 }

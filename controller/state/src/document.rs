@@ -45,11 +45,6 @@ impl State {
         self.document_key::<D>(scope, prefix).map_or(0, |first| self.rows_from(first).count())
     }
 
-    /// How many of a kind there are, in all regions.
-    pub(crate) fn count_all_documents<D: Document>(&self) -> usize {
-        self.documents.iter().filter(|row| &*row.key.kind == D::KIND).count()
-    }
-
     /// The rows of a kind whose names begin as this key's does.
     fn rows_from(&self, first: DocumentKey) -> impl Iterator<Item = &Arc<DocumentRow>> {
         self.documents.range(first.clone()..).take_while(move |row| {

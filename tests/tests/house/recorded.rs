@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use drydock_state::services::recorded::{declared, operations};
 use drydock_tests::workspace;
 
-const RESOURCES: &str = "| service | resource | what to expect |\n|---|---|---|\n";
+const RESOURCES: &str = "| service | resource | verdict | what to expect |\n|---|---|---|---|\n";
 const OPERATIONS: &str = "| service | operations |\n|---|---|\n";
 
 /// The page with one of its tables as it should be.
@@ -22,8 +22,9 @@ fn every_recorded_resource_is_told() {
     let page = std::fs::read_to_string(&path).expect("docs/recorded.md");
     let (mut resources, mut all) = (String::new(), String::new());
     for service in declared() {
-        for (kind, promises) in &service.kinds {
-            let _ = writeln!(resources, "| {} | {kind} | {promises} |", service.title);
+        for (kind, acts, promises) in &service.kinds {
+            let verdict = if *acts { "acts" } else { "recorded" };
+            let _ = writeln!(resources, "| {} | {kind} | {verdict} | {promises} |", service.title);
         }
         let names: Vec<&str> = operations(service.name).map(|(name, _)| name).collect();
         let _ = writeln!(all, "| {} | {} |", service.title, names.join(", "));
@@ -41,8 +42,9 @@ fn every_operation_is_of_aws_s_model() {
     for service in declared() {
         let (_, wire) = drydock_proto::WIRES.iter().find(|(package, _)| *package == service.name).expect(service.name);
         let lines = wire.lines().filter_map(|line| line.strip_prefix("operation ")?.split(' ').next());
-        let (modelled, known) =
-            (lines.collect::<BTreeSet<_>>(), operations(service.name).map(|(name, _)| name).collect());
-        assert_eq!(modelled, known, "{}: RECORDED of proto/from_botocore.py differs from its table", service.name);
+        let modelled: BTreeSet<&str> = lines.collect();
+        for (name, _) in operations(service.name) {
+            assert!(modelled.contains(name), "{} has no wire for {name}: run proto/from_botocore.py", service.name);
+        }
     }
 }

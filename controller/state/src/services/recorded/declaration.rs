@@ -27,6 +27,18 @@ pub(crate) struct Service {
     pub(crate) limit: &'static str,
 }
 
+impl Service {
+    /// A kind by its name; the first for a name that isn't in the table.
+    pub(crate) fn kind(&self, name: &str) -> &'static Kind {
+        self.kinds.iter().find(|kind| kind.name == name).unwrap_or(&self.kinds[0])
+    }
+
+    /// What the names of a kind begin with in the state.
+    pub(crate) fn prefix(&self, kind: &Kind) -> String {
+        format!("{}/{}/", self.name, kind.name)
+    }
+}
+
 /// A kind of resources.
 pub(crate) struct Kind {
     /// In people's words. In the state, for ever.
@@ -63,7 +75,9 @@ pub(crate) struct Kind {
     pub(crate) of: Option<&'static str>,
     /// Why the other can't be deleted while this is there; where nothing is said, both go together.
     pub(crate) holds: Option<Refusal>,
-    /// What it seems to promise and doesn't do, for the documentation.
+    /// Whether something comes of it, so that it is more than remembered.
+    pub(crate) acts: bool,
+    /// For the documentation: what it seems to promise and doesn't do, or what it does where it acts.
     pub(crate) promises: &'static str,
 }
 
@@ -93,6 +107,7 @@ impl Kind {
         exists: ("ResourceAlreadyExistsException", "There is such a resource already."),
         of: None,
         holds: None,
+        acts: false,
         promises: "",
     };
 

@@ -109,6 +109,20 @@ pub(super) fn read_ahead(request: &WriteResourceRequest) -> Result<WriteResource
     Ok(WriteResourceRequest { request: Value::Object(given).to_string(), ..request.clone() })
 }
 
+/// Whether an operation is about resources that are only remembered.
+#[must_use]
+pub fn only_remembers(service_name: &str, name: &str) -> bool {
+    let Some(service) = service(service_name) else { return false };
+    let operation = service.operations.iter().find(|operation| operation.name == name);
+    operation.map_or_else(|| has_no_effect(service_name), |operation| !service.kind(operation.kind).acts)
+}
+
+/// Whether all resources of a service are only remembered.
+#[must_use]
+pub fn has_no_effect(service_name: &str) -> bool {
+    service(service_name).is_some_and(|service| service.kinds.iter().all(|kind| !kind.acts))
+}
+
 /// The operations of a service: AWS's names, each with whether it changes something. None where nothing of the service is recorded.
 pub fn operations(service_name: &str) -> impl Iterator<Item = (&'static str, bool)> {
     let all = service(service_name).into_iter().flat_map(|service| service.operations);
@@ -132,8 +146,8 @@ pub struct Declared {
     pub name: &'static str,
     /// As people call it.
     pub title: &'static str,
-    /// Its kinds of resources, each with what it seems to promise and doesn't do.
-    pub kinds: Vec<(&'static str, &'static str)>,
+    /// Its kinds of resources, each with whether it acts, and what to expect of it.
+    pub kinds: Vec<(&'static str, bool, &'static str)>,
     /// All that must be JSON in its table.
     pub templates: Vec<&'static str>,
 }
@@ -146,7 +160,7 @@ pub fn declared() -> impl Iterator<Item = Declared> {
         Declared {
             name: service.name,
             title: service.title,
-            kinds: service.kinds.iter().map(|kind| (kind.name, kind.promises)).collect(),
+            kinds: service.kinds.iter().map(|kind| (kind.name, kind.acts, kind.promises)).collect(),
             templates: of_kinds.chain(of_operations).collect(),
         }
     })
@@ -155,5 +169,10 @@ pub fn declared() -> impl Iterator<Item = Declared> {
 /// How many resources are only remembered, in all regions.
 #[must_use]
 pub fn count(state: &State) -> usize {
-    state.count_all_documents::<RecordedResource>()
+    let kinds = SERVICES.into_iter().flat_map(|service| service.kinds.iter().map(move |kind| (service, kind)));
+    let prefixes = kinds.filter(|(_, kind)| !kind.acts).map(|(service, kind)| service.prefix(kind));
+    let in_all_regions = |prefix: String| -> usize {
+        state.scopes.values().map(|scope| state.count_documents::<RecordedResource>(scope, &prefix)).sum()
+    };
+    prefixes.map(in_all_regions).sum()
 }

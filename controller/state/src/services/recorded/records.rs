@@ -63,8 +63,7 @@ impl<'a> Records<'a> {
 
     /// A kind by its name; the first for a name that isn't in the table.
     pub(crate) fn kind(&self, name: &str) -> &'static Kind {
-        let kinds = self.service.kinds;
-        kinds.iter().find(|kind| kind.name == name).unwrap_or(&kinds[0])
+        self.service.kind(name)
     }
 
     /// A refusal in AWS's words.
@@ -79,7 +78,7 @@ impl<'a> Records<'a> {
 
     /// What the names of a kind begin with in the state.
     pub(crate) fn prefix(&self, kind: &Kind) -> String {
-        format!("{}/{}/", self.service.name, kind.name)
+        self.service.prefix(kind)
     }
 
     /// The name in the state of the one that these members are of: those of a request, of the resource itself, or of what belongs
