@@ -15,7 +15,7 @@ const INNER_PACKAGES: [&str; 6] =
     ["drydock.agent.v1", "drydock.edge.v1", "drydock.raft.v1", "drydock.state.v1", "drydock.wire", "google.protobuf"];
 
 /// Services that the programs here ask by gRPC. The controllers answer all of them, by their bytes alone.
-const ASKED: [&str; 4] = ["ecs", "elasticloadbalancingv2", "ssm", "secretsmanager"];
+const ASKED: [&str; 5] = ["ecs", "elasticloadbalancingv2", "machines", "ssm", "secretsmanager"];
 
 fn main() -> Result<(), Box<dyn Error>> {
     let root = PathBuf::from(std::env::var("CARGO_MANIFEST_DIR")?);

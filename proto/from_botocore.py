@@ -54,7 +54,7 @@ SERVICES = {
         "TagResource UntagResource ListTagsForResource",
     }},
     "sts": {"title": "STS", "model": ("sts", "2011-06-15"), "rpcs": "Sts", "operations": {
-        "identity": "GetCallerIdentity",
+        "identity": "GetCallerIdentity AssumeRole",
     }},
     "iam": {"title": "IAM", "model": ("iam", "2010-05-08"), "rpcs": "Iam", "operations": {
         "access": "CreateRole GetRole ListRoles UpdateRole UpdateAssumeRolePolicy DeleteRole TagRole UntagRole ListRoleTags "
@@ -64,7 +64,9 @@ SERVICES = {
         "AddRoleToInstanceProfile RemoveRoleFromInstanceProfile ListInstanceProfilesForRole "
         "TagInstanceProfile UntagInstanceProfile ListInstanceProfileTags CreateServiceLinkedRole "
         "CreatePolicy GetPolicy ListPolicies DeletePolicy "
-        "CreatePolicyVersion GetPolicyVersion ListPolicyVersions DeletePolicyVersion",
+        "CreatePolicyVersion GetPolicyVersion ListPolicyVersions DeletePolicyVersion "
+        "UpdateRoleDescription TagPolicy UntagPolicy ListEntitiesForPolicy DeleteServiceLinkedRole "
+        "GetServiceLinkedRoleDeletionStatus",
     }},
     "ec2": {"title": "EC2", "model": ("ec2", "2016-11-15"), "rpcs": "Ec2", "operations": {
         "vpc": "CreateVpc DescribeVpcs DeleteVpc DescribeVpcAttribute ModifyVpcAttribute AssociateVpcCidrBlock "
@@ -122,6 +124,7 @@ SERVICES = {
 RECORDED = {
     "application-autoscaling": {"title": "Application Auto Scaling", "model": ("application-autoscaling", "2016-02-06")},
     "servicediscovery": {"title": "Cloud Map", "model": ("servicediscovery", "2017-03-14")},
+    "autoscaling": {"title": "EC2 Auto Scaling", "model": ("autoscaling", "2011-01-01")},
     "cloudwatch": {"title": "CloudWatch", "model": ("cloudwatch", "2010-08-01")},
     "events": {"title": "EventBridge", "model": ("events", "2015-10-07")},
     "sqs": {"title": "SQS", "model": ("sqs", "2012-11-05")},
@@ -140,7 +143,7 @@ READS = ("Describe", "Discover", "Filter", "Get", "List")
 # These are carried out by the leader all the same, as writes are: what they read is with the agents, whose sessions it has.
 LEADERS_READS = {"logs": "DescribeLogGroups DescribeLogStreams FilterLogEvents GetLogEvents"}
 # These change nothing, whatever their names say.
-OTHER_READS = {"ecs": "ExecuteCommand UpdateContainerAgent", "iam": "CreateServiceLinkedRole"}
+OTHER_READS = {"ecs": "ExecuteCommand UpdateContainerAgent", "sts": "AssumeRole"}
 # Values that AWS documents but botocore's model lacks (for ECS: rule 2.1).
 EXTRA_VALUES = {
     # Of internet gateways.

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::ecs::ecs_client::EcsClient;
 use drydock_proto::elasticloadbalancingv2::elastic_load_balancing_v2_client::ElasticLoadBalancingV2Client;
+use drydock_proto::machines::machines_client::MachinesClient;
 use drydock_proto::secretsmanager::secrets_manager_client::SecretsManagerClient;
 use drydock_proto::ssm::ssm_client::SsmClient;
 use tokio::sync::Mutex;
@@ -207,6 +208,19 @@ impl Client {
         call: impl AsyncFn(SecretsManagerClient<Channel>, Request<Q>) -> Result<Response<A>, Status>,
     ) -> Result<A, Failure> {
         self.call(kind, request, async |channel, request| call(SecretsManagerClient::new(channel), request).await).await
+    }
+
+    /// Makes a call about the machines of Auto Scaling groups.
+    ///
+    /// # Errors
+    /// Refused, unreachable or uncertain.
+    pub async fn machines<Q: Clone, A>(
+        &self,
+        kind: Kind,
+        request: Q,
+        call: impl AsyncFn(MachinesClient<Channel>, Request<Q>) -> Result<Response<A>, Status>,
+    ) -> Result<A, Failure> {
+        self.call(kind, request, async |channel, request| call(MachinesClient::new(channel), request).await).await
     }
 
     async fn call<Q: Clone, A>(

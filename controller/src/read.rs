@@ -27,7 +27,10 @@ impl Core {
     ) -> Result<Answer, ApiError> {
         if let Request::Sts(request) = &request {
             // Also while nobody leads.
-            return Ok(Answer { response: Response::Sts(caller_identity::read(caller, request)), index: 0 });
+            return Ok(Answer {
+                response: Response::Sts(caller_identity::read(caller, request, self.clock.wall_ms())?),
+                index: 0,
+            });
         }
         references::check(&request, &caller.scope)?;
         let version = self.version(freshness).await?;

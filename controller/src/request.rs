@@ -234,6 +234,7 @@ services! {
     Acm acm acm_operations,
     CodeDeploy codedeploy codedeploy_operations,
     Recorded recorded recorded_operations,
+    Machines machines machines_operations,
 }
 
 #[cfg(test)]

@@ -31,6 +31,9 @@ const OF_THE_STORES: [&str; 5] = [
 /// There where a folder stands for S3.
 const OF_S3: [&str; 2] = ["ecs.capability.env-files.s3", "ecs.capability.firelens.options.config.s3"];
 
+/// There where one stands for EFS.
+const OF_EFS: [&str; 2] = ["ecs.capability.efs", "ecs.capability.efsAuth"];
+
 /// The attributes of Hello.
 pub(crate) fn of_instance(config: &Config, capabilities: &[String]) -> Vec<Attribute> {
     let architecture = match std::env::consts::ARCH {
@@ -49,7 +52,7 @@ pub(crate) fn of_instance(config: &Config, capabilities: &[String]) -> Vec<Attri
     // Who pretends another machine says so.
     let built_in = built_in.iter().filter(|(name, _)| !config.attributes.contains_key(*name));
     let built_in = built_in.map(|(name, value)| attribute(name, Some(value)));
-    let files = config.s3_folder.iter().flat_map(|_| OF_S3);
+    let files = config.s3_folder.iter().flat_map(|_| OF_S3).chain(config.docker.efs_folder.iter().flat_map(|_| OF_EFS));
     let files = files.filter(|name| !capabilities.iter().any(|own| own == name)).map(|name| attribute(name, None));
     let capabilities = capabilities.iter().map(|name| attribute(name, None));
     built_in.chain(named).chain(own).chain(capabilities).chain(files).collect()

@@ -155,6 +155,8 @@ pub struct DockerConfig {
     /// The abstract socket of who listens on fixed ports for all agents of this engine, which `drydock up` gives to its own.
     /// Default: Docker publishes them.
     pub port_forwarder: Option<String>,
+    /// A folder of Docker's machine that stands for EFS, with a folder for each file system. Default: there is no EFS.
+    pub efs_folder: Option<PathBuf>,
     /// Where containers with the log driver `awslogs` write.
     pub awslogs: Awslogs,
     /// The program that logs in to ECR's private registries, as Docker's command runs it. Without it images are pulled from them
@@ -264,6 +266,7 @@ impl Default for DockerConfig {
             public_addresses: None,
             bind_ip: "0.0.0.0".into(),
             port_forwarder: None,
+            efs_folder: None,
             awslogs: Awslogs::default(),
             ecr_login: "docker-credential-ecr-login".into(),
             logins: None,

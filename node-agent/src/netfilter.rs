@@ -38,6 +38,8 @@ pub(crate) struct Table {
 pub(crate) enum Chain {
     /// What arrives, IPv6 too: what no rule accepts is dropped.
     Input,
+    /// What leaves, likewise.
+    Output,
     /// What begins here, IPv4 alone, to be led elsewhere.
     OutputNat,
 }
@@ -55,12 +57,16 @@ pub(crate) enum Match {
     Established,
     /// By the loopback device.
     Loopback,
+    /// To an address of the own machine, for which a packet leaves by that device.
+    ToLoopback,
     Ipv4,
     /// IPv4 alone from here on.
     Source(Cidr),
     /// From an address of a set.
     From(String),
     Destination(Ipv4Addr),
+    /// To an address of a range.
+    Towards(Cidr),
     Protocol(u8),
     /// TCP and UDP: to a port from the first to the second.
     Ports(u16, u16),
@@ -156,6 +162,7 @@ impl Bytes {
 
     fn matching(&mut self, one: &Match) {
         const INTERFACE: u32 = 4;
+        const OUTGOING_INTERFACE: u32 = 5;
         const FAMILY: u32 = 15;
         const PROTOCOL: u32 = 16;
         const LOOPBACK_INDEX: u32 = 1;
@@ -171,16 +178,16 @@ impl Bytes {
                 self.mask(&0b110_u32.to_ne_bytes());
                 self.compare(NOT_EQUAL, &[0; 4]);
             }
-            Match::Loopback => {
-                self.meta(INTERFACE);
+            Match::Loopback | Match::ToLoopback => {
+                self.meta(if *one == Match::Loopback { INTERFACE } else { OUTGOING_INTERFACE });
                 self.compare(EQUAL, &LOOPBACK_INDEX.to_ne_bytes());
             }
             Match::Ipv4 => {
                 self.meta(FAMILY);
                 self.compare(EQUAL, &[IPV4]);
             }
-            Match::Source(range) => {
-                self.payload(1, SOURCE, 4);
+            Match::Source(range) | Match::Towards(range) => {
+                self.payload(1, if matches!(one, Match::Source(_)) { SOURCE } else { DESTINATION }, 4);
                 let mask = range.first().to_bits() ^ range.last().to_bits();
                 self.mask(&(!mask).to_be_bytes());
                 self.compare(EQUAL, &range.first().octets());
@@ -282,7 +289,7 @@ fn transaction(table: &Table) -> Batch {
     const INET: u8 = 1;
     const IPV4: u8 = 2;
     let name = table.name;
-    let mut batch = Batch::new(if table.chain == Chain::Input { INET } else { IPV4 });
+    let mut batch = Batch::new(if table.chain == Chain::OutputNat { IPV4 } else { INET });
     let named = |it: &mut Bytes| {
         it.text(1, name);
     };
@@ -329,6 +336,7 @@ fn chain(it: &mut Bytes, table: &Table) {
     const OUTPUT: (u32, i32) = (3, -100);
     let ((hook, priority), policy, kind) = match table.chain {
         Chain::Input => (INPUT, DROP, "filter"),
+        Chain::Output => ((OUTPUT.0, 0), DROP, "filter"),
         Chain::OutputNat => (OUTPUT, ACCEPT, "nat"),
     };
     it.text(1, table.name).text(3, CHAIN);

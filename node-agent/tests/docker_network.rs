@@ -110,7 +110,7 @@ fn rule(protocol: &str, port: u32, from: &str) -> IngressRule {
 
 fn letting_in(task: &TaskSpec, rules: &[IngressRule]) -> Arc<TaskSpec> {
     let mut task = task.clone();
-    task.assigned.ingress = Some(Ingress { rules: rules.to_vec() });
+    task.assigned.ingress = Some(Ingress { rules: rules.to_vec(), reachable: Vec::new() });
     Arc::new(task)
 }
 
@@ -230,6 +230,14 @@ async fn security_groups_let_in_what_their_rules_say_while_the_task_runs_too() {
     assert_eq!(ask("2.8", "sg-app", 80).await, Some(1));
     one.admit(&Arc::new(server.clone())).await.unwrap();
     answers_soon(&address, 80).await;
+
+    // Without a route to it the server is out of reach.
+    for (ends, third, code) in [("2.9", 2, 1), ("2.10", 1, 0)] {
+        let mut task = stage.task(ends, &[], &client(&address, 80));
+        task.assigned.ingress = Some(Ingress { rules: Vec::new(), reachable: vec![format!("{}.{third}.0/24", stage.vpc)] });
+        let container = start(&two, &Arc::new(task)).await;
+        assert_eq!(exit_code(&two, &container).await, Some(code), "{ends}");
+    }
     stage.sweep(&[&one, &two], &[&app_alone]).await;
 }
 

@@ -32,6 +32,8 @@ pub use packages::drydock::elasticloadbalancingv2::v1 as elasticloadbalancingv2;
 pub use packages::drydock::iam::v1 as iam;
 /// The part of CloudWatch Logs that tasks and their users need, as AWS names it (API version 2014-03-28).
 pub use packages::drydock::logs::v1 as logs;
+/// The machines of Auto Scaling groups, for whoever starts them.
+pub use packages::drydock::machines::v1 as machines;
 /// The controllers among themselves.
 pub use packages::drydock::raft::v1 as raft;
 /// Services of which resources are only remembered.

@@ -1,6 +1,6 @@
 //! The processes of `up`: what each is told, in a file of its own, and the order in which they start and stop.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
@@ -25,6 +25,8 @@ use crate::processes::AwsFlags;
 
 /// Name and folder of the edge.
 const EDGE: &str = "edge";
+/// The folder that stands for EFS.
+const EFS: &str = "efs";
 /// The file with the key that encrypts parameters and secrets.
 const SECRETS_KEY: &str = "secrets.key";
 /// An agent stops its tasks when it ends, and of a task first the containers that depend on others: time for two that take the
@@ -103,6 +105,8 @@ pub struct Children {
     notices: mpsc::Sender<Notice>,
     controllers: Vec<Supervised>,
     agents: Vec<Supervised>,
+    /// The agents of Auto Scaling groups' machines, by the machines' ids.
+    pub(super) machines: BTreeMap<String, Supervised>,
     /// What takes the traffic of load balancers. Everything else goes on without it.
     edge: Option<Supervised>,
     /// Controllers that are being replaced, from before they are removed.
@@ -141,6 +145,7 @@ impl Children {
             notices,
             controllers: Vec::new(),
             agents: Vec::new(),
+            machines: BTreeMap::new(),
             edge: None,
             begun: BTreeSet::new(),
             ready: false,
@@ -396,8 +401,22 @@ impl Children {
     }
 
     fn start_agent(&self, name: &str, zone: &str) -> Result<Supervised, Failure> {
-        let config = json!({
-                "name": name,
+        self.start_agent_with(name, &self.agent_config(name, zone))
+    }
+
+    pub(super) fn start_agent_with(&self, name: &str, config: &serde_json::Value) -> Result<Supervised, Failure> {
+        Supervised::start(self.program("agent", name, config, self.agent_grace)?, self.notices.clone())
+    }
+
+    /// The data folder of `up`.
+    pub(super) fn folder(&self) -> &Path {
+        &self.folder
+    }
+
+    /// What an agent of the default cluster is told.
+    pub(super) fn agent_config(&self, name: &str, zone: &str) -> serde_json::Value {
+        json!({
+            "name": name,
             "data_dir": self.folder.join(name),
             "cluster": ready::CLUSTER,
             "controllers": self.layout.api_addresses(),
@@ -410,13 +429,12 @@ impl Children {
                 "public_addresses": self.public_addresses.map(|range| range.to_string()),
                 "logins": image::logins(),
                 "port_forwarder": self.port_forwarder,
+                "efs_folder": self.folder.join(EFS),
             },
             "attributes": self.shared_ports(),
             "s3_folder": self.s3_folder,
             "stop_tasks_on_exit": true,
-        });
-        let program = self.program("agent", name, &config, self.agent_grace)?;
-        Supervised::start(program, self.notices.clone())
+        })
     }
 
     /// The attribute by which placement knows which ports of the instances are one machine's.
@@ -499,7 +517,7 @@ impl Children {
 
     /// Stops the edge, the agents, which stop their tasks, and then the controllers.
     pub async fn stop(&mut self) {
-        self.agents.extend(self.edge.take());
+        self.agents.extend(std::mem::take(&mut self.machines).into_values().chain(self.edge.take()));
         for group in [&mut self.agents, &mut self.controllers] {
             group.iter().for_each(Supervised::ask_to_end);
             for child in group.drain(..) {

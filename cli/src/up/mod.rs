@@ -8,6 +8,7 @@ mod example_address;
 pub mod forwarder;
 pub mod image;
 pub mod layout;
+pub mod machines;
 pub mod next_steps;
 pub mod ready;
 pub mod replacing;
@@ -39,9 +40,13 @@ use console::Console;
 use example::Example;
 use forwarder::Forwarder;
 use layout::{DataDir, Layout, Wishes};
+use machines::Machines;
 use next_steps::{Subject, next_steps};
 use replacing::{Replacing, When};
 use supervise::Notice;
+
+/// How often is looked whether a controller is lost, and which machines Auto Scaling groups want.
+const LOOK: Duration = Duration::from_millis(500);
 
 /// Arguments of the command.
 #[derive(Debug, Args)]
@@ -350,7 +355,13 @@ async fn work(
         return Ok(());
     }
     console.text(&next_steps(&layout, &subject(&context, arguments.example, address).await));
-    replacing.keep_whole(children, &client, console).await
+    let (mut machines, mut look) = (Machines::of(children), tokio::time::interval(LOOK));
+    look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    loop {
+        look.tick().await;
+        replacing.look(children, &client, console, When::Running).await;
+        machines.look(children, &client, docker, console).await;
+    }
 }
 
 /// What there is to try things with: the example, or a service of an earlier run.

@@ -8,8 +8,6 @@ use super::children::Children;
 use super::console::Console;
 use crate::client::Client;
 
-/// How often is looked whether a controller is lost.
-const LOST_LOOK: Duration = Duration::from_millis(500);
 /// Wait before one that couldn't be replaced is tried again.
 const RETRY: Duration = Duration::from_secs(5);
 
@@ -36,16 +34,6 @@ pub struct Replacing {
 }
 
 impl Replacing {
-    /// Goes on for ever; replaces members that lose their disk meanwhile.
-    pub async fn keep_whole<T>(&mut self, children: &mut Children, client: &Client, console: &Console) -> T {
-        let mut look = tokio::time::interval(LOST_LOOK);
-        look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        loop {
-            look.tick().await;
-            self.look(children, client, console, When::Running).await;
-        }
-    }
-
     /// One look; whether one was replaced. Where one can't be, the others go on without it.
     pub async fn look(&mut self, children: &mut Children, client: &Client, console: &Console, when: When) -> bool {
         let mut lost = children.lost();

@@ -127,6 +127,12 @@ impl Supervised {
         self.stop.send_replace(true);
     }
 
+    /// Whether no process of it runs, or will.
+    #[must_use]
+    pub fn has_ended(&self) -> bool {
+        self.task.is_finished()
+    }
+
     /// Waits until it has ended, after [`Supervised::ask_to_end`].
     pub async fn ended(self) {
         // The task ends with the child; where it panicked there is no child to wait for.

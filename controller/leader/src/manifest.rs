@@ -23,6 +23,8 @@ pub struct Sent {
     tasks: Posts,
     /// What security groups let in.
     ingress: Arc<BTreeMap<Arc<str>, Vec<Ingress>>>,
+    /// Where routes lead.
+    ways_out: Arc<BTreeMap<Arc<str>, drydock_state::WaysOut>>,
     /// As of which entry load balancers are.
     balancing_at: u64,
 }
@@ -36,6 +38,7 @@ impl Sent {
             sequence,
             tasks: state.posts_on(key),
             ingress: Arc::clone(&state.names().ingress),
+            ways_out: Arc::clone(state.ways_out()),
             balancing_at: state.balancing_at(),
         })
     }
@@ -106,7 +109,7 @@ pub fn delta(state: &State, key: InstanceKey, sent: &Sent, now: &Sent) -> Option
     let row = |key: &TaskKey| state.task(*key).map(|row| &**row);
     let (changed, gone) = now.tasks.since(&sent.tasks);
     let mut rows: Vec<&TaskRow> = changed.iter().filter_map(row).collect();
-    if sent.ingress != now.ingress || sent.balancing_at != now.balancing_at {
+    if sent.ingress != now.ingress || sent.ways_out != now.ways_out || sent.balancing_at != now.balancing_at {
         let changed: BTreeSet<&TaskKey> = changed.iter().collect();
         let others = now.tasks.keys().filter(|key| !changed.contains(key));
         rows.extend(

@@ -237,11 +237,6 @@ pub const CREATE_SERVICE: &[Refusal<CreateServiceRequest>] = &[
         given: |request| is_classic(&request.load_balancers),
     },
     Refusal {
-        field: "serviceConnectConfiguration.enabled: true",
-        reason: NO_CONNECT,
-        given: |request| request.service_connect_configuration.as_ref().is_some_and(|c| c.enabled == Some(true)),
-    },
-    Refusal {
         field: "volumeConfigurations",
         reason: NO_EBS,
         given: |request| !request.volume_configurations.is_empty(),
@@ -282,11 +277,6 @@ pub const UPDATE_SERVICE: &[Refusal<UpdateServiceRequest>] = &[
         field: "loadBalancers: loadBalancerName",
         reason: NO_CLASSIC,
         given: |request| request.load_balancers.as_ref().is_some_and(|list| is_classic(&list.items)),
-    },
-    Refusal {
-        field: "serviceConnectConfiguration.enabled: true",
-        reason: NO_CONNECT,
-        given: |request| request.service_connect_configuration.as_ref().is_some_and(|c| c.enabled == Some(true)),
     },
     Refusal {
         field: "volumeConfigurations",

@@ -50,7 +50,7 @@ pub(super) struct Service {
 const REPEATED_CHARS_MAX: usize = 128;
 
 /// ECS first: what has no target is counted and answered as if it were for it.
-static SERVICES: [Service; 24] = [
+static SERVICES: [Service; 25] = [
     Service {
         title: "ECS",
         package: "ecs",
@@ -203,6 +203,7 @@ static SERVICES: [Service; 24] = [
         ("application-autoscaling", "AnyScaleFrontendService."),
         "ValidationException",
     ),
+    Service::recorded("EC2 Auto Scaling", "autoscaling", &[Protocol::Query], ("autoscaling", ""), "ValidationError"),
     Service::recorded(
         "Cloud Map",
         "servicediscovery",
@@ -307,7 +308,7 @@ pub(super) fn of_rest(signing: &str) -> Option<(Protocol, &'static Service)> {
 }
 
 impl Service {
-    /// One of which resources are only remembered. `names`: in credential scopes, and what its targets begin with. `invalid`: its
+    /// One that is declared by a table. `names`: in credential scopes, and what its targets begin with. `invalid`: its
     /// exception for a request that isn't right.
     const fn recorded(
         title: &'static str,

@@ -69,6 +69,7 @@ pub use outcome::{Applied, Halt, Outcome};
 pub use plan::{Change, Plan};
 pub use posts::Posts;
 pub use row::Settings;
+pub use services::ec2::for_tasks::WaysOut;
 pub use snapshot::{CHUNK_BYTES, FORMAT, ImportError};
 pub use subjects::InstanceSubjects;
 pub use tables::State;

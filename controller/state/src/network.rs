@@ -1,6 +1,7 @@
 //! The network that tasks are in: what somebody described ([`Names`]), and what EC2's operations made. Both are one here, so that whoever
 //! checks a request, places a task or tells an agent asks in one place. Derived, as all indices are.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use drydock_model::security_group::DEFAULT_GROUP;
@@ -8,7 +9,7 @@ use drydock_proto::ecs;
 
 use crate::apply::Apply;
 use crate::row::{AttachmentRow, Names, Subnet, TaskRow};
-use crate::services::ec2::for_tasks::{Made, made};
+use crate::services::ec2::for_tasks::{Made, WaysOut, made};
 use crate::tables::State;
 
 /// See the file's header.
@@ -31,9 +32,9 @@ impl State {
         &self.names
     }
 
-    /// Brings the network up to what is described and made now. Whether groups let in something else.
+    /// Brings the network up to what is described and made now. Whether groups let in something else, or routes lead elsewhere.
     pub(crate) fn settle_network(&mut self) -> bool {
-        let (made, before) = (made(self), Arc::clone(&self.index.network));
+        let (mut made, before) = (made(self), Arc::clone(&self.index.network));
         let mut names = (*self.names).clone();
         let subnet = |(id, one): (&Arc<str>, &crate::services::ec2::for_tasks::MadeSubnet)| {
             let subnet = Subnet { availability_zone: Arc::clone(&one.availability_zone), cidr: Some(one.cidr) };
@@ -50,10 +51,20 @@ impl State {
             // Whoever compares them sees at once that they are the same.
             names.ingress = Arc::clone(&before.names.ingress);
         }
+        let leads_elsewhere = made.ways_out != before.made.ways_out;
+        if !leads_elsewhere {
+            made.ways_out = Arc::clone(&before.made.ways_out);
+        }
         before.made.addresses.difference(&made.addresses).for_each(|gone| self.index.addresses.give_back(*gone));
         made.addresses.difference(&before.made.addresses).for_each(|new| self.index.addresses.take(*new));
         self.index.network = Arc::new(Network { names: Arc::new(names), made });
-        is_other
+        is_other || leads_elsewhere
+    }
+
+    /// Where routes lead from the subnets that EC2's operations made. From any other they lead everywhere.
+    #[must_use]
+    pub fn ways_out(&self) -> &Arc<BTreeMap<Arc<str>, WaysOut>> {
+        &self.index.network.made.ways_out
     }
 
     /// The VPC that a subnet is of.
@@ -92,7 +103,7 @@ fn ecs_groups(network: &ecs::NetworkConfiguration) -> Option<&[String]> {
 }
 
 impl Apply<'_> {
-    /// Called by each write after which something else is described or made. Agents are told where groups let in something else.
+    /// Called by each write after which something else is described or made. Agents are told where their tasks feel it.
     pub(crate) fn network_changed(&mut self) {
         if self.state.settle_network() {
             self.touch_connected();

@@ -240,3 +240,38 @@ fn the_default_group_gets_rules() {
         format!("CannotDelete: the specified group: \"{id}\" name: \"default\" cannot be deleted by a user")
     );
 }
+
+#[test]
+fn a_subnet_has_the_way_out_that_its_routes_give_it() {
+    let (mut world, vpc) = world();
+    let w = &mut world;
+    step(w, "register vpc cpu=10 memory=1 awsvpc");
+    let room = drydock_model::resources::Available { cpu: 4_096, memory_mib: 4_096, ..Default::default() };
+    w.join("x", room, "eu-west-1b");
+    let [private, public] = ["10.10.3.0/24", "10.10.4.0/24"].map(|range| subnet(w, &vpc, range, "eu-west-1b"));
+    let tasks = [run(w, &private, &[]), run(w, &public, &[])];
+    let reach = |w: &World| tasks.map(|task| told(w, task).ingress.unwrap().reachable.join(" "));
+    let inside = "10.10.0.0/16";
+    assert_eq!(reach(w), [inside, inside]);
+
+    let route = |w: &mut World, subnet: &str, mut route: Value| {
+        let table = made(w, "CreateRouteTable", json!({ "VpcId": vpc }), "/RouteTable/RouteTableId");
+        done(w, "AssociateRouteTable", json!({ "RouteTableId": table, "SubnetId": subnet }));
+        (route["RouteTableId"], route["DestinationCidrBlock"]) = (json!(table), json!("0.0.0.0/0"));
+        done(w, "CreateRoute", route);
+        table
+    };
+    let gateway = made(w, "CreateInternetGateway", json!({}), "/InternetGateway/InternetGatewayId");
+    done(w, "AttachInternetGateway", json!({ "InternetGatewayId": gateway, "VpcId": vpc }));
+    let address = made(w, "AllocateAddress", json!({}), "/AllocationId");
+    let nat = json!({ "SubnetId": public, "AllocationId": address });
+    let nat = made(w, "CreateNatGateway", nat, "/NatGateway/NatGatewayId");
+    let table = route(w, &private, json!({ "NatGatewayId": nat }));
+    assert_eq!(reach(w), [inside, inside], "the NAT gateway has no way out itself");
+    let sequence = w.state.instance(w.instance("x")).unwrap().changed_at;
+    route(w, &public, json!({ "GatewayId": gateway }));
+    assert_eq!(reach(w), ["", inside], "an internet gateway is for tasks with a public address");
+    assert!(w.state.instance(w.instance("x")).unwrap().changed_at > sequence, "its agent is told");
+    done(w, "DeleteRoute", json!({ "RouteTableId": table, "DestinationCidrBlock": "0.0.0.0/0" }));
+    assert_eq!(reach(w), [inside, inside]);
+}

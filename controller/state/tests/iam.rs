@@ -212,7 +212,7 @@ fn the_service_linked_role_of_ecs_is_there_already() {
     for (service, suffix, exception, part) in [
         ("ecs.amazonaws.com", None, "InvalidInputException", "AWSServiceRoleForECS has been taken"),
         ("ecs.amazonaws.com", text("x"), "InvalidInputException", "suffix is not allowed"),
-        ("rds.amazonaws.com", None, "InvalidInputException", "none of rds.amazonaws.com"),
+        ("example.com", None, "InvalidInputException", "template for example.com"),
         ("", None, "ValidationError", "must not be null"),
     ] {
         let request = CreateServiceLinkedRoleRequest {

@@ -81,11 +81,11 @@ fn every_template_is_json() {
     }
 }
 
-fn done(world: &mut World, operation: &str, request: Value) -> Value {
+pub(crate) fn done(world: &mut World, operation: &str, request: Value) -> Value {
     ask(world, operation, &request).unwrap_or_else(|refused| panic!("{operation} {request}: {refused}"))
 }
 
-fn refused(world: &mut World, operation: &str, request: Value, exception: &str) {
+pub(crate) fn refused(world: &mut World, operation: &str, request: Value, exception: &str) {
     let refused = ask(world, operation, &request).unwrap_err();
     assert!(refused.starts_with(&format!("{exception}: ")), "{operation} {request}: {refused}");
 }

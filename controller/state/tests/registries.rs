@@ -36,6 +36,24 @@ fn another_registry_is_another_deployment() {
     assert!(update(json!([])));
 }
 
+// rule: 2.3/deploys-service-connect
+#[test]
+fn service_connect_is_kept_where_its_namespace_and_ports_are_there() {
+    let mut world = world();
+    registry(&mut world, "shop", "A");
+    let connect = |namespace: &str, services: Value| json!({ "serviceConnectConfiguration": { "enabled": true, "namespace": namespace, "services": services } });
+    let refused = create(&mut world, "web", connect("other", json!([]))).unwrap_err();
+    assert!(refused.contains("Failed to retrieve namespace for other"), "{refused}");
+    let refused = create(&mut world, "web", connect("shop", json!([{ "portName": "none" }]))).unwrap_err();
+    assert!(refused.contains("portName(none) does not refer"), "{refused}");
+    create(&mut world, "web", json!({})).unwrap();
+    let before = world.state.service(world.service("web")).unwrap().primary_deployment;
+    let mut request = connect("shop", json!([]));
+    request["service"] = json!("web");
+    world.apply(Command::UpdateService(Box::new(serde_json::from_value(request).unwrap())));
+    assert_ne!(world.state.service(world.service("web")).unwrap().primary_deployment, before);
+}
+
 #[test]
 fn a_registry_must_be_there_and_fit() {
     let mut world = world();

@@ -235,7 +235,7 @@ async fn every_answer_is_as_botocore_models_it() -> Result<()> {
 }
 
 /// Where people keep a mirror of Terraform's providers, by the name of its folder.
-fn provider_mirror() -> Option<std::path::PathBuf> {
+pub(super) fn provider_mirror() -> Option<std::path::PathBuf> {
     let above = ["/opt", "/usr/local/share", "/usr/share", "/var/lib"];
     above.into_iter().map(|above| Path::new(above).join("tf-plugins")).find(|folder| folder.is_dir())
 }
@@ -324,7 +324,7 @@ impl Terraform {
     }
 }
 
-fn has_terraform() -> bool {
+pub(super) fn has_terraform() -> bool {
     let there = is_installed("terraform") && provider_mirror().is_some();
     if !there {
         drydock_tests::skipped("Terraform needs a folder tf-plugins with the AWS provider");

@@ -2,6 +2,7 @@
 //! sockets, and ends them. One cluster runs at a time (`drydock_tests::stage`).
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::print_stdout, reason = "tests")]
 
+mod auto_scaling;
 mod aws;
 mod breaker;
 mod browsers;
@@ -45,6 +46,7 @@ mod sessions;
 mod shared_ports;
 mod simulate;
 mod simulate_limits;
+mod stacks;
 mod standstill;
 mod stores;
 mod survival;

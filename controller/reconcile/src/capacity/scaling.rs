@@ -1,5 +1,5 @@
 //! Managed scaling (rule 2.4): how many instances a capacity provider's group should have. A decision with its
-//! figures, kept as data: nobody here starts or ends machines.
+//! figures, kept as data: an Auto Scaling group that was made here follows it, and so may whoever runs other machines.
 //!
 //! - M is the ACTIVE instances of the provider, N those that its tasks need: while tasks wait, all that are there and as
 //!   many more as the waiting ones fill at least; else those that hold a task of no DAEMON service.
@@ -163,8 +163,13 @@ pub(crate) fn reconcile(desk: &mut Desk<'_>, key: &ScalingKey) -> bool {
     let instances: Vec<&InstanceRow> =
         instances.filter(|row| row.status != InstanceStatus::Inactive && pool.has(row)).collect();
     let before = desk.view.scaling(key).map(|row| &**row);
-    let figures =
+    let mut figures =
         decide(before.map(|row| &row.figures), facts(desk.view, key, &instances), Policy::of(&group), desk.now);
+    if figures.desired < figures.running {
+        // An instance that its group won't let go isn't drained either.
+        let least = desk.view.least_instances(key, group.auto_scaling_group_arn());
+        figures.desired = figures.desired.max(least.min(figures.running));
+    }
     let leaving = leaving(desk.view, before, &figures, &instances, &group);
     let same = before.is_some_and(|row| row.figures == figures && *row.leaving == *leaving);
     if !same {

@@ -123,9 +123,13 @@ impl Apply<'_> {
         }
         let cluster = self.cluster_to_join(&register.cluster)?;
         let known = self.state.instance_by_token(cluster.id, &register.token).cloned();
+        let of_group = self.provider_of_machine(&register.ec2_instance_id);
+        let whole = |info: InstanceInfo| {
+            Arc::new(more.with(InstanceInfo { capacity_provider: info.capacity_provider.clone().or(of_group), ..info }))
+        };
         let row = match known {
             Some(row) => InstanceRow {
-                info: Arc::new(more.with(info_again(register, &row.info))),
+                info: whole(info_again(register, &row.info)),
                 registered: register.capacity.clone(),
                 remaining: self.remaining_after(&row, &register.capacity)?,
                 tags: if register.tags.is_empty() { row.tags.clone() } else { register.tags.as_slice().into() },
@@ -135,7 +139,7 @@ impl Apply<'_> {
                 key: self.check_instances(cluster.id, register.serves).map(|()| self.new_instance_key(cluster.id))?,
                 version: 0,
                 status: InstanceStatus::Active,
-                info: Arc::new(more.with(info(register))),
+                info: whole(info(register)),
                 registered: register.capacity.clone(),
                 remaining: register.capacity.clone(),
                 agent_connected: false,
@@ -195,6 +199,13 @@ impl Apply<'_> {
         Ok(row)
     }
 
+    /// Puts an instance that its Auto Scaling group has changed.
+    pub(crate) fn follow_machine(&mut self, row: InstanceRow) -> Result<(), Halt> {
+        self.mark_services_on(row.key);
+        self.mark(Key::Cluster(row.key.cluster));
+        self.put_changed_instance(row).map(drop)
+    }
+
     fn registered(&self, key: InstanceKey) -> Result<Arc<InstanceRow>, EcsError> {
         let row = self.state.instance(key).filter(|row| row.status != InstanceStatus::Inactive);
         row.cloned().ok_or_else(|| requests::not_found(&key.to_string()))
@@ -226,7 +237,7 @@ impl Apply<'_> {
     }
 
     /// By force its tasks are orphans: they are declared STOPPED here, whatever goes on on the machine.
-    pub(super) fn deregister_instance(&mut self, request: &ecs::DeregisterContainerInstanceRequest) -> Answer {
+    pub(crate) fn deregister_instance(&mut self, request: &ecs::DeregisterContainerInstanceRequest) -> Answer {
         requests::deregister_container_instance(request)?;
         let cluster = self.active_cluster(request.cluster.as_deref())?;
         let named = request.container_instance();

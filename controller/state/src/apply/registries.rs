@@ -1,11 +1,11 @@
-//! Service registries: which services of Cloud Map a service may name. They are kept and given back; no task is registered in them.
+//! Service registries and Service Connect: what of Cloud Map a service may name. It is kept and given back; no name leads to a task.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::{EcsError, ExceptionName};
 use drydock_proto::ecs;
 
 use super::Apply;
 use crate::command::SCHEMA_CALLS;
-use crate::services::recorded::records_of_registry;
+use crate::services::recorded::{is_namespace, records_of_registry};
 
 /// Registries of a service.
 const REGISTRIES_MAX: usize = 1;
@@ -28,6 +28,32 @@ impl Apply<'_> {
             return Err(EcsError::invalid_parameter("serviceRegistries can have at most 1 items."));
         }
         registries.iter().try_for_each(|registry| self.check_registry(registry, definition))
+    }
+
+    /// Whether a service could offer and use the names that it asks for.
+    pub(super) fn check_service_connect(
+        &self,
+        connect: Option<&ecs::ServiceConnectConfiguration>,
+        definition: &ecs::TaskDefinition,
+    ) -> Result<(), EcsError> {
+        let Some(connect) = connect.filter(|connect| connect.enabled()) else { return Ok(()) };
+        if self.schema < SCHEMA_CALLS {
+            // As with registries.
+            let text = "serviceConnectConfiguration.enabled: true isn't supported: there is no Service Connect yet.";
+            return Err(EcsError::unsupported(text));
+        }
+        if !is_namespace(self.state, self.scope, connect.namespace()) {
+            let text = format!("Failed to retrieve namespace for {}", connect.namespace());
+            return Err(EcsError::new(ExceptionName::Own("NamespaceNotFoundException"), text));
+        }
+        let ports = || definition.container_definitions.iter().flat_map(|container| &container.port_mappings);
+        match connect.services.iter().find(|service| ports().all(|port| port.name != service.port_name)) {
+            Some(service) => Err(EcsError::invalid_parameter(format!(
+                "portName({}) does not refer to any named PortMapping in the container definitions.",
+                service.port_name()
+            ))),
+            None => Ok(()),
+        }
     }
 
     fn check_registry(

@@ -109,9 +109,11 @@ impl Apply<'_> {
         let config = Config::of_create(request, definition, &capacity)?;
         self.check_load_balancers(&config.document.load_balancers, &config.definition.document)?;
         self.check_registries(&config.document.service_registries, &config.definition.document)?;
+        self.check_service_connect(request.service_connect_configuration.as_ref(), &config.definition.document)?;
         if is_code_deploy(request.deployment_controller.as_ref()) {
             return Ok(Blueprint::CodeDeploy(Box::new(External::of_create(request)), Box::new(config)));
         }
+        self.check_service_connect(request.service_connect_configuration.as_ref(), &config.definition.document)?;
         self.check_strategy(&config.document)?;
         Ok(Blueprint::Ecs(Box::new(config)))
     }

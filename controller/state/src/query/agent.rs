@@ -15,6 +15,7 @@ use super::{Arns, Query, definition, task, time};
 use crate::balancing;
 use crate::key::{ClusterId, DefinitionKey, InstanceKey};
 use crate::row::{AttachmentRow, DefinitionRow, TaskRow};
+use crate::services::recorded::root_of_access_point;
 use crate::tables::State;
 
 /// Bits of the range that is told of an address whose subnet isn't known any more.
@@ -112,12 +113,22 @@ fn assigned(state: &State, arns: Arns<'_>, row: &TaskRow) -> agent::AssignedTask
         attachments: row.attachments.iter().map(task::whole_attachment).collect(),
         lacking_log_group: lacking_log_group(state, row),
         subnet_cidr: subnet_cidr(state, row).map(|cidr| cidr.to_string()).unwrap_or_default(),
-        ingress: ingress(state, row),
+        ingress: filter(state, row),
         vpc_id: vpc(state, row),
         gpus: gpus(row, definition.map(|row| &**row)),
         blocks_on_logs: blocks_on_logs(state, row),
         targets: balancing::targets(state, row),
+        access_point_roots: access_point_roots(state, row),
     }
+}
+
+fn access_point_roots(state: &State, row: &TaskRow) -> BTreeMap<String, String> {
+    let volumes = state.definition(&row.definition).into_iter().flat_map(|row| &row.document.volumes);
+    let root = |volume: &ecs::Volume| {
+        let id = volume.efs_volume_configuration.as_ref()?.authorization_config.as_ref()?.access_point_id.as_ref()?;
+        Some((volume.name().to_owned(), root_of_access_point(state, state.scope(row.definition.scope)?, id)?))
+    };
+    volumes.filter_map(root).collect()
 }
 
 /// Whether the account wants its containers to wait for their log drivers.
@@ -172,6 +183,31 @@ fn subnet_cidr(state: &State, row: &TaskRow) -> Option<Cidr> {
     Some(range.filter(|range| range.contains(address)).unwrap_or_else(|| Cidr::around(address, OLD_SUBNET_PREFIX)))
 }
 
+/// What passes a task's network interface. `None`: everything.
+fn filter(state: &State, row: &TaskRow) -> Option<agent::Ingress> {
+    let Some(reachable) = reachable(state, row) else { return ingress(state, row) };
+    let everything = || {
+        let all = agent::IngressRule {
+            ip_protocol: "-1".to_owned(),
+            cidr_ipv4: "0.0.0.0/0".to_owned(),
+            ..Default::default()
+        };
+        vec![all]
+    };
+    Some(agent::Ingress { rules: ingress(state, row).map_or_else(everything, |ingress| ingress.rules), reachable })
+}
+
+/// The ranges that a task has routes to, its VPC first. `None`: all.
+fn reachable(state: &State, row: &TaskRow) -> Option<Vec<String>> {
+    let ways = state.ways_out().get(row.attachments.iter().find_map(AttachmentRow::subnet)?)?;
+    let asked = row.launch.network_configuration.as_ref().and_then(|network| network.awsvpc_configuration.as_ref());
+    let is_public = asked.is_some_and(|vpc| vpc.assign_public_ip() == ecs::AssignPublicIp::Enabled);
+    let outside = ways.by_nat.iter().chain(ways.by_gateway.iter().filter(|_| is_public));
+    let all: Vec<Cidr> = std::iter::once(Cidr::around(row.private_ipv4?, 32).vpc()).chain(outside.copied()).collect();
+    let is_everything = |range: &Cidr| range.first() == Ipv4Addr::UNSPECIFIED && range.last() == Ipv4Addr::BROADCAST;
+    (!all.iter().any(is_everything)).then(|| all.iter().map(ToString::to_string).collect())
+}
+
 /// What a task's security groups let in. `None`: everything, since one of them has no rules.
 fn ingress(state: &State, row: &TaskRow) -> Option<agent::Ingress> {
     let known = &state.names().ingress;
@@ -185,7 +221,7 @@ fn ingress(state: &State, row: &TaskRow) -> Option<agent::Ingress> {
     let rules: Vec<&Vec<Ingress>> = groups.map(|group| known.get(group.as_str())).collect::<Option<_>>()?;
     let unique: BTreeSet<&Ingress> = rules.into_iter().flatten().collect();
     let from_balancers = by_balancers(state, row, &unique);
-    Some(agent::Ingress { rules: unique.into_iter().chain(&from_balancers).map(rule).collect() })
+    Some(agent::Ingress { rules: unique.into_iter().chain(&from_balancers).map(rule).collect(), reachable: Vec::new() })
 }
 
 /// What rules for a security group mean for load balancers that are in it: their requests come from the machine, whose address is the

@@ -65,6 +65,21 @@ impl<'a> Query<'a> {
         Ok((row.ok_or_else(missing)?, reference))
     }
 
+    /// One of those that AWS has for everybody.
+    fn public_parameter(&self, name: &str) -> Option<ssm::Parameter> {
+        let (value, region) = (crate::services::recorded::public_parameter(self.scope, name)?, &self.scope.region);
+        Some(ssm::Parameter {
+            name: Some(name.to_owned()),
+            r#type: Some(ssm::ParameterType::String.into()),
+            value: Some(value),
+            version: Some(1),
+            arn: Some(format!("arn:{}:ssm:{region}::parameter{name}", drydock_model::arn::partition(region))),
+            data_type: Some(requests::TEXT.to_owned()),
+            last_modified_date: Some(super::timestamp(0)),
+            ..ssm::Parameter::default()
+        })
+    }
+
     /// GetParameter.
     ///
     /// # Errors
@@ -74,6 +89,9 @@ impl<'a> Query<'a> {
         request: &ssm::GetParameterRequest,
         open: Open<'_>,
     ) -> Result<ssm::GetParameterResult, EcsError> {
+        if let Some(parameter) = self.public_parameter(request.name()) {
+            return Ok(ssm::GetParameterResult { parameter: Some(parameter) });
+        }
         let (row, reference) = self.parameter_version(request.name.as_deref().unwrap_or_default())?;
         let selector = reference.selector;
         let parameter = ssm::Parameter { selector, ..self.render_parameter(row, request.with_decryption(), open)? };
@@ -97,7 +115,10 @@ impl<'a> Query<'a> {
                     let parameter = self.render_parameter(row, request.with_decryption(), open)?;
                     result.parameters.push(ssm::Parameter { selector, ..parameter });
                 }
-                Err(_) => result.invalid_parameters.push(name.clone()),
+                Err(_) => match self.public_parameter(name) {
+                    Some(parameter) => result.parameters.push(parameter),
+                    None => result.invalid_parameters.push(name.clone()),
+                },
             }
         }
         Ok(result)

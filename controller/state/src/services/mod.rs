@@ -84,10 +84,11 @@ pub(crate) mod codedeploy;
 pub(crate) mod ec2;
 pub(crate) mod elasticloadbalancingv2;
 mod iam;
+mod machines;
 pub mod recorded;
 mod resourcegroupstaggingapi;
 
-services!(acm, codedeploy, ec2, elasticloadbalancingv2, iam, recorded, resourcegroupstaggingapi);
+services!(acm, codedeploy, ec2, elasticloadbalancingv2, iam, machines, recorded, resourcegroupstaggingapi);
 
 pub(crate) use iam::is_role;
 
@@ -122,7 +123,11 @@ impl Apply<'_> {
             return codedeploy::take_step(self, &call.request);
         }
         let unknown = format!("a call of {}, which this build doesn't know", call.operation);
-        write(self, call).unwrap_or_else(|| Err(self.contradiction(unknown).into()))
+        let outcome = write(self, call).unwrap_or_else(|| Err(self.contradiction(unknown).into()))?;
+        if call.operation.starts_with(machines::PATH) {
+            machines::tell_ecs(self, &call.request)?;
+        }
+        Ok(outcome)
     }
 }
 

@@ -189,7 +189,7 @@ fn host(spec: &ContainerSpec, settings: &DockerConfig) -> Result<HostConfig, Run
     let pause = format!("container:{}", name(task, PAUSE));
     let own_network = mode != NetworkMode::Awsvpc;
     let memory = definition.memory.map(i64::from).or_else(|| task.memory_mib().and_then(|mib| i64::try_from(mib).ok()));
-    let (mounts, binds) = volume::mounts(spec)?;
+    let (mounts, binds) = volume::mounts(settings, spec)?;
     let mut host = HostConfig {
         cpu_shares: Some(i64::from(definition.cpu()).max(CPU_SHARES_MIN)),
         // Those of the whole task, which its cgroup holds for all of them together where it has one (`cgroup.rs`).

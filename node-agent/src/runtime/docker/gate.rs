@@ -1,5 +1,5 @@
-//! Security groups: what they let in is a packet filter in the task's own network namespace, which vanishes with it and
-//! holds while this agent is away. Who is in a group is told by labels of the pause containers, of all agents of the
+//! Security groups and routes: what may come in and go out is a packet filter in the task's own network namespace, which vanishes with
+//! it and holds while this agent is away. Who is in a group is told by labels of the pause containers, of all agents of the
 //! engine: who reaches a task from another machine is in no group. Changes nothing but these filters.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -138,7 +138,7 @@ impl Gate {
         self.forget(task_arn);
         let all = Rule { matches: Vec::new(), verdict: Verdict::Accept };
         let table = Table { name: TABLE, chain: Chain::Input, sets: Vec::new(), rules: vec![all] };
-        within(container, pid, move || netfilter::replace(&table)).await
+        within(container, pid, move || netfilter::replace(&table).and_then(|()| netfilter::replace(&egress(&[])))).await
     }
 
     /// The task's namespace is gone, or about to go.
@@ -153,11 +153,13 @@ impl Gate {
             let known = self.locked();
             let Some(task) = known.guarded.get(task_arn) else { return Ok(()) };
             let table = table(&task.ingress, &task.vpc, known.members.values());
-            (task.table.as_ref() != Some(&table)).then(|| (task.container.clone(), task.pid, table))
+            (task.table.as_ref() != Some(&table))
+                .then(|| (task.container.clone(), task.pid, table, egress(&task.ingress.reachable)))
         };
-        let Some((container, pid, table)) = due else { return Ok(()) };
+        let Some((container, pid, table, egress)) = due else { return Ok(()) };
         let written = table.clone();
-        within(&container, pid, move || netfilter::replace(&written)).await?;
+        within(&container, pid, move || netfilter::replace(&written).and_then(|()| netfilter::replace(&egress)))
+            .await?;
         if let Some(task) = self.locked().guarded.get_mut(task_arn).filter(|task| task.pid == pid) {
             task.table = Some(table);
         }
@@ -283,6 +285,23 @@ fn table<'a>(ingress: &Ingress, vpc: &str, members: impl Iterator<Item = &'a Mem
     }
 }
 
+/// What a task can send: everything, or where ranges are named, only to these. Names are resolved all the same, as in a VPC, and
+/// its agent answers.
+fn egress(reachable: &[String]) -> Table {
+    const DNS: u16 = 53;
+    let always = [
+        vec![Match::Established],
+        vec![Match::ToLoopback],
+        // What is led to the own machine still has the device that it was meant for.
+        vec![Match::Ipv4, Match::Destination(Ipv4Addr::LOCALHOST)],
+        vec![Match::Protocol(17), Match::Ports(DNS, DNS)],
+    ];
+    let ranges = reachable.iter().filter_map(|range| Some(vec![Match::Ipv4, Match::Towards(range.parse().ok()?)]));
+    let all = if reachable.is_empty() { vec![Vec::new()] } else { always.into_iter().chain(ranges).collect() };
+    let rules = all.into_iter().map(|matches| Rule { matches, verdict: Verdict::Accept }).collect();
+    Table { name: "drydock-egress", chain: Chain::Output, sets: Vec::new(), rules }
+}
+
 /// What a rule lets in. `None` where it can't be read: then it lets in nothing.
 fn matches(rule: &IngressRule) -> Option<Vec<Match>> {
     let mut all = vec![Match::Ipv4];
@@ -400,7 +419,7 @@ mod tests {
             rule("udp", (0, 65_535), "", "default"),
             rule("later", (0, 65_535), "0.0.0.0/0", ""),
         ];
-        let made = table(&Ingress { rules }, "vpc-1", members.iter());
+        let made = table(&Ingress { rules, reachable: Vec::new() }, "vpc-1", members.iter());
         let address = |text: &str| vec![text.parse().unwrap()];
         assert_eq!(
             made.sets,

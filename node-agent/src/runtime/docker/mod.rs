@@ -16,7 +16,7 @@
 //!   what this runtime sees of them.
 //! - Images in ECR are pulled with a login that the task's execution role gets (`ecr.rs`); Docker's own log driver `awslogs`
 //!   writes as that role.
-//! - What can't be done here (secrets, S3 environment files, EFS, FSx, registry credentials, Windows) fails
+//! - What can't be done here (secrets, S3 environment files, FSx, registry credentials, Windows) fails
 //!   with ECS's error and is not advertised as a capability.
 //! - `awslogs` writes to Docker's json-file, from which the agent takes it (`crate::logs`); `awsfirelens` to the task's log
 //!   router (`firelens.rs`).
@@ -26,6 +26,7 @@ pub(crate) mod cgroup;
 pub(crate) mod connection;
 mod create;
 mod ecr;
+mod efs;
 mod exec;
 mod failures;
 mod firelens;

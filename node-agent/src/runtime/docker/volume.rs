@@ -10,12 +10,13 @@ use drydock_model::arn::short_name;
 use drydock_model::status::HealthStatus;
 use drydock_proto::ecs::{MountPoint, Scope, Volume};
 
-use super::{DockerRuntime, LABEL_FOLDER, LABEL_INSTANCE, LABEL_TASK, error, failed};
+use super::{DockerRuntime, LABEL_FOLDER, LABEL_INSTANCE, LABEL_TASK, efs, error, failed};
+use crate::config::DockerConfig;
 
 /// What a task's volume is in Docker.
-enum Source<'a> {
+enum Source {
     /// A folder of the host, which Docker makes where there is none.
-    Bind(&'a str),
+    Bind(String),
     /// A volume, by the name that it has in Docker.
     Volume { name: String, of_task: bool },
 }
@@ -25,19 +26,22 @@ fn find<'a>(task: &'a TaskSpec, mount: &MountPoint) -> Result<&'a Volume, Runtim
     volume.ok_or_else(|| failed(format!("there's no volume {:?} in the task definition", mount.source_volume())))
 }
 
-fn source<'a>(task: &TaskSpec, volume: &'a Volume) -> Result<Source<'a>, RuntimeError> {
-    let remote = volume.efs_volume_configuration.is_some()
-        || volume.s3files_volume_configuration.is_some()
+fn source(settings: &DockerConfig, task: &TaskSpec, volume: &Volume) -> Result<Source, RuntimeError> {
+    if let Some(config) = &volume.efs_volume_configuration {
+        let folder = efs::folder(settings.efs_folder.as_deref(), task, volume, config)?;
+        return Ok(Source::Bind(folder.display().to_string()));
+    }
+    let remote = volume.s3files_volume_configuration.is_some()
         || volume.fsx_windows_file_server_volume_configuration.is_some()
         || volume.configured_at_launch();
     if remote {
         let name = volume.name();
-        return Err(failed(format!("volume {name}: EFS, FSx, S3 and EBS aren't supported by the Docker runtime")));
+        return Err(failed(format!("volume {name}: FSx, S3 and EBS aren't supported by the Docker runtime")));
     }
     if let Some(path) =
         volume.host.as_ref().and_then(|host| host.source_path.as_deref()).filter(|path| !path.is_empty())
     {
-        return Ok(Source::Bind(path));
+        return Ok(Source::Bind(path.to_owned()));
     }
     let shared = volume.docker_volume_configuration.as_ref().is_some_and(|docker| docker.scope() == Scope::Shared);
     Ok(if shared {
@@ -54,10 +58,10 @@ fn prefix(task_id: &str) -> String {
 
 /// The mounts of a container: of volumes, then of folders of the host in Docker's older form, `from:to`, as ECS's agent has
 /// them: for these Docker makes a folder that isn't there.
-pub(crate) fn mounts(spec: &ContainerSpec) -> Result<(Vec<Mount>, Vec<String>), RuntimeError> {
+pub(crate) fn mounts(settings: &DockerConfig, spec: &ContainerSpec) -> Result<(Vec<Mount>, Vec<String>), RuntimeError> {
     let (mut mounts, mut binds) = (Vec::new(), Vec::new());
     for point in &spec.definition().mount_points {
-        match source(&spec.task, find(&spec.task, point)?)? {
+        match source(settings, &spec.task, find(&spec.task, point)?)? {
             Source::Bind(path) => {
                 let mode = if point.read_only() { ":ro" } else { "" };
                 binds.push(format!("{path}:{}{mode}", point.container_path()));
@@ -78,7 +82,7 @@ pub(crate) fn mounts(spec: &ContainerSpec) -> Result<(Vec<Mount>, Vec<String>), 
 pub(crate) async fn create(runtime: &DockerRuntime, spec: &ContainerSpec) -> Result<(), RuntimeError> {
     for point in &spec.definition().mount_points {
         let volume = find(&spec.task, point)?;
-        if let Source::Volume { name, of_task } = source(&spec.task, volume)? {
+        if let Source::Volume { name, of_task } = source(&runtime.settings, &spec.task, volume)? {
             create_one(runtime, &spec.task, volume, name, of_task).await?;
         }
     }

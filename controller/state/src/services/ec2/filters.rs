@@ -7,7 +7,7 @@ use drydock_proto::ec2::{Filter, Tag};
 use super::invalid;
 
 /// The names of a filter, and the values of a thing that it looks at.
-pub(super) type Field<T> = (&'static [&'static str], fn(&T) -> Vec<String>);
+pub(crate) type Field<T> = (&'static [&'static str], fn(&T) -> Vec<String>);
 
 /// A member's text, or none.
 pub(super) fn text(member: Option<&String>) -> Vec<String> {
@@ -56,7 +56,7 @@ impl<'a, T> Look<'a, T> {
 ///
 /// # Errors
 /// `InvalidParameterValue`: there is no such filter.
-pub(super) fn select<T>(
+pub(crate) fn select<T>(
     all: Vec<T>,
     filters: &[Filter],
     fields: &[Field<T>],

@@ -1,5 +1,5 @@
-//! What tasks feel of the network that is made here: in which subnets they can be, and what their security groups let in. All else is
-//! only kept.
+//! What tasks feel of the network that is made here: in which subnets they can be, where routes lead from there, and what their
+//! security groups let in. All else is only kept.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -10,6 +10,8 @@ use drydock_model::cidr::Cidr;
 use drydock_model::security_group::{ALL_PORTS, DEFAULT_GROUP, Ingress, Protocol, Source};
 use drydock_proto::ec2::{NatGateway, NetworkInterface, SecurityGroup, SecurityGroupRule, Subnet};
 
+pub use super::ways_out::WaysOut;
+use super::ways_out::ways_out;
 use crate::key::ScopeId;
 use crate::tables::State;
 
@@ -34,6 +36,8 @@ pub(crate) struct Made {
     pub(crate) default_groups: BTreeMap<Arc<str>, Arc<str>>,
     /// Addresses that no task can have: those of gateways and endpoints.
     pub(crate) addresses: BTreeSet<Ipv4Addr>,
+    /// By subnet.
+    pub(crate) ways_out: Arc<BTreeMap<Arc<str>, WaysOut>>,
 }
 
 /// Reads it from the documents.
@@ -42,6 +46,7 @@ pub(crate) fn made(state: &State) -> Made {
     for (id, scope) in &state.scopes {
         read_subnets(state, *id, scope, &mut made);
         read_groups(state, scope, &mut made);
+        Arc::make_mut(&mut made.ways_out).extend(ways_out(state, scope));
         let gateways: Vec<NatGateway> = state.documents(scope, "");
         let of_gateways =
             gateways.iter().filter(|one| one.delete_time.is_none()).flat_map(|one| &one.nat_gateway_addresses);

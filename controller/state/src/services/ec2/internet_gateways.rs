@@ -118,6 +118,7 @@ pub(super) fn attach_internet_gateway(
     }
     found.attachments = vec![attached(vpc.vpc_id())];
     apply.put_document(scope, id, &found);
+    apply.network_changed();
     Ok(AttachInternetGatewayResponse::default())
 }
 
@@ -141,6 +142,7 @@ pub(super) fn detach_internet_gateway(
     }
     found.attachments.clear();
     apply.put_document(scope, id, &found);
+    apply.network_changed();
     Ok(DetachInternetGatewayResponse::default())
 }
 

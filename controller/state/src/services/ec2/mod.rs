@@ -6,7 +6,7 @@ mod acl_entries;
 mod addresses;
 mod egress_only_gateways;
 mod endpoints;
-mod filters;
+pub(super) mod filters;
 mod flow_logs;
 pub(crate) mod for_tasks;
 mod group_rules;
@@ -16,20 +16,21 @@ mod internet_gateways;
 mod lists;
 mod nat_gateways;
 mod network_acls;
-mod pages;
+pub(super) mod pages;
 mod permissions;
-mod prefix_lists;
+pub(super) mod prefix_lists;
 mod ranges;
 mod route_associations;
 mod route_tables;
 mod routes;
 mod subnet_ranges;
 mod subnets;
-mod tags;
+pub(super) mod tags;
 mod tokens;
 mod vpc_attributes;
 mod vpc_ranges;
-mod vpcs;
+pub(super) mod vpcs;
+mod ways_out;
 mod zones;
 
 use acl_entries::*;
@@ -64,12 +65,12 @@ use crate::tables::State;
 drydock_proto::ec2_operations! { answers! }
 
 /// Who only tries hears that it would have worked.
-fn in_earnest(dry_run: bool) -> Result<(), EcsError> {
+pub(super) fn in_earnest(dry_run: bool) -> Result<(), EcsError> {
     let text = "Request would have succeeded, but DryRun flag is set.";
     if dry_run { Err(refused("DryRunOperation", text)) } else { Ok(()) }
 }
 
-fn invalid(message: impl Into<String>) -> EcsError {
+pub(super) fn invalid(message: impl Into<String>) -> EcsError {
     refused("InvalidParameterValue", message)
 }
 

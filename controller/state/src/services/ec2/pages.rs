@@ -10,18 +10,18 @@ use super::refused;
 const SIZES: std::ops::RangeInclusive<i32> = 5..=1_000;
 
 /// How a client asks for a page.
-pub(super) struct Wish<'a> {
-    pub(super) max_results: Option<i32>,
-    pub(super) next_token: Option<&'a str>,
+pub(crate) struct Wish<'a> {
+    pub(crate) max_results: Option<i32>,
+    pub(crate) next_token: Option<&'a str>,
     /// The parameter by which things are asked for by name, where some are: these come as a whole.
-    pub(super) named_by: Option<&'static str>,
+    pub(crate) named_by: Option<&'static str>,
 }
 
 /// The page of things that have an order by `id`, and the token of the next one.
 ///
 /// # Errors
 /// Sizes, tokens and combinations that EC2 doesn't take.
-pub(super) fn page<T>(
+pub(crate) fn page<T>(
     mut all: Vec<T>,
     wish: &Wish<'_>,
     id: fn(&T) -> &str,

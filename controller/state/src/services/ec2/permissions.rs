@@ -285,6 +285,9 @@ pub(super) fn checked(
     match (rule.cidr_ipv4(), rule.cidr_ipv6(), rule.prefix_list_id(), referenced) {
         (four, "", "", "") => made.cidr_ipv4 = Some(range(four).ok_or_else(|| unread(four))?.to_string()),
         ("", six, "", "") => made.cidr_ipv6 = Some(Range6::read(six).ok_or_else(|| unread(six))?.to_string()),
+        ("", "", list, "") if list.starts_with("pl-") && crate::services::recorded::ec2::has(state, scope, list) => {
+            made.prefix_list_id = Some(list.to_owned());
+        }
         ("", "", list, "") => made.prefix_list_id = one(prefix_lists(scope), list, "PrefixListId")?.prefix_list_id,
         ("", "", "", id) => {
             if group(state, scope, id, "")?.vpc_id != of.vpc_id {

@@ -10,7 +10,7 @@ use super::lists::{Listed, ask, find};
 use crate::query::Query;
 
 /// Services that gateway endpoints lead to.
-pub(super) const GATEWAY_SERVICES: [&str; 2] = ["dynamodb", "s3"];
+pub(crate) const GATEWAY_SERVICES: [&str; 2] = ["dynamodb", "s3"];
 
 impl Listed for PrefixList {
     const UNKNOWN: (&'static str, &'static str) = ("InvalidPrefixListID.NotFound", "prefix list ID");
@@ -32,7 +32,7 @@ impl Listed for PrefixList {
 }
 
 /// All of a region, each with the same id for ever.
-pub(super) fn prefix_lists(scope: &Scope) -> Vec<PrefixList> {
+pub(crate) fn prefix_lists(scope: &Scope) -> Vec<PrefixList> {
     let list = |service: &str| {
         let name = format!("com.amazonaws.{}.{service}", scope.region);
         PrefixList {

@@ -119,6 +119,7 @@ pub(super) fn associate_route_table(
         ..RouteTableAssociation::default()
     };
     let association_id = Some(put(apply, made));
+    apply.network_changed();
     Ok(AssociateRouteTableResult { association_id, association_state: Some(associated()) })
 }
 
@@ -138,6 +139,7 @@ pub(super) fn replace_route_table_association(
     }
     apply.remove_document::<RouteTableAssociation>(scope, id);
     let new_association_id = Some(put(apply, RouteTableAssociation { route_table_id: table.route_table_id, ..known }));
+    apply.network_changed();
     Ok(ReplaceRouteTableAssociationResult { new_association_id, association_state: Some(associated()) })
 }
 
@@ -151,5 +153,6 @@ pub(super) fn disassociate_route_table(
         return Err(invalid(format!("cannot disassociate the main route table association {id}")));
     }
     apply.remove_document::<RouteTableAssociation>(apply.scope, id);
+    apply.network_changed();
     Ok(DisassociateRouteTableResponse::default())
 }

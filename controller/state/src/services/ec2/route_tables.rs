@@ -1,5 +1,5 @@
-//! Route tables. Nothing here routes by them: they are kept and given back, with their routes to the VPC itself and to endpoints, which
-//! follow from these.
+//! Route tables, with their routes to the VPC itself and to endpoints, which follow from these. Tasks only feel whether they lead
+//! outside ([`super::ways_out`]).
 
 use drydock_model::arn::Scope;
 use drydock_model::error::EcsError;

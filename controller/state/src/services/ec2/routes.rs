@@ -170,6 +170,7 @@ pub(super) fn create_route(apply: &mut Apply<'_>, request: &CreateRouteRequest) 
     check_room(table.routes.len(), ROUTES_MAX, "RouteLimitExceeded", "routes")?;
     table.routes.push(Route { origin: Some(RouteOrigin::CreateRoute.into()), ..route });
     apply.put_document(scope, request.route_table_id(), &table);
+    apply.network_changed();
     Ok(CreateRouteResult { r#return: Some(true) })
 }
 
@@ -221,6 +222,7 @@ pub(super) fn replace_route(
     let route = lead(apply.state, scope, &table, &wanted, route)?;
     table.routes[at] = Route { origin: Some(RouteOrigin::CreateRoute.into()), ..route };
     apply.put_document(scope, request.route_table_id(), &table);
+    apply.network_changed();
     Ok(ReplaceRouteResponse::default())
 }
 
@@ -236,5 +238,6 @@ pub(super) fn delete_route(
     let at = place(apply.state, scope, &table, &route)?;
     table.routes.remove(at);
     apply.put_document(scope, request.route_table_id(), &table);
+    apply.network_changed();
     Ok(DeleteRouteResponse::default())
 }

@@ -62,18 +62,25 @@ fn spelling(kind: ResourceType) -> String {
 }
 
 /// What an id is of, by what it begins with, where that can have tags.
-fn kind_of(id: &str) -> Option<ResourceType> {
+pub(crate) fn kind_of(id: &str) -> Option<ResourceType> {
     Some(match id.split('-').next()? {
         "acl" => ResourceType::NetworkAcl,
+        "cgw" => ResourceType::CustomerGateway,
+        "cr" => ResourceType::CapacityReservation,
+        "dopt" => ResourceType::DhcpOptions,
         "eigw" => ResourceType::EgressOnlyInternetGateway,
         "eipalloc" => ResourceType::ElasticIp,
         "fl" => ResourceType::VpcFlowLog,
         "igw" => ResourceType::InternetGateway,
+        "key" => ResourceType::KeyPair,
+        "lt" => ResourceType::LaunchTemplate,
         "nat" => ResourceType::Natgateway,
+        "pl" => ResourceType::PrefixList,
         "rtb" => ResourceType::RouteTable,
         "sg" => ResourceType::SecurityGroup,
         "sgr" => ResourceType::SecurityGroupRule,
         "subnet" => ResourceType::Subnet,
+        "vgw" => ResourceType::VpnGateway,
         "vpc" => ResourceType::Vpc,
         "vpce" => ResourceType::VpcEndpoint,
         _ => return None,
@@ -98,6 +105,7 @@ fn check_there(state: &State, scope: &Scope, id: &str) -> Result<(), EcsError> {
         Some(ResourceType::Subnet) => one(subnets(state, scope), id, parameter).map(drop),
         Some(ResourceType::Vpc) => one(vpcs(state, scope), id, parameter).map(drop),
         Some(ResourceType::VpcEndpoint) => one(endpoints(state, scope), id, parameter).map(drop),
+        _ if crate::services::recorded::ec2::has(state, scope, id) => Ok(()),
         _ => Err(refused("InvalidID", format!("The ID '{id}' is not valid"))),
     }
 }
@@ -113,7 +121,7 @@ fn check_resources(state: &State, scope: &Scope, ids: &[String]) -> Result<(), E
 }
 
 /// The tags of a thing.
-pub(super) fn tags_of(state: &State, scope: &Scope, id: &str) -> Vec<Tag> {
+pub(crate) fn tags_of(state: &State, scope: &Scope, id: &str) -> Vec<Tag> {
     let found: Option<DescribeTagsResult> = state.document(scope, id);
     let tags = found.into_iter().flat_map(|found| found.tags);
     tags.map(|tag| Tag { key: tag.key, value: tag.value }).collect()
@@ -174,7 +182,7 @@ fn tagged(mut tags: Vec<Tag>, more: &[Tag]) -> Result<Vec<Tag>, EcsError> {
 ///
 /// # Errors
 /// They are for another kind of things, or aren't right.
-pub(super) fn new_tags(given: &[TagSpecification], kind: ResourceType) -> Result<Vec<Tag>, EcsError> {
+pub(crate) fn new_tags(given: &[TagSpecification], kind: ResourceType) -> Result<Vec<Tag>, EcsError> {
     if let Some(other) = given.iter().find(|given| given.resource_type() != kind) {
         let other = spelling(other.resource_type());
         return Err(invalid(format!("'{other}' is not a valid taggable resource type for this operation.")));
@@ -184,7 +192,7 @@ pub(super) fn new_tags(given: &[TagSpecification], kind: ResourceType) -> Result
 }
 
 /// Keeps the tags of a thing, in place of those that it had.
-pub(super) fn keep_tags(apply: &mut Apply<'_>, id: &str, tags: &[Tag]) {
+pub(crate) fn keep_tags(apply: &mut Apply<'_>, id: &str, tags: &[Tag]) {
     if tags.is_empty() {
         apply.remove_document::<DescribeTagsResult>(apply.scope, id);
         return;

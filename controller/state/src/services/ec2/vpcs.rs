@@ -28,6 +28,7 @@ use super::{check_room, in_earnest, invalid, lacking, missing, needed, new_id, r
 use crate::apply::Apply;
 use crate::document::Document;
 use crate::query::Query;
+use crate::services::recorded::ec2::dhcp_options_of;
 use crate::tables::State;
 
 /// VPCs of a region: AWS gives no more to anybody.
@@ -105,6 +106,9 @@ fn default_vpc(state: &State, scope: &Scope) -> Vpc {
 pub(super) fn vpcs(state: &State, scope: &Scope) -> Vec<Vpc> {
     let mut all = vec![default_vpc(state, scope)];
     all.extend(state.documents::<Vpc>(scope, ""));
+    for vpc in &mut all {
+        vpc.dhcp_options_id = dhcp_options_of(state, scope, vpc.vpc_id()).or(vpc.dhcp_options_id.take());
+    }
     all
 }
 
@@ -112,7 +116,7 @@ pub(super) fn vpcs(state: &State, scope: &Scope) -> Vec<Vpc> {
 ///
 /// # Errors
 /// It isn't.
-pub(super) fn vpc(state: &State, scope: &Scope, id: &str) -> Result<Vpc, EcsError> {
+pub(crate) fn vpc(state: &State, scope: &Scope, id: &str) -> Result<Vpc, EcsError> {
     one(vpcs(state, scope), id, "VpcId")
 }
 

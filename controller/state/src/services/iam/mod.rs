@@ -1,8 +1,8 @@
 //! IAM: roles with their policies, and instance profiles. They are kept and given back as they came; nothing is decided by them.
-//! ECS's service-linked role can't be created, as on most accounts, which have it; it isn't listed.
 
 mod documents;
 mod instance_profiles;
+mod managed;
 mod members;
 mod names;
 mod policies;

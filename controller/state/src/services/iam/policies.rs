@@ -6,15 +6,18 @@ use drydock_model::arn::{Scope, partition};
 use drydock_model::error::EcsError;
 use drydock_proto::iam::{
     AttachedPolicy, CreatePolicyRequest, CreatePolicyResponse, CreatePolicyVersionRequest, CreatePolicyVersionResponse,
-    DeletePolicyRequest, DeletePolicyResponse, DeletePolicyVersionRequest, DeletePolicyVersionResponse,
-    GetPolicyRequest, GetPolicyResponse, GetPolicyVersionRequest, GetPolicyVersionResponse, ListPoliciesRequest,
-    ListPoliciesResponse, ListPolicyVersionsRequest, ListPolicyVersionsResponse, Policy, PolicyScopeType,
-    PolicyUsageType, PolicyVersion,
+    DeletePolicyRequest, DeletePolicyResponse, DeletePolicyVersionRequest, DeletePolicyVersionResponse, EntityType,
+    GetPolicyRequest, GetPolicyResponse, GetPolicyVersionRequest, GetPolicyVersionResponse,
+    ListEntitiesForPolicyRequest, ListEntitiesForPolicyResponse, ListPoliciesRequest, ListPoliciesResponse,
+    ListPolicyVersionsRequest, ListPolicyVersionsResponse, Policy, PolicyRole, PolicyScopeType, PolicyUsageType,
+    PolicyVersion, Role, TagPolicyRequest, TagPolicyResponse, UntagPolicyRequest, UntagPolicyResponse,
 };
 
 use super::documents::{check_permissions, size, written};
+use super::managed::{self, is_aws_s};
 use super::members::check;
 use super::names::{page, path};
+use super::role_policies::of;
 use super::roles::{id, tagged};
 use super::{everywhere, refused};
 use crate::apply::Apply;
@@ -219,7 +222,9 @@ pub(super) fn delete_policy(
 
 pub(super) fn get_policy(query: &Query<'_>, request: &GetPolicyRequest) -> Result<GetPolicyResponse, EcsError> {
     check(request, &["policyArn"])?;
-    Ok(GetPolicyResponse { policy: Some(policy(query.state, query.scope, request.policy_arn())?) })
+    let own = || policy(query.state, query.scope, request.policy_arn());
+    let of_aws = managed::all(query.scope).find(|(policy, _)| policy.arn == request.policy_arn);
+    Ok(GetPolicyResponse { policy: Some(of_aws.map_or_else(own, |(policy, _)| Ok(policy))?) })
 }
 
 /// A version that is there, of a policy that is.
@@ -235,7 +240,10 @@ pub(super) fn get_policy_version(
     request: &GetPolicyVersionRequest,
 ) -> Result<GetPolicyVersionResponse, EcsError> {
     check(request, &["policyArn", "versionId"])?;
-    let mut found = version(query.state, query.scope, request.policy_arn(), request.version_id())?;
+    let own = || version(query.state, query.scope, request.policy_arn(), request.version_id());
+    let of_aws = managed::all(query.scope)
+        .find(|(policy, one)| policy.arn == request.policy_arn && one.version_id == request.version_id);
+    let mut found = of_aws.map_or_else(own, |(_, version)| Ok(version))?;
     found.document = found.document.as_deref().map(written);
     Ok(GetPolicyVersionResponse { policy_version: Some(found) })
 }
@@ -251,7 +259,6 @@ pub(super) fn list_policy_versions(
     Ok(ListPolicyVersionsResponse { versions, is_truncated: Some(false), marker: None })
 }
 
-/// The account's own: AWS's are taken by their names, and listed nowhere.
 pub(super) fn list_policies(
     query: &Query<'_>,
     request: &ListPoliciesRequest,
@@ -260,9 +267,13 @@ pub(super) fn list_policies(
     let scope = everywhere(query.scope);
     let attached: Vec<AttachedPolicy> = query.state.documents(&scope, "");
     let mut found: Vec<Policy> = query.state.documents(&scope, "");
+    found.retain(|_| request.scope() != PolicyScopeType::Aws);
+    found.extend(
+        managed::all(query.scope).map(|(policy, _)| policy).filter(|_| request.scope() != PolicyScopeType::Local),
+    );
+    found.sort_by(|one, other| one.arn.cmp(&other.arn));
     // No policy is a boundary here.
-    let is_asked = request.scope() != PolicyScopeType::Aws
-        && request.policy_usage_filter() != PolicyUsageType::PermissionsBoundary;
+    let is_asked = request.policy_usage_filter() != PolicyUsageType::PermissionsBoundary;
     found.retain(|policy| {
         let is_used = || attached.iter().any(|one| one.policy_arn == policy.arn);
         is_asked && policy.path().starts_with(request.path_prefix()) && (!request.only_attached() || is_used())
@@ -272,4 +283,51 @@ pub(super) fn list_policies(
     let listed = |policy| counted(Policy { tags: Vec::new(), description: None, ..policy }, &attached);
     let policies = found.into_iter().map(listed).collect();
     Ok(ListPoliciesResponse { policies, is_truncated: Some(marker.is_some()), marker })
+}
+
+pub(super) fn tag_policy(apply: &mut Apply<'_>, request: &TagPolicyRequest) -> Result<TagPolicyResponse, EcsError> {
+    check(request, &["policyArn"])?;
+    let mut policy = policy(apply.state, apply.scope, request.policy_arn())?;
+    policy.tags = tagged(policy.tags, &request.tags, |one, other| one == other)?;
+    put(apply, &policy);
+    Ok(TagPolicyResponse::default())
+}
+
+pub(super) fn untag_policy(
+    apply: &mut Apply<'_>,
+    request: &UntagPolicyRequest,
+) -> Result<UntagPolicyResponse, EcsError> {
+    check(request, &["policyArn"])?;
+    let mut policy = policy(apply.state, apply.scope, request.policy_arn())?;
+    policy.tags.retain(|tag| request.tag_keys.iter().all(|key| key != tag.key()));
+    put(apply, &policy);
+    Ok(UntagPolicyResponse::default())
+}
+
+/// Only roles have policies here.
+pub(super) fn list_entities_for_policy(
+    query: &Query<'_>,
+    request: &ListEntitiesForPolicyRequest,
+) -> Result<ListEntitiesForPolicyResponse, EcsError> {
+    check(request, &["policyArn"])?;
+    let (scope, arn) = (everywhere(query.scope), request.policy_arn());
+    if !is_aws_s(arn) {
+        policy(query.state, query.scope, arn)?;
+    }
+    let are_asked = matches!(request.entity_filter(), EntityType::Unspecified | EntityType::Role)
+        && request.policy_usage_filter() != PolicyUsageType::PermissionsBoundary;
+    let mut roles: Vec<Role> = query.state.documents(&scope, "");
+    roles.retain(|role| {
+        let has_it = || query.state.document::<AttachedPolicy>(&scope, &of(role.role_name(), arn)).is_some();
+        are_asked && role.path().starts_with(request.path_prefix()) && has_it()
+    });
+    let (roles, marker) = page(roles, request.marker.as_deref(), request.max_items, Role::role_name);
+    let policy_roles =
+        roles.into_iter().map(|role| PolicyRole { role_name: role.role_name, role_id: role.role_id }).collect();
+    Ok(ListEntitiesForPolicyResponse {
+        policy_roles,
+        is_truncated: Some(marker.is_some()),
+        marker,
+        ..Default::default()
+    })
 }

@@ -33,7 +33,7 @@ impl Document for AttachedPolicy {
     const KIND: &'static str = "iam:attached-role-policy";
 }
 
-fn of(role: &str, policy: &str) -> String {
+pub(super) fn of(role: &str, policy: &str) -> String {
     format!("{role}/{policy}")
 }
 
@@ -113,8 +113,7 @@ pub(super) fn attach_role_policy(
     }
     role(apply.state, apply.scope, name)?;
     // All of AWS's own are there: nothing is decided by them.
-    let is_aws_s = arn.starts_with("arn:aws") && arn.contains(":iam::aws:policy/");
-    let is_there = is_aws_s || policy(apply.state, apply.scope, arn).is_ok();
+    let is_there = super::managed::is_aws_s(arn) || policy(apply.state, apply.scope, arn).is_ok();
     let policy = arn.rsplit('/').next().filter(|policy| is_there && !policy.is_empty());
     let Some(policy) = policy else {
         let text = format!("Policy {arn} does not exist or is not attachable.");

@@ -8,8 +8,8 @@ use drydock_proto::iam::{
     AttachedPolicy, CreateRoleRequest, CreateRoleResponse, DeleteRoleRequest, DeleteRoleResponse,
     GetRolePolicyResponse, GetRoleRequest, GetRoleResponse, ListRoleTagsRequest, ListRoleTagsResponse,
     ListRolesRequest, ListRolesResponse, Role, RoleLastUsed, Tag, TagRoleRequest, TagRoleResponse, UntagRoleRequest,
-    UntagRoleResponse, UpdateAssumeRolePolicyRequest, UpdateAssumeRolePolicyResponse, UpdateRoleRequest,
-    UpdateRoleResponse,
+    UntagRoleResponse, UpdateAssumeRolePolicyRequest, UpdateAssumeRolePolicyResponse, UpdateRoleDescriptionRequest,
+    UpdateRoleDescriptionResponse, UpdateRoleRequest, UpdateRoleResponse,
 };
 
 use super::documents::{check_trust, size, written};
@@ -172,6 +172,17 @@ pub(super) fn update_role(apply: &mut Apply<'_>, request: &UpdateRoleRequest) ->
     role.max_signin_session_duration = request.max_signin_session_duration.or(role.max_signin_session_duration);
     apply.put_document(&everywhere(apply.scope), request.role_name(), &role);
     Ok(UpdateRoleResponse::default())
+}
+
+pub(super) fn update_role_description(
+    apply: &mut Apply<'_>,
+    request: &UpdateRoleDescriptionRequest,
+) -> Result<UpdateRoleDescriptionResponse, EcsError> {
+    check(request, &["roleName", "description"])?;
+    let role =
+        Role { description: request.description.clone(), ..role(apply.state, apply.scope, request.role_name())? };
+    apply.put_document(&everywhere(apply.scope), request.role_name(), &role);
+    Ok(UpdateRoleDescriptionResponse { role: Some(answer(role)) })
 }
 
 pub(super) fn update_assume_role_policy(

@@ -1,30 +1,95 @@
-//! The service-linked role of ECS.
+//! Service-linked roles. That of ECS is there from the start, and isn't listed.
 
 use drydock_model::error::EcsError;
-use drydock_proto::iam::{CreateServiceLinkedRoleRequest, CreateServiceLinkedRoleResponse};
+use drydock_proto::iam::{
+    CreateRoleRequest, CreateServiceLinkedRoleRequest, CreateServiceLinkedRoleResponse, DeleteRoleRequest,
+    DeleteServiceLinkedRoleRequest, DeleteServiceLinkedRoleResponse, DeletionTaskStatusType,
+    GetServiceLinkedRoleDeletionStatusRequest, GetServiceLinkedRoleDeletionStatusResponse,
+};
+use serde_json::json;
 
 use super::members::check;
 use super::refused;
+use super::roles::{create_role, delete_role, role};
+use crate::apply::Apply;
 use crate::query::Query;
 
-/// The service whose role is there.
 const ECS: &str = "ecs.amazonaws.com";
+/// What their paths begin with.
+const PATH: &str = "/aws-service-role/";
+/// Services whose roles aren't called after the first word of their principal, with a capital letter.
+const NAMES: [(&str, &str); 7] = [
+    ("ecs", "ECS"),
+    ("autoscaling", "AutoScaling"),
+    ("ecs.application-autoscaling", "ApplicationAutoScaling_ECSService"),
+    ("elasticache", "ElastiCache"),
+    ("elasticloadbalancing", "ElasticLoadBalancing"),
+    ("rds", "RDS"),
+    ("spot", "EC2Spot"),
+];
 
-/// Always refused: nobody can create the role a second time, or another one.
 pub(super) fn create_service_linked_role(
-    _: &Query<'_>,
+    apply: &mut Apply<'_>,
     request: &CreateServiceLinkedRoleRequest,
 ) -> Result<CreateServiceLinkedRoleResponse, EcsError> {
     check(request, &["aWSServiceName"])?;
-    let text = match (request.aws_service_name(), request.custom_suffix()) {
-        (ECS, "") => "Service role name AWSServiceRoleForECS has been taken in this account, please try a different \
-                      suffix."
-            .to_owned(),
-        (ECS, _) => format!("Custom suffix is not allowed for {ECS}"),
-        (other, _) => {
-            let other: String = other.chars().take(128).collect();
-            format!("Drydock has the service-linked role of {ECS} alone, and none of {other}.")
-        }
+    let (principal, suffix) = (request.aws_service_name(), request.custom_suffix());
+    let invalid = |text: String| refused("InvalidInputException", text);
+    let service = principal.strip_suffix(".amazonaws.com").filter(|service| !service.is_empty());
+    let service =
+        service.ok_or_else(|| invalid(format!("Cannot find Service Linked Role template for {principal}")))?;
+    if principal == ECS && !suffix.is_empty() {
+        return Err(invalid(format!("Custom suffix is not allowed for {ECS}")));
+    }
+    let (first, rest) = service.split_at(1);
+    let title = NAMES
+        .iter()
+        .find(|(name, _)| *name == service)
+        .map_or_else(|| first.to_uppercase() + rest, |(_, title)| (*title).to_owned());
+    let name = format!("AWSServiceRoleFor{title}{}{suffix}", if suffix.is_empty() { "" } else { "_" });
+    if principal == ECS || role(apply.state, apply.scope, &name).is_ok() {
+        return Err(invalid(format!(
+            "Service role name {name} has been taken in this account, please try a different suffix."
+        )));
+    }
+    let trust = json!({ "Effect": "Allow", "Principal": { "Service": principal }, "Action": "sts:AssumeRole" });
+    let mut trust = json!({ "Version": "2012-10-17", "Statement": [trust] });
+    trust.sort_all_objects();
+    let request = CreateRoleRequest {
+        path: Some(format!("{PATH}{principal}/")),
+        role_name: Some(name),
+        assume_role_policy_document: Some(trust.to_string()),
+        description: request.description.clone(),
+        ..CreateRoleRequest::default()
     };
-    Err(refused("InvalidInputException", text))
+    Ok(CreateServiceLinkedRoleResponse { role: create_role(apply, &request)?.role })
+}
+
+/// It is gone at once.
+pub(super) fn delete_service_linked_role(
+    apply: &mut Apply<'_>,
+    request: &DeleteServiceLinkedRoleRequest,
+) -> Result<DeleteServiceLinkedRoleResponse, EcsError> {
+    check(request, &["roleName"])?;
+    let found = role(apply.state, apply.scope, request.role_name())?;
+    if !found.path().starts_with(PATH) {
+        return Err(refused("InvalidInputException", format!("{} is not a service-linked role.", found.role_name())));
+    }
+    delete_role(apply, &DeleteRoleRequest { role_name: request.role_name.clone() })?;
+    let deletion_task_id = Some(format!("task{}{}/{}", found.path(), found.role_name(), found.role_id()));
+    Ok(DeleteServiceLinkedRoleResponse { deletion_task_id })
+}
+
+pub(super) fn get_service_linked_role_deletion_status(
+    _: &Query<'_>,
+    request: &GetServiceLinkedRoleDeletionStatusRequest,
+) -> Result<GetServiceLinkedRoleDeletionStatusResponse, EcsError> {
+    check(request, &["deletionTaskId"])?;
+    if !request.deletion_task_id().starts_with(&format!("task{PATH}")) {
+        return Err(refused("NoSuchEntityException", "Cannot find deletion status for given id."));
+    }
+    Ok(GetServiceLinkedRoleDeletionStatusResponse {
+        status: Some(DeletionTaskStatusType::Succeeded.into()),
+        reason: None,
+    })
 }

@@ -26,6 +26,28 @@ const TAGS: [&str; 3] = ["Tags", "tags", "AddTags"];
 pub(crate) enum Change {
     Put(String, RecordedResource),
     Remove(String),
+    /// All tags of a thing of EC2's, by its id.
+    Ec2Tags(String, Vec<drydock_proto::ec2::Tag>),
+}
+
+impl Records<'_> {
+    /// The change that keeps these members as a resource without tags, whatever it belongs to.
+    ///
+    /// # Errors
+    /// It has no name, or is too large.
+    pub(crate) fn put(&self, kind: &Kind, members: Members) -> Result<Change, EcsError> {
+        let name = self.name(kind, &members)?;
+        Ok(Change::Put(name, self.bounded(kind, &Record { members, tags: BTreeMap::new() })?))
+    }
+
+    fn bounded(&self, kind: &Kind, record: &Record) -> Result<RecordedResource, EcsError> {
+        let row = record.row(kind);
+        if row.json.len() > RESOURCE_BYTES_MAX {
+            let text = format!("A {} can have at most {RESOURCE_BYTES_MAX} bytes here.", kind.name);
+            return Err(EcsError::new(ExceptionName::Own(self.service.limit), text));
+        }
+        Ok(row)
+    }
 }
 
 /// Changes that are decided, and the answer.
@@ -190,11 +212,7 @@ impl Writing<'_, '_> {
         if let Some(owner) = owner.filter(|owner| owner.is_named(&record.members)) {
             self.records.named(owner, &record.members)?;
         }
-        let (row, limit) = (record.row(kind), ExceptionName::Own(self.records.service.limit));
-        if row.json.len() > RESOURCE_BYTES_MAX {
-            let text = format!("A {} can have at most {RESOURCE_BYTES_MAX} bytes here.", kind.name);
-            return Err(EcsError::new(limit, text));
-        }
+        let (row, limit) = (self.records.bounded(kind, &record)?, ExceptionName::Own(self.records.service.limit));
         let is_new = self.records.get(&name).is_none();
         if is_new && self.records.count(kind) + self.changes.len() >= RESOURCES_MAX {
             let text = format!("A region can have at most {RESOURCES_MAX} of this kind here: {}.", kind.name);

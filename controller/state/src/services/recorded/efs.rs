@@ -1,11 +1,13 @@
-//! EFS: file systems with their mount targets and access points. No files are kept.
+//! EFS: file systems with their mount targets and access points. Their files are in a folder of the agents.
 
+use drydock_model::arn::Scope;
 use drydock_model::error::{EcsError, ExceptionName};
 use serde_json::{Value, json};
 
 use super::declaration::{By, Does, Kind, Operation, Pages, Service, Tagging, WHOLE};
 use super::records::Records;
-use super::template::Members;
+use super::template::{Members, text};
+use crate::tables::State;
 
 const FILE_SYSTEM: &str = "file system";
 const MOUNT_TARGET: &str = "mount target";
@@ -36,7 +38,8 @@ pub(super) const SERVICE: Service = Service {
             unique: &["CreationToken"],
             missing: ("FileSystemNotFound", "File system '{key}' does not exist."),
             exists: ("FileSystemAlreadyExists", "A file system already exists with creation token '{CreationToken}'"),
-            promises: "nothing can be mounted",
+            acts: true,
+            promises: "tasks mount a [folder of the agents](stacks.md#efs) in its place",
             ..Kind::PLAIN
         },
         Kind {
@@ -71,7 +74,8 @@ pub(super) const SERVICE: Service = Service {
             missing: ("AccessPointNotFound", "Access point '{key}' does not exist."),
             exists: ("AccessPointAlreadyExists", "An access point already exists with this client token."),
             of: Some(FILE_SYSTEM),
-            promises: "nothing can be mounted",
+            acts: true,
+            promises: "tasks see its root directory, with their own user",
             ..Kind::PLAIN
         },
     ],
@@ -113,6 +117,13 @@ pub(super) const SERVICE: Service = Service {
 const LIFECYCLE: &str = r#"{ "LifecyclePolicies": "{LifecyclePolicies}" }"#;
 const BACKUP: &str = r#"{ "BackupPolicy": "{BackupPolicy}" }"#;
 const GROUPS: &str = r#"{ "SecurityGroups": "{SecurityGroups}" }"#;
+
+/// The directory of its file system that an access point shows.
+pub(crate) fn root_of_access_point(state: &State, scope: &Scope, id: &str) -> Option<String> {
+    let records = Records { service: &SERVICE, state, scope, now: state.now(), bits: 0 };
+    let found = records.get(&(records.prefix(records.kind(ACCESS_POINT)) + &last(id)))?;
+    Some(text(&found.members, "RootDirectory.Path").to_owned())
+}
 
 /// What an ARN ends with.
 fn last(name: &str) -> String {

@@ -1,14 +1,17 @@
 //! Services of which Drydock only remembers resources, so that whole stacks apply: what is created is given back exactly, changed and
-//! deleted, and nothing else comes of it. Each service is a table ([`declaration`]) beside this file.
+//! deleted, and nothing else comes of it. Each service is a table ([`declaration`]) beside this file. A few kinds act, and are here
+//! because they, too, have many members that are only given back.
 //!
 //! There are no types for their requests. Two rpcs carry the operation's name with the JSON document that every protocol is turned
 //! into, and a write is in the log as it came. Members are held to AWS's model before that, by whoever knows the wire.
 
 mod application_autoscaling;
+pub(super) mod autoscaling;
 mod changes;
 mod cloudwatch;
 mod declaration;
 mod dynamodb;
+pub(crate) mod ec2;
 mod ecr;
 mod efs;
 mod events;
@@ -29,7 +32,9 @@ use drydock_model::arn::Scope;
 use drydock_model::error::{EcsError, ExceptionName};
 use drydock_proto::recorded::{Answer, ReadResourceRequest, WriteResourceRequest};
 use drydock_proto::state::RecordedResource;
-use records::Records;
+pub use ec2::public_parameter;
+pub(crate) use efs::root_of_access_point;
+pub(super) use records::Records;
 use serde_json::Value;
 use template::Members;
 
@@ -40,7 +45,9 @@ use crate::tables::State;
 drydock_proto::recorded_operations! { answers! }
 
 /// All of them.
-const SERVICES: [&Service; 13] = [
+const SERVICES: [&Service; 15] = [
+    &ec2::SERVICE,
+    &autoscaling::SERVICE,
     &application_autoscaling::SERVICE,
     &servicediscovery::SERVICE,
     &cloudwatch::SERVICE,
@@ -86,13 +93,19 @@ fn write_resource(apply: &mut Apply<'_>, request: &WriteResourceRequest) -> Resu
     let (bits, scope) = (apply.ids.bits(), apply.scope);
     let records = Records { service, state: apply.state, scope, now: apply.now, bits };
     let (changes, answer) = changes::decide(records, operation, &given)?;
+    make(apply, changes);
+    Ok(answered(answer))
+}
+
+/// Carries out what is decided.
+pub(super) fn make(apply: &mut Apply<'_>, changes: Vec<Change>) {
     for change in changes {
         match change {
-            Change::Put(name, row) => apply.put_document(scope, &name, &row),
-            Change::Remove(name) => apply.remove_document::<RecordedResource>(scope, &name),
+            Change::Put(name, row) => apply.put_document(apply.scope, &name, &row),
+            Change::Remove(name) => apply.remove_document::<RecordedResource>(apply.scope, &name),
+            Change::Ec2Tags(id, tags) => super::ec2::tags::keep_tags(apply, &id, &tags),
         }
     }
-    Ok(answered(answer))
 }
 
 fn read_resource(query: &Query<'_>, request: &ReadResourceRequest) -> Result<Answer, EcsError> {
@@ -137,6 +150,13 @@ pub(crate) fn records_of_registry(state: &State, scope: &Scope, arn: &str) -> Op
     let all = found.members.get("DnsConfig").and_then(|config| config.get("DnsRecords")?.as_array());
     let kinds = all.into_iter().flatten().filter_map(|record| record.get("Type")?.as_str().map(str::to_owned));
     Some(kinds.collect())
+}
+
+/// Whether Cloud Map has a namespace of this name or ARN.
+pub(crate) fn is_namespace(state: &State, scope: &Scope, name: &str) -> bool {
+    let records = Records { service: &servicediscovery::SERVICE, state, scope, now: state.now(), bits: 0 };
+    let all = records.all(records.kind("namespace"));
+    all.iter().any(|one| ["Name", "Arn"].iter().any(|member| template::text(&one.members, member) == name))
 }
 
 /// A service, for documentation.

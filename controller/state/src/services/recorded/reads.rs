@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::changes::tagged;
 use super::declaration::{Answered, By, Does, Kind, Operation};
 use super::records::{Record, Records};
-use super::template::{Members, at};
+use super::template::{Members, at, texts};
 
 /// Resources of a page where nothing is said, and at most.
 const PAGE_MAX: usize = 100;
@@ -67,15 +67,6 @@ fn list(records: &Records<'_>, kind: &Kind, operation: &Operation, given: &Membe
     Ok(answer)
 }
 
-/// A text or a list of them.
-fn texts(value: Option<&Value>) -> Vec<&str> {
-    match value {
-        Some(Value::Array(all)) => all.iter().filter_map(Value::as_str).collect(),
-        Some(Value::String(one)) => vec![one],
-        _ => Vec::new(),
-    }
-}
-
 fn narrow(
     records: &Records<'_>,
     kind: &Kind,
@@ -129,7 +120,7 @@ fn narrow(
 }
 
 /// The part that is asked for, and where the next one begins.
-fn page(
+pub(super) fn page(
     records: &Records<'_>,
     kind: &Kind,
     given: &Members,

@@ -88,6 +88,30 @@ pub(crate) fn at<'a>(members: &'a Members, path: &str) -> Option<&'a Value> {
     }
 }
 
+/// A member's text; empty where it has none.
+pub(crate) fn text<'a>(members: &'a Members, path: &str) -> &'a str {
+    at(members, path).and_then(Value::as_str).unwrap_or_default()
+}
+
+/// A member's whole number; 0 where it has none.
+pub(crate) fn number(members: &Members, path: &str) -> u64 {
+    at(members, path).and_then(Value::as_u64).unwrap_or_default()
+}
+
+/// The structures of a list.
+pub(crate) fn items<'a>(members: &'a Members, list: &str) -> impl Iterator<Item = &'a Members> + use<'a> {
+    members.get(list).and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_object)
+}
+
+/// A text or a list of them.
+pub(crate) fn texts(value: Option<&Value>) -> Vec<&str> {
+    match value {
+        Some(Value::Array(all)) => all.iter().filter_map(Value::as_str).collect(),
+        Some(Value::String(one)) => vec![one],
+        _ => Vec::new(),
+    }
+}
+
 /// A time as documents have it. (Text is read because nothing here reckons with floats.)
 pub(crate) fn seconds(millis: Millis) -> Option<Value> {
     let text = format!("{}.{:03}", millis / 1_000, millis % 1_000);

@@ -1,0 +1,135 @@
+//! The machines of Auto Scaling groups, an agent each. The cluster says which there should be; this starts and ends them, and tells it.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::time::Duration;
+
+use bollard::Docker;
+use drydock_node_agent::leftovers;
+use drydock_proto::machines::machines_client::MachinesClient;
+use drydock_proto::machines::{ListMachinesRequest, Machine, ReportMachinesRequest};
+use serde_json::json;
+use tonic::transport::Channel;
+
+use super::children::Children;
+use super::console::Console;
+use crate::client::{Client, Kind};
+use crate::failure::Failure;
+
+/// Agents of all groups. Further machines stay Pending.
+const AGENTS_MAX: usize = 64;
+/// For which the controllers are waited for: the next look asks again.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+type Api = MachinesClient<Channel>;
+
+/// What is remembered between two looks.
+#[derive(Debug)]
+pub struct Machines {
+    /// Those that have a folder: started in this run, or left by an earlier one.
+    known: BTreeSet<String>,
+    /// The last trouble that was told; it is told once.
+    told: String,
+}
+
+impl Machines {
+    /// With what earlier runs have left.
+    #[must_use]
+    pub fn of(children: &Children) -> Self {
+        let entries = std::fs::read_dir(children.folder()).into_iter().flatten().flatten();
+        let names =
+            entries.filter(|entry| entry.path().is_dir()).filter_map(|entry| entry.file_name().into_string().ok());
+        Self { known: names.filter(|name| is_id(name)).collect(), told: String::new() }
+    }
+
+    /// One look. What fails is tried again by the next.
+    pub async fn look(&mut self, children: &mut Children, client: &Client, docker: Option<&Docker>, console: &Console) {
+        let client = client.patient(PATIENCE);
+        let list = async |mut api: Api, request| api.list_machines(request).await;
+        let Ok(listed) = client.machines(Kind::Read, ListMachinesRequest {}, list).await else { return };
+        let mut report = ReportMachinesRequest::default();
+        for machine in &listed.machines {
+            match self.start(children, machine, console) {
+                Ok(()) if machine.is_pending => report.started.push(machine.instance_id.clone()),
+                Err(failure) if failure.to_string() != self.told => {
+                    self.told = failure.to_string();
+                    console.line(&format!(
+                        "{} of the Auto Scaling group {} isn't started: {failure}",
+                        machine.instance_id, machine.group
+                    ));
+                }
+                _ => {}
+            }
+        }
+        let is_wanted = |id: &str| listed.machines.iter().any(|one| one.instance_id == id && !one.cluster.is_empty());
+        for id in self.known.iter().filter(|id| !is_wanted(id)) {
+            match children.machines.get(id) {
+                Some(agent) if !agent.has_ended() => agent.ask_to_end(),
+                _ => report.ended.push(id.clone()),
+            }
+        }
+        if !listed.wants_report && report == ReportMachinesRequest::default() {
+            return;
+        }
+        let tell = async |mut api: Api, request| api.report_machines(request).await;
+        // Its folder goes last: until then another run would report it again.
+        if client.machines(Kind::Once, report.clone(), tell).await.is_ok() {
+            for id in report.ended {
+                forget(children.folder(), &id, docker).await;
+                children.machines.remove(&id);
+                self.known.remove(&id);
+                console.line(&format!("{id} has left its cluster"));
+            }
+        }
+    }
+
+    /// Starts a machine's agent, unless it runs or has no cluster to join yet.
+    fn start(&mut self, children: &mut Children, machine: &Machine, console: &Console) -> Result<(), Failure> {
+        let id = &machine.instance_id;
+        if machine.cluster.is_empty() || children.machines.contains_key(id) {
+            return Ok(());
+        }
+        if children.machines.len() >= AGENTS_MAX {
+            return Err(Failure::Other(format!("all groups together can have {AGENTS_MAX} agents")));
+        }
+        let mut config = children.agent_config(id, &machine.availability_zone);
+        for (name, value) in [
+            ("cluster", json!(machine.cluster)),
+            ("serves", json!("ec2")),
+            ("ec2_instance_id", json!(id)),
+            ("instance_type", json!(machine.instance_type)),
+            ("cpu", json!(machine.cpu)),
+            ("memory_mib", json!(machine.memory_mib)),
+        ] {
+            config[name] = value;
+        }
+        for (name, value) in &machine.attributes {
+            config["attributes"][name] = json!(value);
+        }
+        let agent = children.start_agent_with(id, &config)?;
+        children.machines.insert(id.clone(), agent);
+        self.known.insert(id.clone());
+        console
+            .line(&format!("{id} of the Auto Scaling group {} joins the cluster {}", machine.group, machine.cluster));
+        Ok(())
+    }
+}
+
+/// Whether a name is that of an EC2 instance.
+fn is_id(name: &str) -> bool {
+    name.strip_prefix("i-")
+        .is_some_and(|digits| digits.len() == 17 && digits.bytes().all(|digit| digit.is_ascii_hexdigit()))
+}
+
+/// Removes all that a machine had. What can't be removed is in nobody's way.
+async fn forget(data: &Path, id: &str, docker: Option<&Docker>) {
+    let folder = data.join(id);
+    if let Some(docker) = docker {
+        // An agent that was killed has left them.
+        let _ = leftovers::remove_containers(docker, std::slice::from_ref(&folder)).await;
+    }
+    let _ = std::fs::remove_dir_all(folder);
+    for file in [data.join(format!("{id}.json")), data.join("logs").join(format!("{id}.log"))] {
+        let _ = std::fs::remove_file(file);
+    }
+}

@@ -1,0 +1,127 @@
+//! Between Auto Scaling groups, ECS and whoever starts machines: which there should be, and what their container instances feel of it.
+
+use std::sync::Arc;
+
+use drydock_model::error::EcsError;
+use drydock_model::ids;
+use drydock_model::status::InstanceStatus;
+use drydock_proto::ecs::DeregisterContainerInstanceRequest;
+use drydock_proto::machines::{
+    ListMachinesRequest, ListMachinesResponse, Machine, ReportMachinesRequest, ReportMachinesResponse,
+};
+use prost::Message as _;
+
+use super::recorded::autoscaling::fleet::{Group, Phase, cluster_of, instance_of};
+use super::recorded::autoscaling::{launch, records};
+use super::recorded::{Records, make};
+use crate::apply::{Apply, Fail};
+use crate::key::ScalingKey;
+use crate::query::Query;
+use crate::row::{InstanceInfo, InstanceRow};
+use crate::tables::State;
+
+drydock_proto::machines_operations! { answers! }
+
+/// The container instances of a group that aren't as it has them, as they should be: of its capacity provider, and draining with
+/// their machines.
+fn behind(records: &Records<'_>, group: &Group) -> Vec<InstanceRow> {
+    let provider = group.provider(records).map(|row| Arc::clone(&row.key.name));
+    let changed = group.fleet.machines.iter().filter_map(|machine| {
+        let row = instance_of(records, machine)?;
+        let status = if machine.phase == Phase::Draining { InstanceStatus::Draining } else { row.status };
+        (status != row.status || row.info.capacity_provider != provider).then(|| {
+            let info = InstanceInfo { capacity_provider: provider.clone(), ..(*row.info).clone() };
+            InstanceRow { status, info: Arc::new(info), ..(**row).clone() }
+        })
+    });
+    changed.collect()
+}
+
+fn list_machines(query: &Query<'_>, _: &ListMachinesRequest) -> Result<ListMachinesResponse, EcsError> {
+    let records = records(query.state, query.scope, query.now, 0);
+    let mut answer = ListMachinesResponse::default();
+    for group in Group::all(&records) {
+        let mut settled = group.clone();
+        settled.settle(&records);
+        answer.wants_report |= settled != group || !behind(&records, &group).is_empty();
+        for machine in &group.fleet.machines {
+            let Some(agent) = &machine.launch.agent else { continue };
+            let (vcpus, memory_mib) = launch::size(&machine.launch.instance_type);
+            answer.machines.push(Machine {
+                instance_id: machine.id.clone(),
+                group: group.name().to_owned(),
+                availability_zone: machine.zone.clone(),
+                instance_type: machine.launch.instance_type.clone(),
+                cpu: vcpus * 1_024,
+                memory_mib,
+                cluster: cluster_of(&records, machine).map(|row| row.name.to_string()).unwrap_or_default(),
+                attributes: agent.attributes.clone(),
+                is_pending: machine.phase == Phase::Pending,
+            });
+        }
+    }
+    Ok(answer)
+}
+
+fn report_machines(apply: &mut Apply<'_>, request: &ReportMachinesRequest) -> Result<ReportMachinesResponse, EcsError> {
+    let (bits, mut changes) = (apply.ids.bits(), Vec::new());
+    for (at, known) in (0_u32..).zip(Group::all(&records(apply.state, apply.scope, apply.now, 0))) {
+        let records = records(apply.state, apply.scope, apply.now, ids::hash(bits, at));
+        let mut group = known.clone();
+        group.start(&request.started, apply.now);
+        group.settle(&records);
+        if group != known {
+            changes.push(group.put(&records)?);
+        }
+    }
+    make(apply, changes);
+    Ok(ReportMachinesResponse {})
+}
+
+/// After a report: container instances follow their machines. It is a step of its own because it can halt, and never refuses.
+pub(super) fn tell_ecs(apply: &mut Apply<'_>, request: &[u8]) -> Result<(), Fail> {
+    let ended = ReportMachinesRequest::decode(request).unwrap_or_default().ended;
+    let records = records(apply.state, apply.scope, apply.now, 0);
+    let changed: Vec<InstanceRow> = Group::all(&records).iter().flat_map(|group| behind(&records, group)).collect();
+    for row in changed {
+        apply.follow_machine(row)?;
+    }
+    let state = &*apply.state;
+    let clusters = state.scope_id(apply.scope).into_iter().flat_map(|scope| state.clusters(scope, None));
+    let all = clusters
+        .filter(|_| !ended.is_empty())
+        .flat_map(|cluster| state.instances(cluster.id).map(move |row| (cluster, row)));
+    let is_gone = |row: &InstanceRow| ended.iter().any(|id| row.info.ec2_instance_id.as_deref() == Some(id));
+    let gone = all.filter(|(_, row)| row.status != InstanceStatus::Inactive && is_gone(row));
+    let gone = gone.map(|(cluster, row)| DeregisterContainerInstanceRequest {
+        cluster: Some(cluster.name.to_string()),
+        container_instance: Some(row.key.to_string()),
+        force: Some(true),
+    });
+    for request in gone.collect::<Vec<_>>() {
+        if let Err(Fail::Halt(halt)) = apply.deregister_instance(&request) {
+            return Err(halt.into());
+        }
+    }
+    Ok(())
+}
+
+impl Apply<'_> {
+    /// The capacity provider of the group that has a machine: its agent doesn't know it.
+    pub(crate) fn provider_of_machine(&self, id: &str) -> Option<Arc<str>> {
+        let records = records(self.state, self.scope, self.now, 0);
+        let groups = if id.is_empty() { Vec::new() } else { Group::all(&records) };
+        let group = groups.into_iter().find(|group| group.fleet.machines.iter().any(|machine| machine.id == id))?;
+        group.provider(&records).map(|row| Arc::clone(&row.key.name))
+    }
+}
+
+impl State {
+    /// The fewest instances that the Auto Scaling group of a capacity provider may have; 0 where it isn't one that was made here.
+    #[must_use]
+    pub fn least_instances(&self, key: &ScalingKey, group: &str) -> u32 {
+        let Some(scope) = self.cluster(key.cluster).and_then(|cluster| self.scope(cluster.scope)) else { return 0 };
+        let found = Group::all(&records(self, scope, self.now(), 0)).into_iter().find(|one| one.is_called(group));
+        found.map_or(0, |found| u32::try_from(found.least()).unwrap_or(u32::MAX))
+    }
+}

@@ -1,0 +1,66 @@
+//! What EC2 has beside its network: launch templates and images, with the network's tags and filters.
+#![allow(clippy::unwrap_used)]
+
+use drydock_state::services::recorded::public_parameter;
+use serde_json::{Value, json};
+
+use crate::common::{World, scope};
+use crate::ec2_network::{self, by};
+use crate::recorded::{done, refused};
+
+#[test]
+fn a_launch_template_has_versions_and_the_tags_of_ec2() {
+    let w = &mut World::default();
+    let data = json!({ "ImageId": "ami-1", "InstanceType": "t3.small" });
+    let tags = json!([{ "ResourceType": "launch-template", "Tags": [{ "Key": "a", "Value": "1" }] }]);
+    let mut request = json!({ "LaunchTemplateName": "web", "LaunchTemplateData": data, "TagSpecifications": tags, "ClientToken": "t" });
+    let id = done(w, "ec2:CreateLaunchTemplate", request.clone())["LaunchTemplate"]["LaunchTemplateId"].take();
+    assert_eq!(done(w, "ec2:CreateLaunchTemplate", request.clone())["LaunchTemplate"]["LaunchTemplateId"], id);
+    request["ClientToken"] = json!("another");
+    refused(w, "ec2:CreateLaunchTemplate", request, "InvalidLaunchTemplateName.AlreadyExistsException");
+
+    let next = json!({ "LaunchTemplateId": id, "SourceVersion": "1", "LaunchTemplateData": { "ImageId": "ami-2" } });
+    done(w, "ec2:CreateLaunchTemplateVersion", next);
+    let version = |w: &mut World, which: &str| -> Value {
+        let asked = json!({ "LaunchTemplateName": "web", "Versions": [which] });
+        done(w, "ec2:DescribeLaunchTemplateVersions", asked)["LaunchTemplateVersions"][0]["LaunchTemplateData"].take()
+    };
+    assert_eq!(version(w, "$Default"), data);
+    assert_eq!(version(w, "$Latest"), json!({ "ImageId": "ami-2", "InstanceType": "t3.small" }));
+    done(w, "ec2:ModifyLaunchTemplate", json!({ "LaunchTemplateId": id, "DefaultVersion": "2" }));
+    assert_eq!(version(w, "$Default")["ImageId"], "ami-2");
+
+    ec2_network::done(w, "CreateTags", json!({ "Resources": [id], "Tags": [{ "Key": "b", "Value": "2" }] }));
+    let found = done(w, "ec2:DescribeLaunchTemplates", by("tag:b", "2"))["LaunchTemplates"][0]["Tags"].take();
+    assert_eq!(found, json!([{ "Key": "a", "Value": "1" }, { "Key": "b", "Value": "2" }]));
+    refused(w, "ec2:DescribeLaunchTemplates", by("colour", "x"), "InvalidParameterValue");
+
+    done(w, "ec2:DeleteLaunchTemplate", json!({ "LaunchTemplateName": "web" }));
+    refused(w, "ec2:DescribeLaunchTemplates", json!({ "LaunchTemplateIds": [id] }), "InvalidLaunchTemplateId.NotFound");
+    assert_eq!(ec2_network::done(w, "DescribeTags", json!({}))["Tags"], json!([]));
+}
+
+#[test]
+fn public_parameters_name_the_images_that_are_described() {
+    let w = &mut World::default();
+    let path = "/aws/service/ecs/optimized-ami/amazon-linux-2023/arm64/recommended";
+    let id = public_parameter(&scope(), &format!("{path}/image_id")).unwrap();
+    let whole: Value = serde_json::from_str(&public_parameter(&scope(), path).unwrap()).unwrap();
+    let found = done(w, "ec2:DescribeImages", by("name", "al2023-ami-ecs-hvm-*-arm64"))["Images"].take();
+    assert_eq!((&whole["image_id"], &found[0]["ImageId"], &found[1]), (&json!(id), &json!(id), &Value::Null));
+    assert_eq!(public_parameter(&scope(), &format!("{path}/colour")), None);
+    assert_eq!(done(w, "ec2:DescribeImages", json!({ "Owners": ["self"] }))["Images"], json!([]));
+}
+
+#[test]
+fn a_vpc_shows_its_dhcp_options_which_it_holds() {
+    let (mut world, vpc) = ec2_network::world();
+    let w = &mut world;
+    let options = json!({ "DhcpConfigurations": [{ "Key": "domain-name", "Values": ["shop"] }] });
+    let id = done(w, "ec2:CreateDhcpOptions", options)["DhcpOptions"]["DhcpOptionsId"].take();
+    done(w, "ec2:AssociateDhcpOptions", json!({ "DhcpOptionsId": id, "VpcId": vpc }));
+    assert_eq!(ec2_network::done(w, "DescribeVpcs", json!({ "VpcIds": [vpc] }))["Vpcs"][0]["DhcpOptionsId"], id);
+    refused(w, "ec2:DeleteDhcpOptions", json!({ "DhcpOptionsId": id }), "DependencyViolation");
+    done(w, "ec2:AssociateDhcpOptions", json!({ "DhcpOptionsId": "default", "VpcId": vpc }));
+    done(w, "ec2:DeleteDhcpOptions", json!({ "DhcpOptionsId": id }));
+}
