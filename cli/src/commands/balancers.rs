@@ -4,6 +4,7 @@ use drydock_proto::elasticloadbalancingv2::{
     Action, ActionTypeEnum, DescribeListenersInput, DescribeLoadBalancersInput, DescribeRulesInput,
     DescribeTargetGroupsInput, ForwardActionConfig, Listener, LoadBalancer, Rule, Tag, TargetGroup, TargetGroupTuple,
 };
+use drydock_words::address::name_in;
 
 use super::Context;
 use crate::client::{ElbApi, Kind};
@@ -141,11 +142,6 @@ pub async fn forward(context: &Context, groups: &[String]) -> Result<Action, Fai
         forward_config: Some(ForwardActionConfig { target_groups, ..Default::default() }),
         ..Default::default()
     })
-}
-
-/// `targetgroup/web/6d0ecf831eec9f09` is `web`.
-pub fn name_in(arn: &str) -> &str {
-    arn.rsplit('/').nth(1).unwrap_or(arn)
 }
 
 /// What actions do, in a few words: `web`, `blue 90, green 10`, `redirects to https`.

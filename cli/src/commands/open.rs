@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 use drydock_proto::control::{DescribeEdgesRequest, ListenerPlace};
 use drydock_proto::ecs::DescribeServicesRequest;
-use drydock_proto::elasticloadbalancingv2::{Listener, LoadBalancer, ProtocolEnum, Rule};
+use drydock_words::address::{leads_to, target_groups, url};
 
 use super::{Context, balancers};
 use crate::client::{ControlApi, EcsApi, Kind};
@@ -45,12 +45,7 @@ pub async fn address(context: &Context, service: &str) -> Result<String, Failure
     let call = async |mut ecs: EcsApi, request| ecs.describe_services(request).await;
     let answer = context.client.ecs(Kind::Read, request, call).await?;
     context.none_failed(&answer.failures)?;
-    let balancers = answer.services.into_iter().flat_map(|service| service.load_balancers);
-    let mut groups: Vec<String> = Vec::new();
-    for balancer in balancers {
-        let other = balancer.advanced_configuration.and_then(|advanced| advanced.alternate_target_group_arn);
-        groups.extend(balancer.target_group_arn.into_iter().chain(other));
-    }
+    let groups: Vec<String> = answer.services.iter().flat_map(target_groups).collect();
     if groups.is_empty() {
         return Err(Failure::Partly(format!(
             "{service} has no load balancer: name a target group in its loadBalancers"
@@ -71,60 +66,4 @@ pub async fn address(context: &Context, service: &str) -> Result<String, Failure
         }
     }
     Err(Failure::Partly(format!("no listener leads to {service}")))
-}
-
-fn leads_to(rule: &Rule, group: &str) -> bool {
-    let forwards = rule.actions.iter().filter_map(|action| action.forward_config.as_ref());
-    forwards.flat_map(|forward| &forward.target_groups).any(|one| one.target_group_arn() == group && one.weight() > 0)
-}
-
-/// Where the listener answers, with the path that the rule is for up to its first wildcard.
-fn url(owner: &LoadBalancer, listener: &Listener, rule: &Rule, places: &[ListenerPlace]) -> String {
-    let (scheme, usual) = match listener.protocol() {
-        ProtocolEnum::Http => ("http", 80),
-        ProtocolEnum::Https => ("https", 443),
-        _ => ("tcp", 0),
-    };
-    let place = places.iter().find(|place| place.listener_arn == listener.listener_arn() && !place.address.is_empty());
-    let port =
-        place.and_then(|place| place.address.rsplit_once(':')?.1.parse().ok()).unwrap_or_else(|| listener.port());
-    let port = if port == usual { String::new() } else { format!(":{port}") };
-    let paths = rule.conditions.iter().filter(|condition| condition.field() == "path-pattern");
-    let path = paths.flat_map(|condition| &condition.values).next().map(String::as_str).unwrap_or_default();
-    let path = path.split(['*', '?']).next().unwrap_or_default();
-    format!("{scheme}://{}{port}{path}", owner.dns_name())
-}
-
-#[cfg(test)]
-mod tests {
-    use drydock_proto::control::ListenerPlace;
-    use drydock_proto::elasticloadbalancingv2::{Listener, LoadBalancer, ProtocolEnum, Rule, RuleCondition};
-
-    use super::url;
-
-    #[test]
-    fn an_address_is_as_people_type_it() {
-        let owner = LoadBalancer { dns_name: Some("127.31.0.1".to_owned()), ..Default::default() };
-        for (port, place, pattern, expected) in [
-            (80, "127.31.0.1:80", None, "http://127.31.0.1"),
-            (80, "127.31.0.1:8080", None, "http://127.31.0.1:8080"),
-            (81, "", Some("/api/*"), "http://127.31.0.1:81/api/"),
-        ] {
-            let listener = Listener {
-                listener_arn: Some("l".to_owned()),
-                port: Some(port),
-                protocol: Some(ProtocolEnum::Http.into()),
-                ..Default::default()
-            };
-            let condition = |pattern: &str| RuleCondition {
-                field: Some("path-pattern".to_owned()),
-                values: vec![pattern.to_owned()],
-                ..Default::default()
-            };
-            let rule = Rule { conditions: pattern.map(condition).into_iter().collect(), ..Default::default() };
-            let places =
-                [ListenerPlace { listener_arn: "l".to_owned(), address: place.to_owned(), reason: String::new() }];
-            assert_eq!(url(&owner, &listener, &rule, &places), expected);
-        }
-    }
 }

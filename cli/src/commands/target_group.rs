@@ -8,6 +8,7 @@ use drydock_proto::elasticloadbalancingv2::{
     DescribeTargetHealthInput, ModifyTargetGroupAttributesInput, ProtocolEnum, RegisterTargetsInput, Tag,
     TargetDescription, TargetGroup, TargetGroupAttribute, TargetHealthStateEnum, TargetTypeEnum,
 };
+use drydock_words::address::name_in;
 
 use super::load_balancer::replace;
 use super::{Context, balancers, flags};
@@ -191,7 +192,7 @@ fn table(all: &[TargetGroup]) -> Table {
             spelling::<ProtocolEnum>(one.protocol),
             number(one.port),
             spelling::<TargetTypeEnum>(one.target_type),
-            one.load_balancer_arns.first().map(|arn| balancers::name_in(arn)).unwrap_or_default().to_owned(),
+            one.load_balancer_arns.first().map(|arn| name_in(arn)).unwrap_or_default().to_owned(),
         ]);
     }
     table

@@ -166,6 +166,12 @@ fn blamed<'a>(reason: &str, containers: &'a [Container]) -> Option<&'a Container
     }
 }
 
+/// Whether ECS's reason says that a task failed its health checks: those of a container, or of a target group.
+#[must_use]
+pub fn failed_checks(reason: &str) -> bool {
+    reason == FAILED_CHECKS || reason.starts_with(FAILED_TARGET)
+}
+
 /// Why a task stopped in a few words, given ECS's reason: that of the container that is to blame, where ECS names none.
 #[must_use]
 pub fn in_short(reason: &str, containers: &[Container]) -> String {
@@ -199,13 +205,16 @@ pub fn in_short(reason: &str, containers: &[Container]) -> String {
 /// The same of the last task that failed, for whoever still waits.
 #[must_use]
 pub fn failure_line(failure: &TaskFailure, now: Option<&Timestamp>) -> Option<String> {
-    let task = failure.task.as_ref()?;
     let ago = failure.at.as_ref().zip(now).map(|(at, now)| format!(" {} ago", since(at, now)));
-    let mut why = in_short(task.stopped_reason(), &task.containers);
-    if !failure.target_health.is_empty() {
-        why = format!("{why}: {}", failure.target_health);
-    }
-    Some(format!("- The last task failed{}: {why}", ago.unwrap_or_default()))
+    Some(format!("- The last task failed{}: {}", ago.unwrap_or_default(), cause(failure)?))
+}
+
+/// Why it failed in a few words, with what the health check of a target group found.
+#[must_use]
+pub fn cause(failure: &TaskFailure) -> Option<String> {
+    let task = failure.task.as_ref()?;
+    let why = in_short(task.stopped_reason(), &task.containers);
+    Some(if failure.target_health.is_empty() { why } else { format!("{why}: {}", failure.target_health) })
 }
 
 /// What an exit code says by itself.

@@ -3,10 +3,12 @@
 #![forbid(unsafe_code)]
 #![deny(clippy::disallowed_types, clippy::disallowed_methods)]
 
+pub mod address;
 pub mod event;
 pub mod failure;
 pub mod fit;
 pub mod placement;
+pub mod rollback;
 pub mod service;
 pub mod short;
 pub mod task;

@@ -175,7 +175,9 @@ fn service_line(service: &Service) -> String {
     )
 }
 
-fn deployment_lines(answer: &ExplainServiceResponse) -> Vec<String> {
+/// How its deployment stands: a line of what it is, and below that its reason, its circuit breaker and its deadlines.
+#[must_use]
+pub fn deployment_lines(answer: &ExplainServiceResponse) -> Vec<String> {
     let Some(deployment) = &answer.deployment else { return Vec::new() };
     let now = answer.now.as_ref();
     let mut line = format!(

@@ -1,0 +1,87 @@
+//! Where a service answers behind a load balancer, as people type it.
+
+use drydock_proto::control::ListenerPlace;
+use drydock_proto::ecs::Service;
+use drydock_proto::elasticloadbalancingv2::{Listener, LoadBalancer, ProtocolEnum, Rule};
+
+/// ARNs of the target groups that a service's tasks are in, or will be in by a deployment; each once.
+#[must_use]
+pub fn target_groups(service: &Service) -> Vec<String> {
+    let mut groups: Vec<String> = Vec::new();
+    for balancer in service.load_balancers.iter().chain(service.task_sets.iter().flat_map(|set| &set.load_balancers)) {
+        let other = balancer.advanced_configuration.as_ref().and_then(|more| more.alternate_target_group_arn.as_ref());
+        for group in balancer.target_group_arn.iter().chain(other) {
+            if !groups.contains(group) {
+                groups.push(group.clone());
+            }
+        }
+    }
+    groups
+}
+
+/// `targetgroup/web/6d0ecf831eec9f09` is `web`.
+#[must_use]
+pub fn name_in(arn: &str) -> &str {
+    arn.rsplit('/').nth(1).unwrap_or(arn)
+}
+
+/// Whether a rule sends any requests to a target group.
+#[must_use]
+pub fn leads_to(rule: &Rule, group: &str) -> bool {
+    let forwards = rule.actions.iter().filter_map(|action| action.forward_config.as_ref());
+    forwards.flat_map(|forward| &forward.target_groups).any(|one| one.target_group_arn() == group && one.weight() > 0)
+}
+
+/// Where the listener answers, with the path that the rule is for up to its first wildcard.
+#[must_use]
+pub fn url(owner: &LoadBalancer, listener: &Listener, rule: &Rule, places: &[ListenerPlace]) -> String {
+    let (scheme, usual) = match listener.protocol() {
+        ProtocolEnum::Http => ("http", 80),
+        ProtocolEnum::Https => ("https", 443),
+        _ => ("tcp", 0),
+    };
+    let place = places.iter().find(|place| place.listener_arn == listener.listener_arn() && !place.address.is_empty());
+    let port =
+        place.and_then(|place| place.address.rsplit_once(':')?.1.parse().ok()).unwrap_or_else(|| listener.port());
+    let port = if port == usual { String::new() } else { format!(":{port}") };
+    let paths = rule.conditions.iter().filter(|condition| condition.field() == "path-pattern");
+    let path = paths.flat_map(|condition| &condition.values).next().map(String::as_str).unwrap_or_default();
+    // What begins otherwise would become a part of the host.
+    let path = path.split(['*', '?']).next().filter(|path| path.starts_with('/')).unwrap_or_default();
+    format!("{scheme}://{}{port}{path}", owner.dns_name())
+}
+
+#[cfg(test)]
+mod tests {
+    use drydock_proto::control::ListenerPlace;
+    use drydock_proto::elasticloadbalancingv2::{Listener, LoadBalancer, ProtocolEnum, Rule, RuleCondition};
+
+    use super::url;
+
+    #[test]
+    fn an_address_is_as_people_type_it() {
+        let owner = LoadBalancer { dns_name: Some("127.31.0.1".to_owned()), ..Default::default() };
+        for (port, place, pattern, expected) in [
+            (80, "127.31.0.1:80", None, "http://127.31.0.1"),
+            (80, "127.31.0.1:8080", None, "http://127.31.0.1:8080"),
+            (80, "", Some("@other.test/*"), "http://127.31.0.1"),
+            (81, "", Some("/api/*"), "http://127.31.0.1:81/api/"),
+        ] {
+            let listener = Listener {
+                listener_arn: Some("l".to_owned()),
+                port: Some(port),
+                protocol: Some(ProtocolEnum::Http.into()),
+                ..Default::default()
+            };
+            let condition = |pattern: &str| RuleCondition {
+                field: Some("path-pattern".to_owned()),
+                values: vec![pattern.to_owned()],
+                ..Default::default()
+            };
+            let rule = Rule { conditions: pattern.map(condition).into_iter().collect(), ..Default::default() };
+            let places =
+                [ListenerPlace { listener_arn: "l".to_owned(), address: place.to_owned(), reason: String::new() }];
+            assert_eq!(url(&owner, &listener, &rule, &places), expected);
+        }
+    }
+}
