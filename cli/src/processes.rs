@@ -133,6 +133,12 @@ impl AwsFlags {
         }
     }
 
+    /// Whether the port serves the dashboard: a browser can't sign.
+    #[must_use]
+    pub const fn serves_dashboard(&self) -> bool {
+        self.require_signature.is_none()
+    }
+
     /// Whether anything is asked for.
     #[must_use]
     pub fn are_given(&self) -> bool {

@@ -12,7 +12,7 @@
 //! - `explain` tells what the deciders say of a service or a task.
 //! - `parameters` and `secrets` are the edges of their stores; `vault` seals their values, so that none is in the log.
 //! - `certificates` is the cluster's own authority, whose certificates load balancers have.
-//! - `api` is the gRPC edge, `aws` the AWS wire; `server` the ports, `files` how many sockets they may have.
+//! - `api` is the gRPC edge, `aws` the AWS wire and the dashboard; `server` the ports, `files` how many sockets they may have.
 //!
 //! It may touch sockets, the clock, randomness and its data folder; none of what it calls may (ARCHITECTURE §2.1).
 #![forbid(unsafe_code)]

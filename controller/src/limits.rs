@@ -258,6 +258,20 @@ pub const IAM_USER_NAME_CHARS_MAX: usize = 64;
 pub const AWS_SIGNATURE_SKEW_MAX: Duration = Duration::from_secs(5 * 60);
 /// Regions whose token buckets aren't full, with `aws: { throttling: true }`. A request for one more is throttled until one is.
 pub const AWS_THROTTLED_REGIONS_MAX: usize = 1_000;
+/// Open pages of the dashboard that one controller keeps current. One more is told so, and tries again.
+pub const DASHBOARD_STREAMS_MAX: usize = 32;
+/// Least time between two renderings of an open page.
+pub const DASHBOARD_PAUSE_MIN: Duration = Duration::from_millis(500);
+/// After a rendering a page rests for so many times as long as that took: it has a fortieth of a core at most.
+pub const DASHBOARD_REST_FACTOR: u32 = 40;
+/// What a request for log lines counts as there. Its time is mostly spent waiting, so it isn't measured.
+pub const DASHBOARD_LOG_COST: Duration = Duration::from_millis(2);
+/// Bytes a second that an open page is sent. After a larger change the next one waits.
+pub const DASHBOARD_BYTES_A_SECOND: u32 = 16_000;
+/// An open page hears something at least this often while it rests; its script waits five times as long.
+pub const DASHBOARD_BEAT: Duration = Duration::from_secs(2);
+/// A page waits so long for log lines; then it says that they didn't come.
+pub const DASHBOARD_LOG_MAX: Duration = Duration::from_secs(2);
 /// Bytes of one answer: 100 described tasks with all they have are well below.
 pub const API_RESPONSE_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Requests and streams at once on one connection. More wait on the client's side.

@@ -4,6 +4,7 @@
 
 pub mod aws_port;
 pub mod balancer;
+pub mod chromium;
 pub mod client;
 pub mod cluster;
 pub mod console;

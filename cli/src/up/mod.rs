@@ -338,6 +338,9 @@ async fn work(
     let leader = status.controllers.iter().find(|c| c.id == status.leader_id).map_or("", |c| c.name.as_str());
     children.all_are_ready();
     console.text(&children.overview(leader));
+    if let Some(first) = layout.controllers.first().filter(|_| arguments.aws.serves_dashboard()) {
+        console.line(&format!("dashboard: {}/", first.aws_url(layout.listen)));
+    }
     console.line(&format!("ready after {:.1} s", start.elapsed().as_secs_f64()));
     let context =
         Context { client: client.clone(), screen: *screen, cluster: ready::CLUSTER.to_owned(), cluster_is_named: true };

@@ -1,11 +1,12 @@
 //! The AWS wire: ECS, and the services beside it ([`services`]), over HTTP, for the AWS CLI, the SDKs and whatever is made of them,
 //! each in the protocol that it speaks (`drydock_protocols`). A face of the same requests as gRPC: it decodes, hands on to the core,
 //! and words answers and errors as AWS does. It decides nothing. One port serves all services and regions: which are meant is said
-//! by each request ([`address`]). Those for other services go elsewhere ([`elsewhere`]).
+//! by each request ([`address`]). Those for other services go elsewhere ([`elsewhere`]); browsers get the [`dashboard`].
 
 mod address;
 mod beyond;
 mod connections;
+mod dashboard;
 mod destination;
 mod elsewhere;
 mod failure;
@@ -75,6 +76,8 @@ struct Port {
     gate: Arc<Gate>,
     /// Who has the services that aren't here.
     beyond: Option<Arc<OtherCloud>>,
+    /// Open pages of the dashboard.
+    streams: dashboard::Streams,
 }
 
 impl FromRef<Port> for Arc<Core> {
@@ -92,7 +95,8 @@ pub(crate) async fn serve(
     stop: CancellationToken,
 ) {
     let (bounds, held) = (Bounds::of(files::limit()), Arc::clone(&core.held));
-    let port = Port { core: Arc::clone(&core), gate: Arc::new(gate), beyond: beyond.map(Arc::new) };
+    let streams = dashboard::Streams::new(stop.clone());
+    let port = Port { core: Arc::clone(&core), gate: Arc::new(gate), beyond: beyond.map(Arc::new), streams };
     let router = suites::routes()
         .route("/metrics", get(figures))
         .route(session::PATH, get(session::open))
@@ -138,8 +142,11 @@ async fn figures(State(core): State<Arc<Core>>) -> Response {
     }
 }
 
-/// Every other request: one operation.
+/// Every other request: a page of the dashboard, or one operation.
 async fn any(State(port): State<Port>, request: Request) -> Response {
+    if let Some(asked) = dashboard::Asked::of(&request) {
+        return Box::pin(dashboard::answer(&port, asked, request)).await;
+    }
     if port.beyond.is_some() && is_anybody_s(&request) {
         return elsewhere::answer(&port, "", request).await;
     }

@@ -87,10 +87,16 @@ const TABLE: &[Row] = &[
         never: OUTSIDE,
     },
     Row { krate: "drydock-words", ours: &["drydock-proto"], others: Some(&["prost-types"]), never: OUTSIDE },
+    Row {
+        krate: "drydock-dashboard",
+        ours: &["drydock-reconcile", "drydock-words"],
+        others: Some(&["form_urlencoded", "maud", "prost", "prost-types", "serde_json", "shlex"]),
+        never: OUTSIDE,
+    },
     Row { krate: "drydock-consensus", ours: &[], others: None, never: &["bollard", "tonic", "tokio", "clap"] },
     Row {
         krate: "drydock-controller",
-        ours: &["drydock-leader", "drydock-consensus", "drydock-protocols"],
+        ours: &["drydock-leader", "drydock-consensus", "drydock-protocols", "drydock-dashboard"],
         others: None,
         never: &["bollard", "clap"],
     },

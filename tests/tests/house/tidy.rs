@@ -22,6 +22,7 @@ const PURE: &[&str] = &[
     "controller/reconcile",
     "controller/leader",
     "controller/words",
+    "controller/dashboard",
     "node-agent/engine",
     "node-agent/edge/routing",
     "simulator",

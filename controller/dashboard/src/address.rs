@@ -1,0 +1,163 @@
+//! The address of a page: its screen and all its filters. Read from URLs and written into links here, and nowhere else.
+
+use crate::limits::{MINUTES_MAX, VALUE_BYTES_MAX};
+use crate::page::Refusal;
+
+/// The cluster of a service or a task whose address names none.
+pub(crate) const DEFAULT_CLUSTER: &str = "default";
+
+/// A kind of page.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Screen {
+    /// Whether all is well.
+    #[default]
+    Now,
+    /// One service.
+    Service,
+    /// One task.
+    Task,
+    /// The logs of a service.
+    Logs,
+    /// The events of all services.
+    Events,
+    /// The machines.
+    Fleet,
+}
+
+impl Screen {
+    /// All of them.
+    pub const ALL: [Self; 6] = [Self::Now, Self::Service, Self::Task, Self::Logs, Self::Events, Self::Fleet];
+
+    /// Its path: but for the first, one that no AWS service has.
+    #[must_use]
+    pub const fn path(self) -> &'static str {
+        match self {
+            Self::Now => "/",
+            Self::Service => "/_drydock/service",
+            Self::Task => "/_drydock/task",
+            Self::Logs => "/_drydock/logs",
+            Self::Events => "/_drydock/events",
+            Self::Fleet => "/_drydock/fleet",
+        }
+    }
+
+    /// The screen at a path.
+    #[must_use]
+    pub fn at(path: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|screen| screen.path() == path)
+    }
+}
+
+/// A page. What is empty isn't filtered by.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Address {
+    /// Which kind.
+    pub screen: Screen,
+    /// A cluster's name. Empty: `default` for one service or task, else all clusters.
+    pub cluster: String,
+    /// A service's name.
+    pub service: String,
+    /// A task's id.
+    pub task: String,
+    /// A container's name.
+    pub container: String,
+    /// `family:revision`.
+    pub revision: String,
+    /// An Availability Zone.
+    pub zone: String,
+    /// What a log line, an event or a service's name must contain.
+    pub text: String,
+    /// How far events go back.
+    pub minutes: Option<u64>,
+}
+
+impl Address {
+    /// Reads the query of a URL.
+    ///
+    /// # Errors
+    /// A value is too long or isn't one line, or `minutes` is no number within its bounds.
+    pub fn parse(screen: Screen, query: &str) -> Result<Self, Refusal> {
+        let mut address = Self::of(screen);
+        for (name, value) in fields(query.as_bytes())? {
+            match name.as_str() {
+                "cluster" => address.cluster = value,
+                "service" => address.service = value,
+                "task" => address.task = value,
+                "container" => address.container = value,
+                "revision" => address.revision = value,
+                "zone" => address.zone = value,
+                "text" => address.text = value,
+                "minutes" if !value.is_empty() => {
+                    let minutes = value.parse::<u64>().ok().filter(|minutes| (1..=MINUTES_MAX).contains(minutes));
+                    let wrong = || Refusal::bad(format!("minutes must be a number from 1 to {MINUTES_MAX}."));
+                    address.minutes = Some(minutes.ok_or_else(wrong)?);
+                }
+                // Chats and mail programs add their own.
+                _ => {}
+            }
+        }
+        Ok(address)
+    }
+
+    /// A screen without filters.
+    #[must_use]
+    pub fn of(screen: Screen) -> Self {
+        Self { screen, ..Self::default() }
+    }
+
+    /// A screen about a service.
+    pub(crate) fn of_service(screen: Screen, cluster: &str, service: &str) -> Self {
+        Self { cluster: said(cluster), service: service.to_owned(), ..Self::of(screen) }
+    }
+
+    /// The page of the task with this ARN.
+    pub(crate) fn of_task(arn: &str) -> Self {
+        let task = drydock_words::short::name_of(arn).to_owned();
+        Self { cluster: said(cluster_in(arn)), task, ..Self::of(Screen::Task) }
+    }
+
+    /// The cluster of its one service or task.
+    pub(crate) fn one_cluster(&self) -> &str {
+        if self.cluster.is_empty() { DEFAULT_CLUSTER } else { &self.cluster }
+    }
+
+    /// Its path and query, in ASCII.
+    #[must_use]
+    pub fn href(&self) -> String {
+        let minutes = self.minutes.map(|minutes| minutes.to_string()).unwrap_or_default();
+        let pairs = [
+            ("cluster", &self.cluster),
+            ("service", &self.service),
+            ("task", &self.task),
+            ("container", &self.container),
+            ("revision", &self.revision),
+            ("zone", &self.zone),
+            ("text", &self.text),
+            ("minutes", &minutes),
+        ];
+        let said = pairs.into_iter().filter(|(_, value)| !value.is_empty());
+        let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(said).finish();
+        format!("{}{}{query}", self.screen.path(), if query.is_empty() { "" } else { "?" })
+    }
+}
+
+fn said(cluster: &str) -> String {
+    if cluster == DEFAULT_CLUSTER { String::new() } else { cluster.to_owned() }
+}
+
+/// The cluster in the ARN of a task or a service.
+pub(crate) fn cluster_in(arn: &str) -> &str {
+    arn.split('/').nth(1).unwrap_or(DEFAULT_CLUSTER)
+}
+
+/// Names and values of a query or a form.
+pub(crate) fn fields(encoded: &[u8]) -> Result<Vec<(String, String)>, Refusal> {
+    let checked = |(name, value): (String, String)| {
+        // Values are repeated in commands that people paste into a terminal.
+        if value.len() > VALUE_BYTES_MAX || value.contains(char::is_control) {
+            return Err(Refusal::bad(format!("A value must be one line of at most {VALUE_BYTES_MAX} bytes.")));
+        }
+        Ok((name, value))
+    };
+    form_urlencoded::parse(encoded).into_owned().map(checked).collect()
+}

@@ -1,0 +1,80 @@
+//! What *Fleet* shows.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use drydock_model::resources::Available;
+use drydock_model::status::InstanceStatus;
+use drydock_state::row::{ClusterRow, InstanceRow};
+
+use super::Sight;
+use crate::address::Address;
+use crate::limits::{MACHINES_MAX, UNPLACED_MAX, ZONES_MAX};
+use crate::page::Refusal;
+use crate::screens::fleet::{Fleet, Machine, Room, Zone};
+
+type Instance<'a> = (&'a Arc<ClusterRow>, &'a Arc<InstanceRow>);
+
+pub(super) fn fleet(sight: &Sight<'_>, address: &Address) -> Result<Fleet, Refusal> {
+    let (state, clusters) = (sight.state, sight.clusters(address)?);
+    let mut zones: BTreeMap<&str, Vec<Instance<'_>>> = BTreeMap::new();
+    for cluster in &clusters {
+        for row in state.instances(cluster.id).filter(|row| row.status != InstanceStatus::Inactive) {
+            zones.entry(row.availability_zone().map_or("", |zone| zone)).or_default().push((*cluster, row));
+        }
+    }
+    let zone_names = zones.keys().filter(|name| !name.is_empty()).map(|name| (*name).to_owned()).collect();
+    zones.retain(|name, _| address.zone.is_empty() || *name == address.zone);
+    let machines = zones.values().map(Vec::len).sum();
+    let each = MACHINES_MAX / zones.len().clamp(1, ZONES_MAX);
+    let waiting = clusters.iter().flat_map(|cluster| state.waiting_tasks(cluster.id).map(move |task| (cluster, task)));
+    let waiting = waiting
+        .take(UNPLACED_MAX)
+        .filter_map(|(cluster, task)| sight.explains.of_task(&cluster.name, &format!("{:032x}", task.key.id)).ok());
+    Ok(Fleet {
+        clusters: sight.cluster_names(),
+        zone_names,
+        zones: zones.into_iter().take(ZONES_MAX).map(|(name, rows)| zone(sight, name, rows, each)).collect(),
+        machines,
+        services: sight.explained(&sight.services(&clusters), &BTreeSet::new()).0,
+        waiting: waiting.collect(),
+    })
+}
+
+fn zone(sight: &Sight<'_>, name: &str, mut rows: Vec<Instance<'_>>, shown: usize) -> Zone {
+    let (all_machines, cpu, memory) = (rows.len(), room(&rows, |of| of.cpu), room(&rows, |of| of.memory_mib));
+    rows.sort_by_key(|(_, row)| (row.takes_tasks(), row.remaining.cpu));
+    rows.truncate(shown);
+    // They keep their places while tasks come and go.
+    rows.sort_by_key(|(_, row)| row.key);
+    let machines = rows.into_iter().map(|instance| machine(sight, instance)).collect();
+    Zone { name: name.to_owned(), machines, all_machines, cpu, memory }
+}
+
+fn room(rows: &[Instance<'_>], amount: fn(&Available) -> u32) -> Room {
+    let all: u64 = rows.iter().map(|(_, row)| u64::from(amount(&row.registered))).sum();
+    let left: u64 = rows.iter().map(|(_, row)| u64::from(amount(&row.remaining))).sum();
+    Room { all, reserved: all.saturating_sub(left), used: 0 }
+}
+
+fn machine(sight: &Sight<'_>, instance: Instance<'_>) -> Machine {
+    let (cluster, row) = instance;
+    let mut machine = Machine {
+        id: format!("{:032x}", row.key.id),
+        cluster: cluster.name.to_string(),
+        status: row.status.to_string(),
+        is_connected: row.agent_connected,
+        is_of_fargate: !row.is_container_instance(),
+        tasks: 0,
+        cpu: room(&[instance], |of| of.cpu),
+        memory: room(&[instance], |of| of.memory_mib),
+    };
+    for task in sight.state.live_tasks_on(row.key) {
+        machine.tasks += 1;
+        if task.is_running() {
+            machine.cpu.used += u64::from(task.launch.needs.cpu);
+            machine.memory.used += u64::from(task.launch.needs.memory_mib);
+        }
+    }
+    machine
+}

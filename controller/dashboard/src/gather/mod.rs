@@ -1,0 +1,176 @@
+//! Takes what a screen shows out of a version of the state. Only what is shown is rendered; the rest is counted.
+
+mod events;
+mod fleet;
+mod now;
+mod service;
+mod traffic;
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use drydock_model::arn::Scope;
+use drydock_model::error::EcsError;
+use drydock_model::status::{ClusterStatus, ServiceStatus, StopCode};
+use drydock_proto::control::{ExplainServiceResponse, ExplainTaskResponse};
+use drydock_state::query::Query;
+use drydock_state::row::{ClusterRow, ServiceRow, TaskRow};
+use drydock_state::{Millis, ServiceKey, State};
+use drydock_words::failure::failed_checks;
+
+use crate::address::{Address, Screen};
+use crate::limits::EXPLAINED_MAX;
+use crate::page::{Refusal, View};
+use crate::screens::task::Task;
+
+/// Tells what the deciders say, of the same state and moment.
+pub trait Explains {
+    /// ExplainService.
+    ///
+    /// # Errors
+    /// There is no such service.
+    fn of_service(&self, cluster: &str, service: &str) -> Result<ExplainServiceResponse, EcsError>;
+
+    /// ExplainTask.
+    ///
+    /// # Errors
+    /// There is no such task.
+    fn of_task(&self, cluster: &str, task: &str) -> Result<ExplainTaskResponse, EcsError>;
+}
+
+/// What there is to see.
+#[derive(Clone, Copy)]
+pub struct Sight<'a> {
+    /// A version of the state.
+    pub state: &'a State,
+    /// The region and account that are looked at.
+    pub scope: &'a Scope,
+    /// The moment, no earlier than the state's own.
+    pub now: Millis,
+    /// Says why.
+    pub explains: &'a dyn Explains,
+}
+
+/// What the page at an address shows.
+///
+/// # Errors
+/// The address names something that isn't there.
+pub fn gather(sight: &Sight<'_>, address: &Address) -> Result<View, Refusal> {
+    Ok(match address.screen {
+        Screen::Now => View::Now(Box::new(now::now(sight, address)?)),
+        Screen::Service => View::Service(Box::new(service::service(sight, address)?)),
+        Screen::Task => View::Task(Box::new(task(sight, address)?)),
+        Screen::Logs => View::Logs(Box::new(service::logs(sight, address)?)),
+        Screen::Events => View::Events(Box::new(events::events(sight, address)?)),
+        Screen::Fleet => View::Fleet(Box::new(fleet::fleet(sight, address)?)),
+    })
+}
+
+fn task(sight: &Sight<'_>, address: &Address) -> Result<Task, Refusal> {
+    let cluster = sight.cluster(address.one_cluster())?;
+    let missing = |_| {
+        let (task, cluster) = (&address.task, &cluster.name);
+        Refusal::missing(format!(
+            "There is no task {task} in cluster {cluster}. Stopped tasks are forgotten after a while."
+        ))
+    };
+    let row = sight.query().task(cluster, &address.task).map_err(missing)?;
+    let service = row.service.and_then(|owner| sight.state.service(owner.service));
+    Ok(Task {
+        explained: sight.explains.of_task(&cluster.name, &address.task).map_err(missing)?,
+        service: service.map(|service| service.name.to_string()),
+        has_failed: has_failed(row),
+        tags: row.tags.to_vec(),
+    })
+}
+
+/// Whether a task couldn't be started, ended by itself or failed its health checks. A job that ends with 0 hasn't failed.
+fn has_failed(task: &TaskRow) -> bool {
+    match task.stop_code {
+        Some(StopCode::TaskFailedToStart) => true,
+        Some(StopCode::EssentialContainerExited) => {
+            let has_succeeded = || task.containers.iter().any(|container| container.exit_code == Some(0));
+            // Sidecars are told to stop when the job is done.
+            let has_crashed = || task.containers.iter().any(|one| !matches!(one.exit_code, None | Some(0 | 137 | 143)));
+            task.service.is_some() || has_crashed() || !has_succeeded()
+        }
+        Some(StopCode::ServiceSchedulerInitiated) => task.stopped_reason.as_deref().is_some_and(failed_checks),
+        _ => false,
+    }
+}
+
+type Service<'a> = (&'a Arc<ClusterRow>, &'a Arc<ServiceRow>);
+
+impl<'a> Sight<'a> {
+    const fn query(&self) -> Query<'a> {
+        Query::new(self.state, self.scope)
+    }
+
+    fn cluster(&self, name: &str) -> Result<&'a Arc<ClusterRow>, Refusal> {
+        self.query().cluster(Some(name)).map_err(|_| Refusal::missing(format!("There is no cluster {name}.")))
+    }
+
+    fn all_clusters(&self) -> Vec<&'a Arc<ClusterRow>> {
+        let all = self.state.scope_id(self.scope).into_iter().flat_map(|scope| self.state.clusters(scope, None));
+        all.filter(|cluster| cluster.status == ClusterStatus::Active).collect()
+    }
+
+    fn cluster_names(&self) -> Vec<String> {
+        self.all_clusters().iter().map(|cluster| cluster.name.to_string()).collect()
+    }
+
+    /// The cluster that an address names, or all.
+    fn clusters(&self, address: &Address) -> Result<Vec<&'a Arc<ClusterRow>>, Refusal> {
+        if address.cluster.is_empty() { Ok(self.all_clusters()) } else { Ok(vec![self.cluster(&address.cluster)?]) }
+    }
+
+    /// The service that an address names.
+    pub(crate) fn service(&self, address: &Address) -> Result<Service<'a>, Refusal> {
+        let cluster = self.cluster(address.one_cluster())?;
+        Ok((cluster, self.query().service(cluster, &address.service).map_err(|_| no_service(address))?))
+    }
+
+    /// The ACTIVE services of clusters, by cluster and name.
+    fn services(&self, clusters: &[&'a Arc<ClusterRow>]) -> Vec<Service<'a>> {
+        let of = |cluster: &'a Arc<ClusterRow>| self.state.services(cluster.id, None).map(move |row| (cluster, row));
+        clusters.iter().copied().flat_map(of).filter(|(_, row)| row.status == ServiceStatus::Active).collect()
+    }
+
+    /// How much a service is worth asking about: 0 where it is steady and whole.
+    fn urgency(&self, row: &ServiceRow, failing: &BTreeSet<ServiceKey>) -> u8 {
+        let counts = self.state.service_counts(row.key);
+        if failing.contains(&row.key) || row.progress.start_failures > 0 {
+            3
+        } else if counts.running + counts.pending < row.desired_count {
+            2
+        } else {
+            u8::from(!row.progress.steady)
+        }
+    }
+
+    /// The explanations of the most urgent services, by cluster and name, and how many others aren't steady.
+    fn explained(
+        &self,
+        services: &[Service<'a>],
+        failing: &BTreeSet<ServiceKey>,
+    ) -> (Vec<ExplainServiceResponse>, usize) {
+        let urgent = services.iter().enumerate().map(|(at, (_, row))| (Reverse(self.urgency(row, failing)), at));
+        let mut urgent: Vec<_> = urgent.filter(|(urgency, _)| urgency.0 > 0).collect();
+        urgent.sort_unstable();
+        let others = urgent.len().saturating_sub(EXPLAINED_MAX);
+        urgent.truncate(EXPLAINED_MAX);
+        urgent.sort_unstable_by_key(|(_, at)| *at);
+        let explain = |(cluster, row): Service<'a>| self.explains.of_service(&cluster.name, &row.name).ok();
+        (urgent.iter().filter_map(|(_, at)| explain(services[*at])).collect(), others)
+    }
+
+    /// `family:revision` of a revision of a service.
+    fn definition(&self, service: ServiceKey, revision: u64) -> String {
+        self.state.revision(service.revision(revision)).map(|row| row.definition.to_string()).unwrap_or_default()
+    }
+}
+
+fn no_service(address: &Address) -> Refusal {
+    Refusal::missing(format!("There is no service {} in cluster {}.", address.service, address.one_cluster()))
+}

@@ -1,0 +1,90 @@
+//! What *Now* shows. It looks at every task once, for those that failed, and asks why only of few services.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use drydock_model::status::InstanceStatus;
+use drydock_proto::control::TaskFailure;
+use drydock_state::query::timestamp;
+use drydock_state::row::{ClusterRow, TaskRow};
+use drydock_state::{ClusterId, Millis, ServiceKey};
+use drydock_words::failure::of_task;
+
+use super::{Sight, has_failed};
+use crate::address::Address;
+use crate::limits::{FAILURE_COUNTS_MS, FAILURES_MAX, SERVICES_MAX};
+use crate::page::Refusal;
+use crate::parts::count;
+use crate::screens::now::{Brief, Now};
+
+pub(super) fn now(sight: &Sight<'_>, address: &Address) -> Result<Now, Refusal> {
+    let (state, clusters) = (sight.state, sight.clusters(address)?);
+    let failures = failures(sight, &clusters);
+    let recent = failures.iter().filter(|(task, _)| sight.now.saturating_sub(ended_at(task)) < FAILURE_COUNTS_MS);
+    let mut failing: BTreeSet<ServiceKey> = recent.filter_map(|(task, _)| Some(task.service?.service)).collect();
+    let machines = clusters.iter().flat_map(|cluster| state.instances(cluster.id));
+    let machines: Vec<_> = machines.filter(|row| row.status != InstanceStatus::Inactive).collect();
+    // What registered over ECS's API never has a session.
+    let silent: Vec<_> = machines.iter().filter(|row| !row.agent_connected && !row.is_registered_by_api()).collect();
+    failing.extend(
+        silent.iter().flat_map(|row| state.live_tasks_on(row.key)).filter_map(|task| Some(task.service?.service)),
+    );
+    let mut services = sight.services(&clusters);
+    let (explained, unexplained) = sight.explained(&services, &failing);
+    let all_services = count(services.len());
+    services.retain(|(_, row)| row.name.contains(&address.text));
+    services.sort_by_cached_key(|(_, row)| Reverse(sight.urgency(row, &failing).min(1)));
+    let briefs = services.iter().take(SERVICES_MAX).map(|(cluster, row)| Brief {
+        cluster: cluster.name.to_string(),
+        name: row.name.to_string(),
+        definition: sight.definition(row.key, row.target_revision),
+        desired: row.desired_count,
+        tasks: state.service_counts(row.key),
+        is_steady: row.progress.steady,
+    });
+    Ok(Now {
+        now: timestamp(sight.now),
+        clusters: sight.cluster_names(),
+        explained,
+        unexplained: count(unexplained),
+        services: briefs.collect(),
+        matching: services.len(),
+        all_services,
+        running: clusters.iter().map(|cluster| state.cluster_counts(cluster.id).tasks.running).sum(),
+        waiting: clusters.iter().map(|cluster| state.waiting_count(cluster.id)).sum(),
+        machines: count(machines.len()),
+        disconnected: count(silent.len()),
+        failures: failures.iter().take(FAILURES_MAX).map(|(task, all)| (failure(sight, task), *all)).collect(),
+    })
+}
+
+fn ended_at(task: &TaskRow) -> Millis {
+    task.times.stopping_at.or(task.times.stopped_at).unwrap_or(task.times.status_since)
+}
+
+/// Of each group the task that failed last, and how many did; the newest first. So one that crashes all the time hides no other.
+fn failures<'a>(sight: &Sight<'a>, clusters: &[&Arc<ClusterRow>]) -> Vec<(&'a TaskRow, u32)> {
+    let mut groups: BTreeMap<(ClusterId, &str), (&TaskRow, u32)> = BTreeMap::new();
+    for task in clusters.iter().flat_map(|cluster| sight.state.tasks(cluster.id)).filter(|task| has_failed(task)) {
+        let (last, all) = groups.entry((task.key.cluster, &*task.group)).or_insert((&**task, 0));
+        *all += 1;
+        if ended_at(task) > ended_at(last) {
+            *last = task;
+        }
+    }
+    let mut failures: Vec<_> = groups.into_values().collect();
+    failures.sort_by_key(|(task, _)| Reverse(ended_at(task)));
+    failures
+}
+
+fn failure(sight: &Sight<'_>, task: &TaskRow) -> TaskFailure {
+    let target = task.targets.iter().find(|target| target.is_unhealthy());
+    let mut failure = of_task(&sight.query().render_task(task));
+    failure.at = Some(timestamp(ended_at(task)));
+    if let Some(target) = target {
+        failure.container = target.container.to_string();
+        target.health.description().clone_into(&mut failure.target_health);
+    }
+    failure
+}

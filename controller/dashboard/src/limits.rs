@@ -1,0 +1,48 @@
+//! How much a page shows at most, so that its size doesn't grow with the cluster. What is left out is counted on the page.
+
+/// Bytes of a value in an address or a form. More is refused.
+pub const VALUE_BYTES_MAX: usize = 1_024;
+/// Services in the table of *Now*: first those that aren't well.
+pub const SERVICES_MAX: usize = 50;
+/// Services that are asked why they aren't steady, for one page: first those with failures, then those that lack tasks.
+pub const EXPLAINED_MAX: usize = 12;
+/// Services and families whose last failure *Now* shows.
+pub const FAILURES_MAX: usize = 6;
+/// For so many milliseconds after a task failed its service isn't well, whatever else is true of it.
+pub const FAILURE_COUNTS_MS: u64 = 120_000;
+/// Squares of a service. With more tasks, each stands for several.
+pub const SQUARES_MAX: u32 = 100;
+/// Tasks in the table of a service: so many that run, and as many that have stopped.
+pub const TASKS_MAX: usize = 12;
+/// Events on the page of a service.
+pub const SERVICE_EVENTS_MAX: usize = 15;
+/// Rules of load balancers on the page of a service.
+pub const ROUTES_MAX: usize = 8;
+/// Revisions of a service, the newest first.
+pub const REVISIONS_MAX: usize = 5;
+/// Differences between two revisions.
+pub const DIFFERENCES_MAX: usize = 20;
+/// Characters of a value in a difference, of a reason in a table, or of a log line beside a failure.
+pub const EXCERPT_CHARS_MAX: usize = 300;
+/// Tasks whose logs are read for one page, the newest first. The filters lead to the others.
+pub const LOG_TASKS_MAX: usize = 24;
+/// Lines of a log that are shown, the newest.
+pub const LOG_LINES_MAX: u32 = 200;
+/// The newest lines of each task in which a text is looked for.
+pub const LOG_LINES_SEARCHED_MAX: u32 = 5_000;
+/// Characters of a log line.
+pub const LOG_LINE_CHARS_MAX: usize = 1_000;
+/// Services on the line of time: those of which something was heard last.
+pub const LANES_MAX: usize = 20;
+/// Deployments of one service there, the newest.
+pub const BARS_MAX: usize = 10;
+/// Events below it, the newest.
+pub const EVENTS_MAX: usize = 80;
+/// Minutes that the line of time goes back. More is refused.
+pub const MINUTES_MAX: u64 = 43_200;
+/// Zones of the fleet, by name.
+pub const ZONES_MAX: usize = 12;
+/// Machines that are shown one by one, shared among the zones: first those that aren't well, then the fullest.
+pub const MACHINES_MAX: usize = 48;
+/// Tasks without a machine that are asked why, beside those of services.
+pub const UNPLACED_MAX: usize = 5;

@@ -1,0 +1,208 @@
+//! A page as a whole: the frame around a screen, and the files that it loads.
+
+use drydock_proto::control::{ListenerPlace, StatusResponse};
+use drydock_words::short::sentence;
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+
+use crate::address::{Address, Screen};
+use crate::logs::{Logs, Wish};
+use crate::screens::{events, fleet, logs, now, service, task};
+
+/// Nothing but our own files runs or is loaded, nothing inline, and nobody puts the page and its buttons into a frame.
+pub const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; \
+    connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
+
+const STYLE: &str = "/_drydock/dashboard.css";
+const SCRIPT: &str = "/_drydock/dashboard.js";
+const ICON: &str = "/_drydock/icon.svg";
+
+/// Path, type and text of each file that pages load.
+pub const ASSETS: [(&str, &str, &str); 3] = [
+    (STYLE, "text/css; charset=utf-8", include_str!("../assets/dashboard.css")),
+    (SCRIPT, "text/javascript; charset=utf-8", include_str!("../assets/dashboard.js")),
+    (ICON, "image/svg+xml", include_str!("../assets/icon.svg")),
+];
+
+/// What the keys do. The script finds all but the last five by `data-key`.
+const KEYS: [(&str, &str); 10] = [
+    ("n e f", "Now, Events, Fleet"),
+    ("s l v", "the service, its logs, its events"),
+    ("/", "the filter"),
+    ("+ d b x", "scale, redeploy, roll back, stop; Enter confirms"),
+    ("o", "open the load balancer's address"),
+    ("j k", "the next and the previous link of the page; Enter opens it"),
+    ("c", "copy the page's command"),
+    ("p", "pause updates, or go on"),
+    ("?", "these keys"),
+    ("Esc", "close, or leave a field"),
+];
+
+/// Why there is no such page, or a button did nothing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Refusal {
+    /// Of HTTP.
+    pub status: u16,
+    /// For people.
+    pub why: String,
+}
+
+impl Refusal {
+    pub(crate) const fn bad(why: String) -> Self {
+        Self { status: 400, why }
+    }
+
+    pub(crate) const fn missing(why: String) -> Self {
+        Self { status: 404, why }
+    }
+}
+
+/// What a screen shows of the state.
+#[derive(Debug, Clone)]
+#[allow(missing_docs, reason = "as the screens")]
+pub enum View {
+    Now(Box<now::Now>),
+    Service(Box<service::Service>),
+    Task(Box<task::Task>),
+    Logs(Box<logs::Stream>),
+    Events(Box<events::Events>),
+    Fleet(Box<fleet::Fleet>),
+}
+
+impl View {
+    /// The logs that it shows.
+    #[must_use]
+    pub fn wishes(&self, address: &Address) -> Vec<Wish> {
+        match self {
+            Self::Now(view) => view.wishes(),
+            Self::Service(view) => crate::trouble::log(&view.explained).into_iter().collect(),
+            Self::Task(view) => view.wish(address).into_iter().collect(),
+            Self::Logs(view) => view.wishes(address),
+            Self::Events(_) | Self::Fleet(_) => Vec::new(),
+        }
+    }
+
+    /// Whether it shows [`Beside::status`].
+    #[must_use]
+    pub const fn shows_controllers(&self) -> bool {
+        matches!(self, Self::Now(_))
+    }
+
+    /// Whether it shows [`Beside::places`].
+    #[must_use]
+    pub fn shows_listeners(&self) -> bool {
+        matches!(self, Self::Service(view) if !view.routes.is_empty())
+    }
+}
+
+/// What a page shows that isn't in the state.
+#[derive(Debug, Default)]
+pub struct Beside {
+    /// The controller that serves the page knows of no leader.
+    pub is_leaderless: bool,
+    /// The controllers.
+    pub status: StatusResponse,
+    /// Where listeners answer.
+    pub places: Vec<ListenerPlace>,
+    /// What was read of logs.
+    pub logs: Logs,
+}
+
+/// A page.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Page {
+    /// Of HTTP.
+    pub status: u16,
+    title: String,
+    /// All of it that can change while it is open: one element.
+    pub changing: String,
+}
+
+impl Page {
+    /// Renders a view.
+    #[must_use]
+    pub fn of(address: &Address, view: &View, beside: &Beside) -> Self {
+        let (title, main) = match view {
+            View::Now(view) => view.render(address, beside),
+            View::Service(view) => view.render(address, beside),
+            View::Task(view) => view.render(address, beside),
+            View::Logs(view) => view.render(address, beside),
+            View::Events(view) => view.render(address),
+            View::Fleet(view) => view.render(address),
+        };
+        let main = html! {
+            // There it is the first sentence.
+            @if beside.is_leaderless && address.screen != Screen::Now {
+                p #leaderless .notice role="alert" { (now::LEADERLESS) "." }
+            }
+            (main)
+        };
+        Self::framed(200, title, address, &main)
+    }
+
+    /// Says why there is no such page; or why a button of it did nothing, with the way back.
+    #[must_use]
+    pub fn refused(address: &Address, refusal: &Refusal, of_button: bool) -> Self {
+        let title = match refusal.status {
+            _ if of_button => "That didn't work",
+            404 => "Not found",
+            _ => "This page can't be shown",
+        };
+        let main = html! {
+            h1 { (title) }
+            p .lead { (sentence(&refusal.why)) }
+            @if of_button { p { a href=(address.href()) { "Back to the page" } } }
+        };
+        Self::framed(refusal.status, title.to_owned(), address, &main)
+    }
+
+    fn framed(status: u16, title: String, address: &Address, main: &Markup) -> Self {
+        let title = title + " · Drydock";
+        let screens = [(Screen::Now, "Now", "n"), (Screen::Events, "Events", "e"), (Screen::Fleet, "Fleet", "f")];
+        let changing = html! {
+            div #page data-title=(title) {
+                nav aria-label="Screens" {
+                    b { "Drydock" }
+                    @for (screen, name, key) in screens {
+                        a href=(screen.path()) data-key=(key) aria-current=[(screen == address.screen).then_some("page")] { (name) }
+                    }
+                }
+                main { (main) }
+            }
+        };
+        Self { status, title, changing: changing.into_string() }
+    }
+
+    /// The whole document. One that `is_live` asks for its changes.
+    #[must_use]
+    pub fn document(&self, is_live: bool) -> String {
+        let document = html! {
+            (DOCTYPE)
+            html lang="en" {
+                head {
+                    meta charset="utf-8";
+                    meta name="viewport" content="width=device-width, initial-scale=1";
+                    meta name="color-scheme" content="light dark";
+                    title { (self.title) }
+                    link rel="icon" href=(ICON);
+                    link rel="stylesheet" href=(STYLE);
+                    script defer src=(SCRIPT) {}
+                }
+                body data-live[is_live] {
+                    p #connection .notice role="status" {}
+                    (PreEscaped(&self.changing))
+                    footer {
+                        details #keys {
+                            summary { "Keys" }
+                            dl { @for (keys, what) in KEYS {
+                                dt { @for key in keys.split(' ') { kbd { (key) } " " } }
+                                dd { (what) }
+                            } }
+                        }
+                        p { "Times are UTC." noscript { " Without its script, the page changes when you reload it." } }
+                    }
+                }
+            }
+        };
+        document.into_string()
+    }
+}

@@ -1,0 +1,231 @@
+//! What several screens are made of. maud escapes every text that is put in; links come from [`Address`] alone.
+
+use drydock_proto::control::LogLine;
+use drydock_words::fit;
+use drydock_words::short::{clock, short_id, since};
+use maud::{Markup, html};
+use prost_types::Timestamp;
+
+use crate::address::{Address, DEFAULT_CLUSTER, Screen};
+use crate::limits::EXCERPT_CHARS_MAX;
+use crate::logs::{Log, moment};
+
+/// Width of a bar's drawing, which is stretched to the room that it has.
+pub(crate) const WIDTH: u64 = 1_000;
+
+/// Milliseconds since 1970.
+pub(crate) fn millis(time: &Timestamp) -> u64 {
+    let part = |number: i64| u64::try_from(number).unwrap_or_default();
+    part(time.seconds).saturating_mul(1_000).saturating_add(part(time.nanos.into()) / 1_000_000)
+}
+
+/// A number of things in memory, as messages count.
+pub(crate) fn count(things: usize) -> u32 {
+    u32::try_from(things).unwrap_or(u32::MAX)
+}
+
+/// `17:57:58`.
+pub(crate) fn time_of_day(time: &Timestamp) -> String {
+    clock(Some(time)).split('.').next().unwrap_or_default().to_owned()
+}
+
+/// The time of day, or the age of what is older than a day.
+pub(crate) fn when(time: Option<&Timestamp>, now: Option<&Timestamp>) -> String {
+    match time.zip(now) {
+        Some((time, now)) if now.seconds.saturating_sub(time.seconds) >= 86_400 => ago(Some(time), Some(now)),
+        _ => time.map(time_of_day).unwrap_or_default(),
+    }
+}
+
+/// `12 s ago`.
+pub(crate) fn ago(time: Option<&Timestamp>, now: Option<&Timestamp>) -> String {
+    time.zip(now).map(|(time, now)| format!("{} ago", since(time, now))).unwrap_or_default()
+}
+
+/// `340 ms`, `2.5 s`, `4 min`.
+pub(crate) fn duration(ms: u64) -> String {
+    match ms {
+        0..1_000 => format!("{ms} ms"),
+        1_000..10_000 => format!("{}.{} s", ms / 1_000, ms % 1_000 / 100),
+        _ => since(&drydock_state::query::timestamp(0), &drydock_state::query::timestamp(ms)),
+    }
+}
+
+/// As much of a text as a table has room for.
+pub(crate) fn excerpt(text: &str) -> String {
+    fit::end(text, EXCERPT_CHARS_MAX)
+}
+
+/// A word as a shell takes it.
+pub(crate) fn shell_word(text: &str) -> String {
+    shlex::try_quote(text).map(Into::into).unwrap_or_default()
+}
+
+/// A command of `drydock` in a cluster; an empty name is the default one's.
+pub(crate) fn typed(words: &str, cluster: &str) -> String {
+    match cluster {
+        "" | DEFAULT_CLUSTER => format!("drydock {words}"),
+        _ => format!("drydock {words} --cluster={}", shell_word(cluster)),
+    }
+}
+
+/// The option that filters a log by a text; nothing where there is no text.
+pub(crate) fn filter_option(text: &str) -> String {
+    if text.is_empty() { String::new() } else { format!(" --filter={}", shell_word(text)) }
+}
+
+/// The command that shows the same as the page.
+pub(crate) fn command(words: &str, cluster: &str) -> Markup {
+    html! { p .command { span { "In a terminal" } " " code #command { (typed(words, cluster)) } } }
+}
+
+/// A service's name as people tell it from others.
+pub(crate) fn service_name(cluster: &str, name: &str) -> String {
+    if cluster == DEFAULT_CLUSTER { name.to_owned() } else { format!("{cluster}/{name}") }
+}
+
+pub(crate) fn service_link(cluster: &str, name: &str) -> Markup {
+    html! { a href=(Address::of_service(Screen::Service, cluster, name).href()) { (service_name(cluster, name)) } }
+}
+
+pub(crate) fn task_link(arn: &str) -> Markup {
+    html! { a .id href=(Address::of_task(arn).href()) { (short_id(arn)) } }
+}
+
+/// Leads to the pages of one service.
+pub(crate) fn service_tabs(cluster: &str, name: &str, here: Screen) -> Markup {
+    let tabs = [(Screen::Service, "Service", "s"), (Screen::Logs, "Logs", "l"), (Screen::Events, "Events", "v")];
+    html! {
+        nav .tabs aria-label={ "Service " (name) } {
+            @for (screen, label, key) in tabs {
+                @let address = Address::of_service(screen, cluster, name);
+                // Without a cluster, events are those of all.
+                @let address = if screen == Screen::Events { Address { cluster: cluster.to_owned(), ..address } } else { address };
+                a href=(address.href()) data-key=(key) aria-current=[(screen == here).then_some("page")] { (label) }
+            }
+        }
+    }
+}
+
+/// Lines of [`drydock_words`]: items and what is indented below them keep their shape.
+pub(crate) fn sentences<'a>(lines: impl IntoIterator<Item = &'a str>) -> Markup {
+    html! {
+        @for line in lines {
+            @if let Some(item) = line.strip_prefix("- ") { p .item { (item) } }
+            @else if line.starts_with(' ') { p .detail { (line.trim_start()) } }
+            @else { p { (line) } }
+        }
+    }
+}
+
+/// A table's head. Narrow screens show `data-head` of each cell instead.
+pub(crate) fn head(names: &[&str]) -> Markup {
+    html! { thead { tr { @for name in names { th scope="col" { (name) } } } } }
+}
+
+/// Says how many things a list leaves out.
+pub(crate) fn more(all: usize, shown: usize, what: &str) -> Markup {
+    html! { @if all > shown { p .soft { "… and " (all - shown) " more " (what) "." } } }
+}
+
+/// Bars on a line from 0 to `whole`: each has a class, a beginning and an end. They repeat figures that stand beside them.
+pub(crate) fn bars(whole: u64, spans: &[(&str, u64, u64)]) -> Markup {
+    html! {
+        svg .bars viewBox={ "0 0 " (WIDTH) " 1" } preserveAspectRatio="none" aria-hidden="true" {
+            @for (class, from, to) in spans.iter().filter(|(_, from, to)| to > from) {
+                @let (x, width) = extent(*from, *to, whole);
+                rect class=(class) x=(x) width=(width) height="1" {}
+            }
+        }
+    }
+}
+
+/// Where a bar begins in its drawing, and how wide it is: never too thin to be seen.
+pub(crate) fn extent(from: u64, to: u64, whole: u64) -> (u64, u64) {
+    const THINNEST: u64 = 6;
+    let place = |at: u64| at.min(whole).saturating_mul(WIDTH) / whole.max(1);
+    (place(from).min(WIDTH - THINNEST), place(to).saturating_sub(place(from)).max(THINNEST))
+}
+
+/// A form that filters a page: what it has no field for is `kept`.
+pub(crate) fn filter(screen: Screen, kept: &[(&str, &str)], fields: &Markup) -> Markup {
+    html! {
+        form #filter .filter action=(screen.path()) role="search" {
+            @for (name, value) in kept.iter().filter(|(_, value)| !value.is_empty()) {
+                input type="hidden" name=(name) value=(value);
+            }
+            (fields)
+            button { "Filter" }
+        }
+    }
+}
+
+pub(crate) fn text_field(label: &str, text: &str) -> Markup {
+    html! { label { (label) input type="search" name="text" value=(text) data-key="/"; } }
+}
+
+/// A choice among values with their labels, or all of them. What is chosen is among them, even where it is no more.
+pub(crate) fn choice(label: &str, name: &str, chosen: &str, options: &[(String, String)]) -> Markup {
+    let is_gone = !chosen.is_empty() && options.iter().all(|(value, _)| value != chosen);
+    html! {
+        label { (label) select name=(name) {
+            option value="" { "all" }
+            @if is_gone { option value=(chosen) selected { (chosen) } }
+            @for (value, label) in options { option id={ (name) "-" (value) } value=(value) selected[value == chosen] { (label) } }
+        } }
+    }
+}
+
+/// Options whose labels are their values.
+pub(crate) fn plain(values: &[String]) -> Vec<(String, String)> {
+    values.iter().map(|value| (value.clone(), value.clone())).collect()
+}
+
+/// A button that says what it is going to do before it does.
+pub(crate) fn button(address: &Address, label: &str, key: &str, action: &str, fields: &Markup) -> Markup {
+    html! {
+        details .action id=(action) name="action" {
+            summary data-key=(key) { (label) }
+            form method="post" action=(address.href()) {
+                (fields)
+                button name="do" value=(action) { (label) }
+            }
+        }
+    }
+}
+
+/// A log line's text: what would move a terminal's cursor is shown as a sign.
+pub(crate) fn printable(message: &str) -> String {
+    const SIGNS: u32 = 0x2400;
+    let shown = |letter: char| match letter {
+        '\t' | ' '.. => letter,
+        _ => char::from_u32(SIGNS + u32::from(letter)).unwrap_or(char::REPLACEMENT_CHARACTER),
+    };
+    message.trim_end().chars().map(shown).collect()
+}
+
+/// Lines by time, each with the ARN of its task where there are several tasks. It opens at its end.
+pub(crate) fn log_lines(lines: &[(Option<&str>, &LogLine)]) -> Markup {
+    html! {
+        div .log tabindex="0" role="group" aria-label="Log" { ol {
+            @for (task, line) in lines {
+                @let (seconds, nanos) = moment(line);
+                // By it the script leaves a line alone while those around it come and go.
+                li data-at={ (seconds % 86_400) "-" (nanos) } .stderr[line.stream == "stderr"] {
+                    span { (clock(line.time.as_ref())) " " @if let Some(task) = task { (task_link(task)) " " } (line.container) }
+                    " " samp { (printable(&line.message)) }
+                }
+            }
+        } }
+    }
+}
+
+/// The log of one task; `empty` is said where it has no lines.
+pub(crate) fn one_log(log: Option<&Log>, empty: &str) -> Markup {
+    let lines: Vec<_> = log.iter().flat_map(|log| &log.lines).map(|line| (None, line)).collect();
+    let trouble = log.and_then(|log| log.trouble.as_ref());
+    html! {
+        @if let Some(why) = trouble { p .soft { "The log can't be read now: " (why) } }
+        @if !lines.is_empty() { (log_lines(&lines)) } @else if trouble.is_none() { p .soft { (empty) } }
+    }
+}

@@ -1,0 +1,160 @@
+//! *Fleet*: the machines by zone, what tasks have reserved of them, and why tasks have no place.
+
+use drydock_proto::control::{ExplainServiceResponse, ExplainTaskResponse, Placement};
+use drydock_words::placement::placement_lines;
+use drydock_words::short::{short_id, tasks, times};
+use drydock_words::waits::wait_line;
+use maud::{Markup, html};
+
+use super::now::whose;
+use crate::address::{Address, DEFAULT_CLUSTER, Screen};
+use crate::parts::{self, bars, count, more};
+
+/// What it shows.
+#[derive(Debug, Clone, Default)]
+pub struct Fleet {
+    /// Names of all clusters.
+    pub clusters: Vec<String>,
+    /// Names of all zones.
+    pub zone_names: Vec<String>,
+    /// Those that are shown, by name.
+    pub zones: Vec<Zone>,
+    /// Machines of all zones that the filters leave.
+    pub machines: usize,
+    /// Services that aren't steady.
+    pub services: Vec<ExplainServiceResponse>,
+    /// Tasks that wait for a machine.
+    pub waiting: Vec<ExplainTaskResponse>,
+}
+
+/// An Availability Zone.
+#[derive(Debug, Clone, Default)]
+pub struct Zone {
+    /// Empty for machines that name none.
+    pub name: String,
+    /// Those that are shown.
+    pub machines: Vec<Machine>,
+    /// How many it has in all.
+    pub all_machines: usize,
+    /// CPU units of all of them.
+    pub cpu: Room,
+    /// MiB of all of them.
+    pub memory: Room,
+}
+
+/// A container instance, or a host of Fargate.
+#[derive(Debug, Clone, Default)]
+pub struct Machine {
+    /// Its id.
+    pub id: String,
+    /// Its cluster's name.
+    pub cluster: String,
+    /// As ECS spells it.
+    pub status: String,
+    /// Its agent has a session.
+    pub is_connected: bool,
+    /// It serves Fargate alone.
+    pub is_of_fargate: bool,
+    /// Tasks on it that haven't stopped.
+    pub tasks: u32,
+    /// CPU units.
+    pub cpu: Room,
+    /// MiB.
+    pub memory: Room,
+}
+
+/// Of one resource.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Room {
+    /// What there is.
+    pub all: u64,
+    /// What tasks hold, from their placement until they have stopped.
+    pub reserved: u64,
+    /// Of that, what RUNNING tasks hold.
+    pub used: u64,
+}
+
+impl Fleet {
+    pub(crate) fn render(&self, address: &Address) -> (String, Markup) {
+        let fields = html! {
+            span data-key="/" { (parts::choice("Zone", "zone", &address.zone, &parts::plain(&self.zone_names))) }
+            @if self.clusters.len() > 1 || !address.cluster.is_empty() {
+                (parts::choice("Cluster", "cluster", &address.cluster, &parts::plain(&self.clusters)))
+            }
+        };
+        let main = html! {
+            h1 { "Fleet: " (times(count(self.machines), "machine")) }
+            (parts::command("container-instance list", &address.cluster))
+            (self.unplaced())
+            (parts::filter(Screen::Fleet, &[], &fields))
+            ul .legend {
+                li { i .square .new {} "reserved and in use by running tasks" }
+                li { i .square .old {} "reserved by tasks that start or stop" }
+            }
+            @for zone in &self.zones { (zone.render()) }
+            (more(self.machines, self.zones.iter().map(|zone| zone.all_machines).sum(), "machines in other zones"))
+        };
+        ("Fleet".to_owned(), main)
+    }
+
+    fn unplaced(&self) -> Markup {
+        let why = |placement: &Placement| html! { @for line in placement_lines(placement) { p .item { (line) } } };
+        let cards = html! {
+            @for answer in &self.services { @for wait in &answer.waits { @if let Some(placement) = &wait.placement {
+                div .card .bad {
+                    h3 { (parts::service_link(whose(answer).0, whose(answer).1)) }
+                    p { (wait_line(wait, answer.now.as_ref())) }
+                    (why(placement))
+                }
+            } } }
+            @for answer in &self.waiting { @if let Some(task) = &answer.task {
+                div .card .bad {
+                    h3 { "Task " (parts::task_link(task.task_arn())) " waits for a machine" }
+                    @for placement in answer.waits.iter().filter_map(|wait| wait.placement.as_ref()) { (why(placement)) }
+                }
+            } }
+        };
+        html! { @if !cards.0.is_empty() { section #unplaced { h2 { "Tasks without a place" } (cards) } } }
+    }
+}
+
+impl Zone {
+    fn render(&self) -> Markup {
+        let percent = |room: Room| room.reserved * 100 / room.all.max(1);
+        html! {
+            section id={ "machines-" (self.name) } {
+                h2 { @if self.name.is_empty() { "No zone" } @else { (self.name) } }
+                p .soft {
+                    (times(count(self.all_machines), "machine")) "; " (percent(self.cpu)) " % of the CPU units and "
+                    (percent(self.memory)) " % of the memory are reserved."
+                }
+                ul .machines { @for machine in &self.machines { (machine.render()) } }
+                (more(self.all_machines, self.machines.len(), "machines"))
+            }
+        }
+    }
+}
+
+impl Machine {
+    fn render(&self) -> Markup {
+        let room = |room: Room, unit: &str| {
+            html! {
+                p { (room.reserved) " of " (room.all) " " (unit) " reserved, " (room.used) " in use" }
+                (bars(room.all, &[("old", room.used, room.reserved), ("new", 0, room.used)]))
+            }
+        };
+        html! {
+            li .card .bad[!self.is_connected] {
+                h3 { span .id { (short_id(&self.id)) } " " span .soft { (tasks(self.tasks)) } }
+                p {
+                    (self.status)
+                    @if self.is_of_fargate { ", host of Fargate" }
+                    @if self.cluster != DEFAULT_CLUSTER { ", cluster " (self.cluster) }
+                    @if !self.is_connected { ", " span .bad { "its agent isn't connected" } }
+                }
+                (room(self.cpu, "CPU units"))
+                (room(self.memory, "MiB"))
+            }
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! *Logs*: the lines of a service's tasks in one stream, those of stopped ones too.
+
+use std::collections::BTreeMap;
+
+use drydock_proto::ecs::Task;
+use drydock_words::short::{name_of, short_id, tasks};
+use maud::{Markup, html};
+
+use crate::address::{Address, Screen};
+use crate::limits::{LOG_LINES_MAX, LOG_LINES_SEARCHED_MAX};
+use crate::logs::{Wish, moment};
+use crate::page::Beside;
+use crate::parts::{self, count, shell_word};
+
+/// What it shows.
+#[derive(Debug, Clone, Default)]
+pub struct Stream {
+    /// The newest tasks of the revision that have run: those to choose from.
+    pub tasks: Vec<Task>,
+    /// How many there are in all.
+    pub all_tasks: usize,
+    /// The task definitions of the service's tasks, as `family:revision`.
+    pub revisions: Vec<String>,
+}
+
+impl Stream {
+    fn chosen<'a>(&'a self, address: &'a Address) -> impl Iterator<Item = (&'a Task, Wish)> {
+        let chosen = self.tasks.iter().filter(|task| name_of(task.task_arn()).starts_with(&address.task));
+        chosen.filter_map(|task| Some((task, Wish::of(task, "", &address.text)?)))
+    }
+
+    pub(crate) fn wishes(&self, address: &Address) -> Vec<Wish> {
+        self.chosen(address).map(|(_, wish)| wish).collect()
+    }
+
+    pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Markup) {
+        let (mut lines, mut silent) = (Vec::<(_, _)>::new(), BTreeMap::<&str, u32>::new());
+        for (task, wish) in self.chosen(address) {
+            let Some(log) = beside.logs.get(Some(&wish)) else { continue };
+            lines.extend(log.lines.iter().map(|line| (Some(task.task_arn()), line)));
+            if let Some(why) = &log.trouble {
+                *silent.entry(why).or_default() += 1;
+            }
+        }
+        lines.sort_by_key(|(_, line)| moment(line));
+        lines.drain(..lines.len().saturating_sub(usize::try_from(LOG_LINES_MAX).unwrap_or(usize::MAX)));
+        let (cluster, name) = (address.one_cluster(), &address.service);
+        let whose =
+            if address.task.is_empty() { format!("--service={}", shell_word(name)) } else { shell_word(&address.task) };
+        let title = format!("Logs of {}", parts::service_name(cluster, name));
+        let main = html! {
+            (parts::service_tabs(cluster, name, Screen::Logs))
+            h1 { (title) }
+            (parts::command(&format!("logs {whose}{} --follow", parts::filter_option(&address.text)), cluster))
+            (self.filter(address))
+            section #lines {
+                @if lines.is_empty() { p .soft { "There are no such lines." } } @else { (parts::log_lines(&lines)) }
+                @for (why, of) in &silent { p .soft { "The log of " (tasks(*of)) " can't be read now: " (why) } }
+                p .soft {
+                    "At most the last " (LOG_LINES_MAX) " lines of " (tasks(count(self.chosen(address).count())))
+                    @if address.task.is_empty() && self.all_tasks > self.tasks.len() { ", the newest of " (self.all_tasks) }
+                    @if !address.text.is_empty() { "; the last " (LOG_LINES_SEARCHED_MAX) " lines of each are searched" }
+                    "."
+                }
+            }
+        };
+        (title, main)
+    }
+
+    fn filter(&self, address: &Address) -> Markup {
+        let option = |task: &Task| {
+            let stopped = if task.last_status() == "STOPPED" { " (stopped)" } else { "" };
+            (name_of(task.task_arn()).to_owned(), format!("{}{stopped}", short_id(task.task_arn())))
+        };
+        let fields = html! {
+            (parts::text_field("Text", &address.text))
+            (parts::choice("Task", "task", &address.task, &self.tasks.iter().map(option).collect::<Vec<_>>()))
+            (parts::choice("Revision", "revision", &address.revision, &parts::plain(&self.revisions)))
+        };
+        parts::filter(Screen::Logs, &[("cluster", &address.cluster), ("service", &address.service)], &fields)
+    }
+}

@@ -1,0 +1,11 @@
+//! The screens: for each, what it shows as plain data, and its HTML. None of them reads the state.
+
+mod deployment;
+pub mod events;
+pub mod fleet;
+pub mod logs;
+pub mod now;
+pub mod service;
+pub mod task;
+
+pub use deployment::{Phase, Square, Squares};

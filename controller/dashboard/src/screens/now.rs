@@ -1,0 +1,297 @@
+//! *Now*: whether all is well, what is deploying, what failed last, the services and the controllers.
+
+use drydock_proto::control::{Controller, ControllerRole, ExplainServiceResponse, StatusResponse, TaskFailure};
+use drydock_state::TaskCounts;
+use drydock_words::failure::{cause, to_blame};
+use drydock_words::service::wait_lines;
+use drydock_words::short::{name_of, number, spelling, tasks, times};
+use maud::{Markup, html};
+use prost_types::Timestamp;
+
+use crate::address::{Address, Screen, cluster_in};
+use crate::logs::Wish;
+use crate::page::Beside;
+use crate::parts::{self, ago, bars, count, excerpt, head, more, printable, sentences, service_link, service_name};
+use crate::trouble;
+
+/// Said on every page while it is so.
+pub(crate) const LEADERLESS: &str =
+    "No controller leads: tasks keep running, but nothing can change, and this page may be out of date";
+
+/// What it shows.
+#[derive(Debug, Clone, Default)]
+pub struct Now {
+    /// The moment.
+    pub now: Timestamp,
+    /// Names of all clusters.
+    pub clusters: Vec<String>,
+    /// Services that aren't steady, or of which a task has just failed.
+    pub explained: Vec<ExplainServiceResponse>,
+    /// Services that aren't steady either, beyond those that were asked why.
+    pub unexplained: u32,
+    /// The first of the services whose name has the text.
+    pub services: Vec<Brief>,
+    /// How many these are in all.
+    pub matching: usize,
+    /// All services.
+    pub all_services: u32,
+    /// Tasks that run.
+    pub running: u32,
+    /// Tasks that wait for a machine.
+    pub waiting: u32,
+    /// Machines.
+    pub machines: u32,
+    /// Of these, those whose agent isn't connected.
+    pub disconnected: u32,
+    /// The last failure of each service or family, the newest first, and how many of its tasks are remembered to have failed.
+    pub failures: Vec<(TaskFailure, u32)>,
+}
+
+/// A service in a table.
+#[derive(Debug, Clone, Default)]
+pub struct Brief {
+    /// Its cluster's name.
+    pub cluster: String,
+    /// Its name.
+    pub name: String,
+    /// `family:revision`.
+    pub definition: String,
+    /// Tasks wanted.
+    pub desired: u32,
+    /// Tasks that it has.
+    pub tasks: TaskCounts,
+    /// It is in steady state.
+    pub is_steady: bool,
+}
+
+/// Something that is wrong.
+struct Wrong<'a> {
+    /// Without a full stop.
+    what: String,
+    service: Option<&'a ExplainServiceResponse>,
+    /// Where more is told.
+    page: Option<Address>,
+}
+
+/// Cluster and name of a service that is explained.
+pub(crate) fn whose(answer: &ExplainServiceResponse) -> (&str, &str) {
+    answer.service.as_ref().map_or(("", ""), |service| (cluster_in(service.service_arn()), service.service_name()))
+}
+
+impl Now {
+    pub(crate) fn wishes(&self) -> Vec<Wish> {
+        let wrong = self.explained.iter().filter(|answer| trouble::of(answer).is_some());
+        let failures = self.failures.iter().filter_map(|(failure, _)| Wish::of_failure(failure));
+        wrong.filter_map(trouble::log).chain(failures).collect()
+    }
+
+    pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Markup) {
+        let wrong = self.wrong(beside);
+        let deploying: Vec<_> = self.explained.iter().filter(|answer| trouble::is_deploying(answer)).collect();
+        let title = if wrong.is_empty() { "All is well".to_owned() } else { format!("{} wrong", things(wrong.len())) };
+        let main = html! {
+            h1 #verdict .verdict .good[wrong.is_empty()] .bad[!wrong.is_empty()] aria-live="polite" {
+                (self.verdict(&wrong, &deploying))
+            }
+            (parts::command("status", ""))
+            @if wrong.iter().any(|one| one.page.is_some()) || wrong.len() > 1 {
+                section #wrong { h2 { "What is wrong" } @for one in &wrong { (card(one, beside)) } }
+            }
+            @if !deploying.is_empty() {
+                section #deploying { h2 { "Deploying" } @for answer in &deploying { (deployment(answer)) } }
+            }
+            @if !self.failures.is_empty() { (self.last_failures(beside)) }
+            (self.table(address))
+            (controllers(&beside.status))
+        };
+        (title, main)
+    }
+
+    fn wrong(&self, beside: &Beside) -> Vec<Wrong<'_>> {
+        let plain = |what: String| Wrong { what, service: None, page: None };
+        let mut wrong: Vec<Wrong<'_>> = Vec::new();
+        wrong.extend(beside.is_leaderless.then(|| plain(LEADERLESS.to_owned())));
+        for answer in &self.explained {
+            let (cluster, name) = whose(answer);
+            wrong.extend(trouble::of(answer).map(|why| Wrong {
+                what: format!("{} {why}", service_name(cluster, name)),
+                service: Some(answer),
+                page: Some(Address::of_service(Screen::Service, cluster, name)),
+            }));
+        }
+        let of_fleet = |what: String| Wrong { page: Some(Address::of(Screen::Fleet)), ..plain(what) };
+        let silent = format!("No agent is connected on {}", times(self.disconnected, "machine"));
+        wrong.extend((self.disconnected > 0).then(|| of_fleet(silent)));
+        wrong.extend(
+            (self.waiting > 0).then(|| of_fleet(format!("There is no machine yet for {}", tasks(self.waiting)))),
+        );
+        for one in beside.status.controllers.iter().filter(|one| !is_well(one)) {
+            let why =
+                if one.reachable { format!(" isn't well: {}", one.trouble) } else { " doesn't answer".to_owned() };
+            wrong.push(plain(format!("Controller {}{why}", one.name)));
+        }
+        wrong
+    }
+
+    fn verdict(&self, wrong: &[Wrong<'_>], deploying: &[&ExplainServiceResponse]) -> String {
+        if let [first, others @ ..] = wrong {
+            let others = match others.len() {
+                0 => String::new(),
+                1 => "; one more thing is wrong".to_owned(),
+                more => format!("; {more} more things are wrong"),
+            };
+            return format!("{}{others}.", first.what);
+        }
+        let moving = match deploying {
+            _ if self.unexplained > 0 => {
+                format!("; {} services are changing", count(self.explained.len()) + self.unexplained)
+            }
+            [] => String::new(),
+            [one] => format!("; {} is deploying", whose(one).1),
+            several => format!("; {} services are deploying", several.len()),
+        };
+        let (services, machines) = (times(self.all_services, "service"), times(self.machines, "machine"));
+        format!("All is well: {services}, {} running on {machines}{moving}.", tasks(self.running))
+    }
+
+    fn last_failures(&self, beside: &Beside) -> Markup {
+        html! {
+            section #failures {
+                h2 { "Last failures" }
+                table {
+                    (head(&["When", "Of", "Task", "Exit code", "Why, and its last log line"]))
+                    tbody { @for (failure, all) in &self.failures { @if let Some(task) = &failure.task {
+                        @let service = task.group().strip_prefix("service:");
+                        tr id={ "failure-" (cluster_in(task.task_arn())) "-" (task.group()) } {
+                            td .time { (ago(failure.at.as_ref(), Some(&self.now))) }
+                            td .name {
+                                @if let Some(name) = service { (service_link(cluster_in(task.task_arn()), name)) }
+                                @else { (name_of(task.task_definition_arn())) }
+                                @if *all > 1 { " " span .soft { (all) " times" } }
+                            }
+                            td { (parts::task_link(task.task_arn())) }
+                            td data-head="exit code" { (number(to_blame(failure).and_then(|container| container.exit_code))) }
+                            td .wide {
+                                (excerpt(&cause(failure).unwrap_or_default()))
+                                (last_line(beside, Wish::of_failure(failure).as_ref()))
+                            }
+                        }
+                    } } }
+                }
+            }
+        }
+    }
+
+    fn table(&self, address: &Address) -> Markup {
+        let fields = html! {
+            (parts::text_field("Name", &address.text))
+            @if self.clusters.len() > 1 || !address.cluster.is_empty() {
+                (parts::choice("Cluster", "cluster", &address.cluster, &parts::plain(&self.clusters)))
+            }
+        };
+        html! {
+            section #services {
+                h2 { "Services" }
+                (parts::filter(Screen::Now, &[], &fields))
+                @if self.all_services == 0 {
+                    p .soft { "There is none yet. " code { "drydock service create --help" } " says how to make one." }
+                } @else if self.services.is_empty() {
+                    p .soft { "No service has such a name." }
+                } @else {
+                    table {
+                        (head(&["Service", "State", "Running", "Task definition"]))
+                        tbody { @for service in &self.services { (self.row(service)) } }
+                    }
+                    (more(self.matching, self.services.len(), "services"))
+                }
+            }
+        }
+    }
+
+    fn row(&self, service: &Brief) -> Markup {
+        let answer = self.explained.iter().find(|answer| whose(answer) == (&*service.cluster, &*service.name));
+        let (class, state) = match answer {
+            Some(answer) if trouble::of(answer).is_some() => ("bad", "not well"),
+            Some(answer) if trouble::is_deploying(answer) => ("moving", "deploying"),
+            _ if service.is_steady => ("good", "steady"),
+            _ => ("moving", "changing"),
+        };
+        html! {
+            tr id={ "service-" (service.cluster) "/" (service.name) } {
+                td .name { (service_link(&service.cluster, &service.name)) }
+                td class={ "state " (class) } { (state) }
+                td .time data-head="running" { (service.tasks.running) " of " (service.desired) }
+                td { (service.definition) }
+            }
+        }
+    }
+}
+
+fn things(wrong: usize) -> String {
+    times(count(wrong), "thing")
+}
+
+fn last_line(beside: &Beside, wish: Option<&Wish>) -> Markup {
+    html! { @if let Some(line) = beside.logs.last_line(wish) { samp .last { (printable(&excerpt(line))) } } }
+}
+
+fn card(wrong: &Wrong<'_>, beside: &Beside) -> Markup {
+    html! {
+        div .card .bad id=[wrong.service.map(|answer| format!("wrong-{}/{}", whose(answer).0, whose(answer).1))] {
+            h3 { @if let Some(page) = &wrong.page { a href=(page.href()) { (wrong.what) } } @else { (wrong.what) } }
+            @if let Some(answer) = wrong.service {
+                (last_line(beside, trouble::log(answer).as_ref()))
+                (sentences(wait_lines(answer).iter().map(String::as_str)))
+            }
+        }
+    }
+}
+
+fn deployment(answer: &ExplainServiceResponse) -> Markup {
+    let (cluster, name) = whose(answer);
+    let all = answer.service.iter().flat_map(|service| &service.deployments);
+    let running = |primary: bool| -> u64 {
+        let these = all.clone().filter(|one| (one.status() == "PRIMARY") == primary);
+        these.map(|one| u64::from(one.running_count().unsigned_abs())).sum()
+    };
+    let desired = answer.service.as_ref().map_or(0, |service| u64::from(service.desired_count().unsigned_abs()));
+    let (new, old) = (running(true), running(false));
+    html! {
+        div .card id={ "deploying-" (cluster) "/" (name) } {
+            h3 {
+                (service_link(cluster, name))
+                @if let Some(deployment) = &answer.deployment { " goes to " (deployment.task_definition) }
+            }
+            p { (new) " of " (desired) " new tasks run" @if old > 0 { ", and " (old) " of the old ones" } "." }
+            (bars(desired, &[("new", 0, new)]))
+            // Its card among what is wrong has them.
+            @if trouble::of(answer).is_none() { (sentences(wait_lines(answer).iter().map(String::as_str))) }
+        }
+    }
+}
+
+fn is_well(controller: &Controller) -> bool {
+    controller.reachable && controller.trouble.is_empty()
+}
+
+fn controllers(status: &StatusResponse) -> Markup {
+    html! {
+        section #controllers {
+            h2 { "Controllers" }
+            table {
+                (head(&["Controller", "State", "Address", "Version"]))
+                tbody { @for one in &status.controllers {
+                    tr {
+                        td .name { (one.name) @if one.id == status.controller_id { " " span .soft { "serves this page" } } }
+                        td .state .good[is_well(one)] .bad[!is_well(one)] {
+                            @if one.reachable { (spelling::<ControllerRole>(Some(one.role)).to_lowercase()) }
+                            @else { "doesn't answer" }
+                        }
+                        td { (one.api_address) }
+                        td { (one.version) }
+                    }
+                } }
+            }
+        }
+    }
+}

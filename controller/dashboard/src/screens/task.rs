@@ -1,0 +1,173 @@
+//! *Task*: why it stopped, its line of time, its containers, and its log beside them.
+
+use drydock_proto::control::ExplainTaskResponse;
+use drydock_proto::ecs::{self, Container};
+use drydock_words::failure::in_short;
+use drydock_words::short::{name_of, number, sentence, short_id};
+use drydock_words::task::task_text;
+use maud::{Markup, html};
+use prost_types::Timestamp;
+
+use super::service::{health, tags};
+use crate::address::{Address, Screen, cluster_in};
+use crate::logs::Wish;
+use crate::page::Beside;
+use crate::parts::{self, bars, duration, excerpt, head, millis, sentences, shell_word, typed, when};
+
+/// What it shows.
+#[derive(Debug, Clone, Default)]
+pub struct Task {
+    /// How it stands.
+    pub explained: ExplainTaskResponse,
+    /// The name of the service that it is of.
+    pub service: Option<String>,
+    /// It couldn't be started, crashed, or failed its health checks.
+    pub has_failed: bool,
+    /// Its tags.
+    pub tags: Vec<ecs::Tag>,
+}
+
+impl Task {
+    pub(crate) fn wish(&self, address: &Address) -> Option<Wish> {
+        Wish::of(self.explained.task.as_ref()?, &address.container, &address.text)
+    }
+
+    pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Markup) {
+        let task = self.explained.task.clone().unwrap_or_default();
+        let (cluster, id) = (cluster_in(task.task_arn()), short_id(task.task_arn()));
+        let why = excerpt(&in_short(task.stopped_reason(), &task.containers));
+        let (class, verdict) = match task.last_status() {
+            "STOPPED" => ("over", format!("stopped because: {why}")),
+            _ if task.desired_status() == "STOPPED" => ("moving", format!("is stopping because: {why}")),
+            "RUNNING" if task.health_status() == ecs::HealthStatus::Unhealthy => {
+                ("bad", "is running, but unhealthy".to_owned())
+            }
+            "RUNNING" => ("good", "is running".to_owned()),
+            status => ("moving", format!("is starting: {status}")),
+        };
+        let class = if self.has_failed { "bad" } else { class };
+        let stop = html! { p { "Stops this task." @if self.service.is_some() { " Its service starts another." } } };
+        let main = html! {
+            @if let Some(service) = &self.service { (parts::service_tabs(cluster, service, Screen::Task)) }
+            h1 #verdict class={ "verdict " (class) } aria-live="polite" { "Task " (id) " " (sentence(&verdict)) }
+            (parts::command(&format!("task explain {id}"), cluster))
+            @if task.desired_status() != "STOPPED" {
+                div #actions .actions { (parts::button(&Address::of_task(task.task_arn()), "Stop", "x", "stop", &stop)) }
+            }
+            div #beside .beside {
+                div {
+                    section #story { h2 { "How it stands" } (sentences(task_text(&self.explained).lines().map(str::trim_start))) }
+                    (steps(&task, self.explained.now.as_ref()))
+                    (containers(&task))
+                    (tags(&self.tags))
+                }
+                (self.log(&task, address, beside))
+            }
+        };
+        (format!("Task {id}"), main)
+    }
+
+    fn log(&self, task: &ecs::Task, address: &Address, beside: &Beside) -> Markup {
+        let names: Vec<String> = task.containers.iter().map(|container| container.name().to_owned()).collect();
+        let fields = html! {
+            (parts::text_field("Text", &address.text))
+            @if names.len() > 1 || !address.container.is_empty() {
+                (parts::choice("Container", "container", &address.container, &parts::plain(&names)))
+            }
+        };
+        let wish = self.wish(address);
+        let empty = match &wish {
+            None => "No container of it has run.",
+            Some(_) if address.text.is_empty() => "Its log is empty.",
+            Some(_) => "No line has that text.",
+        };
+        html! {
+            section #log {
+                h2 { "Log" }
+                (parts::filter(Screen::Task, &[("cluster", &address.cluster), ("task", &address.task)], &fields))
+                (parts::one_log(beside.logs.get(wish.as_ref()), empty))
+            }
+        }
+    }
+}
+
+/// Each step from its beginning to that of the next one.
+fn steps(task: &ecs::Task, now: Option<&Timestamp>) -> Markup {
+    let first = if task.availability_zone.is_some() { "Placed" } else { "Waiting for a machine" };
+    // What ended by itself wasn't told to.
+    let told =
+        task.stopping_at.filter(|told| task.execution_stopped_at.is_none_or(|ended| millis(told) < millis(&ended)));
+    let marks = [
+        (first, "waiting", task.created_at),
+        ("Pulling images", "old", task.pull_started_at),
+        ("Starting", "new", task.pull_stopped_at),
+        ("Running", "well", task.started_at),
+        ("Stopping", "old", told),
+        ("Cleaning up", "waiting", task.execution_stopped_at),
+    ];
+    let mut marks: Vec<_> = marks.into_iter().filter_map(|(name, class, at)| Some((name, class, at?))).collect();
+    // Controllers and agents have clocks of their own: nothing begins before what it follows.
+    let mut latest = Timestamp::default();
+    for (_, _, at) in &mut marks {
+        latest = std::cmp::max_by_key(latest, *at, millis);
+        *at = latest;
+    }
+    let end = task.stopped_at.as_ref().or(now).map_or(0, millis).max(millis(&latest));
+    let begin = marks.first().map_or(end, |(_, _, at)| millis(at));
+    let ends = marks.iter().skip(1).map(|(_, _, at)| millis(at)).chain([end]);
+    html! {
+        section #steps {
+            h2 { "Line of time" }
+            table .steps {
+                (head(&["Step", "Began", "Took"]))
+                tbody {
+                    @for ((name, class, at), until) in marks.iter().zip(ends) {
+                        tr {
+                            td .time { (name) }
+                            td .time { (when(Some(at), now)) }
+                            td .wide { (duration(until - millis(at))) (bars(end - begin, &[(*class, millis(at) - begin, until - begin)])) }
+                        }
+                    }
+                    @if let Some(at) = &task.stopped_at { tr { td .time { "Stopped" } td .time { (when(Some(at), now)) } td {} } }
+                }
+            }
+        }
+    }
+}
+
+fn containers(task: &ecs::Task) -> Markup {
+    let runs = task.containers.iter().filter(|container| container.last_status() == "RUNNING");
+    let shell = |container: &Container| {
+        let words = format!("exec {} --container={}", short_id(task.task_arn()), shell_word(container.name()));
+        typed(&words, cluster_in(task.task_arn()))
+    };
+    html! {
+        section #containers {
+            h2 { "Containers of " (name_of(task.task_definition_arn())) }
+            table {
+                (head(&["Container", "Status", "Exit code", "Ports"]))
+                tbody { @for container in &task.containers {
+                    tr {
+                        td .wide { (container.name()) " " span .soft { (container.image()) } }
+                        td .time { (container.last_status()) " " (health(container.health_status)) }
+                        td data-head="exit code" { (number(container.exit_code)) }
+                        td .name data-head="ports" { (ports(container)) }
+                    }
+                } }
+            }
+            @for container in runs.clone() { p .command { span { "A shell" } " " code { (shell(container)) } } }
+            @if runs.count() > 0 && !task.enable_execute_command() {
+                p .soft { "A shell needs " code { "enableExecuteCommand" } ", which this task was started without." }
+            }
+        }
+    }
+}
+
+fn ports(container: &Container) -> String {
+    let bound = container.network_bindings.iter().map(|binding| match &binding.host_port_range {
+        Some(range) => format!("{}:{range} → {}", binding.bind_ip(), binding.container_port_range()),
+        None => format!("{}:{} → {}", binding.bind_ip(), binding.host_port(), binding.container_port()),
+    });
+    let own = container.network_interfaces.iter().filter_map(|interface| interface.private_ipv4_address.clone());
+    bound.chain(own).collect::<Vec<_>>().join(", ")
+}

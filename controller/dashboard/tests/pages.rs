@@ -1,0 +1,138 @@
+//! What pages say: each screen as a snapshot, the first sentence, and that users' texts stay texts.
+
+use drydock_dashboard::screens::now::Now;
+use drydock_dashboard::screens::service::Service;
+use drydock_dashboard::screens::{Phase, Square, Squares};
+use drydock_dashboard::{Address, Beside, Page, Refusal, Screen, View};
+use expect_test::{expect, expect_file};
+use serde_json::{Value, json};
+
+use crate::views::{explained, page, task, unplaced};
+
+const HOSTILE: [&str; 12] = [
+    "<script>alert(1)</script>",
+    "<img src=x onerror=alert(1)>",
+    "\"><svg onload=alert(1)>",
+    "\" autofocus onfocus=\"alert(1)",
+    "' onmouseover='alert(1)",
+    "</title></samp></option><b>",
+    "<!--",
+    "&lt;b&gt;&amp;",
+    "javascript:alert(1)",
+    "x&do=stop#y",
+    "$(reboot); `reboot`",
+    "\u{202e}שלום 🚢",
+];
+
+#[test]
+fn each_screen_is_as_its_snapshot() {
+    for screen in Screen::ALL {
+        let html = page(screen, "web").changing;
+        let lines = ["<section", "<tr", "<li", "<p", "<h", "<form", "<details", "<nav"]
+            .iter()
+            .fold(html, |html, tag| html.replace(tag, &format!("\n{tag}")));
+        expect_file![format!("pages/{screen:?}.html").to_lowercase()].assert_eq(&(lines + "\n"));
+    }
+}
+
+/// Elements with the names of their attributes: all that a browser would act on.
+fn skeleton(html: &str) -> Vec<String> {
+    let tags = html.split('<').skip(1).map(|rest| rest.split_once('>').unwrap().0);
+    tags.map(|tag| tag.split('"').step_by(2).collect()).collect()
+}
+
+#[test]
+fn what_users_name_is_text_on_every_page() {
+    let refused = |text: &str| {
+        let address = Address { service: text.to_owned(), ..Address::of(Screen::Service) };
+        Page::refused(&address, &Refusal { status: 400, why: text.to_owned() }, true)
+    };
+    let pages = |text| Screen::ALL.map(|screen| page(screen, text)).into_iter().chain([refused(text)]);
+    for text in HOSTILE {
+        let escaped = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;");
+        for (hostile, plain) in pages(text).zip(pages("web")) {
+            let html = hostile.document(true);
+            assert_eq!(skeleton(&html), skeleton(&plain.document(true)), "{text}");
+            assert!(html.contains(&escaped), "{text} isn't shown in {html}");
+            let links = [" href=\"", " action=\""].into_iter().flat_map(|attribute| html.split(attribute).skip(1));
+            for link in links.map(|rest| rest.split_once('"').unwrap().0) {
+                let is_own = link == "/" || link.starts_with("/_drydock/") && !link.contains(['#', ' ', '\'']);
+                assert!(is_own || link.starts_with("http://127.31.0.1:8080/"), "{text}: {link}");
+            }
+        }
+    }
+}
+
+fn inside<'a>(html: &'a str, id: &str) -> &'a str {
+    let (_, rest) = html.split_once(&format!("id=\"{id}\"")).unwrap();
+    rest.split(['>', '<']).nth(1).unwrap()
+}
+
+#[test]
+fn a_shell_takes_what_users_name_for_one_word() {
+    for text in HOSTILE {
+        let html = page(Screen::Logs, text).changing;
+        let command = inside(&html, "command").replace("&lt;", "<").replace("&gt;", ">").replace("&quot;", "\"");
+        let words = shlex::split(&command.replace("&amp;", "&")).unwrap();
+        assert_eq!(words, ["drydock", "logs", &format!("--service={text}"), &format!("--filter={text}"), "--follow"]);
+    }
+}
+
+#[test]
+fn the_first_sentence_says_what_is_wrong_and_why() {
+    let failed = |at: u32| json!({ "task": task("app"), "container": "app", "at": at });
+    let ill = json!({ "container": "app", "dependsOn": "db", "condition": "HEALTHY", "healthStatus": "UNHEALTHY" });
+    let deployment = |id: &str, state: &str| json!({ "id": id, "rolloutState": state });
+    let cases: [(Value, bool); 9] = [
+        (json!({ "lastFailure": failed(3_000) }), false),
+        (
+            json!({ "steady": false, "deployment": deployment("ecs-svc/2", "IN_PROGRESS"), "waits": [{ "kind": "STARTING" }] }),
+            false,
+        ),
+        (json!({ "lastFailure": failed(3_590) }), false),
+        (json!({ "lastFailure": failed(3_590), "deployment": deployment("ecs-svc/1", "COMPLETED") }), false),
+        (
+            json!({ "lastFailure": failed(60), "deployment": deployment("ecs-svc/2", "FAILED"), "waits": [{ "kind": "FAILED" }] }),
+            false,
+        ),
+        (json!({ "steady": false, "dependencies": [ill] }), false),
+        (json!({ "waits": [{ "kind": "DISCONNECTED", "tasks": 2, "instances": 1, "until": 3_630 }] }), false),
+        (unplaced("gpu"), false),
+        (unplaced("gpu"), true),
+    ];
+    let verdict = |(more, is_leaderless)| {
+        let now =
+            Now { explained: vec![explained("web", more)], all_services: 1, running: 3, machines: 2, ..Now::default() };
+        let page =
+            Page::of(&Address::default(), &View::Now(Box::new(now)), &Beside { is_leaderless, ..Beside::default() });
+        format!("{}\n", inside(&page.changing, "verdict"))
+    };
+    expect![[r#""#]].assert_eq(&cases.map(verdict).concat());
+}
+
+#[test]
+fn many_tasks_are_few_squares() {
+    let kinds = vec![
+        (Square { phase: Phase::Running, is_old: true }, 9_999),
+        (Square { phase: Phase::Unhealthy, is_old: false }, 1),
+    ];
+    let squares = Squares { kinds, tasks: Vec::new(), bounds: Some((10_000, 20_000)) };
+    let view = View::Service(Box::new(Service { squares, ..Service::default() }));
+    let html = Page::of(&Address::of(Screen::Service), &view, &Beside::default()).changing;
+    let (squares, legend) = html.split_once("class=\"legend\"").unwrap();
+    let drawn =
+        ["old running", "new unhealthy", "free"].map(|class| squares.matches(&format!("square {class}")).count());
+    assert_eq!(drawn, [50, 1, 49]);
+    assert!(legend.contains("9999 old, running") && legend.contains("up to 200 tasks"), "{legend}");
+}
+
+#[test]
+fn an_address_keeps_its_filters_and_refuses_what_is_none() {
+    for text in HOSTILE {
+        let address = Address { text: text.to_owned(), minutes: Some(5), ..Address::of(Screen::Events) };
+        assert_eq!(Address::parse(Screen::Events, address.href().split_once('?').unwrap().1), Ok(address));
+    }
+    for query in ["minutes=0", "minutes=x", "minutes=43201", "text=a%0Ab", &format!("text={}", "x".repeat(1_025))] {
+        assert_eq!(Address::parse(Screen::Events, query).unwrap_err().status, 400, "{query}");
+    }
+}

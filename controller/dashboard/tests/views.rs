@@ -1,0 +1,183 @@
+//! A view of each screen, of a service whose deployment fails. Every text that a user could have chosen is the same one.
+
+use drydock_dashboard::difference::between;
+use drydock_dashboard::screens::events::{Bar, Event, Events, Lane};
+use drydock_dashboard::screens::fleet::{Fleet, Machine, Room, Zone};
+use drydock_dashboard::screens::logs::Stream;
+use drydock_dashboard::screens::now::{Brief, Now};
+use drydock_dashboard::screens::service::{Group, Revision, Route, Service};
+use drydock_dashboard::screens::task::Task;
+use drydock_dashboard::screens::{Phase, Square, Squares};
+use drydock_dashboard::{Address, Beside, Page, Screen, View};
+use drydock_proto::control::{ExplainServiceResponse, LogLine};
+use drydock_proto::ecs::DeploymentRolloutState;
+use drydock_state::TaskCounts;
+use drydock_state::query::timestamp;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+pub(crate) const TASK: &str = "arn:aws:ecs:us-east-1:000000000000:task/default/0123456789abcdef0123456789abcdef";
+/// 01:00:00, in milliseconds.
+const NOW: u64 = 3_600_000;
+
+pub(crate) fn message<T: DeserializeOwned>(json: Value) -> T {
+    serde_json::from_value(json).unwrap()
+}
+
+pub(crate) fn task(text: &str) -> Value {
+    json!({ "taskArn": TASK, "taskDefinitionArn": format!("task-definition/{text}:2"), "group": format!("service:{text}"),
+        "lastStatus": "STOPPED", "desiredStatus": "STOPPED", "stopCode": "EssentialContainerExited", "startedBy": "ecs-svc/2",
+        "stoppedReason": "Essential container in task exited", "availabilityZone": text,
+        "createdAt": 3_570, "pullStartedAt": 3_571, "pullStoppedAt": 3_575, "startedAt": 3_576, "executionStoppedAt": 3_588,
+        "stoppingAt": 3_589, "stoppedAt": 3_590,
+        "containers": [{ "name": text, "image": text, "lastStatus": "STOPPED", "exitCode": 3, "reason": text, "runtimeId": "1",
+            "healthStatus": "HEALTHY", "networkBindings": [{ "bindIP": "0.0.0.0", "containerPort": 80, "hostPort": 32_768 }] }] })
+}
+
+/// In steady state, but for what `more` says.
+pub(crate) fn explained(text: &str, more: Value) -> ExplainServiceResponse {
+    let deployments = json!([{ "status": "PRIMARY", "runningCount": 1 }, { "status": "ACTIVE", "runningCount": 2 }]);
+    let mut answer = json!({ "now": 3_600, "steady": true,
+        "service": { "serviceArn": "service/default/web", "serviceName": text, "status": "ACTIVE", "desiredCount": 3,
+            "runningCount": 3, "taskDefinition": format!("task-definition/{text}:2"), "deployments": deployments } });
+    answer.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+    message(answer)
+}
+
+fn failing(text: &str) -> ExplainServiceResponse {
+    let breaker = json!({ "status": "MONITORING", "failureCount": 1, "threshold": 3 });
+    let under = json!({ "status": "IN_PROGRESS", "deploymentCircuitBreaker": breaker, "sourceServiceRevisions": [{}] });
+    let more = json!({ "steady": false,
+        "deployment": { "id": "ecs-svc/2", "taskDefinition": format!("{text}:2"), "rolloutState": "IN_PROGRESS",
+            "deadline": 7_200, "serviceDeployment": under },
+        "waits": [{ "kind": "BACK_OFF", "failures": 1, "until": 3_610 }],
+        "lastFailure": { "task": task(text), "container": text, "at": 3_590 } });
+    explained(text, more)
+}
+
+pub(crate) fn unplaced(text: &str) -> Value {
+    let closest = json!({ "containerInstanceArn": "1", "lacks": [{ "name": "ATTRIBUTE", "values": [text] }] });
+    let placement =
+        json!({ "instances": 2, "filtered": [{ "reason": "ATTRIBUTE", "instances": 2 }], "closest": closest });
+    json!({ "steady": false, "waits": [{ "kind": "PLACEMENT", "tasks": 1, "until": 3_660, "placement": placement }] })
+}
+
+fn now(text: &str) -> Now {
+    let tasks = TaskCounts { running: 3, ..TaskCounts::default() };
+    let (cluster, definition) = ("default".to_owned(), format!("{text}:2"));
+    Now {
+        now: timestamp(NOW),
+        clusters: vec![cluster.clone(), text.to_owned()],
+        explained: vec![failing(text)],
+        services: vec![Brief { cluster, name: text.to_owned(), definition, desired: 3, tasks, is_steady: false }],
+        matching: 4,
+        all_services: 4,
+        failures: vec![(failing(text).last_failure.unwrap(), 2)],
+        ..Now::default()
+    }
+}
+
+fn service(text: &str) -> Service {
+    let square = |phase, is_old| Square { phase, is_old };
+    let kinds = vec![(square(Phase::Running, true), 2), (square(Phase::Starting, false), 1)];
+    let group = |weight| Group {
+        arn: "targetgroup/blue/1".to_owned(),
+        weight,
+        targets: 2,
+        healthy: 1,
+        complaint: text.to_owned(),
+    };
+    let route = Route {
+        balancer: message(json!({ "DNSName": "127.31.0.1", "LoadBalancerName": text })),
+        listener: message(json!({ "Protocol": "HTTP", "Port": 8_080 })),
+        rule: message(json!({ "Conditions": [{ "Field": "path-pattern", "Values": [format!("/{text}")] }] })),
+        groups: vec![group(9), group(1)],
+    };
+    let differences = Some(between(&json!({ "image": "before" }), &json!({ "image": text })));
+    let (definition, status) = (format!("{text}:2"), "IN_PROGRESS".to_owned());
+    Service {
+        explained: failing(text),
+        squares: Squares { kinds, tasks: vec![TASK.to_owned(); 3], bounds: Some((2, 4)) },
+        routes: vec![route],
+        tasks: vec![message(task(text))],
+        all_tasks: 4,
+        events: vec![message(
+            json!({ "id": "1", "createdAt": 3_590, "message": format!("(service web) said {text}") }),
+        )],
+        revisions: vec![Revision {
+            id: 2,
+            definition,
+            created_at: timestamp(NOW),
+            status,
+            is_target: true,
+            differences,
+        }],
+        worked_before: Some(format!("{text}:1")),
+        tags: message(json!([{ "key": text, "value": text }])),
+    }
+}
+
+fn events(text: &str) -> Events {
+    let bar = |state, from, to| Bar { definition: text.to_owned(), state, from: NOW - from, to };
+    let bars = vec![
+        bar(DeploymentRolloutState::InProgress, 30_000, None),
+        bar(DeploymentRolloutState::Completed, 90_000, Some(NOW - 80_000)),
+    ];
+    let (cluster, service) = (text.to_owned(), text.to_owned());
+    Events {
+        now: NOW,
+        lanes: vec![Lane { cluster: cluster.clone(), service: service.clone(), bars, marks: vec![NOW - 10_000] }],
+        events: vec![Event { id: 1, at: NOW - 10_000, cluster, service, message: text.to_owned() }],
+        ..Events::default()
+    }
+}
+
+fn fleet(text: &str) -> Fleet {
+    let (cpu, memory) = (Room { all: 4_096, reserved: 1_024, used: 512 }, Room { all: 8_192, reserved: 0, used: 0 });
+    let (id, cluster, status) = ("1".to_owned(), text.to_owned(), "ACTIVE".to_owned());
+    let machines = vec![Machine { id, cluster, status, tasks: 2, cpu, memory, ..Machine::default() }];
+    Fleet {
+        zone_names: vec![text.to_owned()],
+        zones: vec![Zone { name: text.to_owned(), machines, all_machines: 1, cpu, memory }],
+        machines: 1,
+        services: vec![explained(text, unplaced(text))],
+        ..Fleet::default()
+    }
+}
+
+/// The page of a screen, filtered by the text, with a line of it in each log.
+pub(crate) fn page(screen: Screen, text: &str) -> Page {
+    let view = match screen {
+        Screen::Now => View::Now(Box::new(now(text))),
+        Screen::Service => View::Service(Box::new(service(text))),
+        Screen::Task => View::Task(Box::new(Task {
+            explained: message(
+                json!({ "now": 3_600, "task": task(text), "ending": { "decider": "ESSENTIAL_CONTAINER" } }),
+            ),
+            service: Some(text.to_owned()),
+            has_failed: true,
+            tags: message(json!([{ "key": text, "value": text }])),
+        })),
+        Screen::Logs => View::Logs(Box::new(Stream {
+            tasks: vec![message(task(text))],
+            all_tasks: 1,
+            revisions: vec![text.to_owned()],
+        })),
+        Screen::Events => View::Events(Box::new(events(text))),
+        Screen::Fleet => View::Fleet(Box::new(fleet(text))),
+    };
+    let address = Address { service: text.to_owned(), text: text.to_owned(), ..Address::of(screen) };
+    let controllers = json!([{ "name": text, "role": "LEADER", "reachable": true, "apiAddress": "127.0.0.1:7400" }]);
+    let mut beside = Beside { status: message(json!({ "controllers": controllers })), ..Beside::default() };
+    for mut reading in beside.logs.readings(view.wishes(&address)) {
+        let time = Some(timestamp(NOW - 12_000));
+        reading.push(LogLine {
+            container: text.to_owned(),
+            time,
+            stream: "stderr".to_owned(),
+            message: text.to_owned(),
+        });
+        beside.logs.take(reading);
+    }
+    Page::of(&address, &view, &beside)
+}

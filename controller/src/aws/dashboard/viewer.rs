@@ -1,0 +1,119 @@
+//! Renders one page of the dashboard, again and again: from this controller's replica, and from what only others know, which is
+//! logs, the other controllers and where listeners answer. None of them can hold a page up for long.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use drydock_dashboard::logs::Reading;
+use drydock_dashboard::{Address, Beside, Explains, Page, Refusal, Sight, View, gather};
+use drydock_model::error::EcsError;
+use drydock_proto::control::{ExplainServiceRequest, ExplainServiceResponse, ExplainTaskRequest, ExplainTaskResponse};
+use futures_util::StreamExt as _;
+use futures_util::future::join_all;
+use tonic::Status;
+
+use crate::api::{edges, logs};
+use crate::core::Core;
+use crate::explain::Explainer;
+use crate::limits::{DASHBOARD_LOG_COST, DASHBOARD_LOG_MAX};
+
+/// Somebody who looks at a page.
+pub(super) struct Viewer {
+    core: Arc<Core>,
+    address: Address,
+    beside: Beside,
+}
+
+/// One rendering.
+pub(super) struct Look {
+    pub(super) page: Page,
+    /// About the processor time that it took.
+    pub(super) cost: Duration,
+}
+
+impl Explains for Explainer<'_> {
+    fn of_service(&self, cluster: &str, service: &str) -> Result<ExplainServiceResponse, EcsError> {
+        self.service(&ExplainServiceRequest { cluster: cluster.to_owned(), service: service.to_owned() })
+    }
+
+    fn of_task(&self, cluster: &str, task: &str) -> Result<ExplainTaskResponse, EcsError> {
+        self.task(&ExplainTaskRequest { cluster: cluster.to_owned(), task: task.to_owned() })
+    }
+}
+
+/// Looks at the newest version of the state.
+pub(super) fn seen<T>(core: &Core, look: impl FnOnce(&Sight<'_>) -> Result<T, Refusal>) -> Result<T, Refusal> {
+    core.takes_part().map_err(|error| super::refusal(&error))?;
+    let version = core.view.now();
+    let now = core.clock.now_ms().max(version.state.now());
+    look(&Sight {
+        state: &version.state,
+        scope: &core.scope,
+        now,
+        explains: &Explainer::new(&version, &core.scope, now),
+    })
+}
+
+impl Viewer {
+    pub(super) fn new(core: Arc<Core>, address: Address) -> Self {
+        Self { core, address, beside: Beside::default() }
+    }
+
+    /// The page as it is now.
+    pub(super) async fn look(&mut self) -> Look {
+        let (core, address) = (Arc::clone(&self.core), self.address.clone());
+        // With a million tasks it takes longer than other requests may wait for a worker.
+        let gathered = tokio::task::spawn_blocking(move || {
+            let begun = Instant::now();
+            (seen(&core, |sight| gather(sight, &address)), begun.elapsed())
+        });
+        let failed =
+            |error: tokio::task::JoinError| (Err(Refusal { status: 500, why: error.to_string() }), Duration::ZERO);
+        match gathered.await.unwrap_or_else(failed) {
+            (Ok(view), cost) => {
+                let cost = cost + self.fetch(&view).await;
+                let begun = Instant::now();
+                let page = Page::of(&self.address, &view, &self.beside);
+                Look { page, cost: cost + begun.elapsed() }
+            }
+            (Err(refusal), cost) => Look { page: Page::refused(&self.address, &refusal, false), cost },
+        }
+    }
+
+    /// Asks for all that isn't in the state at once; gives what that counts as.
+    async fn fetch(&mut self, view: &View) -> Duration {
+        let core = &self.core;
+        let is_leaderless = core.leaderships.now().leader.is_none();
+        let readings = self.beside.logs.readings(view.wishes(&self.address));
+        let cost = DASHBOARD_LOG_COST.saturating_mul(u32::try_from(readings.len()).unwrap_or(u32::MAX));
+        let (readings, status, edges) = tokio::join!(
+            join_all(readings.into_iter().map(|reading| read(core, reading, is_leaderless))),
+            async { if view.shows_controllers() { core.status().await } else { Default::default() } },
+            async { if view.shows_listeners() { edges::of_all(core).await } else { Vec::new() } },
+        );
+        readings.into_iter().for_each(|reading| self.beside.logs.take(reading));
+        self.beside.status = status;
+        self.beside.places = edges.into_iter().flat_map(|edge| edge.listeners).collect();
+        self.beside.is_leaderless = is_leaderless;
+        cost
+    }
+}
+
+async fn read(core: &Arc<Core>, mut reading: Reading, is_leaderless: bool) -> Reading {
+    let all = async {
+        if is_leaderless {
+            return Err(Status::unavailable("no controller leads"));
+        }
+        let mut lines = logs::get_logs(core, reading.request()).await?;
+        while let Some(line) = lines.next().await {
+            reading.push(line?);
+        }
+        Ok(())
+    };
+    match tokio::time::timeout(DASHBOARD_LOG_MAX, Box::pin(all)).await {
+        Ok(Ok(())) => {}
+        Ok(Err(status)) => reading.fail(status.message().to_owned()),
+        Err(_) => reading.fail("its agent didn't send it in time".to_owned()),
+    }
+    reading
+}
