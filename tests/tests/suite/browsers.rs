@@ -5,14 +5,12 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
-use drydock_tests::aws_port;
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::process::Run;
+use drydock_tests::{aws_port, chromium};
 use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
-
-use super::is_installed;
 
 /// A name that its owner has pointed at this machine.
 const EVIL: &str = "evil.test";
@@ -54,24 +52,14 @@ async fn serve(listener: TcpListener, page: String) -> Result<()> {
 /// else for anything.
 fn shown(home: &Path, url: &str) -> Result<String> {
     let mut command = Command::new("chromium");
-    command.env_clear().env("PATH", std::env::var_os("PATH").unwrap_or_default()).env("HOME", home);
-    command.args(["--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run"]);
-    command.args([
-        "--disable-background-networking",
-        "--disable-component-update",
-        "--disable-sync",
-        "--no-proxy-server",
-    ]);
-    command.arg("--disable-features=MediaRouter,DialMediaRouteProvider,OptimizationHints");
-    command.arg(format!("--user-data-dir={}", home.join("chromium").display()));
-    command.arg(format!("--host-resolver-rules=MAP {EVIL} 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"));
+    chromium::confine(&mut command, home, &[EVIL]);
     command.args(["--virtual-time-budget=10000", "--dump-dom", url]);
     Run::of(&mut command)?.ok()
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_page_that_somebody_opens_commands_no_cluster() -> Result<()> {
-    if !is_installed("chromium") {
+    if !chromium::is_installed() {
         drydock_tests::skipped("Chromium isn't installed");
         return Ok(());
     }

@@ -14,6 +14,7 @@ mod codedeploy;
 mod connections;
 mod containers;
 mod credentials;
+mod dashboard;
 mod definitions;
 mod deployments;
 mod documents;

@@ -1,0 +1,274 @@
+//! The dashboard of a live cluster. Chromium goes through every screen by keys, while deployments succeed and fail and leaders
+//! die; without Chromium that is skipped. With `DRYDOCK_TEST_PICTURES` it leaves pictures in that folder. Who may see pages and
+//! press buttons is asked without a browser.
+
+use std::path::Path;
+
+use anyhow::{Context as _, Result, ensure};
+use drydock_proto::ecs::UpdateServiceRequest;
+use drydock_tests::aws_port::{self, done};
+use drydock_tests::balancer::{Balancer, start_edge};
+use drydock_tests::chromium::{self, Browser};
+use drydock_tests::cluster::{Cluster, Options};
+use drydock_tests::ecs_client::Ecs;
+use drydock_tests::http::{Answer, Connection};
+use serde_json::{Value, json};
+
+use crate::web;
+
+/// What would run, load or end something, if it weren't text.
+const HOSTILE: &str = r#"</samp><script>alert(1)</script><img src=x onerror=alert(2)>"'&amp;"#;
+const WEB: &str = "/_drydock/service?service=web";
+/// Roles that a screen reader needs a name of.
+const NAMED: [&str; 7] = ["link", "button", "searchbox", "spinbutton", "combobox", "image", "heading"];
+
+fn definition(family: &str, image: &str, knobs: &Value) -> Value {
+    let environment = json!([{ "name": "GREETING", "value": image }]);
+    json!({ "family": family, "containerDefinitions": [{ "name": "app", "image": image, "cpu": 256, "memory": 512,
+        "portMappings": [{ "containerPort": 80 }], "environment": environment, "dockerLabels": knobs }] })
+}
+
+async fn deploy(ecs: &Ecs, image: &str, knobs: &Value) -> Result<()> {
+    let task_definition = Some(ecs.register(&definition("web", image, knobs)).await?);
+    ecs.update_service("web", UpdateServiceRequest { task_definition, ..Default::default() }).await.map(drop)
+}
+
+/// What must be true of every page, at any moment.
+async fn inspect(browser: &mut Browser, name: &str) -> Result<()> {
+    browser.shows("#command", &["drydock "]).await?;
+    let foreign = browser.value("document.querySelectorAll('body script, body img').length").await?;
+    ensure!(foreign == 0, "{name}: a text became an element");
+    let tree = browser.call("Accessibility.getFullAXTree", json!({})).await?;
+    for node in tree["nodes"].as_array().context("nodes")? {
+        let needs_name = NAMED.iter().any(|role| node["role"]["value"] == *role) && node["ignored"] == false;
+        ensure!(!needs_name || node["name"]["value"] != "", "{name}: a screen reader has no name for {node}");
+    }
+    let folder = std::env::var_os("DRYDOCK_TEST_PICTURES");
+    for (width, scheme) in [(360, "dark"), (360, "light"), (1_200, "dark"), (1_200, "light")] {
+        browser.resize(width, scheme).await?;
+        let over = browser.value("document.documentElement.scrollWidth - document.documentElement.clientWidth").await?;
+        ensure!(over == 0, "{name} is {over} pixels wider than {width}");
+        if let Some(folder) = &folder {
+            std::fs::write(Path::new(folder).join(format!("{name}-{width}-{scheme}.png")), browser.picture().await?)?;
+        }
+    }
+    let errors = browser.errors().await?;
+    ensure!(errors.is_empty(), "{name}: the console shows {errors:#?}");
+    Ok(())
+}
+
+/// From the page of the service through all other screens and back; each shows its text.
+async fn tour(browser: &mut Browser, site: &str, during: &str, [logs, events, now]: [&str; 3]) -> Result<()> {
+    inspect(browser, &format!("{during}-service")).await?;
+    let screens =
+        [("l", "logs", logs), ("v", "events", events), ("f", "fleet", "CPU units reserved"), ("n", "now", now)];
+    for (key, name, text) in screens {
+        browser.go_by(&[key]).await?;
+        browser.shows("main", &[text]).await?;
+        inspect(browser, &format!("{during}-{name}")).await?;
+    }
+    browser.open(&format!("{site}{WEB}")).await?;
+    browser.value("document.querySelector('#failure a.id, #tasks a').focus()").await?;
+    browser.go_by(&["Enter"]).await?;
+    browser.shows("#steps", &["Placed"]).await?;
+    inspect(browser, &format!("{during}-task")).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<()> {
+    if !chromium::is_installed() {
+        drydock_tests::skipped("Chromium isn't installed");
+        return Ok(());
+    }
+    let mut cluster = Cluster::start(Options::default()).await?;
+    let ecs = Ecs { apis: cluster.apis()? };
+    let (balancer, edge) = (Balancer::make(&ecs.apis, 0).await?, start_edge(&cluster)?);
+    let leader = cluster.leader().await?;
+    let (serving, third) = ((leader + 1) % 3, (leader + 2) % 3);
+    let address = cluster.controllers[serving].aws_address.clone();
+    let site = format!("http://{address}");
+    let mut browser = Browser::start(cluster.folder()).await?;
+    browser.open(&site).await?;
+    browser.shows("h1", &["All is well: 0 services"]).await?;
+
+    ecs.register(&definition("web", "shop:1", &json!({ "drydock.sim/log-every-ms": "500" }))).await?;
+    let service = json!({ "serviceName": "web", "taskDefinition": "web", "desiredCount": 3,
+        "loadBalancers": [{ "targetGroupArn": balancer.groups[0], "containerName": "app", "containerPort": 80 }],
+        "deploymentConfiguration": { "deploymentCircuitBreaker": { "enable": true, "rollback": false } },
+        "tags": [{ "key": "team", "value": "shop" }] });
+    done(&address, "CreateService", &service)?;
+    browser.shows("h1", &["All is well: 1 service, 3 tasks running on 3 machines."]).await?;
+    browser.go_by(&["j", "Enter"]).await?;
+    browser.shows("#traffic", &[&format!("http://{}", balancer.address), "blue100 %3 of 3", "green0 %"]).await?;
+
+    // It stays under way for as long as anybody looks.
+    deploy(&ecs, "shop:2", &json!({ "drydock.sim/start-ms": "170000" })).await?;
+    let moving = ["3 old, running", "new, starting", "minimum 3", "maximum 6", "counted 0 of 3", "It fails unless"];
+    browser.shows("#deployment", &moving).await?;
+    browser.shows("#revisions", &["containerDefinitions[app].image shop:1 → shop:2"]).await?;
+    tour(&mut browser, &site, "rolling", ["app: line 1", "has started", "web is deploying"]).await?;
+    browser.go_by(&["s"]).await?;
+    browser.go_by(&["b", "Enter"]).await?;
+    browser.shows("#revisions", &["ROLLBACK_"]).await?;
+    ensure!(ecs.service("web").await?.task_definition().ends_with("web:1"));
+
+    let crashes = json!({ "drydock.sim/run-for-ms": "50", "drydock.sim/exit-code": "3" });
+    deploy(&ecs, "shop:3", &crashes).await?;
+    browser.shows("h1", &["web ", "app exited with 3"]).await?;
+    browser.shows("#failure", &["app: exits with code 3"]).await?;
+    tour(&mut browser, &site, "failing", ["exits with code 3", "has started", "app: exits with code 3"]).await?;
+    browser.shows("h1", &["stopped because: app exited with 3"]).await?;
+    browser.shows("#log", &["started from shop:3"]).await?;
+    browser.go_by(&["l"]).await?;
+    browser.go_by(&["/", "e", "x", "i", "t", "Enter"]).await?;
+    browser.shows("#lines", &["exits with code 3"]).await?;
+    ensure!(
+        browser.value("location.search.includes('text=exit') && !lines.textContent.includes('started')").await? == true
+    );
+
+    hostile_texts_and_no_place(&mut browser, &ecs, &site).await?;
+
+    // The page goes on under another leader, and its buttons work.
+    browser.open(&site).await?;
+    cluster.controllers[leader].kill()?;
+    browser.shows("#wrong", &[&format!("Controller {} doesn't answer", cluster.controllers[leader].name)]).await?;
+    browser.shows("#controllers", &["leader"]).await?;
+    browser.open(&format!("{site}{WEB}")).await?;
+    browser.go_by(&["+", "4", "Enter"]).await?;
+    browser.shows("#deployment", &["minimum 4"]).await?;
+    // Without a majority it says so.
+    cluster.controllers[third].kill()?;
+    browser.shows("#leaderless", &["No controller leads"]).await?;
+    tour(&mut browser, &site, "outage", ["can't be read now", "No controller leads", "No controller leads"]).await?;
+    // So it does without its own controller, and it comes back with it.
+    browser.go_by(&["n"]).await?;
+    cluster.controllers[serving].kill()?;
+    browser.shows("#connection", &["The controller doesn't answer"]).await?;
+    cluster.start_all()?;
+    cluster.ready().await?;
+    browser.shows("#connection:empty", &[]).await?;
+    browser.shows("#controllers", &["leader"]).await?;
+    // A browser itself notes each connection that breaks.
+    let errors = browser.errors().await?;
+    ensure!(errors.iter().all(|error| error.contains("net::ERR_")), "{errors:#?}");
+    browser.close().await?;
+    edge.kill()?;
+    cluster.finish().await
+}
+
+async fn hostile_texts_and_no_place(browser: &mut Browser, ecs: &Ecs, site: &str) -> Result<()> {
+    let big = json!({ "name": "app", "image": "big", "cpu": 8_192, "memory": 64 });
+    ecs.register(&json!({ "family": "big", "containerDefinitions": [big] })).await?;
+    ecs.create_service("big", "big", 1).await?;
+    browser.go_by(&["f"]).await?;
+    browser.shows("#unplaced", &["No instance takes 1 task", "too few CPU units left"]).await?;
+    inspect(browser, "unplaced-fleet").await?;
+
+    // They come while the page is open.
+    browser.go_by(&["n"]).await?;
+    ecs.register(&definition("hostile", "image", &json!({ "drydock.sim/start-error": HOSTILE }))).await?;
+    ecs.run("hostile", 1).await?;
+    browser.shows("#failures", &[HOSTILE]).await?;
+    inspect(browser, "hostile-now").await?;
+    ecs.register(&definition("hostile", "image", &json!({}))).await?;
+    let task = ecs.run("hostile", 1).await?[0].task_arn().to_owned();
+    browser.open(&format!("{site}/_drydock/task?task={}", task.rsplit('/').next().context("an id")?)).await?;
+    ecs.stop(&task, HOSTILE).await?;
+    browser.shows("h1", &["stopped because", HOSTILE]).await?;
+    inspect(browser, "hostile-task").await
+}
+
+async fn ask(address: &str, line: &str, headers: &[&str], form: &str) -> Result<Answer> {
+    let kind = if form.is_empty() { "" } else { "Content-Type: application/x-www-form-urlencoded\r\n" };
+    let headers: String = headers.iter().map(|header| format!("{header}\r\n")).collect();
+    let request =
+        format!("{line} HTTP/1.1\r\nHost: {address}\r\n{headers}{kind}Content-Length: {}\r\n\r\n{form}", form.len());
+    Connection::dial(address).await?.call(request.as_bytes()).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_its_own_pages_press_buttons_and_aws_keeps_its_paths() -> Result<()> {
+    let cluster = Cluster::start(Options { controllers: 1, instances: 1, ..Options::default() }).await?;
+    let (ecs, address) = (Ecs { apis: cluster.apis()? }, &cluster.controllers[0].aws_address);
+    ecs.register(&web("web", "shop:1")).await?;
+    ecs.create_service("web", "web:1", 1).await?;
+    ecs.stable("web").await?;
+    let (html, own, post) = ("Accept: text/html", format!("Origin: http://{address}"), format!("POST {WEB}"));
+
+    // Without any script.
+    let page = ask(address, "GET /", &[html], "").await?;
+    ensure!(String::from_utf8_lossy(&page.body).contains("All is well: 1 service, 1 task running on 1 machine."));
+    ensure!(page.header("content-security-policy").is_some_and(|policy| policy.contains("frame-ancestors 'none'")));
+    let signed = "Authorization: AWS4-HMAC-SHA256 Credential=any/20261126/us-east-1/s3/aws4_request";
+    for (line, headers, form) in [
+        ("GET /", &[][..], ""),
+        ("GET /", &[html, signed], ""),
+        ("GET /?Action=GetCallerIdentity&Version=2011-06-15", &[html], ""),
+        ("POST /", &[html], "Action=GetCallerIdentity&Version=2011-06-15"),
+    ] {
+        let answer = ask(address, line, headers, form).await?;
+        ensure!(answer.header("x-amzn-requestid").is_some(), "{line} {headers:?}: {}", answer.head);
+    }
+    for (line, headers, form, status) in [
+        ("GET /_drydock/service?service=none", &[][..], "", 404),
+        ("GET /_drydock/task?task=%ff", &[], "", 404),
+        ("GET /_drydock/fleet?cluster=none", &[], "", 404),
+        ("GET /_drydock/events?minutes=-1", &[], "", 400),
+        ("GET /", &[html, "Sec-Fetch-Site: cross-site"], "", 403),
+        (&post, &[], "do=stop", 403),
+        (&post, &["Origin: null"], "do=stop", 403),
+        (&post, &["Origin: http://127.0.0.1:1"], "do=stop", 403),
+        (&post, &[&own, "Sec-Fetch-Site: same-site"], "do=stop", 403),
+        (&format!("GET {WEB}&do=stop"), &[&own], "", 200),
+        (&post, &[&own], "do=scale&count=-1", 400),
+        (&post, &[&own], "do=scale&count=99999999", 400),
+        (&post, &[&own], "do=roll-back&to=none:1", 400),
+        (&post, &[&own], "do=delete", 400),
+    ] {
+        assert_eq!(ask(address, line, headers, form).await?.status, status, "{line} {headers:?} {form}");
+        let service = ecs.service("web").await?;
+        assert_eq!((service.desired_count(), service.deployments.len()), (1, 1), "{line} {headers:?} {form}");
+    }
+
+    let press = async |line: &str, form: &str| {
+        let answer = ask(address, line, &[&own], form).await?;
+        ensure!(answer.status == 303, "{form}: {}", String::from_utf8_lossy(&answer.body));
+        ecs.stable("web").await
+    };
+    let first = ecs.service("web").await?.deployments[0].id.clone();
+    assert_ne!(press(&post, "do=redeploy").await?.deployments[0].id, first);
+    deploy(&ecs, "shop:2", &json!({})).await?;
+    ecs.stable("web").await?;
+    ensure!(aws_port::get(address, WEB)?.body.contains(r#"name="to" value="web:1""#));
+    ensure!(press(&post, "do=roll-back&to=web%3A1").await?.task_definition().ends_with("web:1"));
+    let task = ecs.tasks_of("web").await?[0].task_arn().to_owned();
+    press(&format!("POST /_drydock/task?task={task}"), "do=stop").await?;
+    assert_eq!(ecs.reaches(&task, "STOPPED").await?.stopped_reason(), "Stopped in the dashboard");
+    assert_eq!(press(&post, "do=stop").await?.desired_count(), 0);
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn it_is_no_way_round_signatures() -> Result<()> {
+    let keys = Some("[ann]\naws_access_key_id = AKIAANN\naws_secret_access_key = hers\n");
+    let cluster = Cluster::start(Options { controllers: 1, instances: 0, keys, ..Options::default() }).await?;
+    let (ecs, address) = (Ecs { apis: cluster.apis()? }, &cluster.controllers[0].aws_address);
+    ecs.register(&web("web", "shop:1")).await?;
+    ecs.create_service("web", "web:1", 1).await?;
+    let own = format!("Origin: http://{address}");
+    for (line, header, form) in [
+        ("GET /".to_owned(), "Accept: text/html", ""),
+        (format!("GET {WEB}"), "Accept: text/html", ""),
+        (format!("GET {WEB}"), "Accept: text/event-stream", ""),
+        (format!("POST {WEB}"), &own, "do=stop"),
+    ] {
+        let answer = ask(address, &line, &[header], form).await?;
+        let text = String::from_utf8_lossy(&answer.body);
+        ensure!(
+            answer.status == 403 && text.contains("--require-signature") && !text.contains("web"),
+            "{line}: {text}"
+        );
+    }
+    assert_eq!(ecs.service("web").await?.desired_count(), 1);
+    cluster.finish().await
+}
