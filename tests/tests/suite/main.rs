@@ -15,6 +15,7 @@ mod codedeploy;
 mod connections;
 mod containers;
 mod credentials;
+mod dashboard;
 mod definitions;
 mod deployments;
 mod documents;
