@@ -1,4 +1,4 @@
-//! Processor time that the edge takes for a request, beside nginx in the same run: a request of 1 KiB over 64 kept connections, in alternated
+//! Processor time that the edge takes for a request, and its p99, beside nginx in the same run: a request of 1 KiB over 64 kept connections, in alternated
 //! rounds. It says little about rates: clients and targets share the machine. The time of a proxy's own process is nearly the same on a busy
 //! machine as on a quiet one.
 //!
@@ -117,7 +117,8 @@ async fn hold_idle(proxy: &Proxy, count: usize) -> Result<f64> {
         let mut stream = TcpStream::connect(proxy.at).await?;
         stream.write_all(REQUEST).await?;
         // The answer has more bytes than that.
-        stream.read_exact(&mut [0; BODY_BYTES]).await?;
+        let answered = stream.read_exact(&mut [0; BODY_BYTES]).await;
+        answered.context("an edge has at most a third of `ulimit -Hn` connections: try a lower --idle")?;
         all.push(stream);
     }
     Ok((proxy.resident_kib()? - before) / count as f64)
@@ -210,6 +211,24 @@ fn percentile(times: &mut [Duration], percent: usize) -> Duration {
     times.get(times.len() * percent / 100).copied().unwrap_or_default()
 }
 
+/// Prints the medians of the rounds: the edge's, and nginx's where it is there.
+fn compare(what: &str, unit: &str, rounds: &mut [Vec<f64>], aim: f64) {
+    let median = |found: &mut Vec<f64>| {
+        found.sort_by(f64::total_cmp);
+        found.get(found.len() / 2).copied()
+    };
+    match rounds.iter_mut().filter_map(median).collect::<Vec<_>>()[..] {
+        [edge, nginx] => {
+            let times = edge / nginx;
+            println!(
+                "median {what}: {edge:.2} {unit} and {nginx:.2} {unit}: {times:.2} times nginx's (aimed at: {aim})"
+            );
+        }
+        [edge] => println!("median {what}: {edge:.2} {unit}"),
+        _ => {}
+    }
+}
+
 async fn measure(arguments: &Arguments) -> Result<()> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let target = listener.local_addr()?;
@@ -228,6 +247,7 @@ async fn measure(arguments: &Arguments) -> Result<()> {
     }
     println!("{} requests of {BODY_BYTES} bytes a round over {CLIENTS} connections", arguments.requests);
     let mut micros: Vec<Vec<f64>> = vec![Vec::new(); proxies.len()];
+    let mut p99s = micros.clone();
     for round in 0..arguments.rounds {
         // Each begins as often as the other.
         let turns = (0..proxies.len()).map(|at| (at + round) % proxies.len());
@@ -238,6 +258,7 @@ async fn measure(arguments: &Arguments) -> Result<()> {
             let rate = times.len() as f64 / begun.elapsed().as_secs_f64();
             let each = (proxy.time()? - before).as_secs_f64() * 1e6 / times.len() as f64;
             micros[at].push(each);
+            p99s[at].push(percentile(&mut times, 99).as_secs_f64() * 1e3);
             println!(
                 "  {:8}{each:>7.1} µs a request  {rate:>7.0}/s  p50 {:>6.2} ms  p99 {:>6.2} ms",
                 proxy.name,
@@ -246,20 +267,8 @@ async fn measure(arguments: &Arguments) -> Result<()> {
             );
         }
     }
-    let medians: Vec<f64> = micros
-        .iter_mut()
-        .map(|found| {
-            found.sort_by(f64::total_cmp);
-            found[found.len() / 2]
-        })
-        .collect();
-    match medians[..] {
-        [edge, nginx] => {
-            println!("median: {edge:.1} µs and {nginx:.1} µs: {:.2} times nginx's (aimed at: 1.5)", edge / nginx)
-        }
-        [edge] => println!("median: {edge:.1} µs"),
-        _ => {}
-    }
+    compare("time a request", "µs", &mut micros, 1.5);
+    compare("p99", "ms", &mut p99s, 2.0);
     let held = hold_idle(&proxies[0], arguments.idle).await?;
     println!("{} idle connections of clients: {held:.1} KiB each", arguments.idle);
     Ok(())
