@@ -26,7 +26,7 @@ use crate::vault::Vault;
 /// For what the seed is sealed.
 const PLACE: &str = "acm authority";
 
-/// What was issued since this controller began, by all that it follows from: signing takes longer than all else that a table needs.
+/// What was issued for the last table, by all that it follows from: signing takes longer than all else that a table needs.
 #[derive(Debug, Default)]
 pub(crate) struct Certificates(Mutex<BTreeMap<String, Issued>>);
 
@@ -145,15 +145,25 @@ fn issue(authority: &Authority, state: &State, arn: &str, more: &[String]) -> Re
     authority.issue(&Wanted { id: arn, names: &names, serial: certificates::serial(arn), valid })
 }
 
+/// What is at hand while one table is completed.
+#[derive(Default)]
+struct Issuing {
+    authority: Option<Authority>,
+    /// Of the table before. What this one doesn't need is forgotten.
+    former: BTreeMap<String, Issued>,
+    needed: BTreeMap<String, Issued>,
+}
+
 impl Certificates {
     /// Gives all certificates of a table their chains and keys. One that can't have them stays without: its listener says so.
     pub(crate) fn complete(&self, vault: &Vault, state: &State, table: &mut Table) {
-        let mut known = None;
+        let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut issuing = Issuing { former: std::mem::take(&mut kept), ..Issuing::default() };
         for balancer in &mut table.load_balancers {
             // What people type who have no name for it.
             let own: Vec<String> = balancer.load_balancer.iter().map(|found| found.dns_name().to_owned()).collect();
             for certificate in balancer.listeners.iter_mut().flat_map(|listener| &mut listener.certificates) {
-                let found = self.of(vault, state, &certificate.arn, &own, &mut known);
+                let found = issuing.of(vault, state, &certificate.arn, &own);
                 match found {
                     Ok((chain, key, names)) => {
                         *certificate = Certificate { chain, key, names, arn: std::mem::take(&mut certificate.arn) };
@@ -162,15 +172,18 @@ impl Certificates {
                 }
             }
         }
+        *kept = issuing.needed;
     }
+}
 
+impl Issuing {
+    /// Chain, key and names.
     fn of(
-        &self,
+        &mut self,
         vault: &Vault,
         state: &State,
         arn: &str,
         own: &[String],
-        known: &mut Option<Authority>,
     ) -> Result<(String, String, Vec<String>), EcsError> {
         let row = certificates::find(state, arn);
         let names = row.as_ref().map(certificates::names).unwrap_or_default();
@@ -180,17 +193,34 @@ impl Certificates {
         {
             return Ok((chain, key, names));
         }
-        let authority = match known {
+        let authority = match &mut self.authority {
             Some(authority) => authority,
-            None => known.insert(authority(vault, state)?),
+            none => none.insert(authority(vault, state)?),
         };
-        let mut issued = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let since = since(authority, row.as_ref());
         let place = format!("{} {arn} {names:?} {own:?} {since:?}", authority.id());
-        if !issued.contains_key(&place) {
-            issued.insert(place.clone(), issue(authority, state, arn, own).map_err(failed)?);
-        }
-        let found = issued.get(&place).cloned().ok_or_else(|| failed("it is gone"))?;
+        let found = match self.former.remove(&place).or_else(|| self.needed.remove(&place)) {
+            Some(found) => found,
+            None => issue(authority, state, arn, own).map_err(failed)?,
+        };
+        self.needed.insert(place, found.clone());
         Ok((found.certificate, found.key, names))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use drydock_proto::edge::Table;
+    use drydock_state::State;
+
+    use super::{Certificates, Issued};
+    use crate::vault::Vault;
+
+    #[test]
+    fn what_no_listener_has_any_more_is_forgotten() {
+        let issued = Issued { certificate: String::new(), key: String::new() };
+        let certificates = Certificates(std::sync::Mutex::new([("gone".to_owned(), issued)].into()));
+        certificates.complete(&Vault::default(), &State::default(), &mut Table::default());
+        assert!(certificates.0.lock().is_ok_and(|kept| kept.is_empty()));
     }
 }
