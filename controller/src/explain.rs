@@ -19,6 +19,9 @@ use drydock_state::{InstanceKey, Millis, State};
 
 use crate::view::Version;
 
+/// Why an instance takes no task behind a load balancer. ECS has no word for it, and its event speaks of a constraint.
+const OLD_AGENT: &str = "AGENT_VERSION";
+
 /// Explains what is in one version of the state.
 pub(crate) struct Explainer<'a> {
     state: &'a State,
@@ -276,15 +279,16 @@ impl Waits<'_> {
     }
 
     fn placement(&self, why: &Unplaced, lacks: &[Shortage]) -> control::Placement {
-        let filtered = why.removed.iter().map(|(refusal, instances)| control::Filtered {
-            reason: refusal.reason().to_owned(),
-            instances: *instances,
-        });
+        let reason = |refusal| if why.is_of_old_agent(refusal) { OLD_AGENT } else { refusal.reason() }.to_owned();
+        let filtered = why
+            .removed
+            .iter()
+            .map(|(refusal, instances)| control::Filtered { reason: reason(*refusal), instances: *instances });
         let launch_type = if why.pool.is_fargate() { LaunchType::Fargate } else { LaunchType::Ec2 };
         let cluster = self.state.hosting(self.cluster.id, launch_type);
         let closest = why.closest.map(|(id, refusal)| control::Closest {
             container_instance_arn: self.instance(InstanceKey { cluster, id }),
-            reason: refusal.reason().to_owned(),
+            reason: reason(refusal),
             lacks: lacks.iter().map(shortage).collect(),
         });
         let error = why.fault.as_ref().map(|fault| fault.text().to_owned()).unwrap_or_default();

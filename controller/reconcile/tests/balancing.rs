@@ -4,6 +4,7 @@
 use drydock_model::status::TaskStatus;
 use drydock_proto::ecs;
 use drydock_proto::elasticloadbalancingv2::{self as elb, TargetHealthStateEnum as Health};
+use drydock_reconcile::{Wait, explain_service};
 use drydock_state::command::Call;
 use drydock_state::row::TaskRow;
 use drydock_state::{Command, InstanceKey, Outcome};
@@ -197,6 +198,9 @@ fn no_task_comes_to_an_agent_that_checks_no_targets() {
     world.register_instance("old", "us-east-1a", 4_096, true);
     let (mut world, _) = service_in(world, 2, 0, false);
     assert!(world.live("web").is_empty());
+    let waits = explain_service(&world.state, world.service("web").key, world.now).unwrap().waits;
+    let Some(Wait::Placement { why, .. }) = waits.first() else { panic!("{waits:?}") };
+    assert!(why.closest.is_some_and(|(_, refusal)| why.is_of_old_agent(refusal)), "{why:?}");
     let new = register_new(&mut world);
     world.run_for(60_000);
     let places: Vec<_> = world.live("web").into_iter().map(|task| task.instance).collect();

@@ -35,7 +35,11 @@ fn nowhere(placement: &Placement) -> String {
 
 fn closest_line(closest: &Closest) -> String {
     let lacks: Vec<String> = closest.lacks.iter().map(shortage).collect();
-    let lacks = if lacks.is_empty() { closest.reason.clone() } else { lacks.join("; ") };
+    let lacks = match closest.reason.as_str() {
+        _ if !lacks.is_empty() => lacks.join("; "),
+        "AGENT_VERSION" => "upgrade its agent".to_owned(),
+        reason => reason.to_owned(),
+    };
     sentence(&format!("The closest is {}: {lacks}", short_id(&closest.container_instance_arn)))
 }
 
@@ -49,6 +53,7 @@ fn meaning(reason: &str) -> &'static str {
         "RESOURCE:ENI" => "no network interface left",
         "RESOURCE:DISK" => "the disk takes no more",
         "AGENT" => "the agent isn't connected",
+        "AGENT_VERSION" => "the agent is too old for load balancers",
         "LOCATION" => "in another zone than the task's subnets",
         "ATTRIBUTE" => "an attribute is missing",
         _ => "it doesn't meet a constraint",

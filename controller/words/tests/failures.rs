@@ -194,6 +194,15 @@ fn an_attribute_that_an_option_gives_comes_with_the_option() {
     ));
 }
 
+#[test]
+fn an_agent_that_is_too_old_for_load_balancers_is_called_so() {
+    let placement = json!({"instances": 1, "filtered": [{"reason": "AGENT_VERSION", "instances": 1}],
+        "closest": {"containerInstanceArn": "a/0123456789abcdef", "reason": "AGENT_VERSION"}});
+    let lines = placement_lines(&serde_json::from_value(placement).unwrap());
+    assert!(lines[0].ends_with("(the agent is too old for load balancers)."), "{lines:?}");
+    assert!(lines[1].ends_with(": upgrade its agent."), "{lines:?}");
+}
+
 /// A sidecar that was never started is nobody's fault: what it waited for is told.
 #[test]
 fn what_a_container_waited_for_in_vain_is_to_blame() {

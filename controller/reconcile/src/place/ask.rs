@@ -17,7 +17,7 @@ use super::pool::Pool;
 
 /// What a service with load balancers asks of instances. Agents of the first release check no targets, and don't say so: a task there would
 /// never be known to be healthy.
-const CHECKS_TARGETS: &str = "attribute:drydock.capability.load-balancing exists";
+pub(super) const CHECKS_TARGETS: &str = "attribute:drydock.capability.load-balancing exists";
 
 /// What a task asks.
 #[derive(Clone)]

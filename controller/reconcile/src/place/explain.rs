@@ -120,6 +120,12 @@ impl Unplaced {
         self.full > 0
     }
 
+    /// Whether a refusal is that of an agent which is too old for load balancers, and of no constraint that the user gave.
+    #[must_use]
+    pub fn is_of_old_agent(&self, refusal: Refusal) -> bool {
+        self.expression(refusal) == Some(super::ask::CHECKS_TARGETS)
+    }
+
     /// The expression that a `memberOf` refusal is about.
     #[must_use]
     pub fn expression(&self, refusal: Refusal) -> Option<&str> {
