@@ -1,5 +1,4 @@
-//! Asks a port as the health check of a target group does. Over HTTPS and TLS it only looks whether the port takes connections, since
-//! certificates of targets aren't checked.
+//! Asks a port as the health check of a target group does. As in AWS, certificates of targets aren't checked.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -10,6 +9,7 @@ use drydock_proto::agent::TargetCheck;
 use hyper::header::{CONNECTION, CONTENT_TYPE, HOST, TE, USER_AGENT};
 use hyper::{Method, Request, Response};
 use hyper_util::rt::{TokioExecutor, TokioIo};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
@@ -21,14 +21,21 @@ const GRPC_ANSWER_BYTES_MAX: usize = 64 * 1_024;
 const EMPTY_MESSAGE: [u8; 5] = [0; 5];
 const GRPC_STATUS: &str = "grpc-status";
 
+/// A connection, in the clear or with TLS.
+trait Stream: AsyncRead + AsyncWrite + Unpin + Send + 'static {}
+
+impl<T: AsyncRead + AsyncWrite + Unpin + Send + 'static> Stream for T {}
+
 /// What the port says.
 pub(crate) async fn ask(address: SocketAddr, check: &TargetCheck) -> Answer {
     let asked = async {
         let stream = TcpStream::connect(address).await.ok()?;
-        match (check.protocol.as_str(), check.protocol_version.as_str()) {
-            ("HTTP", "GRPC") => grpc(stream, address, &check.path).await,
-            ("HTTP", "HTTP2") => http2(stream, get(address, &check.path)?).await.map(|answer| answer.status().as_u16()),
-            ("HTTP", _) => http1(stream, get(address, &check.path)?).await,
+        match check.protocol.as_str() {
+            "HTTP" => status(stream, address, check).await,
+            "HTTPS" => {
+                let is_http2 = matches!(check.protocol_version.as_str(), "GRPC" | "HTTP2");
+                status(drydock_edge::encrypt_check(stream, is_http2).await?, address, check).await
+            }
             _ => return Some(Answer::Connected),
         }
         .map(Answer::Status)
@@ -40,13 +47,21 @@ pub(crate) async fn ask(address: SocketAddr, check: &TargetCheck) -> Answer {
     }
 }
 
+async fn status(stream: impl Stream, address: SocketAddr, check: &TargetCheck) -> Option<u16> {
+    match check.protocol_version.as_str() {
+        "GRPC" => grpc(stream, address, &check.path).await,
+        "HTTP2" => http2(stream, get(address, &check.path)?).await.map(|answer| answer.status().as_u16()),
+        _ => http1(stream, get(address, &check.path)?).await,
+    }
+}
+
 fn get(address: SocketAddr, path: &str) -> Option<Request<Body>> {
     let host = if address.port() == 80 { address.ip().to_string() } else { address.to_string() };
     let request = Request::get(path).header(HOST, host).header(USER_AGENT, CHECKER).header(CONNECTION, "close");
     request.body(Body::empty()).ok()
 }
 
-async fn http1(stream: TcpStream, request: Request<Body>) -> Option<u16> {
+async fn http1(stream: impl Stream, request: Request<Body>) -> Option<u16> {
     let (mut requests, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.ok()?;
     // A task of its own: the connection may end in the moment in which the answer comes.
     let mut connections = JoinSet::new();
@@ -54,7 +69,7 @@ async fn http1(stream: TcpStream, request: Request<Body>) -> Option<u16> {
     requests.send_request(request).await.ok().map(|answer| answer.status().as_u16())
 }
 
-async fn http2(stream: TcpStream, mut request: Request<Body>) -> Option<Response<Body>> {
+async fn http2(stream: impl Stream, mut request: Request<Body>) -> Option<Response<Body>> {
     request.headers_mut().remove(CONNECTION);
     let shaken = hyper::client::conn::http2::handshake(TokioExecutor::new(), TokioIo::new(stream)).await;
     let (mut requests, connection) = shaken.ok()?;
@@ -63,7 +78,7 @@ async fn http2(stream: TcpStream, mut request: Request<Body>) -> Option<Response
 }
 
 /// The status of a call without a message: in the trailers, or in the head where there is nothing else.
-async fn grpc(stream: TcpStream, address: SocketAddr, path: &str) -> Option<u16> {
+async fn grpc(stream: impl Stream, address: SocketAddr, path: &str) -> Option<u16> {
     use futures_util::StreamExt as _;
     let call = Request::builder()
         .method(Method::POST)
@@ -125,6 +140,8 @@ mod tests {
         for _ in 0..50 {
             assert_eq!(ask(address, &check).await, Answer::Status(204));
         }
+        let encrypted = TargetCheck { protocol: "HTTPS".into(), ..check };
+        assert_eq!(ask(address, &encrypted).await, Answer::Failed, "an open port isn't enough");
         Ok(())
     }
 }

@@ -96,7 +96,7 @@ const TABLE: &[Row] = &[
     },
     Row {
         krate: "drydock-node-agent",
-        ours: &["drydock-engine"],
+        ours: &["drydock-engine", "drydock-edge"],
         others: None,
         never: &["raft", "raft-engine", "clap"],
     },

@@ -6,6 +6,7 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, Server
 use rustls::crypto::{verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
@@ -89,4 +90,9 @@ pub(crate) async fn encrypt(stream: TcpStream, over: Over) -> Result<Stream, Fai
             Err(Failed::Broken)
         }
     }
+}
+
+/// The same for an agent's health check, which must meet its task as requests will. `None`: it speaks no TLS.
+pub async fn encrypt_check(stream: TcpStream, is_http2: bool) -> Option<impl AsyncRead + AsyncWrite + Unpin + Send> {
+    encrypt(stream, if is_http2 { Over::Http2 } else { Over::Http1 }).await.ok()
 }
