@@ -13,7 +13,7 @@ use drydock_controller::RunError;
 use drydock_controller::config::{
     AwsPort, Config as ControllerConfig, InitialController, LogStoreKind, check_beyond, check_keys, check_public_name,
 };
-use drydock_edge::config::Config as EdgeConfig;
+use drydock_edge::config::{Config as EdgeConfig, Listen};
 use drydock_node_agent::AgentError;
 use drydock_node_agent::config::{Config as AgentConfig, RuntimeChoice, ServesChoice};
 use tokio::signal::unix::{SignalKind, signal};
@@ -192,6 +192,9 @@ pub struct AgentFlags {
     /// A name for people: the attribute drydock.name.
     #[arg(long)]
     name: Option<String>,
+    /// The name or address by which other machines reach this one, as its edge has it [its host name].
+    #[arg(long, value_name = "HOST")]
+    machine: Option<String>,
     /// What runs the containers [auto].
     #[arg(long, value_enum)]
     runtime: Option<Runtime>,
@@ -227,7 +230,7 @@ pub struct AgentFlags {
 /// What an edge is told. Flags win over the file; `--endpoint` counts where the file doesn't say.
 #[derive(Debug, Default, clap::Args)]
 pub struct EdgeFlags {
-    /// Settings as JSON or YAML: controllers, data_dir, availability_zone, metrics, access_logs.
+    /// Settings as JSON or YAML: controllers, data_dir, listen, tunnel, metrics, access_logs, …
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// Folder of its own: the last table.
@@ -236,9 +239,15 @@ pub struct EdgeFlags {
     /// The zone whose node it is, for load balancers that don't cross zones [it stands for the nodes of all].
     #[arg(long, value_name = "ZONE")]
     availability_zone: Option<String>,
-    /// The machine's name, as its agents have it [its host name].
-    #[arg(long, value_name = "NAME")]
+    /// The name or address by which other machines reach this one, as its agents have it [its host name].
+    #[arg(long, value_name = "HOST")]
     machine: Option<String>,
+    /// An address of the machine at which all internet-facing load balancers answer, or the one that is named; repeat for more.
+    #[arg(long, value_name = "[NAME=]ADDRESS")]
+    listen: Vec<Listen>,
+    /// Where the edges of other machines reach the targets of this one, such as 10.0.0.1:7704 [nowhere].
+    #[arg(long, value_name = "ADDRESS:PORT")]
+    tunnel: Option<SocketAddr>,
     /// Where /metrics is, such as 127.0.0.1:7703 [nowhere].
     #[arg(long, value_name = "ADDRESS:PORT")]
     metrics: Option<SocketAddr>,
@@ -480,6 +489,7 @@ fn agent_config(flags: AgentFlags, options: &Options) -> Result<AgentConfig, Fai
     }
     config.data_dir = flags.data_dir.unwrap_or(config.data_dir);
     config.name = flags.name.or(config.name);
+    config.machine = flags.machine.or(config.machine);
     config.runtime = match flags.runtime {
         Some(Runtime::Auto) => RuntimeChoice::Auto,
         Some(Runtime::Docker) => RuntimeChoice::Docker,
@@ -514,6 +524,8 @@ fn edge_config(flags: EdgeFlags, options: &Options) -> Result<EdgeConfig, Failur
     config.data_dir = flags.data_dir.unwrap_or(config.data_dir);
     config.availability_zone = flags.availability_zone.or(config.availability_zone);
     config.machine = flags.machine.or(config.machine);
+    config.listen.extend(flags.listen);
+    config.tunnel = flags.tunnel.or(config.tunnel);
     config.metrics = flags.metrics.or(config.metrics);
     config.access_logs = flags.access_logs.or(config.access_logs);
     config.check().map_err(|error| Failure::Usage(error.to_string()))?;

@@ -45,6 +45,7 @@ pub(crate) fn of_instance(config: &Config, capabilities: &[String]) -> Vec<Attri
         ("ecs.cpu-architecture", architecture),
     ];
     let named = config.name.iter().map(|name| attribute("drydock.name", Some(name)));
+    let named = named.chain(config.machine.iter().map(|name| attribute("drydock.machine", Some(name))));
     let own = config.attributes.iter().map(|(name, value)| attribute(name, Some(value)));
     // Who pretends another machine says so.
     let built_in = built_in.iter().filter(|(name, _)| !config.attributes.contains_key(*name));

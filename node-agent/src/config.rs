@@ -38,6 +38,9 @@ pub struct Config {
     pub instance_type: String,
     /// A name for people; shown as the attribute `drydock.name`. The machine's own where none is given.
     pub name: Option<String>,
+    /// The name or address by which the edges of other machines reach the edge of this one; shown as the attribute `drydock.machine`.
+    /// With Docker its host name where none is given; simulated tasks answer on every machine.
+    pub machine: Option<String>,
     /// Shown as ec2InstanceId.
     pub ec2_instance_id: Option<String>,
     /// Attributes of your own, for placement constraints.
@@ -224,6 +227,7 @@ impl Default for Config {
             availability_zone_id: None,
             instance_type: "drydock.local".into(),
             name: None,
+            machine: None,
             ec2_instance_id: None,
             attributes: BTreeMap::new(),
             tags: BTreeMap::new(),
@@ -284,6 +288,9 @@ impl Config {
         }
         if let Some(bad) = self.controllers.iter().find(|one| one.rsplit_once(':').is_none()) {
             return wrong(&format!("controllers: {bad:?} isn't host:port"));
+        }
+        if let Some(bad) = self.machine.as_ref().filter(|name| name.is_empty() || name.contains([' ', ':', '/'])) {
+            return wrong(&format!("machine: {bad:?} is no host name or IPv4 address"));
         }
         if self.cpu == Some(0) || self.memory_mib == Some(0) {
             return wrong("cpu and memory_mib: more than 0, or leave them out");

@@ -99,6 +99,7 @@ async fn run_until(config: Config, mut shutdown: Shutdown<'_>) -> Result<(), Age
     }
     match docker {
         Some(docker) => {
+            let config = Config { machine: config.machine.clone().or_else(attributes::machine_name), ..config };
             credentials::check(&config.credentials);
             let (endpoint, questions) =
                 Endpoint::open(&config, docker.docker.clone(), clock, &data, &mut identity).await?;

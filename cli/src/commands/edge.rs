@@ -1,6 +1,8 @@
 //! `drydock edge list`: where the listeners of load balancers answer. (Without a verb the command *is* an edge: see
 //! `crate::processes`.)
 
+use std::time::{Duration, Instant};
+
 use clap::Subcommand;
 use drydock_proto::control::{DescribeEdgesRequest, Edge};
 
@@ -9,6 +11,11 @@ use super::controller::Api;
 use crate::client::Kind;
 use crate::failure::Failure;
 use crate::output::Table;
+
+/// Edges have opened a new listener within this; else nothing is said of where it answers.
+const OPENED_MAX: Duration = Duration::from_secs(3);
+/// How often they are asked meanwhile.
+const POLL: Duration = Duration::from_millis(50);
 
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
@@ -33,6 +40,27 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             Err(Failure::Partly("there is none yet: the first certificate or HTTPS listener makes it".to_owned()))
         }
         Verb::RootCertificate => context.screen.text(&answer.root_certificate),
+    }
+}
+
+/// Tells whoever has made a listener where it doesn't answer at its own port, and why. It is there all the same if nobody can say.
+pub(super) async fn note_detours(context: &Context, listener_arn: &str) {
+    let until = Instant::now() + OPENED_MAX;
+    let call = async |mut control: Api, request| control.describe_edges(request).await;
+    let edges = loop {
+        let asked = context.client.control(Kind::Read, DescribeEdgesRequest { own: false }, call).await;
+        let edges = asked.map(|answer| answer.edges).unwrap_or_default();
+        let has_it = |edge: &Edge| edge.listeners.iter().any(|place| place.listener_arn == listener_arn);
+        if edges.iter().all(has_it) || Instant::now() > until {
+            break edges;
+        }
+        tokio::time::sleep(POLL).await;
+    };
+    for edge in &edges {
+        for place in edge.listeners.iter().filter(|one| one.listener_arn == listener_arn && !one.reason.is_empty()) {
+            let at = if place.address.is_empty() { String::new() } else { format!(" it answers at {}", place.address) };
+            context.screen.note(&format!("on {}{at}: {}", edge.machine, place.reason));
+        }
     }
 }
 

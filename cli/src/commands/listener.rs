@@ -121,7 +121,11 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             }
             let call = async |mut elb: ElbApi, request| elb.create_listener(request).await;
             let answer = context.client.elb(Kind::Idempotent, request, call).await?;
-            context.screen.answer_line(&answer, || format!("{listener} is there"))
+            context.screen.answer_line(&answer, || format!("{listener} is there"))?;
+            if let Some(made) = answer.listeners.first() {
+                super::edge::note_detours(context, made.listener_arn()).await;
+            }
+            Ok(())
         }
         Verb::AddRule { listener, priority, file, path, host, target_group } => {
             let mut request = match file {

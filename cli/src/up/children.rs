@@ -343,6 +343,7 @@ impl Children {
         let config = json!({
             "controllers": self.layout.api_addresses(),
             "data_dir": self.folder.join(EDGE),
+            "machine": machine(),
             "metrics": metrics,
         });
         let program = self.program("edge", EDGE, &config, EDGE_GRACE);
@@ -397,7 +398,8 @@ impl Children {
 
     fn start_agent(&self, name: &str, zone: &str) -> Result<Supervised, Failure> {
         let config = json!({
-                "name": name,
+            "name": name,
+            "machine": self.docker.then(machine),
             "data_dir": self.folder.join(name),
             "cluster": ready::CLUSTER,
             "controllers": self.layout.api_addresses(),
@@ -512,6 +514,12 @@ impl Children {
 fn path_text(path: &Path) -> Result<String, Failure> {
     let text = path.to_str().map(str::to_owned);
     text.ok_or_else(|| Failure::Usage(format!("{} isn't UTF-8: give another --data-dir", path.display())))
+}
+
+/// What agents and edge call the machine. Written into their files, it stays the same for one that is started again after the machine
+/// was renamed.
+fn machine() -> String {
+    rustix::system::uname().nodename().to_string_lossy().into_owned()
 }
 
 #[cfg(test)]

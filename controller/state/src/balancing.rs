@@ -8,13 +8,21 @@ use drydock_proto::{agent, ecs, edge};
 
 use crate::key::{ClusterId, Millis, TaskKey};
 use crate::query::{Arns, timestamp};
-use crate::row::{TargetRow, TaskRow};
+use crate::row::{InstanceRow, TargetRow, TaskRow};
 use crate::services::elasticloadbalancingv2::for_ecs::{check_of, deregistration_delay_s, target_group};
 use crate::services::elasticloadbalancingv2::{GroupTarget, health};
 use crate::tables::State;
 
 /// Sorts before all others.
 const FIRST: TaskKey = TaskKey { cluster: ClusterId(0), id: 0 };
+
+/// The attribute in which an agent says by which name the edges of other machines reach its own.
+const MACHINE: &str = "drydock.machine";
+
+/// The machine on which the targets of an instance answer; empty where they answer on each, as simulated ones do.
+pub(crate) fn machine_of(row: &InstanceRow) -> String {
+    row.attribute(MACHINE).map(ToString::to_string).unwrap_or_default()
+}
 
 /// What leads to a task, as its revision says, each with the ARN of the target group: where two take turns, it is in one of them.
 fn balancers<'a>(state: &'a State, row: &TaskRow) -> impl Iterator<Item = (&'a str, &'a ecs::LoadBalancer)> {
@@ -100,7 +108,7 @@ fn shown(state: &State, row: &TaskRow, target: &TargetRow, load_balancer: Option
             .zip(cluster)
             .map(|(scope, cluster)| Arns::new(scope, &cluster.name).task(row.key))
             .unwrap_or_default(),
-        machine: String::new(),
+        machine: row.instance_key().and_then(|key| state.instance(key)).map(|row| machine_of(row)).unwrap_or_default(),
     };
     GroupTarget { target: told, health }
 }

@@ -71,7 +71,7 @@ fn an_instance_answers_on_its_machine() {
         cluster: "default".into(),
         token: "a".into(),
         capacity: Available { cpu: 1_024, memory_mib: 2_048, ..Available::default() },
-        attributes: vec![attribute("ecs.availability-zone", "eu-west-1a"), attribute("drydock.name", "rack-7")],
+        attributes: vec![attribute("ecs.availability-zone", "eu-west-1a"), attribute("drydock.machine", "rack-7")],
         ec2_instance_id: "i-0a".into(),
         agent_version: String::new(),
         docker_version: String::new(),

@@ -53,7 +53,11 @@ impl Checks {
             let arn = row.target_group.as_ref().and_then(|group| group.target_group_arn.as_deref()).unwrap_or_default();
             let Some(group) = routes.groups.get(arn) else { continue };
             for (row, target) in row.targets.iter().zip(&group.targets) {
-                if !row.is_task && !matches!(row.state(), State::Draining | State::Unused) {
+                // An instance on another machine is checked by the edge there.
+                if !row.is_task
+                    && target.live.tunnel.is_none()
+                    && !matches!(row.state(), State::Draining | State::Unused)
+                {
                     let name = TargetName { group: arn.to_owned(), id: target.id.clone(), port: target.port };
                     wanted.insert(name, (settings.clone(), address(&target.live.address, settings.port)));
                 }

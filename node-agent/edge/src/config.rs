@@ -1,7 +1,8 @@
 //! What an edge is told at its start, from a file or from flags.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
+use std::str::FromStr;
 
 use serde::Deserialize;
 
@@ -15,12 +16,50 @@ pub struct Config {
     pub data_dir: PathBuf,
     /// The zone whose node this edge is. It counts where load balancers don't cross zones. Default: it stands for the nodes of all.
     pub availability_zone: Option<String>,
-    /// The machine's name, as its agent has it. Default: its host name.
+    /// The name or address by which other machines reach this one, as its agents have it. Default: its host name.
     pub machine: Option<String>,
+    /// Addresses of the machine at which load balancers answer, beside their own. Default: none.
+    pub listen: Vec<Listen>,
+    /// Where the edges of other machines reach the targets of this one; the port is the same on all. Default: nowhere.
+    pub tunnel: Option<SocketAddr>,
     /// Where `/metrics` is. Default: nowhere.
     pub metrics: Option<SocketAddr>,
     /// Folder for access logs, a file for each load balancer and day. Default: there are none.
     pub access_logs: Option<PathBuf>,
+}
+
+/// `ADDRESS` or `NAME=ADDRESS`: where clients on other machines find load balancers.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "String")]
+pub struct Listen {
+    /// The load balancer's name; `None`: all that are internet-facing.
+    pub balancer: Option<String>,
+    /// One of the machine's.
+    pub address: IpAddr,
+}
+
+impl FromStr for Listen {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (balancer, address) = text.split_once('=').map_or((None, text), |(name, address)| (Some(name), address));
+        let address: Option<IpAddr> = address.parse().ok().filter(|_| balancer != Some(""));
+        match address {
+            None => Err(format!("{text:?} is neither ADDRESS nor NAME=ADDRESS; listeners have their own ports")),
+            Some(all) if all.is_unspecified() => Err(format!(
+                "{all} would take the ports of the load balancers' own addresses: name one of the machine's"
+            )),
+            Some(address) => Ok(Self { balancer: balancer.map(str::to_owned), address }),
+        }
+    }
+}
+
+impl TryFrom<String> for Listen {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        text.parse()
+    }
 }
 
 impl Default for Config {
@@ -30,6 +69,8 @@ impl Default for Config {
             data_dir: PathBuf::from("drydock-data/edge"),
             availability_zone: None,
             machine: None,
+            listen: Vec::new(),
+            tunnel: None,
             metrics: None,
             access_logs: None,
         }
@@ -47,6 +88,12 @@ impl Config {
         }
         if let Some(bad) = self.controllers.iter().find(|one| one.rsplit_once(':').is_none()) {
             return Err(EdgeError::Config(format!("controllers: {bad:?} isn't host:port")));
+        }
+        if let Some(bad) = self.machine.as_ref().filter(|name| name.is_empty() || name.contains([' ', ':', '/'])) {
+            return Err(EdgeError::Config(format!("machine: {bad:?} is no host name or IPv4 address")));
+        }
+        if self.tunnel.is_some_and(|at| at.port() == 0) {
+            return Err(EdgeError::Config("tunnel: other edges must know its port, so it can't be 0".to_owned()));
         }
         Ok(())
     }
@@ -66,9 +113,11 @@ pub enum EdgeError {
         /// Why.
         source: std::io::Error,
     },
-    /// The port for metrics can't be had.
-    #[error("can't listen on {address} for metrics: {source}")]
-    Metrics {
+    /// A port of its own can't be had.
+    #[error("can't listen on {address} for {what}: {source}")]
+    Port {
+        /// For what.
+        what: &'static str,
         /// Where.
         address: SocketAddr,
         /// Why.

@@ -1,6 +1,6 @@
 //! The edge: the proxy that takes the traffic of load balancers, on each machine that shall. `drydock_routing` decides, this crate has the
-//! sockets. The way of a request: [`ports`] accepts it, [`http`] reads it and asks for a decision, [`link`] sends it to its target. The way of
-//! a table: [`session`] gets it from a controller, [`serving`] puts it in place.
+//! sockets. The way of a request: [`ports`] accepts it, [`http`] reads it and asks for a decision, [`link`] sends it to its target, on another
+//! machine through a [`tunnel`]. The way of a table: [`session`] gets it from a controller, [`serving`] puts it in place.
 //!
 //! It needs a controller only for what is new: without one it goes on with its last table, which it also keeps in a file.
 
@@ -16,6 +16,7 @@ mod link;
 mod metered;
 mod metrics;
 mod open_files;
+mod outside;
 mod patience;
 mod ports;
 mod proxy_protocol;
@@ -26,6 +27,7 @@ mod simulated;
 mod stream;
 mod tcp;
 mod tls;
+mod tunnel;
 mod udp;
 mod wire;
 
@@ -33,6 +35,8 @@ use std::future::Future;
 use std::time::Duration;
 
 use drydock_proto::edge::Hello;
+use drydock_routing::Site;
+use futures_util::future::{OptionFuture, join};
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 
@@ -41,7 +45,11 @@ use crate::edge::Edge;
 use crate::kept::Kept;
 use crate::limits::{CONNECTIONS_MAX, STOP_MAX};
 use crate::serving::{News, Serving};
+pub use crate::tls::targets::encrypt_check;
+use crate::tunnel::Entrance;
 
+/// Where the edges of other machines are looked for by one that has no tunnel of its own.
+const TUNNEL_PORT: u16 = 7_704;
 /// News that may wait to be taken in; then whoever has more waits.
 const NEWS_MAX: usize = 64;
 /// For so long a new edge waits for a controller's table before it begins with that of its last run, whose targets may be gone.
@@ -50,7 +58,7 @@ const FIRST_TABLE_MAX: Duration = Duration::from_secs(1);
 /// Runs an edge until `shutdown` completes. Requests that are under way then may end.
 ///
 /// # Errors
-/// It can't start: a setting, a folder or the port for metrics.
+/// It can't start: a setting, a folder or a port of its own.
 pub async fn run(config: Config, shutdown: impl Future<Output = ()>) -> Result<(), EdgeError> {
     config.check()?;
     let folder = |path: &std::path::Path| {
@@ -66,8 +74,14 @@ pub async fn run(config: Config, shutdown: impl Future<Output = ()>) -> Result<(
     let hello = Hello { edge_id: format!("{:016x}", clock::draw()), machine: machine.clone() };
     if let Some(address) = config.metrics {
         let listener = TcpListener::bind(address).await;
-        let listener = listener.map_err(|source| EdgeError::Metrics { address, source })?;
+        let listener = listener.map_err(|source| EdgeError::Port { what: "metrics", address, source })?;
         tokio::spawn(metrics::serve(edge.clone(), listener));
+    }
+    let mut entrance = None;
+    if let Some(address) = config.tunnel {
+        let listener = TcpListener::bind(address).await;
+        let listener = listener.map_err(|source| EdgeError::Port { what: "other edges", address, source })?;
+        entrance = Some(Entrance::open(edge.clone(), machine.clone(), listener, connections_max));
     }
     let (to, mut news) = mpsc::channel(NEWS_MAX);
     let (report, reported) = watch::channel(serving::Report::default());
@@ -81,10 +95,12 @@ pub async fn run(config: Config, shutdown: impl Future<Output = ()>) -> Result<(
         // There's room: what came first has been taken out.
         let _ = to.try_send(first);
     }
-    let serving = Serving::new(edge, machine, kept, to, report);
+    let site = Site { machine, tunnel_port: config.tunnel.map_or(TUNNEL_PORT, |at| at.port()), ..Site::default() };
+    let serving = Serving::new(edge, site, config.listen, kept, to, report);
     let ports = serving.run(news, shutdown).await;
     session.abort();
-    if tokio::time::timeout(STOP_MAX, ports.close()).await.is_err() {
+    let tunnels = OptionFuture::from(entrance.map(Entrance::close));
+    if tokio::time::timeout(STOP_MAX, join(ports.close(), tunnels)).await.is_err() {
         tracing::info!("some connections didn't end in time");
     }
     Ok(())

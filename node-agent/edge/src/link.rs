@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
-use drydock_routing::group::{UnderWay, Version};
+use drydock_routing::group::{Live, UnderWay, Version};
 use http::{Method, Request, Response};
 use hyper::body::{Body as _, Incoming};
 use hyper::client::conn::http2;
@@ -19,6 +19,7 @@ use crate::patience::Patience;
 use crate::simulated::Simulated;
 use crate::stream::Stream;
 use crate::tls::targets::{self, Over};
+use crate::tunnel;
 use crate::wire::Wire;
 
 /// A target that has answered just now doesn't close the connection, or its answer would have said so. After this it may.
@@ -61,12 +62,14 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A connection to `host:port`.
-pub(crate) async fn connect(address: &str) -> Result<TcpStream, Failed> {
+/// A connection to a target.
+pub(crate) async fn connect(live: &Live<Link>) -> Result<TcpStream, Failed> {
+    let address = live.address.as_str();
     let opened = async {
-        match Simulated::at(address) {
-            Some(simulated) => simulated.connect().await,
-            None => TcpStream::connect(address).await,
+        match (&live.tunnel, Simulated::at(address)) {
+            (Some(way), _) => tunnel::connect(way).await,
+            (None, Some(simulated)) => simulated.connect().await,
+            (None, None) => TcpStream::connect(address).await,
         }
     };
     match tokio::time::timeout(CONNECT_MAX, opened).await {
@@ -95,11 +98,11 @@ pub(crate) async fn encrypted(stream: TcpStream, over: Over) -> Result<Stream, F
     tokio::time::timeout(CONNECT_MAX, targets::encrypt(stream, over)).await.unwrap_or(Err(Failed::Unconnected))
 }
 
-async fn connect_by(address: &str, way: Way) -> Result<Stream, Failed> {
-    let stream = connect(address).await?;
+async fn connect_by(live: &Live<Link>, way: Way) -> Result<Stream, Failed> {
+    let stream = connect(live).await?;
     match way {
         // No process stands behind it that could have a certificate.
-        _ if Simulated::at(address).is_some() => Ok(Stream::Plain(stream)),
+        _ if Simulated::at(&live.address).is_some() => Ok(Stream::Plain(stream)),
         Way { is_encrypted: false, .. } => Ok(Stream::Plain(stream)),
         Way { version: Version::Http1, .. } => encrypted(stream, Over::Http1).await,
         Way { .. } => encrypted(stream, Over::Http2).await,
@@ -147,19 +150,19 @@ impl Link {
         lock(&self.tasks).push(task);
     }
 
-    async fn open(&self, address: &str, way: Way) -> Result<Box<Wire>, Failed> {
-        let (wire, socket) = Wire::open(connect_by(address, way).await?).await.ok_or(Failed::Broken)?;
+    async fn open(&self, live: &Live<Self>, way: Way) -> Result<Box<Wire>, Failed> {
+        let (wire, socket) = Wire::open(connect_by(live, way).await?).await.ok_or(Failed::Broken)?;
         lock(&self.sockets).push(Arc::downgrade(&socket));
         Ok(Box::new(wire))
     }
 
-    async fn share(&self, address: &str, way: Way) -> Result<http2::SendRequest<Upward>, Failed> {
+    async fn share(&self, live: &Live<Self>, way: Way) -> Result<http2::SendRequest<Upward>, Failed> {
         // Those who come while it is being opened wait for the same one.
         let mut shared = self.shared.lock().await;
         if let Some(sender) = shared.as_ref().filter(|sender| !sender.is_closed()) {
             return Ok(sender.clone());
         }
-        let stream = connect_by(address, way).await?;
+        let stream = connect_by(live, way).await?;
         let builder = http2::Builder::new(TokioExecutor::new());
         let (sender, connection) = builder.handshake(TokioIo::new(stream)).await.map_err(|_| Failed::Broken)?;
         let task = tokio::spawn(async move { drop(connection.await) });
@@ -228,7 +231,7 @@ async fn send_anew(
     request: Request<Upward>,
     patience: &mut Patience,
 ) -> Result<(Response<Incoming>, Lease), Failed> {
-    let mut wire = under_way.0.link.open(&under_way.0.address, way).await?;
+    let mut wire = under_way.0.link.open(&under_way.0, way).await?;
     match wire.send(request, patience).await? {
         Ok(answer) => Ok((answer, Lease { wire: Some(wire), is_last: false, under_way })),
         Err(error) => {
@@ -245,14 +248,14 @@ async fn send_http2(
     request: Request<Upward>,
     patience: &mut Patience,
 ) -> Result<(Response<Incoming>, Lease), Failed> {
-    let (link, address) = (&under_way.0.link, &under_way.0.address);
-    let mut sender = link.share(address, way).await?;
+    let (link, live) = (&under_way.0.link, &under_way.0);
+    let mut sender = link.share(live, way).await?;
     let answer = match unless_over(sender.try_send_request(request), patience).await? {
         Ok(answer) => answer,
         Err(mut error) => {
             // The connection ended before.
             let again = error.take_message().ok_or(Failed::Broken)?;
-            let mut sender = link.share(address, way).await?;
+            let mut sender = link.share(live, way).await?;
             unless_over(sender.send_request(again), patience).await?.map_err(|_| Failed::Broken)?
         }
     };

@@ -1,5 +1,5 @@
 //! Where listeners answer: each at its load balancer's address and its own port, or at another port of that address where its own can't be
-//! had. Sockets open and close as the table says.
+//! had; and at the addresses that [`crate::outside`] gives it. Sockets open and close as the table says.
 
 use std::collections::BTreeMap;
 use std::io::{Error, ErrorKind, Result};
@@ -16,9 +16,11 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use crate::config::Listen;
 use crate::edge::{Admitted, Edge};
 use crate::limits::{ACCEPT_PAUSE, BACKLOG, HANDSHAKE_MAX};
 use crate::link::Link;
+use crate::outside::{self, Claim};
 use crate::stream::Stream;
 use crate::tls::terms::terms;
 use crate::{http, tcp, udp};
@@ -59,7 +61,11 @@ struct Wanted {
 #[derive(Debug)]
 pub(crate) struct Ports {
     edge: Arc<Edge>,
-    open: BTreeMap<String, Open>,
+    listen: Vec<Listen>,
+    /// By the listener's ARN and an address of `listen`; first without one, at its load balancer's own.
+    open: BTreeMap<(String, Option<IpAddr>), Open>,
+    /// Listeners whose port of such an address is another one's.
+    displaced: Vec<Place>,
     connections: TaskTracker,
 }
 
@@ -70,26 +76,31 @@ enum Socket {
 }
 
 impl Ports {
-    pub(crate) fn new(edge: Arc<Edge>) -> Self {
-        Self { edge, open: BTreeMap::new(), connections: TaskTracker::new() }
+    pub(crate) fn new(edge: Arc<Edge>, listen: Vec<Listen>) -> Self {
+        Self { edge, listen, open: BTreeMap::new(), displaced: Vec::new(), connections: TaskTracker::new() }
     }
 
     /// Opens and closes sockets, and gives the others their new rules.
     pub(crate) fn update(&mut self, routes: &Routes<Link>) {
-        self.open.retain(|arn, open| {
-            let stays = routes.listeners.get(arn).is_some_and(|listener| Wanted::of(listener) == open.wanted);
+        let (claims, displaced) = outside::share_out(&self.listen, routes);
+        self.displaced = displaced;
+        let own = routes.listeners.values().map(|listener| (None, listener));
+        let all = own.chain(claims.into_iter().map(|Claim { address, listener }| (Some(address), listener)));
+        let all: BTreeMap<_, _> = all.map(|(at, listener)| ((listener.arn.clone(), at), listener)).collect();
+        self.open.retain(|key, open| {
+            let stays = all.get(key).is_some_and(|listener| Wanted::of(listener, key.1) == open.wanted);
             if !stays {
                 open.port.closing.cancel();
-                tracing::info!(listener = arn, at = open.place.address, "a listener is closed");
+                tracing::info!(listener = key.0, at = open.place.address, "a listener is closed");
             }
             stays
         });
-        for (arn, listener) in &routes.listeners {
-            match self.open.get_mut(arn) {
+        for (key, listener) in all {
+            match self.open.get_mut(&key) {
                 Some(open) => open.renew(listener),
                 None => {
-                    let open = self.begin(listener);
-                    self.open.insert(arn.clone(), open);
+                    let open = self.begin(listener, key.1);
+                    self.open.insert(key, open);
                 }
             }
         }
@@ -114,7 +125,7 @@ impl Ports {
 
     /// Where each listener answers.
     pub(crate) fn places(&self) -> Vec<Place> {
-        self.open.values().map(Open::place).collect()
+        self.open.values().map(Open::place).chain(self.displaced.iter().cloned()).collect()
     }
 
     /// Closes all; completes when the last connection has ended.
@@ -135,17 +146,19 @@ impl Ports {
         }
     }
 
-    fn begin(&self, listener: &Arc<Listener<Link>>) -> Open {
+    fn begin(&self, listener: &Arc<Listener<Link>>, outside: Option<IpAddr>) -> Open {
         let port = Arc::new(Port {
             listener: ArcSwap::new(Arc::clone(listener)),
             terms: ArcSwapOption::default(),
             closing: CancellationToken::new(),
         });
-        let wanted = Wanted::of(listener);
+        let wanted = Wanted::of(listener, outside);
         let (address, reason, tries_on) = match wanted.open() {
             Ok((at, sockets, refused)) => {
                 take(&self.edge, &port, sockets, &self.connections);
-                self.open_others(listener, &port);
+                if outside.is_none() {
+                    self.open_others(listener, &port);
+                }
                 let tries_on = refused.as_ref().is_some_and(|error| error.kind() == ErrorKind::AddrInUse);
                 (at.to_string(), refused.map(|error| wanted.explain(&error)).unwrap_or_default(), tries_on)
             }
@@ -195,8 +208,8 @@ impl Open {
 }
 
 impl Wanted {
-    fn of(listener: &Listener<Link>) -> Self {
-        Self { address: listener.balancer.address, port: listener.port, protocol: listener.protocol }
+    fn of(listener: &Listener<Link>, outside: Option<IpAddr>) -> Self {
+        Self { address: outside.or(listener.balancer.address), port: listener.port, protocol: listener.protocol }
     }
 
     /// Opens its sockets, with where, and why not at its own port.
@@ -230,6 +243,9 @@ impl Wanted {
             ),
             ErrorKind::AddrInUse => {
                 format!("port {port} of {address} is taken; `ss -ltnp 'sport = :{port}'` says by whom")
+            }
+            ErrorKind::AddrNotAvailable if self.address.is_some_and(|address| !address.is_loopback()) => {
+                format!("this machine has no address {address}")
             }
             ErrorKind::AddrNotAvailable => {
                 format!("this machine has no address {address}; on macOS `sudo ifconfig lo0 alias {address}` adds it")

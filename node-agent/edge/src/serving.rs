@@ -12,11 +12,13 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use crate::checks::Checks;
 use crate::clock;
+use crate::config::Listen;
 use crate::edge::Edge;
 use crate::kept::Kept;
 use crate::limits::TIDY_EVERY;
 use crate::link::Link;
 use crate::ports::Ports;
+use crate::tunnel::Neighbours;
 
 /// How often is looked whether targets that leave are done.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
@@ -33,6 +35,8 @@ pub(crate) enum News {
     Table(Box<Table>),
     /// The health of a target turned, by this edge's own checks.
     Checked(TargetName, TargetHealth),
+    /// The edge of another machine answers, or doesn't any more.
+    Reached(String, bool),
 }
 
 /// What controllers are told: always the whole, so that one message lost does no harm.
@@ -51,6 +55,7 @@ pub(crate) struct Serving {
     site: Site,
     ports: Ports,
     checks: Checks,
+    neighbours: Neighbours,
     kept: Kept,
     is_written: bool,
     report: watch::Sender<Report>,
@@ -59,17 +64,19 @@ pub(crate) struct Serving {
 impl Serving {
     pub(crate) fn new(
         edge: Arc<Edge>,
-        machine: String,
+        site: Site,
+        listen: Vec<Listen>,
         kept: Kept,
         news: mpsc::Sender<News>,
         report: watch::Sender<Report>,
     ) -> Self {
         Self {
-            ports: Ports::new(Arc::clone(&edge)),
+            ports: Ports::new(Arc::clone(&edge), listen),
             edge,
             table: Table::default(),
             older: None,
-            site: Site { machine, ..Site::default() },
+            site,
+            neighbours: Neighbours::new(news.clone()),
             checks: Checks::new(news),
             kept,
             is_written: true,
@@ -88,10 +95,12 @@ impl Serving {
                 Some(next) = news.recv() => match next {
                     News::Table(table) => self.take(*table),
                     News::Checked(name, health) => self.checked(name, health),
+                    News::Reached(machine, is_reached) => self.reached(machine, is_reached),
                 },
                 _ = look.tick() => {
                     self.go_back();
                     self.end_leaving();
+                    self.leave_unreached();
                     self.write();
                     if tidied.elapsed() >= TIDY_EVERY {
                         tidied = Instant::now();
@@ -148,6 +157,8 @@ impl Serving {
         self.ports.update(&routes);
         self.checks.update(&self.table, &routes);
         self.site.checked.retain(|name, _| self.checks.has(name));
+        self.neighbours.update(&routes);
+        self.site.reached.retain(|machine| self.neighbours.has(machine));
         end_gone(&before, &routes);
         self.say();
     }
@@ -157,6 +168,23 @@ impl Serving {
         if self.checks.said(&name, health) {
             self.site.checked.insert(name, (state, clock::now()));
             self.serve();
+        }
+    }
+
+    fn reached(&mut self, machine: String, is_reached: bool) {
+        let reached = &mut self.site.reached;
+        if if is_reached { reached.insert(machine) } else { reached.remove(&machine) } {
+            self.serve();
+        }
+    }
+
+    /// Closes idle connections through edges that don't answer: one that is being stopped waits for that.
+    fn leave_unreached(&self) {
+        let routes = self.edge.routes.load();
+        for target in routes.groups.values().flat_map(|group| &group.targets) {
+            if target.live.tunnel.as_ref().is_some_and(|tunnel| !self.site.reached.contains(&tunnel.machine)) {
+                target.live.link.drain();
+            }
         }
     }
 
@@ -267,7 +295,7 @@ mod tests {
         let (edge, kept) = (Edge::new(None, None, 1).unwrap(), Kept::within(folder.path()).unwrap());
         let (to, news) = mpsc::channel(4);
         let (report, mut reported) = watch::channel(Report::default());
-        let serving = Serving::new(edge, "here".into(), kept, to.clone(), report);
+        let serving = Serving::new(edge, drydock_routing::Site::default(), Vec::new(), kept, to.clone(), report);
         tokio::spawn(async move { drop(serving.run(news, std::future::pending()).await) });
         let begun = Instant::now();
         for number in [10, 9, 8] {

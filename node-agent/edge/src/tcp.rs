@@ -69,7 +69,7 @@ pub(crate) async fn serve(admitted: Admitted, port: Arc<Port>, stream: Stream, c
     let Some((group, live)) = chosen else { return figures.elb_resets.count() };
     group.kept.figures.requests.count();
     let under_way = live.begin();
-    let Ok(stream) = link::connect(&live.address).await else {
+    let Ok(stream) = link::connect(&live).await else {
         group.kept.figures.connection_errors.count();
         return figures.elb_resets.count();
     };

@@ -86,6 +86,10 @@ async fn begin(
         let flow = number_of(client) ^ u64::from(client.port());
         Arc::clone(&listener.decide_flow(flow, number_of(client), &chance)?.target.live)
     };
+    if live.tunnel.is_some() {
+        // Its address would be somebody else's on this machine.
+        return None;
+    }
     let any: SocketAddr = if client.is_ipv4() { ([0; 4], 0).into() } else { ([0; 16], 0).into() };
     let target = Arc::new(UdpSocket::bind(any).await.ok()?);
     target.connect(&live.address).await.ok()?;

@@ -7,6 +7,7 @@ mod encrypted;
 mod forwarding;
 mod http2;
 mod listeners;
+mod machines;
 mod streams;
 mod trouble;
 mod watching;

@@ -28,8 +28,12 @@ impl Apply<'_> {
             info.put.insert(name, value);
             row.info = Arc::new(info);
         })?;
+        let spares_own = self.schema >= crate::command::SCHEMA_CALLS;
         let too_many = |row: &InstanceRow| {
-            let custom = row.info.attributes.keys().filter(|name| !requests::is_built_in(name)).count();
+            // What Drydock's agents say of themselves takes none of the user's places.
+            let is_own = |name: &str| spares_own && name.starts_with("drydock.") && !row.info.put.contains_key(name);
+            let custom =
+                row.info.attributes.keys().filter(|name| !requests::is_built_in(name) && !is_own(name)).count();
             // Those that the agent told may be more.
             custom > requests::ATTRIBUTES_MAX && !row.info.put.is_empty()
         };

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use drydock_proto::edge;
-use drydock_proto::elasticloadbalancingv2::LoadBalancerTypeEnum;
+use drydock_proto::elasticloadbalancingv2::{LoadBalancerSchemeEnum, LoadBalancerTypeEnum};
 
 use crate::Millis;
 use crate::attributes::Attributes;
@@ -35,6 +35,10 @@ pub struct Balancer {
     pub address: Option<IpAddr>,
     /// Elastic IP addresses, at which they answer, too.
     pub addresses: Vec<IpAddr>,
+    /// Its scheme says that it isn't for the internet.
+    pub is_internal: bool,
+    /// When it was made: seconds since 1970, and nanoseconds.
+    pub created: (i64, i32),
     /// It balances connections, not requests.
     pub is_network: bool,
     /// Targets of all zones get requests, unless a group says otherwise.
@@ -77,6 +81,8 @@ impl Balancer {
                 .flat_map(|zone| &zone.load_balancer_addresses)
                 .filter_map(|address| address.ip_address.as_ref()?.parse().ok())
                 .collect(),
+            is_internal: load_balancer.is_some_and(|found| found.scheme() == LoadBalancerSchemeEnum::Internal),
+            created: load_balancer.and_then(|found| found.created_time).map_or((0, 0), |at| (at.seconds, at.nanos)),
             crosses_zones: attributes.is_on("load_balancing.cross_zone.enabled", !is_network),
             idle: attributes.millis("idle_timeout.timeout_seconds", 60),
             keep_alive: attributes.millis("client_keep_alive.seconds", 3_600),

@@ -9,6 +9,7 @@ use crate::Millis;
 use crate::cookie::{Kind, Seal, find};
 use crate::figures::GroupFigures;
 use crate::request::{Chance, Request};
+use crate::routes::TargetName;
 
 /// What targets speak.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -120,6 +121,8 @@ pub struct Target<L> {
     pub state: State,
     /// Since when, in milliseconds since 1970.
     pub since: Millis,
+    /// It answers on this machine alone, so that the edges of others come through this one.
+    pub is_placed_here: bool,
     /// It gets its full share only after a while.
     pub(crate) starts_slowly: bool,
     pub(crate) token: u64,
@@ -130,13 +133,26 @@ pub struct Target<L> {
 /// What a target keeps from table to table.
 #[derive(Debug)]
 pub struct Live<L> {
-    /// `host:port` at which it is reached.
+    /// `host:port` at which it is reached on its machine.
     pub address: String,
+    /// The way there, where that is another one.
+    pub tunnel: Option<Tunnel>,
     /// What the shell keeps for it, such as connections.
     pub link: L,
     under_way: AtomicU32,
     /// The share of its last answers that were failures, in parts of [`ALL`].
     failing: AtomicU32,
+}
+
+/// The way to a target on another machine: the edge there connects to it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Tunnel {
+    /// The machine's name or address.
+    pub machine: String,
+    /// The port of its edge.
+    pub port: u16,
+    /// What that one is asked for. An address may be another target's by the time at which it is asked.
+    pub target: TargetName,
 }
 
 /// All answers.
@@ -151,8 +167,8 @@ const ODD_AMONG: usize = 3;
 impl<L> Live<L> {
     /// One with nothing under way.
     #[must_use]
-    pub const fn new(address: String, link: L) -> Self {
-        Self { address, link, under_way: AtomicU32::new(0), failing: AtomicU32::new(0) }
+    pub const fn new(address: String, tunnel: Option<Tunnel>, link: L) -> Self {
+        Self { address, tunnel, link, under_way: AtomicU32::new(0), failing: AtomicU32::new(0) }
     }
 
     /// It answered, with a failure or without. Two answers at once may count as one.

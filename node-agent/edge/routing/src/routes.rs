@@ -17,7 +17,7 @@ use crate::attributes::Attributes;
 use crate::balancer::Balancer;
 use crate::condition::Condition;
 use crate::cookie::{Seal, token};
-use crate::group::{Algorithm, Crew, Group, Kept, Live, Stickiness, Target, Version};
+use crate::group::{Algorithm, Crew, Group, Kept, Live, Stickiness, Target, Tunnel, Version};
 use crate::listener::{Listener, Secured};
 use crate::rule::{Action, Rule};
 
@@ -27,8 +27,12 @@ const ALL_ZONES: &str = "all";
 /// Where the edge is, and what it has found out itself.
 #[derive(Debug, Default)]
 pub struct Site {
-    /// The machine's host name.
+    /// The machine's name, as its agents have it.
     pub machine: String,
+    /// The port at which the edges of other machines lead to their targets.
+    pub tunnel_port: u16,
+    /// The other machines whose edges answer.
+    pub reached: BTreeSet<String>,
     /// States of targets that are no tasks, by this edge's own checks, with since when.
     pub checked: BTreeMap<TargetName, (State, Millis)>,
 }
@@ -177,7 +181,7 @@ impl<L> Routes<L> {
         let mut targets: Vec<Target<L>> = row.targets.iter().map(|row| target(&arn, row, site, old, link)).collect();
         mark_slow_starts(&mut targets, slow_start);
         let targets: Vec<Arc<Target<L>>> = targets.into_iter().map(Arc::new).collect();
-        let (zones, elsewhere) = crews(&within_reach(row, &targets, site), crosses_zones, &attributes);
+        let (zones, elsewhere) = crews(&within_reach(&group, &targets, site), crosses_zones, &attributes);
         Group {
             name: arn.rsplit_once(':').map_or(&*arn, |(_, name)| name).to_owned(),
             version: match group.protocol_version.as_deref() {
@@ -253,27 +257,31 @@ fn target<L>(
     let port = u16::try_from(row.port).unwrap_or_default();
     let address = if row.address.is_empty() { reached_at(&row.id, port) } else { row.address.clone() };
     let before = old.and_then(|old| old.targets.iter().find(|target| target.id == row.id && target.port == port));
-    let live = before.map(|before| &before.live).filter(|live| live.address == address);
+    let name = || TargetName { group: group.to_owned(), id: row.id.clone(), port };
+    let is_here = row.address.is_empty() || row.machine.is_empty() || row.machine == site.machine;
+    let tunnel = (!is_here).then(|| Tunnel { machine: row.machine.clone(), port: site.tunnel_port, target: name() });
+    let live = before.map(|before| &before.live).filter(|live| live.address == address && live.tunnel == tunnel);
     let millis = |at: &prost_types::Timestamp| {
         u64::try_from(at.seconds).unwrap_or_default() * 1_000 + u64::try_from(at.nanos).unwrap_or_default() / 1_000_000
     };
     let mut state = row.state();
     let mut since = row.since.as_ref().map_or(0, millis);
     // Whether it leaves or is in use is the controllers' affair, how it is this edge's.
-    if !row.is_task && !matches!(state, State::Draining | State::Unused) {
-        let name = TargetName { group: group.to_owned(), id: row.id.clone(), port };
-        if let Some((checked, at)) = site.checked.get(&name) {
-            (state, since) = (*checked, *at);
-        }
+    if !row.is_task
+        && !matches!(state, State::Draining | State::Unused)
+        && let Some((checked, at)) = site.checked.get(&name())
+    {
+        (state, since) = (*checked, *at);
     }
     Target {
         token: token(&[group, &row.id, &port.to_string()]),
-        live: live.map(Arc::clone).unwrap_or_else(|| Arc::new(Live::new(address, link()))),
+        live: live.map(Arc::clone).unwrap_or_else(|| Arc::new(Live::new(address, tunnel, link()))),
         id: row.id.clone(),
         port,
         zone: row.availability_zone.clone(),
         state,
         since,
+        is_placed_here: !row.address.is_empty() && row.machine == site.machine,
         starts_slowly: false,
     }
 }
@@ -300,14 +308,14 @@ fn mark_slow_starts<L>(targets: &mut [Target<L>], slow_start: Millis) {
     }
 }
 
-/// Registered targets that this edge can reach: those that answer on another machine alone are left to the edge there, unless there are no
-/// others.
-fn within_reach<L>(row: &edge::TargetGroup, targets: &[Arc<Target<L>>], site: &Site) -> Vec<Arc<Target<L>>> {
-    let is_registered = |target: &Target<L>| !matches!(target.state, State::Draining | State::Unused);
-    let is_here = |row: &edge::Target| row.address.is_empty() || row.machine.is_empty() || row.machine == site.machine;
-    let registered = || row.targets.iter().zip(targets).filter(|(_, target)| is_registered(target));
-    let any_here = registered().any(|(row, _)| is_here(row));
-    registered().filter(|(row, _)| !any_here || is_here(row)).map(|(_, target)| Arc::clone(target)).collect()
+/// Registered targets that this edge can reach, or all where it can reach none. Tunnels carry no datagrams.
+fn within_reach<L>(group: &TargetGroup, targets: &[Arc<Target<L>>], site: &Site) -> Vec<Arc<Target<L>>> {
+    let has_datagrams = matches!(group.protocol(), ProtocolEnum::Udp | ProtocolEnum::TcpUdp);
+    let is_open = |tunnel: &Tunnel| !has_datagrams && site.reached.contains(&tunnel.machine);
+    let is_reached = |target: &Target<L>| target.live.tunnel.as_ref().is_none_or(is_open);
+    let registered = || targets.iter().filter(|target| !matches!(target.state, State::Draining | State::Unused));
+    let any = registered().any(|target| is_reached(target));
+    registered().filter(|target| !any || is_reached(target)).map(Arc::clone).collect()
 }
 
 /// The crews of each zone, and that of all others. A target may be in all zones.

@@ -157,7 +157,7 @@ fn without_crossing_zones_each_zone_has_its_own_targets() {
 }
 
 #[test]
-fn targets_on_other_machines_are_left_to_the_edge_there() {
+fn targets_on_other_machines_count_while_the_edge_there_answers() {
     let at = |id: &str, machine: &str, address: &str| Target {
         machine: machine.into(),
         address: address.into(),
@@ -165,14 +165,14 @@ fn targets_on_other_machines_are_left_to_the_edge_there() {
     };
     let serve = |all: Vec<Target>| {
         let rules = vec![rule("default", Vec::new(), forward(&[("g", 1)]))];
-        let site = Site { machine: "here".into(), ..Site::default() };
+        let site = Site { machine: "here".into(), reached: ["next door".into()].into(), ..Site::default() };
         let table = table(&[], rules, vec![group("g", &[], all)]);
         let mut world = World::new(&table);
         world.routes = Routes::compile(&table, &site, &Routes::default(), &mut || ());
         world.shares(&ask(), 6).into_iter().map(|(id, _)| id).collect::<Vec<_>>()
     };
     let (near, far, open) = (at("a", "here", "127.0.0.1:1"), at("b", "there", "127.0.0.1:2"), at("c", "there", ""));
-    assert_eq!(serve(vec![near, far.clone(), open]), ["a", "c"]);
+    assert_eq!(serve(vec![near, far.clone(), open, at("d", "next door", "127.0.0.1:1")]), ["a", "c", "d"]);
     assert_eq!(serve(vec![far]), ["b"], "better than nobody");
 }
 

@@ -9,6 +9,7 @@ use drydock_proto::state::{CookieKey, RegisteredTarget};
 
 use super::targets::{instance, target_name};
 use crate::apply::Apply;
+use crate::balancing::machine_of;
 use crate::document::Document;
 use crate::key::Millis;
 use crate::tables::State;
@@ -35,15 +36,11 @@ pub(super) fn keep_cookie_key(apply: &mut Apply<'_>) {
     }
 }
 
-/// The attribute in which an agent says what its machine is called.
-const MACHINE: &str = "drydock.name";
-
 /// A target with where it answers: an instance that somebody registered has but an id, which leads an edge nowhere.
 pub(crate) fn placed(state: &State, scope: &Scope, target: Target) -> Target {
     let registered = Some(&target).filter(|target| !target.is_task && target.id.starts_with("i-"));
     let Some(row) = registered.and_then(|target| instance(state, scope, &target.id)) else { return target };
-    let machine = row.attribute(MACHINE).map(ToString::to_string).unwrap_or_default();
-    Target { address: format!("127.0.0.1:{}", target.port), machine, ..target }
+    Target { address: format!("127.0.0.1:{}", target.port), machine: machine_of(row), ..target }
 }
 
 /// Notes the health of targets that no agent checks.
