@@ -7,7 +7,7 @@ use drydock_proto::ecs;
 use drydock_proto::elasticloadbalancingv2::{TargetHealth, TargetHealthStateEnum as Health};
 use drydock_state::plan::{Change, CreateTask, Plan, SetDeployment, StopTask};
 use drydock_state::query::agent;
-use drydock_state::row::TargetRow;
+use drydock_state::row::{Names, RolloutState, Subnet, TargetRow};
 use drydock_state::{Command, Outcome, State, TaskKey};
 use serde_json::{Value, json};
 
@@ -265,4 +265,108 @@ fn deployments_take_turns_with_two_target_groups() {
     assert_eq!(shift(&mut world, 100), named([("blue", 100), ("green", 900)]));
     // Back in one step.
     assert_eq!(shift(&mut world, 0), named([("blue", 0), ("green", 100)]));
+}
+
+/// A LINEAR service whose first revision is COMPLETED in `green`; gives the load balancer, its listener, and both groups.
+fn linear(world: &mut World) -> (String, String, [String; 2]) {
+    let owner = load_balancer(world, "web");
+    let (blue, green) = (target_group(world, "blue"), target_group(world, "green"));
+    let port = listener(world, &owner, &blue);
+    let groups = json!([{"TargetGroupArn": blue, "Weight": 1}, {"TargetGroupArn": green, "Weight": 0}]);
+    let actions = json!([{"Type": "forward", "ForwardConfig": {"TargetGroups": groups}}]);
+    done(world, "ModifyListener", json!({"ListenerArn": port, "DefaultActions": actions}));
+    let default = text(&done(world, "DescribeRules", json!({"ListenerArn": port})), "/Rules/0/RuleArn");
+    let mut both = balancer(&blue);
+    both["advancedConfiguration"] = json!({"alternateTargetGroupArn": green, "productionListenerRule": default});
+    create(world, "web", json!({"deploymentConfiguration": {"strategy": "LINEAR"}, "loadBalancers": [both]})).unwrap();
+    shift_to(world, 1_000, Some(RolloutState::Completed));
+    (owner, port, [blue, green])
+}
+
+fn shift_to(world: &mut World, traffic: u32, rollout_state: Option<RolloutState>) {
+    let service = world.state.service(world.service("web")).unwrap().clone();
+    let row = world.state.deployment(service.primary_key()).unwrap();
+    let set =
+        SetDeployment { production_traffic: Some(traffic), rollout_state, ..SetDeployment::new(row.key, row.version) };
+    world.apply(Command::Plan(Plan { changes: vec![Change::SetDeployment(Box::new(set))] }));
+}
+
+/// Deploys anew; gives the deployment's number and the target group of its tasks.
+fn deploy(world: &mut World, strategy: &str) -> (u64, String) {
+    let update =
+        json!({"service": "web", "forceNewDeployment": true, "deploymentConfiguration": {"strategy": strategy}});
+    world.apply(Command::UpdateService(Box::new(serde_json::from_value(update).unwrap())));
+    let task = start(world, "web");
+    let target = agent::assigned_task(&world.state, world.state.task(task).unwrap()).unwrap().targets.remove(0);
+    (world.state.service(world.service("web")).unwrap().primary_deployment, target.target_group_arn)
+}
+
+#[test]
+fn the_tasks_that_stay_have_the_traffic_when_one_deployment_overtakes_another() {
+    for (traffic, next) in [(600, "LINEAR"), (1_000, "LINEAR"), (100, "ROLLING"), (1_000, "ROLLING")] {
+        let mut world = world();
+        let (owner, _, [blue, green]) = linear(&mut world);
+        let stays = |world: &World| world.state.service(world.service("web")).unwrap().completed_deployment.unwrap();
+        let first = stays(&world);
+        let (second, _) = deploy(&mut world, "LINEAR");
+        shift_to(&mut world, traffic, None);
+        let (_, third) = deploy(&mut world, next);
+        let (expected, serving, idle, shares) =
+            if traffic == 1_000 { (second, blue, green, [100, 0]) } else { (first, green, blue, [0, 100]) };
+        let found: Vec<i64> = weights(&mut world, &owner).into_iter().map(|(_, weight)| weight).collect();
+        assert_eq!((stays(&world), &*found), (expected, &shares[..]), "{traffic} {next}");
+        assert_eq!(third, if next == "ROLLING" { serving } else { idle }, "{traffic} {next}");
+    }
+}
+
+/// Terraform takes the weights of a deployment for drift.
+#[test]
+fn a_service_hears_that_somebody_else_has_changed_its_rule() {
+    let mut world = world();
+    let (owner, port, [blue, green]) = linear(&mut world);
+    let before = events(&world, "web").len();
+    done(&mut world, "ModifyListener", json!({"ListenerArn": port, "Port": 81}));
+    deploy(&mut world, "LINEAR");
+    let actions = json!([{"Type": "forward", "TargetGroupArn": blue}]);
+    done(&mut world, "ModifyListener", json!({"ListenerArn": port, "DefaultActions": actions}));
+    let said: Vec<_> = events(&world, "web").into_iter().skip(before).filter(|one| one.contains("rule")).collect();
+    assert!(said.len() == 1 && said[0].contains(&format!("sends 100% to (target-group {blue}).")), "{said:?}");
+    // The next step puts the other group back, and edges must know it again.
+    shift_to(&mut world, 100, None);
+    let found = done(&mut world, "DescribeTargetGroups", json!({"TargetGroupArns": [green]}));
+    assert_eq!(found["TargetGroups"][0]["LoadBalancerArns"], json!([owner]));
+}
+
+#[test]
+fn a_task_in_a_zone_without_the_load_balancer_is_unhealthy() {
+    for is_described in [true, false] {
+        let mut world = world();
+        let zones = [("subnet-1", "eu-west-1a"), ("subnet-2", "eu-west-1b"), ("subnet-3", "eu-west-1c")];
+        let subnet = |(id, zone): (&str, &str)| (id.into(), Subnet { availability_zone: zone.into(), cidr: None });
+        let subnets = zones.into_iter().skip(usize::from(!is_described)).map(subnet).collect();
+        world.apply(Command::PutNames(Box::new(Names { subnets, ..Names::default() })));
+        let made = done(&mut world, "CreateLoadBalancer", json!({"Name": "web", "Subnets": ["subnet-2", "subnet-3"]}));
+        let group = target_group(&mut world, "web");
+        listener(&mut world, &text(&made, "/LoadBalancers/0/LoadBalancerArn"), &group);
+        create(&mut world, "web", json!({"loadBalancers": [balancer(&group)]})).unwrap();
+        let task = start(&mut world, "web");
+        tell(&mut world, task, &group, Health::Healthy, "");
+        let reason = "(reason Target is in an Availability Zone that is not enabled for the load balancer).";
+        assert_eq!(events(&world, "web").iter().any(|event| event.ends_with(reason)), is_described);
+        assert_eq!(world.state.task(task).unwrap().targets[0].is_unhealthy(), is_described);
+    }
+}
+
+#[test]
+fn edges_hear_on_which_machine_a_task_is() {
+    let mut world = world();
+    let machine = json!({"name": "drydock.machine", "value": "10.0.0.2", "targetType": "container-instance",
+        "targetId": world.instance("i").to_string()});
+    world.apply(Command::PutAttributes(serde_json::from_value(json!({"attributes": [machine]})).unwrap()));
+    let (owner, group) = (load_balancer(&mut world, "web"), target_group(&mut world, "web"));
+    listener(&mut world, &owner, &group);
+    create(&mut world, "web", json!({"loadBalancers": [balancer(&group)]})).unwrap();
+    let task = start(&mut world, "web");
+    tell(&mut world, task, &group, Health::Healthy, "");
+    assert_eq!(drydock_state::routing::table(&world.state).target_groups[0].targets[0].machine, "10.0.0.2");
 }

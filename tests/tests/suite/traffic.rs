@@ -55,6 +55,28 @@ async fn deploy(ecs: &Ecs, body: &str) -> Result<()> {
     ecs.update_service("web", ecs::UpdateServiceRequest { task_definition, ..Default::default() }).await.map(drop)
 }
 
+/// Deploys blue/green from now on, and keeps the old tasks for so long.
+async fn deploy_at_once(ecs: &Ecs, body: &str, bake_minutes: u32) -> Result<()> {
+    let strategy = json!({"strategy": "BLUE_GREEN", "bakeTimeInMinutes": bake_minutes});
+    let request = ecs::UpdateServiceRequest {
+        task_definition: Some(register(ecs, body).await?),
+        deployment_configuration: Some(serde_json::from_value(strategy)?),
+        ..Default::default()
+    };
+    ecs.update_service("web", request).await.map(drop)
+}
+
+/// Waits until some answers have this text.
+async fn has_traffic(address: &str, text: &str) -> Result<()> {
+    let shifted = drydock_tests::wait::until("the new tasks have traffic", SETTLE_MAX, async || {
+        let load = Load::begin(address, 1);
+        load.goes_on(100).await?;
+        ensure!(load.end().await?.texts.contains_key(text), "none yet");
+        Ok(())
+    });
+    shifted.await.map(drop)
+}
+
 async fn scale(ecs: &Ecs, to: i32) -> Result<()> {
     ecs.update_service("web", ecs::UpdateServiceRequest { desired_count: Some(to), ..Default::default() }).await?;
     ecs.stable("web").await.map(drop)
@@ -145,7 +167,7 @@ async fn no_request_fails_whatever_changes() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_canary_gets_its_share() -> Result<()> {
+async fn a_canary_gets_its_share_and_no_shift_fails_a_request() -> Result<()> {
     let cluster = Cluster::start(Options::default()).await?;
     let ecs = Ecs { apis: cluster.apis()? };
     let balancer = Balancer::make(&ecs.apis, 1).await?;
@@ -154,21 +176,17 @@ async fn a_canary_gets_its_share() -> Result<()> {
         "canaryConfiguration": {"canaryPercent": 10.0, "canaryBakeTimeInMinutes": 60}});
     create(&ecs, balancer.of_service("web", 80, true), canary).await?;
     answers(&balancer.address).await?;
+    let load = Load::begin(&balancer.address, CLIENTS);
     deploy(&ecs, "two").await?;
-    let shifted = drydock_tests::wait::until("the canary has traffic", SETTLE_MAX, async || {
-        let load = Load::begin(&balancer.address, 1);
-        load.goes_on(100).await?;
-        ensure!(load.end().await?.texts.contains_key("two"), "none yet");
-        Ok(())
-    });
-    shifted.await?;
+    has_traffic(&balancer.address, "two").await?;
+    load.end().await?;
     let load = Load::begin(&balancer.address, CLIENTS);
     load.goes_on(CANARY_REQUESTS).await?;
     let seen = load.end().await?;
     let (canary, all) = (seen.texts["two"], seen.texts.values().sum::<u64>());
     ensure!(CANARY_SHARE.contains(&(canary * 1_000 / all)), "{canary} of {all}");
 
-    // Back in one step, and forth again: nobody notices but by the answers.
+    // Back in one step: nobody notices but by the answers.
     let load = Load::begin(&balancer.address, CLIENTS);
     roll_back(&ecs).await?;
     ecs.stable("web").await?;
@@ -178,6 +196,15 @@ async fn a_canary_gets_its_share() -> Result<()> {
     load.goes_on(ANSWERS_EACH).await?;
     let seen = load.end().await?;
     ensure!(seen.texts.keys().eq(["one"]), "{:?}", seen.texts);
+
+    // Blue/green, and once more while the first one bakes.
+    let load = Load::begin(&balancer.address, CLIENTS);
+    deploy_at_once(&ecs, "three", 60).await?;
+    has_traffic(&balancer.address, "three").await?;
+    deploy_at_once(&ecs, "four", 0).await?;
+    ecs.stable("web").await?;
+    has_traffic(&balancer.address, "four").await?;
+    load.end().await?;
     edge.terminate(drydock_tests::cluster::STOP_MAX).await?;
     cluster.finish().await
 }

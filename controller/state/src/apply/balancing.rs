@@ -16,7 +16,7 @@ use crate::key::{Millis, ServiceKey};
 use crate::outcome::Halt;
 use crate::plan::PutServiceEvent;
 use crate::row::{TargetRow, TaskRow, list};
-use crate::services::elasticloadbalancingv2::for_ecs::{load_balancer_of, target_group};
+use crate::services::elasticloadbalancingv2::for_ecs::{load_balancer_of, misplaced, target_group};
 use crate::services::elasticloadbalancingv2::shares::is_there;
 
 /// Targets that came and went with one entry of the log, by service: it is said once how many.
@@ -26,6 +26,8 @@ pub(crate) struct Registrations {
     deregistered: BTreeMap<(ServiceKey, Arc<str>), u32>,
     /// Tasks, by their deployment or task set.
     draining: BTreeMap<(ServiceKey, u64), u32>,
+    /// What services are to hear of rules that somebody else has changed.
+    pub(super) overruled: Vec<PutServiceEvent>,
 }
 
 impl Apply<'_> {
@@ -108,6 +110,8 @@ impl Apply<'_> {
         }
         let mut unwell = Vec::new();
         let fold = |told: &TargetRow| {
+            let health = misplaced(self.state, row, &told.group).unwrap_or_else(|| told.health.clone());
+            let told = TargetRow { health, ..told.clone() };
             let is_same = |known: &&TargetRow| {
                 (&known.group, &known.container, known.port) == (&told.group, &told.container, told.port)
             };
@@ -116,7 +120,7 @@ impl Apply<'_> {
             if told.is_unhealthy() && same.is_none() {
                 unwell.push(told.clone());
             }
-            TargetRow { since: same.map_or(self.now, |known| known.since), ..told.clone() }
+            TargetRow { since: same.map_or(self.now, |known| known.since), ..told }
         };
         let targets: Vec<TargetRow> = told.iter().map(fold).collect();
         row.targets = list(targets);
@@ -154,7 +158,8 @@ impl Apply<'_> {
 
     /// Says what [`Self::note_registration`] has noted.
     pub(super) fn say_registrations(&mut self) -> Result<(), Halt> {
-        let Registrations { registered, deregistered, draining } = std::mem::take(&mut self.registrations);
+        let Registrations { registered, deregistered, draining, overruled } = std::mem::take(&mut self.registrations);
+        overruled.iter().try_for_each(|event| self.say(event))?;
         let verbs = registered.into_iter().map(|of| ("registered", of));
         for (verb, ((service, group), count)) in verbs.chain(deregistered.into_iter().map(|of| ("deregistered", of))) {
             let message = format!("{verb} {count} targets in (target-group {group})");

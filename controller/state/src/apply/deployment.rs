@@ -75,6 +75,7 @@ impl Apply<'_> {
         config: &Config,
     ) -> Result<Arc<ServiceRow>, Halt> {
         let sources = self.source_revisions(&service);
+        self.end_shift(&mut service);
         self.stop_current(&service, SUPERSEDED);
         self.drop_oldest(service.key);
         let revision = service.key.revision(self.next_number());

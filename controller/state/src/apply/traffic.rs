@@ -1,16 +1,20 @@
 //! Deployments that shift traffic from one target group to the other (rule 2.3): new revisions take the one that has none, and the
 //! rules of the load balancer follow the deployment's row in the same entry of the log.
 
+use std::collections::BTreeMap;
+
 use drydock_model::arn::Scope;
 use drydock_model::deployment::{ALL_TRAFFIC, strategy};
 use drydock_model::error::EcsError;
+use drydock_model::status::ServiceStatus;
 use drydock_proto::ecs;
 
 use super::Apply;
 use super::service_config::Config;
-use crate::key::ClusterId;
-use crate::row::{DeploymentRow, RevisionRow};
-use crate::services::elasticloadbalancingv2::shares::{share_out, shares};
+use crate::key::{ClusterId, Key};
+use crate::plan::PutServiceEvent;
+use crate::row::{DeploymentRow, LifecycleStage, RevisionRow, RolloutState, ServiceRow};
+use crate::services::elasticloadbalancingv2::shares::{is_same_rule, share_rule, shares};
 
 /// The highest weight that a target group may have is 999.
 const WHOLE: u32 = 100;
@@ -73,6 +77,29 @@ impl Apply<'_> {
         Some(ecs::ResolvedConfiguration { load_balancers, ..ecs::ResolvedConfiguration::default() })
     }
 
+    /// Another deployment takes the place of one that shifts traffic. The tasks that stay meanwhile must be those that have the
+    /// traffic: where it has all of it, its revision is the one to be replaced, and to go back to; else its share goes back at once.
+    pub(super) fn end_shift(&mut self, service: &mut ServiceRow) {
+        let Some(row) = self.state.deployment(service.primary_key()) else { return };
+        let revision = self.state.revision(service.key.revision(row.target_revision));
+        let has_sides = shifts(Some(&row.configuration)) && revision.is_some_and(|row| sides(row).next().is_some());
+        let is_rolled_back_to = service.current_deployment != service.primary_deployment;
+        if !has_sides || row.rollout_state == RolloutState::Completed || is_rolled_back_to {
+            return;
+        }
+        let mut row = DeploymentRow { version: row.version + 1, ..(**row).clone() };
+        if row.production_traffic == ALL_TRAFFIC {
+            service.completed_deployment = Some(row.key.number);
+            // As each that is rolled back to: it keeps no other tasks beside its own.
+            row.stage = LifecycleStage::CleanUp;
+        } else {
+            (row.production_traffic, row.test_traffic) = (0, 0);
+            self.shift_traffic(&row);
+        }
+        self.mark(Key::Deployment(row.key));
+        self.state.put_deployment(row);
+    }
+
     /// Gives the rules the weights that a deployment's row says.
     pub(super) fn shift_traffic(&mut self, row: &DeploymentRow) {
         let revision = self.state.revision(row.key.service.revision(row.target_revision)).cloned();
@@ -92,9 +119,43 @@ impl Apply<'_> {
             some => (some, ALL_TRAFFIC - some),
         };
         if !rule.is_empty() {
-            share_out(self, scope, rule, &[(green, to_green), (blue, to_blue)]);
+            share_rule(self, scope, rule, [(green, to_green), (blue, to_blue)]);
         }
     }
+
+    /// A client has changed a rule that had these weights. Services whose deployments shift traffic by it hear who has that now:
+    /// Terraform and the CDK put it back on a target group that may be empty.
+    pub(crate) fn note_rule_changed(&mut self, rule: &str, before: &BTreeMap<String, i32>) {
+        let (state, scope) = (&*self.state, self.scope);
+        let now = shares(state, scope, rule);
+        if percents(&now) == percents(before) {
+            return;
+        }
+        for service in state.all_services().filter(|row| row.status == ServiceStatus::Active) {
+            let Some(revision) = state.revision(service.key.revision(service.target_revision)) else { continue };
+            let mut sides = sides(revision);
+            let Some((own, ..)) =
+                sides.find(|(.., by)| is_same_rule(state, scope, by.production_listener_rule(), rule))
+            else {
+                continue;
+            };
+            let share = |(group, percent): (&str, i32)| format!("{percent}% to (target-group {group})");
+            let all: Vec<String> = percents(&now).into_iter().map(share).collect();
+            let all = if all.is_empty() { "nothing to target groups".to_owned() } else { all.join(" and ") };
+            let message = format!(
+                "production listener rule was changed outside of a deployment, and now sends {all}. The tasks of the service's \
+                 revision are in (target-group {own})."
+            );
+            self.registrations.overruled.push(PutServiceEvent { service: service.key, message, task_set: None });
+        }
+    }
+}
+
+/// The target groups that get traffic, each with its share.
+fn percents(weights: &BTreeMap<String, i32>) -> Vec<(&str, i32)> {
+    let all: i32 = weights.values().sum();
+    let serving = weights.iter().filter(|(_, weight)| **weight > 0);
+    serving.map(|(group, weight)| (group.as_str(), weight * 100 / all)).collect()
 }
 
 /// The target group that a revision is in, the other one, and what leads to both, for each load balancer that has two.

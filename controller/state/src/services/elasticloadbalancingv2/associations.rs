@@ -25,7 +25,11 @@ pub(super) fn groups_of(state: &State, scope: &Scope, load_balancer: &str) -> BT
 
 /// Notes what has changed since the load balancer led to `before`.
 pub(super) fn settle(apply: &mut Apply<'_>, load_balancer: &str, before: &BTreeSet<String>) {
-    let scope = apply.scope;
+    settle_in(apply, apply.scope, load_balancer, before);
+}
+
+/// The same in any region: a plan is of none.
+pub(super) fn settle_in(apply: &mut Apply<'_>, scope: &Scope, load_balancer: &str, before: &BTreeSet<String>) {
     let now = groups_of(apply.state, scope, load_balancer);
     for arn in before.symmetric_difference(&now) {
         let Some(group) = apply.state.document::<TargetGroup>(scope, arn) else { continue };

@@ -2,11 +2,15 @@
 
 use drydock_model::arn::Scope;
 use drydock_proto::agent::TargetCheck;
-use drydock_proto::elasticloadbalancingv2::{LoadBalancer, ProtocolEnum, TargetGroup};
+use drydock_proto::elasticloadbalancingv2::{
+    LoadBalancer, ProtocolEnum, TargetGroup, TargetHealth, TargetHealthReasonEnum, TargetHealthStateEnum,
+};
 use drydock_proto::json::WireEnum as _;
 
 use super::target_group_attributes;
+use super::targets::{OTHER_ZONE, is_in_zone};
 use crate::apply::Apply;
+use crate::row::{AttachmentRow, TaskRow};
 use crate::tables::State;
 
 /// A target group of this region and account.
@@ -23,6 +27,26 @@ pub(crate) fn group_named(state: &State, scope: &Scope, name: &str) -> Option<St
 /// The load balancer that leads to a target group. While there is none, CreateService is refused.
 pub(crate) fn load_balancer_of(state: &State, scope: &Scope, group: &TargetGroup) -> Option<LoadBalancer> {
     state.document(scope, group.load_balancer_arns.first()?)
+}
+
+/// What ECS makes of a task in a zone that its target group's load balancer isn't in: it is unhealthy, whatever its checks say. `None`
+/// also where the zones of their subnets were settled here, and not by whoever names them: that is no reason to replace it.
+pub(crate) fn misplaced(state: &State, row: &TaskRow, group: &str) -> Option<TargetHealth> {
+    let scope = state.scope(state.cluster(row.key.cluster)?.scope)?;
+    let subnet = row.attachments.iter().find_map(AttachmentRow::subnet)?;
+    let owner = load_balancer_of(state, scope, &target_group(state, scope, group)?)?;
+    if is_in_zone(&owner, row.availability_zone.as_deref()?) {
+        return None;
+    }
+    let known = state.known_subnets(scope);
+    let has_own_zone =
+        |id: &str| state.names().subnets.contains_key(id) || known.iter().any(|one| one.is_default && *one.id == *id);
+    let mut subnets = owner.availability_zones.iter().map(|zone| zone.subnet_id()).chain([subnet]);
+    subnets.all(has_own_zone).then(|| TargetHealth {
+        state: Some(TargetHealthStateEnum::Unhealthy.into()),
+        reason: Some(TargetHealthReasonEnum::TargetNotInUse.into()),
+        description: Some(OTHER_ZONE.to_owned()),
+    })
 }
 
 /// The health check of a target group's targets. `None` while no load balancer leads to it: they aren't checked then.

@@ -19,6 +19,7 @@ use super::pages::page;
 use super::quotas::LISTENERS_MAX;
 use super::refusals::{check_range, constraint, invalid, refused};
 use super::rules::{default_rule, forget_rules, put_default_rule};
+use super::shares::shares;
 use super::tags::{forget_tags, keep_tags, tagged};
 use crate::apply::Apply;
 use crate::document::Document;
@@ -184,10 +185,11 @@ pub(super) fn modify_listener(
         [] => place.actions(&kept.unwrap_or_default())?,
         asked => place.actions(asked)?,
     };
-    let before = groups_of(apply.state, scope, &owner);
+    let (before, weights) = (groups_of(apply.state, scope, &owner), shares(apply.state, scope, arn));
     apply.put_document(scope, arn, &changed);
     put_default_rule(apply, arn, actions);
     settle(apply, &owner, &before);
+    apply.note_rule_changed(arn, &weights);
     Ok(ModifyListenerOutput { listeners: vec![whole(apply.state, scope, changed)] })
 }
 

@@ -18,6 +18,7 @@ use super::load_balancers::load_balancer;
 use super::pages::page;
 use super::quotas::RULES_MAX;
 use super::refusals::{check_range, invalid, missing, refused};
+use super::shares::shares;
 use super::tags::{forget_tags, keep_tags, tagged};
 use crate::apply::Apply;
 use crate::document::Document;
@@ -165,9 +166,10 @@ pub(super) fn modify_rule(apply: &mut Apply<'_>, request: &ModifyRuleInput) -> R
         changed.actions = place.actions(&request.actions)?;
     }
     let owner = load_balancer.load_balancer_arn();
-    let before = groups_of(apply.state, scope, owner);
+    let (before, weights) = (groups_of(apply.state, scope, owner), shares(apply.state, scope, arn));
     put(apply, &changed);
     settle(apply, owner, &before);
+    apply.note_rule_changed(arn, &weights);
     Ok(ModifyRuleOutput { rules: vec![changed] })
 }
 

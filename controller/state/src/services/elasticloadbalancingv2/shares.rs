@@ -6,7 +6,7 @@ use drydock_model::arn::Scope;
 use drydock_proto::elasticloadbalancingv2::{Action, ActionTypeEnum, ForwardActionConfig, Rule, TargetGroupTuple};
 
 use super::arns::{is_of, load_balancer_of};
-use super::associations::{groups_in, groups_of, settle};
+use super::associations::{groups_in, groups_of, settle, settle_in};
 use super::for_ecs::target_group;
 use super::rules::{default_rule, rules_of};
 use crate::apply::Apply;
@@ -22,6 +22,12 @@ pub(crate) fn is_there(state: &State, scope: &Scope, arn: &str) -> bool {
     rule(state, scope, arn).is_some()
 }
 
+/// Whether two ARNs, of rules or of listeners, stand for the same rule.
+pub(crate) fn is_same_rule(state: &State, scope: &Scope, one: &str, other: &str) -> bool {
+    let own = |arn: &str| rule(state, scope, arn).and_then(|rule| rule.rule_arn);
+    own(one).is_some_and(|one| Some(one) == own(other))
+}
+
 /// The weights of the target groups that a rule leads to, by ARN.
 pub(crate) fn shares(state: &State, scope: &Scope, arn: &str) -> BTreeMap<String, i32> {
     let actions = rule(state, scope, arn).map(|rule| rule.actions).unwrap_or_default();
@@ -30,9 +36,23 @@ pub(crate) fn shares(state: &State, scope: &Scope, arn: &str) -> BTreeMap<String
     groups.map(|group| (group.target_group_arn().to_owned(), group.weight.unwrap_or(1))).collect()
 }
 
-/// Has a rule lead to these target groups by their weights. Whether clients stay where they are remains as it was. Both groups must be
-/// led to by this load balancer already.
-pub(crate) fn share_out(apply: &mut Apply<'_>, scope: &Scope, arn: &str, weights: &[(&str, u32)]) {
+/// Has two target groups share the traffic of a rule. Whoever else writes the rule may have taken one of them out, which is put back;
+/// where one is gone, or another load balancer's by now, the rule stays as it is.
+pub(crate) fn share_rule(apply: &mut Apply<'_>, scope: &Scope, arn: &str, weights: [(&str, u32); 2]) {
+    let owner = load_balancer_of(arn);
+    let is_free = |(group, _): &(&str, u32)| {
+        let found = target_group(apply.state, scope, group);
+        found.is_some_and(|group| group.load_balancer_arns.iter().all(|other| *other == owner))
+    };
+    if weights.iter().all(is_free) {
+        let before = groups_of(apply.state, scope, &owner);
+        share_out(apply, scope, arn, &weights);
+        settle_in(apply, scope, &owner, &before);
+    }
+}
+
+/// Has a rule lead to these target groups by their weights. Whether clients stay where they are remains as it was.
+fn share_out(apply: &mut Apply<'_>, scope: &Scope, arn: &str, weights: &[(&str, u32)]) {
     let Some(mut rule) = rule(apply.state, scope, arn) else { return };
     let known = rule.actions.iter().find_map(|action| action.forward_config.as_ref());
     let tuple = |(group, weight): &(&str, u32)| TargetGroupTuple {

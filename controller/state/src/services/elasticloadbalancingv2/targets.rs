@@ -91,6 +91,14 @@ fn shown(row: &RegisteredTarget, load_balancer: Option<&LoadBalancer>) -> GroupT
     GroupTarget { target, health }
 }
 
+/// Why a target gets no requests.
+pub(super) const OTHER_ZONE: &str = "Target is in an Availability Zone that is not enabled for the load balancer";
+
+/// Whether a load balancer leads to targets of a zone.
+pub(super) fn is_in_zone(load_balancer: &LoadBalancer, zone: &str) -> bool {
+    matches!(zone, "" | ALL_ZONES) || load_balancer.availability_zones.iter().any(|one| one.zone_name() == zone)
+}
+
 /// What is said of a target's health. `reported` is what its last check said: that counts only where it can get requests at all.
 pub(crate) fn health(
     is_draining: bool,
@@ -107,10 +115,8 @@ pub(crate) fn health(
     if is_draining {
         return said(State::Draining, Reason::TargetDeregistrationInProgress, "Target deregistration is in progress");
     }
-    let is_enabled = |zone: &str| load_balancer.availability_zones.iter().any(|enabled| enabled.zone_name() == zone);
-    if !matches!(zone, "" | ALL_ZONES) && !is_enabled(zone) {
-        let text = "Target is in an Availability Zone that is not enabled for the load balancer";
-        return said(State::Unused, Reason::TargetNotInUse, text);
+    if !is_in_zone(load_balancer, zone) {
+        return said(State::Unused, Reason::TargetNotInUse, OTHER_ZONE);
     }
     let initial = || said(State::Initial, Reason::ElbInitialHealthChecking, "Initial health checks in progress");
     reported.filter(|health| health.state() != State::Unspecified).cloned().unwrap_or_else(initial)
