@@ -11,6 +11,7 @@ use prost::Message;
 
 use crate::client::subnet;
 use crate::faults::ZONES;
+use crate::random::Random;
 use crate::rehearsal::scope;
 
 /// The port of containers that take requests.
@@ -87,6 +88,25 @@ pub(crate) fn missing(state: &State) -> Option<Command> {
         ..Default::default()
     };
     Some(if service == "shop" { put_behind(service, blue, Some(turns)) } else { put_behind(service, jobs, None) })
+}
+
+/// How the next deployment of `shop` shifts its traffic, since the ninth edition: at once, in three steps, or a canary's first.
+pub(crate) fn strategy(random: &mut Random) -> ecs::DeploymentConfiguration {
+    let mut given = ecs::DeploymentConfiguration::default();
+    match random.below(3) {
+        0 => given.set_strategy(ecs::DeploymentStrategy::BlueGreen),
+        1 => {
+            given.set_strategy(ecs::DeploymentStrategy::Linear);
+            let steps = ecs::LinearConfiguration { step_percent: Some(35.0), step_bake_time_in_minutes: Some(1) };
+            given.linear_configuration = Some(steps);
+        }
+        _ => {
+            given.set_strategy(ecs::DeploymentStrategy::Canary);
+            let step = ecs::CanaryConfiguration { canary_percent: Some(12.5), canary_bake_time_in_minutes: Some(1) };
+            given.canary_configuration = Some(step);
+        }
+    }
+    given
 }
 
 /// The shares of the target groups that a rule leads to, by their ARNs.

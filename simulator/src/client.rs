@@ -310,7 +310,14 @@ pub(crate) fn next(random: &mut Random, tasks: &[String], room: u64, edition: u8
             let revisions = u64::try_from(REVISIONS.len()).unwrap_or(1);
             let (which, daemon) = (random.below(revisions), random.chance(200));
             let name = if daemon { "watch" } else { name };
-            Some(deploy(name, &family(name, which, edition)))
+            let mut command = deploy(name, &family(name, which, edition));
+            if let Command::UpdateService(request) = &mut command
+                && name == "shop"
+                && edition > 8
+            {
+                request.deployment_configuration = Some(balancers::strategy(random));
+            }
+            Some(command)
         }
         8 => {
             let token = format!("{:016x}", random.draw());

@@ -54,7 +54,8 @@ pub struct Plan {
     /// service was deployed blue/green, and controllers were in no zone. In the third each task had one container, and instances were
     /// deregistered and drained only as their machines were taken away. In the fourth no controller's clock was off by more than a
     /// minute. In the fifth all controllers had the same program, and the same key for secrets. In the sixth there were no load
-    /// balancers. In the seventh controllers carried out what had waited while they stood still.
+    /// balancers. In the seventh controllers carried out what had waited while they stood still. In the eighth all
+    /// traffic was shifted at once.
     pub edition: u8,
 }
 
@@ -150,7 +151,7 @@ impl Fault {
 
 impl Plan {
     /// The present edition of the nights.
-    pub const EDITION: u8 = 8;
+    pub const EDITION: u8 = 9;
 
     /// Everything works.
     #[must_use]

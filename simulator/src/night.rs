@@ -46,6 +46,8 @@ pub struct Figures {
     pub calls: u64,
     /// Requests that load balancers sent to tasks.
     pub requests: u64,
+    /// Steps by which LINEAR and CANARY deployments shifted a part of their traffic.
+    pub steps: u64,
     /// Milliseconds from the end of the faults until all was as it was asked for.
     pub quiet_after_ms: u64,
     /// A hash over every event that is told, and how many there were.
@@ -60,6 +62,7 @@ impl Figures {
         self.commits += other.commits;
         self.calls += other.calls;
         self.requests += other.requests;
+        self.steps += other.steps;
         self.quiet_after_ms = self.quiet_after_ms.max(other.quiet_after_ms);
         self.trace = (self.trace.0 ^ other.trace.0, self.trace.1 + other.trace.1);
     }
@@ -119,6 +122,7 @@ pub fn told(seed: u64, plan: Plan, bad_ms: u64) -> Result<(Figures, String), Box
         commits: u64::try_from(world.ledger.commits()).unwrap_or(u64::MAX),
         calls: world.clients.iter().fold(0, |sum, client| sum + u64::try_from(client.answered).unwrap_or(0)),
         requests: world.requests,
+        steps: world.ledger.steps(),
         quiet_after_ms,
         trace: world.story.digest(),
     };

@@ -28,10 +28,12 @@ fn the_same_seed_gives_the_same_night() {
 
 #[test]
 fn bad_nights_end_well() {
+    let mut steps = 0;
     for seed in 1..=8 {
         let plan = Plan::of(&mut Random::new(seed));
-        night(seed, plan, BAD_MS).unwrap_or_else(|violation| panic!("{violation}\n{}", again(seed)));
+        steps += night(seed, plan, BAD_MS).unwrap_or_else(|violation| panic!("{violation}\n{}", again(seed))).steps;
     }
+    assert!(steps > 0, "no deployment shifted its traffic step by step");
 }
 
 #[test]

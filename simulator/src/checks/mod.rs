@@ -63,6 +63,11 @@ impl Ledger {
         self.entries.len()
     }
 
+    /// How often a deployment has shifted only a part of its traffic.
+    pub(crate) const fn steps(&self) -> u64 {
+        self.traffic.steps
+    }
+
     /// The newest entry.
     pub(crate) const fn frontier(&self) -> u64 {
         self.newest.0

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use drydock_model::arn::short_name;
 use drydock_model::deployment::ALL_TRAFFIC;
 use drydock_model::status::{DesiredStatus, TaskStatus};
-use drydock_state::row::{FAST_DIVISOR, TaskRow};
+use drydock_state::row::{FAST_DIVISOR, ServiceRow, TaskRow};
 use drydock_state::{Key, Millis, State};
 
 use crate::balancers;
@@ -30,6 +30,8 @@ pub(crate) struct Traffic {
     left: BTreeMap<String, Left>,
     /// Their containers were told to stop, although nobody had given them up.
     told: BTreeSet<String>,
+    /// Steps of LINEAR and CANARY deployments, but for the last of each.
+    pub(super) steps: u64,
 }
 
 /// Whether load balancers lead to a task.
@@ -45,6 +47,7 @@ impl Traffic {
     /// What is wrong with a rule.
     pub(super) fn look(&mut self, before: &State, entry: &Entry, now: Millis) -> Result<(), String> {
         for key in &entry.dirty {
+            self.steps += u64::from(has_stepped(before, &entry.state, key));
             let Key::Task(key) = key else { continue };
             let serves = |state: &State| state.task(*key).is_some_and(|row| is_led_to(row));
             if serves(before) && !serves(&entry.state) {
@@ -117,17 +120,41 @@ fn weights(state: &State) -> Result<(), String> {
         for (balancer, own) in revision.document.load_balancers.iter().zip(own) {
             let Some(advanced) = &balancer.advanced_configuration else { continue };
             let weights = balancers::weights(state, advanced.production_listener_rule());
-            let all: i32 = weights.values().sum();
-            if all != 100 {
-                return Err(format!("the weights of service {} add up to {all}", service.name));
+            let (name, traffic, all) = (&service.name, deployment.production_traffic, weights.values().sum::<i32>());
+            // No weight may be 1,000.
+            let whole = if traffic % ALL_TRAFFIC == 0 { 100 } else { ALL_TRAFFIC };
+            if u32::try_from(all) != Ok(whole) {
+                return Err(format!("the weights of service {name} add up to {all}"));
             }
             let share = weights.get(own.target_group_arn()).copied().and_then(|share| u32::try_from(share).ok());
-            let (share, traffic) = (share.unwrap_or_default(), deployment.production_traffic);
-            if share * ALL_TRAFFIC != traffic * 100 {
-                let name = &service.name;
-                return Err(format!("service {name} has {traffic} ‰ of the traffic, and its rule gives it {share} %"));
+            let share = share.unwrap_or_default();
+            if share * ALL_TRAFFIC != traffic * whole {
+                return Err(format!(
+                    "service {name} has {traffic} ‰ of the traffic, and its rule gives it {share} of {whole}"
+                ));
+            }
+            if replaced_groups(state, service).any(|group| group == own.target_group_arn()) {
+                return Err(format!(
+                    "the tasks of service {name} that are replaced aren't where the rest of its traffic goes"
+                ));
             }
         }
     }
     Ok(())
+}
+
+/// The target groups of the tasks that a service keeps while it is deployed.
+fn replaced_groups<'a>(state: &'a State, service: &ServiceRow) -> impl Iterator<Item = &'a str> {
+    let source = service.completed_deployment.filter(|number| *number != service.primary_deployment);
+    let source = source.and_then(|number| state.deployment(service.key.deployment(number)));
+    let revision = source.and_then(|row| state.revision(service.key.revision(row.target_revision)));
+    let resolved = revision.and_then(|row| row.document.resolved_configuration.as_ref());
+    resolved.into_iter().flat_map(|resolved| &resolved.load_balancers).map(|own| own.target_group_arn())
+}
+
+/// Whether a deployment has made a step that leaves a part of the traffic behind.
+fn has_stepped(before: &State, after: &State, key: &Key) -> bool {
+    let Key::Deployment(key) = key else { return false };
+    let traffic = |state: &State| state.deployment(*key).map_or(0, |row| row.production_traffic);
+    traffic(after) != traffic(before) && traffic(after) % ALL_TRAFFIC != 0
 }
