@@ -64,7 +64,7 @@ pub fn run(cli: Cli) -> Result<(), Failure> {
         Command::ServeHello(arguments) => processes::on_one_thread(hello::run(&arguments)),
         Command::Ci { verb: None, arguments } => processes::on_one_thread(ci::run(*arguments, screen(&options))),
         Command::Up(arguments) => processes::on_one_thread(up::run(*arguments, screen(&options))),
-        Command::Simulate(arguments) if !arguments.from_cluster => simulate::run(&arguments, None, &screen(&options)),
+        Command::Simulate(arguments) if !arguments.is_live() => simulate::run(&arguments, &screen(&options)),
         client_command => processes::on_one_thread(ask(&options, client_command)),
     }
 }

@@ -7,7 +7,7 @@ instances:
   - { zone: us-east-1b, type: m5.large, count: 2 }
 
 images:
-  - { image: "registry.example/web:*", pull: 2s-6s, start: 1s, healthy_after: 12s-18s, stop: 1s-3s }
+  - { image: "registry.example/web:*", pull: 2s-6s, start: 1s, ready_after: 12s-18s, stop: 1s-3s }
   - { image: "registry.example/web:2", pull_error: "manifest for registry.example/web:2 not found" }
 
 services:

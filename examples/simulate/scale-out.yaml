@@ -7,7 +7,7 @@ instances:
   - { zone: us-east-1b, type: c5.xlarge, count: 2 }
 
 images:
-  - { image: "registry.example/web:*", pull: 2s-6s, start: 1s, healthy_after: 12s-18s, stop: 1s-3s }
+  - { image: "registry.example/web:*", pull: 2s-6s, start: 1s, ready_after: 12s-18s, stop: 1s-3s }
 
 services:
   - { name: web, task_definition: web-1.json, desired_count: 8 }

@@ -9,7 +9,7 @@ instances:
   - { name: spot-b, zone: us-east-1b, type: m5.large, count: 3, spot: true, price_an_hour: $0.035 }
 
 images:
-  - { image: "registry.example/web:*", pull: 2s-6s, start: 1s, healthy_after: 12s-18s, stop: 1s-3s }
+  - { image: "registry.example/web:*", pull: 2s-6s, start: 1s, ready_after: 12s-18s, stop: 1s-3s }
 
 services:
   - name: web

@@ -22,6 +22,7 @@ use crate::EPOCH_MS;
 use crate::bugs::Bug;
 use crate::checks::TASK_CPU;
 use crate::leader::Conn;
+use crate::sharing::Sharing;
 use crate::stand_in::StandIn;
 
 /// Milliseconds since 1970, by the machine's clock.
@@ -84,6 +85,8 @@ pub(crate) struct Kind {
     pub(crate) stages: Vec<StageRow>,
     /// Whether a [`StandIn`] answers for it instead of a task engine.
     pub(crate) stand_in: bool,
+    /// Whether its starts and pulls slow each other down, and it keeps images. Not at night, where seeds must stay what they are.
+    pub(crate) shares: bool,
 }
 
 impl Default for Kind {
@@ -94,6 +97,7 @@ impl Default for Kind {
             serves: Serves::Ec2,
             stages: Vec::new(),
             stand_in: false,
+            shares: false,
         }
     }
 }
@@ -144,6 +148,7 @@ pub(crate) struct Agent {
     arn: String,
     journal: Journal,
     pub(crate) table: Simulated,
+    sharing: Option<Sharing>,
     /// What the machine's clock shows as the world begins.
     pub(crate) clock: Millis,
     /// Until then the world has told what changed in the table.
@@ -176,6 +181,7 @@ impl Agent {
             arn: String::new(),
             journal: Journal::default(),
             table: Simulated::default(),
+            sharing: None,
             clock: EPOCH_MS,
             seen_ms: 0,
             mind: None,
@@ -206,7 +212,13 @@ impl Agent {
 
     /// The same machine of another kind, before it starts.
     pub(crate) fn of_kind(self, kind: Kind) -> Self {
-        Self { table: Simulated::new(kind.stages.clone(), []), kind, ..self }
+        let sharing = kind.shares.then(|| Sharing::new(self.cpu));
+        Self { table: Simulated::new(kind.stages.clone(), []), sharing, kind, ..self }
+    }
+
+    /// When to look again at an operation that was to end now, where others have held it up.
+    pub(crate) fn held_up(&mut self, op: &RuntimeOp, now: Millis) -> Option<Millis> {
+        self.sharing.as_mut()?.held_up(op, now)
     }
 
     /// What it wants by now. Its containers outlive it: what changed about them needs no writing down.
@@ -320,6 +332,7 @@ impl Agent {
         self.life += 1;
         if whole {
             self.table = Simulated::new(self.kind.stages.clone(), []);
+            self.sharing.iter_mut().for_each(Sharing::lose_power);
         }
     }
 
@@ -338,7 +351,8 @@ impl Agent {
                     let told = self.table.row(runtime_id).filter(runs).map(|row| Out::ToldToStop(row.task_arn.clone()));
                     self.out.extend(told);
                 }
-                let ends = self.table.begin(&op, now);
+                let alone = self.table.begin(&op, now);
+                let ends = self.sharing.as_mut().map_or(alone, |sharing| sharing.begin(&op, now, alone));
                 self.operations.insert(id);
                 self.out.push(Out::Op(id, Box::new(op), ends));
             }
@@ -387,6 +401,9 @@ impl Agent {
             }
             _ => self.table.end(op, now),
         };
+        if let (RuntimeOp::Pull(spec), Ok(_), Some(sharing)) = (op, &result, &mut self.sharing) {
+            sharing.pulled(spec);
+        }
         if let (RuntimeOp::Start { spec, .. }, Ok(_)) = (op, &result) {
             self.out.push(Out::Started(spec.task.task_arn().to_owned()));
         }

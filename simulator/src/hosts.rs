@@ -143,15 +143,19 @@ impl World {
     }
 
     /// An operation of the runtime ends. The runtime goes on while the agent is away, and nobody hears of it.
-    pub(crate) fn operated(&mut self, (at, life): (usize, u64), id: EffectId, op: &RuntimeOp) {
+    pub(crate) fn operated(&mut self, (at, life): (usize, u64), id: EffectId, op: Box<RuntimeOp>) {
+        let now = self.agents[at].clock + self.now;
+        if let Some(later) = self.agents[at].held_up(&op, now) {
+            return self.at(later - now, Event::Op(at, life, id, op));
+        }
         let no_images = self.now < self.no_images_until;
         if self.agents[at].life == life {
-            self.agent(at, |agent, now| agent.ended(id, op, no_images, now));
-        } else if self.plan.edition > 1 && self.agents[at].left_alone(life) {
-            let now = self.agents[at].clock + self.now;
-            if let Some(task) = self.agents[at].ended_alone(id, op, now) {
-                self.started(at, &task);
-            }
+            self.agent(at, |agent, now| agent.ended(id, &op, no_images, now));
+        } else if self.plan.edition > 1
+            && self.agents[at].left_alone(life)
+            && let Some(task) = self.agents[at].ended_alone(id, &op, now)
+        {
+            self.started(at, &task);
         }
     }
 

@@ -37,6 +37,7 @@ mod night;
 mod random;
 pub mod rehearsal;
 mod replace;
+mod sharing;
 mod shrink;
 mod stand_in;
 mod standing;

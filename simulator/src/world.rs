@@ -308,7 +308,7 @@ impl World {
             Event::AgentTick(at, life) if self.agents[at].life == life => self.agent_tick(at),
             Event::AgentStart(at) => self.start_agent(at),
             Event::Dial(..) | Event::AgentTick(..) => {}
-            Event::Op(at, life, id, op) => self.operated((at, life), id, &op),
+            Event::Op(at, life, id, op) => self.operated((at, life), id, op),
             Event::Journaled(at, life, id, writes) => self.journaled((at, life), id, writes),
             Event::GoesOn(node, until) => self.goes_on(node, until),
             Event::Opened(conn) => self.opened(conn),

@@ -25,7 +25,7 @@ const REOPEN_PAUSE: Duration = Duration::from_millis(200);
 
 /// Without --follow: after this long without an event there is none left. What is kept is in the controller's memory and
 /// comes at once; only one of the first release doesn't say that this was all.
-const SILENCE: Duration = Duration::from_secs(1);
+pub(crate) const SILENCE: Duration = Duration::from_secs(1);
 
 /// With --follow, events of this many entries of the log are shown before those to come.
 const ENTRIES_BEFORE: u64 = 30;
@@ -75,7 +75,7 @@ pub enum DetailType {
 }
 
 impl DetailType {
-    fn spelling(self) -> String {
+    pub(crate) fn spelling(self) -> String {
         let text = match self {
             Self::Task => "ECS Task State Change",
             Self::ContainerInstance => "ECS Container Instance State Change",

@@ -13,7 +13,7 @@ use drydock_words::fit;
 use drydock_words::service::goes_on;
 
 use super::service_flags::{CreateFlags, UpdateFlags};
-use super::task_definition::register_file;
+use super::task_definition::DefinitionFile;
 use super::{Context, explain, flags, interrupt, logs, open, pages, rollback, service_description, wait};
 use crate::client::{Kind, client_token};
 use crate::failure::Failure;
@@ -22,6 +22,7 @@ use crate::load::{Loaded, Rules, Source, load};
 use crate::output::live::Progress;
 use crate::output::words::{age, clock, name_of, now, number, spelling, text};
 use crate::output::{Format, Room, Table};
+use crate::simulate::{self, Next};
 
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
@@ -66,6 +67,10 @@ pub enum Verb {
         /// A task definition to register first (JSON or YAML, `-` is stdin).
         #[arg(short, long, value_name = "FILE")]
         file: Option<PathBuf>,
+        /// Plays the deployment in virtual time first. If an expectation fails, asks on a terminal, and elsewhere ends with exit code
+        /// 1 and changes nothing. A scenario may bring expectations of its own.
+        #[arg(long, value_name = "SCENARIO", require_equals = true)]
+        rehearse: Option<Option<PathBuf>>,
         /// Whether to wait.
         #[command(flatten)]
         wait: Wait,
@@ -167,7 +172,16 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             let rules = |request: &_| rules::update_service(request).err().map(|error| error.message);
             update(context, request, wait, "updated").await.map_err(|failure| placed(failure, source.as_ref(), rules))
         }
-        Verb::Deploy { service, task_definition, file, wait } => {
+        Verb::Deploy { service, task_definition, file, rehearse, wait } => {
+            let file = file.map(|file| DefinitionFile::read(context, &file)).transpose()?;
+            if let Some(scenario) = rehearse {
+                let next = match (&file, &task_definition) {
+                    (Some(file), _) => Next::Read(Box::new(file.checked()?)),
+                    (None, Some(name)) => Next::Registered(name.clone()),
+                    (None, None) => Next::Same,
+                };
+                Box::pin(simulate::before_deployment(context, name_of(&service), next, scenario)).await?;
+            }
             deploy(context, service, task_definition, file, wait).await
         }
         Verb::Rollback { service, to, wait } => rollback::run(context, service, to, wait).await,
@@ -299,12 +313,12 @@ async fn deploy(
     context: &Context,
     service: String,
     task_definition: Option<String>,
-    file: Option<PathBuf>,
+    file: Option<DefinitionFile>,
     wait: Wait,
 ) -> Result<(), Failure> {
     let task_definition = match file {
         Some(file) => {
-            let registered = register_file(context, &file).await?.task_definition.unwrap_or_default();
+            let registered = file.register(context).await?.task_definition.unwrap_or_default();
             context.screen.note(&format!("registered {}", super::task_definition::short_name(&registered)));
             registered.task_definition_arn
         }

@@ -15,7 +15,7 @@ use super::{Context, pages};
 use crate::client::Kind;
 use crate::failure::Failure;
 use crate::load::request::TASK_DEFINITION;
-use crate::load::{Loaded, load};
+use crate::load::{Loaded, Source, load};
 use crate::output::words::{name_of, number, spelling, text};
 use crate::output::{Format, Table};
 
@@ -133,12 +133,35 @@ pub async fn register_file(
     context: &Context,
     file: &std::path::Path,
 ) -> Result<RegisterTaskDefinitionResponse, Failure> {
-    let Loaded { mut request, notes, source } = load::<RegisterTaskDefinitionRequest>(file, TASK_DEFINITION)?;
-    // Files often have it, ECS refuses it, and the tools that deploy them leave it out.
-    request.given_empty.retain(|list| list != "tags[]");
-    notes.iter().for_each(|note| context.screen.note(&format!("note: {note}")));
-    let rules = |request: &_| validate_registration(request).err().map(|error| error.message);
-    register(context, request).await.map_err(|failure| failure.placed(&source, rules))
+    DefinitionFile::read(context, file)?.register(context).await
+}
+
+/// A task definition that is read, once, for stdin can't be read again, and not registered yet.
+#[derive(Debug)]
+pub(super) struct DefinitionFile {
+    request: RegisterTaskDefinitionRequest,
+    source: Source,
+}
+
+impl DefinitionFile {
+    pub(super) fn read(context: &Context, file: &std::path::Path) -> Result<Self, Failure> {
+        let Loaded { mut request, notes, source } = load::<RegisterTaskDefinitionRequest>(file, TASK_DEFINITION)?;
+        // Files often have it, ECS refuses it, and the tools that deploy them leave it out.
+        request.given_empty.retain(|list| list != "tags[]");
+        notes.iter().for_each(|note| context.screen.note(&format!("note: {note}")));
+        Ok(Self { request, source })
+    }
+
+    /// The request, where a rehearsal can take it.
+    pub(super) fn checked(&self) -> Result<RegisterTaskDefinitionRequest, Failure> {
+        crate::simulate::check_definition(&self.request, &self.source)?;
+        Ok(self.request.clone())
+    }
+
+    pub(super) async fn register(self, context: &Context) -> Result<RegisterTaskDefinitionResponse, Failure> {
+        let rules = |request: &_| validate_registration(request).err().map(|error| error.message);
+        register(context, self.request).await.map_err(|failure| failure.placed(&self.source, rules))
+    }
 }
 
 /// Registers a task definition.

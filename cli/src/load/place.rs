@@ -5,6 +5,19 @@ use super::complaint::{Complaint, LoadError, render};
 use super::tree::{Node, Position, Value};
 
 impl Source {
+    /// What people call the file.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// All of the file, whatever its members are.
+    #[must_use]
+    pub fn document(&self) -> serde_json::Value {
+        // Every tree is such a value.
+        super::deserialize::read(&self.root).unwrap_or_default()
+    }
+
     /// Faults at paths such as `events[2].scale.service`, ready for people: each at the value, or at what is nearest above
     /// it where the file doesn't have it.
     #[must_use]

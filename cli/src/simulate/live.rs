@@ -4,30 +4,32 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_proto::ecs::{
-    ContainerInstance, ContainerInstanceStatus, CreateServiceRequest, DescribeTaskDefinitionRequest, LaunchType,
-    ListServicesRequest, LoadBalancer, RegisterTaskDefinitionRequest, SchedulingStrategy, Service,
+    ContainerInstance, ContainerInstanceStatus, CreateServiceRequest, LaunchType, ListServicesRequest, LoadBalancer,
+    RegisterTaskDefinitionRequest, SchedulingStrategy, Service,
 };
-use drydock_proto::elasticloadbalancingv2::{DescribeTargetGroupAttributesInput, TargetGroupAttribute};
-use drydock_simulator::rehearsal::Materials;
-use drydock_simulator::rehearsal::scenario::{self, Begin, InstanceGroup, Scenario, Serves};
+use drydock_proto::elasticloadbalancingv2::DescribeTargetGroupAttributesInput;
+use drydock_simulator::rehearsal::scenario::{self, Begin, InstanceGroup, Scenario, Serves, TargetGroup};
+use drydock_simulator::rehearsal::{DEREGISTRATION_DELAY, Materials};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::client::{ElbApi, Kind};
-use crate::commands::{Context, names, pages};
+use crate::commands::{Context, balancers, names, pages, task_definition};
 use crate::failure::Failure;
 use crate::load::Shape;
 use crate::load::request::{SERVICE, TASK_DEFINITION, from_text};
 use crate::output::{Format, document};
 
-/// What a rehearsal takes over of a target group.
-const DRAINS: &str = "deregistration_delay.timeout_seconds";
 /// Capacity providers that a rehearsal has.
 const PROVIDERS: [&str; 2] = ["FARGATE", "FARGATE_SPOT"];
 
 /// What a cluster holds.
 #[derive(Debug, Default)]
-pub struct Live {
+pub(super) struct Live {
+    /// The instances as ECS describes them, by what the rehearsal calls them.
+    pub(super) named: BTreeMap<String, ContainerInstance>,
+    /// The services as ECS describes them.
+    pub(super) described: Vec<Service>,
     instances: Vec<InstanceGroup>,
     services: Vec<CreateServiceRequest>,
     /// By ARN.
@@ -36,7 +38,7 @@ pub struct Live {
     /// Zones of the subnets that the services name.
     subnets: BTreeMap<String, String>,
     /// What the target groups of the services have of their own, by ARN.
-    target_groups: BTreeMap<String, Vec<TargetGroupAttribute>>,
+    target_groups: BTreeMap<String, TargetGroup>,
 }
 
 /// Reads the cluster of the command.
@@ -54,13 +56,14 @@ pub(super) async fn read(context: &Context) -> Result<Live, Failure> {
     let (instances, _) = pages::instances(client, cluster, &arns).await?;
     // What ECS has given up for now isn't there, whatever its status says.
     let connected = instances.iter().filter(|instance| instance.agent_connected());
-    live.instances = groups(connected);
+    (live.instances, live.named) = groups(connected);
     let request = ListServicesRequest { cluster: context.in_cluster(), ..Default::default() };
     let arns = pages::service_arns(client, request).await?;
     let (services, _) = pages::services(client, cluster, &arns).await?;
     // One with an EXTERNAL controller has no task definition: its task sets are somebody else's to make.
     let is_taken = |service: &Service| service.status.as_deref() == Some("ACTIVE") && service.task_definition.is_some();
-    for mut service in services.into_iter().filter(is_taken) {
+    live.described = services.into_iter().filter(is_taken).collect();
+    for mut service in live.described.clone() {
         if service.scheduling_strategy == Some(SchedulingStrategy::Daemon.into()) {
             // It follows from the instances.
             service.desired_count = None;
@@ -76,25 +79,28 @@ pub(super) async fn read(context: &Context) -> Result<Live, Failure> {
         live.services.push(request);
     }
     live.services.sort_by(|a, b| a.service_name.cmp(&b.service_name));
-    let names: Vec<String> = live.services.iter().filter_map(|request| request.task_definition.clone()).collect();
+    let names: BTreeSet<String> = live.services.iter().filter_map(|request| request.task_definition.clone()).collect();
     for arn in names {
-        let request = DescribeTaskDefinitionRequest { task_definition: Some(arn.clone()), ..Default::default() };
-        let answer = client
-            .ecs(Kind::Read, request, async |mut ecs, request| ecs.describe_task_definition(request).await)
-            .await?;
-        let definition = again(&arn, &answer.task_definition.unwrap_or_default(), TASK_DEFINITION)?;
-        live.definitions.insert(arn, definition);
+        live.definitions.insert(arn.clone(), definition(context, &arn).await?);
     }
     live.subnets = subnets(context, &live.services).await?;
     live.target_groups = target_groups(context, &live.services).await?;
     Ok(live)
 }
 
-/// How long the targets of the services drain.
+/// A registered task definition, as the request that would lead to it.
+///
+/// # Errors
+/// Those of the call.
+pub(super) async fn definition(context: &Context, name: &str) -> Result<RegisterTaskDefinitionRequest, Failure> {
+    again(name, &task_definition::found(context, name.to_owned()).await?, TASK_DEFINITION)
+}
+
+/// How the targets of the services are checked, and how long they drain.
 async fn target_groups(
     context: &Context,
     services: &[CreateServiceRequest],
-) -> Result<BTreeMap<String, Vec<TargetGroupAttribute>>, Failure> {
+) -> Result<BTreeMap<String, TargetGroup>, Failure> {
     let balancers = services.iter().flat_map(|service| &service.load_balancers);
     let alternate =
         |balancer: &LoadBalancer| balancer.advanced_configuration.as_ref()?.alternate_target_group_arn.clone();
@@ -104,9 +110,17 @@ async fn target_groups(
     for arn in arns {
         let request = DescribeTargetGroupAttributesInput { target_group_arn: Some(arn.clone()) };
         let call = async |mut elb: ElbApi, request| elb.describe_target_group_attributes(request).await;
-        let mut attributes = context.client.elb(Kind::Read, request, call).await?.attributes;
-        attributes.retain(|attribute| attribute.key.as_deref() == Some(DRAINS));
-        found.insert(arn, attributes);
+        let attributes = context.client.elb(Kind::Read, request, call).await?.attributes;
+        let delay = attributes.iter().find(|attribute| attribute.key() == DEREGISTRATION_DELAY);
+        let group = balancers::target_groups(context, Some(&arn)).await?.pop().unwrap_or_default();
+        let like = TargetGroup {
+            deregistration_delay_seconds: delay.and_then(|delay| delay.value().parse().ok()),
+            interval_seconds: group.health_check_interval_seconds,
+            timeout_seconds: group.health_check_timeout_seconds,
+            healthy_threshold: group.healthy_threshold_count,
+            unhealthy_threshold: group.unhealthy_threshold_count,
+        };
+        found.insert(arn, like);
     }
     Ok(found)
 }
@@ -131,31 +145,41 @@ fn again<T: DeserializeOwned>(name: &str, answer: &impl Serialize, shape: Shape)
     Ok(from_text(&format!("{name}.json"), &text, shape)?.request)
 }
 
-/// Instances that are alike, in the order of their zones.
-fn groups<'a>(instances: impl Iterator<Item = &'a ContainerInstance>) -> Vec<InstanceGroup> {
-    let mut counts: BTreeMap<_, u32> = BTreeMap::new();
+/// How much of a resource an instance has.
+pub(super) fn resource(instance: &ContainerInstance, name: &str) -> u32 {
+    let found = instance.registered_resources.iter().find(|resource| resource.name.as_deref() == Some(name));
+    found.and_then(|resource| u32::try_from(resource.integer_value?).ok()).unwrap_or_default()
+}
+
+/// Instances that are alike, in the order of their zones; and each by the name that it gets in a rehearsal.
+fn groups<'a>(
+    instances: impl Iterator<Item = &'a ContainerInstance>,
+) -> (Vec<InstanceGroup>, BTreeMap<String, ContainerInstance>) {
+    let mut alike: BTreeMap<_, Vec<&ContainerInstance>> = BTreeMap::new();
     for instance in instances {
         let attribute = |name: &str| {
             let found = instance.attributes.iter().find(|attribute| attribute.name.as_deref() == Some(name));
             found.and_then(|attribute| attribute.value.clone())
-        };
-        let resource = |name: &str| {
-            let found = instance.registered_resources.iter().find(|resource| resource.name.as_deref() == Some(name));
-            found.and_then(|resource| u32::try_from(resource.integer_value?).ok()).unwrap_or_default()
         };
         let zone = attribute("ecs.availability-zone").unwrap_or_default();
         // Those that begin so are the agent's own, and every pretended agent has them.
         let own = instance.attributes.iter().filter(|attribute| !attribute.name().starts_with("ecs."));
         let own: BTreeMap<String, String> =
             own.map(|attribute| (attribute.name().to_owned(), attribute.value().to_owned())).collect();
-        let key = (zone, attribute("ecs.instance-type"), resource("CPU"), resource("MEMORY"), own);
-        *counts.entry(key).or_default() += 1;
+        let key = (zone, attribute("ecs.instance-type"), resource(instance, "CPU"), resource(instance, "MEMORY"), own);
+        alike.entry(key).or_default().push(instance);
     }
-    let group = |((zone, instance_type, cpu, memory, attributes), count)| InstanceGroup {
+    let (mut named, mut in_zone) = (BTreeMap::new(), BTreeMap::<&String, u32>::new());
+    for (zone, instance) in alike.iter().flat_map(|(key, all)| all.iter().map(move |one| (&key.0, *one))) {
+        let number = in_zone.entry(zone).or_default();
+        *number += 1;
+        named.insert(format!("{zone}-{number}"), instance.clone());
+    }
+    let group = |((zone, instance_type, cpu, memory, attributes), all): (_, Vec<_>)| InstanceGroup {
         name: None,
         zone,
         instance_type,
-        count: Some(count),
+        count: u32::try_from(all.len()).ok(),
         cpu: Some(cpu),
         memory_mib: Some(memory),
         price_an_hour: None,
@@ -163,7 +187,7 @@ fn groups<'a>(instances: impl Iterator<Item = &'a ContainerInstance>) -> Vec<Ins
         attributes,
         serves: Some(Serves::Both),
     };
-    counts.into_iter().map(group).collect()
+    (alike.into_iter().map(group).collect(), named)
 }
 
 impl Live {
@@ -171,7 +195,7 @@ impl Live {
     ///
     /// # Errors
     /// The scenario has others of its own, or the cluster has none.
-    pub fn put_into(mut self, scenario: &mut Scenario, materials: &mut Materials) -> Result<(), String> {
+    pub(super) fn put_into(&self, scenario: &mut Scenario, materials: &mut Materials) -> Result<(), String> {
         let hosts = std::mem::take(&mut scenario.instances);
         if hosts.iter().any(|group| group.serves != Some(Serves::Fargate)) || !scenario.services.is_empty() {
             return Err(
@@ -180,13 +204,14 @@ impl Live {
                     .to_owned(),
             );
         }
+        let mut instances = self.instances.clone();
         if !hosts.is_empty() {
             // Who has hosts for Fargate has the others for EC2.
-            self.instances.iter_mut().for_each(|group| group.serves = Some(Serves::Ec2));
+            instances.iter_mut().for_each(|group| group.serves = Some(Serves::Ec2));
         }
-        self.instances.extend(hosts);
-        if self.instances.is_empty() || self.services.is_empty() {
-            let what = if self.instances.is_empty() {
+        instances.extend(hosts);
+        if instances.is_empty() || self.services.is_empty() {
+            let what = if instances.is_empty() {
                 "ACTIVE container instances whose agents are connected"
             } else {
                 "ACTIVE services with a task definition"
@@ -195,14 +220,16 @@ impl Live {
         }
         // What isn't steady now need not get so.
         scenario.begin.get_or_insert(Begin::Settled);
-        scenario.instances = self.instances;
+        scenario.instances = instances;
         // Those of the scenario are there for its deployments.
         scenario.capacity_providers.retain(|name| !self.capacity_providers.contains(name));
-        scenario.capacity_providers.extend(self.capacity_providers);
-        materials.subnets = self.subnets;
-        materials.target_groups = self.target_groups;
-        materials.definitions.extend(self.definitions);
-        for request in self.services {
+        scenario.capacity_providers.extend(self.capacity_providers.clone());
+        materials.subnets = self.subnets.clone();
+        for (arn, group) in &self.target_groups {
+            scenario.target_groups.entry(arn.clone()).or_insert(*group);
+        }
+        materials.definitions.extend(self.definitions.clone());
+        for request in self.services.clone() {
             let name = request.service_name.clone().unwrap_or_default();
             scenario.services.push(scenario::Service {
                 name: Some(name.clone()),

@@ -49,19 +49,29 @@ fn definitions(scenario: &Scenario) -> impl Iterator<Item = (String, &String)> {
 }
 
 /// A task definition that RegisterTaskDefinition takes, and whose `drydock.sim/…` labels can be read.
-fn definition(file: &Path) -> Result<RegisterTaskDefinitionRequest, LoadError> {
-    let Loaded { request, source, .. } = load::<RegisterTaskDefinitionRequest>(file, TASK_DEFINITION)?;
-    if let Err(error) = validate_registration(&request) {
+pub(super) fn definition(file: &Path) -> Result<RegisterTaskDefinitionRequest, LoadError> {
+    let Loaded { mut request, source, .. } = load::<RegisterTaskDefinitionRequest>(file, TASK_DEFINITION)?;
+    // As `task-definition register` does.
+    request.given_empty.retain(|list| list != "tags[]");
+    check_definition(&request, &source).map(|()| request)
+}
+
+/// Whether a rehearsal can take a task definition that was read.
+///
+/// # Errors
+/// What is wrong, with its place.
+pub(crate) fn check_definition(request: &RegisterTaskDefinitionRequest, source: &Source) -> Result<(), LoadError> {
+    if let Err(error) = validate_registration(request) {
         let rules = |request: &_| validate_registration(request).err().map(|error| error.message);
         let placed = source.blame(error.name.as_str(), &error.message, rules);
-        return Err(LoadError::Wrong(placed.unwrap_or_else(|| format!("{}: {error}", file.display()))));
+        return Err(LoadError::Wrong(placed.unwrap_or_else(|| format!("{}: {error}", source.name()))));
     }
     for (at, container) in request.container_definitions.iter().enumerate() {
         if let Err(wrong) = labels(container) {
             return Err(source.wrong([(format!("containerDefinitions[{at}].dockerLabels").as_str(), wrong.as_str())]));
         }
     }
-    Ok(request)
+    Ok(())
 }
 
 /// What is wrong with files.

@@ -1,141 +1,195 @@
-//! `drydock simulate`: a scenario's files, the rehearsal, and what is told of it. Reads the scenario and what it names,
-//! writes the report; the rehearsal itself ([`drydock_simulator::rehearsal`]) touches nothing.
+//! `drydock simulate`: a scenario's files, the rehearsal, and what is told of it. Reads the scenario and what it names, and a live
+//! cluster; writes the report and the scenario. The rehearsal itself ([`drydock_simulator::rehearsal`]) touches nothing.
 
+mod actions;
+mod draft;
+mod images;
 mod live;
 mod materials;
+mod memory;
+mod numbers;
+mod play;
 mod report;
 mod story;
 mod text;
 mod waits;
+mod write;
 
 use std::fs::OpenOptions;
+use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
-use clap::Args;
-use drydock_simulator::rehearsal::check::{Fault, check};
-use drydock_simulator::rehearsal::estimate::{Estimate, estimate};
-use drydock_simulator::rehearsal::{Record, rehearse};
+use clap::{ArgGroup, Args};
+use drydock_simulator::rehearsal::estimate::estimate;
+use drydock_simulator::rehearsal::futures::SEEDS_MAX;
+use drydock_simulator::rehearsal::units::Span;
 use drydock_words::fit;
-use serde::Serialize;
 
 use crate::commands::Context;
 use crate::failure::{EXIT_REFUSED, Failure};
-use crate::load::request::SCENARIO;
-use crate::load::{LoadError, Loaded, Source, load};
 use crate::output::{Format, Screen, print};
-use drydock_simulator::rehearsal::scenario::Scenario;
-use live::Live;
-use waits::{WaitedFor, Waits};
+pub use actions::Actions;
+pub(crate) use actions::Next;
+use draft::Draft;
+pub(crate) use materials::check_definition;
+use play::{Played, play};
+use story::Told;
 
-/// A rehearsal that takes longer than this, in milliseconds, says so before it begins.
-const TOLD_FROM_MS: u64 = 5_000;
+/// Seeds with which a deployment is rehearsed before it is done, where one takes less than a second; else there is one.
+const SEEDS_BEFORE_DEPLOYMENT: u32 = 10;
 
 /// What is rehearsed, and where it is told.
 #[derive(Debug, Clone, Args)]
+#[command(group = ArgGroup::new("what").required(true).multiple(true))]
 pub struct Arguments {
-    /// The scenario, YAML or JSON; `-` is stdin. docs/simulator.md says what it may hold.
-    #[arg(value_name = "SCENARIO")]
-    pub scenario: PathBuf,
+    /// The scenario, YAML or JSON; `-` is stdin. docs/simulator.md says what it may hold. Without one, the live cluster is rehearsed.
+    #[arg(value_name = "SCENARIO", group = "what")]
+    pub scenario: Option<PathBuf>,
+    /// Begins with the instances and services of the live cluster instead of the scenario's, at the pace of its tasks.
+    #[arg(long, group = "what")]
+    pub from_cluster: bool,
+    /// What happens at the beginning.
+    #[command(flatten)]
+    pub actions: Actions,
+    /// How long it lasts, such as 90s or 1h30m [default: the scenario's, or until everything is over]
+    #[arg(long, value_name = "TIME", value_parser = span)]
+    pub until: Option<Span>,
     /// Decides what is drawn by chance: the same seed gives the same output, byte for byte [default: the scenario's, or 1]
     #[arg(long, value_name = "NUMBER")]
     pub seed: Option<u64>,
+    /// Plays it with so many seeds, from --seed on, and tells what comes of it how often. Expectations must hold with all.
+    #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=i64::from(SEEDS_MAX)))]
+    pub seeds: u32,
     /// Writes a page with plots: one HTML file that needs nothing else.
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
-    /// Begins with the instances and services of the live cluster instead of the scenario's.
-    #[arg(long)]
-    pub from_cluster: bool,
+    /// Writes what is rehearsed as a scenario that needs no cluster, and its task definitions beside it.
+    #[arg(long, value_name = "FILE")]
+    pub write: Option<PathBuf>,
 }
 
-/// A rehearsal with what each deployment waited for.
-#[derive(Debug, Serialize)]
-struct Told {
-    #[serde(flatten)]
-    record: Record,
-    #[serde(rename = "waitedFor")]
-    waited_for: Vec<WaitedFor>,
+impl Arguments {
+    /// Whether it needs a cluster.
+    #[must_use]
+    pub const fn is_live(&self) -> bool {
+        self.from_cluster || self.scenario.is_none()
+    }
 }
 
-/// Rehearses a scenario on what the cluster of the command has.
+fn span(text: &str) -> Result<Span, String> {
+    Span::read(text).ok_or_else(|| "write a time, such as 90s or 1h30m".to_owned())
+}
+
+/// Rehearses on what the cluster of the command has.
 ///
 /// # Errors
-/// Those of [`run`]. What ECS refuses ends as a wrong scenario does: no expectation is broken by it.
+/// Those of [`run`], and of the calls.
 pub async fn run_from_cluster(arguments: &Arguments, context: &Context) -> Result<(), Failure> {
-    let refused = |failure: Failure| {
-        let hint = failure.hint().map(|hint| format!("\nhint: {hint}")).unwrap_or_default();
-        if failure.exit_code() == EXIT_REFUSED { Failure::Usage(format!("{failure}{hint}")) } else { failure }
-    };
-    let live = live::read(context).await.map_err(refused)?;
-    run(arguments, Some(live), &context.screen)
+    let draft = Draft::read(arguments.scenario.as_deref(), arguments.until)?;
+    let deployments = draft::deployments(&arguments.actions)?;
+    let draft = Box::pin(draft.on_cluster(context, &arguments.actions, deployments)).await.map_err(refused)?;
+    tell(arguments, draft, &context.screen)
 }
 
-/// Rehearses a scenario, in the place of whose fleet and services those of a `live` cluster are, where there is one.
+/// What ECS refuses ends as a wrong scenario does: no expectation is broken by it.
+fn refused(failure: Failure) -> Failure {
+    let hint = failure.hint().map(|hint| format!("\nhint: {hint}")).unwrap_or_default();
+    if failure.exit_code() == EXIT_REFUSED { Failure::Usage(format!("{failure}{hint}")) } else { failure }
+}
+
+/// Rehearses a scenario.
 ///
 /// # Errors
-/// The scenario is wrong or wants what ECS refuses, the report can't be written, or an expectation didn't hold.
-pub fn run(arguments: &Arguments, live: Option<Live>, screen: &Screen) -> Result<(), Failure> {
-    let Loaded { request: mut scenario, source, .. } = load::<Scenario>(&arguments.scenario, SCENARIO)?;
-    let mut materials = materials::read(&scenario, &arguments.scenario, &source)?;
-    if let Some(live) = live {
-        live.put_into(&mut scenario, &mut materials).map_err(Failure::Usage)?;
+/// The scenario is wrong or wants what ECS refuses, a file can't be written, or an expectation didn't hold.
+pub fn run(arguments: &Arguments, screen: &Screen) -> Result<(), Failure> {
+    let draft = Draft::read(arguments.scenario.as_deref(), arguments.until)?;
+    tell(arguments, draft.with(&arguments.actions, draft::deployments(&arguments.actions)?, None)?, screen)
+}
+
+/// Rehearses a deployment that is about to be done, and tells on stderr what comes of it.
+///
+/// # Errors
+/// It is not to be done: it can't be rehearsed, or an expectation didn't hold and nobody wants it all the same.
+pub(crate) async fn before_deployment(
+    context: &Context,
+    service: &str,
+    next: Next,
+    scenario: Option<PathBuf>,
+) -> Result<(), Failure> {
+    let deployments = vec![(format!("the deployment to {service}"), service.to_owned(), next)];
+    let draft = Draft::read(scenario.as_deref(), None)?;
+    let mut draft = draft.on_cluster(context, &Actions::default(), deployments).await.map_err(refused)?;
+    let is_quick = estimate(&draft.scenario, &draft.materials).time == Span(0);
+    let (seed, seeds) = (draft.scenario.seed.unwrap_or(1), if is_quick { SEEDS_BEFORE_DEPLOYMENT } else { 1 });
+    let played = play(&mut draft, seed, seeds, &context.screen)?;
+    context.screen.note(&fit::short_ids(&text::in_short(&played.record, &played.story, played.futures.as_ref())));
+    if !played.record.refused.is_empty() {
+        return Err(draft.wrong(&played.record.refused));
     }
-    let faults = check(&scenario, &materials);
-    if !faults.is_empty() {
-        return Err(wrong(&source, &faults).into());
+    match played.broken() {
+        Some(broken) if !is_wanted(&context.screen) => {
+            Err(Failure::Partly(format!("{broken} in the rehearsal: nothing is deployed")))
+        }
+        _ => Ok(()),
     }
+}
+
+/// Asks whoever sits at the terminal. A script has nobody.
+fn is_wanted(screen: &Screen) -> bool {
+    if !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
+        return false;
+    }
+    screen.note("Deploy all the same? [y/N]");
+    let mut answer = String::new();
+    std::io::stdin().read_line(&mut answer).is_ok() && matches!(answer.trim().to_lowercase().as_str(), "y" | "yes")
+}
+
+fn tell(arguments: &Arguments, mut draft: Draft, screen: &Screen) -> Result<(), Failure> {
     if let Some(file) = &arguments.report {
-        try_out(file).map_err(|error| Failure::Usage(unwritten(file, &error)))?;
+        try_out(file).map_err(|error| Failure::Usage(unwritten("report", file, &error)))?;
     }
-    let Estimate { tasks, instances, time, memory_mib, .. } = estimate(&scenario, &materials);
-    if time.0 >= TOLD_FROM_MS {
-        let time = text::lasting(time);
-        screen.note(&format!(
-            "{tasks} tasks are started on {instances} instances: this takes about {time} of a processor, and {memory_mib} MiB"
-        ));
+    if let Some(file) = &arguments.write {
+        let whole = |file: &PathBuf| file.canonicalize().ok();
+        if whole(file).is_some() && whole(file) == arguments.scenario.as_ref().and_then(whole) {
+            return Err(Failure::Usage(format!(
+                "--write would replace {}, which is rehearsed: name another file",
+                file.display()
+            )));
+        }
+        try_out(file).map_err(|error| Failure::Usage(unwritten("scenario", file, &error)))?;
     }
-    let seed = arguments.seed.or(scenario.seed).unwrap_or(1);
-    let mut waits = Waits::default();
-    let record = rehearse(&scenario, &materials, seed, &mut |look| waits.look(look));
-    let record = record.map_err(|fault| match fault.path.as_str() {
-        "" => Failure::Usage(format!("{}: {}", arguments.scenario.display(), fault.message)),
-        _ => wrong(&source, &[fault]).into(),
-    })?;
-    let (waited_for, failures) = waits.into_all();
-    let story = story::of(&record, &failures);
-    let told = Told { record, waited_for };
-    let written = match &arguments.report {
-        Some(file) => std::fs::write(file, report::page(&told.record, &told.waited_for, &story))
-            .map_err(|error| unwritten(file, &error)),
-        None => Ok(()),
-    };
+    let seed = arguments.seed.or(draft.scenario.seed).unwrap_or(1);
+    let played = play(&mut draft, seed, arguments.seeds, screen)?;
+    let Played { record, futures, story, .. } = &played;
+    let report = arguments
+        .report
+        .as_ref()
+        .and_then(|file| std::fs::write(file, page(&played)).err().map(|error| unwritten("report", file, &error)));
+    let written = arguments.write.as_ref().and_then(|file| write::scenario(&draft, seed, file).err());
     match screen.format {
         Format::Table if screen.is_for_people() => {
-            screen.text(&fit::short_ids(&text::for_people(&told.record, &story)))?
+            screen.text(&fit::short_ids(&text::for_people(record, story, futures.as_ref())))?
         }
-        Format::Table => print(&text::timeline(&told.record))?,
-        _ => screen.document(&told)?,
+        Format::Table => print(&text::timeline(record, futures.as_ref()))?,
+        _ => screen.document(&played)?,
     }
     // Verdicts on a play that wasn't the scenario's say little: this comes first.
-    let refused = Some(&told.record.refused).filter(|refused| !refused.is_empty());
-    let refused = refused.map(|refused| wrong(&source, refused).to_string());
-    let failed: Vec<String> = refused.into_iter().chain(written.err()).collect();
+    let refused = Some(&record.refused).filter(|refused| !refused.is_empty()).map(|refused| draft.wrong(refused));
+    let failed: Vec<String> = refused.iter().chain(&written).map(Failure::to_string).chain(report).collect();
     if !failed.is_empty() {
         return Err(Failure::Usage(failed.join("\n")));
     }
-    let broken = told.record.verdicts.iter().filter(|verdict| !verdict.held).count();
-    match broken {
-        0 => Ok(()),
-        1 => Err(Failure::Partly("an expectation didn't hold".to_owned())),
-        many => Err(Failure::Partly(format!("{many} expectations didn't hold"))),
-    }
+    played.broken().map_or(Ok(()), |broken| Err(Failure::Partly(broken)))
 }
 
-/// Faults with their places in the scenario.
-fn wrong(source: &Source, faults: &[Fault]) -> LoadError {
-    source.wrong(faults.iter().map(|fault| (fault.path.as_str(), fault.message.as_str())))
+/// The report of the first seed, whose story ends with its numbers.
+fn page(played: &Played) -> String {
+    let numbers = played.record.summary.iter().map(|one| Told { wrong: false, text: numbers::of_one(one) + "." });
+    let story: Vec<Told> = played.story.iter().cloned().chain(numbers).collect();
+    report::page(&played.record, &played.waited_for, &story)
 }
 
-/// Whether a report can be written there, before a rehearsal that may take minutes. Leaves all as it was.
+/// Whether a file can be written there, before a rehearsal that may take minutes. Leaves all as it was.
 fn try_out(file: &Path) -> std::io::Result<()> {
     let is_new = !file.exists();
     OpenOptions::new().create(true).append(true).open(file)?;
@@ -143,6 +197,6 @@ fn try_out(file: &Path) -> std::io::Result<()> {
 }
 
 /// No expectation is broken by that: it ends as a wrong command line does.
-fn unwritten(file: &Path, error: &std::io::Error) -> String {
-    format!("the report can't be written to {}: {error}", file.display())
+fn unwritten(what: &str, file: &Path, error: &std::io::Error) -> String {
+    format!("the {what} can't be written to {}: {error}", file.display())
 }

@@ -172,6 +172,8 @@ mod tests {
             samples: Vec::new(),
             deployments: Vec::new(),
             unsteady: vec![unsteady(60_000, 80_000), unsteady(121_000, 300_000)],
+            began_unsteady: false,
+            summary: Vec::new(),
             requests: Vec::new(),
             costs: Costs::default(),
             refused: Vec::new(),

@@ -1,23 +1,25 @@
 //! A rehearsal for people who read it in a terminal: the timeline, the sums, the verdicts.
 
+use drydock_simulator::rehearsal::futures::Futures;
 use drydock_simulator::rehearsal::units::Span;
 use drydock_simulator::rehearsal::{Kind, Record};
 
+use super::numbers;
 use super::story::Told;
 
 /// For whoever reads it on a terminal: in short, and behind the timeline what happened and why.
 #[must_use]
-pub(super) fn for_people(record: &Record, story: &[Told]) -> String {
+pub(super) fn for_people(record: &Record, story: &[Told], futures: Option<&Futures>) -> String {
     let story: String = story.iter().map(|told| format!("- {}\n", told.text)).collect();
     // What stands behind the times begins in one column.
     let width = record.lines.iter().map(|line| clock(line.at).len()).max().unwrap_or_default();
     let lines = lines(record, |at| format!("{:<width$}", clock(at)));
-    short_times(&format!("{lines}\nWhat happened:\n{story}{}", sums(record)))
+    short_times(&format!("{lines}\nWhat happened:\n{story}{}", sums(record, futures)))
 }
 
 /// All of it, as programs may search it.
 #[must_use]
-pub(super) fn timeline(record: &Record) -> String {
+pub(super) fn timeline(record: &Record, futures: Option<&Futures>) -> String {
     let unsteady = record.unsteady.iter().map(|time| {
         let until = match time.until {
             Some(until) => format!("until {until}"),
@@ -30,7 +32,15 @@ pub(super) fn timeline(record: &Record) -> String {
         .iter()
         .map(|seen| format!("\n{} of {} requests to {} failed", seen.all_failed(), seen.sent, seen.service));
     let told: String = unsteady.chain(requests).collect();
-    format!("{}{told}{}", lines(record, |at| at.to_string()), sums(record))
+    format!("{}{told}{}", lines(record, |at| at.to_string()), sums(record, futures))
+}
+
+/// Without the timeline: what is assumed, what went wrong, and what comes of it.
+#[must_use]
+pub(super) fn in_short(record: &Record, story: &[Told], futures: Option<&Futures>) -> String {
+    let notes = record.lines.iter().filter(|line| line.kind == Kind::Note).map(|line| format!("note: {}\n", line.text));
+    let wrong = story.iter().filter(|told| told.wrong).map(|told| format!("- {}\n", told.text));
+    short_times(&format!("{}{}", notes.chain(wrong).collect::<String>(), results(record, futures)))
 }
 
 /// `2:30`, `1:02:30`, with tenths where there are some.
@@ -99,18 +109,29 @@ fn lines(record: &Record, time: impl Fn(Span) -> String) -> String {
     out
 }
 
-/// Costs and verdicts.
-fn sums(record: &Record) -> String {
+/// Costs, numbers and verdicts.
+fn sums(record: &Record, futures: Option<&Futures>) -> String {
     let (fargate, ec2) = (record.costs.fargate.rounded(), record.costs.ec2.rounded());
-    let mut out = format!("\nits tasks would cost {fargate} on Fargate; the instances cost {ec2}\n");
-    if !record.verdicts.is_empty() {
-        out.push('\n');
-    }
-    for verdict in &record.verdicts {
-        let word = if verdict.held { "held  " } else { "BROKEN" };
-        out.push_str(&format!("{word}  {}: {} ({})\n", verdict.place, verdict.expected, verdict.seen));
-    }
-    out
+    format!("\nits tasks would cost {fargate} on Fargate; the instances cost {ec2}\n{}", results(record, futures))
+}
+
+/// Numbers and verdicts: of all seeds, where there are several.
+fn results(record: &Record, futures: Option<&Futures>) -> String {
+    let (numbers, verdicts): (Vec<String>, Vec<String>) = match futures {
+        Some(futures) => (
+            futures.services.iter().flat_map(|one| numbers::of_seeds(one, futures.seeds)).collect(),
+            futures.verdicts.iter().map(|odds| numbers::odds(odds, futures.seeds)).collect(),
+        ),
+        None => (
+            record.summary.iter().map(numbers::of_one).collect(),
+            record.verdicts.iter().map(|verdict| numbers::verdict(verdict, &verdict.seen)).collect(),
+        ),
+    };
+    [numbers, verdicts]
+        .iter()
+        .filter(|lines| !lines.is_empty())
+        .map(|lines| format!("\n{}\n", lines.join("\n")))
+        .collect()
 }
 
 fn title(record: &Record) -> String {

@@ -6,6 +6,7 @@ mod explain;
 mod fake;
 mod interrupts;
 mod outages;
+mod pace;
 mod pictures;
 mod rehearsals;
 mod requests;

@@ -67,6 +67,9 @@ fn what_a_row_does_follows_from_its_knobs() {
         (&[][..], "0:up 999:up 1000:up 30000:healthy 99999:healthy"),
         (&[("run-for-ms", "1000"), ("exit-code", "3")], "0:up 999:up 1000:exit3 30000:exit3 99999:exit3"),
         (&[("kill-after-ms", "1000")], "0:up 999:up 1000:oom137 30000:oom137 99999:oom137"),
+        (&[("ready-after-ms", "999")], "0:up 999:up 1000:up 30000:healthy 99999:healthy"),
+        (&[("ready-after-ms", "30001")], "0:up 999:up 1000:up 30000:up 99999:healthy"),
+        (&[("ready-after-ms", "90001")], "0:up 999:up 1000:up 30000:up 99999:unhealthy"),
         (&[("healthy-after-ms", "999")], "0:up 999:healthy 1000:healthy 30000:healthy 99999:healthy"),
         (
             &[("healthy-after-ms", "999"), ("unhealthy-after-ms", "30000")],
@@ -209,7 +212,7 @@ fn every_dynamic_port_is_its_own() {
 #[test]
 fn tables_and_labels_say_what_fails() {
     let set = [("pull-ms".to_owned(), "70".to_owned()), ("create-error".to_owned(), "no".to_owned())];
-    let stages = vec![StageRow { image: "app:*".into(), set: set.into_iter().collect() }];
+    let stages = vec![StageRow { image: "app:*".into(), set: set.into_iter().collect(), ..StageRow::default() }];
     let mut table = Simulated::new(stages, []);
     let spec = task("t", vec![container(&[("pull-error", "manifest unknown")])]);
     let pull = RuntimeOp::Pull(spec.container(0));

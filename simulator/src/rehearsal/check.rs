@@ -156,6 +156,9 @@ impl<'a> Check<'a> {
                 let never = "it can be earlier than healthy_after: leave that out where the container never is healthy";
                 self.fault(format!("images[{at}].unhealthy_after"), never);
             }
+            if image.healthy_after.is_some() && image.ready_after.is_some() {
+                self.fault(format!("images[{at}].ready_after"), "say ready_after or healthy_after, and not both");
+            }
             if let Err(bad) = Knobs::check(&[image.stage()]) {
                 self.fault(format!("images[{at}]"), bad.to_string());
             }
@@ -315,6 +318,9 @@ impl<'a> Check<'a> {
         }
         for (name, which) in which.into_iter().filter_map(|(name, which)| Some((name, which.as_ref()?))) {
             self.which(&format!("{path}.{name}"), which);
+            if which.agent_only && name != "lose" {
+                self.fault(format!("{path}.{name}.agent_only"), "only lose takes it");
+            }
         }
         if let Some(deploy) = &event.deploy {
             self.service(&format!("{path}.deploy"), &deploy.service);
@@ -440,7 +446,7 @@ impl<'a> Check<'a> {
         if let Some(of) = &expected.no_task_on {
             let path = format!("{path}.no_task_on");
             let (instance, group, zone) = (of.instance.clone(), of.group.clone(), of.zone.clone());
-            self.which(&path, &Which { instance, group, zone, count: None });
+            self.which(&path, &Which { instance, group, zone, ..Which::default() });
             self.times(&path, of.from, of.until);
         }
         for (name, of) in [("event", &expected.event), ("no_event", &expected.no_event)] {

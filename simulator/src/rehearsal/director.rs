@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use drydock_model::billing::SECONDS_MIN;
 use drydock_proto::ecs::{CreateClusterRequest, NetworkMode};
-use drydock_state::row::{LifecycleStage, Names, ServiceRow, Subnet};
+use drydock_state::row::{FAST_DIVISOR, LifecycleStage, Names, ServiceRow, Settings, Subnet};
 use drydock_state::{Command, DeploymentKey, Outcome, State};
 
 use self::balancers::Balancers;
@@ -20,6 +20,7 @@ use super::observer::{Dark, Observer, count, fargate, ordinal, zones};
 use super::record::{Costs, Kind, Record, Sample};
 use super::scenario::{Begin, Crash, Scenario};
 use super::script::{Act, DueLook, Script};
+use super::summary::Tally;
 use super::units::{Dollars, Span};
 use super::users::Users;
 use super::verdict::Judge;
@@ -64,6 +65,7 @@ pub(crate) struct Director<'a> {
     fleet: Fleet,
     observer: Observer,
     judge: Judge<'a>,
+    tally: Tally,
     users: Users<'a>,
     balancers: Balancers,
     script: Script,
@@ -102,6 +104,7 @@ impl<'a> Director<'a> {
             fleet: Fleet::default(),
             observer: Observer::default(),
             judge: Judge::new(scenario),
+            tally: Tally::default(),
             users: Users::of(scenario),
             balancers: Balancers::default(),
             script: Script::of(scenario),
@@ -136,6 +139,7 @@ impl<'a> Director<'a> {
 
     /// Elects a leader, lets the instances join, and the services start where they are to run at the beginning.
     pub(crate) fn prepare(&mut self) -> Result<(), Fault> {
+        self.put_settings()?;
         let capacity_providers = self.scenario.capacity_providers.clone();
         let cluster =
             CreateClusterRequest { cluster_name: Some(CLUSTER.to_owned()), capacity_providers, ..Default::default() };
@@ -181,6 +185,21 @@ impl<'a> Director<'a> {
         Ok(())
     }
 
+    fn put_settings(&mut self) -> Result<(), Fault> {
+        let (said, mut settings) = (self.scenario.settings, Settings::default());
+        settings.waits_divisor = if said.fast { FAST_DIVISOR } else { 1 };
+        settings.healthy_after_ms =
+            said.healthy_after.map_or(settings.shortened(settings.healthy_after_ms), |time| time.0);
+        settings.instance_lost_after_ms =
+            said.instance_lost_after.map_or(settings.instance_lost_after_ms, |time| time.0);
+        if settings == Settings::default() {
+            return Ok(());
+        }
+        let put = self.ask(Command::PutSettings(settings));
+        self.world.sound()?;
+        put.map(drop).map_err(|why| Fault::at("settings", why))
+    }
+
     /// Says in which zones subnets lie.
     fn lay_subnets(&mut self) -> Result<(), Fault> {
         let mut subnets = self.materials.subnets.clone();
@@ -212,6 +231,7 @@ impl<'a> Director<'a> {
         let newest = self.world.watch.as_mut().and_then(|watch| std::mem::take(&mut watch.fresh).pop());
         self.seen = newest.map_or_else(|| Arc::new(self.state()), |(_, entry)| entry.state.clone());
         self.observer.begin(&self.seen);
+        self.tally.count_all(&self.seen, &Dark::new());
         self.fargate_before = fargate(&self.seen, self.begun);
         self.leader = self.leads();
         for text in notes(self.scenario, self.materials) {
@@ -323,6 +343,7 @@ impl<'a> Director<'a> {
     /// From the beginning to the end.
     pub(crate) fn play(mut self) -> Result<Record, Fault> {
         let until = self.scenario.until.0;
+        let began_unsteady = self.seen.all_services().any(|row| !row.progress.steady);
         while let Some((at, act)) = self.script.next().filter(|(at, _)| *at <= until) {
             self.pass(self.begun + at)?;
             let late = Span(self.at().0.saturating_sub(at));
@@ -349,6 +370,9 @@ impl<'a> Director<'a> {
             // Machines without power are seen at once, not when the control plane notices or the next sample is due.
             let (now, dark) = (self.at(), self.fleet.dark());
             self.look(now, &dark);
+            if now.0 <= until {
+                self.tally.count_all(&self.seen, &dark);
+            }
         }
         self.world.sound()?;
         let costs = self.samples.last().map(|sample| sample.costs).unwrap_or_default();
@@ -361,12 +385,15 @@ impl<'a> Director<'a> {
             samples: self.samples,
             deployments: Vec::new(),
             unsteady: Vec::new(),
+            began_unsteady,
+            summary: Vec::new(),
             requests: self.users.close(self.scenario.until),
             costs,
             refused: self.refused,
             verdicts: Vec::new(),
         };
         self.observer.close(&mut record);
+        record.summary = self.tally.close(self.scenario, &record);
         record.verdicts = self.judge.verdicts(&record);
         Ok(record)
     }
@@ -392,6 +419,7 @@ impl<'a> Director<'a> {
             if at <= self.scenario.until {
                 self.seen = entry.state.clone();
                 self.observer.ends(at, &entry.state, &entry.dirty);
+                self.tally.count_changed(&entry.state, &entry.dirty, &dark);
                 self.look(at, &dark);
                 self.show(at, false);
             }
@@ -413,6 +441,7 @@ impl<'a> Director<'a> {
         }
         for event in self.observer.look(at, self.begun_ms(), &self.seen, dark) {
             self.judge.hear(&event);
+            self.tally.hear(&event, &self.seen, self.begun_ms());
         }
         self.judge.see(at, &self.seen, dark);
         self.users.look(at, &self.seen, dark);
@@ -439,6 +468,7 @@ impl<'a> Director<'a> {
         let (state, moment) = (&self.seen, self.begun + at.0);
         let sample = |row: &Arc<ServiceRow>| {
             let mut sample = count(state, row, &dark);
+            self.tally.count(&row.name, &sample);
             self.users.fill(&row.name, &mut sample);
             (row.name.to_string(), sample)
         };

@@ -25,6 +25,8 @@ pub(crate) struct Machine {
     /// Since when it runs; none while it doesn't.
     up_since: Option<Time>,
     up_ms: Time,
+    /// It runs, and its agent doesn't.
+    pub(crate) away: bool,
     /// It never comes back.
     pub(crate) gone: bool,
     /// It has had its notice.
@@ -80,6 +82,7 @@ impl Fleet {
             price: price.unwrap_or_default(),
             up_since: None,
             up_ms: 0,
+            away: false,
             gone: false,
             noticed: false,
         });

@@ -3,7 +3,8 @@
 //!
 //! - [`scenario`] is the file's shape, [`check`] what in it doesn't fit together, [`estimate`] how much it takes.
 //! - [`rehearse`] runs it: a director carries out the script, an observer looks at every committed state.
-//! - [`Record`] is what came of it: lines, samples for plots, deployments, verdicts.
+//! - [`Record`] is what came of it: lines, samples for plots, deployments, verdicts. [`futures`] compares those of many seeds.
+//! - [`pace`] learns what images do from the tasks of a live cluster.
 //!
 //! One seed and one scenario give one record, byte for byte.
 
@@ -11,12 +12,15 @@ pub mod check;
 mod director;
 pub mod estimate;
 mod fleet;
+pub mod futures;
 mod notes;
 mod observer;
+pub mod pace;
 pub mod prices;
 mod record;
 pub mod scenario;
 mod script;
+mod summary;
 pub mod units;
 mod users;
 mod verdict;
@@ -27,12 +31,11 @@ use std::sync::Arc;
 use drydock_model::arn::Scope;
 use drydock_model::requests::deployment_configuration::has_function;
 use drydock_proto::ecs::{CreateServiceRequest, DeploymentConfiguration, RegisterTaskDefinitionRequest};
-use drydock_proto::elasticloadbalancingv2::TargetGroupAttribute;
 use drydock_state::State;
 use drydock_state::row::ServiceRow;
 
 pub use record::{
-    Costs, DeploymentRecord, Failure, Kind, Line, Record, Requested, Sample, ServiceSample, Unsteady, Verdict,
+    Costs, DeploymentRecord, Failure, Kind, Line, Record, Requested, Sample, ServiceSample, Summary, Unsteady, Verdict,
     ZoneSample,
 };
 use scenario::{Image, Scenario, Service};
@@ -57,6 +60,8 @@ pub const LINES_MAX: usize = 20_000;
 pub const SAMPLES_MAX: u64 = 600;
 /// The cluster of a rehearsal.
 pub const CLUSTER: &str = "default";
+/// The attribute of a target group that says how long its targets drain.
+pub const DEREGISTRATION_DELAY: &str = "deregistration_delay.timeout_seconds";
 
 /// What a scenario's files hold, by the names that it gives them.
 #[derive(Debug, Clone, Default)]
@@ -67,16 +72,19 @@ pub struct Materials {
     pub services: BTreeMap<String, CreateServiceRequest>,
     /// Zones of subnets, as a live cluster has them. What the scenario says of one wins.
     pub subnets: BTreeMap<String, String>,
-    /// What a live cluster's target groups have of their own, by ARN.
-    pub target_groups: BTreeMap<String, Vec<TargetGroupAttribute>>,
+    /// What was learnt of images from a live cluster. What the scenario says of them wins.
+    pub images: Vec<Image>,
+    /// What was learnt and what wasn't, for the timeline.
+    pub notes: Vec<String>,
 }
 
 impl Materials {
     /// Whether a container of any definition has such an image.
     pub(crate) fn have(&self, image: &Image) -> bool {
         let stage = image.stage();
-        let mut containers = self.definitions.values().flat_map(|definition| &definition.container_definitions);
-        containers.any(|container| stage.is_for(container.image()))
+        self.definitions.values().any(|definition| {
+            definition.container_definitions.iter().any(|container| stage.is_for(definition.family(), container))
+        })
     }
 }
 
@@ -128,8 +136,15 @@ pub(crate) fn request_path(path: &str, service: &Service) -> String {
     format!("{path}{member}")
 }
 
+/// What the services of a scenario are called.
+#[must_use]
+pub fn service_names(scenario: &Scenario, materials: &Materials) -> Vec<String> {
+    scenario.services.iter().filter_map(|service| request_of(service, materials).service_name).collect()
+}
+
 /// The CreateService of a scenario's service, without its task definition.
-pub(crate) fn request_of(service: &Service, materials: &Materials) -> CreateServiceRequest {
+#[must_use]
+pub fn request_of(service: &Service, materials: &Materials) -> CreateServiceRequest {
     let file = service.file.as_ref().and_then(|file| materials.services.get(file)).cloned();
     let mut request = service.request.clone().or(file).unwrap_or_default();
     if let Some(name) = &service.name {

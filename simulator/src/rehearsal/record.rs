@@ -27,6 +27,10 @@ pub struct Record {
     pub deployments: Vec<DeploymentRecord>,
     /// Times in which a service wasn't in steady state, or had tasks on machines without power.
     pub unsteady: Vec<Unsteady>,
+    /// Whether a service wasn't in steady state before anything was done.
+    pub began_unsteady: bool,
+    /// The numbers of each service.
+    pub summary: Vec<Summary>,
     /// What the users of services saw.
     pub requests: Vec<Requested>,
     /// What it cost.
@@ -172,6 +176,30 @@ pub struct Unsteady {
     pub from: Span,
     /// Until when, in milliseconds; none where it was so at the end.
     pub until: Option<Span>,
+}
+
+/// The numbers of a service, of every committed state. Times are milliseconds.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Summary {
+    /// Which.
+    pub service: String,
+    /// The lowest and the highest number of RUNNING tasks.
+    pub running: (u32, u32),
+    /// The same of healthy ones.
+    pub healthy: (u32, u32),
+    /// How often it left steady state.
+    pub times_unsteady: usize,
+    /// How long it took to get back, at the longest; none where it never did.
+    pub steady_after: Option<Span>,
+    /// Whether it was in steady state at the end.
+    pub ends_steady: bool,
+    /// From the creation of a deployment until its circuit breaker tripped: of the first whose did.
+    pub breaker_after: Option<Span>,
+    /// Whether tasks were moved between zones.
+    pub rebalanced: bool,
+    /// Whether a task found no place.
+    pub unplaced: bool,
 }
 
 /// What the users of a service saw.

@@ -1,15 +1,17 @@
 //! What a scenario says, as its file has it: shapes alone. What goes with what is [`super::check`]'s business.
 
+mod image;
+
 use std::collections::BTreeMap;
 
-use drydock_engine::simulated::knobs::StageRow;
 use drydock_proto::ecs::{CreateServiceRequest, UpdateServiceRequest};
 use serde::{Deserialize, Serialize};
 
-use super::units::{Dollars, Span, SpanRange};
+pub use self::image::Image;
+use super::units::{Dollars, Span};
 
 /// A scenario: what is there, what happens, and what is expected of it.
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
     /// For people.
@@ -22,6 +24,12 @@ pub struct Scenario {
     pub controllers: Option<u64>,
     /// Whether it begins with services in steady state. STEADY where nothing is said.
     pub begin: Option<Begin>,
+    /// Those of the controllers.
+    #[serde(default)]
+    pub settings: Settings,
+    /// How target groups check and drain, by the ARNs that services name.
+    #[serde(default)]
+    pub target_groups: BTreeMap<String, TargetGroup>,
     /// Capacity providers of the cluster, such as FARGATE_SPOT.
     #[serde(default)]
     pub capacity_providers: Vec<String>,
@@ -54,8 +62,36 @@ pub struct Scenario {
     pub expect: Vec<Expectation>,
 }
 
+/// Settings of the controllers, as their flags of these names have them. What isn't said is as in ECS.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Settings {
+    /// ECS's long waits are shortened.
+    pub fast: bool,
+    /// A task without any check counts as healthy after.
+    pub healthy_after: Option<Span>,
+    /// The tasks of an instance that is disconnected are given up after.
+    pub instance_lost_after: Option<Span>,
+}
+
+/// A target group, in ELB's seconds and counts. What isn't said is ELB's default.
+#[derive(Debug, Clone, Copy, Default, Deserialize, Serialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct TargetGroup {
+    /// How long a target drains.
+    pub deregistration_delay_seconds: Option<i32>,
+    /// Between two checks.
+    pub interval_seconds: Option<i32>,
+    /// How long a check waits for its answer.
+    pub timeout_seconds: Option<i32>,
+    /// Checks in a row that make an unhealthy target healthy.
+    pub healthy_threshold: Option<i32>,
+    /// Checks in a row that make a target unhealthy.
+    pub unhealthy_threshold: Option<i32>,
+}
+
 /// How a rehearsal begins.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum Begin {
     /// With its services in steady state.
@@ -67,7 +103,7 @@ pub enum Begin {
 }
 
 /// Instances of one kind in one zone.
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct InstanceGroup {
     /// What its instances are called, with `-1`, `-2` … behind it; the zone's name where none is given.
@@ -84,6 +120,7 @@ pub struct InstanceGroup {
     /// MiB.
     pub memory_mib: Option<u32>,
     /// What an hour of one costs; that of the type where none is given.
+    #[serde(serialize_with = "super::units::as_written")]
     pub price_an_hour: Option<Dollars>,
     /// Spot capacity, that can be reclaimed. Its price isn't another: say it.
     #[serde(default)]
@@ -96,7 +133,7 @@ pub struct InstanceGroup {
 }
 
 /// Which tasks instances are there for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum Serves {
     /// Those of launch type EC2.
@@ -105,36 +142,6 @@ pub enum Serves {
     Fargate,
     /// Both.
     Both,
-}
-
-/// What containers of an image do. What isn't said is as in docs/simulator.md.
-#[derive(Debug, Clone, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Image {
-    /// An image, in which `*` stands for anything.
-    pub image: String,
-    /// A pull takes so long.
-    pub pull: Option<SpanRange>,
-    /// It can't be pulled, with this text.
-    pub pull_error: Option<String>,
-    /// A start takes so long.
-    pub start: Option<SpanRange>,
-    /// It can't be started, with this text.
-    pub start_error: Option<String>,
-    /// It exits by itself after.
-    pub exits_after: Option<SpanRange>,
-    /// … with this code.
-    pub exit_code: Option<u8>,
-    /// It is killed for want of memory after.
-    pub out_of_memory_after: Option<SpanRange>,
-    /// Its health check says HEALTHY after.
-    pub healthy_after: Option<SpanRange>,
-    /// Its health check says UNHEALTHY after.
-    pub unhealthy_after: Option<SpanRange>,
-    /// It takes so long to exit after SIGTERM.
-    pub stop: Option<SpanRange>,
-    /// It answers so many percent of its requests with an error.
-    pub errors: Option<u8>,
 }
 
 /// A service. Files are relative to the scenario's.
@@ -203,7 +210,7 @@ pub struct Event {
     pub deploy: Option<Deploy>,
     /// Another desired count.
     pub scale: Option<Scale>,
-    /// Machines lose power. They stay registered.
+    /// Machines lose power, or only their agents. They stay registered.
     pub lose: Option<Which>,
     /// Machines that were lost start again.
     pub restore: Option<Which>,
@@ -259,6 +266,8 @@ pub struct Which {
     pub zone: Option<String>,
     /// So many of them at most, by chance.
     pub count: Option<u32>,
+    /// For `lose`: the agent is away, and its containers go on.
+    pub agent_only: bool,
 }
 
 /// Spot instances get their notice: DRAINING now, gone two minutes later.
@@ -489,30 +498,5 @@ impl Expectation {
         let no_task = self.no_task_on.iter().flat_map(|of| [of.from, of.until]);
         let steady = self.steady.iter().map(|of| of.at);
         counts.chain(healthy).chain(no_task).chain(steady).flatten()
-    }
-}
-
-impl Image {
-    /// As the simulated runtime takes it.
-    #[must_use]
-    pub fn stage(&self) -> StageRow {
-        let times = [
-            ("pull-ms", self.pull),
-            ("start-ms", self.start),
-            ("run-for-ms", self.exits_after),
-            ("kill-after-ms", self.out_of_memory_after),
-            ("healthy-after-ms", self.healthy_after),
-            ("unhealthy-after-ms", self.unhealthy_after),
-            ("stop-ms", self.stop),
-        ];
-        let texts = [
-            ("pull-error", self.pull_error.clone()),
-            ("start-error", self.start_error.clone()),
-            ("exit-code", self.exit_code.map(|code| code.to_string())),
-        ];
-        let times = times.into_iter().filter_map(|(knob, time)| Some((knob, time?.knob())));
-        let texts = texts.into_iter().filter_map(|(knob, text)| Some((knob, text?)));
-        let set = times.chain(texts).map(|(knob, value)| (knob.to_owned(), value)).collect();
-        StageRow { image: self.image.clone(), set }
     }
 }

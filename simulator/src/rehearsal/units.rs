@@ -49,7 +49,31 @@ impl Span {
     }
 }
 
+impl Span {
+    /// As [`Self::read`] takes it.
+    #[must_use]
+    pub fn written(self) -> String {
+        let (unit, ms) =
+            UNITS.into_iter().find(|(_, ms)| self.0 >= *ms && self.0.is_multiple_of(*ms)).unwrap_or(("s", 1_000));
+        format!("{}{unit}", self.0 / ms)
+    }
+}
+
 impl SpanRange {
+    /// `0.4 to 0.9 s`, `20.1 s`, `25 ms`.
+    pub(crate) fn in_words(self) -> String {
+        let tenths = |time: Span| (time.0 + 50) / 100;
+        let seconds = |time: Span| match (tenths(time) / 10, tenths(time) % 10) {
+            (whole, 0) => whole.to_string(),
+            (whole, tenth) => format!("{whole}.{tenth}"),
+        };
+        let (low, high, unit) = match self.1.0 {
+            ..1_000 => (self.0.0.to_string(), self.1.0.to_string(), "ms"),
+            _ => (seconds(self.0), seconds(self.1), "s"),
+        };
+        if low == high { format!("{low} {unit}") } else { format!("{low} to {high} {unit}") }
+    }
+
     fn read(text: &str) -> Option<Self> {
         let (low, high) = text.split_once('-').unwrap_or((text, text));
         let range = Self(Span::read(low)?, Span::read(high)?);
@@ -131,6 +155,19 @@ impl Serialize for Span {
     }
 }
 
+/// As a scenario has it.
+impl Serialize for SpanRange {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let (low, high) = (self.0.written(), self.1.written());
+        to.serialize_str(&if low == high { low } else { format!("{low}-{high}") })
+    }
+}
+
+/// An amount as a scenario has it.
+pub(super) fn as_written<S: Serializer>(amount: &Option<Dollars>, to: S) -> Result<S::Ok, S::Error> {
+    amount.map(|amount| amount.to_string()).serialize(to)
+}
+
 /// Text, so that no reader rounds it.
 impl Serialize for Dollars {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
@@ -165,6 +202,10 @@ mod tests {
         }
         assert_eq!(SpanRange::read("2s-4s").map(SpanRange::knob).as_deref(), Some("2000-4000"));
         assert_eq!(SpanRange::read("4s-2s"), None);
+        assert_eq!(
+            [0, 250, 1_500, 90_000, 120_000].map(|ms| Span(ms).written()),
+            ["0s", "250ms", "1500ms", "90s", "2m"]
+        );
         assert_eq!(Span(3_723_456).to_string(), "1:02:03.456");
     }
 

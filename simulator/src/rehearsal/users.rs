@@ -220,6 +220,7 @@ fn is_healthy(state: &State, task: &TaskRow) -> bool {
 fn errors(state: &State, task: &TaskRow, images: &[&Image]) -> u8 {
     let Some(definition) = state.definition(&task.definition).filter(|_| !images.is_empty()) else { return 0 };
     let containers = definition.document.container_definitions.iter();
-    let of = |image: &str| images.iter().rev().find(|one| one.stage().is_for(image)).and_then(|one| one.errors);
-    containers.filter_map(|container| of(container.image())).max().unwrap_or_default().min(100)
+    let family = definition.document.family();
+    let of = |container| images.iter().rev().find(|one| one.stage().is_for(family, container))?.errors;
+    containers.filter_map(of).max().unwrap_or_default().min(100)
 }

@@ -23,6 +23,8 @@ struct Track {
     stands: String,
     /// The lowest or highest number that was seen, and when.
     extreme: Option<(u32, Span)>,
+    /// How many healthy tasks the service owes: its minimum, as far as it has got there since that rose.
+    owed: Option<u32>,
 }
 
 /// The judge of one rehearsal.
@@ -133,10 +135,13 @@ impl Track {
     }
 
     fn healthy(&mut self, expected: &ExpectService, at: Span, seen: (&State, &Dark)) {
+        let ServiceSample { healthy, minimum, .. } = Self::sample(&expected.service, seen);
+        // A scale-out raises the minimum at once: the tasks that it has yet to get aren't lost.
+        let minimum = self.owed.map_or(minimum, |owed| minimum.min(owed.max(healthy)));
+        self.owed = Some(minimum);
         if !is_within(at, expected.from, expected.until) {
             return;
         }
-        let ServiceSample { healthy, minimum, .. } = Self::sample(&expected.service, seen);
         if self.extreme.is_none_or(|(worst, _)| healthy < worst) {
             self.extreme = Some((healthy, at));
         }

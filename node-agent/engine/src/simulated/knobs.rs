@@ -12,6 +12,7 @@
 //! | `exit-code` | … with this code, 0–255 | 0 |
 //! | `kill-after-ms` | it is killed for want of memory after | never |
 //! | `healthy-after-ms` | its health check (if the definition has one) passes after; UNHEALTHY before, once startPeriod and all retries are over | one interval |
+//! | `ready-after-ms` | it answers after, and its checks see that at their next turn; in the place of `healthy-after-ms` | at once |
 //! | `unhealthy-after-ms` | … and says UNHEALTHY after; within the first interval: it never passes | never |
 //! | `stop-ms` | it takes so long to exit after SIGTERM; more than its stopTimeout means SIGKILL | 10 |
 //! | `stop-exit-code` | … with this code | 0 |
@@ -43,13 +44,21 @@ pub struct StageRow {
     pub image: String,
     /// Knob → value, as a label would have it.
     pub set: BTreeMap<String, String>,
+    /// Only in task definitions of this family. For rehearsals: no file of an agent has it.
+    #[serde(skip)]
+    pub family: Option<String>,
+    /// Only containers of this name. For rehearsals, too.
+    #[serde(skip)]
+    pub container: Option<String>,
 }
 
 impl StageRow {
-    /// Whether it is about containers of this image.
+    /// Whether it is about this container of a task definition of this family.
     #[must_use]
-    pub fn is_for(&self, image: &str) -> bool {
-        matches(&self.image, image)
+    pub fn is_for(&self, family: &str, container: &ContainerDefinition) -> bool {
+        self.family.as_ref().is_none_or(|only| only == family)
+            && self.container.as_ref().is_none_or(|only| only == container.name())
+            && matches(&self.image, container.image())
     }
 }
 
@@ -67,6 +76,8 @@ pub struct Knobs {
     pub(crate) exit_code: u8,
     pub(crate) kill_after_ms: Option<Millis>,
     pub(crate) healthy_after_ms: Option<Millis>,
+    #[serde(default)]
+    pub(crate) ready_after_ms: Option<Millis>,
     pub(crate) unhealthy_after_ms: Option<Millis>,
     pub(crate) stop_ms: Millis,
     pub(crate) stop_exit_code: u8,
@@ -97,6 +108,7 @@ impl Default for Knobs {
             exit_code: 0,
             kill_after_ms: None,
             healthy_after_ms: None,
+            ready_after_ms: None,
             unhealthy_after_ms: None,
             stop_ms: 10,
             stop_exit_code: 0,
@@ -134,7 +146,8 @@ impl Knobs {
     pub fn read(stages: &[StageRow], spec: &ContainerSpec) -> Result<Self, BadKnob> {
         let definition = spec.definition();
         let mut knobs = Self::default();
-        let from_table = stages.iter().filter(|row| row.is_for(definition.image())).flat_map(|row| &row.set);
+        let family = spec.task.definition.family();
+        let from_table = stages.iter().filter(|row| row.is_for(family, definition)).flat_map(|row| &row.set);
         let all = from_table.map(|(knob, value)| (knob.as_str(), value)).chain(labels(definition));
         for (knob, value) in all {
             knobs.set(knob, value, &[spec.task.task_arn(), spec.name(), knob])?;
@@ -179,7 +192,9 @@ impl Knobs {
             "run-for-ms" => self.run_for_ms = Some(time()?),
             "exit-code" => self.exit_code = code()?,
             "kill-after-ms" => self.kill_after_ms = Some(time()?),
-            "healthy-after-ms" => self.healthy_after_ms = Some(time()?),
+            // Two ways to say one thing: the later one wins.
+            "healthy-after-ms" => (self.healthy_after_ms, self.ready_after_ms) = (Some(time()?), None),
+            "ready-after-ms" => (self.healthy_after_ms, self.ready_after_ms) = (None, Some(time()?)),
             "unhealthy-after-ms" => self.unhealthy_after_ms = Some(time()?),
             "stop-ms" => self.stop_ms = time()?,
             "stop-exit-code" => self.stop_exit_code = code()?,
@@ -262,6 +277,7 @@ mod tests {
         let row = |knob: &str, value: &str| StageRow {
             image: "*".into(),
             set: [(knob.to_owned(), value.to_owned())].into_iter().collect(),
+            ..StageRow::default()
         };
         assert_eq!(Knobs::check(&[row("pull-ms", "5")]), Ok(()));
         assert_eq!(Knobs::check(&[row("pul-ms", "5")]), Err(BadKnob::Unknown("pul-ms".into())));

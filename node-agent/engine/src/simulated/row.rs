@@ -116,8 +116,9 @@ impl Row {
     fn verdicts(&self) -> [Option<(Millis, HealthStatus)>; 3] {
         let Some((started, interval)) = self.started_at.zip(self.health_interval_ms) else { return [None; 3] };
         let fails = self.knobs.unhealthy_after_ms;
-        // One that fails by its first check has never passed, unless that is said.
-        let passes = self.knobs.healthy_after_ms.or((fails.is_none_or(|at| at > interval)).then_some(interval));
+        let first = self.knobs.ready_after_ms.unwrap_or_default().max(1).next_multiple_of(interval.max(1));
+        // One that fails by the first check that it is ready for has never passed, unless that is said.
+        let passes = self.knobs.healthy_after_ms.or(fails.is_none_or(|at| at > first).then_some(first));
         let late = self.health_patience_ms.filter(|patience| passes.is_none_or(|at| at > *patience));
         let fails = fails.filter(|fails| passes.is_some_and(|at| at <= *fails));
         [(late, HealthStatus::Unhealthy), (passes, HealthStatus::Healthy), (fails, HealthStatus::Unhealthy)]
@@ -173,7 +174,8 @@ impl Row {
         if self.knobs.http_delay_ms >= u64::from(check.timeout_s) * 1_000 {
             return Answer::TimedOut;
         }
-        let warms_up = self.knobs.healthy_after_ms.is_some() && !reached(self.knobs.healthy_after_ms);
+        let ready = self.knobs.healthy_after_ms.or(self.knobs.ready_after_ms);
+        let warms_up = ready.is_some() && !reached(ready);
         let runs = self.observe(now).state == ObservedState::Running;
         if !runs || warms_up || reached(self.knobs.unhealthy_after_ms) {
             return Answer::Failed;

@@ -11,7 +11,7 @@ use prost::Message;
 
 use super::Director;
 use crate::EPOCH_MS;
-use crate::rehearsal::scope;
+use crate::rehearsal::{DEREGISTRATION_DELAY, scope};
 
 /// Where ELB's operations are.
 const PATH: &str = "/drydock.elasticloadbalancingv2.v1.ElasticLoadBalancingV2/";
@@ -75,7 +75,12 @@ impl Director<'_> {
         }
         let by_address = network == NetworkMode::Awsvpc;
         let kind = if by_address { elb::TargetTypeEnum::Ip } else { elb::TargetTypeEnum::Instance };
+        let like = self.scenario.target_groups.get(named).copied().unwrap_or_default();
         let request = elb::CreateTargetGroupInput {
+            health_check_interval_seconds: like.interval_seconds,
+            health_check_timeout_seconds: like.timeout_seconds,
+            healthy_threshold_count: like.healthy_threshold,
+            unhealthy_threshold_count: like.unhealthy_threshold,
             name: Some(format!("rehearsed-{}", self.balancers.groups.len())),
             protocol: Some(elb::ProtocolEnum::Http.into()),
             port: Some(80),
@@ -85,8 +90,9 @@ impl Director<'_> {
         };
         let made: elb::CreateTargetGroupOutput = self.call("CreateTargetGroup", &request)?;
         let arn = made.target_groups.into_iter().next().and_then(|group| group.target_group_arn).unwrap_or_default();
-        if let Some(attributes) = self.materials.target_groups.get(named) {
-            let (target_group_arn, attributes) = (Some(arn.clone()), attributes.clone());
+        if let Some(delay) = like.deregistration_delay_seconds {
+            let (key, value) = (Some(DEREGISTRATION_DELAY.to_owned()), Some(delay.to_string()));
+            let (target_group_arn, attributes) = (Some(arn.clone()), vec![elb::TargetGroupAttribute { key, value }]);
             let request = elb::ModifyTargetGroupAttributesInput { target_group_arn, attributes };
             let _: elb::ModifyTargetGroupAttributesOutput = self.call("ModifyTargetGroupAttributes", &request)?;
         }

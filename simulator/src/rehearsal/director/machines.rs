@@ -21,13 +21,26 @@ impl Director<'_> {
     /// What an event does to machines that are there.
     pub(super) fn machines(&mut self, event: &Event) {
         let is_up = |this: &Self, place: usize| this.fleet.machines[place].is_up();
-        if let Some(which) = &event.lose {
+        let is_away = |this: &Self, place: usize| this.fleet.machines[place].away;
+        if let Some(which) = event.lose.as_ref().filter(|which| which.agent_only) {
+            let words = ("loses its agent", "no such instance has one now");
+            self.each(
+                which,
+                words,
+                |this, place| is_up(this, place) && !is_away(this, place),
+                |this, place| {
+                    this.fleet.machines[place].away = true;
+                    this.crash(place, false);
+                },
+            );
+        } else if let Some(which) = &event.lose {
             let words = ("loses power", "no such instance has any now");
             self.each(which, words, is_up, |this, place| this.power(place, false));
         }
         if let Some(which) = &event.restore {
             let words = ("starts again", "no such instance is without power now");
-            self.each(which, words, |this, place| !is_up(this, place), |this, place| this.power(place, true));
+            let can = |this: &Self, place| !is_up(this, place) || is_away(this, place);
+            self.each(which, words, can, |this, place| this.power(place, true));
         }
         if let Some(which) = &event.terminate {
             let words = ("is terminated", "there is no such instance now");
@@ -52,7 +65,7 @@ impl Director<'_> {
 
     pub(super) fn join(&mut self, group: &InstanceGroup) {
         let addresses = (1..=self.world.plan.controllers).map(|id| format!("c{id}")).collect();
-        let stages = self.scenario.images.iter().map(Image::stage).collect();
+        let stages = self.materials.images.iter().chain(&self.scenario.images).map(Image::stage).collect();
         let serves = match group.serves.unwrap_or(Serves::Ec2) {
             Serves::Ec2 => AgentServes::Ec2,
             Serves::Fargate => AgentServes::Fargate,
@@ -64,6 +77,7 @@ impl Director<'_> {
             serves,
             stages,
             stand_in: false,
+            shares: true,
         };
         let (world, zone) = (&mut self.world, group.zone.clone());
         let place = self.fleet.add(group, price(group, &self.scenario.prices), |name| {
@@ -96,13 +110,20 @@ impl Director<'_> {
         let now = self.world.now;
         let machine = &mut self.fleet.machines[place];
         let agent = machine.agent;
+        machine.away = false;
         if on {
             machine.up(now);
             return self.world.start_agent(agent);
         }
         machine.down(now);
+        self.crash(place, true);
+    }
+
+    /// An agent ends, and with a `whole` machine its containers.
+    fn crash(&mut self, place: usize, whole: bool) {
+        let agent = self.fleet.machines[place].agent;
         let conn = self.world.agents[agent].line.as_ref().map(|line| line.conn);
-        self.world.agents[agent].crash(true);
+        self.world.agents[agent].crash(whole);
         if let Some(conn) = conn {
             self.world.hang_up(conn);
         }

@@ -1,0 +1,111 @@
+//! What the command line says is to happen, as events of a scenario, and what is expected of them where nobody says. Pure.
+
+use clap::Args;
+use drydock_proto::ecs::{RegisterTaskDefinitionRequest, Service};
+use drydock_simulator::rehearsal::scenario::Scenario;
+use serde_json::{Value, json};
+
+use super::live::Live;
+use crate::output::words::name_of;
+
+/// What happens at the beginning.
+#[derive(Debug, Clone, Default, Args)]
+pub struct Actions {
+    /// Deploys a task definition's file or a registered FAMILY[:REVISION] to a service; without either, its present one anew.
+    #[arg(long, value_name = "SERVICE[=DEFINITION]", group = "what")]
+    pub deploy: Vec<String>,
+    /// Gives a service another desired count.
+    #[arg(long, value_name = "SERVICE=COUNT", value_parser = count, group = "what")]
+    pub scale: Vec<(String, u32)>,
+    /// Drains the instances of a zone, or one by its id, the start of its id, or its name in the timeline.
+    #[arg(long, value_name = "ZONE|INSTANCE", group = "what")]
+    pub drain: Vec<String>,
+    /// Lets the machines of a zone, or one, lose power.
+    #[arg(long, value_name = "ZONE|INSTANCE", group = "what")]
+    pub lose: Vec<String>,
+    /// With --lose: only the agents are away, and their containers go on.
+    #[arg(long, requires = "lose")]
+    pub agent_only: bool,
+}
+
+/// What a service is to run.
+#[derive(Debug)]
+pub(crate) enum Next {
+    /// What it runs, anew.
+    Same,
+    /// A task definition of the cluster.
+    Registered(String),
+    /// One out of a file.
+    Read(Box<RegisterTaskDefinitionRequest>),
+}
+
+fn count(text: &str) -> Result<(String, u32), String> {
+    let read = text.split_once('=').and_then(|(service, count)| Some((service.to_owned(), count.parse().ok()?)));
+    read.ok_or_else(|| "write a service and a number of tasks, such as web=12".to_owned())
+}
+
+/// An event at the beginning.
+pub(super) fn event(action: &str, what: &Value) -> Value {
+    json!({ "at": "0s", action: what })
+}
+
+/// As `service deploy` does it: the same definition again gives new tasks, too.
+pub(super) fn deployment(service: &str, definition: Option<&str>) -> Value {
+    let request = json!({ "forceNewDeployment": true });
+    event("deploy", &json!({ "service": service, "task_definition": definition, "request": request }))
+}
+
+/// The instances that somebody means, as an event names them.
+///
+/// # Errors
+/// There are none, or several ids start so.
+pub(super) fn which(given: &str, scenario: &Scenario, live: Option<&Live>) -> Result<Value, String> {
+    if scenario.instances.iter().any(|group| group.zone == given) {
+        return Ok(json!({ "zone": given }));
+    }
+    let Some(live) = live.filter(|live| !live.named.contains_key(given)) else {
+        let is_group = scenario.instances.iter().any(|group| group.name.as_deref() == Some(given));
+        return Ok(if is_group { json!({ "group": given }) } else { json!({ "instance": given }) });
+    };
+    let start = name_of(given);
+    let starts_so = |arn: &str| !start.is_empty() && name_of(arn).starts_with(start);
+    let found: Vec<_> = live.named.iter().filter(|(_, one)| starts_so(one.container_instance_arn())).collect();
+    match found[..] {
+        [(name, _)] => Ok(json!({ "instance": name })),
+        [] => {
+            let zones: std::collections::BTreeSet<&str> = scenario.instances.iter().map(|group| &*group.zone).collect();
+            let zones = Vec::from_iter(zones).join(", ");
+            Err(format!("there is no such zone, nor such an ACTIVE instance with an agent; the zones are {zones}"))
+        }
+        _ => Err(format!("the ids of {} instances start so", found.len())),
+    }
+}
+
+/// Deployments are completed, and services end in steady state with their minimum of healthy tasks all along. What a service can't
+/// be blamed for isn't expected: one that is short of tasks now, or tasks on a machine that is lost.
+pub(super) fn expectations(scenario: &Scenario, services: &[String], live: Option<&Live>) -> Vec<Value> {
+    let is_well = |one: &Service| {
+        one.running_count() >= one.desired_count() && one.deployments.len() <= 1 && one.pending_count() == 0
+    };
+    let is_well = |name: &str| {
+        live.is_none_or(|live| live.described.iter().any(|one| one.service_name() == name && is_well(one)))
+    };
+    let events = &scenario.events;
+    let (loses, drains) = (events.iter().any(|one| one.lose.is_some()), events.iter().any(|one| one.drain.is_some()));
+    let mut expected = Vec::new();
+    for service in services {
+        let deployed = events.iter().filter_map(|one| one.deploy.as_ref()).any(|one| one.service == *service);
+        let scaled = events.iter().filter_map(|one| one.scale.as_ref()).any(|one| one.service == *service);
+        if !(deployed || scaled || (loses || drains) && is_well(service)) {
+            continue;
+        }
+        if deployed {
+            expected.push(json!({ "deployment": { "service": service, "rollout_state": "COMPLETED" } }));
+        }
+        if !loses && is_well(service) {
+            expected.push(json!({ "healthy_never_below_minimum": { "service": service } }));
+        }
+        expected.push(json!({ "steady": { "service": service } }));
+    }
+    expected
+}

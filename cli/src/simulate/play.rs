@@ -1,0 +1,119 @@
+//! Plays a draft: for as long as it takes, and with as many seeds as are asked for, on all processors.
+
+use std::num::NonZero;
+
+use drydock_simulator::rehearsal::check::Fault;
+use drydock_simulator::rehearsal::estimate::{Estimate, MEMORY_MIB_MAX, estimate};
+use drydock_simulator::rehearsal::futures::{Ending, Futures};
+use drydock_simulator::rehearsal::units::Span;
+use drydock_simulator::rehearsal::{Record, rehearse};
+use serde::Serialize;
+
+use super::draft::{Draft, LENGTHS};
+use super::story::{self, Told};
+use super::text::lasting;
+use super::waits::{WaitedFor, Waits};
+use crate::failure::Failure;
+use crate::output::Screen;
+
+/// A rehearsal that takes longer than this, in milliseconds, says so before it begins.
+const TOLD_FROM_MS: u64 = 5_000;
+
+/// What came of a rehearsal: all of it with the first seed, and the futures where there were more.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Played {
+    #[serde(flatten)]
+    pub(super) record: Record,
+    pub(super) waited_for: Vec<WaitedFor>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) futures: Option<Futures>,
+    #[serde(skip)]
+    pub(super) story: Vec<Told>,
+}
+
+impl Played {
+    /// That expectations didn't hold, with any seed, in words.
+    pub(super) fn broken(&self) -> Option<String> {
+        let broken = match &self.futures {
+            Some(futures) => futures.verdicts.iter().filter(|odds| !odds.verdict.held).count(),
+            None => self.record.verdicts.iter().filter(|verdict| !verdict.held).count(),
+        };
+        match broken {
+            0 => None,
+            1 => Some("an expectation didn't hold".to_owned()),
+            many => Some(format!("{many} expectations didn't hold")),
+        }
+    }
+}
+
+/// Plays it with so many `seeds` from the first on. One that is open-ended has its length then.
+///
+/// # Errors
+/// It can't be played.
+pub(super) fn play(draft: &mut Draft, first: u64, seeds: u32, screen: &Screen) -> Result<Played, Failure> {
+    let Estimate { tasks, instances, time, memory_mib, .. } = estimate(&draft.scenario, &draft.materials);
+    if time.0 * u64::from(seeds) >= TOLD_FROM_MS {
+        let time = lasting(Span(time.0 * u64::from(seeds)));
+        screen.note(&format!(
+            "{tasks} tasks are started on {instances} instances: this takes about {time} of a processor, and {memory_mib} MiB"
+        ));
+    }
+    // Until a lost machine's tasks are given up nothing may show: the shortest isn't enough for that.
+    let loses = draft.scenario.events.iter().any(|event| event.lose.is_some());
+    let mut lengths = LENGTHS.into_iter().skip(usize::from(loses)).filter(|_| draft.open_ended).peekable();
+    loop {
+        draft.scenario.until = lengths.next().unwrap_or(draft.scenario.until);
+        let can_go_on = lengths.peek().is_some();
+        let mut waits = Waits::default();
+        let record = rehearse(&draft.scenario, &draft.materials, first, &mut |look| waits.look(look));
+        let mut record = record.map_err(|fault| unplayable(draft, fault))?;
+        let mut endings = vec![Ending::of(&record)];
+        let goes_on = |endings: &[Ending]| can_go_on && endings.iter().any(|ending| !ending.is_over);
+        if goes_on(&endings) {
+            continue;
+        }
+        let others: Vec<u64> = (1..u64::from(seeds)).map(|more| first.wrapping_add(more)).collect();
+        endings.extend(all(draft, &others, memory_mib)?);
+        if goes_on(&endings) {
+            continue;
+        }
+        for fault in endings.iter().flat_map(|ending| &ending.refused) {
+            if !record.refused.contains(fault) {
+                record.refused.push(fault.clone());
+            }
+        }
+        let (waited_for, failures) = waits.into_all();
+        let (story, futures) = (story::of(&record, &failures), (seeds > 1).then(|| Futures::of(&endings)));
+        return Ok(Played { record, waited_for, futures, story });
+    }
+}
+
+/// The endings in the order of their seeds, of which each takes so much memory.
+fn all(draft: &Draft, seeds: &[u64], memory_mib: u64) -> Result<Vec<Ending>, Failure> {
+    let fit = usize::try_from(MEMORY_MIB_MAX / memory_mib.max(1)).unwrap_or(1);
+    let threads = std::thread::available_parallelism().map_or(1, NonZero::get).min(fit).max(1);
+    let one = |seed: &u64| {
+        let record = rehearse(&draft.scenario, &draft.materials, *seed, &mut |_| {});
+        let with_seed = |fault: Fault| Fault { message: format!("with seed {seed}: {}", fault.message), ..fault };
+        record.map(|record| Ending::of(&record)).map_err(with_seed)
+    };
+    std::thread::scope(|scope| {
+        let parts = seeds.chunks(seeds.len().div_ceil(threads).max(1));
+        let parts: Vec<_> =
+            parts.map(|part| scope.spawn(move || part.iter().map(one).collect::<Result<Vec<_>, _>>())).collect();
+        let mut endings = Vec::new();
+        for part in parts {
+            let ended = part.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+            endings.extend(ended.map_err(|fault| unplayable(draft, fault))?);
+        }
+        Ok(endings)
+    })
+}
+
+fn unplayable(draft: &Draft, fault: Fault) -> Failure {
+    match &draft.source {
+        Some(source) if fault.path.is_empty() => Failure::Usage(format!("{}: {}", source.name(), fault.message)),
+        _ => draft.wrong(&[fault]),
+    }
+}

@@ -1,0 +1,137 @@
+//! Writes a draft as a scenario that needs no cluster, with its task definitions as files beside it.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use drydock_simulator::rehearsal::request_of;
+use drydock_simulator::rehearsal::scenario::Scenario;
+use serde::Serialize;
+use serde_json::{Map, Value, json};
+
+use super::draft::Draft;
+use crate::failure::Failure;
+use crate::load::Source;
+use crate::output::{Format, document};
+
+/// Members of a scenario that come first, and those that come last: what people change is at its ends.
+const FIRST: [&str; 3] = ["title", "until", "seed"];
+const LAST: [&str; 5] = ["instances", "services", "images", "events", "expect"];
+
+/// Writes it. With the same `seed`, the file plays as the draft did.
+///
+/// # Errors
+/// A file can't be written.
+pub(super) fn scenario(draft: &Draft, seed: u64, file: &Path) -> Result<(), Failure> {
+    let put = |file: &Path, text: String| {
+        std::fs::write(file, text)
+            .map_err(|error| Failure::Usage(format!("{} can't be written: {error}", file.display())))
+    };
+    let stem = file.file_stem().unwrap_or_default().to_string_lossy();
+    let (mut files, mut revisions) = (BTreeMap::new(), BTreeMap::<&str, u32>::new());
+    for name in definitions(&draft.scenario) {
+        let Some(definition) = draft.materials.definitions.get(name).filter(|_| !files.contains_key(name)) else {
+            continue;
+        };
+        let revision = revisions.entry(definition.family()).or_default();
+        *revision += 1;
+        let beside = format!("{stem}.{}-{revision}.json", definition.family());
+        put(&file.with_file_name(&beside), document(definition, Format::Json)?)?;
+        files.insert(name, beside);
+    }
+    let mut members = members(draft, &files);
+    members.insert("seed".to_owned(), json!(seed));
+    if file.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("json")) {
+        return put(file, document(&members, Format::Json)?);
+    }
+    let mut members: Vec<(String, Value)> = members.into_iter().collect();
+    let place = |all: &[&str], name: &str| all.iter().position(|one| *one == name);
+    members.sort_by_key(|(name, _)| (place(&FIRST, name).unwrap_or(FIRST.len()), place(&LAST, name)));
+    let notes = draft.materials.notes.iter().flat_map(|note| note.split(char::is_control));
+    let mut text: String = notes.map(|line| format!("# {line}\n")).collect();
+    for (name, value) in members {
+        let apart = if LAST.contains(&name.as_str()) { "\n" } else { "" };
+        text += &format!("{apart}{}", document(&json!({ name: value }), Format::Yaml)?);
+    }
+    put(file, text)
+}
+
+/// In the order in which they are registered.
+fn definitions(scenario: &Scenario) -> impl Iterator<Item = &String> {
+    let deployed = scenario.events.iter().filter_map(|event| event.deploy.as_ref()?.task_definition.as_ref());
+    scenario.services.iter().map(|service| &service.task_definition).chain(deployed)
+}
+
+/// What the file said, and over it what the cluster and the command line have added.
+fn members(draft: &Draft, files: &BTreeMap<&String, String>) -> Map<String, Value> {
+    let Draft { scenario, materials, .. } = draft;
+    let Value::Object(mut members) = draft.source.as_ref().map_or(json!({}), Source::document) else {
+        return Map::new();
+    };
+    let mut list = |name: &str| {
+        members.remove(name).and_then(|said| serde_json::from_value::<Vec<Value>>(said).ok()).unwrap_or_default()
+    };
+    let images: Vec<Value> = materials.images.iter().map(plain).chain(list("images")).collect();
+    let expect: Vec<Value> = list("expect").into_iter().chain(draft.expect.clone()).collect();
+    let mut events: Vec<Value> =
+        list("events").into_iter().chain(draft.events.iter().map(|(_, event)| plain(event))).collect();
+    for name in events.iter_mut().filter_map(|event| event.pointer_mut("/deploy/task_definition")) {
+        *name = json!(name.as_str().and_then(|name| files.get(&name.to_owned())));
+    }
+    let services = scenario.services.iter().map(|service| {
+        let mut request = request_of(service, materials);
+        request.task_definition = None;
+        let (name, count) = (request.service_name.take(), request.desired_count.take());
+        let mut written = plain(
+            &json!({ "name": name, "desired_count": count, "task_definition": files.get(&service.task_definition) }),
+        );
+        written["request"] = json!(request);
+        written
+    });
+    // One in a zone without instances can't be said, and no task starts there.
+    let has_instances = |zone: &String| scenario.instances.iter().any(|group| group.zone == *zone);
+    let subnets: BTreeMap<_, _> =
+        materials.subnets.iter().filter(|(_, zone)| has_instances(zone)).chain(&scenario.subnets).collect();
+    let settings = json!({
+        "fast": scenario.settings.fast,
+        "healthy_after": scenario.settings.healthy_after.map(|time| time.written()),
+        "instance_lost_after": scenario.settings.instance_lost_after.map(|time| time.written()),
+    });
+    let added = [
+        ("until", json!(scenario.until.written())),
+        ("begin", json!(scenario.begin)),
+        ("settings", plain(&settings)),
+        ("capacity_providers", json!(scenario.capacity_providers)),
+        ("subnets", json!(subnets)),
+        ("target_groups", scenario.target_groups.iter().map(|(arn, group)| (arn.clone(), plain(group))).collect()),
+        ("instances", scenario.instances.iter().map(plain).collect()),
+        ("services", services.collect()),
+        ("images", images.into()),
+        ("events", events.into()),
+        ("expect", expect.into()),
+    ];
+    members.extend(
+        added.into_iter().filter(|(_, value)| says_something(value)).map(|(name, value)| (name.to_owned(), value)),
+    );
+    members
+}
+
+/// Without the members that say nothing.
+fn plain(part: &impl Serialize) -> Value {
+    match json!(part) {
+        Value::Object(members) => members
+            .iter()
+            .filter(|(_, value)| says_something(value))
+            .map(|(name, value)| (name.clone(), plain(value)))
+            .collect(),
+        other => other,
+    }
+}
+
+fn says_something(value: &Value) -> bool {
+    match value {
+        Value::Null | Value::Bool(false) => false,
+        Value::Array(items) => !items.is_empty(),
+        Value::Object(members) => !members.is_empty(),
+        _ => true,
+    }
+}

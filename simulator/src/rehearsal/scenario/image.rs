@@ -1,0 +1,68 @@
+//! What a scenario says of images, and the same as knobs of simulated containers.
+
+use drydock_engine::simulated::knobs::StageRow;
+use serde::{Deserialize, Serialize};
+
+use crate::rehearsal::units::SpanRange;
+
+/// What containers of an image do. What isn't said is as in docs/simulator.md.
+#[derive(Debug, Clone, Default, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct Image {
+    /// An image, in which `*` stands for anything.
+    pub image: String,
+    /// Only in task definitions of this family.
+    pub family: Option<String>,
+    /// Only containers of this name.
+    pub container: Option<String>,
+    /// A pull takes so long, on a machine that hasn't the image and pulls no other.
+    pub pull: Option<SpanRange>,
+    /// It can't be pulled, with this text.
+    pub pull_error: Option<String>,
+    /// A start takes so long, on a machine that starts nothing else.
+    pub start: Option<SpanRange>,
+    /// It can't be started, with this text.
+    pub start_error: Option<String>,
+    /// It exits by itself after.
+    pub exits_after: Option<SpanRange>,
+    /// … with this code.
+    pub exit_code: Option<u8>,
+    /// It is killed for want of memory after.
+    pub out_of_memory_after: Option<SpanRange>,
+    /// Its health check says HEALTHY after.
+    pub healthy_after: Option<SpanRange>,
+    /// It answers after; its checks see that at their next turn.
+    pub ready_after: Option<SpanRange>,
+    /// Its health check says UNHEALTHY after.
+    pub unhealthy_after: Option<SpanRange>,
+    /// It takes so long to exit after SIGTERM.
+    pub stop: Option<SpanRange>,
+    /// It answers so many percent of its requests with an error.
+    pub errors: Option<u8>,
+}
+
+impl Image {
+    /// As the simulated runtime takes it.
+    #[must_use]
+    pub fn stage(&self) -> StageRow {
+        let times = [
+            ("pull-ms", self.pull),
+            ("start-ms", self.start),
+            ("run-for-ms", self.exits_after),
+            ("kill-after-ms", self.out_of_memory_after),
+            ("healthy-after-ms", self.healthy_after),
+            ("ready-after-ms", self.ready_after),
+            ("unhealthy-after-ms", self.unhealthy_after),
+            ("stop-ms", self.stop),
+        ];
+        let texts = [
+            ("pull-error", self.pull_error.clone()),
+            ("start-error", self.start_error.clone()),
+            ("exit-code", self.exit_code.map(|code| code.to_string())),
+        ];
+        let times = times.into_iter().filter_map(|(knob, time)| Some((knob, time?.knob())));
+        let texts = texts.into_iter().filter_map(|(knob, text)| Some((knob, text?)));
+        let set = times.chain(texts).map(|(knob, value)| (knob.to_owned(), value)).collect();
+        StageRow { image: self.image.clone(), set, family: self.family.clone(), container: self.container.clone() }
+    }
+}
