@@ -32,6 +32,14 @@ def test_a_service_gets_the_definition_that_it_names(drydock: Cluster, web: Path
     assert drydock.deploy(tmp_path / "service.json")["taskDefinition"].endswith("web:1")
 
 
+def test_files_may_be_yaml(drydock: Cluster, tmp_path: Path):
+    (tmp_path / "task-definition.yaml").write_text(
+        "family: shop\ncontainerDefinitions: [{name: a, image: a, memory: 64}]"
+    )
+    (tmp_path / "service.yaml").write_text("serviceName: shop\ntaskDefinition: shop\ndesiredCount: 1")
+    assert drydock.deploy(tmp_path / "service.yaml")["runningCount"] == 1
+
+
 def test_a_failed_deployment_says_why(drydock: Cluster):
     breaker = {"deploymentCircuitBreaker": {"enable": True, "rollback": False}}
     service = {"serviceName": "web", "desiredCount": 1, "deploymentConfiguration": breaker}

@@ -12,19 +12,22 @@ from typing import Any, TypeAlias, cast
 from urllib.parse import urlsplit
 
 import boto3
+import yaml
 
 STEADY_MAX_SECONDS = 120
 """How long `deploy` waits for a service unless told otherwise."""
 ANSWER_MAX_SECONDS = 60
 """Wait for the answer to a single request, and for a command beyond the time that it was given."""
 
-DEFINITION_NAME = "task-definition.json"
-"""The task definition that belongs to a service, in the folder of its file."""
+DEFINITION_NAME = "task-definition"
+"""The task definition that belongs to a service: in the folder of its file, and with the same ending."""
+YAML_ENDINGS = (".yaml", ".yml")
+"""All other files are JSON."""
 CREATE_ONLY = frozenset({"clientToken", "launchType", "role", "schedulingStrategy", "serviceName", "tags"})
 """Members of CreateService that UpdateService doesn't have."""
 
 Document: TypeAlias = "str | os.PathLike[str] | Mapping[str, Any]"
-"""The path of a JSON file, or what such a file holds."""
+"""The path of a JSON or YAML file, or what such a file holds."""
 
 
 class DeploymentError(Exception):
@@ -74,8 +77,9 @@ class Cluster:
     ) -> dict[str, Any]:
         """Create or update a service, and wait until it is steady.
 
-        `service` is CreateService's input. `task_definition`, or else the `task-definition.json` beside the service's
-        file, is registered first, and the service gets that revision. Without either it gets the one that it names.
+        `service` is CreateService's input. `task_definition`, or else the `task-definition.json` (or `.yaml`) beside
+        the service's file, is registered first, and the service gets that revision. Without either it gets the one that
+        it names.
 
         Returns the service as DescribeServices does. Raises `DeploymentError` with the reasons if something is refused,
         the deployment fails, or the service isn't steady after `timeout` seconds.
@@ -130,21 +134,23 @@ def read(document: Document) -> dict[str, Any]:
     if isinstance(document, Mapping):
         return dict(document)
     path = Path(document)
+    language = "YAML" if path.suffix in YAML_ENDINGS else "JSON"
     try:
-        found = json.loads(path.read_text(encoding="utf-8"))
+        text = path.read_text(encoding="utf-8")
+        found = yaml.safe_load(text) if language == "YAML" else json.loads(text)
     except FileNotFoundError:
         raise DeploymentError(f"there is no {path} in {Path.cwd()}") from None
-    except ValueError as error:
-        raise DeploymentError(f"{path} isn't JSON: {error}") from None
+    except (ValueError, yaml.YAMLError) as error:
+        raise DeploymentError(f"{path} isn't {language}: {error}") from None
     if not isinstance(found, dict):
-        raise DeploymentError(f"{path} isn't a JSON object")
+        raise DeploymentError(f"{path} isn't a {language} object")
     return found
 
 
 def definition_beside(path: Path, service: Mapping[str, Any]) -> Path | None:
     """Return the task definition in the folder of a service's file, if there is one."""
     __tracebackhide__ = True
-    beside = path.parent / DEFINITION_NAME
+    beside = path.with_stem(DEFINITION_NAME)
     if not beside.exists():
         return None
     family = read(beside).get("family")
