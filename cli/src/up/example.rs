@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use bollard::Docker;
+use drydock_node_agent::runtime::docker::forwards;
 use drydock_proto::ecs::{
     CreateServiceRequest, DescribeTaskDefinitionRequest, ListTasksRequest, RegisterTaskDefinitionRequest,
     RunTaskRequest, Service, Task, UpdateServiceRequest,
@@ -116,6 +117,12 @@ pub async fn show(
         addresses(&tasks).iter().for_each(|line| console.line(line));
     }
     let address = example_address::answers(context, name, start + EXAMPLE_MAX).await?;
+    if let Some(docker) = docker.filter(|_| address.is_some())
+        && forwards::is_on_bridge(docker).await
+    {
+        console.line(&format!("{name} answers at these; its load balancer needs `docker run --network host`"));
+        return Ok(tasks.iter().flat_map(bindings).next());
+    }
     if let Some(address) = &address {
         console.line(&format!("{name} answers at {address}, where its load balancer listens on this machine"));
     }
@@ -245,12 +252,14 @@ fn task_line(task: &Task) -> String {
     format!("task {id}  {:<14}  {instance}  {zone}", task.last_status.as_deref().unwrap_or("-"))
 }
 
-/// Where the tasks' ports are reached, as far as they are bound on this machine.
+/// Where a task's ports are reached, as far as they are bound on this machine.
+fn bindings(task: &Task) -> Vec<String> {
+    let all = task.containers.iter().flat_map(|container| &container.network_bindings);
+    all.filter_map(|binding| binding.host_port).map(|port| format!("http://127.0.0.1:{port}")).collect()
+}
+
+/// The same of all tasks, a line each.
 fn addresses(tasks: &[Task]) -> Vec<String> {
-    let bindings = |task: &Task| -> Vec<String> {
-        let all = task.containers.iter().flat_map(|container| &container.network_bindings);
-        all.filter_map(|binding| binding.host_port).map(|port| format!("http://127.0.0.1:{port}")).collect()
-    };
     let line = |task: &Task| {
         let found = bindings(task);
         let id = short_id(task.task_arn.as_deref().unwrap_or_default());

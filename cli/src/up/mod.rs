@@ -171,6 +171,12 @@ pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
     let console = Console::new(&screen);
     notes.iter().for_each(|note| console.line(note));
     let docker = runtime(arguments.runtime, &console).await?;
+    if let Some(docker) = docker.as_ref().filter(|_| layout.listen.is_loopback())
+        && forwards::is_on_bridge(docker).await
+    {
+        console.line("note: nobody outside this container reaches its 127.0.0.1: for that, give `docker run`");
+        console.line("  --network host, or give `up` --listen 0.0.0.0 and a new data folder");
+    }
     let capacity = Capacity::of(arguments.instance_cpu, arguments.instance_memory, layout.instances);
     let fleet = Capacity::pretended(arguments.instance_cpu, arguments.instance_memory);
     let (mut children, mut notices) = Children::new(&data, &layout, docker.is_some(), (capacity, fleet), aws);
@@ -290,7 +296,9 @@ pub(crate) async fn runtime(wanted: Runtime, console: &Console) -> Result<Option
 /// It can't start.
 pub(crate) async fn forwarder(docker: Option<&Docker>, layout: &Layout) -> Result<Option<Forwarder>, Failure> {
     match docker.filter(|_| layout.instances > 1) {
-        Some(docker) if forwards::reaches_containers(docker).await => Forwarder::start().map(Some),
+        Some(docker) if forwards::reaches_containers(docker).await && !forwards::is_on_bridge(docker).await => {
+            Forwarder::start().map(Some)
+        }
         _ => Ok(None),
     }
 }

@@ -68,10 +68,20 @@ pub struct Refused {
 /// Whether containers in bridge mode can be reached from here by their own addresses: not where Docker's machine is another one,
 /// or a virtual one.
 pub async fn reaches_containers(docker: &Docker) -> bool {
+    let ranges = bridge(docker).await;
+    connection::host(None).starts_with("unix:") && ranges.iter().any(|range| vpc::is_routed(*range))
+}
+
+/// Whether this process is itself in a container on Docker's bridge, where the ports that it opens aren't the machine's.
+pub async fn is_on_bridge(docker: &Docker) -> bool {
+    bridge(docker).await.iter().any(|range| vpc::is_default_router(&range.router().to_string()))
+}
+
+/// The ranges of Docker's bridge.
+async fn bridge(docker: &Docker) -> Vec<Cidr> {
     let network = docker.inspect_network("bridge", None::<InspectNetworkOptions>).await.ok();
     let config = network.and_then(|network| network.ipam?.config).unwrap_or_default();
-    let ranges: Vec<Cidr> = config.iter().filter_map(|config| config.subnet.as_deref()?.parse().ok()).collect();
-    connection::host(None).starts_with("unix:") && ranges.iter().any(|range| vpc::is_routed(*range))
+    config.iter().filter_map(|config| config.subnet.as_deref()?.parse().ok()).collect()
 }
 
 /// The mappings of a container that are forwarded, as Docker writes ports.

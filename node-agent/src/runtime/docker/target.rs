@@ -6,7 +6,7 @@ use drydock_engine::{Answer, Probed, RuntimeError, TaskSpec, given_address};
 use drydock_proto::agent::Target;
 use drydock_proto::ecs::NetworkMode;
 
-use super::{DockerRuntime, connection, error, failed};
+use super::{DockerRuntime, connection, error, failed, vpc};
 use crate::runtime::probe;
 
 /// What a health check takes for the port that gets the traffic.
@@ -52,7 +52,12 @@ async fn address(
     let seen = connection::inspect(&runtime.docker, runtime_id, None).await.map_err(|cause| error(&cause))?;
     let settings = seen.network_settings.unwrap_or_default();
     let published = settings.ports.as_ref().and_then(|ports| ports.get(&format!("{port}/tcp"))?.as_ref()?.first());
-    if let Some(host_port) = published.and_then(|binding| binding.host_port.as_ref()?.parse().ok()) {
+    // An agent in a container on the same bridge has the container's router, and none of the machine's ports.
+    let mut routers = settings.networks.iter().flatten().filter_map(|(_, one)| one.gateway.as_deref());
+    let is_beside = routers.any(vpc::is_default_router);
+    if let Some(host_port) =
+        published.filter(|_| !is_beside).and_then(|binding| binding.host_port.as_ref()?.parse().ok())
+    {
         let ip: IpAddr = runtime.settings.bind_ip.parse().unwrap_or(Ipv4Addr::LOCALHOST.into());
         return Ok(SocketAddr::new(if ip.is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { ip }, host_port));
     }

@@ -3,6 +3,7 @@
 //! whoever needs it first makes it, and the last that leaves takes it away.
 
 use std::collections::{BTreeSet, HashMap};
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use bollard::Docker;
@@ -132,9 +133,27 @@ pub(crate) fn is_routed(range: Cidr) -> bool {
     routes().iter().any(|route| route.range == range)
 }
 
-/// Lines of device, destination, and mask in the eighth column; numbers are hexadecimal, in the machine's byte order.
+/// Whether this machine sends by this router what it has no other route for.
+pub(crate) fn is_default_router(router: &str) -> bool {
+    let own = read_default_router(&std::fs::read_to_string(ROUTES).unwrap_or_default());
+    own.is_some_and(|own| router.parse() == Ok(own))
+}
+
+/// The third column of the line without a destination.
+fn read_default_router(text: &str) -> Option<Ipv4Addr> {
+    text.lines().skip(1).find_map(|line| {
+        let columns: Vec<&str> = line.split_whitespace().collect();
+        (number(columns.get(7)?)? == 0).then_some(number(columns.get(2)?)?.into())
+    })
+}
+
+/// Numbers are hexadecimal, in the machine's byte order.
+fn number(text: &str) -> Option<u32> {
+    u32::from_str_radix(text, 16).ok().map(|bits| u32::from_be_bytes(bits.to_ne_bytes()))
+}
+
+/// Lines of device, destination, and mask in the eighth column.
 fn read_routes(text: &str) -> Vec<Route> {
-    let number = |text: &str| u32::from_str_radix(text, 16).ok().map(|bits| u32::from_be_bytes(bits.to_ne_bytes()));
     let route = |line: &str| {
         let columns: Vec<&str> = line.split_whitespace().collect();
         let (first, mask) = (number(columns.get(1)?)?, number(columns.get(7)?)?);
@@ -167,7 +186,7 @@ pub async fn free_range(docker: &Docker, candidates: &[Cidr]) -> Result<Option<C
 #[cfg(test)]
 #[allow(clippy::unwrap_used, reason = "tests")]
 mod tests {
-    use super::{name, read_routes};
+    use super::{name, read_default_router, read_routes};
 
     #[test]
     fn routes_are_read_but_for_the_default_one() {
@@ -178,6 +197,7 @@ mod tests {
         let found: Vec<String> =
             read_routes(text).into_iter().map(|route| format!("{} {}", route.device, route.range)).collect();
         assert_eq!(found, ["docker0 172.17.0.0/16", "eth0 192.0.2.0/24"]);
+        assert_eq!(read_default_router(text), Some([192, 0, 2, 1].into()));
         assert_eq!(name("172.31.0.0/16".parse().unwrap()), "drydock-vpc-172.31.0.0-16");
     }
 }
