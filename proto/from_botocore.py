@@ -130,6 +130,7 @@ RECORDED = {
     "ecr": {"title": "ECR", "model": ("ecr", "2015-09-21")},
     "rds": {"title": "RDS", "model": ("rds", "2014-10-31")},
     "dynamodb": {"title": "DynamoDB", "model": ("dynamodb", "2012-08-10")},
+    "s3": {"title": "S3", "model": ("s3", "2006-03-01")},
     "route53": {"title": "Route 53", "model": ("route53", "2013-04-01")},
     "efs": {"title": "EFS", "model": ("efs", "2015-02-01")},
     "scheduler": {"title": "EventBridge Scheduler", "model": ("scheduler", "2021-06-30")},
@@ -145,6 +146,7 @@ OTHER_READS = {"ecs": "ExecuteCommand UpdateContainerAgent", "iam": "CreateServi
 EXTRA_VALUES = {
     # Of internet gateways.
     "AttachmentStatus": ["available"],
+    "BucketCannedACL": ["aws-exec-read", "bucket-owner-read", "bucket-owner-full-control", "log-delivery-write"],
     "TaskStopCode": ["InfrastructureHealth"],
     "ContainerInstanceStatus": ["INACTIVE"],
     # A stage of the hooks' own enum and of the guide (rule 2.3), missing in that of the answers.
@@ -463,7 +465,10 @@ def files():
             yield os.path.join(writer.out, "wire.txt"), head + wire.table(model, operations, declared(package)) + "\n"
     for package, service in RECORDED.items():
         head = "# Written by proto/from_botocore.py from AWS's model of %s.\n" % service["title"]
-        table = wire.table(read_model(*service["model"]), [], declared(package))
+        model = read_model(*service["model"])
+        for name in EXTRA_VALUES.keys() & model["shapes"].keys():
+            model["shapes"][name].get("enum", []).extend(EXTRA_VALUES[name])
+        table = wire.table(model, [], declared(package))
         yield os.path.join(HERE, "drydock", package, "v1", "wire.txt"), head + table + "\n"
 
 

@@ -22,6 +22,9 @@ def table(model, operations, untyped=()):
 
     def kind(spec):
         shape = resolved(spec)
+        # Only headers are read in HTTP's own format; elsewhere such a time stays text.
+        if shape.get("timestampFormat") == "rfc822":
+            return SCALARS["timestamp" if shape.get("location") == "header" else "string"]
         assert "timestampFormat" not in shape or shape["timestampFormat"] == "iso8601", spec
         if shape["type"] == "structure":
             open_ends.append(spec["shape"])

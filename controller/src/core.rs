@@ -13,7 +13,9 @@ use tokio::sync::oneshot;
 
 use crate::api::errors::ApiError;
 use crate::aws::Held;
+use crate::aws::registry::Uploads;
 use crate::aws::session::tickets::Tickets;
+use crate::blobs::Blobs;
 use crate::certificates::Certificates;
 use crate::clock::Clock;
 use crate::config::BootstrapSettings;
@@ -63,6 +65,10 @@ pub(crate) struct Core {
     pub(crate) standstill: Standstill,
     /// That of the data folder.
     pub(crate) disk: Disk,
+    /// The bytes of images and objects.
+    pub(crate) blobs: Blobs,
+    /// Layers that are being pushed.
+    pub(crate) uploads: Uploads,
     /// Opens what parameters and secrets hold.
     pub(crate) vault: Vault,
     pub(crate) metrics: Metrics,

@@ -12,6 +12,7 @@
 //! - `explain` tells what the deciders say of a service or a task.
 //! - `parameters` and `secrets` are the edges of their stores; `vault` seals their values, so that none is in the log.
 //! - `certificates` is the cluster's own authority, whose certificates load balancers have.
+//! - `blobs` keeps the bytes of images and objects, which never enter the log; `images` finds what they are of.
 //! - `api` is the gRPC edge, `aws` the AWS wire; `server` the ports, `files` how many sockets they may have.
 //!
 //! It may touch sockets, the clock, randomness and its data folder; none of what it calls may (ARCHITECTURE §2.1).
@@ -20,6 +21,7 @@
 mod answer;
 mod api;
 mod aws;
+mod blobs;
 mod browsers;
 mod caller;
 mod caller_identity;
@@ -41,6 +43,7 @@ mod forward;
 mod founding;
 mod health;
 mod identity;
+mod images;
 mod interrupt;
 mod joining;
 mod key_watch;
@@ -70,6 +73,7 @@ mod server;
 mod session_log;
 mod standstill;
 mod status;
+mod tables;
 mod targets;
 mod vault;
 mod view;

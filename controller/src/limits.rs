@@ -60,6 +60,30 @@ pub const SNAPSHOT_PARTS_AHEAD_MAX: usize = 2;
 /// Wait for the next part of a snapshot; then the fetch has failed (and is resumed when it is offered again).
 pub const SNAPSHOT_PART_MAX: Duration = Duration::from_secs(10);
 
+/// Bytes of a blob that are read, written or sent at a time.
+pub const BLOB_PART_BYTES: usize = 256 * 1024;
+/// Wait for the next of them from a peer; then another one is asked.
+pub const BLOB_PART_MAX: Duration = Duration::from_secs(10);
+/// Wait for a peer to have fetched a new blob; then it doesn't count towards the majority.
+pub const BLOB_KEEP_MAX: Duration = Duration::from_secs(8 * 60);
+/// Times that a peer is asked to keep a blob; then the same.
+pub const BLOB_TRIES_MAX: usize = 4;
+/// Room on the disk below which no blob is written: the log needs it more.
+pub const BLOB_ROOM_BYTES_MIN: u64 = 4 * ROOM_BYTES_MIN;
+/// A blob that the state doesn't name stays for so long after it was written: the write that names it may be under way.
+pub const BLOB_GRACE: Duration = Duration::from_secs(10 * 60);
+const _: () = assert!(BLOB_KEEP_MAX.as_secs() + FORWARD_MAX.as_secs() < BLOB_GRACE.as_secs());
+/// Between two looks at which blobs are lacking or unwanted, and which images expire.
+pub const BLOBS_LOOK: Duration = Duration::from_secs(30);
+/// Uploads of layers that wait for their next request. One more: the one that has waited longest is given up.
+pub const LAYER_UPLOADS_MAX: usize = 256;
+/// One that has waited for so long is given up, too.
+pub const LAYER_UPLOAD_IDLE_MAX: Duration = Duration::from_secs(10 * 60);
+/// For so long a password of the registry is taken, in milliseconds, as on AWS.
+pub const REGISTRY_LOGIN_MS: u64 = 12 * 3_600_000;
+/// Bytes of a host and port by which the registry is known. Under a longer one repositories have AWS's names.
+pub const REGISTRY_ADDRESS_BYTES_MAX: usize = 260;
+
 // --- Logs ------------------------------------------------------------------------------------------------------
 
 /// Logs read at once. One more is refused with `RESOURCE_EXHAUSTED`.

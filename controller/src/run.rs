@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 use crate::aws::gate::Gate;
 use crate::aws::other_cloud::OtherCloud;
 use crate::aws::session::tickets::Tickets;
+use crate::blobs::{Blobs, upkeep};
 use crate::certificates::Certificates;
 use crate::clock::Clock;
 use crate::config::{Config, ConfigError, LogStoreKind};
@@ -363,6 +364,8 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         clock: Clock::new(config.clocks.clone()),
         standstill: Default::default(),
         disk: Disk::of(&config.data_dir),
+        blobs: Blobs::open(&config.data_dir),
+        uploads: Default::default(),
         vault: Vault::of(config.secrets_key.as_deref())?,
         metrics,
         execs: Execs::default(),
@@ -418,6 +421,7 @@ impl Running {
             lost = disk_lost(vigil) => Err(lost),
             never = founding::begin(&core, config), if founds => match never {},
             never = core.watch() => match never {},
+            never = Box::pin(upkeep::run(&core)) => match never {},
         };
         announcing.abort();
         if end.is_ok() {

@@ -5,8 +5,10 @@ use std::sync::Arc;
 
 use drydock_model::browsers::PublicNames;
 use drydock_proto::agent::agent_control_server::AgentControlServer;
+use drydock_proto::agent::store_server::StoreServer;
 use drydock_proto::control::control_server::ControlServer;
 use drydock_proto::edge::edge_control_server::EdgeControlServer;
+use drydock_proto::raft::blobs_server::BlobsServer;
 use drydock_proto::raft::peer_server::PeerServer;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
@@ -17,8 +19,10 @@ use crate::api::agents::AgentApi;
 use crate::api::control::ControlApi;
 use crate::api::edges::EdgeApi;
 use crate::api::operations::Operations;
+use crate::api::store::StoreApi;
 use crate::aws::gate::Gate;
 use crate::aws::other_cloud::OtherCloud;
+use crate::blobs::peers::BlobService;
 use crate::browsers::NoPages;
 use crate::caller::Caller;
 use crate::core::Core;
@@ -32,9 +36,10 @@ use crate::peers::server::PeerService;
 use crate::request::PATHS;
 
 /// The services of the API port beside AWS's.
-const OWN_SERVICES: [&str; 6] = [
+const OWN_SERVICES: [&str; 7] = [
     "drydock.control.v1.Control",
     "drydock.agent.v1.AgentControl",
+    "drydock.agent.v1.Store",
     "drydock.edge.v1.EdgeControl",
     "grpc.health.v1.Health",
     "grpc.reflection.v1.ServerReflection",
@@ -90,6 +95,7 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
         .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
     let edges = EdgeControlServer::new(EdgeApi { core: Arc::clone(&core), stop: stop.clone() })
         .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
+    let store = StoreServer::new(StoreApi { core: Arc::clone(&core) });
     let agents = AgentControlServer::new(AgentApi { core })
         .max_decoding_message_size(API_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
@@ -114,6 +120,7 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
         .add_routes(operations.routes())
         .add_service(control)
         .add_service(agents)
+        .add_service(store)
         .add_service(edges)
         .add_service(health_server)
         .add_service(reflection().build_v1().map_err(refused)?)
@@ -131,6 +138,7 @@ pub(crate) async fn serve_peers(
     names: Arc<PublicNames>,
 ) -> Result<(), ServeError> {
     let stop = service.stop.clone();
+    let blobs = BlobsServer::new(BlobService(service.forwarded.clone()));
     let peer = PeerServer::new(service)
         .max_decoding_message_size(PEER_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(PEER_MESSAGE_BYTES_MAX);
@@ -142,6 +150,7 @@ pub(crate) async fn serve_peers(
         .http2_keepalive_timeout(Some(PEER_KEEPALIVE_TIMEOUT))
         .layer(NoPages(names))
         .add_service(peer)
+        .add_service(blobs)
         .serve_with_incoming_shutdown(incoming(listener), stop.cancelled_owned())
         .await
         .map_err(|source| ServeError::Port { port: "peer", source })

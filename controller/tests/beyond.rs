@@ -187,7 +187,7 @@ async fn without_another_cloud_its_services_are_refused_by_name() {
     let cluster = Cluster::start(1).await;
     let form = "Content-Type: application/x-www-form-urlencoded; charset=utf-8";
     for (first, headers, content, code, service) in [
-        ("PUT /a-bucket", &[signed("s3")][..], "application/xml", "<Error><Code>NotImplemented</Code>", "s3"),
+        ("PUT /a", &[signed("s3express")][..], "application/xml", "<Error><Code>NotImplemented</Code>", "s3express"),
         ("GET /2020-05-31/function", &[signed("cloudfront")], "text/xml", "<Code>InvalidAction</Code>", "cloudfront"),
         ("POST /", &[signed("autoscaling"), form.to_owned()], "text/xml", "<Code>InvalidAction</Code>", "autoscaling"),
         ("GET /2015-03-31/functions", &[signed("lambda")], "application/json", "{\"message\":", "lambda"),

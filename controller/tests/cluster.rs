@@ -260,6 +260,7 @@ async fn reflection_lists_what_the_port_serves() {
     names.sort_unstable();
     let expected = [
         "drydock.agent.v1.AgentControl",
+        "drydock.agent.v1.Store",
         "drydock.control.v1.Control",
         "drydock.edge.v1.EdgeControl",
         "drydock.ecs.v1.Ecs",

@@ -347,6 +347,7 @@ impl<R: ContainerRuntime> Agent<R> {
             SessionEvent::Opened { to, held, welcome, address } => {
                 let pulse = Pulse::new(&welcome, self.clock.now());
                 self.awslogs.session(&address);
+                self.runtime.session(&address);
                 self.session = Some(Session { to, _held: held, address, pulse });
                 self.open(&welcome).await
             }

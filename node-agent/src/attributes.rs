@@ -28,7 +28,7 @@ const OF_THE_STORES: [&str; 5] = [
     "ecs.capability.secrets.ssm.environment-variables",
 ];
 
-/// There where a folder stands for S3.
+/// From the cluster's buckets, or from a folder that stands for them.
 const OF_S3: [&str; 2] = ["ecs.capability.env-files.s3", "ecs.capability.firelens.options.config.s3"];
 
 /// The attributes of Hello.
@@ -49,8 +49,8 @@ pub(crate) fn of_instance(config: &Config, capabilities: &[String]) -> Vec<Attri
     // Who pretends another machine says so.
     let built_in = built_in.iter().filter(|(name, _)| !config.attributes.contains_key(*name));
     let built_in = built_in.map(|(name, value)| attribute(name, Some(value)));
-    let files = config.s3_folder.iter().flat_map(|_| OF_S3);
-    let files = files.filter(|name| !capabilities.iter().any(|own| own == name)).map(|name| attribute(name, None));
+    let files =
+        OF_S3.into_iter().filter(|name| !capabilities.iter().any(|own| own == name)).map(|name| attribute(name, None));
     let capabilities = capabilities.iter().map(|name| attribute(name, None));
     built_in.chain(named).chain(own).chain(capabilities).chain(files).collect()
 }
@@ -165,7 +165,7 @@ mod tests {
             "aws-appmesh",
             "efs",
             "efsAuth",
-            // Both by the folder that stands for S3.
+            // Both by the agent, whatever its runtime.
             "env-files.s3",
             "firelens.options.config.s3",
             "fsxWindowsFileServer",

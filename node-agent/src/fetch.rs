@@ -1,6 +1,6 @@
 //! Gets what a task's containers need from elsewhere before any of them is made: values of the parameter store and the secrets
-//! store from the controllers, by the operations that everybody has; files of environment variables from a folder that stands
-//! for S3. The values are kept in memory, and given to whoever makes a container; on disk is only which versions they were, so
+//! store from the controllers, by the operations that everybody has; files of environment variables from the cluster's buckets,
+//! or from a folder that stands for them. The values are kept in memory, and given to whoever makes a container; on disk is only which versions they were, so
 //! that a task has the same ones after a restart of its agent.
 
 use std::collections::BTreeMap;
@@ -23,6 +23,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
 
 use crate::session;
+use crate::store::Store;
 
 /// The controllers must answer within this; then they are asked again.
 const ANSWER_MAX: Duration = Duration::from_secs(10);
@@ -32,10 +33,13 @@ const FILE_BYTES_MAX: u64 = 1024 * 1024;
 const EXCEPTION: &str = "ecs-exception";
 /// What the bucket and the key of an object follow, whatever the partition.
 const S3: &str = ":s3:::";
+/// How ECS's reasons begin where a file can't be had.
+const NO_ENVIRONMENT_FILE: &str = "failed to download env files";
+const NO_ROUTER_FILE: &str = "unable to download firelens s3 config file";
 /// The folder of what was fetched, in the agent's.
 const FOLDER: &str = "secrets";
 
-/// What was fetched, by `valueFrom`.
+/// What was fetched, by `valueFrom` or by an object's ARN.
 type Values = BTreeMap<String, String>;
 
 /// One value.
@@ -74,7 +78,8 @@ impl Fetcher {
     /// # Errors
     /// [`FailureKind::Unavailable`]: the controllers can't be asked now. Else it can't be had, for the reason that is said.
     pub(crate) async fn fetch(&self, task: &TaskSpec, controller: Option<String>) -> Result<Outcome, RuntimeError> {
-        let values = self.values(task, controller).await?;
+        let mut values = self.objects(task, controller.as_deref()).await?;
+        values.extend(self.values(task, controller).await?);
         let containers = task.containers.iter().map(|container| self.fill(container, &values));
         let mut containers = containers.collect::<Result<Vec<_>, _>>()?;
         tell_router(&mut containers, &values)?;
@@ -118,6 +123,34 @@ impl Fetcher {
         Some(self.folder.as_ref()?.join(drydock_model::arn::short_name(task_arn)))
     }
 
+    /// The texts of a task's files in the cluster's buckets, by their ARNs; none where a folder stands for S3.
+    async fn objects(&self, task: &TaskSpec, controller: Option<&str>) -> Result<Values, RuntimeError> {
+        let mut texts = Values::new();
+        for container in task.containers.iter().filter(|_| self.s3_folder.is_none()) {
+            let router = container.firelens_configuration.iter().filter(|router| is_configured_by_s3(router));
+            let router =
+                router.filter_map(|router| Some((router.options.get("config-file-value")?.as_str(), NO_ROUTER_FILE)));
+            for (arn, what) in
+                container.environment_files.iter().map(|file| (file.value(), NO_ENVIRONMENT_FILE)).chain(router)
+            {
+                let Some((bucket, key)) = arn.split_once(S3).and_then(|(_, path)| path.split_once('/')) else {
+                    continue;
+                };
+                let controller = controller.ok_or_else(|| unavailable("no controller is connected"))?;
+                let read = async { Store::at(controller).await?.object(bucket, key, FILE_BYTES_MAX).await };
+                let bytes = read.await.map_err(|status| match status.code() {
+                    Code::NotFound | Code::FailedPrecondition => failed(format!("{what}: {arn}: {}", status.message())),
+                    Code::Unimplemented => {
+                        failed(format!("{what}: {arn}: controllers of this release have no buckets"))
+                    }
+                    _ => unavailable(status.message()),
+                })?;
+                texts.insert(arn.to_owned(), String::from_utf8_lossy(&bytes).into_owned());
+            }
+        }
+        Ok(texts)
+    }
+
     async fn values(&self, task: &TaskSpec, controller: Option<String>) -> Result<Values, RuntimeError> {
         let mut wanted: Vec<&str> = task.containers.iter().flat_map(value_from::wanted).collect();
         wanted.sort_unstable();
@@ -156,7 +189,7 @@ impl Fetcher {
     fn fill(&self, container: &ContainerDefinition, values: &Values) -> Result<ContainerDefinition, RuntimeError> {
         let mut filled = container.clone();
         for file in std::mem::take(&mut filled.environment_files) {
-            for (name, value) in self.environment_file(file.value())? {
+            for (name, value) in self.environment_file(file.value(), values)? {
                 // What comes first holds, and `environment` comes before all files.
                 if !filled.environment.iter().any(|known| known.name() == name) {
                     filled.environment.push(KeyValuePair { name: Some(name), value: Some(value) });
@@ -170,8 +203,8 @@ impl Fetcher {
         if let Some(router) = filled.firelens_configuration.as_mut().filter(|router| is_configured_by_s3(router))
             && let Some(file) = router.options.get_mut("config-file-value")
         {
-            let unread = |why| failed(format!("unable to download firelens s3 config file: {file}: {why}"));
-            *file = self.object(file).map_err(unread)?;
+            let unread = |why| failed(format!("{NO_ROUTER_FILE}: {file}: {why}"));
+            *file = self.object(file, values).map_err(unread)?;
         }
         if let Some(log) = filled.log_configuration.as_mut().filter(|log| log.log_driver() != LogDriver::Awsfirelens) {
             log.options.extend(found(std::mem::take(&mut log.secret_options), values)?);
@@ -179,19 +212,18 @@ impl Fetcher {
         Ok(filled)
     }
 
-    fn environment_file(&self, arn: &str) -> Result<BTreeMap<String, String>, RuntimeError> {
-        let text = self.object(arn).map_err(|why| failed(format!("failed to download env files: {arn}: {why}")))?;
+    fn environment_file(&self, arn: &str, values: &Values) -> Result<BTreeMap<String, String>, RuntimeError> {
+        let text = self.object(arn, values).map_err(|why| failed(format!("{NO_ENVIRONMENT_FILE}: {arn}: {why}")))?;
         Ok(variables(&text))
     }
 
     /// The text of an object of S3, or why it can't be had. What isn't UTF-8 in it is replaced, as on ECS.
-    fn object(&self, arn: &str) -> Result<String, String> {
+    fn object(&self, arn: &str, values: &Values) -> Result<String, String> {
         use std::io::Read as _;
-        let folder = self.s3_folder.as_ref().ok_or(
-            "this instance has no folder that stands for S3: start its agent, or `drydock up`, with --s3-folder FOLDER",
-        )?;
+        const NO_ARN: &str = "it isn't the ARN of an object of S3";
+        let Some(folder) = &self.s3_folder else { return values.get(arn).cloned().ok_or_else(|| NO_ARN.to_owned()) };
         let key = arn.strip_prefix("arn:").and_then(|rest| rest.split_once(S3));
-        let (_, key) = key.ok_or("it isn't the ARN of an object of S3")?;
+        let (_, key) = key.ok_or(NO_ARN)?;
         let key = Path::new(key);
         if !key.components().all(|part| matches!(part, Component::Normal(_))) {
             return Err("it isn't the key of an object".to_owned());

@@ -33,6 +33,7 @@ mod namespace;
 mod netfilter;
 pub mod runtime;
 mod session;
+mod store;
 
 use std::pin::Pin;
 use std::time::Duration;

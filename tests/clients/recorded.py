@@ -77,13 +77,6 @@ def topics():
 
 def others():
     """One of each, in JSON and forms."""
-    ecr = Service("ecr")
-    made = ecr.create_repository(repositoryName="shop/web")["repository"]
-    assert made["createdAt"].year > 2000 and made["repositoryUri"].endswith("/shop/web"), made
-    assert ecr.describe_repositories(repositoryNames=["shop/web"])["repositories"] == [made]
-    refused("RepositoryAlreadyExistsException", ecr.create_repository, repositoryName="shop/web")
-    refused("InvalidParameterException", ecr.create_repository, repositoryName="other", imageTagMutability="SOMETIMES")
-    ecr.delete_repository(repositoryName="shop/web")
     rds = Service("rds")
     database = rds.create_db_instance(
         DBInstanceIdentifier="db", DBInstanceClass="db.t4g.micro", Engine="postgres", MasterUserPassword="s3cret",

@@ -98,6 +98,12 @@ impl PublicNames {
         }
     }
 
+    /// Whether somebody said that the port is called so.
+    #[must_use]
+    pub fn is_given(&self, host: &str) -> bool {
+        self.0.contains(&plain(host))
+    }
+
     fn has(&self, host: &str) -> bool {
         let name = plain(host);
         // The zone of an IPv6 address is no part of it.

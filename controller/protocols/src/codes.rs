@@ -26,13 +26,18 @@ pub(crate) fn rest_code(exception: &str) -> Option<(&'static str, u16)> {
 }
 
 /// The same for S3. An operation that isn't there has a status by which clients don't try again.
-pub(crate) fn s3_code(exception: &str) -> Option<(&'static str, u16)> {
+pub(crate) fn s3_code(exception: &str) -> Option<(&str, u16)> {
     match exception {
         "MissingAuthenticationTokenException" => Some(("AccessDenied", 403)),
         "UnrecognizedClientException" => Some(("InvalidAccessKeyId", 403)),
         "UnknownOperationException" => Some(("NotImplemented", 400)),
         "ThrottlingException" => Some(("SlowDown", 503)),
         "SerializationException" => Some(("IncompleteBody", 400)),
+        "AccessDenied" => Some((exception, 403)),
+        "BucketAlreadyOwnedByYou" | "BucketNotEmpty" => Some((exception, 409)),
+        "PreconditionFailed" => Some((exception, 412)),
+        "InvalidRange" => Some((exception, 416)),
+        _ if exception.starts_with("NoSuch") || exception.ends_with("NotFoundError") => Some((exception, 404)),
         _ => code(exception, false),
     }
 }

@@ -10,4 +10,5 @@ pub(crate) mod errors;
 pub(crate) mod exec;
 pub(crate) mod logs;
 pub(crate) mod operations;
+pub(crate) mod store;
 pub(crate) mod watch;

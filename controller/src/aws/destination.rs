@@ -9,6 +9,9 @@ use super::{address, scope, services};
 /// Characters of a service's name that are repeated.
 const NAME_CHARS_MAX: usize = 64;
 
+/// Services of which something acts here, and another cloud has more.
+const IN_PART: [&str; 2] = ["dynamodb", "s3"];
+
 /// Who answers a request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Destination {
@@ -22,10 +25,12 @@ pub(super) enum Destination {
 
 impl Destination {
     /// The one place that decides which services are handed on: those that Drydock doesn't have, and where there is another cloud,
-    /// those whose resources are only recorded.
+    /// those whose resources are only recorded, or that are here in part.
     fn of_service(service: Option<&Service>, name: &str, has_cloud: bool) -> Self {
         match service {
-            Some(service) if !(has_cloud && service.is_recorded()) => Self::Here,
+            Some(service) if !(has_cloud && (service.is_recorded() || IN_PART.contains(&service.signing))) => {
+                Self::Here
+            }
             _ => Self::Elsewhere(name.chars().take(NAME_CHARS_MAX).collect()),
         }
     }
@@ -125,7 +130,7 @@ mod tests {
             let uri = Uri::try_from(path).unwrap();
             assert_eq!(Destination::of(&uri, &headers, true), *expected, "{path} {headers:?}");
             // What is recorded goes nowhere where there is no other cloud.
-            let is_recorded = |name: &str| ["dynamodb", "monitoring", "sqs", "sns"].contains(&name);
+            let is_recorded = |name: &str| ["dynamodb", "monitoring", "s3", "sqs", "sns"].contains(&name);
             let stays = matches!(expected, Destination::Elsewhere(name) if is_recorded(name));
             let alone = if stays { &here } else { expected };
             assert_eq!(Destination::of(&uri, &headers, false), *alone, "{path} {headers:?}");

@@ -82,6 +82,11 @@ impl Gate {
         self.keys.is_some()
     }
 
+    /// The secret of a user's key.
+    pub(super) fn secret_of(&self, user: &str) -> Option<&str> {
+        Some(&self.keys.as_ref()?.of_profile(user)?.secret)
+    }
+
     /// Lets in what is for a service that isn't here, and signed for it.
     ///
     /// # Errors

@@ -82,6 +82,11 @@ impl Keys {
         self.0.get(id)
     }
 
+    /// The key of a profile.
+    pub(super) fn of_profile(&self, name: &str) -> Option<&Key> {
+        self.0.values().find(|key| key.profile == name)
+    }
+
     /// Profiles without a key of their own (those that assume a role, say) are passed over, and so are other settings.
     fn parse(text: &str) -> Result<Self, (usize, String)> {
         let mut keys = Self(BTreeMap::new());

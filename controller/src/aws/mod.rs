@@ -20,12 +20,15 @@ mod own;
 mod passage;
 mod recorded;
 mod refusal;
+pub(crate) mod registry;
+mod s3;
 mod scope;
 mod serialization;
 mod services;
 pub(crate) mod session;
 mod signature;
 mod stalling;
+mod streams;
 mod suites;
 mod throttle;
 
@@ -98,6 +101,7 @@ pub(crate) async fn serve(
         .route(session::PATH, get(session::open))
         .fallback(any)
         .with_state(port.clone())
+        .layer(from_fn_with_state(port.clone(), streams::first))
         .layer(from_fn_with_state(port, elsewhere::first))
         .layer(from_fn_with_state(core, no_pages));
     connections::serve(router, listener, bounds, held, stop).await;
@@ -185,8 +189,11 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
         headers.iter().filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?))).collect();
     let query = uri.query().unwrap_or_default();
     let sent = Sent { path: uri.path(), query, headers: &headers, body: &bytes };
-    let document =
+    let mut document =
         call(port, service, protocol, operation, &sent, &caller).await.map_err(|failure| service.words(failure))?;
+    if service.signing == "ecr" {
+        document = Box::pin(registry::completed(port, (&operation.name, document), &head.headers, &caller)).await?;
+    }
     let answer = protocol.answer(service.model(), &operation.name, document, id);
     let answer = answer.map_err(|error| service.words(Failure::internal(error.to_string())))?;
     Ok(rendered(core, answer, protocol))
@@ -247,7 +254,8 @@ async fn call(
     port.gate.admit_to_fargate(&request, caller, &core.view.now().state)?;
     let answered = match request.is_write() {
         true => core.write(request, caller).await,
-        false => core.read(request, caller, Freshness::default()).await,
+        // A lock is read as it is now, whichever controller is asked.
+        false => core.read(request, caller, Freshness { strong: operation.name == "GetItem", min_index: 0 }).await,
     };
     let mut response = answered?.response;
     health::leave_out_words(&mut response);

@@ -50,7 +50,7 @@ pub(super) struct Service {
 const REPEATED_CHARS_MAX: usize = 128;
 
 /// ECS first: what has no target is counted and answered as if it were for it.
-static SERVICES: [Service; 24] = [
+static SERVICES: [Service; 25] = [
     Service {
         title: "ECS",
         package: "ecs",
@@ -242,6 +242,7 @@ static SERVICES: [Service; 24] = [
         ("dynamodb", "DynamoDB_20120810."),
         "ValidationException",
     ),
+    Service::recorded("S3", "s3", &[Protocol::RestXml], ("s3", ""), "InvalidArgument"),
     Service::recorded("Route 53", "route53", &[Protocol::RestXml], ("route53", ""), "InvalidInput"),
     Service::recorded("EFS", "efs", &[Protocol::RestJson], ("elasticfilesystem", ""), "BadRequest"),
     Service::recorded(

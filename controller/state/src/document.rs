@@ -28,6 +28,23 @@ impl State {
         self.rows_from(first).map(|row| read(row)).collect()
     }
 
+    /// Those of a kind whose names begin with `prefix` and go on with `first` or what comes after it, each with its name. None is
+    /// read before it is asked for.
+    pub(crate) fn documents_from<'a, D: Document>(
+        &'a self,
+        scope: &Scope,
+        prefix: &str,
+        first: &str,
+    ) -> impl Iterator<Item = (&'a str, D)> + use<'a, D> {
+        let (prefix, first) = (prefix.to_owned(), self.document_key::<D>(scope, &format!("{prefix}{first}")));
+        let rows = first.map(|first| {
+            self.documents.range(first.clone()..).take_while(move |row| {
+                row.key.scope == first.scope && row.key.kind == first.kind && row.key.name.starts_with(&prefix)
+            })
+        });
+        rows.into_iter().flatten().map(|row| (&*row.key.name, read(row)))
+    }
+
     /// The names of those of a kind that begin so and are so.
     pub(crate) fn names_of<D: Document>(
         &self,

@@ -34,6 +34,7 @@ mod rules;
 mod secrets;
 mod services;
 mod snapshots;
+mod stored;
 mod tagging;
 mod tags;
 mod task_sets;

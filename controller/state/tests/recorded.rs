@@ -39,7 +39,8 @@ fn a_repository_is_remembered_with_its_policies() {
     let named = json!({ "repositoryName": "shop/web" });
     let refused = ask(&mut world, "ecr:GetLifecyclePolicy", &named).unwrap_err();
     assert!(refused.starts_with("LifecyclePolicyNotFoundException"), "{refused}");
-    let text = "{ \"rules\" : [] }\n";
+    let text = r#"{ "rules" : [{ "rulePriority": 1, "action": { "type": "expire" },
+        "selection": { "tagStatus": "any", "countType": "imageCountMoreThan", "countNumber": 1 } }] }"#;
     ask(&mut world, "ecr:PutLifecyclePolicy", &json!({ "repositoryName": "shop/web", "lifecyclePolicyText": text }))
         .unwrap();
     let policy = ask(&mut world, "ecr:GetLifecyclePolicy", &named).unwrap();

@@ -87,6 +87,9 @@ pub trait ContainerRuntime: Send + Sync + 'static {
     /// Names of the capability attributes that are true of it (rule 2.4).
     fn capabilities(&self) -> Vec<String>;
 
+    /// The agent has a session with the controller at `host:port`, which has the cluster's own images.
+    fn session(&self, _controller: &str) {}
+
     /// Gets a container's image; its digest, or "" where there is none.
     fn pull(&self, spec: &ContainerSpec) -> impl Future<Output = Result<String, RuntimeError>> + Send;
 

@@ -5,6 +5,7 @@
 mod aws;
 mod breaker;
 mod browsers;
+mod buckets;
 mod catch_up;
 mod churn;
 mod ci;
@@ -38,6 +39,7 @@ mod networks;
 mod operations;
 mod order;
 mod pagination;
+mod pushes;
 mod recorded;
 mod recovery;
 mod requests;

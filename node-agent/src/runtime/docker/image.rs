@@ -15,7 +15,7 @@ use drydock_proto::ecs::{CpuArchitecture, OsFamily};
 use futures_util::{Stream, StreamExt as _};
 use tokio::time::Instant;
 
-use super::{DockerRuntime, ecr, error, failed, initialization, login};
+use super::{DockerRuntime, ecr, error, failed, initialization, login, own_registry};
 use crate::config::PullBehavior;
 
 /// A pull that says nothing for so long is broken off (`ECS_IMAGE_PULL_INACTIVITY_TIMEOUT`).
@@ -70,6 +70,9 @@ impl Local {
 pub(crate) async fn get(runtime: &DockerRuntime, spec: &ContainerSpec) -> Result<String, RuntimeError> {
     if spec.definition().repository_credentials.is_some() && spec.login().is_none() {
         return Err(initialization("unable to pull secrets or registry auth: they weren't fetched"));
+    }
+    if let Some(digest) = Box::pin(own_registry::get(runtime, spec)).await? {
+        return Ok(digest);
     }
     let image = &*spec.image();
     let behavior = runtime.settings.image_pull_behavior;
@@ -291,7 +294,7 @@ pub(crate) fn tag(image: &str) -> String {
 }
 
 /// Docker's platform of `runtimePlatform`, where it is given.
-fn platform(spec: &ContainerSpec) -> Result<Option<&'static str>, RuntimeError> {
+pub(super) fn platform(spec: &ContainerSpec) -> Result<Option<&'static str>, RuntimeError> {
     let Some(wanted) = &spec.task.definition.runtime_platform else { return Ok(None) };
     if !matches!(wanted.operating_system_family(), OsFamily::Linux | OsFamily::Unspecified) {
         return Err(failed("this instance runs Linux containers only"));

@@ -40,6 +40,7 @@ mod logs;
 mod network;
 mod observe;
 mod open_files;
+mod own_registry;
 mod pause;
 mod ports;
 mod processes;
@@ -142,6 +143,7 @@ pub struct DockerRuntime {
     pub(crate) cache: Cache,
     /// Registries that aren't asked at the moment.
     pub(crate) silent: image::Silent,
+    own_registry: own_registry::OwnRegistry,
     pub(crate) clock: Clock,
     /// The value of [`LABEL_FOLDER`]; empty where nothing is kept.
     pub(crate) place: String,
@@ -199,6 +201,7 @@ impl DockerRuntime {
             boundless: Arc::new(in_containerd.into()),
             cache: Cache::default(),
             silent: image::Silent::default(),
+            own_registry: Default::default(),
             clock: Clock::start(),
             place: String::new(),
             endpoint: None,
@@ -374,7 +377,7 @@ impl DockerRuntime {
         if is_told(&body.env) {
             return;
         }
-        let image = self.docker.inspect_image(&spec.image()).await.ok();
+        let image = self.docker.inspect_image(body.image.as_deref().unwrap_or_default()).await.ok();
         if !image.and_then(|image| image.config).is_some_and(|config| is_told(&config.env)) {
             let region = spec.task.task_arn().split(':').nth(3).unwrap_or_default();
             body.env.get_or_insert_default().extend(REGION.map(|name| format!("{name}={region}")));
@@ -402,12 +405,17 @@ impl ContainerRuntime for DockerRuntime {
         self.capabilities.clone()
     }
 
+    fn session(&self, controller: &str) {
+        self.own_registry.is_at(controller);
+    }
+
     async fn pull(&self, spec: &ContainerSpec) -> Result<String, RuntimeError> {
         image::get(self, spec).await
     }
 
     async fn create(&self, spec: &ContainerSpec) -> Result<Observation, RuntimeError> {
         let mut body = create::body(spec, &self.settings, &self.instance)?;
+        body.image = Some(own_registry::name(self, spec).await?);
         for other in create::named_by(spec) {
             if self.is_named_as_released(&spec.task, other).await {
                 create::name_as_released(&mut body, &spec.task, other);

@@ -57,7 +57,7 @@ fn content(revision: &mut RevisionLocation) -> Result<String, EcsError> {
         }
         RevisionLocationType::S3 | RevisionLocationType::GitHub => {
             return Err(invalid(
-                "There is no S3 and no GitHub here from which a revision could be read: give the AppSpec itself, with the \
+                "Revisions are read neither from S3 nor from GitHub here: give the AppSpec itself, with the \
                  revisionType AppSpecContent.",
             ));
         }

@@ -1,4 +1,7 @@
-//! DynamoDB: tables. They hold no items.
+//! DynamoDB: tables, and as much of their items as a lock needs.
+
+mod expression;
+mod items;
 
 use drydock_model::error::EcsError;
 use serde_json::{Value, json};
@@ -8,36 +11,48 @@ use super::records::Records;
 use super::template::{Members, join};
 
 const TABLE: &str = "table";
+const ITEM: &str = "item";
 const UPDATES: &str = "GlobalSecondaryIndexUpdates";
 
 pub(super) const SERVICE: Service = Service {
     name: "dynamodb",
     title: "DynamoDB",
-    kinds: &[Kind {
-        name: TABLE,
-        key: &["TableName"],
-        canonical: |_, name| name.rsplit('/').next().unwrap_or_default().to_owned(),
-        made: r#"{
+    kinds: &[
+        Kind {
+            name: TABLE,
+            key: &["TableName"],
+            canonical: |_, name| name.rsplit('/').next().unwrap_or_default().to_owned(),
+            made: r#"{
             "TableArn": "arn:{partition}:dynamodb:{region}:{account}:table/{TableName}",
             "TableId": "{uuid}",
             "CreationDateTime": "{now}"
         }"#,
-        defaults: r#"{
+            defaults: r#"{
             "TableStatus": "ACTIVE", "ItemCount": 0, "TableSizeBytes": 0, "DeletionProtectionEnabled": false,
             "BillingMode": "PROVISIONED",
             "ProvisionedThroughput": { "ReadCapacityUnits": 0, "WriteCapacityUnits": 0, "NumberOfDecreasesToday": 0 },
             "TimeToLiveSpecification": { "Enabled": false },
             "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": false }
         }"#,
-        maps: &["ProvisionedThroughput"],
-        completed: described,
-        arn: "TableArn",
-        needs: &["KeySchema", "AttributeDefinitions"],
-        missing: ("ResourceNotFoundException", "Requested resource not found: Table: {key} not found"),
-        exists: ("ResourceInUseException", "Table already exists: {TableName}"),
-        promises: "no item is kept in it",
-        ..Kind::PLAIN
-    }],
+            maps: &["ProvisionedThroughput"],
+            completed: described,
+            arn: "TableArn",
+            needs: &["KeySchema", "AttributeDefinitions"],
+            missing: ("ResourceNotFoundException", "Requested resource not found: Table: {key} not found"),
+            exists: ("ResourceInUseException", "Table already exists: {TableName}"),
+            acts: true,
+            promises: "it holds items; indices, streams, backups and times to live have no effect",
+            ..Kind::PLAIN
+        },
+        Kind {
+            name: ITEM,
+            key: &["TableName", "Key"],
+            of: Some(TABLE),
+            acts: true,
+            promises: "it is put, read and deleted by its key, [as locks are](s3.md#dynamodb)",
+            ..Kind::PLAIN
+        },
+    ],
     operations: &[
         Operation::new("CreateTable", Does::Create, TABLE, DESCRIPTION),
         Operation::new("DescribeTable", Does::Get, TABLE, r#"{ "Table": "{*}" }"#),
@@ -58,6 +73,9 @@ pub(super) const SERVICE: Service = Service {
             TABLE,
             r#"{ "TimeToLiveSpecification": "{TimeToLiveSpecification}" }"#,
         ),
+        Operation::new("PutItem", Does::Decide(items::put), ITEM, "{}"),
+        Operation::new("GetItem", Does::Answer(items::get), ITEM, "{}"),
+        Operation::new("DeleteItem", Does::Decide(items::delete), ITEM, "{}"),
         Operation::new("ListTagsOfResource", Does::ListTags, "", r#"{ "Tags": "{tags}" }"#),
         Operation::new("TagResource", Does::Tag, "", "{}"),
         Operation::new("UntagResource", Does::Untag, "", "{}"),

@@ -1,8 +1,19 @@
-//! ECR: repositories with their policies. Images aren't there.
+//! ECR: repositories with their images and policies.
+
+pub(super) mod images;
+mod lifecycle;
+mod manifest;
+
+use drydock_model::error::EcsError;
 
 use super::declaration::{By, Does, Kind, Operation, Pages, Service, Tagging};
+use super::records::Records;
+use super::rows::text;
+use super::stored::{EXPIRE, FORGET_LAYER, KEEP_ADDRESS, KEEP_LAYER};
+use super::template::Members;
 
 const REPOSITORY: &str = "repository";
+const IMAGE: &str = "image";
 const LIFECYCLE: &str = "lifecycle policy";
 const POLICY: &str = "repository policy";
 
@@ -24,6 +35,7 @@ pub(super) const SERVICE: Service = Service {
                 "imageScanningConfiguration": { "scanOnPush": false },
                 "encryptionConfiguration": { "encryptionType": "AES256" }
             }"#,
+            completed: check_name,
             arn: "repositoryArn",
             missing: (
                 "RepositoryNotFoundException",
@@ -33,9 +45,11 @@ pub(super) const SERVICE: Service = Service {
                 "RepositoryAlreadyExistsException",
                 "The repository with name '{repositoryName}' already exists in the registry with id '{account}'",
             ),
-            promises: "no image is pushed to it or pulled from it",
+            acts: true,
+            promises: "it [holds images](images.md), which are neither scanned nor encrypted",
             ..Kind::PLAIN
         },
+        Kind { name: IMAGE, acts: true, promises: "tasks run it", ..Kind::PLAIN },
         Kind {
             name: LIFECYCLE,
             key: &["repositoryName"],
@@ -46,7 +60,8 @@ pub(super) const SERVICE: Service = Service {
                 "Lifecycle policy does not exist for the repository with name '{key}' in the registry with id '{account}'",
             ),
             of: Some(REPOSITORY),
-            promises: "no image expires",
+            acts: true,
+            promises: "images expire by its rules",
             ..Kind::PLAIN
         },
         Kind {
@@ -66,12 +81,18 @@ pub(super) const SERVICE: Service = Service {
         Operation::new("CreateRepository", Does::Create, REPOSITORY, r#"{ "repository": "{*}" }"#),
         Operation::new("DescribeRepositories", Does::List, REPOSITORY, r#"{ "repositories": ["{*}"] }"#)
             .by(&[By::Named("repositoryNames", "repositoryName")]),
-        Operation::new("DeleteRepository", Does::Delete, REPOSITORY, r#"{ "repository": "{*}" }"#),
+        Operation::new("DeleteRepository", Does::Decide(images::delete_repository), REPOSITORY, "{}"),
         Operation::new("PutImageTagMutability", Does::Change, REPOSITORY, CHANGED),
         Operation::new("PutImageScanningConfiguration", Does::Change, REPOSITORY, CHANGED),
-        Operation::new("DescribeImages", Does::Get, REPOSITORY, r#"{ "imageDetails": [] }"#),
-        Operation::new("ListImages", Does::Get, REPOSITORY, r#"{ "imageIds": [] }"#),
-        Operation::new("PutLifecyclePolicy", Does::Put, LIFECYCLE, POLICY_TEXT),
+        // The controller that is asked has the keys, and knows by which name it was asked.
+        Operation::new("GetAuthorizationToken", Does::Answer(|_, _| Ok(Members::new())), REPOSITORY, "{}"),
+        Operation::new("PutImage", Does::Decide(images::put), IMAGE, "{}"),
+        Operation::new("BatchGetImage", Does::Answer(images::get), IMAGE, "{}"),
+        Operation::new("BatchDeleteImage", Does::Decide(images::delete), IMAGE, "{}"),
+        Operation::new("BatchCheckLayerAvailability", Does::Answer(images::check_layers), IMAGE, "{}"),
+        Operation::new("DescribeImages", Does::Answer(images::describe), IMAGE, "{}"),
+        Operation::new("ListImages", Does::Answer(images::list), IMAGE, "{}"),
+        Operation::new("PutLifecyclePolicy", Does::Decide(images::put_policy), LIFECYCLE, "{}"),
         Operation::new("GetLifecyclePolicy", Does::Get, LIFECYCLE, POLICY_TEXT),
         Operation::new("DeleteLifecyclePolicy", Does::Delete, LIFECYCLE, POLICY_TEXT),
         Operation::new("SetRepositoryPolicy", Does::Put, POLICY, POLICY_TEXT),
@@ -91,6 +112,30 @@ pub(super) const SERVICE: Service = Service {
     invalid: "InvalidParameterException",
     limit: "LimitExceededException",
 };
+
+/// What controllers do beside these.
+pub(super) const OWN: &[Operation] = &[
+    Operation::new(KEEP_LAYER, Does::Decide(images::keep_layer), IMAGE, "{}"),
+    Operation::new(FORGET_LAYER, Does::Decide(images::forget_layer), IMAGE, "{}"),
+    Operation::new(EXPIRE, Does::Decide(images::expire), IMAGE, "{}"),
+    Operation::new(KEEP_ADDRESS, Does::Decide(images::keep_address), IMAGE, "{}"),
+];
+
+/// Only what Docker takes for a name.
+fn check_name(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+    let is_plain = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit();
+    let is_joint = |joint: &str| matches!(joint, "." | "_" | "__") || joint.bytes().all(|byte| byte == b'-');
+    let is_part =
+        |part: &str| part.starts_with(is_plain) && part.ends_with(is_plain) && part.split(is_plain).all(is_joint);
+    let name = text(members, "repositoryName");
+    if (2..=256).contains(&name.len()) && name.split('/').all(is_part) {
+        return Ok(());
+    }
+    Err(records.invalid(
+        "Invalid parameter at 'repositoryName' failed to satisfy constraint: 'must have 2 to 256 small letters and digits, \
+         with ., _, - or / between them'",
+    ))
+}
 
 /// What changing one answers.
 const CHANGED: &str = r#"{

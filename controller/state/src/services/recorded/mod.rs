@@ -17,10 +17,13 @@ mod rds;
 mod reads;
 mod records;
 mod route53;
+mod rows;
+mod s3;
 mod scheduler;
 mod servicediscovery;
 mod sns;
 mod sqs;
+pub mod stored;
 mod template;
 
 use changes::Change;
@@ -40,7 +43,7 @@ use crate::tables::State;
 drydock_proto::recorded_operations! { answers! }
 
 /// All of them.
-const SERVICES: [&Service; 13] = [
+const SERVICES: [&Service; 14] = [
     &application_autoscaling::SERVICE,
     &servicediscovery::SERVICE,
     &cloudwatch::SERVICE,
@@ -51,6 +54,7 @@ const SERVICES: [&Service; 13] = [
     &ecr::SERVICE,
     &rds::SERVICE,
     &dynamodb::SERVICE,
+    &s3::SERVICE,
     &route53::SERVICE,
     &efs::SERVICE,
     &scheduler::SERVICE,
@@ -63,7 +67,8 @@ fn service(name: &str) -> Option<&'static Service> {
 /// An operation, if it is a write or isn't, as is asked.
 fn find(service_name: &str, name: &str, is_write: bool) -> Result<(&'static Service, &'static Operation), EcsError> {
     let is_it = |operation: &&Operation| operation.name == name && operation.does.is_write() == is_write;
-    let found = service(service_name).and_then(|service| Some((service, service.operations.iter().find(is_it)?)));
+    let all = |service: &'static Service| service.operations.iter().chain(stored::own_operations(service));
+    let found = service(service_name).and_then(|service| Some((service, all(service).find(is_it)?)));
     found.ok_or_else(|| {
         let unknown = ExceptionName::Own("UnknownOperationException");
         EcsError::new(unknown, format!("Nothing is recorded by {service_name}'s {name}."))

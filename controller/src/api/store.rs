@@ -1,0 +1,109 @@
+//! Where agents get the cluster's own images and objects.
+
+use std::sync::Arc;
+
+use drydock_model::arn::Scope;
+use drydock_model::registry;
+use drydock_proto::agent::store_server::Store;
+use drydock_proto::agent::{
+    Blob, BlobBytes, FindImageRequest, FindImageResponse, FindObjectRequest, FindObjectResponse,
+};
+use drydock_state::services::recorded::stored;
+use futures_util::stream::BoxStream;
+use futures_util::{StreamExt as _, TryStreamExt as _};
+use serde_json::{Value, json};
+use tonic::{Request, Response, Status};
+
+use super::errors::ApiError;
+use crate::blobs::BlobError;
+use crate::caller::Caller;
+use crate::core::Core;
+use crate::images::Repository;
+
+/// The service.
+pub(crate) struct StoreApi {
+    pub(crate) core: Arc<Core>,
+}
+
+/// What the state refuses isn't there; all else may pass.
+fn status(error: ApiError) -> Status {
+    match error {
+        ApiError::Ecs(error) => Status::not_found(format!("{}: {}", error.name.as_str(), error.message)),
+        other => Status::unavailable(other.to_string()),
+    }
+}
+
+/// As manifests and the state have one.
+fn blob(described: &Value) -> Option<Blob> {
+    Some(Blob { digest: described["digest"].as_str()?.to_owned(), size: described["size"].as_u64()? })
+}
+
+fn blobs(described: &Value) -> Vec<Blob> {
+    described.as_array().into_iter().flatten().filter_map(blob).collect()
+}
+
+/// The path of an image's name, and its digest or else its tag.
+fn split(name: &str) -> (&str, &str) {
+    let (name, digest) = name.split_once('@').map_or((name, None), |(name, digest)| (name, Some(digest)));
+    let (path, tag) = name.split_once(':').unwrap_or((name, "latest"));
+    (path, digest.unwrap_or(tag))
+}
+
+/// The digest of a manifest, and what it says.
+async fn read(repository: &Repository, reference: &str) -> Result<(String, Value), Status> {
+    let missing = || Status::not_found(format!("the repository {} has no image {reference}", repository.name));
+    let manifest = repository.manifest(reference).await.map_err(status)?.ok_or_else(missing)?;
+    Ok((manifest.digest, serde_json::from_str(&manifest.text).unwrap_or_default()))
+}
+
+/// What an image is made of; of an index, the image for an architecture.
+async fn parts(repository: &Repository, reference: &str, architecture: &str) -> Result<FindImageResponse, Status> {
+    let (digest, mut manifest) = read(repository, reference).await?;
+    if let Some(images) = manifest["manifests"].as_array() {
+        let fits = |one: &&Value| one["platform"]["os"] == "linux" && one["platform"]["architecture"] == architecture;
+        let image = images.iter().find(fits).and_then(blob).ok_or_else(|| {
+            Status::failed_precondition(format!("no matching manifest for linux/{architecture} in the manifest list"))
+        })?;
+        manifest = read(repository, &image.digest).await?.1;
+    }
+    Ok(FindImageResponse { digest, config: blob(&manifest["config"]), layers: blobs(&manifest["layers"]) })
+}
+
+#[tonic::async_trait]
+impl Store for StoreApi {
+    async fn find_image(&self, request: Request<FindImageRequest>) -> Result<Response<FindImageResponse>, Status> {
+        let (core, FindImageRequest { image, architecture }) = (&self.core, request.into_inner());
+        let (host, caller) = (registry::host(&image).unwrap_or_default(), Caller::root(core.scope.clone()));
+        let (path, reference) = split(image.split_once('/').map_or("", |(_, name)| name));
+        let found = if let Some(region) = stored::region_of(host, &core.scope) {
+            let caller = Caller::root(Scope { region: region.to_owned(), ..caller.scope });
+            let repository = Repository { core: Arc::clone(core), caller, name: path.to_owned() };
+            match parts(&repository, reference, &architecture).await {
+                // AWS may have an account of this number, too.
+                Err(status) if status.code() == tonic::Code::NotFound => FindImageResponse::default(),
+                found => found?,
+            }
+        } else if stored::is_address(&core.view.now().state, &core.scope, host) {
+            let repository = Repository::at(core, &caller, path).await.map_err(status)?;
+            parts(&repository, reference, &architecture).await?
+        } else {
+            FindImageResponse::default()
+        };
+        Ok(Response::new(found))
+    }
+
+    async fn find_object(&self, request: Request<FindObjectRequest>) -> Result<Response<FindObjectResponse>, Status> {
+        let (FindObjectRequest { bucket, key }, caller) = (request.into_inner(), Caller::root(self.core.scope.clone()));
+        let object = self.core.ask_table(&caller, "s3", "GetObject", json!({ "Bucket": bucket, "Key": key })).await;
+        Ok(Response::new(FindObjectResponse { blobs: blobs(&object.map_err(status)?["Blobs"]) }))
+    }
+
+    type ReadBlobStream = BoxStream<'static, Result<BlobBytes, Status>>;
+
+    async fn read_blob(&self, request: Request<Blob>) -> Result<Response<Self::ReadBlobStream>, Status> {
+        let Blob { digest, size } = request.into_inner();
+        let unavailable = |error: BlobError| Status::unavailable(error.to_string());
+        let parts = self.core.read_blobs(&[stored::Blob { digest, size }], 0..size).await.map_err(unavailable)?;
+        Ok(Response::new(parts.map_ok(|data| BlobBytes { data: data.into() }).map_err(unavailable).boxed()))
+    }
+}

@@ -1,0 +1,97 @@
+//! How clients find the registry and get in: ECR's answers name it as they themselves have named this port, and its passwords are made
+//! of the keys that requests are signed with, so that every controller knows them and none is stored.
+
+use std::sync::Arc;
+
+use axum::http::{HeaderMap, StatusCode};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use ctutils::CtEq as _;
+use drydock_state::Millis;
+use drydock_state::services::recorded::stored::{self, KEEP_ADDRESS};
+use hmac::{Hmac, KeyInit as _, Mac as _};
+use serde_json::{Value, json};
+use sha2::Sha256;
+
+use super::super::Port;
+use super::super::failure::Failure;
+use super::super::streams::header;
+use super::Refusal;
+use crate::api::errors::ApiError;
+use crate::blobs::hex;
+use crate::caller::Caller;
+use crate::core::Core;
+use crate::limits::{REGISTRY_ADDRESS_BYTES_MAX, REGISTRY_LOGIN_MS};
+
+/// Everybody's name at ECR.
+const USER: &str = "AWS";
+
+/// A user's password until a time. Where any credentials are taken nobody looks at it.
+fn password(port: &Port, user: &str, until: Millis) -> Option<String> {
+    let secret = if port.gate.wants_signatures() { port.gate.secret_of(user)? } else { "" };
+    let mut mac = Hmac::<Sha256>::new_from_slice(format!("registry {secret}").as_bytes()).ok()?;
+    mac.update(format!("{user}/{until}").as_bytes());
+    Some(format!("{user}/{until}/{}", hex(&mac.finalize().into_bytes())))
+}
+
+/// Whose a request to the registry is.
+pub(super) fn caller(port: &Port, headers: &HeaderMap) -> Result<Caller, Refusal> {
+    let scope = port.core.scope.clone();
+    if !port.gate.wants_signatures() {
+        return Ok(Caller::root(scope));
+    }
+    let user = || {
+        let login = STANDARD.decode(header(headers, "authorization")?.strip_prefix("Basic ")?).ok()?;
+        let given = std::str::from_utf8(&login).ok()?.strip_prefix(USER)?.strip_prefix(':')?;
+        let mut parts = given.split('/');
+        let (user, until) = (parts.next()?, parts.next()?.parse().ok()?);
+        let is_right = password(port, user, until)?.as_bytes().ct_eq(given.as_bytes()).to_bool();
+        (is_right && port.core.clock.wall_ms() < until).then(|| user.to_owned())
+    };
+    let text = "There is no login, or it has expired: aws ecr get-login-password | docker login --username AWS --password-stdin HOST";
+    user()
+        .map(|user| Caller::user(scope, &user))
+        .ok_or_else(|| Refusal::new(StatusCode::UNAUTHORIZED, "UNAUTHORIZED", text))
+}
+
+/// The host and port by which a client knows this port. The state learns it, so that agents know images under it for the cluster's
+/// own, wherever they are.
+pub(super) async fn address<'a>(core: &Arc<Core>, headers: &'a HeaderMap) -> Result<Option<&'a str>, ApiError> {
+    let Some(host) = header(headers, "host").filter(|host| host.len() <= REGISTRY_ADDRESS_BYTES_MAX) else {
+        return Ok(None);
+    };
+    if !stored::is_address(&core.view.now().state, &core.scope, host) {
+        core.ask_table(&Caller::root(core.scope.clone()), "ecr", KEEP_ADDRESS, json!({ "address": host })).await?;
+    }
+    Ok(Some(host))
+}
+
+/// An answer of ECR's with what only this controller knows.
+pub(in super::super) async fn completed(
+    port: &Port,
+    (operation, document): (&str, Vec<u8>),
+    headers: &HeaderMap,
+    caller: &Caller,
+) -> Result<Vec<u8>, Failure> {
+    if !matches!(operation, "CreateRepository" | "DescribeRepositories" | "DeleteRepository" | "GetAuthorizationToken")
+    {
+        return Ok(document);
+    }
+    let Some(host) = address(&port.core, headers).await? else { return Ok(document) };
+    let mut answer: Value = serde_json::from_slice(&document).map_err(|error| Failure::internal(error.to_string()))?;
+    let region = &caller.scope.region;
+    let registry = if *region == port.core.scope.region { host.to_owned() } else { format!("{host}/{region}") };
+    let name = |repository: &mut Value| {
+        let uri = format!("{registry}/{}", repository["repositoryName"].as_str().unwrap_or_default());
+        repository["repositoryUri"] = json!(uri);
+    };
+    answer.get_mut("repository").into_iter().for_each(name);
+    answer.get_mut("repositories").and_then(Value::as_array_mut).into_iter().flatten().for_each(name);
+    if operation == "GetAuthorizationToken" {
+        let until = port.core.clock.wall_ms() + REGISTRY_LOGIN_MS;
+        let password = password(port, caller.principal.rsplit(['/', ':']).next().unwrap_or_default(), until);
+        let token = password.map(|password| STANDARD.encode(format!("{USER}:{password}")));
+        answer["authorizationData"] = json!([{ "authorizationToken": token, "expiresAt": until / 1_000, "proxyEndpoint": format!("http://{host}") }]);
+    }
+    Ok(answer.to_string().into_bytes())
+}

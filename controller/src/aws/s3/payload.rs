@@ -1,0 +1,190 @@
+//! The bytes of an object as they come: out of the chunks that some clients wrap them in, and compared with the checksums that they
+//! send before or behind them. Holds no more than a part and a line.
+
+use std::collections::BTreeMap;
+
+use axum::http::HeaderMap;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use crc::{CRC_64_NVME, Crc};
+use md5::Md5;
+use serde_json::{Map, Value, json};
+use sha2::{Digest as _, Sha256};
+
+use super::super::failure::Failure;
+use super::super::streams::header;
+use super::{SIGNED, refused};
+use crate::blobs::hex;
+
+/// What the names of checksums begin with in headers and trailers.
+const CHECKSUM: &str = "x-amz-checksum-";
+/// Bytes of the line before a chunk, and of all trailers.
+const LINES_BYTES_MAX: usize = 4 * 1_024;
+
+static CRC64: Crc<u64> = Crc::<u64>::new(&CRC_64_NVME);
+
+/// A checksum so far.
+enum Sum {
+    Crc32(crc32fast::Hasher),
+    Crc32c(u32),
+    Crc64(crc::Digest<'static, u64>),
+    Sha1(sha1_smol::Sha1),
+    Sha256(Sha256),
+}
+
+impl Sum {
+    fn called(name: &str) -> Option<Self> {
+        Some(match name {
+            "crc32" => Self::Crc32(crc32fast::Hasher::new()),
+            "crc32c" => Self::Crc32c(0),
+            "crc64nvme" => Self::Crc64(CRC64.digest()),
+            "sha1" => Self::Sha1(sha1_smol::Sha1::new()),
+            "sha256" => Self::Sha256(Sha256::new()),
+            _ => return None,
+        })
+    }
+
+    fn add(&mut self, bytes: &[u8]) {
+        match self {
+            Self::Crc32(sum) => sum.update(bytes),
+            Self::Crc32c(sum) => *sum = crc32c::crc32c_append(*sum, bytes),
+            Self::Crc64(sum) => sum.update(bytes),
+            Self::Sha1(sum) => sum.update(bytes),
+            Self::Sha256(sum) => sum.update(bytes),
+        }
+    }
+
+    /// As S3 writes it.
+    fn text(self) -> String {
+        match self {
+            Self::Crc32(sum) => STANDARD.encode(sum.finalize().to_be_bytes()),
+            Self::Crc32c(sum) => STANDARD.encode(sum.to_be_bytes()),
+            Self::Crc64(sum) => STANDARD.encode(sum.finalize().to_be_bytes()),
+            Self::Sha1(sum) => STANDARD.encode(sum.digest().bytes()),
+            Self::Sha256(sum) => STANDARD.encode(sum.finalize()),
+        }
+    }
+}
+
+/// Where a body in `aws-chunked` is: each chunk has a line with its length before it, the last has none, and trailers follow.
+#[derive(Default)]
+struct Chunks {
+    /// Bytes of the chunk that are still to come.
+    left: usize,
+    line: Vec<u8>,
+    /// `Some` once the last chunk was there.
+    trailers: Option<String>,
+}
+
+impl Chunks {
+    /// What of the next bytes is the object's; `None` where they are no chunks.
+    fn take(&mut self, mut bytes: &[u8]) -> Option<Vec<u8>> {
+        let mut data = Vec::with_capacity(bytes.len());
+        while let Some((first, rest)) = bytes.split_first() {
+            if let Some(trailers) = &mut self.trailers {
+                trailers.push_str(std::str::from_utf8(bytes).ok()?);
+                return (trailers.len() <= LINES_BYTES_MAX).then_some(data);
+            }
+            if self.left > 0 {
+                let (own, rest) = bytes.split_at(self.left.min(bytes.len()));
+                data.extend_from_slice(own);
+                (self.left, bytes) = (self.left - own.len(), rest);
+                continue;
+            }
+            bytes = rest;
+            if *first != b'\n' {
+                self.line.push(*first);
+                (self.line.len() <= LINES_BYTES_MAX).then_some(())?;
+                continue;
+            }
+            let line = String::from_utf8(std::mem::take(&mut self.line)).ok()?;
+            // An empty one ends the chunk before.
+            if let Some(length) = line.trim().split(';').next().filter(|length| !length.is_empty()) {
+                self.left = usize::from_str_radix(length, 16).ok()?;
+                self.trailers = (self.left == 0).then(String::new);
+            }
+        }
+        Some(data)
+    }
+}
+
+/// One body on its way.
+#[derive(Default)]
+pub(super) struct Payload {
+    chunks: Option<Chunks>,
+    md5: Md5,
+    /// What `Content-MD5` says.
+    said_md5: Option<String>,
+    /// By their names, each with what a header says of it.
+    sums: BTreeMap<String, (Sum, Option<String>)>,
+}
+
+fn incomplete() -> Failure {
+    refused("IncompleteBody", "The body isn't whole, or isn't in the chunks that its headers announce.")
+}
+
+impl Payload {
+    /// As its headers announce it.
+    pub(super) fn of(headers: &HeaderMap) -> Result<Self, Failure> {
+        let trailing = header(headers, "x-amz-trailer").unwrap_or_default().to_ascii_lowercase();
+        let names = headers.keys().map(|name| name.as_str()).chain(trailing.split(',').map(str::trim));
+        let mut sums = BTreeMap::new();
+        for name in
+            names.filter_map(|name| name.strip_prefix(CHECKSUM)).filter(|name| !["algorithm", "type"].contains(name))
+        {
+            let unknown = || refused("NotImplemented", "Checksums are CRC32, CRC32C, CRC64NVME, SHA1 or SHA256 here.");
+            let said = header(headers, &format!("{CHECKSUM}{name}")).map(str::to_owned);
+            sums.insert(name.to_owned(), (Sum::called(name).ok_or_else(unknown)?, said));
+        }
+        let chunks =
+            header(headers, SIGNED).filter(|signed| signed.starts_with("STREAMING-")).map(|_| Chunks::default());
+        Ok(Self { chunks, md5: Md5::new(), said_md5: header(headers, "content-md5").map(str::to_owned), sums })
+    }
+
+    /// What of the next part of the body is the object's.
+    pub(super) fn take(&mut self, part: Bytes) -> Result<Bytes, Failure> {
+        let data = match &mut self.chunks {
+            Some(chunks) => chunks.take(&part).ok_or_else(incomplete)?.into(),
+            None => part,
+        };
+        self.md5.update(&data);
+        self.sums.values_mut().for_each(|(sum, _)| sum.add(&data));
+        Ok(data)
+    }
+
+    /// The object's ETag, and its checksums as members.
+    pub(super) fn end(self) -> Result<(String, Map<String, Value>), Failure> {
+        let trailers =
+            self.chunks.map(|chunks| chunks.trailers.ok_or_else(incomplete)).transpose()?.unwrap_or_default();
+        let wrong = |name: &str| {
+            refused("BadDigest", format!("The {name} you specified did not match the calculated checksum."))
+        };
+        let md5 = self.md5.finalize();
+        if self.said_md5.is_some_and(|said| said != STANDARD.encode(md5)) {
+            return Err(wrong("Content-MD5"));
+        }
+        let mut members = Map::new();
+        for (name, (sum, said)) in self.sums {
+            let mut lines = trailers.lines().filter_map(|line| line.split_once(':'));
+            let trailing = lines.find(|(given, _)| given.trim().eq_ignore_ascii_case(&format!("{CHECKSUM}{name}")));
+            let (name, text) = (name.to_ascii_uppercase(), sum.text());
+            if said.as_deref().or(trailing.map(|(_, said)| said.trim())) != Some(&text) {
+                return Err(wrong(&name));
+            }
+            members.insert(format!("Checksum{name}"), json!(text));
+        }
+        Ok((format!("\"{}\"", hex(&md5)), members))
+    }
+}
+
+/// The ETag of an object that came in parts with these.
+pub(super) fn etag_of_parts<'a>(etags: impl Iterator<Item = &'a str>) -> String {
+    let (mut md5, mut count) = (Md5::new(), 0);
+    for etag in etags.map(|etag| etag.trim_matches('"')) {
+        let byte = |at: usize| u8::from_str_radix(etag.get(at..at + 2)?, 16).ok();
+        md5.update((0..etag.len()).step_by(2).filter_map(byte).collect::<Vec<_>>());
+        count += 1;
+    }
+    format!("\"{}-{count}\"", hex(&md5.finalize()))
+}

@@ -1,0 +1,54 @@
+//! The requests whose bodies may be too large to hold, and go to and from the disk part by part: those of S3 and of the registry. Says
+//! which these are, and has what both need of HTTP.
+
+use std::ops::Range;
+
+use axum::extract::{Request, State};
+use axum::http::HeaderMap;
+use axum::middleware::Next;
+use axum::response::Response;
+use percent_encoding::percent_decode_str;
+
+use super::destination::Destination;
+use super::{Port, registry, s3};
+
+/// Before any route, and after what is handed on.
+pub(super) async fn first(State(port): State<Port>, request: Request, next: Next) -> Response {
+    let is_registry_s =
+        request.uri().path().strip_prefix("/v2").is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
+    // As if there were another cloud, since that names the service.
+    match Destination::of(request.uri(), request.headers(), true) {
+        Destination::Elsewhere(service) if service == "s3" => Box::pin(s3::answer(&port, request)).await,
+        Destination::Here | Destination::Unsaid if is_registry_s => Box::pin(registry::answer(&port, request)).await,
+        _ => next.run(request).await,
+    }
+}
+
+/// A header that is text.
+pub(super) fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    headers.get(name)?.to_str().ok()
+}
+
+/// A parameter of a query, decoded.
+pub(super) fn parameter(query: &str, name: &str) -> Option<String> {
+    let value = query.split('&').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))?;
+    Some(percent_decode_str(value).decode_utf8_lossy().into_owned())
+}
+
+/// The bytes of so many that a `Range` header asks for: none where it begins behind them. `None` where it isn't one range, which HTTP
+/// lets a server answer with all.
+pub(super) fn range(asked: &str, size: u64) -> Option<Range<u64>> {
+    match asked.strip_prefix("bytes=")?.split_once('-')? {
+        ("", last) => Some(size.saturating_sub(last.parse().ok()?)..size),
+        (first, "") => Some(first.parse().ok()?..size),
+        (first, last) => {
+            let (first, last): (u64, u64) = (first.parse().ok()?, last.parse().ok()?);
+            (first <= last).then(|| first..last.saturating_add(1).min(size))
+        }
+    }
+}
+
+/// What `Content-Range` says of some bytes of so many.
+pub(super) fn content_range(range: &Range<u64>, size: u64) -> String {
+    format!("bytes {}-{}/{size}", range.start, range.end.saturating_sub(1))
+}

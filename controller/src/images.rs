@@ -1,0 +1,78 @@
+//! Finds manifests and layers in the state, for the registry's clients and for agents alike.
+
+use std::sync::Arc;
+
+use drydock_model::error::{EcsError, ExceptionName};
+use drydock_state::services::recorded::stored::{self, Blob};
+use serde_json::{Value, json};
+
+use crate::api::errors::ApiError;
+use crate::caller::Caller;
+use crate::core::Core;
+
+/// A repository, and who asks for it.
+pub(crate) struct Repository {
+    pub(crate) core: Arc<Core>,
+    /// In the repository's region.
+    pub(crate) caller: Caller,
+    pub(crate) name: String,
+}
+
+/// A manifest or an index.
+pub(crate) struct Manifest {
+    pub(crate) digest: String,
+    pub(crate) media_type: String,
+    pub(crate) text: String,
+}
+
+/// How ECR names the image with a tag or a digest.
+pub(crate) fn image_id(reference: &str) -> Value {
+    json!({ if reference.contains(':') { "imageDigest" } else { "imageTag" }: reference })
+}
+
+impl Repository {
+    /// The one that a path of the registry means.
+    ///
+    /// # Errors
+    /// `RepositoryNotFoundException`, or as for a strong read.
+    pub(crate) async fn at(core: &Arc<Core>, caller: &Caller, path: &str) -> Result<Self, ApiError> {
+        let mut found = stored::repository(&core.view.now().state, &core.scope, path);
+        if found.is_none() {
+            found = stored::repository(&core.read_strong().await?.state, &core.scope, path);
+        }
+        let (scope, name) = found.ok_or_else(|| {
+            let text = format!("The repository with name '{path}' does not exist in the registry: create it first");
+            EcsError::new(ExceptionName::Own("RepositoryNotFoundException"), text)
+        })?;
+        Ok(Self { core: Arc::clone(core), caller: Caller { scope, ..caller.clone() }, name })
+    }
+
+    /// An operation of ECR's about it.
+    ///
+    /// # Errors
+    /// ECR's exception, or as for every write and strong read.
+    pub(crate) async fn ask(&self, operation: &str, mut members: Value) -> Result<Value, ApiError> {
+        members["repositoryName"] = json!(self.name);
+        self.core.ask_table(&self.caller, "ecr", operation, members).await
+    }
+
+    /// The manifest with a tag or a digest.
+    ///
+    /// # Errors
+    /// As [`Self::ask`].
+    pub(crate) async fn manifest(&self, reference: &str) -> Result<Option<Manifest>, ApiError> {
+        let answer = self.ask("BatchGetImage", json!({ "imageIds": [image_id(reference)] })).await?;
+        let text = |path: &str| Some(answer["images"].get(0)?.pointer(path)?.as_str()?.to_owned());
+        let parts = text("/imageId/imageDigest").zip(text("/imageManifestMediaType")).zip(text("/imageManifest"));
+        Ok(parts.map(|((digest, media_type), text)| Manifest { digest, media_type, text }))
+    }
+
+    /// A layer, if the repository has it.
+    ///
+    /// # Errors
+    /// As [`Self::ask`].
+    pub(crate) async fn layer(&self, digest: &str) -> Result<Option<Blob>, ApiError> {
+        let answer = self.ask("BatchCheckLayerAvailability", json!({ "layerDigests": [digest] })).await?;
+        Ok(answer["layers"][0]["layerSize"].as_u64().map(|size| Blob { digest: digest.to_owned(), size }))
+    }
+}

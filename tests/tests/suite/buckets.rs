@@ -1,0 +1,145 @@
+//! S3 by the AWS CLI, by Terraform's backend and on the wire; and what becomes of the bytes when a controller is lost.
+
+use std::time::{Duration, SystemTime};
+
+use anyhow::{Context as _, Result, ensure};
+use drydock_tests::cluster::{Cluster, Member, Options, READY_MAX};
+use drydock_tests::http::{Answer, Connection};
+use drydock_tests::process::Run;
+use drydock_tests::wait;
+use sha2::{Digest as _, Sha256};
+
+use crate::aws::client;
+use crate::is_installed;
+
+/// For S3, as far as anybody looks.
+const SIGNED: &str = "Authorization: AWS4-HMAC-SHA256 Credential=any/20261126/us-east-1/s3/aws4_request";
+
+/// A request to a controller's AWS port.
+pub(crate) async fn ask(member: &Member, first: &str, headers: &[&str], body: &[u8]) -> Result<Answer> {
+    let has = |name: &str| headers.iter().any(|line| line.starts_with(name));
+    let own = [format!("Host: {}", member.aws_address), format!("Content-Length: {}", body.len())];
+    let own = own.iter().map(String::as_str).filter(|line| !has(line.split(' ').next().unwrap_or_default()));
+    let lines: String = headers.iter().copied().chain(own).map(|line| format!("{line}\r\n")).collect();
+    let head = format!("{first} HTTP/1.1\r\n{lines}\r\n");
+    Connection::dial(&member.aws_address).await?.call(&[head.as_bytes(), body].concat()).await
+}
+
+pub(crate) async fn s3(member: &Member, first: &str, headers: &[&str], body: &[u8]) -> Result<Answer> {
+    ask(member, first, &[headers, &[SIGNED]].concat(), body).await
+}
+
+pub(crate) fn sha256(bytes: &[u8]) -> String {
+    Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// What a program of AWS's or Terraform does with one controller.
+pub(crate) fn run(cluster: &Cluster, at: usize, line: &str) -> Result<Run> {
+    let mut words = line.split(' ');
+    let mut command = client(words.next().context("a program")?, cluster.folder());
+    command.env("AWS_ENDPOINT_URL", format!("http://{}", cluster.controllers[at].aws_address));
+    Run::of(command.env("CHECKPOINT_DISABLE", "1").args(words))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_isn_t_as_announced_changes_nothing() -> Result<()> {
+    let cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
+    let chunked = ["X-Amz-Content-Sha256: STREAMING-UNSIGNED-PAYLOAD-TRAILER", "X-Amz-Trailer: x-amz-checksum-crc32"];
+    let chunks = "2\r\nhe\r\n3;chunk-signature=0\r\nllo\r\n0\r\nx-amz-checksum-crc32:NhCmhg==\r\n\r\n";
+    let signed = format!("X-Amz-Content-Sha256: {}", sha256(b"hello"));
+    let nvme = "X-Amz-Checksum-Crc64nvme: rosUhgp5mIg=";
+    for (first, headers, body, status, part) in [
+        ("PUT /shop/a", &[][..], "x", 404, "NoSuchBucket"),
+        ("PUT /Shop", &[], "", 400, "InvalidBucketName"),
+        ("PUT /", &["Host: shop.localhost:1"], "", 200, ""),
+        ("PUT /shop/sum", &[nvme], "123456789", 200, ""),
+        ("PUT /shop/a%20b/../c", &chunked, chunks, 200, ""),
+        ("PUT /shop/a%20b/../c", &chunked, &chunks.replace("he", "ha"), 400, "BadDigest"),
+        ("PUT /shop/a%20b/../c", &chunked, "2\r\nhe\r\n", 400, "IncompleteBody"),
+        ("PUT /shop/a%20b/../c", &[&signed], "other", 400, "XAmzContentSHA256Mismatch"),
+        ("PUT /shop/a%20b/../c", &["Content-MD5: XUFAKrxLKna5cZ2REBfFkg=="], "other", 400, "BadDigest"),
+        ("PUT /shop/a%20b/../c", &["If-None-Match: *"], "other", 412, "PreconditionFailed"),
+        ("PUT /shop/a%20b/../c", &["Content-Length: 6000000000"], "", 400, "EntityTooLarge"),
+        ("PUT /shop/a%20b/../c?retention", &[], "<Retention/>", 400, "NotImplemented"),
+        ("DELETE /shop?metadataTable", &[], "", 400, "NotImplemented"),
+        ("DELETE /shop", &[], "", 409, "BucketNotEmpty"),
+        ("GET /a%20b/../c", &["Host: shop.s3.eu-west-1.localhost"], "", 200, "hello"),
+        ("GET /shop/a%20b/../c", &["Range: bytes=-4"], "", 206, "ello"),
+        ("GET /shop/a%20b/../c", &["Range: bytes=5-"], "", 416, "InvalidRange"),
+        ("GET /shop?list-type=2", &[], "", 200, "<ETag>&quot;5d41402abc4b2a76b9719d911017c592&quot;</ETag>"),
+        ("GET /shop?cors", &[], "", 404, "NoSuchCORSConfiguration"),
+        ("PUT /shop?versioning", &[], "<a><Status>Enabled</Status></a>", 200, ""),
+        ("GET /shop?versioning", &[], "", 200, "<Status>Enabled</Status></VersioningConfiguration>"),
+    ] {
+        let answer = s3(&cluster.controllers[0], first, headers, body.as_bytes()).await?;
+        let said = String::from_utf8_lossy(&answer.body);
+        assert!(answer.status == status && said.contains(part), "{first} {headers:?}: {} {said}", answer.status);
+    }
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn bytes_outlive_the_controller_that_took_them_and_garbage_goes() -> Result<()> {
+    let mut cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
+    let bytes: Vec<u8> = (0..600_000_u32).map(|at| at.to_le_bytes()[1]).collect();
+    let file = |member: &Member, bytes: &[u8]| member.data_dir.join("blobs").join(sha256(bytes));
+    for (first, body) in [("PUT /shop", &b""[..]), ("PUT /shop/a", b"old")] {
+        assert_eq!(s3(&cluster.controllers[0], first, &[], body).await?.status, 200);
+    }
+    let old = file(&cluster.controllers[2], b"old");
+    wait::holds("all have it", READY_MAX, async || Ok(old.metadata().map(drop)?)).await?;
+    cluster.controllers[2].kill()?;
+    std::fs::File::open(&old)?.set_modified(SystemTime::now() - Duration::from_secs(3_600))?;
+    cluster.leader().await?;
+    assert_eq!(s3(&cluster.controllers[0], "PUT /shop/a", &[], &bytes).await?.status, 200);
+    assert!(file(&cluster.controllers[1], &bytes).exists(), "a majority has it before the answer");
+
+    cluster.controllers[0].kill()?;
+    cluster.controllers[2].start()?;
+    let new = file(&cluster.controllers[2], &bytes);
+    wait::holds("who was away catches up", READY_MAX, async || {
+        ensure!(new.exists() && !old.exists(), "{new:?} {old:?}");
+        Ok(())
+    })
+    .await?;
+    std::fs::remove_file(&new)?;
+    assert!(s3(&cluster.controllers[2], "GET /shop/a", &[], b"").await?.body == bytes, "what is lacking is fetched");
+    cluster.controllers[1].kill()?;
+    assert_eq!(s3(&cluster.controllers[2], "PUT /shop/b", &[], b"alone").await?.status, 503);
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_aws_cli_copies_in_parts_and_terraform_keeps_its_state() -> Result<()> {
+    if !is_installed("aws") || !is_installed("terraform") {
+        drydock_tests::skipped("the AWS CLI or Terraform isn't installed");
+        return Ok(());
+    }
+    let cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
+    let (folder, done) = (cluster.folder(), |line: &str| run(&cluster, 0, line)?.ok());
+    let large: Vec<u8> = (0..9_000_000_u32).map(|at| at.to_le_bytes()[2]).collect();
+    std::fs::create_dir(folder.join("up"))?;
+    std::fs::write(folder.join("up/large + \u{e4}"), &large)?;
+    for line in ["aws s3 mb s3://state", "aws s3 sync up s3://state/a", "aws s3 sync s3://state/a s3://state/b"] {
+        done(line)?;
+    }
+    done("aws s3 sync s3://state/b down")?;
+    assert!(std::fs::read(folder.join("down/large + \u{e4}"))? == large);
+
+    let page = std::fs::read_to_string(drydock_tests::workspace::root().join("docs/s3.md"))?;
+    let backend = page.split("```hcl\n").nth(1).and_then(|rest| rest.split("```").next()).context("no hcl block")?;
+    std::fs::write(folder.join("main.tf"), format!("{backend}resource \"terraform_data\" \"one\" {{}}\n"))?;
+    done(
+        "aws dynamodb create-table --table-name locks --attribute-definitions AttributeName=LockID,AttributeType=S \
+         --key-schema AttributeName=LockID,KeyType=HASH",
+    )?;
+    done("terraform init")?;
+    done("terraform apply -auto-approve")?;
+    let state = s3(&cluster.controllers[0], "GET /state/shop.tfstate", &[], b"").await?.body;
+    assert!(String::from_utf8(state)?.contains("terraform_data"));
+    done(r#"aws dynamodb put-item --table-name locks --item {"LockID":{"S":"state/shop.tfstate"},"Info":{"S":"{}"}}"#)?;
+    let locked = run(&cluster, 0, "terraform plan")?;
+    assert!(locked.stderr.contains("ConditionalCheckFailedException"), "{locked:?}");
+    done("aws s3 rb s3://state --force")?;
+    cluster.finish().await
+}
