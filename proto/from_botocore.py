@@ -126,6 +126,8 @@ RECORDED = {
     "servicediscovery": {"title": "Cloud Map", "model": ("servicediscovery", "2017-03-14")},
     "autoscaling": {"title": "EC2 Auto Scaling", "model": ("autoscaling", "2011-01-01")},
     "cloudwatch": {"title": "CloudWatch", "model": ("cloudwatch", "2010-08-01")},
+    "elasticache": {"title": "ElastiCache", "model": ("elasticache", "2015-02-02")},
+    "redshift": {"title": "Redshift", "model": ("redshift", "2012-12-01")},
     "events": {"title": "EventBridge", "model": ("events", "2015-10-07")},
     "sqs": {"title": "SQS", "model": ("sqs", "2012-11-05")},
     "sns": {"title": "SNS", "model": ("sns", "2010-03-31")},
@@ -133,6 +135,7 @@ RECORDED = {
     "ecr": {"title": "ECR", "model": ("ecr", "2015-09-21")},
     "rds": {"title": "RDS", "model": ("rds", "2014-10-31")},
     "dynamodb": {"title": "DynamoDB", "model": ("dynamodb", "2012-08-10")},
+    "s3": {"title": "S3", "model": ("s3", "2006-03-01")},
     "route53": {"title": "Route 53", "model": ("route53", "2013-04-01")},
     "efs": {"title": "EFS", "model": ("efs", "2015-02-01")},
     "scheduler": {"title": "EventBridge Scheduler", "model": ("scheduler", "2021-06-30")},
@@ -148,6 +151,7 @@ OTHER_READS = {"ecs": "ExecuteCommand UpdateContainerAgent", "sts": "AssumeRole"
 EXTRA_VALUES = {
     # Of internet gateways.
     "AttachmentStatus": ["available"],
+    "BucketCannedACL": ["aws-exec-read", "bucket-owner-read", "bucket-owner-full-control", "log-delivery-write"],
     "TaskStopCode": ["InfrastructureHealth"],
     "ContainerInstanceStatus": ["INACTIVE"],
     # A stage of the hooks' own enum and of the guide (rule 2.3), missing in that of the answers.
@@ -466,7 +470,10 @@ def files():
             yield os.path.join(writer.out, "wire.txt"), head + wire.table(model, operations, declared(package)) + "\n"
     for package, service in RECORDED.items():
         head = "# Written by proto/from_botocore.py from AWS's model of %s.\n" % service["title"]
-        table = wire.table(read_model(*service["model"]), [], declared(package))
+        model = read_model(*service["model"])
+        for name in EXTRA_VALUES.keys() & model["shapes"].keys():
+            model["shapes"][name].get("enum", []).extend(EXTRA_VALUES[name])
+        table = wire.table(model, [], declared(package))
         yield os.path.join(HERE, "drydock", package, "v1", "wire.txt"), head + table + "\n"
 
 

@@ -234,7 +234,8 @@ async fn security_groups_let_in_what_their_rules_say_while_the_task_runs_too() {
     // Without a route to it the server is out of reach.
     for (ends, third, code) in [("2.9", 2, 1), ("2.10", 1, 0)] {
         let mut task = stage.task(ends, &[], &client(&address, 80));
-        task.assigned.ingress = Some(Ingress { rules: Vec::new(), reachable: vec![format!("{}.{third}.0/24", stage.vpc)] });
+        task.assigned.ingress =
+            Some(Ingress { rules: Vec::new(), reachable: vec![format!("{}.{third}.0/24", stage.vpc)] });
         let container = start(&two, &Arc::new(task)).await;
         assert_eq!(exit_code(&two, &container).await, Some(code), "{ends}");
     }

@@ -132,8 +132,16 @@ pub async fn status(context: &Context) -> Result<StatusResponse, Failure> {
 /// Controllers for people.
 #[must_use]
 pub fn table(controllers: &[Controller]) -> Table {
-    let heading = ["CONTROLLER", "ROLE", "API", "PEERS", "TERM", "COMMITTED", "APPLIED", "SNAPSHOT", "ID", "KEYS"];
-    let mut table = Table::new(&heading).spare(&["ID", "PEERS", "SNAPSHOT", "TERM"]).added(&["KEYS"]);
+    let heading =
+        ["CONTROLLER", "ROLE", "API", "PEERS", "TERM", "COMMITTED", "APPLIED", "SNAPSHOT", "ID", "KEYS", "VERSION"];
+    let mut versions = controllers.iter().filter(|one| one.reachable).map(|one| &one.version);
+    let first = versions.next();
+    // It only tells something during an upgrade.
+    let spare: &[&str] = match versions.all(|version| Some(version) == first) {
+        true => &["VERSION", "ID", "PEERS", "SNAPSHOT", "TERM"],
+        false => &["ID", "PEERS", "SNAPSHOT", "TERM", "COMMITTED"],
+    };
+    let mut table = Table::new(&heading).spare(spare).added(&["KEYS", "VERSION"]);
     let mut sorted: Vec<&Controller> = controllers.iter().collect();
     sorted.sort_by(|one, other| one.name.cmp(&other.name));
     for controller in sorted {
@@ -154,6 +162,7 @@ pub fn table(controllers: &[Controller]) -> Table {
             controller.snapshot_index.to_string(),
             controller.id.to_string(),
             controller.secrets_keys.join(","),
+            controller.version.clone(),
         ]);
     }
     table

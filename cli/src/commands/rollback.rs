@@ -60,7 +60,11 @@ async fn begun_from(context: &Context, service: &Service, to: &str) -> Result<Op
     let Some(found) = found.first().filter(|found| goes_on.contains(&found.status())) else { return Ok(None) };
     let sources: Vec<String> = found.source_service_revisions.iter().filter_map(|source| source.arn.clone()).collect();
     let all = revisions(context, sources).await?;
-    let is_that = !all.is_empty() && all.values().all(|source| source.task_definition() == to);
+    let is_source = |source: &ServiceRevision| source.task_definition() == to;
+    // Of several, a stop goes back to the last that succeeded: tasks of one before it may still be stopping.
+    let is_that = all.values().any(is_source)
+        && (all.values().all(is_source)
+            || succeeded(context, service.service_name()).await?.first().is_some_and(|last| last == to));
     Ok(is_that.then_some(arn))
 }
 
@@ -96,8 +100,8 @@ fn named(to: &str, present: &str) -> String {
     if to.bytes().all(|byte| byte.is_ascii_digit()) { format!("{family}:{to}") } else { to.to_owned() }
 }
 
-/// The task definition that worked before the present one.
-async fn worked_before(context: &Context, service: &str, present: &str) -> Result<String, Failure> {
+/// The task definitions of a service's deployments that succeeded, the newest first.
+async fn succeeded(context: &Context, service: &str) -> Result<Vec<String>, Failure> {
     let request = ListServiceDeploymentsRequest {
         cluster: context.in_cluster(),
         service: Some(service.to_owned()),
@@ -110,8 +114,12 @@ async fn worked_before(context: &Context, service: &str, present: &str) -> Resul
     let definition = |brief: &ServiceDeploymentBrief| {
         revisions.get(brief.target_service_revision_arn.as_deref()?)?.task_definition.clone()
     };
-    let succeeded: Vec<String> = answer.service_deployments.iter().filter_map(definition).collect();
-    before(&succeeded, present).map(str::to_owned).ok_or_else(|| {
+    Ok(answer.service_deployments.iter().filter_map(definition).collect())
+}
+
+/// The task definition that worked before the present one.
+async fn worked_before(context: &Context, service: &str, present: &str) -> Result<String, Failure> {
+    before(&succeeded(context, service).await?, present).map(str::to_owned).ok_or_else(|| {
         Failure::Partly(format!(
             "no other task definition has worked for {service} before {}: name one by --to",
             name_of(present)

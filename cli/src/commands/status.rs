@@ -90,6 +90,9 @@ fn health(status: &StatusResponse) -> Result<(), Failure> {
     if let Some(ill) = status.controllers.iter().find(|controller| !controller.trouble.is_empty()) {
         return Err(Failure::Partly(format!("{} {}", ill.name, ill.trouble)));
     }
+    if let Some(gone) = status.controllers.iter().find(|one| one.id == status.leader_id && !one.reachable) {
+        return Err(Failure::Partly(format!("can't reach {}, which led: the others are electing a leader", gone.name)));
+    }
     let voters: Vec<_> = status.controllers.iter().filter(|controller| controller.votes).collect();
     let away: Vec<&str> = voters.iter().filter(|voter| !voter.reachable).map(|voter| voter.name.as_str()).collect();
     if away.is_empty() && voters.len() == 2 {

@@ -384,7 +384,8 @@ pub fn table(tasks: &[Task], room: Room) -> Table {
     let stopped = !tasks.is_empty() && tasks.iter().all(|task| task.last_status() == "STOPPED");
     let of_one = tasks.windows(2).all(|two| two[0].group == two[1].group);
     let spare: &[&str] = match (stopped, of_one) {
-        (true, _) => &["DESIRED", "STATUS", "ADDRESS", "INSTANCE", "HEALTH", "GROUP", "AGE"],
+        (true, true) => &["DESIRED", "STATUS", "GROUP", "ADDRESS", "INSTANCE", "HEALTH", "AGE"],
+        (true, false) => &["DESIRED", "STATUS", "ADDRESS", "INSTANCE", "HEALTH", "GROUP", "AGE"],
         (false, true) => &["DESIRED", "GROUP", "INSTANCE", "AGE", "ADDRESS"],
         (false, false) => &["DESIRED", "INSTANCE", "AGE", "ADDRESS", "GROUP"],
     };

@@ -13,6 +13,8 @@ const CAUSE_MS: u64 = 5_000;
 
 /// What it does within this time counts as done at one moment, in milliseconds.
 const MOMENT_MS: u64 = 1_000;
+/// Steps of one moment that are named.
+const STEPS_NAMED: usize = 3;
 
 /// One thing that happened.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -90,15 +92,15 @@ fn grouped(number: u64) -> String {
     digits.char_indices().flat_map(|(at, digit)| comma(at).then_some(',').into_iter().chain([digit])).collect()
 }
 
-/// What the scenario did just before: of what it did at one moment the first, and how much more there was.
+/// What the scenario did just before: of what it did at one moment the first steps, and how many more there were.
 fn before(record: &Record, at: Span) -> Option<String> {
     let script = || record.lines.iter().filter(|line| line.kind == Kind::Script && line.at <= at);
     let last = script().next_back().filter(|line| at.0 - line.at.0 <= CAUSE_MS)?.at;
     let mut together = script().filter(|line| last.0 - line.at.0 <= MOMENT_MS);
-    let first = together.next()?.text.clone();
+    let first = together.by_ref().take(STEPS_NAMED).map(|line| line.text.as_str()).collect::<Vec<_>>().join("; ");
     Some(match together.count() {
         0 => first,
-        more => format!("{first}; and {more} more of the script at that moment"),
+        more => format!("{first}; and {more} more at that moment"),
     })
 }
 
@@ -184,8 +186,8 @@ mod tests {
             told,
             [
                 "web wasn't in steady state from 1:00 until 1:20, after this: web:2 is deployed to web.",
-                "web wasn't in steady state from 2:01 until 5:00, after this: instance a-1 loses power; and 1 more of the script \
-                 at that moment. It was unable to place a task: the closest (container-instance 0123456789ab) has insufficient \
+                "web wasn't in steady state from 2:01 until 5:00, after this: instance a-1 loses power; instance a-2 loses \
+                 power. It was unable to place a task: the closest (container-instance 0123456789ab) has insufficient \
                  CPU units available.",
             ]
         );

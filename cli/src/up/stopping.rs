@@ -11,8 +11,8 @@ use crate::commands::pages;
 use crate::failure::Failure;
 use crate::output::words::tasks;
 
-/// How often they are counted.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// For which the controllers are waited for.
+const PATIENCE: Duration = Duration::from_secs(1);
 /// Tasks of a cluster that are looked at; of more only the number is told.
 const TASKS_MAX: usize = 2_000;
 /// Seconds that a container has to end where it has no `stopTimeout`.
@@ -20,25 +20,19 @@ const STOP_TIMEOUT_S: u64 = 30;
 /// What is no faster than that is told of: most tasks end at once.
 const SOON: Duration = Duration::from_secs(1);
 
-/// Says which tasks are still there, whenever their number changes, until it is dropped.
+/// Says which tasks are being stopped, and how long that may take; never ends. It is said once, since agents that end report nothing
+/// more.
 pub async fn tell(client: &Client, console: &Console) {
-    let client = client.patient(LOOK_EVERY);
-    let (mut told, since) = (String::new(), Instant::now());
+    let (client, since) = (client.patient(PATIENCE), Instant::now());
     tokio::time::sleep(SOON).await;
-    loop {
-        // The controllers end, too: then nothing is left to count.
-        if let Ok((left, definitions)) = left(&client).await
-            && left != told
-        {
-            if !left.is_empty() {
-                let at_most = at_most(&client, definitions).await.saturating_sub(since.elapsed().as_secs());
-                let at_most = if at_most > 0 { format!(", at most {at_most} s") } else { String::new() };
-                console.line(&format!("waiting for {left}{at_most}: containers have their stopTimeout to end"));
-            }
-            told = left;
-        }
-        tokio::time::sleep(LOOK_EVERY).await;
+    if let Ok((left, definitions)) = left(&client).await
+        && !left.is_empty()
+    {
+        let at_most = at_most(&client, definitions).await.saturating_sub(since.elapsed().as_secs());
+        let at_most = if at_most > 0 { format!("; the slowest may take {at_most} s") } else { String::new() };
+        console.line(&format!("stopping {left}: containers have their stopTimeout to end{at_most}"));
     }
+    std::future::pending().await
 }
 
 /// Seconds that the containers of such tasks may take: one after the other where they depend on each other. 0 where that can't be had.

@@ -99,7 +99,7 @@ fn every_wait_of_a_service_has_its_sentence() {
         &["service", "explain", "web"],
         &expect![[r#"
             service web: ACTIVE, 3 desired, 2 running, 1 pending
-            deployment ecs-svc/1 of web:4: IN_PROGRESS (IN_PROGRESS, stage SCALE_UP)
+            deployment ecs-svc/1 of web:4: IN_PROGRESS (stage SCALE_UP)
               It fails unless this stage is over in 60 min and the deployment in 30 d.
             It waits:
             - No instance takes 2 tasks. Tried again when one has room, or in 38 s.
@@ -114,7 +114,7 @@ fn every_wait_of_a_service_has_its_sentence() {
             - 2 tasks RUNNING, not long enough to count as healthy; the next in 38 s.
             - 2 tasks RUNNING, whose health checks haven't decided yet.
             - 2 tasks failing health checks within the grace period, which ends in 38 s.
-            - 2 tasks of another revision, until new ones are healthy.
+            - 2 tasks of an old revision, kept until new ones are healthy.
             - 2 tasks on instances that take no tasks any more, until others are healthy.
             - 2 tasks failing health checks, until others are healthy.
             - 2 tasks ending requests of the load balancer: SIGTERM in 38 s, after the deregistration delay of the target group.

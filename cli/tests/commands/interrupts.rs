@@ -111,10 +111,15 @@ fn a_rollback_of_a_deployment_that_goes_on_stops_it() {
     let (going, back) = (with_deployment(service("IN_PROGRESS", 2)), with_deployment(back));
     server.fake.answers("describe_services", &[Answer::Ok(going.clone()), Answer::Ok(going), Answer::Ok(back)]);
     server.fake.ok("describe_task_definition", json!({"taskDefinition": {"taskDefinitionArn": definition(2)}}));
-    let deployment = json!({"status": "IN_PROGRESS", "sourceServiceRevisions": [{ "arn": "before" }]});
+    let deployment =
+        json!({"status": "IN_PROGRESS", "sourceServiceRevisions": [{ "arn": "before" }, { "arn": "first" }]});
     server.fake.ok("describe_service_deployments", json!({ "serviceDeployments": [deployment] }));
     let revision = json!({"serviceRevisionArn": "before", "taskDefinition": definition(2)});
-    server.fake.ok("describe_service_revisions", json!({ "serviceRevisions": [revision] }));
+    // A task of the deployment before that was still stopping when this one began.
+    let first = json!({"serviceRevisionArn": "first", "taskDefinition": definition(1)});
+    server.fake.ok("describe_service_revisions", json!({ "serviceRevisions": [revision, first] }));
+    let succeeded = ["before", "first"].map(|revision| json!({ "targetServiceRevisionArn": revision }));
+    server.fake.ok("list_service_deployments", json!({ "serviceDeployments": succeeded }));
     let ran = server.run(&["service", "rollback", "web", "--to", "2", "--wait"]);
     assert_eq!((ran.code, ran.out.as_str()), (0, "rolled back service web\n"), "{ran:?}");
     let asked = server.fake.take_asked();

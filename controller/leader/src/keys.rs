@@ -24,6 +24,13 @@ impl Keys {
         first.map_or(0, |id| self.0.values().flatten().filter(|ids| ids.contains(id)).count())
     }
 
+    /// Whether a controller lacks a key that most of those with keys have: it can't open what that one has encrypted.
+    fn lacks(&self, id: u64) -> bool {
+        let all: Vec<&Vec<String>> = self.0.values().flatten().filter(|ids| !ids.is_empty()).collect();
+        let most_have = |key: &String| all.iter().filter(|ids| ids.contains(key)).count() * 2 > all.len();
+        !self.of(id).is_empty() && all.iter().copied().flatten().any(|key| most_have(key) && !self.of(id).contains(key))
+    }
+
     /// Whether a controller may encrypt, of so many voters; `None` where too few have told for anybody to know. Those that haven't yet
     /// only matter where keys differ: then it takes more than half of all that may have one.
     #[must_use]
@@ -36,11 +43,12 @@ impl Keys {
         Some(with_key == 0 || (readers > 0 && (readers == with_key || readers * 2 > with_key + unknown)))
     }
 
-    /// Who should lead in its place: the one of `others` whose values most can read, if these are more.
+    /// Who should lead in its place: the one of `others` whose values most can read, and that can read theirs, if it is better.
     #[must_use]
     pub fn better(&self, than: u64, others: impl Iterator<Item = u64>) -> Option<u64> {
-        let best = others.max_by_key(|id| self.readers(*id))?;
-        (self.readers(best) > self.readers(than)).then_some(best)
+        let rank = |id: u64| (self.readers(id), !self.lacks(id));
+        let best = others.max_by_key(|id| rank(*id))?;
+        (rank(best) > rank(than)).then_some(best)
     }
 
     /// What is wrong with a controller's key, in words; `None` where nothing is, or too little is known.
@@ -48,7 +56,7 @@ impl Keys {
     pub fn trouble(&self, id: u64, voters: usize) -> Option<&'static str> {
         // One of the first release says nothing of its keys.
         if self.may_encrypt(id, voters)? || !matches!(self.0.get(&id), Some(Some(_))) {
-            return None;
+            return self.lacks(id).then_some("lacks a key for secrets that most have");
         }
         Some(match (self.of(id).is_empty(), self.better(id, self.0.keys().copied())) {
             (true, _) => "has no key for secrets, and others have",
@@ -61,6 +69,16 @@ impl Keys {
 #[cfg(test)]
 mod tests {
     use super::Keys;
+
+    #[test]
+    fn who_lacks_an_old_key_says_so_and_lets_another_lead() {
+        let mut known = Keys::default();
+        for (id, told) in (1..).zip(["b", "b a", "b a"]) {
+            known.tell(id, Some(told.split(' ').map(str::to_owned).collect()));
+        }
+        assert_eq!((known.trouble(1, 3), known.trouble(2, 3)), (Some("lacks a key for secrets that most have"), None));
+        assert_eq!((known.better(1, 1..=3), known.better(2, 1..=3)), (Some(3), None));
+    }
 
     #[test]
     fn who_has_another_key_than_most_encrypts_nothing() {

@@ -131,7 +131,7 @@ impl Pace {
     #[must_use]
     pub fn off(&self, now: Moment) -> Option<i64> {
         let number = |at: Millis| i64::try_from(at).unwrap_or(i64::MAX);
-        Some(number(self.state(now)).saturating_sub(number(self.wall?)))
+        Some(number(self.state(now)).saturating_sub(number(self.wall.filter(|_| self.seen > 0)?)))
     }
 
     /// What the leader must set the state's time to, where that is far off: ahead at once, but back only to clocks that are

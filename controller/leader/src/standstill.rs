@@ -3,7 +3,7 @@
 
 use drydock_state::Millis;
 
-use crate::limits::{STANDSTILL_BACKLOG_MS, STANDSTILL_MIN_MS};
+use crate::limits::{RESENT_MS, STANDSTILL_BACKLOG_MS, STANDSTILL_MIN_MS};
 
 /// When a process was last seen to run.
 #[derive(Debug, Default, Clone, Copy)]
@@ -12,6 +12,8 @@ pub struct Standstill {
     last: Option<(Millis, Millis)>,
     /// Until then what is read may have come while nobody ran.
     backlog_until: Millis,
+    /// Until then such a request may still come on a connection from before.
+    resent_until: Millis,
 }
 
 impl Standstill {
@@ -22,6 +24,7 @@ impl Standstill {
         let stood = since >= STANDSTILL_MIN_MS;
         if stood {
             self.backlog_until = running.saturating_add(STANDSTILL_BACKLOG_MS);
+            self.resent_until = self.resent_until.max(self.backlog_until.saturating_add(since.min(RESENT_MS)));
         }
         stood.then_some(since)
     }
@@ -30,5 +33,12 @@ impl Standstill {
     #[must_use]
     pub const fn may_have_waited(&self, running: Millis) -> bool {
         running < self.backlog_until
+    }
+
+    /// The same of a connection from before. A paused machine acknowledges no packets, so the client's system sends the request again,
+    /// also when the client has gone; its waits double, so that the last one is no longer than the pause was.
+    #[must_use]
+    pub const fn may_be_resent(&self, running: Millis) -> bool {
+        running < self.resent_until
     }
 }

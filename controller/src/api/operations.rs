@@ -62,19 +62,26 @@ impl Operations {
     }
 
     async fn call(&self, path: &str, request: Request<Bytes>) -> Result<Response<Answered>, Status> {
+        let client = request.remote_addr();
         let (metadata, _, message) = request.into_parts();
         let operation = Operation::decode(path, &message).ok_or_else(|| Status::unimplemented(""))?;
         let operation = operation.map_err(|error| Status::internal(error.to_string()))?;
         let (name, begun) = (operation.operation(), Instant::now());
-        let answered = self.carry_out(operation, &metadata).await;
+        let answered = self.carry_out(operation, &metadata, client).await;
         let exception = answered.as_ref().err().map(ApiError::exception);
         self.core.metrics.requests.answered(Face::Grpc, name, exception, begun.elapsed());
         let Answer { response, index } = answered?;
         Ok(with_index(response, index))
     }
 
-    async fn carry_out(&self, operation: Operation, metadata: &MetadataMap) -> Result<Answer, ApiError> {
+    async fn carry_out(
+        &self,
+        operation: Operation,
+        metadata: &MetadataMap,
+        client: Option<std::net::SocketAddr>,
+    ) -> Result<Answer, ApiError> {
         if operation.is_write() {
+            self.core.standstill.check_client(&self.core.clock, client)?;
             return self.core.write(operation, &self.caller).await;
         }
         self.core.read(operation, &self.caller, Freshness::of(metadata)?).await

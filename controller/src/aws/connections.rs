@@ -3,6 +3,7 @@
 
 use std::convert::Infallible;
 use std::io;
+use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
 use std::pin::pin;
 use std::sync::Arc;
@@ -58,13 +59,15 @@ impl Bounds {
     }
 }
 
-/// Serves `router` until `stop`, then lets requests under way end. Dropped, it closes all connections.
+/// Serves `router` until `stop`, then lets requests under way end. Dropped, it closes all connections. Each client is told to `taken`,
+/// and is an extension of its requests.
 pub(super) async fn serve(
     router: Router,
     listener: TcpListener,
     bounds: Bounds,
     held: Arc<Held>,
     stop: CancellationToken,
+    taken: impl Fn(SocketAddr),
 ) {
     let router = router.layer(from_fn(caught));
     let (mut served, mut refused) = (JoinSet::new(), JoinSet::new());
@@ -77,8 +80,9 @@ pub(super) async fn serve(
             Some(ended) = served.join_next() => look_at(ended),
             Some(ended) = refused.join_next() => look_at(ended),
             accepted = listener.accept(), if takes => match accepted {
-                Ok((stream, _)) if room => {
-                    served.spawn(connection(stream, router.clone(), bounds, stop.clone()));
+                Ok((stream, client)) if room => {
+                    taken(client);
+                    served.spawn(connection((stream, client), router.clone(), bounds, stop.clone()));
                 }
                 Ok((stream, _)) => {
                     refused.spawn(refusal::tell(stream, bounds.refused));
@@ -110,7 +114,12 @@ fn look_at(ended: Result<(), JoinError>) {
     }
 }
 
-async fn connection(stream: TcpStream, router: Router, bounds: Bounds, stop: CancellationToken) {
+async fn connection(
+    (stream, client): (TcpStream, SocketAddr),
+    router: Router,
+    bounds: Bounds,
+    stop: CancellationToken,
+) {
     // An answer is written at once; what the system thinks of waiting for more changes nothing.
     let _ = stream.set_nodelay(true);
     let io = TokioIo::new(Stalling::new(stream, bounds.stall));
@@ -119,6 +128,10 @@ async fn connection(stream: TcpStream, router: Router, bounds: Bounds, stop: Can
     http.timer(TokioTimer::new()).header_read_timeout(bounds.head).max_buf_size(AWS_HEAD_BYTES_MAX);
     // A client that has said all may close its side, and still gets its answer.
     http.half_close(true);
+    let router = tower::ServiceExt::map_request(router, move |mut request: Request<hyper::body::Incoming>| {
+        request.extensions_mut().insert(client);
+        request
+    });
     let mut serving = pin!(http.serve_connection(io, TowerToHyperService::new(router)).with_upgrades());
     let ended = tokio::select! {
         ended = serving.as_mut() => ended,
@@ -192,7 +205,7 @@ mod tests {
             .route("/panic", get(async || -> &'static str { panic!("on purpose") }));
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (address, held, stop) = (listener.local_addr().unwrap(), Arc::default(), CancellationToken::new());
-        let serving = tokio::spawn(serve(router, listener, bounds, Arc::clone(&held), stop.clone()));
+        let serving = tokio::spawn(serve(router, listener, bounds, Arc::clone(&held), stop.clone(), drop));
         Port { address, held, stop, asked, go, serving }
     }
 

@@ -21,12 +21,15 @@ mod own;
 mod passage;
 mod recorded;
 mod refusal;
+pub(crate) mod registry;
+mod s3;
 mod scope;
 mod serialization;
 mod services;
 pub(crate) mod session;
 mod signature;
 mod stalling;
+mod streams;
 mod suites;
 mod throttle;
 
@@ -102,9 +105,29 @@ pub(crate) async fn serve(
         .route(session::PATH, get(session::open))
         .fallback(any)
         .with_state(port.clone())
+        .layer(from_fn_with_state(port.clone(), streams::first))
         .layer(from_fn_with_state(port, elsewhere::first))
-        .layer(from_fn_with_state(core, no_pages));
-    connections::serve(router, listener, bounds, held, stop).await;
+        .layer(from_fn_with_state(Arc::clone(&core), no_stale))
+        .layer(from_fn_with_state(Arc::clone(&core), no_pages));
+    let taken = |client| core.standstill.connected(&core.clock, client);
+    connections::serve(router, listener, bounds, held, stop, taken).await;
+}
+
+/// A connection from before a standstill is closed after one more answer, so that its client makes another. Whatever may write is
+/// refused on it, with a status that all clients try again after.
+async fn no_stale(State(core): State<Arc<Core>>, request: Request, next: Next) -> Response {
+    let Err(refusal) = core.standstill.check_client(&core.clock, request.extensions().get().copied()) else {
+        return next.run(request).await;
+    };
+    let mut response = if request.method().is_safe() || core.standstill.check(&core.clock).is_err() {
+        // In the first moment all writes are refused anyway, each in its own protocol.
+        next.run(request).await
+    } else {
+        forget(request.into_body()).await;
+        with_id(Failure::from(refusal).into_response(), &request_id(&core))
+    };
+    response.headers_mut().entry(header::CONNECTION).or_insert(HeaderValue::from_static("close"));
+    response
 }
 
 /// Before any route: health and figures are nobody else's either, and a page may open a WebSocket anywhere.
@@ -192,8 +215,11 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
         headers.iter().filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?))).collect();
     let query = uri.query().unwrap_or_default();
     let sent = Sent { path: uri.path(), query, headers: &headers, body: &bytes };
-    let document =
+    let mut document =
         call(port, service, protocol, operation, &sent, &caller).await.map_err(|failure| service.words(failure))?;
+    if service.signing == "ecr" {
+        document = Box::pin(registry::completed(port, (&operation.name, document), &head.headers, &caller)).await?;
+    }
     let answer = protocol.answer(service.model(), &operation.name, document, id);
     let answer = answer.map_err(|error| service.words(Failure::internal(error.to_string())))?;
     Ok(rendered(core, answer, protocol))
@@ -254,7 +280,8 @@ async fn call(
     port.gate.admit_to_fargate(&request, caller, &core.view.now().state)?;
     let answered = match request.is_write() {
         true => core.write(request, caller).await,
-        false => core.read(request, caller, Freshness::default()).await,
+        // A lock is read as it is now, whichever controller is asked.
+        false => core.read(request, caller, Freshness { strong: operation.name == "GetItem", min_index: 0 }).await,
     };
     let mut response = answered?.response;
     health::leave_out_words(&mut response);

@@ -50,7 +50,7 @@ pub(super) struct Service {
 const REPEATED_CHARS_MAX: usize = 128;
 
 /// ECS first: what has no target is counted and answered as if it were for it.
-static SERVICES: [Service; 25] = [
+static SERVICES: [Service; 28] = [
     Service {
         title: "ECS",
         package: "ecs",
@@ -235,6 +235,8 @@ static SERVICES: [Service; 25] = [
         ("ecr", "AmazonEC2ContainerRegistry_V20150921."),
         "InvalidParameterException",
     ),
+    Service::recorded("ElastiCache", "elasticache", &[Protocol::Query], ("elasticache", ""), "InvalidParameterValue"),
+    Service::recorded("Redshift", "redshift", &[Protocol::Query], ("redshift", ""), "InvalidParameterValue"),
     Service::recorded("RDS", "rds", &[Protocol::Query], ("rds", ""), "InvalidParameterValue"),
     Service::recorded(
         "DynamoDB",
@@ -243,6 +245,7 @@ static SERVICES: [Service; 25] = [
         ("dynamodb", "DynamoDB_20120810."),
         "ValidationException",
     ),
+    Service::recorded("S3", "s3", &[Protocol::RestXml], ("s3", ""), "InvalidArgument"),
     Service::recorded("Route 53", "route53", &[Protocol::RestXml], ("route53", ""), "InvalidInput"),
     Service::recorded("EFS", "efs", &[Protocol::RestJson], ("elasticfilesystem", ""), "BadRequest"),
     Service::recorded(

@@ -188,6 +188,12 @@ impl State {
     pub(crate) fn free_address(&self, subnet: Cidr, seed: u128) -> Option<Ipv4Addr> {
         self.index.addresses.free(subnet, seed)
     }
+
+    /// Whether a subnet has an address, and nothing else has it.
+    pub(crate) fn is_free_address(&self, subnet: Cidr, address: Ipv4Addr) -> bool {
+        let at = address.to_bits().checked_sub(subnet.usable().0.to_bits());
+        at.and_then(|at| self.free_address(subnet, at.into())) == Some(address)
+    }
 }
 
 /// The zone with the fewest subnets, the first by name among equals; it has one more then.

@@ -95,6 +95,7 @@ fn told(event: &Event, name: &str) -> Told {
             // `ECS deployment ecs-svc/123 completed.` says no more than the name.
             let reason = Some(&*change.reason).filter(|reason| !reason.starts_with("ECS deployment ecs-svc/"));
             let reason = reason.map(|reason| quoted(reason.strip_prefix(BREAKER).unwrap_or(reason)));
+            let reason = reason.and_then(|reason| reason.split(" to deploymentId ").next());
             of_service(&change.event_name, reason.unwrap_or_default())
         }
         Some(Detail::ScalingDecision(decision)) => of_service(
@@ -121,11 +122,18 @@ fn of_task(task: &TaskStateChange) -> Told {
     }
     if task.desired_status == "STOPPED" && matches!(status, "PENDING" | "ACTIVATING" | "RUNNING") {
         what.push_str(", told to stop");
+        let why = in_short(task.stopped_reason.as_deref().unwrap_or_default(), &task.containers);
+        if !why.is_empty() && why != SCALING {
+            return Told { what, why, of };
+        }
     }
     // Which container it is that goes on, where they don't all stand alike.
     let same = task.containers.iter().all(|one| one.last_status == task.containers[0].last_status);
     let status_of = |one: &Container| format!("{} {}", one.name(), one.last_status());
-    let why = if same || status == "RUNNING" {
+    let why = if same && matches!(status, "PROVISIONING" | "PENDING") {
+        // What is being deployed.
+        name_of(&task.task_definition_arn).to_owned()
+    } else if same || status == "RUNNING" {
         String::new()
     } else {
         task.containers.iter().map(status_of).collect::<Vec<_>>().join(", ")

@@ -14,6 +14,8 @@ const FAILED_CHECKS: &str = "Task failed container health checks";
 const FAILED_TARGET: &str = "Task failed ELB health checks in ";
 /// How Docker's own errors begin.
 const DAEMON: &str = "Error response from daemon: ";
+/// What the reason begins with where an image could not be had.
+const UNPULLED: &str = "CannotPullContainerError: ";
 /// Lines of a container's log that are told; empty ones aren't.
 pub const LOG_LINES: u32 = 10;
 /// Characters of such a line.
@@ -185,6 +187,11 @@ pub fn in_short(reason: &str, containers: &[Container]) -> String {
         if let Some(name) = name {
             return format!("there is no {what} {name}");
         }
+    }
+    // Its image comes first: what Docker says of it is long, and often doesn't name it.
+    let unpulled = containers.iter().find(|one| one.reason().starts_with(UNPULLED) && !one.image().is_empty());
+    if let Some((why, container)) = reason.strip_prefix(UNPULLED).zip(unpulled) {
+        return format!("can't pull {}: {}", container.image(), why.replace(DAEMON, ""));
     }
     let blamed = blamed(reason, containers);
     if let Some(ill) = blamed.filter(|_| reason == FAILED_CHECKS) {

@@ -191,7 +191,12 @@ pub fn deployment_lines(answer: &ExplainServiceResponse) -> Vec<String> {
     if let Some(under) = under.filter(|_| in_progress) {
         let status = spelling::<ServiceDeploymentStatus>(under.status);
         let stage = spelling::<ServiceDeploymentLifecycleStage>(under.lifecycle_stage);
-        line.push_str(&format!(" ({status}{})", if stage.is_empty() { stage } else { format!(", stage {stage}") }));
+        let status = Some(status).filter(|_| under.status() != ServiceDeploymentStatus::InProgress);
+        let more: Vec<String> =
+            status.into_iter().chain((!stage.is_empty()).then(|| format!("stage {stage}"))).collect();
+        if !more.is_empty() {
+            line.push_str(&format!(" ({})", more.join(", ")));
+        }
     }
     let mut lines = vec![line];
     if !in_progress && deployment.rollout_state() != DeploymentRolloutState::Completed {

@@ -35,7 +35,7 @@ pub fn wait_line(wait: &Wait, now: Option<&Timestamp>) -> String {
             format!("{who} failing health checks within the grace period, which ends in {left}.")
         }
         WaitKind::Replacing => match wait.leaver() {
-            Leaver::Outdated => format!("{who} of another revision, until new ones are healthy."),
+            Leaver::Outdated => format!("{who} of an old revision, kept until new ones are healthy."),
             Leaver::Draining => {
                 format!("{who} on instances that take no tasks any more, until others are healthy.")
             }

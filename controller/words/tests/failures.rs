@@ -65,6 +65,8 @@ fn an_image_that_is_not_there_is_named() {
 fn what_docker_said_comes_first_in_a_short_reason() {
     let reason = "CannotPullContainerError: Error response from daemon: manifest unknown";
     assert_eq!(in_short(reason, &[]), "CannotPullContainerError: manifest unknown");
+    let container = serde_json::from_value(json!({"name": "app", "reason": reason, "image": "r/web:4"})).unwrap();
+    assert_eq!(in_short(reason, &[container]), "can't pull r/web:4: manifest unknown");
 }
 
 #[test]

@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::aws::client;
-use crate::is_installed;
 use crate::clean::pids;
+use crate::is_installed;
 use crate::stacks::Up;
 
 /// Waits until so many instances have joined, and so many tasks run on them. Gives the instances.

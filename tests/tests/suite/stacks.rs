@@ -110,7 +110,9 @@ async fn terraform(up: &Up, home: &Path, arguments: &[&str]) -> Result<String> {
 async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Stack) -> Result<()> {
     let home = up.folder.with_file_name(name);
     // Tasks run only in the region of the cluster.
-    copy(&source.join(name), &home, ("eu-west-1", "us-east-1"))?;
+    copy(&source.join(name), &home, ("us-west-2", "us-east-1"))?;
+    copy(&home, &home, ("ap-northeast-1", "us-east-1"))?;
+    copy(&home, &home, ("eu-west-1", "us-east-1"))?;
     let mirror = format!("-plugin-dir={}", provider_mirror().context("no mirror")?.display());
     terraform(&up, &home, &["init", &mirror]).await?;
     terraform(&up, &home, &["apply", "-auto-approve"]).await?;

@@ -6,14 +6,14 @@ use anyhow::{Result, ensure};
 use drydock_proto::ecs;
 use drydock_tests::cluster::{Cluster, Options, READY_MAX};
 use drydock_tests::ecs_client::Ecs;
-use drydock_tests::{aws_port, wait};
+use drydock_tests::{aws_port, http, wait};
 use rustix::process::Signal;
 use serde_json::json;
 
 use crate::web;
 
-/// Longer than a controller may stand still without noticing.
-const STILL: Duration = Duration::from_secs(3);
+/// Longer than a controller may stand still without noticing. For as long again it mistrusts old connections.
+const STILL: Duration = Duration::from_secs(8);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_stood_still_undoes_no_newer_write() -> Result<()> {
@@ -23,6 +23,7 @@ async fn a_leader_that_stood_still_undoes_no_newer_write() -> Result<()> {
     ecs.create_service("web", "web:1", 1).await?;
     let leader = cluster.leader().await?;
     let frozen = cluster.controllers[leader].aws_address.clone();
+    let mut open = http::Connection::dial(&frozen).await?;
     let process = cluster.controllers[leader].process()?;
     process.signal(Signal::STOP)?;
     let since = Instant::now();
@@ -58,6 +59,12 @@ async fn a_leader_that_stood_still_undoes_no_newer_write() -> Result<()> {
     let refused = late.await?.expect_err("it waited while something newer was written");
     assert_eq!(refused.code(), tonic::Code::Unavailable, "{refused}");
     cluster.leader().await?;
+    // Where its machine was paused, the client's system sends a request again when new connections are served already.
+    wait::holds("it takes writes", READY_MAX, async || aws_port::done(&frozen, "CreateCluster", &json!({})).map(drop))
+        .await?;
+    let resent = json!({ "service": "web", "desiredCount": 8 }).to_string();
+    let answer = open.call(&http::aws_request("UpdateService", &resent)).await?;
+    assert_eq!((answer.status, answer.header("connection")), (503, Some("close")));
     // Written through the one that woke: whatever it had read before is done by then.
     ecs.update_service("web", ecs::UpdateServiceRequest::default()).await?;
     assert_eq!(ecs.service("web").await?.desired_count(), 12);

@@ -93,6 +93,6 @@ fn marks(record: &Record) -> Vec<Mark> {
 fn close(marks: &mut [Mark], more: usize) {
     let more = more.saturating_sub(TEXTS_A_MARK);
     if let Some(last) = marks.last_mut().filter(|_| more > 0) {
-        last.text.push_str(&format!("; and {more} more of the script around that time"));
+        last.text.push_str(&format!("; and {more} more around that time"));
     }
 }

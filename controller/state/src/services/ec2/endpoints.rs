@@ -7,8 +7,8 @@ use drydock_proto::ec2::{
     CreateVpcEndpointRequest, CreateVpcEndpointResult, DeleteVpcEndpointsRequest, DeleteVpcEndpointsResult,
     DescribeVpcEndpointsRequest, DescribeVpcEndpointsResult, DnsEntry, DnsOptions, DnsOptionsSpecification,
     DnsRecordIpType, IpAddressType, ModifyVpcEndpointRequest, ModifyVpcEndpointResult, NetworkInterface, ResourceType,
-    SecurityGroupIdentifier, State as EndpointState, UnsuccessfulItem, UnsuccessfulItemError, VpcEndpoint,
-    VpcEndpointType,
+    SecurityGroupIdentifier, State as EndpointState, SubnetConfiguration, UnsuccessfulItem, UnsuccessfulItemError,
+    VpcEndpoint, VpcEndpointType,
 };
 use drydock_proto::json::WireEnum as _;
 
@@ -100,6 +100,7 @@ fn new_interfaces(
     apply: &mut Apply<'_>,
     of: &VpcEndpoint,
     subnets: &[String],
+    addresses: &[SubnetConfiguration],
 ) -> Result<Vec<NetworkInterface>, EcsError> {
     let mut all = Vec::new();
     for id in subnets {
@@ -108,7 +109,15 @@ fn new_interfaces(
             return Err(refused("InvalidSubnetID.NotFound", format!("The subnet ID '{id}' does not exist in the VPC")));
         }
         let bits = apply.ids.bits();
-        let free = range(subnet.cidr_block()).and_then(|range| apply.state.free_address(range, bits));
+        let range = range(subnet.cidr_block());
+        let free = match addresses.iter().find(|one| one.subnet_id() == id).and_then(|one| one.ipv4.as_ref()) {
+            Some(wanted) => {
+                let is_free = |address: &_| range.is_some_and(|range| apply.state.is_free_address(range, *address));
+                let taken = || invalid(format!("The address {wanted} isn't a free one of the subnet '{id}'."));
+                Some(wanted.parse().ok().filter(is_free).ok_or_else(taken)?)
+            }
+            None => range.and_then(|range| apply.state.free_address(range, bits)),
+        };
         let full = || {
             let text = format!("The specified subnet '{id}' does not have enough free addresses");
             refused("InsufficientFreeAddressesInSubnet", text)
@@ -160,7 +169,7 @@ fn check_request(scope: &Scope, request: &CreateVpcEndpointRequest) -> Result<Vp
             "an IpAddressType but ipv4",
             !matches!(request.ip_address_type(), IpAddressType::Unspecified | IpAddressType::Ipv4),
         ),
-        ("SubnetConfiguration", !request.subnet_configurations.is_empty()),
+        ("SubnetConfiguration.Ipv6", request.subnet_configurations.iter().any(|one| one.ipv6.is_some())),
         ("ServiceNetworkArn", !request.service_network_arn().is_empty()),
         ("ResourceConfigurationArn", !request.resource_configuration_arn().is_empty()),
         (
@@ -226,7 +235,7 @@ pub(super) fn create_vpc_endpoint(
         ..VpcEndpoint::default()
     };
     check_tables(apply.state, scope, &made, &request.route_table_ids)?;
-    let interfaces = new_interfaces(apply, &made, &request.subnet_ids)?;
+    let interfaces = new_interfaces(apply, &made, &request.subnet_ids, &request.subnet_configurations)?;
     if !is_gateway {
         made.dns_entries = dns_entries(&made, &scope.region);
     }
@@ -291,7 +300,7 @@ pub(super) fn modify_vpc_endpoint(
     found.groups = groups(apply.state, scope, &wanted)?;
     let new = changed(&[], &found.subnet_ids, &request.add_subnet_ids);
     let new: Vec<String> = new.into_iter().filter(|id| !found.subnet_ids.contains(id)).collect();
-    let more = new_interfaces(apply, &found, &new)?;
+    let more = new_interfaces(apply, &found, &new, &[])?;
     found.subnet_ids = changed(&found.subnet_ids, &request.remove_subnet_ids, &new);
     if found.vpc_endpoint_type() == VpcEndpointType::Interface {
         found.dns_entries = dns_entries(&found, &scope.region);

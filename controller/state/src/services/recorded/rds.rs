@@ -119,7 +119,7 @@ fn texts<'a>(members: &'a Members, name: &str) -> Vec<&'a str> {
 }
 
 /// The subnets of a group with their zones, and its VPC.
-fn with_subnets(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+pub(super) fn with_subnets(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
     let ids = texts(members, "SubnetIds");
     let known = records.state.known_subnets(records.scope);
     let zone = |id: &str| known.iter().find(|one| &*one.id == id).map(|one| one.availability_zone.to_string());
