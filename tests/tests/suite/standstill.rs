@@ -13,7 +13,7 @@ use serde_json::json;
 use crate::web;
 
 /// Longer than a controller may stand still without noticing. For as long again it mistrusts old connections.
-const STILL: Duration = Duration::from_secs(8);
+const STILL: Duration = Duration::from_secs(6);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_stood_still_undoes_no_newer_write() -> Result<()> {
