@@ -11,6 +11,12 @@ inputs:
   images:
     description: New images, one a line, as CONTAINER=IMAGE. They are deployed once the services are healthy.
     default: ""
+  start-images:
+    description: Images that containers have from the start, in place of those in the files, one a line, as CONTAINER=IMAGE.
+    default: ""
+  variables:
+    description: Variables for every container, in place of variables or secrets of that name, one a line, as NAME=VALUE.
+    default: ""
   gets:
     description: Answers that every task must give, one a line, as SERVICE:PORT/PATH=STATUS.
     default: ""
@@ -35,6 +41,8 @@ runs:
         TASK_DEFINITIONS: ${{ inputs.task-definitions }}
         SERVICES: ${{ inputs.services }}
         IMAGES: ${{ inputs.images }}
+        START_IMAGES: ${{ inputs.start-images }}
+        VARIABLES: ${{ inputs.variables }}
         GETS: ${{ inputs.gets }}
         WITHIN: ${{ inputs.within }}
         RUNTIME: ${{ inputs.runtime }}
@@ -50,6 +58,8 @@ runs:
         each --task-definition "$TASK_DEFINITIONS"
         each --service "$SERVICES"
         each --image "$IMAGES"
+        each --start-image "$START_IMAGES"
+        each --env "$VARIABLES"
         each --get "$GETS"
         each --junit "$JUNIT"
         "$PROGRAM" ci "${arguments[@]}"

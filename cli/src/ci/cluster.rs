@@ -23,6 +23,8 @@ use crate::up::{self, Runtime, clean, ready, vpc};
 const CONTROLLERS: u16 = 1;
 /// One a zone, so that services can be placed as on AWS.
 const INSTANCES: u16 = 3;
+/// What each instance offers, whatever the machine has: services are sized for production, and hardly use any of it in a test.
+const ROOM: Capacity = Capacity { cpu: 256 * 1_024, memory_mib: 2_048 * 1_024 };
 /// Containers have so long to end by themselves; then they are removed. Systems that cancel a job don't wait for long.
 const TASKS_END_MAX: Duration = Duration::from_secs(5);
 
@@ -61,7 +63,7 @@ impl Cluster {
             ..Wishes::default()
         };
         let (layout, _) = data.layout(&wishes)?;
-        let capacity = (Capacity::of(None, None, INSTANCES), Capacity::pretended(None, None));
+        let capacity = (ROOM, ROOM);
         let (mut children, notices) =
             Children::new(&data, &layout, docker.is_some(), capacity, AwsFlags::default().checked()?);
         let forwarder = up::forwarder(docker.as_ref(), &layout).await?;
@@ -70,10 +72,16 @@ impl Cluster {
         Ok((Self { folder, data, children, docker, _forwarder: forwarder }, notices))
     }
 
+    /// Whether containers are real.
+    #[must_use]
+    pub fn has_docker(&self) -> bool {
+        self.docker.is_some()
+    }
+
     /// What runs the containers, for people.
     #[must_use]
     pub fn runtime(&self) -> &'static str {
-        if self.docker.is_some() { "Docker" } else { "simulated" }
+        if self.has_docker() { "Docker" } else { "simulated" }
     }
 
     /// Starts it; gives what commands need to speak to it.

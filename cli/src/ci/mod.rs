@@ -1,6 +1,7 @@
 //! `drydock ci`: a deployment tested in one command. A cluster of its own, the user's task definitions and services, perhaps a new
 //! image, and a verdict with its reason; then nothing is left.
 
+pub mod account;
 pub mod cluster;
 pub mod deploy;
 pub mod expected;
@@ -42,6 +43,12 @@ pub struct Arguments {
     /// An image that a container gets once the services are healthy, by a deployment; repeat for more.
     #[arg(long, value_name = "CONTAINER=IMAGE", value_parser = image)]
     image: Vec<(String, String)>,
+    /// An image that a container has from the start, in place of the file's; repeat for more.
+    #[arg(long, value_name = "CONTAINER=IMAGE", value_parser = image)]
+    start_image: Vec<(String, String)>,
+    /// A variable for every container, in place of a variable or secret of that name; repeat for more.
+    #[arg(long, value_name = "NAME=VALUE", value_parser = flags::pair)]
+    env: Vec<(String, String)>,
     /// An answer that every task must give, such as web:8080/health=200; repeat for more.
     #[arg(long, value_name = "SERVICE:PORT/PATH=STATUS", value_parser = expected::expected)]
     get: Vec<Expected>,
@@ -77,12 +84,19 @@ pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
     if arguments.service.is_empty() {
         return Err(Failure::Usage("name what is deployed: --task-definition FILE --service FILE".to_owned()));
     }
-    let plan = plan::read(&arguments.task_definition, &arguments.service, &arguments.image, &arguments.get)?;
+    let plan = plan::read(&arguments)?;
+    for file in arguments.junit.iter().chain(&arguments.summary) {
+        let made = file.parent().map_or(Ok(()), std::fs::create_dir_all);
+        made.map_err(|error| Failure::Usage(format!("can't make the folder of {}: {error}", file.display())))?;
+    }
     plan.notes.iter().for_each(|note| console.line(&format!("note: {note}")));
     let mut interrupted = std::pin::pin!(stop_signal());
     let (mut cluster, mut notices) = Cluster::prepare(arguments.runtime, arguments.healthy_after, &console).await?;
     let mut report = Report::new(start);
     report.runtime = cluster.runtime();
+    if !cluster.has_docker() {
+        console.line("note: no image runs: simulated containers start and answer as their labels say");
+    }
     let ended = {
         let mut work = std::pin::pin!(work(&arguments, &plan, &mut cluster, &mut report, screen, &console));
         loop {

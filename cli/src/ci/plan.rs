@@ -1,25 +1,30 @@
 //! What a run deploys, out of the files that people name: all that can be wrong with them is said before anything starts.
 //! Reads the files; asks nobody.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use drydock_model::requests::services as rules;
 use drydock_model::task_definition::validate_registration;
 use drydock_proto::ecs::{
     ContainerDefinition, CreateServiceRequest, DeploymentCircuitBreaker, DeploymentConfiguration,
-    DeploymentControllerType, DeploymentStrategy, NetworkMode, RegisterTaskDefinitionRequest,
+    DeploymentControllerType, DeploymentStrategy, NetworkMode, RegisterTaskDefinitionRequest, ThresholdConfiguration,
+    ThresholdType,
 };
 use serde::de::DeserializeOwned;
 
 use super::expected::Expected;
+use super::{Arguments, account};
 use crate::commands::service_flags::CreateFlags;
 use crate::failure::Failure;
 use crate::load::request::{SERVICE, TASK_DEFINITION};
-use crate::load::{LoadError, Loaded, Rules, Shape, load};
+use crate::load::{LoadError, Loaded, Rules, Source, load};
 use crate::output::words::name_of;
 
 /// ECS's quota of target groups a service: each answer that is expected has one.
 const ANSWERS_A_SERVICE_MAX: usize = 5;
+/// Seconds between SIGTERM and SIGKILL where a container doesn't say: many programs ignore the first as process 1, and each
+/// task of theirs would hold a deployment up for ECS's 30.
+const STOP_TIMEOUT_S: i32 = 2;
 
 /// All that is deployed.
 #[derive(Debug)]
@@ -66,30 +71,41 @@ impl Planned {
 ///
 /// # Errors
 /// A file can't be read or breaks a rule of ECS; or files, images and answers don't fit together.
-pub fn read(
-    definitions: &[PathBuf],
-    services: &[PathBuf],
-    images: &[(String, String)],
-    answers: &[Expected],
-) -> Result<Plan, Failure> {
+pub fn read(arguments: &Arguments) -> Result<Plan, Failure> {
+    let answers = &arguments.get;
     let mut plan = Plan { definitions: Vec::new(), services: Vec::new(), notes: Vec::new() };
-    for file in definitions {
-        let rules = |request: &_| validate_registration(request).err().map(|error| error.message);
-        let mut request: RegisterTaskDefinitionRequest = checked(file, TASK_DEFINITION, rules, &mut plan.notes)?;
+    let of = |file: &Path, notes: Vec<String>| -> Vec<String> {
+        notes.iter().map(|note| format!("{}: {note}", file.display())).collect()
+    };
+    for file in &arguments.task_definition {
+        let Loaded { request, notes, source } = load(file, TASK_DEFINITION)?;
+        plan.notes.extend(notes);
+        // Before the rules are asked: the file may have a placeholder, which is no name of an image.
+        let mut request = with_images(&request, &arguments.start_image).unwrap_or(request);
+        check(file, &request, &source, |request| validate_registration(request).err().map(|error| error.message))?;
         // As `task-definition register` has it.
         request.given_empty.retain(|list| list != "tags[]");
-        plan.definitions.push(Definition { changed: with_images(&request, images), request });
+        fit_to_one_machine(&mut request);
+        plan.notes.extend(of(file, account::fit_definition(&mut request, &arguments.env)));
+        plan.definitions.push(Definition { changed: with_images(&request, &arguments.image), request });
     }
-    for (container, _) in images {
-        let has = |one: &Definition| one.request.container_definitions.iter().any(|own| own.name() == container);
-        if !plan.definitions.iter().any(has) {
-            return Err(Failure::Usage(format!("--image: no task definition has a container {container}")));
+    for (option, images) in [("--image", &arguments.image), ("--start-image", &arguments.start_image)] {
+        let containers = || plan.definitions.iter().flat_map(|one| &one.request.container_definitions);
+        if let Some((name, _)) = images.iter().find(|(name, _)| !containers().any(|own| own.name() == name)) {
+            let all = containers().map(ContainerDefinition::name).collect::<Vec<_>>().join(", ");
+            return Err(Failure::Usage(format!("{option}: no task definition has a container {name}, only: {all}")));
         }
     }
-    for file in services {
-        let rules = |request: &_| rules::create_service(&completed(request)).err().map(|error| error.message);
-        let request = checked(file, SERVICE, rules, &mut plan.notes)?;
-        let planned = planned(file, completed(&request), &plan.definitions, answers, &mut plan.notes)?;
+    for file in &arguments.service {
+        let Loaded { request, notes, source } = load(file, SERVICE)?;
+        plan.notes.extend(notes);
+        check(file, &request, &source, |request| {
+            rules::create_service(&completed(request).0).err().map(|error| error.message)
+        })?;
+        let (mut request, changes) = completed(&request);
+        add_breaker(&mut request, arguments.service.len() == 1);
+        plan.notes.extend(of(file, changes));
+        let planned = planned(file, request, &plan.definitions, answers)?;
         if plan.services.iter().any(|other| other.name == planned.name) {
             return Err(Failure::Usage(format!(
                 "{}: another file has a service {}, too",
@@ -105,29 +121,31 @@ pub fn read(
     }
 }
 
-/// Reads a request and asks ECS's rules, which the controllers would ask later.
-fn checked<T: DeserializeOwned>(
-    file: &Path,
-    shape: Shape,
-    rules: Rules<T>,
-    notes: &mut Vec<String>,
-) -> Result<T, Failure> {
-    let Loaded { request, notes: left_out, source } = load::<T>(file, shape)?;
-    notes.extend(left_out);
-    match rules(&request) {
-        None => Ok(request),
-        Some(text) => {
-            let placed = source.blame("it breaks a rule of ECS", &text, rules);
-            Err(LoadError::Wrong(placed.unwrap_or_else(|| format!("{}: {text}", file.display()))).into())
-        }
-    }
+/// Asks ECS's rules, which the controllers would ask later.
+fn check<T: DeserializeOwned>(file: &Path, request: &T, source: &Source, rules: Rules<T>) -> Result<(), Failure> {
+    let Some(text) = rules(request) else { return Ok(()) };
+    let placed = source.blame("it breaks a rule of ECS", &text, rules);
+    Err(LoadError::Wrong(placed.unwrap_or_else(|| format!("{}: {text}", file.display()))).into())
 }
 
-/// As `service create` sends it where no flag is given: with a desiredCount.
-fn completed(request: &CreateServiceRequest) -> CreateServiceRequest {
+/// As `service create` sends it where no flag is given, with a desiredCount, and without what isn't here; with what was left out.
+fn completed(request: &CreateServiceRequest) -> (CreateServiceRequest, Vec<String>) {
     let mut whole = request.clone();
     CreateFlags::default().merge(None, &mut whole);
-    whole
+    let changes = account::fit_service(&mut whole);
+    (whole, changes)
+}
+
+/// Fixed ports of the host become free ones: `drydock up` or another job may hold them, and each would limit a service to one task
+/// an instance.
+fn fit_to_one_machine(request: &mut RegisterTaskDefinitionRequest) {
+    let is_bridge = request.network_mode.is_none() || request.network_mode() == NetworkMode::Bridge;
+    for container in &mut request.container_definitions {
+        container.stop_timeout.get_or_insert(STOP_TIMEOUT_S);
+        for mapping in container.port_mappings.iter_mut().filter(|mapping| is_bridge && mapping.host_port() != 0) {
+            mapping.host_port = Some(0);
+        }
+    }
 }
 
 /// The task definition with other images, if it has one of the containers.
@@ -148,10 +166,9 @@ fn with_images(
 
 fn planned(
     file: &Path,
-    mut request: CreateServiceRequest,
+    request: CreateServiceRequest,
     definitions: &[Definition],
     answers: &[Expected],
-    notes: &mut Vec<String>,
 ) -> Result<Planned, Failure> {
     let shown = file.display();
     let wrong = |text: String| Failure::Usage(format!("{shown}: {text}"));
@@ -160,11 +177,6 @@ fn planned(
     let definition = definitions.iter().position(|one| one.request.family() == family);
     let definition = definition
         .ok_or_else(|| wrong(format!("its task definition {family:?} is in no file that --task-definition names")))?;
-    if !request.load_balancers.is_empty() {
-        notes.push(format!("{shown}: left out loadBalancers, whose target groups aren't here; --get asks the tasks"));
-        request.load_balancers.clear();
-    }
-    add_breaker(&mut request);
     let name = request.service_name().to_owned();
     let containers = &definitions[definition].request.container_definitions;
     let mut own = Vec::new();
@@ -188,12 +200,18 @@ fn ports(container: &ContainerDefinition) -> impl Iterator<Item = i32> {
 }
 
 /// A deployment that can't succeed shall end by itself, where the file doesn't say otherwise. There is no need to go back.
-fn add_breaker(request: &mut CreateServiceRequest) {
+/// The first failure tells enough of a service that is alone; tasks of several may fail until the others' run.
+fn add_breaker(request: &mut CreateServiceRequest, is_alone: bool) {
     let by_ecs = request.deployment_controller.is_none_or(|by| by.r#type() == DeploymentControllerType::Ecs);
     let configuration = request.deployment_configuration.get_or_insert_with(DeploymentConfiguration::default);
     let rolls = configuration.strategy.is_none() || configuration.strategy() == DeploymentStrategy::Rolling;
     if by_ecs && rolls && configuration.deployment_circuit_breaker.is_none() {
-        configuration.deployment_circuit_breaker =
-            Some(DeploymentCircuitBreaker { enable: Some(true), rollback: Some(false), ..Default::default() });
+        let first = ThresholdConfiguration { r#type: Some(ThresholdType::Count.into()), value: Some(1) };
+        configuration.deployment_circuit_breaker = Some(DeploymentCircuitBreaker {
+            enable: Some(true),
+            rollback: Some(false),
+            threshold_configuration: is_alone.then_some(first),
+            ..Default::default()
+        });
     }
 }

@@ -34,6 +34,8 @@ fn what_cannot_be_deployed_is_said_before_anything_starts() {
         ([&["--task-definition", "bad.json"], &shop[..]].concat(), "bad.json:1"),
         ([&both[..], &shop].concat(), "another file has a service shop, too"),
         ([&both[..], &["--image", "sidecar=shop:2"]].concat(), "no task definition has a container sidecar"),
+        ([&both[..], &["--start-image", "web=shop:1"]].concat(), "has a container web, only: app"),
+        ([&both[..], &["--junit", "web.json/junit.xml"]].concat(), "can't make the folder of web.json/junit.xml"),
         ([&both[..], &["--image", "shop:2"]].concat(), "write CONTAINER=IMAGE"),
         ([&both[..], &["--get", "web:8080/health"]].concat(), "no file has a service web"),
         ([&both[..], &["--get", "shop:80/health"]].concat(), "shop has no port 80; portMappings of web: 8080"),

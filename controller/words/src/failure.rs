@@ -120,6 +120,9 @@ fn container_line(task: &Task, container: &Container) -> String {
     }
     match ended(container) {
         Some(how) => sentence(&format!("Container {how}{reason}")),
+        None if container.last_status() == "RUNNING" => {
+            sentence(&format!("Container {} is being stopped{reason}", container.name()))
+        }
         None => {
             let image = container.image.as_deref().map(|image| format!("; its image is {image}"));
             let reason = quoted(&reason);

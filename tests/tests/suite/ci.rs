@@ -101,6 +101,49 @@ async fn a_good_deployment_passes() -> Result<()> {
     project.nothing_is_left()
 }
 
+/// Files as they are written for an account on AWS, and for larger machines than this one.
+#[tokio::test(flavor = "multi_thread")]
+async fn what_needs_an_account_is_replaced_or_left_out() -> Result<()> {
+    let _stage = Stage::share(false).await?;
+    let project = Project::new(&json!({}))?;
+    let app = json!({ "name": "app", "image": "<IMAGE>", "secrets": [{ "name": "TOKEN", "valueFrom": "/prod/token" }],
+        "environmentFiles": [{ "type": "s3", "value": "arn:aws:s3:::config/app.env" }] });
+    let definition = json!({ "family": "web", "containerDefinitions": [app], "executionRoleArn": "ecsTaskExecutionRole",
+        "networkMode": "awsvpc", "requiresCompatibilities": ["FARGATE"], "cpu": "16384", "memory": "122880" });
+    let service = json!({ "serviceName": "shop", "taskDefinition": "web", "desiredCount": 2,
+        "networkConfiguration": { "awsvpcConfiguration": { "subnets": ["subnet-1"] } },
+        "capacityProviderStrategy": [{ "capacityProvider": "FARGATE_SPOT", "weight": 1 }],
+        "serviceConnectConfiguration": { "enabled": true, "namespace": "prod" } });
+    std::fs::write(project.file("web.json"), definition.to_string())?;
+    std::fs::write(project.file("service.json"), service.to_string())?;
+    let ran = Run::of(&mut project.ci(&["--start-image", "app=shop:1", "--summary", "reports/new/page.md"]))?;
+    ensure!(ran.code == 0, "{ran:?}");
+    holds(&ran.stdout, &["the secret TOKEN of app", "launchType FARGATE", "left out serviceConnectConfiguration"])?;
+    holds(&project.read("reports/new/page.md")?, &["passed: 1 of 1 checks hold"])
+}
+
+/// More tasks than a run has instances.
+#[tokio::test(flavor = "multi_thread")]
+async fn tasks_with_a_fixed_port_find_room() -> Result<()> {
+    let _stage = Stage::share(false).await?;
+    let project = Project::new(&json!({}))?;
+    std::fs::write(project.file("web.json"), project.read("web.json")?.replace("\"hostPort\":0", "\"hostPort\":80"))?;
+    std::fs::write(project.file("service.json"), r#"{"serviceName":"shop","taskDefinition":"web","desiredCount":4}"#)?;
+    Run::of(&mut project.ci(&[]))?.ok().map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_first_failed_task_ends_the_run_of_one_service() -> Result<()> {
+    let _stage = Stage::share(false).await?;
+    let project = Project::new(&json!({ "drydock.sim/http-status": "404", "drydock.sim/stop-ms": "600000" }))?;
+    let service = json!({ "serviceName": "shop", "taskDefinition": "web", "healthCheckGracePeriodSeconds": 0 });
+    std::fs::write(project.file("service.json"), service.to_string())?;
+    let ran = Run::of(&mut project.ci(&["--get", "shop:8080/health=200"]))?;
+    ensure!(ran.code == FAILED && !ran.stdout.contains("never ran"), "{ran:?}");
+    holds(&ran.stderr, &["circuit breaker: 0 of 1 failures"])?;
+    holds(&ran.stdout, &["FAILED: ECS deployment circuit breaker", "these codes: [404]"])
+}
+
 /// The old image serves, and the new one answers otherwise than it should.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_broken_deployment_fails_with_its_reason() -> Result<()> {
@@ -155,7 +198,9 @@ fn the_action_passes_its_inputs_on() -> Result<()> {
         .env("IMAGES", "")
         .env("GETS", "");
     shell.env("WITHIN", "3m").env("RUNTIME", "auto").env("JUNIT", "");
-    let expected = "ci --within=3m --runtime=auto --task-definition=web.json --service=a b.json --service=$(c).json\n";
+    shell.env("START_IMAGES", "app=shop:1").env("VARIABLES", "A=b c");
+    let expected = "ci --within=3m --runtime=auto --task-definition=web.json --service=a b.json --service=$(c).json \
+                    --start-image=app=shop:1 --env=A=b c\n";
     assert_eq!(Run::of(&mut shell)?.ok()?, expected);
     Ok(())
 }
