@@ -1,6 +1,7 @@
 //! The command line: every noun, verb and option. No behaviour.
 
 use std::any::TypeId;
+use std::path::PathBuf;
 
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Arg, Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
@@ -251,6 +252,11 @@ pub enum Command {
     Completion {
         /// The shell.
         shell: clap_complete::Shell,
+    },
+    /// Writes a manual page for each command.
+    Manual {
+        /// Where to, such as /usr/local/share/man/man1.
+        folder: PathBuf,
     },
     /// Prints the version.
     Version,

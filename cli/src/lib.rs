@@ -13,6 +13,7 @@ pub mod failure;
 pub mod hello;
 mod huge_pages;
 pub mod load;
+mod manual;
 pub mod output;
 pub mod processes;
 pub mod simulate;
@@ -57,6 +58,7 @@ pub fn run(cli: Cli) -> Result<(), Failure> {
             clap_complete::generate(shell, &mut arguments::command(), "drydock", &mut script);
             output::print(&String::from_utf8_lossy(&script))
         }
+        Command::Manual { folder } => manual::write(&folder),
         Command::Version => output::print(&format!("drydock {}\n", env!("CARGO_PKG_VERSION"))),
         Command::Controller { verb: None, flags } => processes::controller(*flags),
         Command::Agent(flags) => processes::agent(*flags, &options),

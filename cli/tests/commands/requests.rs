@@ -517,6 +517,17 @@ fn completions_and_the_version_need_no_cluster() {
     assert_eq!(ran.out, format!("drydock {}\n", env!("CARGO_PKG_VERSION")));
 }
 
+#[test]
+fn every_command_has_a_manual_page() {
+    let folder = tempfile::tempdir().unwrap();
+    let ran = Ran::of(command(&["manual", "man1"]).current_dir(folder.path()).output().unwrap());
+    assert_eq!(ran.code, 0, "{ran:?}");
+    let page = |name: &str| std::fs::read_to_string(folder.path().join("man1").join(name));
+    let scale = page("drydock-service-scale.1").unwrap();
+    assert!(scale.contains(r"\-\-wait") && scale.contains("Any of them takes any request"), "{scale}");
+    assert!(page("drydock.1").is_ok() && page("drydock-serve-hello.1").is_err());
+}
+
 /// The definition of every command is consistent (clap finds clashes only when it builds them).
 #[test]
 fn the_command_line_holds_together() {
