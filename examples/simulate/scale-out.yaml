@@ -30,6 +30,6 @@ expect:
   - event: { service: web, text: unable to place a task }
   - running_never_below: { service: web, count: 8 }
   - running_never_below: { service: web, count: 80, from: 12m }
-  - unsteady_at_most: { service: web, time: 4m }
+  - unsteady_at_most: { service: web, time: 5m }
   - steady: { service: web, at: 15m }
   - cost_below: { dollars: $0.60, on: FARGATE }

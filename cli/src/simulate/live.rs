@@ -163,7 +163,8 @@ fn groups<'a>(
         };
         let zone = attribute("ecs.availability-zone").unwrap_or_default();
         // Those that begin so are the agent's own, and every pretended agent has them.
-        let own = instance.attributes.iter().filter(|attribute| !attribute.name().starts_with("ecs."));
+        let is_agents = |name: &str| name.starts_with("ecs.") || name.starts_with("com.amazonaws.ecs.capability.");
+        let own = instance.attributes.iter().filter(|attribute| !is_agents(attribute.name()));
         let own: BTreeMap<String, String> =
             own.map(|attribute| (attribute.name().to_owned(), attribute.value().to_owned())).collect();
         let key = (zone, attribute("ecs.instance-type"), resource(instance, "CPU"), resource(instance, "MEMORY"), own);

@@ -1,8 +1,6 @@
 //! Reads what a live cluster remembers of its tasks: their times, their definitions, and the events that are kept of them. Changes
 //! nothing.
 
-use std::time::Duration;
-
 use drydock_proto::control::WatchEventsRequest;
 use drydock_proto::control::event::Detail;
 use drydock_proto::ecs::{DesiredStatus, ListTasksRequest, Task};

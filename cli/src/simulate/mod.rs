@@ -118,16 +118,23 @@ pub(crate) async fn before_deployment(
 ) -> Result<(), Failure> {
     let deployments = vec![(format!("the deployment to {service}"), service.to_owned(), next)];
     let draft = Draft::read(scenario.as_deref(), None)?;
-    let mut draft = draft.on_cluster(context, &Actions::default(), deployments).await.map_err(refused)?;
+    let draft = draft.on_cluster(context, &Actions::default(), deployments).await.map_err(refused)?;
+    // Meanwhile this thread must go on answering the controller, or the connection is gone when the deployment needs it.
+    let screen = context.screen;
+    let decided = tokio::task::spawn_blocking(move || decide(draft, &screen)).await;
+    decided.map_err(|error| Failure::Other(format!("the rehearsal broke off: {error}")))?
+}
+
+fn decide(mut draft: Draft, screen: &Screen) -> Result<(), Failure> {
     let is_quick = estimate(&draft.scenario, &draft.materials).time == Span(0);
     let (seed, seeds) = (draft.scenario.seed.unwrap_or(1), if is_quick { SEEDS_BEFORE_DEPLOYMENT } else { 1 });
-    let played = play(&mut draft, seed, seeds, &context.screen)?;
-    context.screen.note(&fit::short_ids(&text::in_short(&played.record, &played.story, played.futures.as_ref())));
+    let played = play(&mut draft, seed, seeds, screen)?;
+    screen.note(&fit::short_ids(&text::in_short(&played.record, &played.story, played.futures.as_ref())));
     if !played.record.refused.is_empty() {
         return Err(draft.wrong(&played.record.refused));
     }
     match played.broken() {
-        Some(broken) if !is_wanted(&context.screen) => {
+        Some(broken) if !is_wanted(screen) => {
             Err(Failure::Partly(format!("{broken} in the rehearsal: nothing is deployed")))
         }
         _ => Ok(()),
