@@ -14,7 +14,7 @@ const DEFINITION: &str = "arn:aws:ecs:us-east-1:000000000000:task-definition/web
 const INSTANCE: &str = "arn:aws:ecs:us-east-1:000000000000:container-instance/default/ab12";
 
 fn definition(tag: &str) -> Value {
-    let check = json!({ "command": ["CMD", "true"], "interval": 10, "timeout": 5, "retries": 3 });
+    let check = json!({ "command": ["CMD", "true"], "interval": 10, "timeout": 5, "retries": 2 });
     let container = json!({ "name": "web", "image": format!("r.example/web:{tag}"), "cpu": 0, "essential": true,
         "memory": 128, "healthCheck": check });
     json!({ "family": "web", "containerDefinitions": [container] })
@@ -89,15 +89,16 @@ impl Cluster {
         Self { server, folder, tasks, docker }
     }
 
-    /// Each task that is HEALTHY has had two events that say the same, twenty seconds apart.
+    /// Each task that is HEALTHY has had two events that say the same, twenty seconds apart and a little:
+    /// its last try has passed, late as checks are.
     fn run(&self, line: &str) -> Ran {
         use drydock_proto::control::watch_events_response::Item;
         use drydock_proto::control::{Event, TaskStateChange, WatchEventsResponse, event::Detail};
         let mut items = Vec::new();
         for task in self.tasks.iter().filter(|task| task["healthStatus"] == "HEALTHY") {
-            for later in [0, 20] {
+            for later in [at(0), at(20).replace('Z', ".300Z")] {
                 let seen = json!({ "taskArn": task["taskArn"], "lastStatus": "RUNNING", "desiredStatus": "RUNNING",
-                    "startedAt": at(0), "updatedAt": at(later) });
+                    "startedAt": at(0), "updatedAt": later });
                 let seen: TaskStateChange = serde_json::from_value(seen).unwrap();
                 items.push(Item::Event(Event { detail: Some(Detail::Task(seen)), ..Default::default() }));
             }

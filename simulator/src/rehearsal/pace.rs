@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_engine::simulated::knobs::LABEL_PREFIX;
 use drydock_engine::{is_essential, repository, stop_timeout_ms};
-use drydock_model::task_definition::{HEALTH_INTERVAL, has_health_check, validate_registration};
+use drydock_model::task_definition::{HEALTH_INTERVAL, HEALTH_RETRIES, has_health_check, validate_registration};
 use drydock_proto::ecs::{ContainerCondition, ContainerDefinition, RegisterTaskDefinitionRequest as Definition};
 use drydock_state::row::{FAST_DIVISOR, Settings};
 
@@ -158,6 +158,14 @@ pub(super) fn interval(container: &ContainerDefinition) -> Option<u64> {
     Some(ms(check.interval.unwrap_or(HEALTH_INTERVAL)))
 }
 
+/// Checks run a little late. Where the last try that a container has was the one that passed, a later time would make it UNHEALTHY.
+fn in_time(container: &ContainerDefinition, healthy: u64) -> u64 {
+    let Some((check, every)) = container.health_check.as_ref().zip(interval(container)) else { return healthy };
+    let retries = u64::try_from(check.retries.unwrap_or(HEALTH_RETRIES)).unwrap_or_default();
+    let last = every.max(ms(check.start_period())) + every * retries.saturating_sub(1);
+    if healthy < last + every { healthy.min(last) } else { healthy }
+}
+
 fn ms(seconds: i32) -> u64 {
     u64::try_from(seconds).unwrap_or_default() * 1_000
 }
@@ -255,7 +263,9 @@ impl<'a> Lesson<'a> {
         let (own, target) = (interval(self.play.main), self.play.target_interval);
         let Some(longest) = own.max(target) else { return };
         let unknown = "when it is healthy (at its first check is assumed)";
-        let same_check = |life: &Life<'_>| life.healthy(false).filter(|_| interval(life.main) == own);
+        let same_check = |life: &Life<'_>| {
+            life.healthy(false).filter(|_| interval(life.main) == own).map(|time| in_time(life.main, time))
+        };
         if let Some(time) = target.is_none().then(|| self.stage(same_check)).flatten() {
             self.main.healthy_after = self.tell(Some(time), "is healthy after", unknown);
             return;
