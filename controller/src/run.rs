@@ -376,12 +376,8 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     });
     let forwarded = Forwarded::default();
     forwarded.begin(Arc::clone(&core));
-    let announcement = AddControllerRequest {
-        id: credentials.id,
-        name: config.name.clone(),
-        api_address: addresses.api,
-        peer_address: addresses.peer,
-    };
+    let Addresses { api: api_address, peer: peer_address, .. } = addresses;
+    let announcement = AddControllerRequest { id: core.me, name: config.name.clone(), api_address, peer_address };
     let doors = joining::doors(config, !directory.now().by_id.is_empty());
     let peer_service = PeerService { links, directory, handle, forwarded, stop: CancellationToken::new() };
     Ok(Running { core, node, peer_service, founds, announcement: (doors, announcement), vigil, fatal })
