@@ -364,6 +364,7 @@ LoadAnswer Kind=s@header:x-kind Owner=Owner@payload:TheOwner";
         Ok(serde_json::from_slice(&read).unwrap())
     }
 
+    #[allow(clippy::needless_pass_by_value, reason = "documents are written where they are answered")]
     fn answer(protocol: Protocol, operation: &str, document: Value) -> (Answer, String) {
         let model = Model::read(TABLE).unwrap();
         let answer = protocol.answer(&model, operation, document.to_string().into_bytes(), "id").unwrap();

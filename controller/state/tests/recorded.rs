@@ -82,10 +82,12 @@ fn every_template_is_json() {
     }
 }
 
+#[allow(clippy::needless_pass_by_value, reason = "requests are written where they are made")]
 pub(crate) fn done(world: &mut World, operation: &str, request: Value) -> Value {
     ask(world, operation, &request).unwrap_or_else(|refused| panic!("{operation} {request}: {refused}"))
 }
 
+#[allow(clippy::needless_pass_by_value, reason = "likewise")]
 pub(crate) fn refused(world: &mut World, operation: &str, request: Value, exception: &str) {
     let refused = ask(world, operation, &request).unwrap_err();
     assert!(refused.starts_with(&format!("{exception}: ")), "{operation} {request}: {refused}");

@@ -14,6 +14,7 @@ use drydock_tests::wait;
 use rustix::process::{Signal, kill_process};
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use tokio::runtime::Handle;
 
 use crate::aws::{client, has_terraform, provider_mirror};
 use crate::clean::{pids, up};
@@ -99,12 +100,11 @@ fn copy(from: &Path, to: &Path, (old, new): (&str, &str)) -> Result<()> {
     Ok(())
 }
 
-async fn terraform(up: &Up, home: &Path, arguments: &[&str]) -> Result<String> {
+fn terraform(up: &Up, home: &Path, arguments: &[&str]) -> Result<String> {
     let mut command = client("terraform", home);
     command.env("AWS_ENDPOINT_URL", format!("http://{}", up.aws)).env("CHECKPOINT_DISABLE", "1");
     command.env_remove("TF_CLI_CONFIG_FILE").env("TF_CLI_ARGS", "-no-color").args(arguments);
-    let ran = tokio::task::spawn_blocking(move || Run::of(&mut command)?.ok()).await?;
-    ran.with_context(|| format!("terraform {arguments:?}"))
+    Run::of(&mut command)?.ok().with_context(|| format!("terraform {arguments:?}"))
 }
 
 async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Stack) -> Result<()> {
@@ -114,9 +114,9 @@ async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Stack) -> Res
     copy(&home, &home, ("ap-northeast-1", "us-east-1"))?;
     copy(&home, &home, ("eu-west-1", "us-east-1"))?;
     let mirror = format!("-plugin-dir={}", provider_mirror().context("no mirror")?.display());
-    terraform(&up, &home, &["init", &mirror]).await?;
-    terraform(&up, &home, &["apply", "-auto-approve"]).await?;
-    terraform(&up, &home, &["plan", "-detailed-exitcode"]).await?;
+    terraform(&up, &home, &["init", &mirror])?;
+    terraform(&up, &home, &["apply", "-auto-approve"])?;
+    terraform(&up, &home, &["plan", "-detailed-exitcode"])?;
     let state: Value = serde_json::from_slice(&std::fs::read(home.join("terraform.tfstate"))?)?;
     for (old, new, status) in asks {
         let url = state["outputs"]["url"]["value"].as_str().context("no url")?.replacen(old, new, 1);
@@ -133,7 +133,7 @@ async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Stack) -> Res
     let cluster = cluster.and_then(|one| one["instances"][0]["attributes"]["name"].as_str()).context("no cluster")?;
     if !image.is_empty() {
         copy(&home, &home, (image, &format!("{image}-next")))?;
-        terraform(&up, &home, &["apply", "-auto-approve"]).await?;
+        terraform(&up, &home, &["apply", "-auto-approve"])?;
         wait::holds("the next image runs", WAIT, async || {
             let images = up.images(cluster)?;
             ensure!(images.iter().all(|(image, runs)| image.contains("-next") && *runs), "{images:?}");
@@ -141,7 +141,7 @@ async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Stack) -> Res
         })
         .await?;
     }
-    terraform(&up, &home, &["destroy", "-auto-approve"]).await.map(drop)
+    terraform(&up, &home, &["destroy", "-auto-approve"]).map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -156,7 +156,10 @@ async fn every_stack_comes_and_goes() -> Result<()> {
     let (up, running) =
         Up::start(folder.path(), &["--runtime", &runtime, "--instance-cpu", "16384", "--instance-memory", "32768"])
             .await?;
-    let begun = STACKS.map(|stack| (stack.0, tokio::spawn(come_and_go(up.clone(), source.clone(), stack))));
+    let begun = STACKS.map(|stack| {
+        let (up, source) = (up.clone(), source.clone());
+        (stack.0, tokio::task::spawn_blocking(move || Handle::current().block_on(come_and_go(up, source, stack))))
+    });
     wait::holds("a stack has made its cluster", WAIT, async || {
         ensure!(done(&up.aws, "ListClusters", &json!({}))?["clusterArns"][1].is_string(), "none has");
         Ok(())

@@ -122,14 +122,14 @@ impl Writing<'_, '_> {
             (Does::Merge, Some(known)) => self.change(kind, name, known, given),
             (_, Some(known)) => {
                 let members = self.kept(kind, fresh, &known.members);
-                self.put(kind, name, Record { members, tags: known.tags })
+                self.put(kind, name, &Record { members, tags: known.tags })
             }
             (Does::Replace, None) => Err(records.missing(kind, &name, &fresh)),
             (_, None) => {
                 if let Some(missing) = kind.needs.iter().find(|member| !fresh.contains_key(**member)) {
                     return Err(records.invalid(format!("A new {} needs {missing}.", kind.name)));
                 }
-                self.put(kind, name, Record { members: fresh, tags })
+                self.put(kind, name, &Record { members: fresh, tags })
             }
         }
     }
@@ -204,22 +204,22 @@ impl Writing<'_, '_> {
         join(&mut whole, members);
         join(&mut whole, changed);
         let members = self.completed(kind, whole)?;
-        self.put(kind, name, Record { members, tags: known.tags })
+        self.put(kind, name, &Record { members, tags: known.tags })
     }
 
-    fn put(&mut self, kind: &Kind, name: String, record: Record) -> Result<Members, EcsError> {
+    fn put(&mut self, kind: &Kind, name: String, record: &Record) -> Result<Members, EcsError> {
         let owner = kind.of.map(|name| self.records.kind(name));
         if let Some(owner) = owner.filter(|owner| owner.is_named(&record.members)) {
             self.records.named(owner, &record.members)?;
         }
-        let (row, limit) = (self.records.bounded(kind, &record)?, ExceptionName::Own(self.records.service.limit));
+        let (row, limit) = (self.records.bounded(kind, record)?, ExceptionName::Own(self.records.service.limit));
         let is_new = self.records.get(&name).is_none();
         if is_new && self.records.count(kind) + self.changes.len() >= RESOURCES_MAX {
             let text = format!("A region can have at most {RESOURCES_MAX} of this kind here: {}.", kind.name);
             return Err(EcsError::new(limit, text));
         }
         self.changes.push(Change::Put(name, row));
-        Ok(self.records.shown(kind, &record))
+        Ok(self.records.shown(kind, record))
     }
 
     /// Removes one with what belongs to it, unless that holds it.
@@ -248,7 +248,7 @@ impl Writing<'_, '_> {
         // Some operations do both.
         let gone = given.get(self.records.service.tagging.keys).and_then(Value::as_array);
         gone.into_iter().flatten().filter_map(Value::as_str).for_each(|key| drop(record.tags.remove(key)));
-        self.put(kind, name, record)
+        self.put(kind, name, &record)
     }
 
     /// Takes the tags out of a request.

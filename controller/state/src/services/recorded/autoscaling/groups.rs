@@ -260,7 +260,7 @@ pub(super) fn describe_warm_pool(records: &Records<'_>, given: &Members) -> Answ
     Ok(warm_pool(records, &Group::named(records, given)?).into_iter().collect())
 }
 
-fn activity(group: &Group, at: Millis, description: &str, status: &str, message: Option<String>) -> Value {
+fn activity(group: &Group, at: Millis, description: &str, status: &str, message: Option<&str>) -> Value {
     let bits = description.bytes().fold(u128::from(at), |bits, byte| ids::hash(bits, byte.into()));
     let is_over = matches!(status, "Successful" | "Failed");
     without_nulls(json!({
@@ -280,7 +280,7 @@ fn activities(records: &Records<'_>, group: &Group) -> Vec<Value> {
     };
     let short = why
         .filter(|_| missing > 0)
-        .map(|why| activity(group, records.now, "Launching a new EC2 instance.", "Failed", Some(why)));
+        .map(|why| activity(group, records.now, "Launching a new EC2 instance.", "Failed", Some(&why)));
     let of_machine = |machine: &Machine| {
         let launching = format!("Launching a new EC2 instance: {}", machine.id);
         match machine.phase {
@@ -293,7 +293,7 @@ fn activities(records: &Records<'_>, group: &Group) -> Vec<Value> {
                     "Nobody has started it. Only `drydock up --region {}` starts the machines of this region.",
                     records.scope.region
                 );
-                activity(group, machine.since, &launching, "Failed", Some(why))
+                activity(group, machine.since, &launching, "Failed", Some(&why))
             }
             Phase::Draining => activity(
                 group,

@@ -1,10 +1,11 @@
-//! AWS's machine images that stacks look up, and the public parameters that name them. Nothing boots from one: an image only says
+//! AWS's machine images that stacks look up, the public parameters that name them, and instance types. Nothing boots from one: an image only says
 //! whether a machine has ECS's agent.
 
 use drydock_model::arn::Scope;
 use serde_json::{Value, json};
 use siphasher::sip::SipHasher13;
 
+use super::super::autoscaling::launch::size;
 use super::super::declaration::Answered;
 use super::super::records::Records;
 use super::super::template::{Members, texts};
@@ -107,4 +108,21 @@ pub(super) fn describe_images(records: &Records<'_>, given: &Members) -> Answere
     let is_asked = owners.is_empty() || owners.iter().any(|owner| ["amazon", AMAZON].contains(owner));
     let all = IMAGES.iter().filter(|_| is_asked).map(|(name, _)| image(records.scope, name));
     describe(records, all.collect(), &LISTING, given)
+}
+
+/// What follows from their names, which a request must give: there is no list of them.
+pub(super) fn describe_instance_types(records: &Records<'_>, given: &Members) -> Answered {
+    super::no_trial(given)?;
+    let asked = texts(given.get("InstanceTypes"));
+    if asked.is_empty() || given.contains_key("Filters") {
+        return Err(records.invalid("Drydock describes instance types only by their names, without filters."));
+    }
+    let described = |name: &str| {
+        let (vcpus, memory_mib) = size(name);
+        json!({
+            "InstanceType": name, "BurstablePerformanceSupported": name.starts_with('t') && !name.starts_with("trn"),
+            "VCpuInfo": { "DefaultVCpus": vcpus }, "MemoryInfo": { "SizeInMiB": memory_mib },
+        })
+    };
+    Ok(super::answer("InstanceTypes", asked.into_iter().map(described).collect::<Value>()))
 }

@@ -45,6 +45,7 @@ pub(super) const SERVICE: Service = Service {
         Operation::new("DescribeLaunchTemplates", Does::Answer(launch_templates::describe_templates), "", ""),
         Operation::new("CreateLaunchTemplateVersion", Does::Decide(launch_templates::create_version), "", ""),
         Operation::new("DescribeLaunchTemplateVersions", Does::Answer(launch_templates::describe_versions), "", ""),
+        Operation::new("DescribeInstanceTypes", Does::Answer(images::describe_instance_types), "", ""),
         Operation::new("DescribeImages", Does::Answer(images::describe_images), "", ""),
         Operation::new("DescribeVpcEndpointServices", Does::Answer(things::describe_endpoint_services), "", ""),
         Operation::new("ImportKeyPair", Does::Decide(things::import_key_pair), things::KEY_PAIR.name, ""),
