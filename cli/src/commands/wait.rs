@@ -136,16 +136,7 @@ async fn ended(context: &Context, service: &Service, wait: Wait) -> Result<Servi
         let Some(now) = found.into_iter().next() else {
             return Err(Failure::Wait(format!("service {name} is gone")));
         };
-        // Of many tasks the counts below tell.
-        let is_few = now.desired_count() <= TASKS_NAMED_MAX;
-        let news: Vec<String> = now
-            .events
-            .iter()
-            .rev()
-            .filter(|event| event.id.clone().is_some_and(|id| seen.insert(id)))
-            .filter(|event| live.room().is_none() || is_few || !is_routine(event.message()))
-            .map(|event| if live.room().is_some() { event_for_people(event) } else { event_line(event) })
-            .collect();
+        let news = news(&now, &mut seen, live.room().is_some());
         let stage = stage(&now, &wanted);
         let waits = match &stage {
             Stage::Going(what) => what.clone(),
@@ -204,6 +195,14 @@ async fn ended(context: &Context, service: &Service, wait: Wait) -> Result<Servi
             Stage::Going(_) => tokio::time::sleep(POLL).await,
         }
     }
+}
+
+/// The events of a service that weren't seen yet, the oldest first. On a terminal, of many tasks the counts tell.
+fn news(service: &Service, seen: &mut BTreeSet<String>, is_terminal: bool) -> Vec<String> {
+    let is_few = service.desired_count() <= TASKS_NAMED_MAX;
+    let new = service.events.iter().rev().filter(|event| event.id.clone().is_some_and(|id| seen.insert(id)));
+    let told = new.filter(|event| !is_terminal || is_few || !is_routine(event.message()));
+    told.map(|event| if is_terminal { event_for_people(event) } else { event_line(event) }).collect()
 }
 
 /// What became of a deployment that didn't stay.
