@@ -152,7 +152,7 @@ fn change_records(records: &Records<'_>, given: &Members) -> Result<Decided, Ecs
         set.insert("HostedZoneId".to_owned(), json!(zone_id));
         let key = records.name(kind, &set)?;
         let is_there = match decided.get(&key) {
-            Some(change) => change.is_some(),
+            Some(change) => Option::is_some(change),
             None => records.get(&key).is_some(),
         };
         let action = change.get("Action").and_then(Value::as_str).unwrap_or_default();
