@@ -176,12 +176,7 @@ pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
     let console = Console::new(&screen);
     notes.iter().for_each(|note| console.line(note));
     let docker = runtime(arguments.runtime, &console).await?;
-    if let Some(docker) = docker.as_ref().filter(|_| layout.listen.is_loopback())
-        && forwards::is_on_bridge(docker).await
-    {
-        console.line("note: nobody outside this container reaches its 127.0.0.1: for that, give `docker run`");
-        console.line("  --network host, or give `up` --listen 0.0.0.0 and a new data folder");
-    }
+    note_container(docker.as_ref(), &layout, &console).await;
     let capacity = Capacity::of(arguments.instance_cpu, arguments.instance_memory, layout.instances);
     let fleet = Capacity::pretended(arguments.instance_cpu, arguments.instance_memory);
     let (mut children, mut notices) = Children::new(&data, &layout, docker.is_some(), (capacity, fleet), aws);
@@ -227,6 +222,16 @@ pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
         false => console.line("not waiting any longer"),
     }
     ended
+}
+
+/// Says where it runs in a container whose loopback addresses nobody else reaches.
+async fn note_container(docker: Option<&Docker>, layout: &Layout, console: &Console) {
+    if let Some(docker) = docker.filter(|_| layout.listen.is_loopback())
+        && forwards::is_on_bridge(docker).await
+    {
+        console.line("note: nobody outside this container reaches its 127.0.0.1: for that, give `docker run`");
+        console.line("  --network host, or give `up` --listen 0.0.0.0 and a new data folder");
+    }
 }
 
 /// Stops all children; whether they have ended, and nobody lost his patience.

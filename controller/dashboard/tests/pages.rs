@@ -107,7 +107,17 @@ fn the_first_sentence_says_what_is_wrong_and_why() {
             Page::of(&Address::default(), &View::Now(Box::new(now)), &Beside { is_leaderless, ..Beside::default() });
         format!("{}\n", inside(&page.changing, "verdict"))
     };
-    expect![[r#""#]].assert_eq(&cases.map(verdict).concat());
+    expect![[r#"
+        All is well: 1 service, 3 tasks running on 2 machines.
+        All is well: 1 service, 3 tasks running on 2 machines; web is deploying.
+        web lost a task: app exited with 3: app.
+        web was rolled back: app exited with 3: app.
+        web failed to deploy: app exited with 3: app.
+        web can't start its tasks: db is UNHEALTHY.
+        web isn't well: 2 tasks on 1 instance whose agent isn't connected; given up in 30 s.
+        web has no place for 1 task: 2 of 2 instances ruled out by ATTRIBUTE (an attribute is missing).
+        No controller leads: tasks keep running, but nothing can change, and this page may be out of date; one more thing is wrong.
+    "#]].assert_eq(&cases.map(verdict).concat());
 }
 
 #[test]

@@ -174,7 +174,6 @@ fn what_create_service_cannot_do_yet() {
         (r#"{"launchType": "EXTERNAL"}"#, "launchType other than EC2 or FARGATE"),
         // rule: 2.6/action-error-health-unknown
         (r#"{"loadBalancers": [{"loadBalancerName": "x"}]}"#, "loadBalancers: loadBalancerName"),
-        // rule: 2.3/deploys-service-connect, 2.3/service-connect-refused, 2.7/services-a-namespace
         // rule: 2.3/deploys-volumes, 2.1/volume-ebs-launch
         (r#"{"volumeConfigurations": [{"name": "v"}]}"#, "volumeConfigurations"),
         (r#"{"vpcLatticeConfigurations": [{"portName": "p"}]}"#, "vpcLatticeConfigurations"),

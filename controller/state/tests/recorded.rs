@@ -75,7 +75,8 @@ fn a_repository_is_remembered_with_its_policies() {
 #[test]
 fn every_template_is_json() {
     for service in declared() {
-        for template in service.templates {
+        // Operations that answer by themselves have none.
+        for template in service.templates.into_iter().filter(|template| !template.is_empty()) {
             let read = serde_json::from_str::<Value>(template);
             assert!(read.is_ok(), "{}: {template}: {read:?}", service.name);
         }

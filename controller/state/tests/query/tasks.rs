@@ -226,6 +226,7 @@ fn what_an_agent_is_told() {
             gpus: {},
             blocks_on_logs: false,
             targets: [],
+            access_point_roots: {},
         }"#]]
     .assert_eq(&text);
     let digest = agent::manifest_digest(&world.state, instance);
