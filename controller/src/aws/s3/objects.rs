@@ -105,7 +105,7 @@ pub(super) async fn give(call: &Call<'_>) -> Result<Response, Failure> {
     }
     match &range {
         Some(range) => object["ContentRange"] = json!(content_range(range, size)),
-        None if call.members["ChecksumMode"] == "ENABLED" => {
+        None if is_wanted && call.members["ChecksumMode"] == "ENABLED" => {
             for (name, sum) in object["Checksum"].as_object().cloned().unwrap_or_default() {
                 object[name] = sum;
             }
