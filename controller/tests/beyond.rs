@@ -189,7 +189,7 @@ async fn without_another_cloud_its_services_are_refused_by_name() {
     for (first, headers, content, code, service) in [
         ("PUT /a", &[signed("s3express")][..], "application/xml", "<Error><Code>NotImplemented</Code>", "s3express"),
         ("GET /2020-05-31/function", &[signed("cloudfront")], "text/xml", "<Code>InvalidAction</Code>", "cloudfront"),
-        ("POST /", &[signed("autoscaling"), form.to_owned()], "text/xml", "<Code>InvalidAction</Code>", "autoscaling"),
+        ("POST /", &[signed("ses"), form.to_owned()], "text/xml", "<Code>InvalidAction</Code>", "ses"),
         ("GET /2015-03-31/functions", &[signed("lambda")], "application/json", "{\"message\":", "lambda"),
         (
             "POST /",

@@ -78,7 +78,15 @@ def tasks(call, instance):
     call("StartTask", taskDefinition="net", containerInstances=[instance], networkConfiguration=NETWORK)
 
 
-def services(call):
+def registries(cloud_map):
+    """A service of Cloud Map, as services of ECS name it."""
+    made = cloud_map.create_http_namespace(Name="full")["OperationId"]
+    namespace = cloud_map.get_operation(OperationId=made)["Operation"]["Targets"]["NAMESPACE"]
+    arn = cloud_map.create_service(Name="full", NamespaceId=namespace)["Service"]["Arn"]
+    return [{"registryArn": arn, "port": 80, "containerName": "app", "containerPort": 80}]
+
+
+def services(call, named):
     alarms = {"alarmNames": ["down"], "enable": False, "rollback": False}
     connect = {"enabled": False, "namespace": "n", "accessLogConfiguration": {"format": "TEXT", "includeQueryParameters": "DISABLED"},
                "logConfiguration": {"logDriver": "json-file"}, "services": [{
@@ -89,7 +97,7 @@ def services(call):
                            "kmsKey": "k", "roleArn": ROLE + "tls"}}]}
     call("CreateService", cluster="default", serviceName="full", taskDefinition="web:2", desiredCount=0, clientToken="full",
          availabilityZoneRebalancing="ENABLED", enableExecuteCommand=False, healthCheckGracePeriodSeconds=0, schedulingStrategy="REPLICA",
-         serviceConnectConfiguration=connect, deploymentConfiguration={"alarms": alarms})
+         serviceConnectConfiguration=connect, serviceRegistries=named, deploymentConfiguration={"alarms": alarms})
     call("DescribeServices", cluster="default", services=["full"], include=["TAGS"])
     made = call("ListServiceDeployments", cluster="default", service="full")["serviceDeployments"][0]
     call("DescribeServiceDeployments", serviceDeploymentArns=[made["serviceDeploymentArn"]])
@@ -97,7 +105,7 @@ def services(call):
     call("UpdateService", cluster="default", service="full", availabilityZoneRebalancing="DISABLED", enableExecuteCommand=False,
          enableECSManagedTags=True, propagateTags="SERVICE", placementConstraints=[], placementStrategy=[],
          serviceConnectConfiguration=connect, deploymentConfiguration={"alarms": alarms, "maximumPercent": 150},
-         deploymentController={"type": "ECS"})
+         deploymentController={"type": "ECS"}, serviceRegistries=named)
     call("UpdateService", cluster="default", service="far", networkConfiguration=NETWORK, platformVersion="1.4.0", forceNewDeployment=True,
          capacityProviderStrategy=[{"capacityProvider": "FARGATE", "weight": 1}])
     made = call("CreateTaskSet", cluster="default", service="outside", taskDefinition="job", networkConfiguration=NETWORK, platformVersion="1.4.0",
@@ -150,5 +158,5 @@ def run(recorder, instance, group):
     capacity_providers(call, group)
     task_definitions(call)
     tasks(call, instance)
-    services(call)
+    services(call, registries(recorder.client("servicediscovery")))
     lists(call, instance)

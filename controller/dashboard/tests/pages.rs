@@ -47,10 +47,12 @@ fn what_users_name_is_text_on_every_page() {
         let address = Address { service: text.to_owned(), ..Address::of(Screen::Service) };
         Page::refused(&address, &Refusal { status: 400, why: text.to_owned() }, true)
     };
-    let pages = |text| Screen::ALL.map(|screen| page(screen, text)).into_iter().chain([refused(text)]);
+    let pages = |text: &str| Screen::ALL.map(|screen| page(screen, text)).into_iter().chain([refused(text)]);
     for text in HOSTILE {
         let escaped = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;");
-        for (hostile, plain) in pages(text).zip(pages("web")) {
+        // What parts an ARN changes which things are the same, and so what a page suggests.
+        let plain: String = text.chars().map(|letter| if "/:".contains(letter) { letter } else { 'w' }).collect();
+        for (hostile, plain) in pages(text).zip(pages(&plain)) {
             let html = hostile.document(true);
             assert_eq!(skeleton(&html), skeleton(&plain.document(true)), "{text}");
             assert!(html.contains(&escaped), "{text} isn't shown in {html}");

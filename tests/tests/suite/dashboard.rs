@@ -24,7 +24,9 @@ const NAMED: [&str; 7] = ["link", "button", "searchbox", "spinbutton", "combobox
 
 fn definition(family: &str, image: &str, knobs: &Value) -> Value {
     let environment = json!([{ "name": "GREETING", "value": image }]);
-    json!({ "family": family, "containerDefinitions": [{ "name": "app", "image": image, "cpu": 256, "memory": 512,
+    // Target groups take addresses.
+    let mode = if family == "web" { "awsvpc" } else { "bridge" };
+    json!({ "family": family, "networkMode": mode, "containerDefinitions": [{ "name": "app", "image": image, "cpu": 256, "memory": 512,
         "portMappings": [{ "containerPort": 80 }], "environment": environment, "dockerLabels": knobs }] })
 }
 
@@ -93,6 +95,7 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
 
     ecs.register(&definition("web", "shop:1", &json!({ "drydock.sim/log-every-ms": "500" }))).await?;
     let service = json!({ "serviceName": "web", "taskDefinition": "web", "desiredCount": 3,
+        "networkConfiguration": { "awsvpcConfiguration": { "subnets": ["subnet-1", "subnet-2", "subnet-3"] } },
         "loadBalancers": [{ "targetGroupArn": balancer.groups[0], "containerName": "app", "containerPort": 80 }],
         "deploymentConfiguration": { "deploymentCircuitBreaker": { "enable": true, "rollback": false } },
         "tags": [{ "key": "team", "value": "shop" }] });

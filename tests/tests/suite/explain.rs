@@ -108,7 +108,7 @@ async fn a_deployment_says_what_it_waits_for_and_a_lost_agent_is_told() -> Resul
     let ecs = Ecs { apis: cluster.apis()? };
     ecs.register(&of("slow", 64, &json!({"drydock.sim/stop-ms": "600000"}))).await?;
     ecs.create_service("slow", "slow:1", 1).await?;
-    let parts = ["IN_PROGRESS, stage SCALE_UP", "1 task RUNNING, not long enough to count as healthy", "10 min."];
+    let parts = ["IN_PROGRESS (stage SCALE_UP)", "1 task RUNNING, not long enough to count as healthy", "10 min."];
     says(&cluster, &["service", "explain", "slow"], &parts).await?;
     let task = ecs.tasks_of("slow").await?[0].task_arn().to_owned();
     says(&cluster, &["task", "explain", &task], &["RUNNING, for ", "It counts as healthy in "]).await?;
