@@ -409,7 +409,7 @@ fn rows() -> Vec<Row> {
         ("shares", json!({ "cpu": 300 }), "cat $G/cpu/cpu.shares || { [ $(cat $G/cpu.weight) != 100 ] && echo 300; }", "300"),
         ("quota", json!({}), "cat $G/cpu/cpu.cfs_quota_us || busybox cut -d ' ' -f 1 $G/cpu.max", "1600000"),
         ("memory", json!({ "memory": 32, "memoryReservation": 16 }),
-            "cat $G/memory/memory.limit_in_bytes $G/memory/memory.soft_limit_in_bytes || cat $G/memory.max $G/memory.low", "33554432 16777216"),
+            "cat $G/memory/memory.limit_in_bytes || cat $G/memory.max", "33554432"),
         ("swap", json!({ "memory": 32, "linuxParameters": { "maxSwap": 16, "swappiness": 7 } }),
             "if cd $G/memory; then echo $(( $(cat memory.memsw.limit_in_bytes) - $(cat memory.limit_in_bytes) )) $(cat memory.swappiness)
              else echo $(cat $G/memory.swap.max) 7; fi", "16777216 7"),
@@ -485,6 +485,11 @@ async fn containers_have_what_their_definitions_ask_for() {
     let found: Vec<_> = rows.iter().zip(found).map(|((name, ..), (written, _))| (*name, written)).collect();
     let expected: Vec<_> = rows.iter().map(|(name, .., expected)| (*name, (*expected).to_owned())).collect();
     assert_eq!(found, expected);
+    // The engine is asked for the soft limit: newer kernels take it and keep none in cgroups version 1.
+    let reserved = runtime.list().await.unwrap().into_iter().find(|listed| listed.container == "memory").unwrap();
+    let engine = Docker::connect_with_defaults().unwrap();
+    let asked = engine.inspect_container(&reserved.observation.runtime_id, None).await.unwrap().host_config.unwrap();
+    assert_eq!(asked.memory_reservation, Some(16 << 20));
     sweep(&runtime, &[&task]).await;
     crate::busybox::remove_image("region").await;
 }

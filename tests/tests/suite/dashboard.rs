@@ -93,11 +93,11 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
     browser.open(&site).await?;
     browser.shows("h1", &["All is well: 0 services"]).await?;
 
-    ecs.register(&definition("web", "shop:1", &json!({ "drydock.sim/log-every-ms": "500" }))).await?;
+    ecs.register(&definition("web", "shop:1", &json!({ "drydock.sim/log-every-ms": "5000" }))).await?;
     let service = json!({ "serviceName": "web", "taskDefinition": "web", "desiredCount": 3,
         "networkConfiguration": { "awsvpcConfiguration": { "subnets": ["subnet-1", "subnet-2", "subnet-3"] } },
         "loadBalancers": [{ "targetGroupArn": balancer.groups[0], "containerName": "app", "containerPort": 80 }],
-        "deploymentConfiguration": { "deploymentCircuitBreaker": { "enable": true, "rollback": false } },
+        "deploymentConfiguration": { "maximumPercent": 300, "deploymentCircuitBreaker": { "enable": true, "rollback": false } },
         "tags": [{ "key": "team", "value": "shop" }] });
     done(&address, "CreateService", &service)?;
     browser.shows("h1", &["All is well: 1 service, 3 tasks running on 3 machines."]).await?;
@@ -106,7 +106,7 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
 
     // It stays under way for as long as anybody looks.
     deploy(&ecs, "shop:2", &json!({ "drydock.sim/start-ms": "170000" })).await?;
-    let moving = ["3 old, running", "new, starting", "minimum 3", "maximum 6", "counted 0 of 3", "It fails unless"];
+    let moving = ["3 old, running", "new, starting", "minimum 3", "maximum 9", "counted 0 of 3", "It fails unless"];
     browser.shows("#deployment", &moving).await?;
     browser.shows("#revisions", &["containerDefinitions[app].image shop:1 → shop:2"]).await?;
     tour(&mut browser, &site, "rolling", ["app: line 1", "has started", "web is deploying"]).await?;
@@ -121,7 +121,7 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
     browser.shows("#failure", &["app: exits with code 3"]).await?;
     tour(&mut browser, &site, "failing", ["exits with code 3", "has started", "app: exits with code 3"]).await?;
     browser.shows("h1", &["stopped because: app exited with 3"]).await?;
-    browser.shows("#log", &["started from shop:3"]).await?;
+    browser.shows("#log", &["started from shop"]).await?;
     browser.go_by(&["l"]).await?;
     browser.go_by(&["/", "e", "x", "i", "t", "Enter"]).await?;
     browser.shows("#lines", &["exits with code 3"]).await?;

@@ -113,7 +113,14 @@ fn data_and_command_line_of_the_release_are_taken() -> Result<()> {
     let surface = Run::of(Command::new(checks.join("surface.py")).arg(drydock_tests::binary()))?.ok()?;
     let now: BTreeSet<&str> = surface.lines().collect();
     let before = std::fs::read_to_string(release.join("commands.txt"))?;
-    let gone: Vec<&str> = before.lines().filter(|line| !now.contains(line)).collect();
+    // That list leaves out arguments which are optional. One that has become so is taken as before.
+    let is_optional = |line: &str| {
+        line.strip_suffix('>').and_then(|line| line.split_once(" <")).is_some_and(|(command, name)| {
+            let help = Run::of(Command::new(drydock_tests::binary()).args(command.split(' ')).arg("--help"));
+            help.is_ok_and(|help| help.stdout.contains(&format!("[{name}]")))
+        })
+    };
+    let gone: Vec<&str> = before.lines().filter(|line| !now.contains(line) && !is_optional(line)).collect();
     ensure!(gone.is_empty(), "the command line has no more: {gone:#?}");
     Ok(())
 }
