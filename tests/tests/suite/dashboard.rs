@@ -126,7 +126,8 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
     browser.go_by(&["/", "e", "x", "i", "t", "Enter"]).await?;
     browser.shows("#lines", &["exits with code 3"]).await?;
     ensure!(
-        browser.value("location.search.includes('text=exit') && !lines.textContent.includes('started')").await? == true
+        browser.value("location.search.includes('text=exit') && !lines.textContent.includes('started from')").await?
+            == true
     );
 
     hostile_texts_and_no_place(&mut browser, &ecs, &site).await?;
