@@ -11,7 +11,7 @@ use crate::output::words::name_of;
 /// What happens at the beginning.
 #[derive(Debug, Clone, Default, Args)]
 pub struct Actions {
-    /// Deploys a task definition's file or a registered FAMILY[:REVISION] to a service; without either, its present one anew.
+    /// Deploys a task definition's file or a registered `FAMILY[:REVISION]` to a service; without either, its present one anew.
     #[arg(long, value_name = "SERVICE[=DEFINITION]", group = "what")]
     pub deploy: Vec<String>,
     /// Gives a service another desired count.
