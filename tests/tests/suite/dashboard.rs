@@ -241,7 +241,8 @@ async fn only_its_own_pages_press_buttons_and_aws_keeps_its_paths() -> Result<()
     };
     let first = ecs.service("web").await?.deployments[0].id.clone();
     assert_ne!(press(&post, "do=redeploy").await?.deployments[0].id, first);
-    deploy(&ecs, "shop:2", &json!({})).await?;
+    let task_definition = Some(ecs.register(&web("web", "shop:2")).await?);
+    ecs.update_service("web", UpdateServiceRequest { task_definition, ..Default::default() }).await?;
     ecs.stable("web").await?;
     ensure!(aws_port::get(address, WEB)?.body.contains(r#"name="to" value="web:1""#));
     ensure!(press(&post, "do=roll-back&to=web%3A1").await?.task_definition().ends_with("web:1"));
