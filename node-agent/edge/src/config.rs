@@ -26,6 +26,8 @@ pub struct Config {
     pub metrics: Option<SocketAddr>,
     /// Folder for access logs, a file for each load balancer and day. Default: there are none.
     pub access_logs: Option<PathBuf>,
+    /// A request that meets a connection which its target has just closed gets 502, as on AWS. Default: it is sent once more.
+    pub never_resend: bool,
 }
 
 /// `ADDRESS` or `NAME=ADDRESS`: where clients on other machines find load balancers.
@@ -73,6 +75,7 @@ impl Default for Config {
             tunnel: None,
             metrics: None,
             access_logs: None,
+            never_resend: false,
         }
     }
 }

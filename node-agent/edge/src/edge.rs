@@ -1,6 +1,5 @@
 //! What all connections of an edge share.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -8,6 +7,7 @@ use arc_swap::ArcSwap;
 use drydock_routing::{Balancer, Routes};
 
 use crate::access_log::AccessLog;
+use crate::config::Config;
 use crate::link::Link;
 
 /// One running edge.
@@ -16,6 +16,8 @@ pub(crate) struct Edge {
     /// Its zone; without one it stands for the nodes of all.
     pub(crate) zone: Option<String>,
     pub(crate) log: Option<AccessLog>,
+    /// Whether a request goes out once more where its target has closed the connection.
+    pub(crate) resends: bool,
     /// What requests go by.
     pub(crate) routes: ArcSwap<Routes<Link>>,
     /// Of clients.
@@ -28,10 +30,11 @@ impl Edge {
     ///
     /// # Errors
     /// The folder for access logs can't be made.
-    pub(crate) fn new(zone: Option<String>, logs: Option<&Path>, connections_max: usize) -> std::io::Result<Arc<Self>> {
+    pub(crate) fn new(config: &Config, connections_max: usize) -> std::io::Result<Arc<Self>> {
         Ok(Arc::new(Self {
-            zone,
-            log: logs.map(AccessLog::open).transpose()?,
+            zone: config.availability_zone.clone(),
+            log: config.access_logs.as_deref().map(AccessLog::open).transpose()?,
+            resends: !config.never_resend,
             routes: ArcSwap::default(),
             connections: AtomicUsize::new(0),
             connections_max,

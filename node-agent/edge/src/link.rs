@@ -91,6 +91,8 @@ pub(crate) async fn connect(live: &Live<Link>) -> Result<TcpStream, Failed> {
 pub(crate) struct Way {
     pub(crate) version: Version,
     pub(crate) is_encrypted: bool,
+    /// A request that has left may be sent once more.
+    pub(crate) resends: bool,
 }
 
 /// Begins TLS on a new connection to a target.
@@ -209,7 +211,7 @@ pub(crate) async fn send(
     }
     if let Some(Idle { mut wire, since }) = under_way.0.link.take() {
         let cuts = under_way.0.link.cuts.load(Ordering::Relaxed);
-        let copy = if since.elapsed() < SURELY_OPEN { None } else { repeated(&request) };
+        let copy = if !way.resends || since.elapsed() < SURELY_OPEN { None } else { repeated(&request) };
         match wire.send(request, patience).await? {
             Ok(answer) => return Ok((answer, Lease { wire: Some(wire), is_last: false, under_way })),
             // It wasn't the target who ended it.

@@ -198,11 +198,7 @@ impl Serving {
             port: name.port.into(),
             requests: target.live.under_way(),
         });
-        let served = Served {
-            number: self.table.number,
-            places: self.ports.places(),
-            draining: draining.filter(|draining| draining.requests > 0).collect(),
-        };
+        let served = Served { number: self.table.number, places: self.ports.places(), draining: draining.collect() };
         let checked = self.checks.all().map(|(name, health)| CheckedTarget {
             target_group_arn: name.group.clone(),
             id: name.id.clone(),
@@ -263,7 +259,8 @@ fn end_gone(before: &Routes<Link>, now: &Routes<Link>) {
             Some((group, target))
         });
         match found {
-            None if group.ends_connections => old.live.link.cut(),
+            // A group that no rule names any more hasn't deregistered its targets: what is under way there ends by itself.
+            None if group.ends_connections && now.groups.contains_key(&group.arn) => old.live.link.cut(),
             None => old.live.link.drain(),
             Some((_, target)) if target.state == State::Draining => target.live.link.drain(),
             Some((group, target))
@@ -292,7 +289,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn controllers_that_were_restored_from_a_backup_are_followed_after_a_while() {
         let folder = tempfile::tempdir().unwrap();
-        let (edge, kept) = (Edge::new(None, None, 1).unwrap(), Kept::within(folder.path()).unwrap());
+        let (edge, kept) = (Edge::new(&Default::default(), 1).unwrap(), Kept::within(folder.path()).unwrap());
         let (to, news) = mpsc::channel(4);
         let (report, mut reported) = watch::channel(Report::default());
         let serving = Serving::new(edge, drydock_routing::Site::default(), Vec::new(), kept, to.clone(), report);

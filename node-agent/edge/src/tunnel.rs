@@ -1,7 +1,8 @@
 //! Connections to targets on other machines. A task answers at an address that only its own machine knows, and its security groups let
 //! only that machine in, so the edge there connects to it and copies the bytes. It leads nowhere but to the targets of its own table.
 //!
-//! A connection begins with one line. `target GROUP ID PORT` is answered by one byte once that target is connected. `machine NAME` is
+//! A connection begins with one line. `target GROUP ID PORT` is answered by one byte once that target is connected. So is
+//! `datagrams GROUP ID PORT`, after which each datagram is its length in two bytes and itself. `machine NAME` is
 //! answered by a byte every second for as long as the edge of that name serves. Anything else is closed.
 
 use std::collections::BTreeMap;
@@ -13,6 +14,7 @@ use drydock_routing::figures::Figure;
 use drydock_routing::group::Tunnel;
 use drydock_routing::{Live, Routes};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::tcp::ReadHalf;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{sleep, timeout};
@@ -20,10 +22,11 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
 use crate::edge::Edge;
-use crate::limits::{ACCEPT_PAUSE, HANDSHAKE_MAX};
+use crate::limits::{ACCEPT_PAUSE, CONNECT_MAX, HANDSHAKE_MAX};
 use crate::link::{self, Link};
 use crate::relay::{End, both_ways};
 use crate::serving::News;
+use crate::udp;
 
 /// Bytes of the first line; a longer one is refused.
 const LINE_BYTES_MAX: usize = 512;
@@ -53,6 +56,69 @@ async fn ask(machine: &str, port: u16, line: &str) -> Result<TcpStream> {
 pub(crate) async fn connect(way: &Tunnel) -> Result<TcpStream> {
     let target = &way.target;
     ask(&way.machine, way.port, &format!("target {} {} {}\n", target.group, target.id, target.port)).await
+}
+
+/// Carries one client's datagrams to a target on another machine, and gives its answers to `answer`, until either side ends.
+pub(crate) async fn datagrams<T: AsRef<[u8]>>(
+    way: &Tunnel,
+    mut sent: mpsc::Receiver<T>,
+    answer: impl Fn(&[u8]),
+) -> Result<()> {
+    let line = format!("datagrams {} {} {}\n", way.target.group, way.target.id, way.target.port);
+    let mut stream = timeout(CONNECT_MAX, ask(&way.machine, way.port, &line)).await??;
+    stream.set_nodelay(true)?;
+    let (mut from, mut to) = stream.split();
+    let sending = async {
+        while let Some(datagram) = sent.recv().await {
+            to.write_all(&framed(datagram.as_ref())).await?;
+        }
+        Ok(())
+    };
+    let answering = async {
+        loop {
+            answer(&read_datagram(&mut from).await?);
+        }
+    };
+    tokio::select! {
+        ended = sending => ended,
+        ended = answering => ended,
+    }
+}
+
+fn framed(datagram: &[u8]) -> Vec<u8> {
+    [&u16::try_from(datagram.len()).unwrap_or(u16::MAX).to_be_bytes(), datagram].concat()
+}
+
+async fn read_datagram(from: &mut ReadHalf<'_>) -> Result<Vec<u8>> {
+    let mut datagram = vec![0; from.read_u16().await?.into()];
+    from.read_exact(&mut datagram).await?;
+    Ok(datagram)
+}
+
+/// The other end of [`datagrams`].
+async fn pass_datagrams(mut stream: TcpStream, address: &str) -> Result<()> {
+    let target = udp::connected(address).await?;
+    stream.write_u8(YES).await?;
+    let (mut from, mut to) = stream.split();
+    let sending = async {
+        loop {
+            let datagram = timeout(IDLE_MAX, read_datagram(&mut from)).await??;
+            // Datagrams may be lost.
+            let _ = target.send(&datagram).await;
+        }
+    };
+    let answering = async {
+        loop {
+            target.readable().await?;
+            if let Some(frame) = udp::receive(&target, framed) {
+                to.write_all(&frame).await?;
+            }
+        }
+    };
+    tokio::select! {
+        ended = sending => ended,
+        ended = answering => ended,
+    }
 }
 
 /// Watches the edges of the machines that have targets.
@@ -175,6 +241,10 @@ impl Door {
                     stream.set_zero_linger().and(target.set_zero_linger()).ok()?;
                 }
                 Some(())
+            }
+            ["datagrams", group, id, port] => {
+                let live = timeout(UNKNOWN_MAX, self.find(group, id, port.parse().ok()?)).await.ok()?;
+                self.closing.run_until_cancelled(pass_datagrams(stream, &live.address)).await?.ok()
             }
             _ => None,
         }

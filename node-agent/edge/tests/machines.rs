@@ -6,8 +6,9 @@ use anyhow::Result;
 use drydock_edge::config::Listen;
 use drydock_proto::edge::Table;
 use drydock_proto::elasticloadbalancingv2::LoadBalancerSchemeEnum;
-use drydock_proto::elasticloadbalancingv2::ProtocolEnum::{Http, Tcp};
+use drydock_proto::elasticloadbalancingv2::ProtocolEnum::{Http, Tcp, TcpUdp};
 use tokio::io::AsyncReadExt as _;
+use tokio::net::UdpSocket;
 
 use crate::world::client::{Client, get};
 use crate::world::server::Target;
@@ -83,6 +84,34 @@ async fn connections_of_a_network_load_balancer_reach_another_machine() -> Resul
     };
     let (_other, own) = (edge(there, table()).await?, edge(address(), table()).await?);
     assert_eq!(get(own.place().await?, "/").await?.body, "far");
+    Ok(())
+}
+
+#[tokio::test]
+async fn datagrams_reach_another_machine_and_are_answered_one_by_one() -> Result<()> {
+    let (there, echo) = (address(), UdpSocket::bind("127.0.0.1:0").await?);
+    let far = echo.local_addr()?;
+    tokio::spawn(async move {
+        let mut buffer = vec![0; 65_535];
+        while let Ok((length, from)) = echo.recv_from(&mut buffer).await {
+            let _ = echo.send_to(&buffer[..length], from).await;
+        }
+    });
+    let table = |far_at: SocketAddr| {
+        let mut table = forwards(address(), PORT, TcpUdp, &[far]);
+        place(&mut table, 0, there, far_at);
+        table
+    };
+    // Here nobody is at the far target's address.
+    let (_other, own) = (edge(there, table(far)).await?, edge(address(), table((address(), 9).into())).await?);
+    let client = UdpSocket::bind("127.0.0.1:0").await?;
+    client.connect(own.place().await?).await?;
+    let mut buffer = vec![0; 65_535];
+    for sent in [b"one".to_vec(), Vec::new(), vec![7; 60_000]] {
+        client.send(&sent).await?;
+        let length = tokio::time::timeout(WAIT_MAX, client.recv(&mut buffer)).await??;
+        assert!(buffer[..length] == sent, "{length} bytes for {}", sent.len());
+    }
     Ok(())
 }
 

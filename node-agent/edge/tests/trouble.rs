@@ -62,6 +62,24 @@ async fn silence_has_an_end() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_head_that_trickles_is_cut_off_all_the_same() -> Result<()> {
+    let target = Target::named("hello").await?;
+    let mut table = forwards(address(), PORT, Http, &[target.at]);
+    set(&mut table, "idle_timeout.timeout_seconds", "1");
+    let world = World::with(table).await?;
+    let mut client = Client::new(world.place().await?).await?;
+    client.send("GET / HTTP/1.1\r\nhost: a\r\nx: ").await?;
+    let trickling = async {
+        while client.send("x").await.is_ok() {
+            idle_for(Duration::from_millis(100)).await;
+        }
+    };
+    tokio::time::timeout(crate::world::WAIT_MAX, trickling).await?;
+    assert_eq!(target.requests().len(), 0);
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_silent_target_cuts_a_body_short_and_the_client_sees_it() -> Result<()> {
     let half = Target::start(|_, _| {
         // The rest never comes; the next read is of the connection's end.
@@ -143,6 +161,19 @@ async fn a_target_may_close_an_idle_connection_while_a_request_is_on_its_way() -
 }
 
 #[tokio::test]
+async fn the_same_is_a_502_where_the_edge_is_to_be_as_aws() -> Result<()> {
+    let target = Target::start(|_, before| if before == 1 { Reply::Close(Vec::new()) } else { ok("hello") }).await?;
+    let mut world = World::without_edge(forwards(address(), PORT, Http, &[target.at])).await?;
+    world.config.never_resend = true;
+    world.start();
+    let mut client = Client::new(world.place().await?).await?;
+    assert_eq!(client.get("/", &[]).await?.status, 200);
+    idle_for(Duration::from_millis(60)).await;
+    assert_eq!((client.get("/", &[]).await?.status, target.requests().len()), (502, 2));
+    Ok(())
+}
+
+#[tokio::test]
 async fn what_may_not_happen_twice_is_not_sent_twice() -> Result<()> {
     let target = Target::start(|_, before| if before == 1 { Reply::Close(Vec::new()) } else { ok("hello") }).await?;
     let world = World::with(forwards(address(), PORT, Http, &[target.at])).await?;
@@ -182,7 +213,7 @@ async fn a_draining_target_finishes_what_it_has_and_gets_nothing_new() -> Result
     assert_eq!((busy.draining[0].port, busy.draining[0].requests), (old.at.port().into(), 1));
     assert_eq!(client.answer().await?.status, 502, "the delay is over");
     assert_eq!(old.requests().len(), 2);
-    world.served(|served| served.draining.is_empty()).await?;
+    world.served(|served| served.draining.first().is_some_and(|draining| draining.requests == 0)).await?;
     Ok(())
 }
 
@@ -196,7 +227,7 @@ async fn a_client_that_goes_away_takes_its_request_along() -> Result<()> {
     world.update(|table| turn(table, 0, Draining)).await?;
     world.served(|served| served.draining.first().is_some_and(|draining| draining.requests == 1)).await?;
     drop(client);
-    world.served(|served| served.draining.is_empty()).await?;
+    world.served(|served| served.draining.first().is_some_and(|draining| draining.requests == 0)).await?;
     Ok(())
 }
 

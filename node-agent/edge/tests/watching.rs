@@ -52,6 +52,24 @@ async fn targets_that_are_no_tasks_are_checked_here() -> Result<()> {
 }
 
 #[tokio::test]
+async fn requests_that_only_unhealthy_targets_can_take_are_answered_and_counted() -> Result<()> {
+    let target = Target::named("ill").await?;
+    let mut table = forwards(address(), PORT, Http, &[target.at]);
+    crate::world::tables::turn(&mut table, 0, State::Unhealthy);
+    let mut world = World::without_edge(table).await?;
+    let metrics = std::net::SocketAddr::from((address(), 9_100));
+    world.config.metrics = Some(metrics);
+    world.start();
+    assert_eq!(get(world.place().await?, "/").await?.body, "ill");
+    let mut asks = Client::new(metrics).await?;
+    asks.send("GET /metrics HTTP/1.1\r\nhost: localhost\r\n\r\n").await?;
+    let page = asks.answer().await?.body;
+    let line = page.lines().find(|line| line.starts_with("drydock_elb_unhealthy_routing_request_count_total"));
+    assert!(line.is_some_and(|line| line.ends_with(" 1")), "{page}");
+    Ok(())
+}
+
+#[tokio::test]
 async fn figures_have_the_names_of_cloudwatch() -> Result<()> {
     let target = Target::named("hello").await?;
     let mut world = World::without_edge(forwards(address(), PORT, Http, &[target.at])).await?;

@@ -219,12 +219,22 @@ pub struct Picked<'r, L> {
     pub fails_open: bool,
 }
 
+/// Whether two zones of different regions have the same letter: the same machines serve both.
+fn is_namesake(one: &str, other: &str) -> bool {
+    let (one, other) = (one.as_bytes(), other.as_bytes());
+    let is_aws = |zone: &[u8]| matches!(zone, [.., b'-', b'0'..=b'9', b'a'..=b'z']);
+    is_aws(one) && is_aws(other) && one.last() == other.last()
+}
+
 impl<L> Group<L> {
     /// The crew that this request has: that of the edge's zone, or of any zone, as clients find one node or another.
     fn crew(&self, chance: &Chance<'_>) -> &Crew<L> {
         let own = match chance.zone {
             _ if self.zones.is_empty() => None,
-            Some(zone) => self.zones.iter().find(|crew| crew.zone == zone),
+            Some(zone) => {
+                let elsewhere = || self.zones.iter().find(|crew| is_namesake(&crew.zone, zone));
+                self.zones.iter().find(|crew| crew.zone == zone).or_else(elsewhere)
+            }
             None => self.zones.get(remainder((chance.draw)(), self.zones.len())),
         };
         own.unwrap_or(&self.elsewhere)

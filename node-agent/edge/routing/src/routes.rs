@@ -181,7 +181,7 @@ impl<L> Routes<L> {
         let mut targets: Vec<Target<L>> = row.targets.iter().map(|row| target(&arn, row, site, old, link)).collect();
         mark_slow_starts(&mut targets, slow_start);
         let targets: Vec<Arc<Target<L>>> = targets.into_iter().map(Arc::new).collect();
-        let (zones, elsewhere) = crews(&within_reach(&group, &targets, site), crosses_zones, &attributes);
+        let (zones, elsewhere) = crews(&within_reach(&targets, site), crosses_zones, &attributes);
         Group {
             name: arn.rsplit_once(':').map_or(&*arn, |(_, name)| name).to_owned(),
             version: match group.protocol_version.as_deref() {
@@ -308,10 +308,9 @@ fn mark_slow_starts<L>(targets: &mut [Target<L>], slow_start: Millis) {
     }
 }
 
-/// Registered targets that this edge can reach, or all where it can reach none. Tunnels carry no datagrams.
-fn within_reach<L>(group: &TargetGroup, targets: &[Arc<Target<L>>], site: &Site) -> Vec<Arc<Target<L>>> {
-    let has_datagrams = matches!(group.protocol(), ProtocolEnum::Udp | ProtocolEnum::TcpUdp);
-    let is_open = |tunnel: &Tunnel| !has_datagrams && site.reached.contains(&tunnel.machine);
+/// Registered targets that this edge can reach, or all where it can reach none.
+fn within_reach<L>(targets: &[Arc<Target<L>>], site: &Site) -> Vec<Arc<Target<L>>> {
+    let is_open = |tunnel: &Tunnel| site.reached.contains(&tunnel.machine);
     let is_reached = |target: &Target<L>| target.live.tunnel.as_ref().is_none_or(is_open);
     let registered = || targets.iter().filter(|target| !matches!(target.state, State::Draining | State::Unused));
     let any = registered().any(|target| is_reached(target));

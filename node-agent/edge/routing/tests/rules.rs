@@ -99,6 +99,32 @@ fn conditions_hold_as_on_aws() {
 }
 
 #[test]
+fn a_thousand_random_requests_go_where_priorities_say() {
+    let parts = [["a.test", "b.test", "c.test"], ["/x", "/y", "/z"], ["GET", "PUT", "POST"]];
+    let fields = ["host-header", "path-pattern", "http-request-method"];
+    let mut seed = 7_usize;
+    let mut draw = |below: usize| {
+        seed = (seed * 1_103 + 12_345) % 65_537;
+        seed % below
+    };
+    // A rule asks for one value of each field, or for nothing there (3); they aren't listed by their priorities.
+    let wishes: Vec<[usize; 3]> = (0..20).map(|_| [draw(3), draw(4), draw(4)]).collect();
+    let made = |(at, wish): (usize, &[usize; 3])| {
+        let asked = (0..3).filter_map(|of| Some(format!("{} {}", fields[of], parts[of].get(wish[of])?)));
+        rule(&(at + 1).to_string(), asked.map(|text| condition(&text)).collect(), fixed(&(500 + at).to_string()))
+    };
+    let rules = wishes.iter().enumerate().rev().map(made).chain([rule("default", Vec::new(), fixed("404"))]);
+    let world = World::new(&table(&[], rules.collect(), vec![]));
+    for _ in 0..1_000 {
+        let has = [draw(3), draw(3), draw(3)];
+        let first = wishes.iter().position(|wish| (0..3).all(|of| wish[of] == 3 || wish[of] == has[of]));
+        let ask =
+            Ask::new(&format!("{} {}", parts[2][has[2]], parts[1][has[1]]), &[&format!("host: {}", parts[0][has[0]])]);
+        assert_eq!(world.goes(&ask), first.map_or(404, |at| 500 + at).to_string(), "{has:?}");
+    }
+}
+
+#[test]
 fn the_lowest_priority_comes_first_and_the_default_rule_last() {
     let any = |path: &str| vec![condition(&format!("path-pattern {path}"))];
     let rules = vec![

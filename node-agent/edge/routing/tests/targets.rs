@@ -157,6 +157,16 @@ fn without_crossing_zones_each_zone_has_its_own_targets() {
 }
 
 #[test]
+fn the_edge_of_a_zone_serves_that_letter_in_every_region() {
+    let all = [("a1:1@eu-west-1a", Healthy), ("b1:1@eu-west-1b", Healthy)];
+    let mut world = World::new(&one_group(&[], &["load_balancing.cross_zone.enabled=false"], &all));
+    for (zone, goes) in [("us-east-1b", "b1"), ("eu-west-1a", "a1"), ("us-east-1c", "refused 503")] {
+        world.zone = Some(zone);
+        assert_eq!(world.goes(&ask()), goes, "{zone}");
+    }
+}
+
+#[test]
 fn targets_on_other_machines_count_while_the_edge_there_answers() {
     let at = |id: &str, machine: &str, address: &str| Target {
         machine: machine.into(),

@@ -177,7 +177,7 @@ async fn forward(
     let upward = Upward { inner: Some(body), watch: Arc::clone(&patience.watch) };
     let began = Instant::now();
     let under_way = target.live.begin();
-    let way = Way { version: group.version, is_encrypted: group.wants_tls };
+    let way = Way { version: group.version, is_encrypted: group.wants_tls, resends: client.edge.resends };
     let sent = link::send(under_way, way, Request::from_parts(head, upward), &mut patience).await;
     let (mut answer, mut lease) = match sent {
         Ok(sent) => sent,

@@ -169,7 +169,7 @@ async fn serve_http1<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(client:
     let connection = builder.serve_connection(TokioIo::new(stream), service).with_upgrades();
     let mut connection = std::pin::pin!(connection);
     let (watch, closing) = (&client.watch, &client.port.closing);
-    let mut is_last = false;
+    let (mut is_last, mut unanswered) = (false, None);
     let mut timer = std::pin::pin!(tokio::time::sleep_until(client.silent_at()));
     loop {
         tokio::select! {
@@ -181,6 +181,9 @@ async fn serve_http1<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(client:
                 return;
             }
             () = timer.as_mut() => {
+                if client.trickles(&mut unanswered) {
+                    return;
+                }
                 if client.silent_at() > Instant::now() {
                     timer.as_mut().reset(client.silent_at());
                     continue;
@@ -206,6 +209,16 @@ impl Client {
     fn silent_at(&self) -> Instant {
         let idle = self.port.listener.load().balancer.idle;
         Instant::from_std(self.watch.ends(Duration::from_millis(idle)))
+    }
+
+    /// Whether it has had a whole idle time-out for the head of a request: bytes that trickle aren't silence. `unanswered` is what had
+    /// been sent to it when it was first seen without a request, and when that was.
+    fn trickles(&self, unanswered: &mut Option<(u64, Instant)>) -> bool {
+        let sent = self.watch.sent.load(Ordering::Relaxed);
+        let same = unanswered.filter(|(before, _)| *before == sent).unwrap_or_else(|| (sent, Instant::now()));
+        *unanswered = (self.busy.load(Ordering::Relaxed) == 0).then_some(same);
+        let idle = Duration::from_millis(self.port.listener.load().balancer.idle);
+        unanswered.is_some_and(|(_, since)| since.elapsed() >= idle)
     }
 
     /// Its time is over: it gets one more answer.
