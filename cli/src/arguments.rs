@@ -23,6 +23,8 @@ pub const ENDPOINT_DEFAULT: &str = "127.0.0.1:7700,127.0.0.1:7710,127.0.0.1:7720
 pub const ENDPOINT_VARIABLE: &str = "DRYDOCK_ENDPOINT";
 /// The environment's `--cluster`.
 pub const CLUSTER_VARIABLE: &str = "DRYDOCK_CLUSTER";
+/// The environment's `--region`.
+pub const REGION_VARIABLE: &str = "DRYDOCK_REGION";
 
 /// Texts that may be empty. All others name something, and nothing has no name: a script whose variable is unset is told so.
 const MAY_BE_EMPTY: [&str; 4] = ["command", "description", "reason", "value"];
@@ -62,6 +64,7 @@ pub fn read_from(words: impl IntoIterator<Item = std::ffi::OsString>) -> Result<
     let said = Options::of_environment();
     cli.options.endpoint = cli.options.endpoint.or(said.endpoint);
     cli.options.cluster = cli.options.cluster.or(said.cluster);
+    cli.options.region = cli.options.region.or(said.region);
     Ok(cli)
 }
 
@@ -77,6 +80,7 @@ Options of every command:
       --endpoint <HOST:PORT,…>  Controllers, any of which takes any request [env: DRYDOCK_ENDPOINT]
                                 [default: 127.0.0.1:7700, :7710 and :7720]
       --cluster <NAME>          The ECS cluster: name or ARN [env: DRYDOCK_CLUSTER] [default: default]
+      --region <REGION>         The region [env: DRYDOCK_REGION] [default: that of the controllers]
   -o, --output <OUTPUT>         table, json or yaml [env: DRYDOCK_OUTPUT] [default: table]
       --stale                   Reads from whichever controller answers, even without a leader
       --wide                    Shows all columns of a table, however wide the terminal is";
@@ -109,6 +113,10 @@ pub struct Options {
     #[arg(long, global = true, value_name = "NAME", hide_long_help = true)]
     #[arg(help_heading = "Options of every command")]
     pub cluster: Option<String>,
+    /// The region [default: that of the controllers]
+    #[arg(long, global = true, hide_long_help = true)]
+    #[arg(help_heading = "Options of every command")]
+    pub region: Option<String>,
     /// Form of the answer.
     #[arg(short, long, global = true, value_enum, default_value_t, env = "DRYDOCK_OUTPUT", hide_env_values = true)]
     #[arg(hide_long_help = true)]
@@ -129,7 +137,12 @@ impl Options {
     #[must_use]
     pub fn of_environment() -> Self {
         let said = |name| std::env::var(name).ok().filter(|said| !said.is_empty());
-        Self { endpoint: said(ENDPOINT_VARIABLE), cluster: said(CLUSTER_VARIABLE), ..Self::default() }
+        Self {
+            endpoint: said(ENDPOINT_VARIABLE),
+            cluster: said(CLUSTER_VARIABLE),
+            region: said(REGION_VARIABLE),
+            ..Self::default()
+        }
     }
 
     /// `--endpoint`, or where `drydock up` listens.

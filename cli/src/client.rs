@@ -12,7 +12,7 @@ use drydock_proto::machines::machines_client::MachinesClient;
 use drydock_proto::secretsmanager::secrets_manager_client::SecretsManagerClient;
 use drydock_proto::ssm::ssm_client::SsmClient;
 use tokio::sync::Mutex;
-use tonic::metadata::MetadataValue;
+use tonic::metadata::{AsciiMetadataValue, MetadataValue};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request, Response, Status};
 
@@ -74,6 +74,8 @@ pub type ControlApi = ControlClient<Channel>;
 pub struct Client {
     shared: Arc<Shared>,
     stale: bool,
+    /// `None`: that of the controllers.
+    region: Option<AsciiMetadataValue>,
     /// Instead of the usual patience, for commands that wait through an outage.
     patience: Option<Duration>,
 }
@@ -115,7 +117,7 @@ impl Client {
         let channels = Mutex::new(vec![None; addresses.len()]);
         let silent = addresses.iter().map(|_| AtomicBool::new(false)).collect();
         let shared = Arc::new(Shared { addresses, channels, silent, turn: AtomicUsize::new(0) });
-        Ok(Self { shared, stale, patience: None })
+        Ok(Self { shared, stale, region: None, patience: None })
     }
 
     /// The same client, which goes on trying for `patience` where no controller can answer.
@@ -128,6 +130,24 @@ impl Client {
     #[must_use]
     pub fn stale(&self) -> Self {
         Self { stale: true, ..self.clone() }
+    }
+
+    /// The same client, for another region than that of the controllers, where one is given.
+    ///
+    /// # Errors
+    /// It can't be the name of one.
+    pub fn in_region(&self, region: Option<&str>) -> Result<Self, Failure> {
+        let checked = |name: &str| {
+            let value = name.parse().ok().filter(|_| drydock_model::arn::is_region_name(name));
+            value.ok_or_else(|| Failure::Usage(format!("--region: {name:?} is no region, such as eu-west-1")))
+        };
+        Ok(Self { region: region.map(checked).transpose()?, ..self.clone() })
+    }
+
+    /// The region that it was given.
+    #[must_use]
+    pub fn region(&self) -> Option<&str> {
+        self.region.as_ref()?.to_str().ok()
     }
 
     /// The endpoints, as they were given.
@@ -294,6 +314,9 @@ impl Client {
         if kind == Kind::Read && !self.stale {
             request.metadata_mut().insert("drydock-consistency", MetadataValue::from_static("strong"));
         }
+        if let Some(region) = &self.region {
+            request.metadata_mut().insert("drydock-region", region.clone());
+        }
         let silent = &self.shared.silent[turn];
         let again = kind != Kind::Once && self.shared.addresses.len() > 1 && !silent.load(Ordering::Relaxed);
         let limit = match (kind, again) {
@@ -404,7 +427,9 @@ fn judge(status: &Status) -> Attempt {
         (_, Some(exception)) => Attempt::Final(ecs_failure(exception, text)),
         (Code::Internal, None) => Attempt::Lost(text),
         (Code::Unimplemented, None) if text.is_empty() => {
-            let text = "the controller is of an earlier release, which doesn't know this request".to_owned();
+            let text = "the controller is of an earlier release, which doesn't know this request: upgrade all of them; \
+                        `drydock controller list --wide` shows their versions";
+            let text = text.to_owned();
             Attempt::Final(Failure::Refused { code: Code::Unimplemented, message: text })
         }
         (code, None) => Attempt::Final(Failure::Refused { code, message: text }),

@@ -77,11 +77,12 @@ fn screen(options: &Options) -> Screen {
 
 async fn ask(options: &Options, command: Command) -> Result<(), Failure> {
     let context = Context {
-        client: Client::new(options.endpoints(), options.stale)?,
+        client: Client::new(options.endpoints(), options.stale)?.in_region(options.region.as_deref())?,
         screen: screen(options),
         cluster: options.cluster_name().to_owned(),
         cluster_is_named: options.cluster.is_some(),
     };
+    commands::controller::check_region(&context).await?;
     match command {
         Command::Status => commands::status::run(&context).await,
         Command::Simulate(arguments) => simulate::run_from_cluster(&arguments, &context).await,

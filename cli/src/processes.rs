@@ -260,6 +260,9 @@ pub struct EdgeFlags {
     /// Folder for access logs in AWS's format, a file for each load balancer and day [none are written].
     #[arg(long, value_name = "FOLDER")]
     access_logs: Option<PathBuf>,
+    /// Answers 502, as AWS does, where a target closes an idle connection just as a request is sent [it is sent once more].
+    #[arg(long)]
+    never_resend: bool,
     /// Ends when stdin ends: for a supervisor that holds it.
     #[arg(long, hide = true)]
     exit_with_parent: bool,
@@ -488,7 +491,11 @@ fn controller_config(flags: ControllerFlags) -> Result<ControllerConfig, Failure
 fn agent_config(flags: AgentFlags, options: &Options) -> Result<AgentConfig, Failure> {
     let mut config = match &flags.config {
         Some(file) => load::<AgentConfig>(file, CONFIG)?.request,
-        None => AgentConfig { cluster: options.cluster_name().to_owned(), ..AgentConfig::default() },
+        None => AgentConfig {
+            cluster: options.cluster_name().to_owned(),
+            region: options.region.clone(),
+            ..AgentConfig::default()
+        },
     };
     if config.controllers.is_empty() {
         config.controllers = options.endpoints().split(',').map(|address| address.trim().to_owned()).collect();
@@ -534,6 +541,7 @@ fn edge_config(flags: EdgeFlags, options: &Options) -> Result<EdgeConfig, Failur
     config.tunnel = flags.tunnel.or(config.tunnel);
     config.metrics = flags.metrics.or(config.metrics);
     config.access_logs = flags.access_logs.or(config.access_logs);
+    config.never_resend |= flags.never_resend;
     config.check().map_err(|error| Failure::Usage(error.to_string()))?;
     Ok(config)
 }

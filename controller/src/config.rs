@@ -168,6 +168,9 @@ pub struct BootstrapSettings {
     /// vCPUs of Fargate on demand, and as many on Spot; as many as the hosts have unless it is given.
     #[serde(default)]
     pub fargate_vcpus: Option<u64>,
+    /// A task that leaves its load balancers stops once no request is under way (false: after its deregistration delay).
+    #[serde(default)]
+    pub end_drains_early: Option<bool>,
 }
 
 /// The configuration contradicts itself or is out of bounds.

@@ -24,6 +24,7 @@ use crate::edges::Edges;
 use crate::events::EventRing;
 use crate::execs::Execs;
 use crate::identity::Seeds;
+use crate::invocations::Invocations;
 use crate::leader::Leader;
 use crate::leadership::Leaderships;
 use crate::limits::{LEADER_WAIT_MAX, READ_INDEX_WAIT_MAX};
@@ -46,6 +47,8 @@ pub(crate) struct Core {
     pub(crate) scope: Scope,
     /// URL of its AWS port, where it has one.
     pub(crate) aws_url: Option<String>,
+    /// That port hands other services on to another cloud: then tasks are told where it is.
+    pub(crate) hands_on: bool,
     /// Under which names its ports answer.
     pub(crate) public_names: Arc<PublicNames>,
     /// For a new cluster.
@@ -58,6 +61,7 @@ pub(crate) struct Core {
     pub(crate) links: Links,
     pub(crate) dirty: DirtyFeed,
     pub(crate) admission: Admission,
+    pub(crate) invocations: Invocations,
     /// What the AWS wire holds.
     pub(crate) held: Arc<Held>,
     pub(crate) seeds: Seeds,

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use drydock_proto::control::{Edge, ListenerPlace};
 use drydock_proto::edge::{Hello, Served, Table};
+use drydock_state::balancing::target_name;
 use drydock_state::routing;
 
 use crate::peers::hex;
@@ -75,6 +76,8 @@ impl Known {
         if let Some(edge) = lock(&self.edges.known).get_mut(&self.place) {
             let places = served.places.into_iter();
             edge.table = served.number;
+            let drained = served.draining.iter().filter(|one| one.requests == 0);
+            edge.drained = drained.map(|one| target_name(&one.target_group_arn, &one.id, one.port)).collect();
             edge.listeners = places
                 .map(|place| ListenerPlace {
                     listener_arn: place.listener_arn,

@@ -12,6 +12,7 @@ use tonic::{Code, Status};
 use crate::api::errors::ApiError;
 use crate::caller::Caller;
 use crate::core::Core;
+use crate::invocations::Invocation;
 use crate::leadership::Where;
 use crate::limits::{FORWARD_GRACE, FORWARD_MAX};
 use crate::peers::link::client;
@@ -53,7 +54,8 @@ impl Forwarded {
             true => core.scope.clone(),
             false => Scope { region: request.region, account: request.account_id },
         };
-        let caller = Caller { scope, principal: request.caller };
+        let invocation = Invocation { number: request.invocation, is_retry: request.is_retry };
+        let caller = Caller { scope, principal: request.caller, invocation };
         core.metrics.requests.forwarded();
         let _admitted = core.admission.enter(request.body.len())?;
         let Answer { response, index } = core.write_here(&decoded, &caller, term).await?;
@@ -93,7 +95,7 @@ impl Core {
         body: Vec<u8>,
         caller: &str,
     ) -> Result<Bytes, ApiError> {
-        let caller = Caller { scope: self.scope.clone(), principal: caller.to_owned() };
+        let caller = Caller::named(self.scope.clone(), caller.to_owned());
         self.forward_raw(leader, format!("{CONTROL}{method}"), body.into(), caller).await.map(|(_, body)| body)
     }
 
@@ -112,6 +114,8 @@ impl Core {
             caller: caller.principal,
             region: caller.scope.region,
             account_id: caller.scope.account,
+            invocation: caller.invocation.number,
+            is_retry: caller.invocation.is_retry,
         };
         let mut client = client(channel);
         // A leader that is frozen answers nobody and keeps its connections: its successor tells us.

@@ -45,6 +45,7 @@ mod health;
 mod identity;
 mod images;
 mod interrupt;
+mod invocations;
 mod joining;
 mod key_watch;
 mod leader;
@@ -79,7 +80,7 @@ mod vault;
 mod view;
 mod write;
 
-pub use api::context::{APPLIED_INDEX_KEY, CONSISTENCY_KEY, MIN_INDEX_KEY};
+pub use api::context::{APPLIED_INDEX_KEY, CONSISTENCY_KEY, MIN_INDEX_KEY, REGION_KEY};
 pub use api::errors::{EXCEPTION_KEY, RETRY_KEY};
 pub use clock::Clocks;
 pub use config::Config;

@@ -188,6 +188,22 @@ pub const LEADER_RETRY: Duration = Duration::from_millis(20);
 pub const FORWARD_MAX: Duration = Duration::from_secs(15);
 /// The same once another one leads: what the old one still committed is answered by then, if it is answered at all.
 pub const FORWARD_GRACE: Duration = Duration::from_millis(500);
+/// Between two looks at whether drains can end early.
+pub const DRAINS_LOOK: Duration = Duration::from_millis(250);
+/// Between two looks at which edges there are, while nothing drains.
+pub const DRAINS_IDLE_LOOK: Duration = Duration::from_secs(5);
+/// For so long after an edge was last heard of, no drain ends early; then it counts as gone.
+pub const EDGE_MISSED: Duration = Duration::from_secs(5 * 60);
+/// Drains that one look ends; the others wait for the next.
+pub const DRAINS_MAX: usize = 1_000;
+/// An agent is asked what its containers use at most so often.
+pub const USAGE_PAUSE: Duration = Duration::from_secs(3);
+/// An older answer isn't shown.
+pub const USAGE_AGE_MAX: Duration = Duration::from_secs(30);
+/// Calls of AWS's clients whose outcomes are kept for their retries. A retry of an older one is carried out anew.
+pub const INVOCATIONS_MAX: usize = 4_096;
+/// Of a larger request the outcome isn't kept, since it may be as large.
+pub const INVOCATION_BYTES_MAX: usize = 32 * 1024;
 /// Turns of a RunTask whose instances were taken by others in the meantime. Then the client is told to retry.
 pub const REBIND_MAX: usize = 5;
 

@@ -11,6 +11,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::events::EventRing;
+use crate::invocations::Invocations;
 use crate::leadership::Leaderships;
 use crate::members::Directory;
 use crate::metrics::Metrics;
@@ -71,6 +72,7 @@ pub(crate) struct Machine {
     pub(crate) new_events: Vec<(u64, Vec<Event>)>,
     pub(crate) new_dirty: BTreeSet<Key>,
     pub(crate) metrics: Metrics,
+    pub(crate) invocations: Invocations,
     /// The leader that was last known, and its term.
     last_led: Option<(RaftId, u64)>,
 }
@@ -93,6 +95,7 @@ impl Machine {
             new_events: Vec::new(),
             new_dirty: BTreeSet::new(),
             metrics,
+            invocations: Invocations::default(),
             last_led: None,
         }
     }
@@ -129,6 +132,7 @@ impl StateMachine for Machine {
             self.metrics.events.count(&applied.events);
             self.new_events.push((entry.index, applied.events));
         }
+        self.invocations.note(applied.invocation, entry.index, &applied.outcome);
         if self.leads {
             self.new_dirty.extend(applied.dirty.into_iter().filter(drydock_leader::reconciler::matters));
         }

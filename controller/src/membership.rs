@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use drydock_consensus::membership::MemberChange;
 use drydock_consensus::{ConfError, RaftId, TransferError};
+use drydock_proto::agent::UsagesWanted;
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{
     AddControllerRequest, AddControllerResponse, Controller, InterruptTaskRequest, InterruptTaskResponse,
@@ -82,6 +83,13 @@ impl Core {
             "PutNames" => {
                 let names = self.put_names(PutNamesRequest::decode(body).map_err(bad)?).await?;
                 Ok(PutNamesResponse { names: Some(names) }.encode_to_vec())
+            }
+            "Usages" => {
+                let (wanted, leader) = (UsagesWanted::decode(body).map_err(bad)?, self.leader.load_full());
+                Ok(leader
+                    .map(|leader| leader.usages.read(&leader.sessions, wanted))
+                    .unwrap_or_default()
+                    .encode_to_vec())
             }
             "Reset" => self.reset_here().await.map(|()| Vec::new()),
             "TransferLeadership" => {

@@ -21,7 +21,7 @@ const _: () = assert!(ENVELOPE_BYTES_MAX == drydock_consensus::config::COMMAND_B
 pub(crate) const UPGRADE_FIRST: &str = "this can be done once all controllers have this release: upgrade the others";
 
 /// What came of a command, and where in the log it is.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Proposed {
     pub(crate) index: u64,
     pub(crate) outcome: Outcome,
@@ -119,7 +119,7 @@ impl Core {
     /// # Errors
     /// As [`Core::propose_for`].
     pub(crate) async fn propose(&self, stamp: Stamp, part: &str, command: Command) -> Result<Proposed, ApiError> {
-        self.propose_for(stamp, Caller { scope: self.scope.clone(), principal: part.to_owned() }, command).await
+        self.propose_for(stamp, Caller::named(self.scope.clone(), part.to_owned()), command).await
     }
 
     /// Proposes a command and waits for its outcome.
@@ -149,7 +149,8 @@ impl Core {
                 caller: caller.principal,
                 command,
             };
-            let payload = codec::encode(&envelope).map_err(|error| EcsError::client(error.to_string()))?;
+            let payload = codec::encode_invoked(&envelope, caller.invocation.number);
+            let payload = payload.map_err(|error| EcsError::client(error.to_string()))?;
             // A client that left in the meantime isn't told.
             self.handle.propose(payload, move |result| drop(tell.send(result)));
         }

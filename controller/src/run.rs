@@ -317,7 +317,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let metrics = Metrics::new();
     let told = (leaderships.clone(), directory.clone(), dirty.clone());
     let machine = Machine::new(view.clone(), events.clone(), told, metrics.clone());
-    let raft = metrics.raft.clone();
+    let (raft, invocations) = (metrics.raft.clone(), machine.invocations.clone());
     let store = store_of(config.log_store);
     let options = NodeOptions {
         data_dir: config.data_dir.clone(),
@@ -329,8 +329,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         seed: u64::from_le_bytes(identity::random_id()?.to_le_bytes()),
         on_sync: OnSync::new(move |took| raft.synced(took)),
     };
-    let (tell_fatal, fatal) = oneshot::channel();
-    let peers = links.clone();
+    let ((tell_fatal, fatal), peers) = (oneshot::channel(), links.clone());
     // Reads the whole state from the disk: not on a worker of the runtime.
     let started = tokio::task::spawn_blocking(move || {
         Node::start(options, machine, peers, move |fatal| drop(tell_fatal.send(fatal)))
@@ -349,6 +348,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         fingerprint: credentials.fingerprint,
         scope: Scope { region: config.region.clone(), account: config.account_id.clone() },
         aws_url: addresses.aws,
+        hands_on: config.aws.as_ref().is_some_and(|port| port.beyond.is_some()),
         public_names: Arc::new(config.known_names()),
         settings: config.settings.clone(),
         handle: handle.clone(),
@@ -359,6 +359,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         links: links.clone(),
         dirty,
         admission: Admission::default(),
+        invocations,
         held: Arc::default(),
         seeds: Seeds::new()?,
         clock: Clock::new(config.clocks.clone()),

@@ -84,6 +84,7 @@ impl Core {
             connected_agents: known.get(&leader_id).and_then(|leader| leader.answer.connected_agents),
             version: VERSION.to_owned(),
             fingerprint: hex(self.fingerprint),
+            other_regions: self.view.now().state.other_regions(&self.scope),
             time_ahead_ms: self.clock.off().1,
             recorded_resources: u32::try_from(recorded::count(&self.view.now().state)).unwrap_or(u32::MAX),
         }

@@ -15,9 +15,10 @@ use crate::answer;
 use crate::api::errors::ApiError;
 use crate::caller::Caller;
 use crate::core::Core;
+use crate::invocations::Invocation;
 use crate::leadership::Where;
 use crate::limits::{LEADER_RETRY, LEADER_WAIT_MAX, OWN_WRITE_WAIT_MAX, REBIND_MAX};
-use crate::propose::UPGRADE_FIRST;
+use crate::propose::{Proposed, UPGRADE_FIRST};
 use crate::request::{Request, Response};
 use crate::{calls, certificates, log_groups, parameters, references, secrets};
 
@@ -43,6 +44,7 @@ impl Core {
         {
             return Ok(Answer { response: Response::Logs(answered?), index: self.view.index() });
         }
+        let caller = &Caller { invocation: Invocation::of_write(caller, &request), ..caller.clone() };
         let until = Instant::now() + LEADER_WAIT_MAX;
         loop {
             self.standstill.check(&self.clock)?;
@@ -82,6 +84,14 @@ impl Core {
             return Err(ApiError::Unavailable(
                 "no controller leads yet whose key for secrets is known to be that of the others".to_owned(),
             ));
+        }
+        if caller.invocation.is_retry {
+            // After it, all that an earlier leader got into the log is applied here.
+            let version = self.read_strong().await?;
+            if let Some(Proposed { index, outcome }) = self.invocations.find(caller.invocation.number) {
+                let response = answer::written(&version.state, &caller.scope, request, outcome)?;
+                return Ok(Answer { response, index });
+            }
         }
         self.prepare_authority(request, caller, term).await?;
         for _ in 0..REBIND_MAX {

@@ -46,6 +46,8 @@ const TIDY_TIMEOUT: Duration = Duration::from_secs(3);
 /// What doesn't change while the agent runs.
 pub(crate) struct Fixed {
     pub(crate) cluster: String,
+    /// Empty for the controllers' own.
+    pub(crate) region: String,
     pub(crate) controllers: Vec<String>,
     pub(crate) capacity: Capacity,
     pub(crate) attributes: Vec<Attribute>,
@@ -87,6 +89,7 @@ pub(crate) struct Agent<R> {
     awslogs: Awslogs,
     fetcher: Arc<Fetcher>,
     execs: Execs,
+    measuring: Option<AbortHandle>,
     disk: Disk,
 }
 
@@ -158,6 +161,7 @@ pub(crate) async fn run<R: ContainerRuntime>(
         awslogs: made.awslogs,
         fetcher: Arc::new(made.fetcher),
         execs: Execs::default(),
+        measuring: None,
         disk: made.disk,
     };
     let ended = agent.serve(&mut sources, std::pin::pin!(shutdown)).await;
@@ -347,7 +351,7 @@ impl<R: ContainerRuntime> Agent<R> {
             SessionEvent::Opened { to, held, welcome, address } => {
                 let pulse = Pulse::new(&welcome, self.clock.now());
                 self.awslogs.session(&address);
-                self.runtime.session(&address);
+                self.runtime.session(&address, &welcome.aws_url_for_tasks);
                 self.session = Some(Session { to, _held: held, address, pulse });
                 self.open(&welcome).await
             }
@@ -407,10 +411,28 @@ impl<R: ContainerRuntime> Agent<R> {
                 }
                 return Ok(());
             }
+            Down::MeasureUsage(_) => {
+                self.measure();
+                return Ok(());
+            }
             // The session's own, taken there.
             Down::Welcome(_) | Down::Redirect(_) | Down::Controllers(_) | Down::Refused(_) => return Ok(()),
         };
         self.step(input).await
+    }
+
+    /// Answers MeasureUsage beside the loop, one at a time.
+    fn measure(&mut self) {
+        let is_free = self.measuring.as_ref().is_none_or(AbortHandle::is_finished);
+        let Some(session) = self.session.as_ref().filter(|_| is_free) else { return };
+        let (runtime, to) = (Arc::clone(&self.runtime), session.to.downgrade());
+        let measuring = tokio::spawn(async move {
+            if let Some((usage, to)) = runtime.usage().await.zip(to.upgrade()) {
+                // Whoever still looks asks again.
+                let _ = to.try_send(AgentMessage { message: Some(Up::Usage(usage)) });
+            }
+        });
+        self.measuring = Some(measuring.abort_handle());
     }
 
     fn hello(&self) -> Result<Hello, AgentError> {
@@ -436,6 +458,8 @@ impl<R: ContainerRuntime> Agent<R> {
             tags: self.fixed.tags.clone(),
             serves: self.fixed.serves.into(),
             capacity_provider: self.fixed.capacity_provider.clone(),
+            region: self.fixed.region.clone(),
+            measures_usage: R::MEASURES_USAGE,
         })
     }
 

@@ -30,6 +30,8 @@ pub struct Config {
     /// Network interfaces offered to tasks in the awsvpc mode, one each, as an EC2 instance type bounds them. Default: as
     /// many as it takes.
     pub network_interfaces: Option<u32>,
+    /// The region of its cluster. Default: the controllers' own.
+    pub region: Option<String>,
     /// `ecs.availability-zone`.
     pub availability_zone: String,
     /// The zone's id, as `use1-az1`. Default: it has none. Only the metadata of tasks tell it.
@@ -225,6 +227,7 @@ impl Default for Config {
             memory_mib: None,
             gpu_ids: Vec::new(),
             network_interfaces: None,
+            region: None,
             availability_zone: "local-1a".into(),
             availability_zone_id: None,
             instance_type: "drydock.local".into(),

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use drydock_engine::value_from::{self, SecretPart, ValueFrom};
 use drydock_engine::{
@@ -27,6 +27,11 @@ use crate::store::Store;
 
 /// The controllers must answer within this; then they are asked again.
 const ANSWER_MAX: Duration = Duration::from_secs(10);
+/// A secret that has no value yet is asked for again for so long; then the task fails. Terraform often writes it after the service,
+/// and tasks that fail in milliseconds would trip the circuit breaker before that.
+const FIRST_VALUE_MAX: Duration = Duration::from_secs(60);
+/// What is said of such a secret.
+const NO_VALUE: &str = "secret value for staging label: AWSCURRENT";
 /// Bytes of a file of environment variables, or of a log router's configuration.
 const FILE_BYTES_MAX: u64 = 1024 * 1024;
 /// The metadata key by which the controllers name AWS's exception.
@@ -58,6 +63,8 @@ pub(crate) struct Fetcher {
     folder: Option<PathBuf>,
     /// The tasks that were asked for, with all that was fetched in its place.
     filled: Mutex<BTreeMap<String, Arc<TaskSpec>>>,
+    /// Since when tasks wait for the first value of a secret.
+    waiting: Mutex<BTreeMap<String, Instant>>,
 }
 
 fn failed(message: String) -> RuntimeError {
@@ -70,7 +77,12 @@ fn unfetched(why: impl std::fmt::Display) -> RuntimeError {
 
 impl Fetcher {
     pub(crate) fn new(s3_folder: Option<PathBuf>, data: Option<&Path>) -> Self {
-        Self { s3_folder, folder: data.map(|data| data.join(FOLDER)), filled: Mutex::default() }
+        Self {
+            s3_folder,
+            folder: data.map(|data| data.join(FOLDER)),
+            filled: Mutex::default(),
+            waiting: Mutex::default(),
+        }
     }
 
     /// Gets all that a task needs, from the controller at an address.
@@ -111,7 +123,14 @@ impl Fetcher {
         self.filled.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Whether a task that has met a secret without a value still waits for one.
+    fn waits_for_value(&self, task_arn: &str) -> bool {
+        let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
+        waiting.entry(task_arn.to_owned()).or_insert_with(Instant::now).elapsed() < FIRST_VALUE_MAX
+    }
+
     fn forget(&self, task_arn: &str) {
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner).remove(task_arn);
         self.lock().remove(task_arn);
         if let Some(file) = self.file(task_arn) {
             // Most tasks have none.
@@ -168,11 +187,18 @@ impl Fetcher {
         let mut values = Values::new();
         for value_from in wanted {
             let from = versions.get(value_from).map_or(value_from, String::as_str);
-            let asked = tokio::time::timeout(ANSWER_MAX, value(&channel, from)).await;
+            let asked = tokio::time::timeout(ANSWER_MAX, value(&channel, task.task_arn(), from)).await;
             let fetched = asked.map_err(|_| unavailable("the controller didn't answer in time"))?;
             let fetched = fetched.map_err(|why| match why {
                 Why::Later(why) => unavailable(why),
-                Why::Never(why) => unfetched(format!("{why} (execution role {role})")),
+                Why::Never(why) => {
+                    let error = unfetched(format!("{why} (execution role {role})"));
+                    if why.ends_with(NO_VALUE) && self.waits_for_value(task.task_arn()) {
+                        unavailable(error.message)
+                    } else {
+                        error
+                    }
+                }
             })?;
             versions.insert(value_from.to_owned(), fetched.pinned);
             values.insert(value_from.to_owned(), fetched.value);
@@ -268,19 +294,19 @@ impl Why {
 }
 
 /// A request whose answer has seen all that was written before.
-fn strong<T>(message: T) -> Request<T> {
-    let mut request = Request::new(message);
+fn strong<T>(arn: &str, message: T) -> Request<T> {
+    let mut request = session::in_region_of(arn, message);
     request.metadata_mut().insert("drydock-consistency", MetadataValue::from_static("strong"));
     request
 }
 
 /// What a reference leads to. The reasons are worded as ECS words them on Fargate.
-async fn value(channel: &Channel, from: &str) -> Result<Fetched, Why> {
+async fn value(channel: &Channel, task_arn: &str, from: &str) -> Result<Fetched, Why> {
     const RETRIED: &str = "service call has been retried 1 time(s)";
     match ValueFrom::parse(from).map_err(Why::Never)? {
         ValueFrom::Parameter(name) => {
             let request = GetParameterRequest { name: Some(name.clone()), with_decryption: Some(true) };
-            let answer = SsmClient::new(channel.clone()).get_parameter(strong(request)).await;
+            let answer = SsmClient::new(channel.clone()).get_parameter(strong(task_arn, request)).await;
             let what = format!("unable to retrieve secrets from ssm: {RETRIED}: invalid parameters: [{name}]");
             let answer = answer.map_err(|status| Why::of(&status, &what))?.into_inner();
             let parameter = answer.parameter.unwrap_or_default();
@@ -295,7 +321,7 @@ async fn value(channel: &Channel, from: &str) -> Result<Fetched, Why> {
                 version_id: given(&part.version_id),
                 version_stage: given(&part.stage),
             };
-            let answer = SecretsManagerClient::new(channel.clone()).get_secret_value(strong(request)).await;
+            let answer = SecretsManagerClient::new(channel.clone()).get_secret_value(strong(&part.arn, request)).await;
             let what = format!("unable to retrieve secret from asm: {RETRIED}");
             let fetching = format!("{what}: failed to fetch secret {} from secrets manager", part.arn);
             let answer = answer.map_err(|status| Why::of(&status, &fetching))?.into_inner();

@@ -192,6 +192,7 @@ async fn serve<R: ContainerRuntime>(
         ec2_instance_id: config.ec2_instance_id.unwrap_or_default(),
         docker_version: runtime.docker_version().await,
         cluster: config.cluster,
+        region: config.region.unwrap_or_default(),
         controllers: config.controllers,
         serves: match config.serves {
             ServesChoice::Ec2 => Serves::Ec2,

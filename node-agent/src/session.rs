@@ -189,6 +189,15 @@ async fn listen(
     }
 }
 
+/// A request for the region of an ARN.
+pub(crate) fn in_region_of<T>(arn: &str, message: T) -> tonic::Request<T> {
+    let mut request = tonic::Request::new(message);
+    if let Some(region) = arn.split(':').nth(3).and_then(|region| region.parse().ok()) {
+        request.metadata_mut().insert("drydock-region", region);
+    }
+    request
+}
+
 /// A connection to `host:port`.
 pub(crate) async fn connect(address: &str) -> Result<Channel, String> {
     let uri = if address.contains("://") { address.to_owned() } else { format!("http://{address}") };

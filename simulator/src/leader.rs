@@ -166,6 +166,7 @@ impl Leader {
                                 heartbeat_ms: joined.heartbeat_ms,
                                 controllers: self.addresses.clone(),
                                 membership: 1,
+                                aws_url_for_tasks: String::new(),
                             }
                         });
                         inputs.push(Input::Joined(place));

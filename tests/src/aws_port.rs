@@ -110,6 +110,20 @@ pub fn request_certificate(address: &str, domain: &str) -> Result<Answer> {
     send(address, head, &serde_json::json!({ "DomainName": domain }).to_string())
 }
 
+/// Sends one attempt of a call of IAM, as AWS's SDKs number them; the answer may be a refusal.
+///
+/// # Errors
+/// No answer.
+pub fn attempt_iam(address: &str, invocation: &str, attempt: u32, form: &str) -> Result<Answer> {
+    let head = format!(
+        "POST / HTTP/1.1\r\nContent-Type: application/x-www-form-urlencoded\r\n\
+         Amz-Sdk-Invocation-Id: {invocation}\r\nAmz-Sdk-Request: attempt={attempt}; max=25\r\n\
+         Authorization: AWS4-HMAC-SHA256 Credential=AKID/20261126/us-east-1/iam/aws4_request, SignedHeaders=host, \
+         Signature=0\r\n"
+    );
+    send(address, &head, form)
+}
+
 /// As [`call`]; the answer must be one that carries the operation out.
 ///
 /// # Errors

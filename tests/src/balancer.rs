@@ -16,6 +16,8 @@ use crate::http::Connection;
 use crate::process::Process;
 use crate::wait;
 
+/// That of each load balancer.
+pub const SECURITY_GROUP: &str = "sg-balancer";
 /// Wait for one operation, elections included.
 const OPERATION_MAX: Duration = Duration::from_secs(30);
 /// Where listeners are, since nobody needs a right for that port.
@@ -52,11 +54,19 @@ impl Balancer {
     /// # Errors
     /// Refused, or no answer.
     pub async fn make(apis: &[Api], drain_s: u32) -> Result<Self> {
-        let name = Some("web".to_owned());
+        Self::make_for(apis, drain_s, elb::TargetTypeEnum::Ip).await
+    }
+
+    /// The same for a kind of targets.
+    ///
+    /// # Errors
+    /// Refused, or no answer.
+    pub async fn make_for(apis: &[Api], drain_s: u32, kind: elb::TargetTypeEnum) -> Result<Self> {
+        let (name, security_groups) = (Some("web".to_owned()), vec![SECURITY_GROUP.to_owned()]);
         let subnets = vec!["subnet-1".to_owned(), "subnet-2".to_owned()];
-        let request = elb::CreateLoadBalancerInput { name, subnets, ..Default::default() };
+        let request = elb::CreateLoadBalancerInput { name, subnets, security_groups, ..Default::default() };
         let made = operation!(apis, create_load_balancer, request).load_balancers.pop().context("a load balancer")?;
-        let groups = [group(apis, "blue", drain_s).await?, group(apis, "green", drain_s).await?];
+        let groups = [group(apis, "blue", drain_s, kind).await?, group(apis, "green", drain_s, kind).await?];
         let tuple = |(group, weight): (&String, i32)| elb::TargetGroupTuple {
             target_group_arn: Some(group.clone()),
             weight: Some(weight),
@@ -102,13 +112,13 @@ impl Balancer {
     }
 }
 
-async fn group(apis: &[Api], name: &str, drain_s: u32) -> Result<String> {
+async fn group(apis: &[Api], name: &str, drain_s: u32, kind: elb::TargetTypeEnum) -> Result<String> {
     let request = elb::CreateTargetGroupInput {
         name: Some(name.to_owned()),
         protocol: Some(elb::ProtocolEnum::Http.into()),
         port: Some(80),
         vpc_id: Some("vpc-1".to_owned()),
-        target_type: Some(elb::TargetTypeEnum::Ip.into()),
+        target_type: Some(kind.into()),
         ..Default::default()
     };
     let made = operation!(apis, create_target_group, request).target_groups.pop().context("a target group")?;

@@ -208,6 +208,7 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
         Some(given) => Some(ids::task(context, given).await?),
         None => None,
     };
+    let is_of_one = arguments.service.is_some();
     let wishes = WatchEventsRequest {
         cluster,
         detail_types: arguments.detail_type.iter().map(|of| of.spelling()).collect(),
@@ -216,7 +217,7 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
         ..WatchEventsRequest::default()
     };
     let mut events = Events::new(&context.client, wishes, after);
-    let mut printer = Printer { context, with_index: arguments.with_index, teller: Teller::default() };
+    let mut printer = Printer { context, with_index: arguments.with_index, is_of_one, teller: Teller::default() };
     if let Some(tail) = arguments.tail {
         printer.last(&mut events, now, tail).await?;
         if !arguments.follow {
@@ -242,6 +243,8 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
 struct Printer<'a> {
     context: &'a Context,
     with_index: bool,
+    /// Only one service was asked for.
+    is_of_one: bool,
     teller: Teller,
 }
 
@@ -254,7 +257,8 @@ impl Printer<'_> {
             let index = if self.with_index { format!("  {:>6}", placed.index) } else { String::new() };
             let before = format!("{time}{index}  ");
             let columns = if let Room::Columns(columns) = screen.room() { columns } else { usize::MAX };
-            let told = self.teller.tell(&placed.event).map(|told| told.line(columns.saturating_sub(before.len())));
+            let told = self.teller.tell(&placed.event).map(|told| if self.is_of_one { told.unnamed() } else { told });
+            let told = told.map(|told| told.line(columns.saturating_sub(before.len())));
             return told.map_or(Ok(()), |told| screen.line(&(before + &told)));
         }
         if self.with_index { screen.item(placed, || line(placed)) } else { screen.item(&placed.event, || line(placed)) }

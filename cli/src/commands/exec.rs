@@ -85,7 +85,7 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
         task: task(context, arguments.task).await?,
         container: arguments.container.unwrap_or_default(),
         command: Some(command),
-        region: String::new(),
+        region: context.client.region().unwrap_or_default().to_owned(),
         session_id: String::new(),
     };
     let call = async |mut control: Api, request: tonic::Request<ExecTarget>| {

@@ -40,7 +40,7 @@ pub mod task_set;
 pub mod wait;
 
 use drydock_proto::ecs::Failure as EcsFailure;
-use drydock_words::typed::in_cluster;
+use drydock_words::typed::{in_cluster, in_region};
 use serde::Serialize;
 
 use crate::arguments::Options;
@@ -72,12 +72,17 @@ impl Context {
         Some(self.cluster.clone())
     }
 
-    /// A text whose commands are to be typed: they name the cluster, unless it is the one that they would mean anyway.
+    /// A text whose commands are to be typed: they name the cluster and the region, unless they would mean them anyway.
     #[must_use]
     pub fn typed(&self, text: &str) -> String {
-        match name_of(&self.cluster) {
-            cluster if cluster == name_of(Options::of_environment().cluster_name()) => text.to_owned(),
+        let said = Options::of_environment();
+        let text = match name_of(&self.cluster) {
+            cluster if cluster == name_of(said.cluster_name()) => text.to_owned(),
             cluster => in_cluster(text, cluster),
+        };
+        match self.client.region() {
+            Some(region) if said.region.as_deref() != Some(region) => in_region(&text, region),
+            _ => text,
         }
     }
 

@@ -44,7 +44,8 @@ pub struct ClusterOverview {
 /// # Errors
 /// Those of the calls. The control plane's own part is printed even where the clusters can't be read.
 pub async fn run(context: &Context) -> Result<(), Failure> {
-    let control_plane = controller::status(context).await?;
+    let mut control_plane = controller::status(context).await?;
+    control_plane.other_regions.retain(|region| context.client.region() != Some(region));
     let well = health(&control_plane);
     match show_all(context, control_plane).await {
         // Who reads only the beginning looks at the exit code all the same.
@@ -61,7 +62,7 @@ async fn show_all(context: &Context, control_plane: StatusResponse) -> Result<()
     if context.screen.format == Format::Table {
         context.screen.table(&controller::table(&control_plane.controllers))?;
         context.screen.line(&summary(&control_plane))?;
-        recorded(&control_plane).map_or(Ok(()), |line| context.screen.line(&line))?;
+        notes(&control_plane).iter().try_for_each(|line| context.screen.line(line))?;
     }
     // Without a leader nobody can say what holds now; what a controller knew last is better than nothing.
     let client = if control_plane.leader_id == 0 { context.client.stale() } else { context.client.clone() };
@@ -117,8 +118,14 @@ fn summary(status: &StatusResponse) -> String {
     )
 }
 
+/// What there is beside the clusters that are shown, a line each.
+pub(super) fn notes(status: &StatusResponse) -> Vec<String> {
+    let other = |region: &String| format!("{region} has clusters: see them with `drydock status --region {region}`");
+    status.other_regions.iter().map(other).chain(recorded(status)).collect()
+}
+
 /// What looks like AWS and does nothing, where there is some.
-pub(super) fn recorded(status: &StatusResponse) -> Option<String> {
+fn recorded(status: &StatusResponse) -> Option<String> {
     let (count, noun) = match status.recorded_resources {
         0 => return None,
         1 => (1, "resource is"),

@@ -2,10 +2,11 @@
 
 use drydock_proto::control::StatusResponse;
 use drydock_proto::ecs::{ContainerInstance, ListServicesRequest, Service};
-use drydock_words::fit::middle;
+use drydock_words::fit::{middle, wrapped};
+use drydock_words::trouble;
 
-use super::status::{ClusterOverview, INSTANCES_SHOWN_MAX, overview, recorded, stamped};
-use super::{Context, container_instance, controller, pages, service};
+use super::status::{ClusterOverview, INSTANCES_SHOWN_MAX, notes, overview, stamped};
+use super::{Context, container_instance, controller, explain, pages, service};
 use crate::client::Client;
 use crate::failure::Failure;
 use crate::output::{Room, Table, print};
@@ -30,8 +31,21 @@ pub async fn show(context: &Context, client: &Client, control_plane: &StatusResp
         let shown = arns.get(..SERVICES_SHOWN_MAX).unwrap_or(&arns);
         let (services, _) = pages::services(client, &name, shown).await?;
         print(&of_cluster(&found, &services, arns.len(), room, colour))?;
+        print(&troubles(&Context { client: client.clone(), cluster: name, ..context.clone() }, &services).await)?;
     }
     print(&of_controllers(control_plane, room, colour))
+}
+
+/// Why services aren't well, a sentence each.
+async fn troubles(context: &Context, services: &[Service]) -> String {
+    let columns = if let Room::Columns(columns) = context.screen.room() { columns } else { usize::MAX };
+    let mut lines = Vec::new();
+    for name in services.iter().map(Service::service_name) {
+        // Its row has been shown: what can't be had is left out.
+        let why = explain::ask(context, name).await.ok().and_then(|answer| trouble::of(&answer));
+        lines.extend(why.into_iter().flat_map(|why| wrapped(&format!("{name} {why}."), columns)));
+    }
+    if lines.is_empty() { String::new() } else { lines.join("\n") + "\n\n" }
 }
 
 /// A cluster: its services, of which there are so many, and its instances.
@@ -68,7 +82,7 @@ pub fn of_controllers(status: &StatusResponse, room: Room, colour: bool) -> Stri
     let columns = if let Room::Columns(columns) = room { columns } else { usize::MAX };
     let left = columns.saturating_sub(line.chars().count() + " leads".len()).max(NAME_MIN);
     let leads = leads.map_or("none leads".to_owned(), |leader| format!("{} leads", middle(&leader.name, left)));
-    let recorded = recorded(status).map(|line| line + "\n").unwrap_or_default();
-    let line = line + &leads + "\n" + &recorded;
+    let notes: String = notes(status).into_iter().map(|line| line + "\n").collect();
+    let line = line + &leads + "\n" + &notes;
     if well == controllers.len() { line } else { line + &controller::table(controllers).fitted(room).render(colour) }
 }

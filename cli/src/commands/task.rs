@@ -394,7 +394,10 @@ pub fn table(tasks: &[Task], room: Room) -> Table {
         // The newest first: the last failure is what people look for.
         tasks.sort_by_key(|task| std::cmp::Reverse(task.stopped_at.map(|at| (at.seconds, at.nanos))));
     }
-    let mut table = Table::new(&heading).spare(spare).added(&["ADDRESS"]).late(&["TASK DEFINITION"]);
+    let is_checked =
+        tasks.iter().any(|task| matches!(task.health_status(), HealthStatus::Healthy | HealthStatus::Unhealthy));
+    let spare = if is_checked { spare.to_vec() } else { [&["HEALTH"], spare].concat() };
+    let mut table = Table::new(&heading).spare(&spare).added(&["ADDRESS"]).late(&["TASK DEFINITION"]);
     let now = now();
     for task in tasks {
         table.row([

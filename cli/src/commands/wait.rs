@@ -14,7 +14,7 @@ use drydock_proto::ecs::{
 use drydock_words::event::is_routine;
 use drydock_words::failure::{failure_line, of_task, task_failure_lines};
 use drydock_words::fit::middle;
-use drydock_words::service::{given_up, wait_lines, what_failed};
+use drydock_words::service::{given_up, is_held_up, wait_lines, what_failed};
 use drydock_words::task::task_text;
 
 use super::service::{Wait, event_for_people, event_line};
@@ -25,6 +25,8 @@ use crate::output::words::{name_of, short_id, spelling};
 
 /// How often the question is asked.
 pub(super) const POLL: Duration = Duration::from_millis(300);
+/// How often a wait without a terminal asks whether something holds it up.
+const HOLD_UP_LOOK: Duration = Duration::from_secs(3);
 /// For at least this long controllers may be away before the wait gives up on them.
 const OUTAGE_MIN: Duration = Duration::from_secs(1);
 
@@ -119,19 +121,19 @@ fn is_news(wait: &control::Wait) -> bool {
 }
 
 async fn ended(context: &Context, service: &Service, wait: Wait) -> Result<Service, Failure> {
-    let deadline = Instant::now() + wait.timeout;
-    let name = service.service_name.clone().unwrap_or_default();
+    let (start, name) = (Instant::now(), service.service_name.clone().unwrap_or_default());
+    let deadline = start + wait.timeout;
     let wanted = primary(service).and_then(|deployment| deployment.id.clone()).unwrap_or_default();
     let mut live = context.screen.progress(wait.progress);
     let mut seen: BTreeSet<String> = service.events.iter().filter_map(|event| event.id.clone()).collect();
     let mut current = service.current_service_deployment.clone();
     // One that had ended before the wait began: a change of the count makes no other.
     let mut over = None;
-    let start = Instant::now();
+    let mut next_look = (wait.progress != Progress::None).then_some(start + HOLD_UP_LOOK);
     loop {
         let left = deadline.saturating_duration_since(Instant::now()).max(OUTAGE_MIN);
-        let client = context.client.patient(left);
-        let (found, failures) = pages::services(&client, &context.cluster, std::slice::from_ref(&name)).await?;
+        let patient = Context { client: context.client.patient(left), ..context.clone() };
+        let (found, failures) = pages::services(&patient.client, &context.cluster, std::slice::from_ref(&name)).await?;
         context.none_failed(&failures)?;
         let Some(now) = found.into_iter().next() else {
             return Err(Failure::Wait(format!("service {name} is gone")));
@@ -148,11 +150,10 @@ async fn ended(context: &Context, service: &Service, wait: Wait) -> Result<Servi
         // A wait that ends now tells by its error what it waits for.
         let is_late = Instant::now() >= deadline;
         let goes_on = matches!(stage, Stage::Going(_)) && !is_late;
-        let is_failing =
-            now.deployments.iter().any(|one| one.id.as_deref() == Some(&*wanted) && one.failed_tasks() > 0);
+        let is_failing = now.deployments.iter().any(|one| one.id() == wanted && one.failed_tasks() > 0);
         if (live.room().is_some() || is_failing)
             && goes_on
-            && let Ok(mut answer) = explain::ask(&Context { client: client.clone(), ..context.clone() }, &name).await
+            && let Ok(mut answer) = explain::ask(&patient, &name).await
         {
             answer.waits.retain(is_news);
             if live.room().is_some() {
@@ -163,11 +164,14 @@ async fn ended(context: &Context, service: &Service, wait: Wait) -> Result<Servi
             let now = answer.now.as_ref().filter(|_| live.room().is_some());
             block.extend(failure.and_then(|failure| failure_line(failure, now)));
         }
+        if goes_on && live.room().is_none() && next_look.is_some_and(|at| at <= Instant::now()) {
+            next_look = (!tell_hold_up(&patient, &name).await).then(|| Instant::now() + HOLD_UP_LOOK);
+        }
         let mut rolled_back = None;
         if let Some(arn) = now.current_service_deployment.clone() {
             let ours = *current.get_or_insert_with(|| arn.clone()) == arn;
             // Only shown: the wait goes on without it.
-            let found = service_deployment::describe(&Context { client, ..context.clone() }, arn).await;
+            let found = service_deployment::describe(&patient, arn).await;
             let deployments = found.map(|answer| answer.service_deployments).unwrap_or_default();
             let ended = || ours && deployments.iter().any(|found| found.finished_at.is_some());
             let is_over = *over.get_or_insert_with(ended) && ours;
@@ -195,6 +199,18 @@ async fn ended(context: &Context, service: &Service, wait: Wait) -> Result<Servi
             Stage::Going(_) => tokio::time::sleep(POLL).await,
         }
     }
+}
+
+/// Says what is ill, where something is: a log has no progress that would show it.
+async fn tell_hold_up(context: &Context, name: &str) -> bool {
+    let Some(mut answer) = explain::ask(context, name).await.ok().filter(is_held_up) else { return false };
+    answer.waits.clear();
+    let mut lines = wait_lines(&answer);
+    if lines.is_empty() {
+        lines.extend(answer.last_failure.as_ref().and_then(|failure| failure_line(failure, None)));
+    }
+    context.screen.note(&format!("service {name} is held up:\n{}", lines.join("\n")));
+    true
 }
 
 /// The events of a service that weren't seen yet, the oldest first. On a terminal, of many tasks the counts tell.

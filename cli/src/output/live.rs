@@ -10,7 +10,7 @@ use super::terminal;
 /// Progress as asked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]
 pub enum Progress {
-    /// Redrawn in place on a terminal, nothing elsewhere.
+    /// Redrawn in place on a terminal; elsewhere only what holds the wait up, once.
     #[default]
     Auto,
     /// One line a change, anywhere.

@@ -92,6 +92,7 @@ impl Table {
         if self.width() <= columns {
             return self;
         }
+        let reason = self.heading.last().cloned().unwrap_or_default();
         let silent = (0..self.heading.len()).filter(|at| self.rows.iter().all(|row| row[*at] == "-"));
         let silent: Vec<String> = silent.map(|at| self.heading[at].clone()).collect();
         silent.iter().for_each(|name| self.leave_out(name));
@@ -102,7 +103,6 @@ impl Table {
             self.leave_out(name);
         }
         if self.width() > columns {
-            let reason = self.heading.last().cloned().unwrap_or_default();
             late.iter().for_each(|name| self.put_last(name));
             self.shorten(columns, &reason);
         }

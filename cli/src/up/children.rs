@@ -13,6 +13,7 @@ use drydock_proto::control::{RemoveControllerRequest, StatusRequest};
 use serde_json::json;
 use tokio::sync::mpsc;
 
+use super::TrafficFlags;
 use super::console::Console;
 use super::layout::{ControllerPlace, DataDir, FLEET, Layout, replace, taken};
 use super::supervise::{NOTICES_MAX, Notice, Program, Supervised};
@@ -116,6 +117,8 @@ pub struct Children {
     pub s3_folder: Option<PathBuf>,
     /// What agents give to tasks that ask for a public address.
     pub public_addresses: Option<Cidr>,
+    /// What controllers and the edge are told of load balancers.
+    pub traffic: TrafficFlags,
     /// Names by which others reach the controllers.
     pub public_names: Vec<String>,
     /// Where agents tell the fixed ports of their containers; without it Docker publishes them.
@@ -151,6 +154,7 @@ impl Children {
             ready: false,
             s3_folder: None,
             public_addresses: None,
+            traffic: TrafficFlags::default(),
             public_names: Vec::new(),
             port_forwarder: None,
             agent_grace: AGENT_GRACE,
@@ -216,6 +220,7 @@ impl Children {
             "settings": {
                 "healthy_after_ms": self.layout.healthy_after_ms,
                 "fast": self.layout.fast,
+                "end_drains_early": self.traffic.end_drains_early,
                 "instances_a_cluster": self.layout.instances_quota(),
             },
         });
@@ -350,6 +355,7 @@ impl Children {
             "data_dir": self.folder.join(EDGE),
             "machine": machine(),
             "metrics": metrics,
+            "never_resend": self.traffic.never_resend,
         });
         let program = self.program("edge", EDGE, &config, EDGE_GRACE);
         match program.and_then(|program| Supervised::start(program, self.notices.clone())) {

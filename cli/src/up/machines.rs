@@ -7,7 +7,7 @@ use std::time::Duration;
 use bollard::Docker;
 use drydock_node_agent::leftovers;
 use drydock_proto::machines::machines_client::MachinesClient;
-use drydock_proto::machines::{ListMachinesRequest, Machine, ReportMachinesRequest};
+use drydock_proto::machines::{ListMachinesRequest, ListMachinesResponse, Machine, ReportMachinesRequest};
 use serde_json::json;
 use tonic::transport::Channel;
 
@@ -42,15 +42,50 @@ impl Machines {
         Self { known: names.filter(|name| is_id(name)).collect(), told: String::new() }
     }
 
-    /// One look. What fails is tried again by the next.
+    /// One look, at all regions. What fails is tried again by the next.
     pub async fn look(&mut self, children: &mut Children, client: &Client, docker: Option<&Docker>, console: &Console) {
-        let client = client.patient(PATIENCE);
-        let list = async |mut api: Api, request| api.list_machines(request).await;
-        let Ok(listed) = client.machines(Kind::Read, ListMachinesRequest {}, list).await else { return };
-        let mut report = ReportMachinesRequest::default();
+        let Ok(regions) = list(&client.patient(PATIENCE)).await else { return };
+        let all = || regions.iter().flat_map(|(_, listed)| &listed.machines);
+        let mut ended = Vec::new();
+        for id in self.known.iter().filter(|id| !all().any(|one| one.instance_id == **id && !one.cluster.is_empty())) {
+            match children.machines.get(id) {
+                Some(agent) if !agent.has_ended() => agent.ask_to_end(),
+                _ => ended.push(id.clone()),
+            }
+        }
+        let mut is_told = true;
+        for (client, listed) in &regions {
+            // Each region deregisters those that it has.
+            let report = ReportMachinesRequest {
+                started: self.start_all(children, client, listed, console),
+                ended: ended.clone(),
+            };
+            if listed.wants_report || report != ReportMachinesRequest::default() {
+                let tell = async |mut api: Api, request| api.report_machines(request).await;
+                is_told &= client.machines(Kind::Once, report, tell).await.is_ok();
+            }
+        }
+        // Its folder goes last: until then another run would report it again.
+        for id in ended.into_iter().filter(|_| is_told) {
+            forget(children.folder(), &id, docker).await;
+            children.machines.remove(&id);
+            self.known.remove(&id);
+            console.line(&format!("{id} has left its cluster"));
+        }
+    }
+
+    /// Starts the agents of a region's machines; gives those of which nobody has said yet that they run.
+    fn start_all(
+        &mut self,
+        children: &mut Children,
+        client: &Client,
+        listed: &ListMachinesResponse,
+        console: &Console,
+    ) -> Vec<String> {
+        let mut started = Vec::new();
         for machine in &listed.machines {
-            match self.start(children, machine, console) {
-                Ok(()) if machine.is_pending => report.started.push(machine.instance_id.clone()),
+            match self.start(children, client.region(), machine, console) {
+                Ok(()) if machine.is_pending => started.push(machine.instance_id.clone()),
                 Err(failure) if failure.to_string() != self.told => {
                     self.told = failure.to_string();
                     console.line(&format!(
@@ -61,30 +96,17 @@ impl Machines {
                 _ => {}
             }
         }
-        let is_wanted = |id: &str| listed.machines.iter().any(|one| one.instance_id == id && !one.cluster.is_empty());
-        for id in self.known.iter().filter(|id| !is_wanted(id)) {
-            match children.machines.get(id) {
-                Some(agent) if !agent.has_ended() => agent.ask_to_end(),
-                _ => report.ended.push(id.clone()),
-            }
-        }
-        if !listed.wants_report && report == ReportMachinesRequest::default() {
-            return;
-        }
-        let tell = async |mut api: Api, request| api.report_machines(request).await;
-        // Its folder goes last: until then another run would report it again.
-        if client.machines(Kind::Once, report.clone(), tell).await.is_ok() {
-            for id in report.ended {
-                forget(children.folder(), &id, docker).await;
-                children.machines.remove(&id);
-                self.known.remove(&id);
-                console.line(&format!("{id} has left its cluster"));
-            }
-        }
+        started
     }
 
     /// Starts a machine's agent, unless it runs or has no cluster to join yet.
-    fn start(&mut self, children: &mut Children, machine: &Machine, console: &Console) -> Result<(), Failure> {
+    fn start(
+        &mut self,
+        children: &mut Children,
+        region: Option<&str>,
+        machine: &Machine,
+        console: &Console,
+    ) -> Result<(), Failure> {
         let id = &machine.instance_id;
         if machine.cluster.is_empty() || children.machines.contains_key(id) {
             return Ok(());
@@ -95,6 +117,7 @@ impl Machines {
         let mut config = children.agent_config(id, &machine.availability_zone);
         for (name, value) in [
             ("cluster", json!(machine.cluster)),
+            ("region", json!(region)),
             ("serves", json!("ec2")),
             ("ec2_instance_id", json!(id)),
             ("instance_type", json!(machine.instance_type)),
@@ -113,6 +136,19 @@ impl Machines {
             .line(&format!("{id} of the Auto Scaling group {} joins the cluster {}", machine.group, machine.cluster));
         Ok(())
     }
+}
+
+/// The machines of each region, with a client for it.
+async fn list(own: &Client) -> Result<Vec<(Client, ListMachinesResponse)>, Failure> {
+    let list = async |mut api: Api, request| api.list_machines(request).await;
+    let listed = own.machines(Kind::Read, ListMachinesRequest {}, list).await?;
+    let mut all = Vec::new();
+    for region in &listed.other_regions {
+        let client = own.in_region(Some(region))?;
+        all.push((client.clone(), client.machines(Kind::Read, ListMachinesRequest {}, list).await?));
+    }
+    all.push((own.clone(), listed));
+    Ok(all)
 }
 
 /// Whether a name is that of an EC2 instance.

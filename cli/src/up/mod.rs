@@ -104,6 +104,8 @@ pub struct Arguments {
     /// Shortens the waits that ECS makes long to a twentieth: 40 s to count as healthy, back-offs; first run only.
     #[arg(long)]
     fast: bool,
+    #[command(flatten)]
+    traffic: TrafficFlags,
     /// Describes subnets, security groups and roles, as `drydock names put` does: JSON or YAML.
     #[arg(long, value_name = "FILE")]
     names: Option<PathBuf>,
@@ -127,6 +129,17 @@ pub struct Arguments {
     /// Memory that each instance offers, in MiB [its share of the machine, at least 4096].
     #[arg(long, value_name = "MIB")]
     instance_memory: Option<u32>,
+}
+
+/// Where load balancers are to be quicker than AWS's, or just as unkind.
+#[derive(Debug, Clone, Copy, Default, Args)]
+pub struct TrafficFlags {
+    /// A task that leaves its load balancer stops once no request is under way [after the whole deregistration delay, as on AWS].
+    #[arg(long)]
+    end_drains_early: bool,
+    /// Answers 502, as AWS does, where a target closes an idle connection just as a request is sent [it is sent once more].
+    #[arg(long)]
+    never_resend: bool,
 }
 
 /// What runs the containers.
@@ -185,6 +198,7 @@ pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
         children.s3_folder = Some(whole);
     }
     children.public_addresses = arguments.public_addresses;
+    children.traffic = arguments.traffic;
     children.public_names.clone_from(&arguments.public_name);
     // Until all has stopped.
     let forwarder = forwarder(docker.as_ref(), &layout).await?;

@@ -158,20 +158,20 @@ fn lists_of_services_and_tasks() {
     is(
         &beginning,
         &expect![[r#"
-            TASK          STATUS          HEALTH   REASON                TASK DEFINITION
-            000000100000  RUNNING         UNKNOWN  -                     bookshop-…tral-1:12
-            000000200000  RUNNING         UNKNOWN  -                     bookshop-…tral-1:12
-            000000300000  RUNNING         UNKNOWN  -                     bookshop-…tral-1:12
-            000000400000  RUNNING         UNKNOWN  -                     bookshop-…tral-1:12
-            000000500000  RUNNING         UNKNOWN  -                     bookshop-…tral-1:12
-            000000600000  RUNNING         UNKNOWN  -                     bookshop-…tral-1:12
-            000000700000  RUNNING         UNKNOWN  -                     bookshop-…tral-1:12
-            000000800000  RUNNING         UNKNOWN  -                     bookshop-…tral-1:12
-            000000900000  RUNNING         UNKNOWN  -                     bookshop-…tral-1:12
-            000000a00000  RUNNING         UNKNOWN  -                     bookshop-…tral-1:12
-            000000b00000  RUNNING         UNKNOWN  -                     bookshop-…tral-1:12
-            000000c00000  RUNNING         UNKNOWN  -                     bookshop-…tral-1:12
-            000000d00000  DEPROVISIONING  UNKNOWN  Essential container…  bookshop-…tral-1:12
+            TASK          STATUS          REASON                    TASK DEFINITION
+            000000100000  RUNNING         -                         bookshop-pr…central-1:12
+            000000200000  RUNNING         -                         bookshop-pr…central-1:12
+            000000300000  RUNNING         -                         bookshop-pr…central-1:12
+            000000400000  RUNNING         -                         bookshop-pr…central-1:12
+            000000500000  RUNNING         -                         bookshop-pr…central-1:12
+            000000600000  RUNNING         -                         bookshop-pr…central-1:12
+            000000700000  RUNNING         -                         bookshop-pr…central-1:12
+            000000800000  RUNNING         -                         bookshop-pr…central-1:12
+            000000900000  RUNNING         -                         bookshop-pr…central-1:12
+            000000a00000  RUNNING         -                         bookshop-pr…central-1:12
+            000000b00000  RUNNING         -                         bookshop-pr…central-1:12
+            000000c00000  RUNNING         -                         bookshop-pr…central-1:12
+            000000d00000  DEPROVISIONING  Essential container in …  bookshop-pr…central-1:12
         "#]],
     );
 }

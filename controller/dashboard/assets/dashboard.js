@@ -59,8 +59,10 @@ function listen() {
   close();
   if (paused || document.hidden || !("live" in document.body.dataset)) return;
   let pieces = [];
+  let wasHeard = false;
   const silent = () => lost("The controller doesn't answer.");
   const alive = () => {
+    wasHeard = true;
     heard = new Date();
     say("");
     clearTimeout(timer);
@@ -68,7 +70,8 @@ function listen() {
   };
   timer = setTimeout(silent, SILENCE_MS);
   source = new EventSource(location.pathname + location.search);
-  source.onerror = silent;
+  // Browsers drop connections whenever a network of the machine comes or goes, as Docker's do.
+  source.onerror = () => wasHeard ? listen() : silent();
   source.addEventListener("beat", alive);
   source.addEventListener("full", () => lost("The controller has too many open pages."));
   // A text is a new piece of the page; [from, count] are pieces that it had.

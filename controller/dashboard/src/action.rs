@@ -65,6 +65,12 @@ fn begun_from(sight: &Sight<'_>, address: &Address, to: &str) -> Result<Option<S
         sight.state.revision(service.key.revision(*number)).is_some_and(|source| source.definition.to_string() == to)
     };
     let row = sight.state.deployment(service.current_key()).filter(|row| goes_on.contains(&row.status));
-    let row = row.filter(|row| !row.source_revisions.is_empty() && row.source_revisions.iter().all(is_that));
+    // Of several, a stop goes back to the last that succeeded: tasks of one that failed before may still be stopping.
+    let completed =
+        service.completed_deployment.and_then(|number| sight.state.deployment(service.key.deployment(number)));
+    let is_last = completed.is_some_and(|completed| is_that(&completed.target_revision));
+    let row = row.filter(|row| {
+        row.source_revisions.iter().any(is_that) && (is_last || row.source_revisions.iter().all(is_that))
+    });
     Ok(row.map(|row| Arns::new(sight.scope, &cluster.name).deployment(&service.name, row.id)))
 }

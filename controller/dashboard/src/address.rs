@@ -1,5 +1,7 @@
 //! The address of a page: its screen and all its filters. Read from URLs and written into links here, and nowhere else.
 
+use drydock_model::arn::is_region_name;
+
 use crate::limits::{MINUTES_MAX, VALUE_BYTES_MAX};
 use crate::page::Refusal;
 
@@ -53,6 +55,8 @@ impl Screen {
 pub struct Address {
     /// Which kind.
     pub screen: Screen,
+    /// Empty: that of the controllers.
+    pub region: String,
     /// A cluster's name. Empty: `default` for one service or task, else all clusters.
     pub cluster: String,
     /// A service's name.
@@ -75,11 +79,15 @@ impl Address {
     /// Reads the query of a URL.
     ///
     /// # Errors
-    /// A value is too long or isn't one line, or `minutes` is no number within its bounds.
+    /// A value is too long or isn't one line, `region` can't be one, or `minutes` is no number within its bounds.
     pub fn parse(screen: Screen, query: &str) -> Result<Self, Refusal> {
         let mut address = Self::of(screen);
         for (name, value) in fields(query.as_bytes())? {
             match name.as_str() {
+                "region" if !value.is_empty() && !is_region_name(&value) => {
+                    return Err(Refusal::bad("region must be the name of one, such as eu-west-1.".to_owned()));
+                }
+                "region" => address.region = value,
                 "cluster" => address.cluster = value,
                 "service" => address.service = value,
                 "task" => address.task = value,
@@ -126,6 +134,7 @@ impl Address {
     pub fn href(&self) -> String {
         let minutes = self.minutes.map(|minutes| minutes.to_string()).unwrap_or_default();
         let pairs = [
+            ("region", &self.region),
             ("cluster", &self.cluster),
             ("service", &self.service),
             ("task", &self.task),
@@ -139,6 +148,29 @@ impl Address {
         let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(said).finish();
         format!("{}{}{query}", self.screen.path(), if query.is_empty() { "" } else { "?" })
     }
+}
+
+/// Keeps the links, forms and command of a page in its region, so that no screen has to think of it. Quotes and angle brackets in
+/// what users wrote are escaped: only our own markup is found.
+pub(crate) fn within_region(html: &str, region: &str) -> String {
+    if !is_region_name(region) {
+        return html.to_owned();
+    }
+    let field = format!(r#"role="search"><input type="hidden" name="region" value="{region}">"#);
+    let command = format!(r#"id="command">drydock --region={region} "#);
+    let mut html = html.replace(r#"role="search">"#, &field).replace(r#"id="command">drydock "#, &command);
+    for attribute in [r#" href="/"#, r#" action="/"#] {
+        let within = |(at, rest): (usize, &str)| match rest.split_once('"') {
+            Some((link, after)) if at > 0 && !link.contains("?region=") => {
+                let (path, query) =
+                    link.split_once('?').map_or((link, String::new()), |(path, query)| (path, format!("&amp;{query}")));
+                format!("{path}?region={region}{query}\"{after}")
+            }
+            _ => rest.to_owned(),
+        };
+        html = html.split(attribute).enumerate().map(within).collect::<Vec<_>>().join(attribute);
+    }
+    html
 }
 
 fn said(cluster: &str) -> String {

@@ -9,7 +9,7 @@ pub const EXPLAINED_MAX: usize = 12;
 /// Services and families whose last failure *Now* shows.
 pub const FAILURES_MAX: usize = 6;
 /// For so many milliseconds after a task failed its service isn't well, whatever else is true of it.
-pub const FAILURE_COUNTS_MS: u64 = 120_000;
+pub const FAILURE_COUNTS_MS: u64 = drydock_words::trouble::FAILURE_COUNTS_S.unsigned_abs() * 1_000;
 /// Squares of a service. With more tasks, each stands for several.
 pub const SQUARES_MAX: u32 = 100;
 /// Tasks in the table of a service: so many that run, and as many that have stopped.

@@ -1,10 +1,11 @@
 //! A page as a whole: the frame around a screen, and the files that it loads.
 
+use drydock_proto::agent::Usages;
 use drydock_proto::control::{ListenerPlace, StatusResponse};
 use drydock_words::short::sentence;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use crate::address::{Address, Screen};
+use crate::address::{Address, Screen, within_region};
 use crate::logs::{Logs, Wish};
 use crate::screens::{events, fleet, logs, now, service, task};
 
@@ -87,6 +88,13 @@ impl View {
         matches!(self, Self::Now(_))
     }
 
+    /// The machines of which it shows [`Beside::usages`], by id.
+    #[must_use]
+    pub fn machines(&self) -> Vec<String> {
+        let Self::Fleet(view) = self else { return Vec::new() };
+        view.zones.iter().flat_map(|zone| &zone.machines).map(|machine| machine.id.clone()).collect()
+    }
+
     /// Whether it shows [`Beside::places`].
     #[must_use]
     pub fn shows_listeners(&self) -> bool {
@@ -103,6 +111,10 @@ pub struct Beside {
     pub status: StatusResponse,
     /// Where listeners answer.
     pub places: Vec<ListenerPlace>,
+    /// What the containers of machines use.
+    pub usages: Usages,
+    /// The regions that have clusters, that of the controllers first.
+    pub regions: Vec<String>,
     /// What was read of logs.
     pub logs: Logs,
 }
@@ -127,12 +139,19 @@ impl Page {
             View::Task(view) => view.render(address, beside),
             View::Logs(view) => view.render(address, beside),
             View::Events(view) => view.render(address),
-            View::Fleet(view) => view.render(address),
+            View::Fleet(view) => view.render(address, &beside.usages),
         };
         let main = html! {
             // There it is the first sentence.
             @if beside.is_leaderless && address.screen != Screen::Now {
                 p #leaderless .notice role="alert" { (now::LEADERLESS) "." }
+            }
+            @if beside.regions.len() > 1 && address.screen == Screen::Now {
+                nav #regions .tabs aria-label="Regions" { @for (at, region) in beside.regions.iter().enumerate() {
+                    @let is_here = *region == address.region || (at == 0 && address.region.is_empty());
+                    @let there = Address { region: region.clone(), ..Address::default() };
+                    a href=(there.href()) aria-current=[is_here.then_some("page")] { (region) }
+                } }
             }
             (main)
         };
@@ -169,7 +188,7 @@ impl Page {
                 main { (main) }
             }
         };
-        Self { status, title, changing: changing.into_string() }
+        Self { status, title, changing: within_region(&changing.0, &address.region) }
     }
 
     /// The whole document. One that `is_live` asks for its changes.

@@ -126,14 +126,20 @@ fn events(text: &str) -> Events {
     let (cluster, service) = (text.to_owned(), text.to_owned());
     Events {
         now: NOW,
-        lanes: vec![Lane { cluster: cluster.clone(), service: service.clone(), bars, marks: vec![NOW - 10_000] }],
+        lanes: vec![Lane {
+            cluster: cluster.clone(),
+            service: service.clone(),
+            bars,
+            marks: vec![NOW - 10_000],
+            failures: vec![NOW - 5_000],
+        }],
         events: vec![Event { id: 1, at: NOW - 10_000, cluster, service, message: text.to_owned() }],
         ..Events::default()
     }
 }
 
 fn fleet(text: &str) -> Fleet {
-    let (cpu, memory) = (Room { all: 4_096, reserved: 1_024, used: 512 }, Room { all: 8_192, reserved: 0, used: 0 });
+    let (cpu, memory) = (Room { all: 4_096, reserved: 1_024 }, Room { all: 8_192, reserved: 0 });
     let (id, cluster, status) = ("1".to_owned(), text.to_owned(), "ACTIVE".to_owned());
     let machines = vec![Machine { id, cluster, status, tasks: 2, cpu, memory, ..Machine::default() }];
     Fleet {

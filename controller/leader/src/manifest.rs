@@ -104,8 +104,7 @@ fn task_arn(state: &State, key: TaskKey) -> Option<String> {
 
 /// What changed from `sent` to `now`; `None` where it is so much that a manifest in parts is better.
 #[must_use]
-pub fn delta(state: &State, key: InstanceKey, sent: &Sent, now: &Sent) -> Option<Delta> {
-    let scope = state.scope(state.cluster(key.cluster)?.scope)?;
+pub fn delta(state: &State, sent: &Sent, now: &Sent) -> Option<Delta> {
     let row = |key: &TaskKey| state.task(*key).map(|row| &**row);
     let (changed, gone) = now.tasks.since(&sent.tasks);
     let mut rows: Vec<&TaskRow> = changed.iter().filter_map(row).collect();
@@ -122,7 +121,7 @@ pub fn delta(state: &State, key: InstanceKey, sent: &Sent, now: &Sent) -> Option
         to: now.sequence,
         upserts,
         removed_task_arns: gone.into_iter().filter_map(|key| task_arn(state, key)).collect(),
-        task_definitions: agent::definitions(state, scope, rows.iter().map(|row| &row.definition)),
+        task_definitions: agent::definitions(state, rows.iter().map(|row| &row.definition)),
     };
     (delta.encoded_len() <= MANIFEST_PART_BYTES).then_some(delta)
 }

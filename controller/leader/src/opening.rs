@@ -3,6 +3,7 @@
 
 use std::collections::VecDeque;
 
+use drydock_state::command::SCHEMA_CALLS;
 use drydock_state::row::FAST_DIVISOR;
 use drydock_state::{Command, Settings, State};
 
@@ -22,6 +23,8 @@ pub struct Given {
     pub instance_lost_after_ms: Option<u64>,
     /// What holds in a cluster that isn't new, too.
     pub quotas: Quotas,
+    /// [`Settings::end_drains_early`], likewise; `None`: as it is.
+    pub end_drains_early: Option<bool>,
 }
 
 /// Quotas that are to hold from now on; those that aren't named stay as they are.
@@ -47,7 +50,10 @@ impl Opening {
     #[must_use]
     pub fn new(state: &State, given: Given) -> Self {
         let is_new = state.epoch() == 0;
-        let given = if is_new { given } else { Given { quotas: given.quotas, ..Given::of(state.settings()) } };
+        // Members of the first release wouldn't keep it.
+        let end_drains_early = given.end_drains_early.filter(|_| state.schema() >= SCHEMA_CALLS);
+        let lasting = Given { quotas: given.quotas, end_drains_early, ..Given::of(state.settings()) };
+        let given = if is_new { given } else { lasting };
         // An earlier leader may have got as far as the settings: they aren't divided once more.
         let from = if is_new { Settings::default() } else { *state.settings() };
         let settings = settings(from, given).filter(|wanted| wanted != state.settings());
@@ -101,6 +107,7 @@ fn settings(defaults: Settings, given: Given) -> Option<Settings> {
         clusters: given.quotas.clusters.unwrap_or(defaults.clusters),
         instances_a_cluster: given.quotas.instances_a_cluster.unwrap_or(defaults.instances_a_cluster),
         fargate_vcpus: given.quotas.fargate_vcpus.or(defaults.fargate_vcpus),
+        end_drains_early: given.end_drains_early.unwrap_or(defaults.end_drains_early),
         ..defaults
     };
     (wanted != defaults).then_some(wanted)

@@ -4,7 +4,7 @@
 //!
 //! Where a session waits for an answer ([`Session::waits`]) it takes no messages: the shell leaves them in the stream.
 
-use drydock_model::arn::Scope;
+use drydock_model::arn::{Scope, is_region_name};
 use drydock_model::status::{DesiredStatus, InstanceStatus};
 use drydock_proto::agent::{
     AgentMessage, Controllers, Hello, StopConfirm, StopVerification, Welcome, agent_message,
@@ -96,6 +96,8 @@ pub struct Place {
     pub controllers: Vec<String>,
     /// Another one where they are others than before.
     pub membership: u64,
+    /// The AWS port that tasks are to be told of; else empty.
+    pub aws_url_for_tasks: String,
 }
 
 /// What is to be done, in order.
@@ -135,7 +137,7 @@ enum Phase {
 /// A session under way.
 #[derive(Debug)]
 pub struct Session {
-    /// Region and account of the controllers' API.
+    /// Region and account of the agent's cluster: those of the controllers' API, unless its hello names a region.
     scope: Scope,
     phase: Phase,
     hello_until: Moment,
@@ -158,6 +160,12 @@ impl Session {
             number: 0,
             acts: Vec::new(),
         }
+    }
+
+    /// Where its proposals are to be made.
+    #[must_use]
+    pub const fn scope(&self) -> &Scope {
+        &self.scope
     }
 
     /// The instance, once the agent is welcome.
@@ -239,6 +247,12 @@ impl Session {
             return Err(End::Malformed("a session begins with a hello".to_owned()));
         };
         let registration = intake::registration(&hello)?;
+        if !hello.region.is_empty() {
+            if !is_region_name(&hello.region) {
+                return Err(End::Refused("its region must be lower-case letters, digits and '-'".to_owned()));
+            }
+            self.scope.region.clone_from(&hello.region);
+        }
         self.phase = Phase::Admitting(Box::new(hello), Box::new(registration));
         // Confirmed: an agent that is refused ends, and a leader that no longer is one must not do that to it.
         self.acts.push(Act::Read);
@@ -307,6 +321,7 @@ impl Session {
             heartbeat_interval_ms: u32::try_from(place.heartbeat_ms).unwrap_or(u32::MAX),
             controllers: Some(Controllers { addresses: place.controllers }),
             membership: place.membership,
+            aws_url_for_tasks: place.aws_url_for_tasks,
         })));
         self.phase = Phase::Open(key);
         self.number = place.number;
@@ -341,6 +356,8 @@ impl Session {
             }
             Some(agent_message::Message::ManifestRequest(_)) => self.send_manifest(key, state),
             Some(agent_message::Message::Hello(_)) => Err(End::Malformed("a second hello".to_owned())),
+            // Nothing is decided by it: the shell keeps it.
+            Some(agent_message::Message::Usage(_)) => Ok(()),
             // That a heartbeat or an acknowledgement arrives is what matters; what this build doesn't know is a later
             // agent's.
             Some(agent_message::Message::Heartbeat(_) | agent_message::Message::Ack(_)) | None => Ok(()),
@@ -365,7 +382,7 @@ impl Session {
         }
         let Some(sent) = &self.sent else { return self.send_manifest(key, state) };
         let Some(now) = Sent::of(state, key) else { return Ok(()) };
-        match manifest::delta(state, key, sent, &now) {
+        match manifest::delta(state, sent, &now) {
             Some(delta) => self.acts.push(Act::Send(Message::Delta(delta))),
             None => return self.send_manifest(key, state),
         }

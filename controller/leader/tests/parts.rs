@@ -69,7 +69,13 @@ fn open(state: &mut State) -> Session {
     let acts = session.step(Input::Settled(Fate::Applied { index: 2, outcome }), state, 3);
     assert!(matches!(acts[..], [Act::Join(_)]), "{acts:?}");
     assert!(session.instance().is_none() && session.waits());
-    let place = Place { number: 1, heartbeat_ms: 5_000, controllers: vec!["c".to_owned()], membership: 1 };
+    let place = Place {
+        number: 1,
+        heartbeat_ms: 5_000,
+        controllers: vec!["c".to_owned()],
+        membership: 1,
+        aws_url_for_tasks: String::new(),
+    };
     let acts = session.step(Input::Joined(Some(place)), state, 4);
     assert!(matches!(acts[..], [Act::Send(Down::Welcome(_)), Act::Send(Down::Manifest(_))]), "{acts:?}");
     assert!(session.instance().is_some() && !session.waits());
@@ -133,7 +139,13 @@ fn an_instance_that_is_deregistered_as_its_agent_comes_back_is_told_so() {
     let acts = session.step(Input::Settled(Fate::Applied { index: 10, outcome }), &state, 6);
     let [Act::Join(key)] = acts[..] else { panic!("{acts:?}") };
     deregister(&mut state, key);
-    let place = Place { number: 2, heartbeat_ms: 5_000, controllers: Vec::new(), membership: 1 };
+    let place = Place {
+        number: 2,
+        heartbeat_ms: 5_000,
+        controllers: Vec::new(),
+        membership: 1,
+        aws_url_for_tasks: String::new(),
+    };
     let acts = session.step(Input::Joined(Some(place)), &state, 7);
     assert!(matches!(acts[..], [Act::End(End::Deregistered(gone))] if gone == key), "{acts:?}");
 }

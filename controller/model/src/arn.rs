@@ -52,6 +52,13 @@ pub struct Arn {
 #[error("{0:?} isn't an ECS ARN")]
 pub struct NotAnArn(String);
 
+/// Whether a text can be the name of a region that a request is for: at most 32 lower-case letters, digits and `-`.
+#[must_use]
+pub fn is_region_name(text: &str) -> bool {
+    let fine = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-';
+    (1..=32).contains(&text.len()) && text.bytes().all(fine)
+}
+
 /// The part of AWS that a region belongs to, as ARNs name it: China, GovCloud and the isolated regions have their own.
 #[must_use]
 pub fn partition(region: &str) -> &'static str {

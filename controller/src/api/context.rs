@@ -1,6 +1,7 @@
-//! What a client says beside its request: how fresh a read must be. And what an answer says beside its message: which
+//! What a client says beside its request: its region, and how fresh a read must be. And what an answer says beside its message: which
 //! entry of the log it has seen.
 
+use drydock_model::arn::{Scope, is_region_name};
 use tonic::metadata::{MetadataMap, MetadataValue};
 use tonic::{Code, Response};
 
@@ -12,6 +13,19 @@ pub const APPLIED_INDEX_KEY: &str = "drydock-applied-index";
 pub const CONSISTENCY_KEY: &str = "drydock-consistency";
 /// Metadata key of a request: the read must have seen this entry; the number comes from an earlier answer.
 pub const MIN_INDEX_KEY: &str = "drydock-min-index";
+/// Metadata key of a request: the region that it is for, where that isn't the controllers' own.
+pub const REGION_KEY: &str = "drydock-region";
+
+/// The region that a request names, in the controllers' account; `None` where it names none.
+///
+/// # Errors
+/// A value that can't be one.
+pub(crate) fn named_scope(metadata: &MetadataMap, own: &Scope) -> Result<Option<Scope>, ApiError> {
+    let Some(value) = metadata.get(REGION_KEY) else { return Ok(None) };
+    let region = value.to_str().ok().filter(|region| is_region_name(region) || *region == own.region);
+    let region = region.ok_or_else(|| bad(REGION_KEY, "a region, such as eu-west-1"))?;
+    Ok(Some(Scope { region: region.to_owned(), account: own.account.clone() }))
+}
 
 /// How fresh a read must be.
 ///

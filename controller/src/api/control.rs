@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use drydock_model::arn::Scope;
 use drydock_proto::control::control_server::Control;
 use drydock_proto::control::{
     AddControllerRequest, AddControllerResponse, BackupRequest, DescribeEdgesRequest, DescribeEdgesResponse,
@@ -13,14 +14,14 @@ use drydock_proto::control::{
     WatchEventsRequest, WatchEventsResponse,
 };
 use drydock_state::Millis;
-use drydock_state::query::Query;
+use drydock_state::query::{Arns, Query};
 use futures_util::stream::{BoxStream, StreamExt as _};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tonic::metadata::MetadataMap;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::context::{Freshness, with_index};
+use super::context::{Freshness, named_scope, with_index};
 use super::errors::ApiError;
 use super::{backup, edges, exec, logs, watch};
 use crate::core::Core;
@@ -42,6 +43,11 @@ impl ControlApi {
         let version = self.core.version(Freshness::of(metadata)?).await?;
         let now = self.core.clock.now_ms().max(version.state.now());
         Ok((version, now))
+    }
+
+    /// The region and account that a request is for.
+    fn scope(&self, metadata: &MetadataMap) -> Result<Scope, Status> {
+        Ok(named_scope(metadata, &self.core.scope)?.unwrap_or_else(|| self.core.scope.clone()))
     }
 
     /// Streams end when `stop` is cancelled.
@@ -83,7 +89,8 @@ impl Control for ControlApi {
 
     async fn get_costs(&self, request: Request<GetCostsRequest>) -> Result<Response<GetCostsResponse>, Status> {
         let (version, now) = self.moment(request.metadata()).await?;
-        let query = Query::new(&version.state, &self.core.scope);
+        let scope = self.scope(request.metadata())?;
+        let query = Query::new(&version.state, &scope);
         let costs = query.costs(request.get_ref(), now).map_err(ApiError::from)?;
         Ok(with_index(costs, version.index))
     }
@@ -96,14 +103,20 @@ impl Control for ControlApi {
         let permit = Arc::clone(&self.watchers).try_acquire_owned();
         let permit =
             permit.map_err(|_| Status::resource_exhausted(format!("{WATCHERS_MAX} watch already; retry later")))?;
-        Ok(Response::new(watch::watch_events(&self.core, request.get_ref(), permit, self.stop.clone())))
+        let scope = named_scope(request.metadata(), &self.core.scope)?;
+        Ok(Response::new(watch::watch_events(&self.core, scope, request.get_ref(), permit, self.stop.clone())))
     }
 
     async fn interrupt_task(
         &self,
         request: Request<InterruptTaskRequest>,
     ) -> Result<Response<InterruptTaskResponse>, Status> {
-        Ok(Response::new(self.core.membership("InterruptTask", request.get_ref()).await?))
+        let scope = self.scope(request.metadata())?;
+        let mut request = request.into_inner();
+        if scope != self.core.scope && !request.cluster.starts_with("arn:") {
+            request.cluster = Arns::new(&scope, &request.cluster).cluster();
+        }
+        Ok(Response::new(self.core.membership("InterruptTask", &request).await?))
     }
 
     async fn describe_scaling(
@@ -111,7 +124,8 @@ impl Control for ControlApi {
         request: Request<DescribeScalingRequest>,
     ) -> Result<Response<DescribeScalingResponse>, Status> {
         let (version, _) = self.moment(request.metadata()).await?;
-        let answer = Query::new(&version.state, &self.core.scope).describe_scaling(request.get_ref());
+        let scope = self.scope(request.metadata())?;
+        let answer = Query::new(&version.state, &scope).describe_scaling(request.get_ref());
         Ok(Response::new(answer.map_err(ApiError::from)?))
     }
 
@@ -130,7 +144,8 @@ impl Control for ControlApi {
     type GetLogsStream = BoxStream<'static, Result<LogLine, Status>>;
 
     async fn get_logs(&self, request: Request<GetLogsRequest>) -> Result<Response<Self::GetLogsStream>, Status> {
-        Ok(Response::new(logs::get_logs(&self.core, request.into_inner()).await?))
+        let scope = self.scope(request.metadata())?;
+        Ok(Response::new(logs::get_logs(&self.core, scope, request.into_inner()).await?))
     }
 
     type ExecStream = BoxStream<'static, Result<ExecOutput, Status>>;
@@ -145,8 +160,8 @@ impl Control for ControlApi {
         request: Request<ExplainServiceRequest>,
     ) -> Result<Response<ExplainServiceResponse>, Status> {
         let (version, now) = self.moment(request.metadata()).await?;
-        let answer =
-            Explainer::new(&version, &self.core.scope, now).service(request.get_ref()).map_err(ApiError::from)?;
+        let scope = self.scope(request.metadata())?;
+        let answer = Explainer::new(&version, &scope, now).service(request.get_ref()).map_err(ApiError::from)?;
         Ok(with_index(answer, version.index))
     }
 
@@ -155,7 +170,8 @@ impl Control for ControlApi {
         request: Request<ExplainTaskRequest>,
     ) -> Result<Response<ExplainTaskResponse>, Status> {
         let (version, now) = self.moment(request.metadata()).await?;
-        let answer = Explainer::new(&version, &self.core.scope, now).task(request.get_ref()).map_err(ApiError::from)?;
+        let scope = self.scope(request.metadata())?;
+        let answer = Explainer::new(&version, &scope, now).task(request.get_ref()).map_err(ApiError::from)?;
         Ok(with_index(answer, version.index))
     }
 
@@ -164,8 +180,9 @@ impl Control for ControlApi {
         request: Request<ExplainRunTaskRequest>,
     ) -> Result<Response<ExplainRunTaskResponse>, Status> {
         let (version, now) = self.moment(request.metadata()).await?;
+        let scope = self.scope(request.metadata())?;
         let seed = self.core.seeds.next();
-        let explainer = Explainer::new(&version, &self.core.scope, now);
+        let explainer = Explainer::new(&version, &scope, now);
         let answer = explainer.run_task(request.into_inner(), seed).map_err(ApiError::from)?;
         Ok(with_index(answer, version.index))
     }

@@ -123,11 +123,16 @@ async fn leaderless(core: &Core) {
 
 /// The edges of all controllers; those of one that doesn't answer are left out.
 pub(crate) async fn of_all(core: &Core) -> Vec<Edge> {
+    of_each(core).await.into_iter().flatten().flatten().collect()
+}
+
+/// Those of each controller; `None` for one that doesn't answer.
+pub(crate) async fn of_each(core: &Core) -> Vec<Option<Vec<Edge>>> {
     let members = core.directory.now();
     let others = members.by_id.values().filter(|member| member.id != core.me);
     let asked = others.map(|member| tokio::time::timeout(STATUS_PEER_MAX, ask(&member.api_address)));
-    let told = join_all(asked).await.into_iter().filter_map(|told| told.ok()?.ok());
-    core.edges.all().into_iter().chain(told.flatten()).collect()
+    let told = join_all(asked).await.into_iter().map(|told| told.ok()?.ok());
+    [Some(core.edges.all())].into_iter().chain(told).collect()
 }
 
 async fn ask(address: &str) -> Result<Vec<Edge>, Status> {

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use drydock_model::arn::Scope;
 use drydock_proto::agent::{StartLogRead, StopLogRead, controller_message::Message};
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{GetLogsRequest, LogLine};
@@ -12,6 +13,7 @@ use futures_util::stream::{self, BoxStream, StreamExt as _};
 use tonic::Status;
 use tonic::transport::Endpoint;
 
+use super::context::REGION_KEY;
 use super::errors::ApiError;
 use crate::core::Core;
 use crate::identity;
@@ -24,19 +26,20 @@ use crate::limits::{LEADER_WAIT_MAX, LOG_START_MAX, PEER_CONNECT_MAX};
 pub(crate) type Lines = BoxStream<'static, Result<LogLine, Status>>;
 
 /// The output of a task's containers.
-pub(crate) async fn get_logs(core: &Arc<Core>, request: GetLogsRequest) -> Result<Lines, Status> {
+pub(crate) async fn get_logs(core: &Arc<Core>, scope: Scope, request: GetLogsRequest) -> Result<Lines, Status> {
     match core.leaderships.find(core.me, LEADER_WAIT_MAX).await {
         None => Err(Status::unavailable("no controller leads at present; retry")),
         Some(Where::There(leader)) => {
             let members = core.directory.now();
             let address = members.by_id.get(&leader).map(|member| member.api_address.clone());
-            relay(&address.ok_or_else(|| Status::unavailable("the leader's address isn't known"))?, request).await
+            relay(&address.ok_or_else(|| Status::unavailable("the leader's address isn't known"))?, &scope, request)
+                .await
         }
         Some(Where::Here { .. }) => {
             let leader = core.leader.load_full().ok_or_else(|| Status::unavailable("the leader is starting; retry"))?;
-            match locate(core, &request)? {
+            match locate(core, &scope, &request)? {
                 Place::There(instance, task_arn) => read(leader, request, instance, task_arn).await,
-                Place::NotYet if request.follow => Ok(later(Arc::clone(core), leader, request)),
+                Place::NotYet if request.follow => Ok(later(Arc::clone(core), leader, scope, request)),
                 Place::NotYet => Err(Status::failed_precondition(
                     "the task isn't placed on a container instance yet: it has no logs; --follow waits for them",
                 )),
@@ -49,11 +52,11 @@ pub(crate) async fn get_logs(core: &Arc<Core>, request: GetLogsRequest) -> Resul
 }
 
 /// The lines of a task that isn't placed yet. A stream at once, since a client takes silence for a frozen controller.
-fn later(core: Arc<Core>, leader: Arc<Leader>, request: GetLogsRequest) -> Lines {
+fn later(core: Arc<Core>, leader: Arc<Leader>, scope: Scope, request: GetLogsRequest) -> Lines {
     let lines = async move {
         let mut changes = core.view.subscribe();
         loop {
-            match locate(&core, &request)? {
+            match locate(&core, &scope, &request)? {
                 Place::There(instance, task_arn) => return read(leader, request, instance, task_arn).await,
                 Place::NotYet => {}
                 Place::Never => return Ok(stream::empty().boxed()),
@@ -70,10 +73,14 @@ fn later(core: Arc<Core>, leader: Arc<Leader>, request: GetLogsRequest) -> Lines
     lines.flatten().boxed()
 }
 
-async fn relay(address: &str, request: GetLogsRequest) -> Result<Lines, Status> {
+async fn relay(address: &str, scope: &Scope, request: GetLogsRequest) -> Result<Lines, Status> {
     let unavailable = |error: tonic::transport::Error| Status::unavailable(error.to_string());
     let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(unavailable)?;
     let channel = endpoint.connect_timeout(PEER_CONNECT_MAX).tcp_nodelay(true).connect().await.map_err(unavailable)?;
+    let mut request = tonic::Request::new(request);
+    if let Ok(region) = scope.region.parse() {
+        request.metadata_mut().insert(REGION_KEY, region);
+    }
     Ok(ControlClient::new(channel).get_logs(request).await?.into_inner().boxed())
 }
 
@@ -136,9 +143,9 @@ enum Place {
 }
 
 /// Where a task runs.
-fn locate(core: &Core, request: &GetLogsRequest) -> Result<Place, Status> {
+fn locate(core: &Core, scope: &Scope, request: &GetLogsRequest) -> Result<Place, Status> {
     let version = core.view.now();
-    let query = Query::new(&version.state, &core.scope);
+    let query = Query::new(&version.state, scope);
     let cluster = query.cluster(Some(&request.cluster).filter(|name| !name.is_empty()).map(String::as_str));
     let cluster = cluster.map_err(ApiError::from)?;
     let no_task = || Status::not_found(format!("there is no task {:?} in cluster {}", request.task, cluster.name));
@@ -146,7 +153,7 @@ fn locate(core: &Core, request: &GetLogsRequest) -> Result<Place, Status> {
     let key = drydock_leader::intake::task_key(key, &request.task).map_err(|_| no_task())?;
     let task = version.state.task(key).ok_or_else(no_task)?;
     Ok(match task.instance_key() {
-        Some(instance) => Place::There(instance, query::Arns::new(&core.scope, &cluster.name).task(key)),
+        Some(instance) => Place::There(instance, query::Arns::new(scope, &cluster.name).task(key)),
         None if task.is_stopped() => Place::Never,
         None => Place::NotYet,
     })

@@ -15,7 +15,7 @@ use tonic::server::Grpc;
 use tonic::service::Routes;
 use tonic::{Code, Request, Response, Status};
 
-use super::context::{Freshness, with_index};
+use super::context::{Freshness, named_scope, with_index};
 use super::errors::{ApiError, EXCEPTION_KEY};
 use crate::caller::Caller;
 use crate::core::Core;
@@ -80,11 +80,13 @@ impl Operations {
         metadata: &MetadataMap,
         client: Option<std::net::SocketAddr>,
     ) -> Result<Answer, ApiError> {
+        let named = named_scope(metadata, &self.core.scope)?.map(Caller::root);
+        let caller = named.as_ref().unwrap_or(&self.caller);
         if operation.is_write() {
             self.core.standstill.check_client(&self.core.clock, client)?;
-            return self.core.write(operation, &self.caller).await;
+            return self.core.write(operation, caller).await;
         }
-        self.core.read(operation, &self.caller, Freshness::of(metadata)?).await
+        self.core.read(operation, caller, Freshness::of(metadata)?).await
     }
 }
 

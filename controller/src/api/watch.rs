@@ -4,6 +4,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use drydock_model::arn::Scope;
 use drydock_proto::control::{Resync, WatchEventsRequest, WatchEventsResponse, watch_events_response::Item};
 use drydock_state::event::Event;
 use drydock_state::query::{self, EventFilter};
@@ -24,6 +25,8 @@ struct Watcher {
     /// The last event that was sent before, of an entry of which not all were.
     seen: Option<(u64, u32)>,
     filter: EventFilter,
+    /// `None`: all regions.
+    scope: Option<Scope>,
     newest: watch::Receiver<u64>,
     /// Of the entries that were read last.
     ready: VecDeque<WatchEventsResponse>,
@@ -38,6 +41,7 @@ struct Watcher {
 /// The stream for one watcher. Ends when `stop` is cancelled, or when the watcher is slower than the ring.
 pub(crate) fn watch_events(
     core: &Arc<Core>,
+    scope: Option<Scope>,
     request: &WatchEventsRequest,
     permit: OwnedSemaphorePermit,
     stop: CancellationToken,
@@ -52,6 +56,7 @@ pub(crate) fn watch_events(
         after,
         seen,
         filter: EventFilter::of(request),
+        scope,
         newest,
         ready: VecDeque::new(),
         began: false,
@@ -115,7 +120,8 @@ impl Watcher {
         self.began = true;
         for event in entries.iter().flat_map(|events| events.iter()) {
             self.after = event.index;
-            if self.filter.wants(event) && self.seen.is_none_or(|seen| seen < (event.index, event.ordinal)) {
+            let is_here = self.scope.as_ref().is_none_or(|scope| *scope == *event.scope);
+            if is_here && self.filter.wants(event) && self.seen.is_none_or(|seen| seen < (event.index, event.ordinal)) {
                 let item = Some(Item::Event(query::event::render(event)));
                 self.ready.push_back(WatchEventsResponse { item, index: event.index, ordinal: event.ordinal });
             }

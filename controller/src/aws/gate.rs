@@ -17,6 +17,7 @@ use super::signature::{Received, Refused, verify};
 use super::throttle::{Buckets, Micros, Quota, fargate_wants};
 use crate::caller::Caller;
 use crate::config::AwsPort;
+use crate::invocations::Invocation;
 use crate::request::Request;
 
 /// Of one port.
@@ -72,9 +73,13 @@ impl Gate {
         own: &Scope,
         now: Millis,
     ) -> Result<Caller, Refused> {
-        let Some(keys) = &self.keys else { return Ok(Caller::root(scope::of(request.headers, own)?)) };
-        let key = verify(keys, request, service, now)?;
-        Ok(Caller::user(scope::of(request.headers, own)?, &key.profile))
+        let key = self.keys.as_ref().map(|keys| verify(keys, request, service, now)).transpose()?;
+        let scope = scope::of(request.headers, own)?;
+        let caller = match key {
+            Some(key) => Caller::user(scope, &key.profile),
+            None => Caller::root(scope),
+        };
+        Ok(Caller { invocation: Invocation::of(request.headers), ..caller })
     }
 
     /// Whether only signed requests are taken.

@@ -64,7 +64,6 @@ use gate::Gate;
 pub(crate) use held::Held;
 use held::Share;
 use other_cloud::OtherCloud;
-use services::Service;
 use signature::{Payload, Received};
 
 /// Where Amazon's own agent asks for its session, at the endpoint that DiscoverPollEndpoint names.
@@ -119,8 +118,7 @@ async fn no_stale(State(core): State<Arc<Core>>, request: Request, next: Next) -
     let Err(refusal) = core.standstill.check_client(&core.clock, request.extensions().get().copied()) else {
         return next.run(request).await;
     };
-    let mut response = if request.method().is_safe() || core.standstill.check(&core.clock).is_err() {
-        // In the first moment all writes are refused anyway, each in its own protocol.
+    let mut response = if request.method().is_safe() {
         next.run(request).await
     } else {
         forget(request.into_body()).await;
@@ -215,8 +213,9 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
         headers.iter().filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?))).collect();
     let query = uri.query().unwrap_or_default();
     let sent = Sent { path: uri.path(), query, headers: &headers, body: &bytes };
-    let mut document =
-        call(port, service, protocol, operation, &sent, &caller).await.map_err(|failure| service.words(failure))?;
+    let request = service.request(protocol, operation, &sent).map_err(|failure| service.words(failure))?;
+    let document = call(port, request, operation, head, &caller).await;
+    let mut document = document.map_err(|failure| service.words(failure))?;
     if service.signing == "ecr" {
         document = Box::pin(registry::completed(port, (&operation.name, document), &head.headers, &caller)).await?;
     }
@@ -269,17 +268,20 @@ async fn body_of(body: Body, core: &Core, share: &mut Share) -> Result<Vec<u8>, 
 /// The JSON document of the answer.
 async fn call(
     port: &Port,
-    service: &Service,
-    protocol: Protocol,
+    request: crate::request::Request,
     operation: &Operation,
-    sent: &Sent<'_>,
+    head: &Parts,
     caller: &Caller,
 ) -> Result<Vec<u8>, Failure> {
-    let request = gate::as_of(caller, service.request(protocol, operation, sent)?)?;
+    let request = gate::as_of(caller, request)?;
     let core = &port.core;
     port.gate.admit_to_fargate(&request, caller, &core.view.now().state)?;
     let answered = match request.is_write() {
-        true => core.write(request, caller).await,
+        true => {
+            // The standstill may have begun while its body was on the way.
+            core.standstill.check_client(&core.clock, head.extensions.get().copied())?;
+            core.write(request, caller).await
+        }
         // A lock is read as it is now, whichever controller is asked.
         false => core.read(request, caller, Freshness { strong: operation.name == "GetItem", min_index: 0 }).await,
     };

@@ -2,12 +2,9 @@
 //! part is the region that the request is about, whether or not its signature is verified.
 
 use axum::http::{HeaderMap, Uri};
-use drydock_model::arn::Scope;
+use drydock_model::arn::{Scope, is_region_name};
 
 use super::signature::Refused;
-
-/// Bytes of a region's name: AWS's longest has 14.
-const REGION_BYTES_MAX: usize = 32;
 
 /// A credential, taken apart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,8 +30,7 @@ pub(super) fn credential(text: &str) -> Result<Credential<'_>, Refused> {
     let mut parts = text.rsplitn(5, '/');
     let mut next = || parts.next().filter(|part| !part.is_empty()).ok_or_else(wrong);
     let (terminator, service, region, date, key_id) = (next()?, next()?, next()?, next()?, next()?);
-    let fine = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-';
-    if region.len() > REGION_BYTES_MAX || !region.bytes().all(fine) {
+    if !is_region_name(region) {
         return Err(Refused::Invalid(format!("Credential should be scoped to a valid region, not '{region}'.")));
     }
     Ok(Credential { key_id, date, region, service, terminator })

@@ -2,12 +2,14 @@
 //! applied, owns all tasks of the leader, and ends and awaits them all when it goes (ARCHITECTURE §4).
 
 mod deployment_functions;
+mod drains;
 mod functions;
 pub(crate) mod log_queries;
 pub(crate) mod logs;
 mod parts;
 pub(crate) mod reports;
 pub(crate) mod sessions;
+mod usages;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,6 +35,7 @@ use logs::LogBroker;
 use parts::{Liveness, Merging, Ours, Reconciling};
 use reports::SharedReports;
 use sessions::registry::Sessions;
+use usages::Meters;
 
 /// What the leader's parts share, for as long as it leads one term.
 #[derive(Debug)]
@@ -47,6 +50,7 @@ pub(crate) struct Leader {
     pub(crate) reports: SharedReports,
     pub(crate) logs: LogBroker,
     pub(crate) log_queries: LogQueries,
+    pub(crate) usages: Meters,
     functions: Functions,
     asked: Asked,
     /// Moments are counted from here.
@@ -116,6 +120,7 @@ impl Scope {
             reports: SharedReports::default(),
             logs: LogBroker::default(),
             log_queries: LogQueries::default(),
+            usages: Meters::default(),
             functions: Functions::default(),
             asked: Asked::default(),
             since: Instant::now(),
@@ -126,6 +131,7 @@ impl Scope {
         let given = Given {
             healthy_after_ms: settings.healthy_after_ms,
             fast: settings.fast,
+            end_drains_early: settings.end_drains_early,
             instance_lost_after_ms: settings.instance_lost_after_ms,
             quotas: Quotas {
                 clusters: settings.clusters,
@@ -139,6 +145,7 @@ impl Scope {
         begin(core, &leader, Liveness);
         begin(core, &leader, Merging);
         begin(core, &leader, Checkpoints::new(leader.now()));
+        leader.spawn(drains::watch(Arc::clone(core), term));
         functions::ask_open(core, &leader, &version.state);
         core.leader.store(Some(Arc::clone(&leader)));
         Self { leader }

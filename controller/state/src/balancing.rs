@@ -1,17 +1,23 @@
 //! Tasks as targets of load balancers: what their agents are told of it, and how they stand in their target groups.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use drydock_model::status::{DesiredStatus, TaskStatus};
 use drydock_proto::elasticloadbalancingv2::{LoadBalancer, TargetGroup};
 use drydock_proto::{agent, ecs, edge};
+use prost::Message as _;
 
+use crate::command::{Call, Command};
 use crate::key::{ClusterId, Millis, TaskKey};
 use crate::query::{Arns, timestamp};
 use crate::row::{InstanceRow, TargetRow, TaskRow};
 use crate::services::elasticloadbalancingv2::for_ecs::{check_of, deregistration_delay_s, target_group};
 use crate::services::elasticloadbalancingv2::{GroupTarget, health};
 use crate::tables::State;
+
+/// The call that carries an [`edge::Drained`] in the log. Only the leader makes it.
+pub(crate) const DRAINED: &str = "/drydock.edge.v1.EdgeControl/Drained";
 
 /// Sorts before all others.
 const FIRST: TaskKey = TaskKey { cluster: ClusterId(0), id: 0 };
@@ -50,6 +56,36 @@ pub fn drained_at(state: &State, row: &TaskRow) -> Option<Millis> {
     Some(row.times.stopping_at?.saturating_add(Millis::from(delay) * 1_000))
 }
 
+/// The tasks that wait for their deregistration delay, by ARN, each with its targets as [`target_name`] has them.
+#[must_use]
+pub fn leaving(state: &State) -> Vec<(String, Vec<String>)> {
+    let keys: BTreeSet<TaskKey> = state.index.targets.iter().map(|(_, key)| *key).collect();
+    let drains = |row: &&Arc<TaskRow>| {
+        row.desired_status == DesiredStatus::Stopped
+            && row.last_status <= TaskStatus::Deactivating
+            && !row.has_drained()
+    };
+    let told = |row: &Arc<TaskRow>| {
+        let shown: Vec<edge::Target> =
+            row.targets.iter().map(|target| shown(state, row, target, None).target).collect();
+        let names = row.targets.iter().zip(&shown).map(|(of, shown)| target_name(&of.group, &shown.id, shown.port));
+        Some((shown.first()?.task_arn.clone(), names.collect()))
+    };
+    keys.into_iter().filter_map(|key| state.task(key)).filter(drains).filter_map(told).collect()
+}
+
+/// One text for a target.
+#[must_use]
+pub fn target_name(group: &str, id: &str, port: u32) -> String {
+    format!("{group} {id} {port}")
+}
+
+/// The command that lets tasks stop which have nothing under way.
+#[must_use]
+pub fn drained(task_arns: Vec<String>) -> Command {
+    Command::Call(Call { operation: DRAINED.to_owned(), request: edge::Drained { task_arns }.encode_to_vec() })
+}
+
 /// The target groups that a task is in, by ARN.
 pub(crate) fn groups_of(state: &State, row: &TaskRow) -> Vec<Arc<str>> {
     balancers(state, row).map(|(group, _)| group.into()).collect()
@@ -69,7 +105,7 @@ pub(crate) fn targets(state: &State, row: &TaskRow) -> Vec<agent::Target> {
             check: group.as_ref().and_then(check_of),
             // Where no load balancer leads to it any more, nothing is under way.
             deregistration_delay_s: group
-                .filter(|group| !group.load_balancer_arns.is_empty())
+                .filter(|group| !group.load_balancer_arns.is_empty() && !row.has_drained())
                 .map_or(0, |group| deregistration_delay_s(state, scope, &group)),
         }
     };

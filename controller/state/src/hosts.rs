@@ -1,25 +1,65 @@
 //! On whose container instances a cluster's tasks run. Those of a cluster run its own EC2 tasks. On Fargate nobody has
-//! instances: hosts that serve Fargate serve every cluster of their region and account (ARCHITECTURE §4).
+//! instances: hosts that serve Fargate serve every cluster of their account (ARCHITECTURE §4). To another region, a host in
+//! `us-east-1a` is in that region's zone `a`.
 
 use std::sync::Arc;
 
+use drydock_model::arn::Scope;
+use drydock_model::status::ClusterStatus;
 use drydock_proto::ecs::LaunchType;
 
-use crate::key::{ClusterId, InstanceKey, TaskId, TaskKey};
+use crate::command::SCHEMA_CALLS;
+use crate::key::{ClusterId, InstanceKey, ScopeId, TaskId, TaskKey};
 use crate::row::{InstanceRow, TaskRow};
 use crate::tables::State;
 
 impl State {
     /// The cluster whose instances run tasks that are started in `cluster`: itself; on Fargate, where it has no host that
-    /// takes tasks, the oldest of its region and account that has one.
+    /// takes tasks, the oldest of its region and account that has one, or else of another region.
     #[must_use]
     pub fn hosting(&self, cluster: ClusterId, launch_type: LaunchType) -> ClusterId {
         if launch_type != LaunchType::Fargate || self.hosts_fargate(cluster) {
             return cluster;
         }
         let Some(scope) = self.cluster(cluster).map(|row| row.scope) else { return cluster };
-        let others = self.clusters(scope, None).map(|row| row.id);
-        others.filter(|id| self.hosts_fargate(*id)).min().unwrap_or(cluster)
+        self.hosting_in(scope).or_else(|| self.hosting_for(self.scope(scope)?)).unwrap_or(cluster)
+    }
+
+    fn hosting_in(&self, scope: ScopeId) -> Option<ClusterId> {
+        self.clusters(scope, None).map(|row| row.id).filter(|id| self.hosts_fargate(*id)).min()
+    }
+
+    /// The cluster of another region whose hosts serve a region that has none.
+    pub(crate) fn hosting_for(&self, scope: &Scope) -> Option<ClusterId> {
+        // Members of the first release wouldn't find such a host.
+        if self.schema() < SCHEMA_CALLS || self.scope_id(scope).and_then(|own| self.hosting_in(own)).is_some() {
+            return None;
+        }
+        let of_account = self.scopes.iter().filter(|(_, other)| other.account == scope.account);
+        of_account.filter_map(|(id, _)| self.hosting_in(*id)).min()
+    }
+
+    /// The region of a cluster.
+    #[must_use]
+    pub fn region_of(&self, cluster: ClusterId) -> &str {
+        let scope = self.cluster(cluster).and_then(|row| self.scope(row.scope));
+        scope.map_or("", |scope| &scope.region)
+    }
+
+    /// The other regions of an account that have a cluster, by name.
+    #[must_use]
+    pub fn other_regions(&self, own: &Scope) -> Vec<String> {
+        let has_cluster = |id| self.clusters(id, None).any(|row| row.status == ClusterStatus::Active);
+        let others = self.scopes.iter().filter(|(id, scope)| scope.account == own.account && has_cluster(**id));
+        let mut regions: Vec<String> = others.map(|(_, scope)| scope.region.clone()).collect();
+        regions.retain(|region| *region != own.region);
+        regions.sort();
+        regions
+    }
+
+    /// The zone of an instance, as the tasks of a cluster have it.
+    pub(crate) fn zone_for(&self, cluster: ClusterId, instance: &InstanceRow) -> Option<Arc<str>> {
+        Some(moved(instance.availability_zone()?, self.region_of(instance.key.cluster), self.region_of(cluster)))
     }
 
     fn hosts_fargate(&self, cluster: ClusterId) -> bool {
@@ -46,4 +86,11 @@ impl State {
             self.tasks.get(&TaskKey { cluster, id })
         })
     }
+}
+
+/// What a zone of one region is called in another. One that isn't named after its region keeps its name.
+#[must_use]
+pub fn moved(zone: &Arc<str>, from: &str, to: &str) -> Arc<str> {
+    let letter = zone.strip_prefix(from).filter(|_| from != to);
+    letter.map_or_else(|| Arc::clone(zone), |letter| format!("{to}{letter}").into())
 }

@@ -27,7 +27,7 @@ mod document;
 pub mod event;
 mod filing;
 pub mod fleet;
-mod hosts;
+pub mod hosts;
 mod index;
 pub mod key;
 pub mod machines;

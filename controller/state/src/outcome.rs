@@ -24,6 +24,8 @@ pub struct Applied {
     pub events: Vec<Event>,
     /// What reconcilers and sessions should look at.
     pub dirty: BTreeSet<Key>,
+    /// What all attempts of the client's call have in common; 0 where the entry doesn't say.
+    pub invocation: u64,
 }
 
 /// The answer to a command. Rows are as of this entry; the query module renders them.

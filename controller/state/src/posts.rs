@@ -14,11 +14,12 @@ pub(crate) struct Post {
     /// The cluster that it was started in.
     pub(crate) cluster: ClusterId,
     pub(crate) desired: DesiredStatus,
+    has_drained: bool,
 }
 
 impl Post {
     pub(crate) fn of(row: &TaskRow) -> Self {
-        Self { cluster: row.key.cluster, desired: row.desired_status }
+        Self { cluster: row.key.cluster, desired: row.desired_status, has_drained: row.has_drained() }
     }
 }
 

@@ -11,6 +11,7 @@ use drydock_model::cidr::Cidr;
 use drydock_model::status::InstanceStatus;
 use drydock_proto::ecs::NetworkConfiguration;
 
+use crate::hosts::moved;
 use crate::key::{ClusterId, ScopeId, SubnetKey};
 use crate::row::{InstanceRow, SubnetRow};
 use crate::tables::State;
@@ -79,20 +80,22 @@ impl State {
         located
     }
 
-    /// The zones of the container instances, of all clusters; without any, the region's a, b and c.
+    /// The zones of the container instances, of all clusters, and of the hosts that serve the region's Fargate; without any, the
+    /// region's a, b and c.
     pub(crate) fn zones(&self, scope: ScopeId) -> BTreeSet<Arc<str>> {
-        let clusters = self.clusters(scope, None).map(|cluster| cluster.id);
-        let instances = clusters.flat_map(|id| self.instances(id)).filter(|row| row.status != InstanceStatus::Inactive);
-        let zones: BTreeSet<Arc<str>> = instances.filter_map(|row| row.availability_zone()).cloned().collect();
-        if zones.is_empty() {
-            return letters(self.scope(scope).map(|scope| scope.region.as_str()).unwrap_or_default()).collect();
-        }
-        zones
+        self.scope(scope).map_or_else(|| letters("").collect(), |scope| self.zones_in(scope))
     }
 
     /// The same of a region in which nothing may be yet.
     pub(crate) fn zones_in(&self, scope: &Scope) -> BTreeSet<Arc<str>> {
-        self.scope_id(scope).map_or_else(|| letters(&scope.region).collect(), |id| self.zones(id))
+        let own = self.scope_id(scope).into_iter().flat_map(|id| self.clusters(id, None)).map(|cluster| cluster.id);
+        let mut zones = BTreeSet::new();
+        for cluster in own.chain(self.hosting_for(scope)) {
+            let instances = self.instances(cluster).filter(|row| row.status != InstanceStatus::Inactive);
+            let named: BTreeSet<&Arc<str>> = instances.filter_map(|row| row.availability_zone()).collect();
+            zones.extend(named.into_iter().map(|zone| moved(zone, self.region_of(cluster), &scope.region)));
+        }
+        if zones.is_empty() { letters(&scope.region).collect() } else { zones }
     }
 
     /// How many subnets each zone has.
@@ -211,7 +214,6 @@ fn emptiest(zones: &mut BTreeMap<Arc<str>, usize>) -> Arc<str> {
 /// The subnet in which a task on an instance is: the first of those in the instance's zone. An instance that doesn't say
 /// where it is can be reached from each.
 #[must_use]
-pub fn subnet_at<'a>(located: &'a Located, instance: &InstanceRow) -> Option<&'a Arc<str>> {
-    let zone = instance.availability_zone();
+pub fn subnet_at<'a>(located: &'a Located, zone: Option<&Arc<str>>) -> Option<&'a Arc<str>> {
     located.iter().find(|(_, of)| zone.is_none_or(|zone| zone == of)).map(|(id, _)| id)
 }

@@ -57,7 +57,7 @@ fn instance(world: &World, id: &str) -> Arc<InstanceRow> {
 /// What `drydock up` does, until nothing is due. Gives the machines.
 fn keep(world: &mut World) -> Vec<Machine> {
     for _ in 0..10 {
-        let ListMachinesResponse { machines, wants_report } = list(world);
+        let ListMachinesResponse { machines, wants_report, .. } = list(world);
         for machine in machines.iter().filter(|machine| !machine.cluster.is_empty()) {
             let registration = RegisterInstance {
                 cluster: machine.cluster.clone(),
@@ -174,7 +174,7 @@ fn a_machine_without_an_agent_needs_nobody_and_one_with_it_says_that_it_does() {
     assert_eq!(list(w).machines[0].cluster, "shop");
     let activity = done(w, "autoscaling:DescribeScalingActivities", pool(&json!({})))["Activities"][0].take();
     assert_eq!(activity["StatusCode"], "Failed");
-    assert!(activity["StatusMessage"].as_str().unwrap().contains("drydock up --region eu-west-1"), "{activity}");
+    assert!(activity["StatusMessage"].as_str().unwrap().contains("drydock up"), "{activity}");
 }
 
 #[test]

@@ -331,7 +331,10 @@ fn a_service_hears_that_somebody_else_has_changed_its_rule() {
     done(&mut world, "ModifyListener", json!({"ListenerArn": port, "DefaultActions": actions}));
     let said: Vec<_> = events(&world, "web").into_iter().skip(before).filter(|one| one.contains("rule")).collect();
     assert!(said.len() == 1 && said[0].contains(&format!("sends 100% to (target-group {blue}).")), "{said:?}");
-    // The next step puts the other group back, and edges must know it again.
+    let service = world.state.service(world.service("web")).unwrap();
+    let halted = world.state.deployment(service.primary_key()).unwrap();
+    assert_eq!(halted.status, ServiceDeploymentStatus::StopRequested, "{:?}", halted.status_reason);
+    // A step that was decided before puts the other group back, and edges must know it again.
     shift_to(&mut world, 100, None);
     let found = done(&mut world, "DescribeTargetGroups", json!({"TargetGroupArns": [green]}));
     assert_eq!(found["TargetGroups"][0]["LoadBalancerArns"], json!([owner]));

@@ -32,6 +32,12 @@ pub struct Told {
 }
 
 impl Told {
+    /// The same for somebody who has asked for one service, and knows whose it is.
+    #[must_use]
+    pub fn unnamed(self) -> Self {
+        Self { of: String::new(), ..self }
+    }
+
     /// On one line of at most `room` characters: the reason is cut at its end, the name in its middle.
     #[must_use]
     pub fn line(&self, room: usize) -> String {

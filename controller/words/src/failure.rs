@@ -223,8 +223,16 @@ pub fn failure_line(failure: &TaskFailure, now: Option<&Timestamp>) -> Option<St
 #[must_use]
 pub fn cause(failure: &TaskFailure) -> Option<String> {
     let task = failure.task.as_ref()?;
-    let why = in_short(task.stopped_reason(), &task.containers);
+    let why = in_short(if runs_ill(failure) { FAILED_CHECKS } else { task.stopped_reason() }, &task.containers);
     Some(if failure.target_health.is_empty() { why } else { format!("{why}: {}", failure.target_health) })
+}
+
+/// Whether the task fails its health checks, and hasn't been told to stop yet.
+pub(crate) fn runs_ill(failure: &TaskFailure) -> bool {
+    failure
+        .task
+        .as_ref()
+        .is_some_and(|task| task.desired_status() == "RUNNING" && task.health_status() == HealthStatus::Unhealthy)
 }
 
 /// What an exit code says by itself.

@@ -12,6 +12,7 @@ pub mod rollback;
 pub mod service;
 pub mod short;
 pub mod task;
+pub mod trouble;
 pub mod typed;
 pub mod waits;
 

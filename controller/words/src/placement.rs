@@ -5,6 +5,9 @@ use drydock_proto::control::{Closest, ExplainRunTaskResponse, Placement, Shortag
 use crate::ended;
 use crate::short::{sentence, short_id, tasks, times};
 
+/// ECS's reason where `distinctInstance` rules an instance out.
+const DISTINCT: &str = "DistinctInstance placement constraint unsatisfied";
+
 /// Why no instance takes a task.
 #[must_use]
 pub fn placement_lines(placement: &Placement) -> Vec<String> {
@@ -38,6 +41,7 @@ fn closest_line(closest: &Closest) -> String {
     let lacks = match closest.reason.as_str() {
         _ if !lacks.is_empty() => lacks.join("; "),
         "AGENT_VERSION" => "upgrade its agent".to_owned(),
+        DISTINCT => meaning(DISTINCT).to_owned(),
         reason => reason.to_owned(),
     };
     sentence(&format!("The closest is {}: {lacks}", short_id(&closest.container_instance_arn)))
@@ -56,6 +60,7 @@ fn meaning(reason: &str) -> &'static str {
         "AGENT_VERSION" => "the agent is too old for load balancers",
         "LOCATION" => "in another zone than the task's subnets",
         "ATTRIBUTE" => "an attribute is missing",
+        DISTINCT => "it has a task of the group already",
         _ => "it doesn't meet a constraint",
     }
 }

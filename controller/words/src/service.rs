@@ -1,6 +1,6 @@
 //! How a service stands: its deployment, what it waits for, what went wrong last, what one can type.
 
-use drydock_proto::control::{Dependency, ExplainServiceResponse, LogLine, Wait, WaitKind};
+use drydock_proto::control::{Dependency, ExplainServiceResponse, LogLine, UnwellTargets, Wait, WaitKind};
 use drydock_proto::ecs::{
     ContainerCondition, DeploymentRolloutState, HealthStatus, Service, ServiceDeploymentCircuitBreaker,
     ServiceDeploymentLifecycleStage, ServiceDeploymentRollbackMonitorsStatus, ServiceDeploymentStatus,
@@ -9,7 +9,7 @@ use drydock_proto::ecs::{
 use crate::ended;
 use crate::failure::{self, failure_lines, log_lines};
 use crate::placement::placement_lines;
-use crate::short::{name_of, number, short_id, spelling, tasks, text, until};
+use crate::short::{name_of, number, sentence, short_id, spelling, tasks, text, until};
 use crate::waits::{dependency_lines, wait_line};
 
 /// How a service stands: what it waits for, what went wrong last, and what one can type. `log`: the last lines of the container
@@ -52,6 +52,7 @@ pub fn wait_lines(answer: &ExplainServiceResponse) -> Vec<String> {
         lines.extend(told.next().map(|line| format!("- {}: {line}", tasks(dependency.tasks))));
         lines.extend(told.map(|line| format!("  {line}")));
     }
+    lines.extend(answer.unwell_targets.iter().flat_map(target_lines));
     let held_up: u32 = answer.dependencies.iter().map(|dependency| dependency.tasks).max().unwrap_or_default();
     // Its stage is what a deployment waits for where nothing else is said.
     let is_stage = |wait: &Wait| wait.kind() == WaitKind::Stage;
@@ -65,6 +66,21 @@ pub fn wait_lines(answer: &ExplainServiceResponse) -> Vec<String> {
         lines.extend(wait.placement.iter().flat_map(placement_lines).map(|line| format!("  {line}")));
     }
     lines
+}
+
+fn target_lines(targets: &UnwellTargets) -> [String; 2] {
+    // targetgroup/NAME/ID
+    let group = targets.target_group_arn.split('/').nth(1).unwrap_or_default();
+    let what = format!("- {}: {} in the target group {group}.", tasks(targets.tasks), targets.state);
+    [what, format!("  {}", sentence(&targets.description))]
+}
+
+/// Whether it waits for something that is ill. No task need have stopped then, and the wait may last for hours.
+#[must_use]
+pub fn is_held_up(answer: &ExplainServiceResponse) -> bool {
+    ill(answer).is_some()
+        || !answer.unwell_targets.is_empty()
+        || answer.last_failure.as_ref().is_some_and(failure::runs_ill)
 }
 
 /// A container that others wait for, and that is UNHEALTHY.

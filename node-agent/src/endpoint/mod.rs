@@ -8,6 +8,7 @@
 //! nothing of a task.
 
 mod answer;
+mod aws_port;
 pub(crate) mod credentials;
 mod drift;
 mod ids;
@@ -78,6 +79,7 @@ struct Desk {
     ask: mpsc::Sender<Question>,
     owners: ids::Owners,
     drift: drift::Drift,
+    aws_port: aws_port::AwsPort,
 }
 
 /// A namespace that is served.
@@ -134,6 +136,7 @@ impl Endpoint {
             ask,
             owners: ids::Owners::default(),
             drift: drift::Drift::default(),
+            aws_port: aws_port::AwsPort::default(),
         });
         let host = host_listener(identity.endpoint_port).await;
         let host_port = host.as_ref().and_then(|listener| listener.local_addr().ok()).map(|address| address.port());
@@ -148,6 +151,15 @@ impl Endpoint {
         }
         let endpoint = Self { desk, served: Mutex::new(served), host_port, told: AtomicBool::new(false) };
         Ok((Arc::new(endpoint), questions))
+    }
+
+    pub(crate) fn aws_port(&self) -> &aws_port::AwsPort {
+        &self.desk.aws_port
+    }
+
+    /// Whether nothing is known to keep it out of the namespaces of tasks.
+    pub(crate) fn may_enter(&self) -> bool {
+        rustix::process::geteuid().is_root() && !self.told.load(Ordering::Relaxed)
     }
 
     pub(crate) fn host_port(&self) -> Option<u16> {

@@ -18,6 +18,10 @@ use crate::netfilter::{self, Chain, Match, Rule, Table, Verdict};
 
 /// The address that AWS's SDKs and ECS's documentation have.
 pub(crate) const ADDRESS: Ipv4Addr = Ipv4Addr::new(169, 254, 170, 2);
+/// The port of [`ADDRESS`] that stands for the controllers' AWS port (`aws_port.rs`).
+pub(super) const AWS_PORT: u16 = 4_566;
+/// The ports of [`ADDRESS`] that lead to the socket.
+const LED: [u16; 2] = [80, AWS_PORT];
 /// Where the socket listens in the namespace: one of the ports that ECS's agent keeps for itself (rule 2.4).
 pub(crate) const PORT: u16 = 51_679;
 
@@ -78,22 +82,23 @@ fn add_address() -> io::Result<()> {
     }
 }
 
-/// Leads port 80 of [`ADDRESS`] to [`PORT`], for what is sent in this namespace.
+/// Leads the ports of [`ADDRESS`] to [`PORT`], for what is sent in this namespace.
 fn redirect() -> io::Result<()> {
     const TCP: u8 = 6;
-    let matches = vec![Match::Destination(ADDRESS), Match::Protocol(TCP), Match::Ports(80, 80)];
-    let rules = vec![Rule { matches, verdict: Verdict::Redirect(PORT) }];
+    let matches = |port| vec![Match::Destination(ADDRESS), Match::Protocol(TCP), Match::Ports(port, port)];
+    let rules = LED.map(|port| Rule { matches: matches(port), verdict: Verdict::Redirect(PORT) }).into();
     let table = Table { name: "drydock", chain: Chain::OutputNat, sets: Vec::new(), rules };
     // A kernel without nf_tables has what iptables was made for.
     netfilter::replace(&table).or_else(|kernel| {
-        by_iptables().map_err(|iptables| io::Error::other(format!("nf_tables: {kernel}; iptables: {iptables}")))
+        let led = LED.into_iter().try_for_each(by_iptables);
+        led.map_err(|iptables| io::Error::other(format!("nf_tables: {kernel}; iptables: {iptables}")))
     })
 }
 
-fn by_iptables() -> io::Result<()> {
+fn by_iptables(led: u16) -> io::Result<()> {
     let address = format!("{ADDRESS}/32");
-    let port = PORT.to_string();
-    let rule = ["-d", &address, "-p", "tcp", "--dport", "80", "-j", "REDIRECT", "--to-ports", &port];
+    let (led, port) = (led.to_string(), PORT.to_string());
+    let rule = ["-d", &address, "-p", "tcp", "--dport", &led, "-j", "REDIRECT", "--to-ports", &port];
     let there = run(program("iptables").args(["-w", "5", "-t", "nat", "-C", "OUTPUT"]).args(rule));
     match there {
         Ok(()) => Ok(()),

@@ -55,7 +55,8 @@ pub(crate) async fn get(view: &TaskView, controller: Option<&str>) -> Reply {
         return refused;
     }
     let asked = call(controller, async |mut client| {
-        let answer = client.get_task_protection(GetTaskProtectionRequest { cluster, tasks }).await?.into_inner();
+        let request = session::in_region_of(task, GetTaskProtectionRequest { cluster, tasks });
+        let answer = client.get_task_protection(request).await?.into_inner();
         Ok((answer.protected_tasks, answer.failures))
     });
     told(task, asked.await)
@@ -80,7 +81,7 @@ pub(crate) async fn put(view: &TaskView, controller: Option<&str>, body: &[u8]) 
         expires_in_minutes: wanted.expires_in_minutes,
     };
     let asked = call(controller, async |mut client| {
-        let answer = client.update_task_protection(request).await?.into_inner();
+        let answer = client.update_task_protection(session::in_region_of(task, request)).await?.into_inner();
         Ok((answer.protected_tasks, answer.failures))
     });
     told(task, asked.await)

@@ -18,10 +18,11 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
+use super::aws_port::AwsPort;
 use super::{Desk, Reply, answer};
 
 /// Connections of one namespace; more wait until one ends.
-const CONNECTIONS_MAX: usize = 64;
+const CONNECTIONS_MAX: usize = 256;
 /// The headers of a request must come within this.
 const HEAD_MAX: Duration = Duration::from_secs(10);
 /// Bytes of a request's body; a longer one isn't read.
@@ -57,6 +58,10 @@ struct Place {
 }
 
 async fn connection(stream: TcpStream, place: Arc<Place>) {
+    if place.task_arn.is_some() && AwsPort::is_meant_by(&stream) {
+        place.desk.aws_port.relay(stream).await;
+        return;
+    }
     let service = service_fn(|request| respond(request, &place));
     let mut http = http1::Builder::new();
     // A shell's netcat ends its side as soon as it has asked.
@@ -149,6 +154,7 @@ mod tests {
             ask: mpsc::channel(1).0,
             owners: ids::Owners::default(),
             drift: drift::Drift::default(),
+            aws_port: Default::default(),
         })
     }
 

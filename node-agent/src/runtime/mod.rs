@@ -12,6 +12,7 @@ use drydock_engine::limits::Millis;
 use drydock_engine::{
     ContainerSpec, Listed, Observation, Outcome, Probed, ProvidedNetwork, RuntimeError, RuntimeOp, TaskSpec,
 };
+use drydock_proto::agent::Usage;
 use drydock_proto::control::{ExecCommand, TerminalSize, exec_output};
 use tokio::sync::mpsc;
 
@@ -78,6 +79,9 @@ pub enum ExecOrder {
 
 /// What runs containers. Each verb may be called again after a failure; abandoned calls may still take effect.
 pub trait ContainerRuntime: Send + Sync + 'static {
+    /// Whether [`Self::usage`] can say anything.
+    const MEASURES_USAGE: bool = false;
+
     /// `docker` or `simulated`, as Hello says it.
     fn name(&self) -> &'static str;
 
@@ -87,8 +91,14 @@ pub trait ContainerRuntime: Send + Sync + 'static {
     /// Names of the capability attributes that are true of it (rule 2.4).
     fn capabilities(&self) -> Vec<String>;
 
-    /// The agent has a session with the controller at `host:port`, which has the cluster's own images.
-    fn session(&self, _controller: &str) {}
+    /// The agent has a session with the controller at `host:port`, which has the cluster's own images. Containers are to find AWS at
+    /// `aws_url`, unless it is empty.
+    fn session(&self, _controller: &str, _aws_url: &str) {}
+
+    /// What all its containers use now; `None` where that can't be said.
+    fn usage(&self) -> impl Future<Output = Option<Usage>> + Send {
+        async { None }
+    }
 
     /// Gets a container's image; its digest, or "" where there is none.
     fn pull(&self, spec: &ContainerSpec) -> impl Future<Output = Result<String, RuntimeError>> + Send;

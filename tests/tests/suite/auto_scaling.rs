@@ -72,3 +72,39 @@ async fn managed_scaling_adds_machines_and_a_refresh_replaces_them() -> Result<(
     assert_eq!(pids(&up.folder.join("i-"))?, [], "{}", running.output());
     running.terminate(SETTLE_MAX).await.map(drop)
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_machines_of_another_region_join_its_cluster() -> Result<()> {
+    if !is_installed("aws") {
+        drydock_tests::skipped("the AWS CLI isn't installed");
+        return Ok(());
+    }
+    let _stage = Stage::share(false).await?;
+    let folder = TempDir::with_prefix_in("groups-", stage::scratch())?;
+    let (up, running) =
+        Up::start(folder.path(), &["--runtime", "simulated", "--controllers", "1", "--instances", "0"]).await?;
+    let aws = |line: &str| {
+        let mut command = client("aws", folder.path());
+        command.args(["--region", "eu-west-1", "--endpoint-url", &format!("http://{}", up.aws)]);
+        Run::of(command.args(line.split(' ')))?.ok()
+    };
+    let has = async |instances: usize| {
+        wait::holds("the group has settled", SETTLE_MAX, async || {
+            let listed = up.drydock(&["container-instance", "list", "--region", "eu-west-1"])?;
+            ensure!(listed.matches("eu-west-1b").count() == instances, "{listed}{}", running.output());
+            Ok(())
+        })
+        .await
+    };
+    let image = "resolve:ssm:/aws/service/ecs/optimized-ami/amazon-linux-2/recommended/image_id";
+    up.drydock(&["cluster", "create", "default", "--region", "eu-west-1"])?;
+    aws(&format!("ec2 create-launch-template --launch-template-name ecs --launch-template-data ImageId={image}"))?;
+    aws(
+        "autoscaling create-auto-scaling-group --auto-scaling-group-name pool --launch-template LaunchTemplateName=ecs \
+         --min-size 2 --max-size 2 --availability-zones eu-west-1b",
+    )?;
+    has(2).await?;
+    aws("autoscaling delete-auto-scaling-group --auto-scaling-group-name pool --force-delete")?;
+    has(0).await?;
+    running.terminate(SETTLE_MAX).await.map(drop)
+}

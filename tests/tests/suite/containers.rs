@@ -255,3 +255,47 @@ async fn logs(ecs: &Ecs, task: &str) -> Result<Vec<LogLine>> {
     }
     Ok(lines)
 }
+
+/// Its AWS port answers an ordinary request of ECS, and the Fleet page shows what it really uses.
+#[tokio::test(flavor = "multi_thread")]
+async fn with_another_cloud_behind_it_a_task_finds_the_aws_port_and_its_use_is_shown() -> Result<()> {
+    let Some(engine) = engine()? else { return Ok(()) };
+    if !drydock_tests::docker::may_enter_networks()? {
+        drydock_tests::skipped("containers' networks may not be entered from here");
+        return Ok(());
+    }
+    let mut cluster =
+        Cluster::prepare(Options { controllers: 1, instances: 1, runtime: "docker", ..Options::default() }).await?;
+    // Nothing is asked of it.
+    let other = std::net::TcpListener::bind("127.0.0.1:0")?;
+    let (own, beyond) = (&cluster.controllers[0], format!("http://{}", other.local_addr()?));
+    own.configure(&json!({ "aws": { "listen": own.aws_address, "beyond": beyond } }))?;
+    cluster.begin().await?;
+    let ecs = Ecs { apis: cluster.apis()? };
+    let ask = "busybox wget -q -O - --post-data {} --header 'Content-Type: application/x-amz-json-1.1' \
+               --header 'X-Amz-Target: AmazonEC2ContainerServiceV20141113.ListClusters' $AWS_ENDPOINT_URL";
+    ecs.register(&definition(
+        "asker",
+        &["sh", "-c", &format!("until {ask}; do sleep 1; done; echo; exec sleep 1000000")],
+    ))
+    .await?;
+    let task = ecs.run("asker", 1).await?.remove(0);
+    drydock_tests::wait::holds(
+        "it has its answer, and was measured",
+        drydock_tests::ecs_client::SETTLE_MAX,
+        async || {
+            let logs = cluster.command(&["logs", task.task_arn()])?;
+            ensure!(logs.stdout.contains("cluster/default"), "{}{}", logs.stdout, logs.stderr);
+            let fleet = drydock_tests::aws_port::get(&cluster.controllers[0].aws_address, "/_drydock/fleet")?.body;
+            let used =
+                fleet.split_once("MiB reserved, ").and_then(|(_, rest)| rest.split(' ').next()?.parse::<u32>().ok());
+            ensure!(used.is_some_and(|used| (1..32).contains(&used)), "{fleet}");
+            Ok(())
+        },
+    )
+    .await?;
+    ecs.stop(task.task_arn(), "over").await?;
+    ecs.reaches(task.task_arn(), "STOPPED").await?;
+    clean_up(&engine, &[task.task_arn().to_owned()])?;
+    cluster.finish().await
+}

@@ -73,3 +73,42 @@ async fn a_cluster_without_agents_runs_on_fargate() -> Result<()> {
     running(&address, 0).await?;
     cluster.finish().await
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn another_region_has_fargate_with_its_own_zones_and_secrets() -> Result<()> {
+    let cluster = Cluster::start(Options::default()).await?;
+    let there =
+        |line: &str| cluster.command(&line.split(' ').chain(["--region", "eu-west-1"]).collect::<Vec<_>>())?.ok();
+    let file = |name: &str, text: &str| -> Result<String> {
+        let path = cluster.folder().join(name);
+        std::fs::write(&path, text)?;
+        Ok(path.to_string_lossy().into_owned())
+    };
+    let definition = json!({ "family": "web", "networkMode": "awsvpc", "requiresCompatibilities": ["FARGATE"],
+        "cpu": "256", "memory": "512", "executionRoleArn": crate::stores::ROLE,
+        "containerDefinitions": [{ "name": "main", "image": "busybox", "secrets": [{ "name": "LEVEL", "valueFrom": "/level" }] }] });
+    let network = json!({ "awsvpcConfiguration": { "subnets": ["subnet-1", "subnet-2", "subnet-3"] } });
+    let service = json!({ "serviceName": "web", "taskDefinition": "web", "desiredCount": 3, "launchType": "FARGATE",
+        "networkConfiguration": network });
+    there("cluster create default")?;
+    there(&format!("parameter put /level --file {}", file("level", "info")?))?;
+    there(&format!("task-definition register -f {}", file("task.json", &definition.to_string())?))?;
+    there(&format!("service create -f {} --wait --timeout 60s", file("service.json", &service.to_string())?))?;
+
+    let ids = there("task list --quiet")?.split_whitespace().collect::<Vec<_>>().join(" ");
+    ensure!(there(&format!("logs {ids} --tail 30"))?.contains("main"));
+    let listed: Value = serde_json::from_str(&there(&format!("task describe {ids} --output json"))?)?;
+    let tasks = listed["tasks"].as_array().context("tasks")?;
+    let zones: BTreeSet<&str> = tasks.iter().filter_map(|task| task["availabilityZone"].as_str()).collect();
+    assert_eq!(zones, ["eu-west-1a", "eu-west-1b", "eu-west-1c"].into());
+    ensure!(there("service explain web")?.contains("steady state") && there("logs web")?.contains("main"));
+    let (status, services) = (cluster.command(&["status"])?.ok()?, cluster.command(&["service", "list"])?.ok()?);
+    ensure!(status.contains("drydock status --region eu-west-1") && !services.contains("web"), "{status}{services}");
+    let page = |path: &str| drydock_tests::aws_port::get(&cluster.controllers[0].aws_address, path);
+    let (shown, at_home) =
+        (page("/_drydock/service?region=eu-west-1&service=web")?, page("/_drydock/service?service=web")?);
+    ensure!(shown.body.contains(r#"href="/_drydock/logs?region=eu-west-1&amp;service=web""#), "{}", shown.body);
+    assert_eq!((shown.status, at_home.status), (200, 404));
+    there("service scale web 0 --wait")?;
+    cluster.finish().await
+}

@@ -77,10 +77,14 @@ impl Up {
         Ok(kill_process(*found.first().context("no such process")?, Signal::KILL)?)
     }
 
-    /// The images of a cluster's tasks that aren't to stop, with whether each runs.
+    /// The images of the tasks that aren't to stop in the cluster of an ARN, with whether each runs.
     fn images(&self, cluster: &str) -> Result<Vec<(String, bool)>> {
-        let tasks = done(&self.aws, "ListTasks", &json!({ "cluster": cluster }))?["taskArns"].take();
-        let tasks = done(&self.aws, "DescribeTasks", &json!({ "cluster": cluster, "tasks": tasks }))?["tasks"].take();
+        let region = cluster.split(':').nth(3).context("no region")?;
+        let there =
+            |words: &[&str]| self.drydock(&[&["--region", region, "--cluster", cluster, "task"], words].concat());
+        let ids = there(&["list", "--quiet"])?;
+        let described = there(&["describe", "--output", "json"].into_iter().chain(ids.lines()).collect::<Vec<_>>())?;
+        let tasks = serde_json::from_str::<Value>(&described)?["tasks"].take();
         let of = |task: &Value| (task["containers"][0]["image"].to_string(), task["lastStatus"] == "RUNNING");
         Ok(tasks.as_array().context("no tasks")?.iter().map(of).collect())
     }
@@ -104,23 +108,21 @@ fn terraform(up: &Up, home: &Path, arguments: &[&str]) -> Result<String> {
     let mut command = client("terraform", home);
     command.env("AWS_ENDPOINT_URL", format!("http://{}", up.aws)).env("CHECKPOINT_DISABLE", "1");
     command.env_remove("TF_CLI_CONFIG_FILE").env("TF_CLI_ARGS", "-no-color").args(arguments);
-    Run::of(&mut command)?.ok().with_context(|| format!("terraform {arguments:?}"))
+    let Run { code, stdout, stderr, .. } = Run::of(&mut command)?;
+    // Its errors first: a plan is longer than what anybody reads.
+    let last: Vec<&str> = stdout.lines().collect();
+    let last = last[last.len().saturating_sub(40)..].join("\n");
+    ensure!(code == 0, "terraform {arguments:?}: exit code {code}\n{stderr}\n…\n{last}");
+    Ok(stdout)
 }
 
 async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Stack) -> Result<()> {
     let home = up.folder.with_file_name(name);
-    // Tasks run only in the region of the cluster.
-    copy(&source.join(name), &home, ("us-west-2", "us-east-1"))?;
-    copy(&home, &home, ("ap-northeast-1", "us-east-1"))?;
-    copy(&home, &home, ("eu-west-1", "us-east-1"))?;
+    copy(&source.join(name), &home, ("", ""))?;
     let mirror = format!("-plugin-dir={}", provider_mirror().context("no mirror")?.display());
     terraform(&up, &home, &["init", &mirror])?;
     terraform(&up, &home, &["apply", "-auto-approve"])?;
     terraform(&up, &home, &["plan", "-detailed-exitcode"])?;
-    if name == "tf-api-private" {
-        // Its service doesn't wait for its secret's value, which waits for a database: the circuit breaker is quicker than that.
-        up.drydock(&["--cluster", "api-staging", "service", "deploy", "api"])?;
-    }
     let state: Value = serde_json::from_slice(&std::fs::read(home.join("terraform.tfstate"))?)?;
     for (old, new, status) in asks {
         let url = state["outputs"]["url"]["value"].as_str().context("no url")?.replacen(old, new, 1);
@@ -134,7 +136,7 @@ async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Stack) -> Res
         .await?;
     }
     let cluster = state["resources"].as_array().into_iter().flatten().find(|one| one["type"] == "aws_ecs_cluster");
-    let cluster = cluster.and_then(|one| one["instances"][0]["attributes"]["name"].as_str()).context("no cluster")?;
+    let cluster = cluster.and_then(|one| one["instances"][0]["attributes"]["arn"].as_str()).context("no cluster")?;
     if !image.is_empty() {
         copy(&home, &home, (image, &format!("{image}-next")))?;
         terraform(&up, &home, &["apply", "-auto-approve"])?;
@@ -180,6 +182,6 @@ async fn every_stack_comes_and_goes() -> Result<()> {
     ensure!(clusters[1].is_null(), "{clusters}");
     let left =
         [up.drydock(&["status"])?, up.drydock(&["load-balancer", "list"])?, up.drydock(&["names", "show"])?].concat();
-    ensure!(!["only recorded", " active ", " 10."].iter().any(|text| left.contains(text)), "{left}");
+    ensure!(!["only recorded", "has clusters", " active ", " 10."].iter().any(|text| left.contains(text)), "{left}");
     running.terminate(WAIT).await.map(drop)
 }

@@ -1,5 +1,7 @@
 //! A leader that stood still: what its clients gave up long ago mustn't undo what others have acknowledged since.
 
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
@@ -24,8 +26,15 @@ async fn a_leader_that_stood_still_undoes_no_newer_write() -> Result<()> {
     let leader = cluster.leader().await?;
     let frozen = cluster.controllers[leader].aws_address.clone();
     let mut open = http::Connection::dial(&frozen).await?;
+    // All but the last byte of a request is there before it stands still, and of another one meanwhile.
+    let slow = http::aws_request("UpdateService", &json!({ "service": "web", "desiredCount": 9 }).to_string());
+    let (begin, end) = slow.split_at(slow.len() - 1);
+    let mut begun = [TcpStream::connect(&frozen)?, TcpStream::connect(&frozen)?];
+    begun[0].write_all(begin)?;
+    aws_port::done(&frozen, "ListClusters", &json!({}))?;
     let process = cluster.controllers[leader].process()?;
     process.signal(Signal::STOP)?;
+    begun[1].write_all(begin)?;
     let since = Instant::now();
 
     // The system takes the connection and the request; the client leaves without an answer.
@@ -65,6 +74,12 @@ async fn a_leader_that_stood_still_undoes_no_newer_write() -> Result<()> {
     let resent = json!({ "service": "web", "desiredCount": 8 }).to_string();
     let answer = open.call(&http::aws_request("UpdateService", &resent)).await?;
     assert_eq!((answer.status, answer.header("connection")), (503, Some("close")));
+    for mut connection in begun {
+        let mut status = [0; 12];
+        connection.write_all(end)?;
+        connection.read_exact(&mut status)?;
+        assert_eq!(String::from_utf8_lossy(&status), "HTTP/1.1 503");
+    }
     // Written through the one that woke: whatever it had read before is done by then.
     ecs.update_service("web", ecs::UpdateServiceRequest::default()).await?;
     assert_eq!(ecs.service("web").await?.desired_count(), 12);

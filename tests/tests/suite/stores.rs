@@ -4,6 +4,8 @@
 use std::process::Command;
 
 use anyhow::{Result, ensure};
+use drydock_proto::secretsmanager::CreateSecretRequest;
+use drydock_proto::secretsmanager::secrets_manager_client::SecretsManagerClient;
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::docker::IMAGE;
 use drydock_tests::ecs_client::{Ecs, SETTLE_MAX};
@@ -84,6 +86,28 @@ async fn a_task_without_its_secret_says_why_it_stopped() -> Result<()> {
     }
     ecs.register(&definition("found", &format!("{arn}:user::"))).await?;
     let task = ecs.run("found", 1).await?.remove(0);
+    ecs.reaches(task.task_arn(), "RUNNING").await?;
+    ecs.stop(task.task_arn(), "over").await?;
+    ecs.reaches(task.task_arn(), "STOPPED").await?;
+    cluster.finish().await
+}
+
+/// Terraform writes the address of a database after it has made the service that needs it.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_task_waits_for_the_first_value_of_a_secret() -> Result<()> {
+    let cluster = Cluster::start(Options { controllers: 1, instances: 1, ..Options::default() }).await?;
+    let ecs = Ecs { apis: cluster.apis()? };
+    let request = CreateSecretRequest { name: Some("prod/db".to_owned()), ..Default::default() };
+    let mut secrets = SecretsManagerClient::connect(format!("http://{}", cluster.controllers[0].api_address)).await?;
+    let arn = secrets.create_secret(request).await?.into_inner().arn.unwrap_or_default();
+    ecs.register(&definition("early", &arn)).await?;
+    let task = ecs.run("early", 1).await?.remove(0);
+    wait::holds("its agent has asked in vain", SETTLE_MAX, async || {
+        ensure!(cluster.agents[0].said().contains("AWSCURRENT"), "not yet");
+        Ok(())
+    })
+    .await?;
+    put_secret(&cluster)?;
     ecs.reaches(task.task_arn(), "RUNNING").await?;
     ecs.stop(task.task_arn(), "over").await?;
     ecs.reaches(task.task_arn(), "STOPPED").await?;

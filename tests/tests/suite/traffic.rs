@@ -1,5 +1,7 @@
 //! Requests through a load balancer while all around them changes: none may fail.
 
+use std::time::{Duration, Instant};
+
 use anyhow::{Context as _, Result, ensure};
 use drydock_proto::ecs;
 use drydock_tests::balancer::{Balancer, Load, answers, start_edge};
@@ -11,8 +13,8 @@ use serde_json::json;
 const CLIENTS: usize = 64;
 /// Answers that each change is watched for, beside those that it takes itself.
 const ANSWERS_EACH: u64 = 2_000;
-/// Answers by the time at which controllers come back that were all away.
-const ANSWERS_ALONE: u64 = 90_000;
+/// For so long all controllers are away.
+const ALONE: Duration = Duration::from_secs(60);
 /// Answers in all.
 const ANSWERS_MIN: u64 = 100_000;
 /// Requests by which a canary's share is judged, and what it may be, in tenths of a percent.
@@ -151,7 +153,10 @@ async fn no_request_fails_whatever_changes() -> Result<()> {
     cluster.ready().await?;
 
     cluster.controllers.iter_mut().try_for_each(drydock_tests::cluster::Member::kill)?;
-    load.goes_on(ANSWERS_ALONE.saturating_sub(load.answered()).max(ANSWERS_EACH)).await?;
+    let since = Instant::now();
+    while since.elapsed() < ALONE {
+        load.goes_on(ANSWERS_EACH).await?;
+    }
     cluster.controllers.iter_mut().try_for_each(drydock_tests::cluster::Member::start)?;
     cluster.ready().await?;
     deploy(&ecs, "four").await?;
@@ -170,7 +175,7 @@ async fn no_request_fails_whatever_changes() -> Result<()> {
 async fn a_canary_gets_its_share_and_no_shift_fails_a_request() -> Result<()> {
     let cluster = Cluster::start(Options::default()).await?;
     let ecs = Ecs { apis: cluster.apis()? };
-    let balancer = Balancer::make(&ecs.apis, 1).await?;
+    let balancer = Balancer::make(&ecs.apis, 3).await?;
     let edge = start_edge(&cluster)?;
     let canary = json!({"strategy": "CANARY", "bakeTimeInMinutes": 0,
         "canaryConfiguration": {"canaryPercent": 10.0, "canaryBakeTimeInMinutes": 60}});
@@ -204,6 +209,35 @@ async fn a_canary_gets_its_share_and_no_shift_fails_a_request() -> Result<()> {
     deploy_at_once(&ecs, "four", 0).await?;
     ecs.stable("web").await?;
     has_traffic(&balancer.address, "four").await?;
+
+    // Terraform takes the weights of a linear deployment for drift, and puts all traffic on one group.
+    let linear =
+        json!({"strategy": "LINEAR", "linearConfiguration": {"stepPercent": 50.0, "stepBakeTimeInMinutes": 60}});
+    let (task_definition, deployment_configuration) =
+        (Some(register(&ecs, "five").await?), Some(serde_json::from_value(linear)?));
+    ecs.update_service(
+        "web",
+        ecs::UpdateServiceRequest { task_definition, deployment_configuration, ..Default::default() },
+    )
+    .await?;
+    has_traffic(&balancer.address, "five").await?;
+    let listener = balancer.rule.replace("listener-rule/", "listener/");
+    let listener = listener.rsplit_once('/').context("a rule")?.0;
+    let reset =
+        json!({"ListenerArn": listener, "DefaultActions": [{"Type": "forward", "TargetGroupArn": balancer.groups[0]}]});
+    let reset: drydock_proto::elasticloadbalancingv2::ModifyListenerInput = serde_json::from_value(reset)?;
+    anywhere(&ecs.apis, SETTLE_MAX, async |mut api: drydock_tests::client::Api| {
+        api.elb.modify_listener(reset.clone()).await
+    })
+    .await?;
+    drydock_tests::wait::holds("the deployment is stopped", SETTLE_MAX, async || {
+        let listed = cluster.command(&["service-deployment", "list", "web"])?.ok()?;
+        ensure!(listed.lines().nth(1).is_some_and(|newest| newest.contains("STOPPED")), "{listed}");
+        Ok(())
+    })
+    .await?;
+    load.goes_on(ANSWERS_EACH).await?;
+    assert_eq!(ecs.tasks_of("web").await?.len(), 4, "both revisions keep their tasks");
     load.end().await?;
     edge.terminate(drydock_tests::cluster::STOP_MAX).await?;
     cluster.finish().await

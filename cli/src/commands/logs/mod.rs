@@ -3,6 +3,7 @@
 mod reading;
 mod service;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::Args;
@@ -26,6 +27,9 @@ pub struct Arguments {
     /// Id, the start of an id, or ARN; or the name of a service, for all its tasks.
     #[arg(required = true, value_name = "TASK", conflicts_with = "service")]
     task: Option<String>,
+    /// More tasks, in the same stream.
+    #[arg(value_name = "TASK", conflicts_with = "service")]
+    others: Vec<String>,
     /// All tasks of this service (name or ARN) in one stream: new ones join, stopped ones are there as long as they are
     /// remembered.
     #[arg(long)]
@@ -96,6 +100,13 @@ impl Arguments {
 /// # Errors
 /// Refused, or the stream breaks again and again.
 pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
+    if !arguments.others.is_empty() {
+        let mut tasks = BTreeSet::new();
+        for given in arguments.task.iter().chain(&arguments.service).chain(&arguments.others) {
+            tasks.insert(ids::task(context, given).await?);
+        }
+        return service::run_named(context, tasks, &arguments).await;
+    }
     if let Some(service) = &arguments.service {
         return service::run(context, service, &arguments).await;
     }

@@ -1,4 +1,4 @@
-//! The output of all tasks of a service in one stream: first what is there, by time, then lines as they come.
+//! The output of all tasks of a service, or of several that are named, in one stream: first what is there, by time, then lines as they come.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -60,7 +60,27 @@ struct Past {
 /// # Errors
 /// There is no such service, or no controller can be reached.
 pub(super) async fn run(context: &Context, service: &str, arguments: &Arguments) -> Result<(), Failure> {
-    let (live, stopped) = tasks(context, service).await?;
+    merge(context, Some(service), tasks(context, service).await?, arguments).await
+}
+
+/// The same of tasks that are named. With `--follow` it ends when all have stopped.
+///
+/// # Errors
+/// No controller can be reached.
+pub(super) async fn run_named(
+    context: &Context,
+    tasks: BTreeSet<String>,
+    arguments: &Arguments,
+) -> Result<(), Failure> {
+    merge(context, None, (tasks, BTreeSet::new()), arguments).await
+}
+
+async fn merge(
+    context: &Context,
+    service: Option<&str>,
+    (live, stopped): (BTreeSet<String>, BTreeSet<String>),
+    arguments: &Arguments,
+) -> Result<(), Failure> {
     let mut known: BTreeSet<String> = live.iter().chain(&stopped).cloned().collect();
     let past = past(context, arguments, known.iter().cloned().collect()).await?;
     let wanted =
@@ -93,6 +113,12 @@ pub(super) async fn run(context: &Context, service: &str, arguments: &Arguments)
             }
             Some(()) = readings.next() => {}
             _ = look.tick() => {
+                let Some(service) = service else {
+                    if readings.is_empty() && lines.is_empty() {
+                        return Ok(());
+                    }
+                    continue;
+                };
                 // Without an answer those that are there go on.
                 let Ok((live, stopped)) = tasks(context, service).await else { continue };
                 for task in live.into_iter().chain(stopped) {

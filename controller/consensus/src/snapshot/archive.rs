@@ -74,11 +74,8 @@ pub enum ArchiveError {
     #[error("it doesn't begin as a backup")]
     Foreign,
     /// Its end is missing.
-    #[error("it is cut off after {at} bytes")]
-    Truncated {
-        /// Its length.
-        at: u64,
-    },
+    #[error("it is cut off: its end is missing")]
+    Truncated,
     /// A checksum is wrong, or frames are where they don't belong.
     #[error("it is damaged at byte {at}: {reason}")]
     Damaged {
@@ -112,7 +109,7 @@ impl<R: Read> Unpacking<R> {
         let mut magic = [0; MAGIC.len()];
         match archive.fill(&mut magic) {
             Ok(()) if &magic == MAGIC => {}
-            Ok(()) | Err(ArchiveError::Truncated { .. }) => return Err(ArchiveError::Foreign),
+            Ok(()) | Err(ArchiveError::Truncated) => return Err(ArchiveError::Foreign),
             Err(error) => return Err(error),
         }
         match archive.frame()? {
@@ -129,7 +126,7 @@ impl<R: Read> Unpacking<R> {
         match self.input.read_exact(buffer) {
             Ok(()) => self.at += buffer.len() as u64,
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
-                return Err(ArchiveError::Truncated { at: self.at });
+                return Err(ArchiveError::Truncated);
             }
             Err(error) => return Err(error.into()),
         }
@@ -217,7 +214,7 @@ mod tests {
             let error = read(&packed[..length]).unwrap_err();
             let foreign = length < MAGIC.len();
             assert!(matches!(error, ArchiveError::Foreign) == foreign, "{length} bytes: {error}");
-            assert!(foreign || matches!(error, ArchiveError::Truncated { .. }), "{length} bytes: {error}");
+            assert!(foreign || matches!(error, ArchiveError::Truncated), "{length} bytes: {error}");
         }
         for at in 0..packed.len() {
             let mut bytes = packed.clone();

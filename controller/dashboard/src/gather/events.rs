@@ -1,10 +1,15 @@
-//! What *Events* shows: the events and deployments that services keep, which all controllers have alike.
+//! What *Events* shows: the events and deployments that services keep, and their tasks that failed, which all controllers have alike.
 
+use std::borrow::Cow;
 use std::cmp::Reverse;
 
+use drydock_state::Millis;
 use drydock_state::query::rollout_state;
+use drydock_state::row::TaskRow;
+use drydock_words::failure::in_short;
+use drydock_words::short::short_id;
 
-use super::Sight;
+use super::{Sight, has_failed};
 use crate::address::Address;
 use crate::limits::{BARS_MAX, EVENTS_MAX, LANES_MAX};
 use crate::page::Refusal;
@@ -28,26 +33,52 @@ pub(super) fn events(sight: &Sight<'_>, address: &Address) -> Result<Events, Ref
                     to: one.finished_at,
                 });
             let bars: Vec<Bar> = bars.collect();
-            if own.is_empty() && (bars.is_empty() || !address.text.is_empty()) {
+            // ECS has no event for a task that ends by itself.
+            let failed =
+                sight.state.stopped_tasks_of(row.key).filter(|task| has_failed(task) && stopped_at(task) >= since);
+            let mut failed: Vec<_> = failed.collect();
+            failed.sort_by_key(|task| Reverse(stopped_at(task)));
+            let failed =
+                failed.into_iter().take(EVENTS_MAX).map(|task| (task.key.id, stopped_at(task), failure(sight, task)));
+            let failed: Vec<_> = failed.filter(|(.., message)| message.contains(&address.text)).collect();
+            if own.is_empty() && failed.is_empty() && (bars.is_empty() || !address.text.is_empty()) {
                 continue;
             }
             let marks = own.iter().map(|event| event.created_at).collect();
-            lanes.push(Lane { cluster: cluster.name.to_string(), service: row.name.to_string(), bars, marks });
-            events.extend(own.into_iter().map(|event| (cluster, row, event)));
+            let failures = failed.iter().map(|(_, at, _)| *at).collect();
+            lanes.push(Lane {
+                cluster: cluster.name.to_string(),
+                service: row.name.to_string(),
+                bars,
+                marks,
+                failures,
+            });
+            let own = own.into_iter().map(|event| (event.id, event.created_at, Cow::from(&*event.message)));
+            let failed = failed.into_iter().map(|(id, at, message)| (id, at, Cow::from(message)));
+            events.extend(own.chain(failed).map(|event| (cluster, row, event)));
         }
     }
     let (all_lanes, all_events) = (lanes.len(), events.len());
     lanes.sort_by_key(|lane| Reverse(lane.marks.first().copied().max(lane.bars.first().map(|bar| bar.from))));
     lanes.truncate(LANES_MAX);
     lanes.sort_by(|one, other| (&one.cluster, &one.service).cmp(&(&other.cluster, &other.service)));
-    events.sort_by_key(|(_, _, event)| Reverse(event.created_at));
-    let events = events.into_iter().take(EVENTS_MAX).map(|(cluster, row, event)| Event {
-        id: event.id,
-        at: event.created_at,
+    events.sort_by_key(|(_, _, (_, at, _))| Reverse(*at));
+    let events = events.into_iter().take(EVENTS_MAX).map(|(cluster, row, (id, at, message))| Event {
+        id,
+        at,
         cluster: cluster.name.to_string(),
         service: row.name.to_string(),
-        message: event.message.to_string(),
+        message: message.into_owned(),
     });
     let clusters = sight.cluster_names();
     Ok(Events { now: sight.now, since, clusters, lanes, all_lanes, events: events.collect(), all_events })
+}
+
+fn stopped_at(task: &TaskRow) -> Millis {
+    task.times.stopped_at.unwrap_or(task.times.status_since)
+}
+
+fn failure(sight: &Sight<'_>, task: &TaskRow) -> String {
+    let task = sight.query().render_task(task);
+    format!("task {} failed: {}", short_id(task.task_arn()), in_short(task.stopped_reason(), &task.containers))
 }

@@ -11,6 +11,7 @@ use super::Sight;
 use crate::address::Address;
 use crate::limits::{MACHINES_MAX, UNPLACED_MAX, ZONES_MAX};
 use crate::page::Refusal;
+use crate::parts::count;
 use crate::screens::fleet::{Fleet, Machine, Room, Zone};
 
 type Instance<'a> = (&'a Arc<ClusterRow>, &'a Arc<InstanceRow>);
@@ -54,27 +55,20 @@ fn zone(sight: &Sight<'_>, name: &str, mut rows: Vec<Instance<'_>>, shown: usize
 fn room(rows: &[Instance<'_>], amount: fn(&Available) -> u32) -> Room {
     let all: u64 = rows.iter().map(|(_, row)| u64::from(amount(&row.registered))).sum();
     let left: u64 = rows.iter().map(|(_, row)| u64::from(amount(&row.remaining))).sum();
-    Room { all, reserved: all.saturating_sub(left), used: 0 }
+    Room { all, reserved: all.saturating_sub(left) }
 }
 
 fn machine(sight: &Sight<'_>, instance: Instance<'_>) -> Machine {
     let (cluster, row) = instance;
-    let mut machine = Machine {
+    Machine {
         id: format!("{:032x}", row.key.id),
+        name: row.attribute("drydock.name").map(ToString::to_string).unwrap_or_default(),
         cluster: cluster.name.to_string(),
         status: row.status.to_string(),
         is_connected: row.agent_connected,
         is_of_fargate: !row.is_container_instance(),
-        tasks: 0,
+        tasks: count(sight.state.live_tasks_on(row.key).count()),
         cpu: room(&[instance], |of| of.cpu),
         memory: room(&[instance], |of| of.memory_mib),
-    };
-    for task in sight.state.live_tasks_on(row.key) {
-        machine.tasks += 1;
-        if task.is_running() {
-            machine.cpu.used += u64::from(task.launch.needs.cpu);
-            machine.memory.used += u64::from(task.launch.needs.memory_mib);
-        }
     }
-    machine
 }

@@ -46,6 +46,8 @@ pub struct Lane {
     pub bars: Vec<Bar>,
     /// When its events were.
     pub marks: Vec<Millis>,
+    /// When tasks of it failed.
+    pub failures: Vec<Millis>,
 }
 
 /// A deployment.
@@ -173,6 +175,9 @@ impl Events {
                         @let (x, width) = place(bar.from, bar.to.unwrap_or(self.now));
                         @let (class, title) = told(bar);
                         rect class=(class) x=(x) y="2" width=(width) height="12" { title { (title) } }
+                    }
+                    @for x in lane.failures.iter().map(|at| place(*at, *at).0).collect::<BTreeSet<_>>() {
+                        rect .failed x=(x) y="4" width="4" height="20" { title { "a task failed" } }
                     }
                     path d=(marks) {}
                 }

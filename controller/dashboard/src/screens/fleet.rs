@@ -1,5 +1,6 @@
-//! *Fleet*: the machines by zone, what tasks have reserved of them, and why tasks have no place.
+//! *Fleet*: the machines by zone, what tasks have reserved and use of them, and why tasks have no place.
 
+use drydock_proto::agent::{Usage, Usages};
 use drydock_proto::control::{ExplainServiceResponse, ExplainTaskResponse, Placement};
 use drydock_words::placement::placement_lines;
 use drydock_words::short::{short_id, tasks, times};
@@ -47,6 +48,8 @@ pub struct Zone {
 pub struct Machine {
     /// Its id.
     pub id: String,
+    /// What its agent calls it; may be empty.
+    pub name: String,
     /// Its cluster's name.
     pub cluster: String,
     /// As ECS spells it.
@@ -70,12 +73,10 @@ pub struct Room {
     pub all: u64,
     /// What tasks hold, from their placement until they have stopped.
     pub reserved: u64,
-    /// Of that, what RUNNING tasks hold.
-    pub used: u64,
 }
 
 impl Fleet {
-    pub(crate) fn render(&self, address: &Address) -> (String, Markup) {
+    pub(crate) fn render(&self, address: &Address, usages: &Usages) -> (String, Markup) {
         let fields = html! {
             span data-key="/" { (parts::choice("Zone", "zone", &address.zone, &parts::plain(&self.zone_names))) }
             @if self.clusters.len() > 1 || !address.cluster.is_empty() {
@@ -88,10 +89,10 @@ impl Fleet {
             (self.unplaced())
             (parts::filter(Screen::Fleet, &[], &fields))
             ul .legend {
-                li { i .square .new {} "reserved and in use by running tasks" }
-                li { i .square .old {} "reserved by tasks that start or stop" }
+                li { i .square .new {} "used by containers, where they are real" }
+                li { i .square .old {} "reserved by tasks" }
             }
-            @for zone in &self.zones { (zone.render()) }
+            @for zone in &self.zones { (zone.render(usages)) }
             (more(self.machines, self.zones.iter().map(|zone| zone.all_machines).sum(), "machines in other zones"))
         };
         ("Fleet".to_owned(), main)
@@ -119,7 +120,7 @@ impl Fleet {
 }
 
 impl Zone {
-    fn render(&self) -> Markup {
+    fn render(&self, usages: &Usages) -> Markup {
         let percent = |room: Room| room.reserved * 100 / room.all.max(1);
         html! {
             section id={ "machines-" (self.name) } {
@@ -128,7 +129,7 @@ impl Zone {
                     (times(count(self.all_machines), "machine")) "; " (percent(self.cpu)) " % of the CPU units and "
                     (percent(self.memory)) " % of the memory are reserved."
                 }
-                ul .machines { @for machine in &self.machines { (machine.render()) } }
+                ul .machines { @for machine in &self.machines { (machine.render(usages.of.get(&machine.id))) } }
                 (more(self.all_machines, self.machines.len(), "machines"))
             }
         }
@@ -136,24 +137,24 @@ impl Zone {
 }
 
 impl Machine {
-    fn render(&self) -> Markup {
-        let room = |room: Room, unit: &str| {
+    fn render(&self, usage: Option<&Usage>) -> Markup {
+        let room = |room: Room, used: Option<u32>, unit: &str| {
             html! {
-                p { (room.reserved) " of " (room.all) " " (unit) " reserved, " (room.used) " in use" }
-                (bars(room.all, &[("old", room.used, room.reserved), ("new", 0, room.used)]))
+                p { (room.reserved) " of " (room.all) " " (unit) " reserved" @if let Some(used) = used { ", " (used) " used" } }
+                (bars(room.all, &[("old", 0, room.reserved), ("new", 0, used.unwrap_or_default().into())]))
             }
         };
         html! {
             li .card .bad[!self.is_connected] {
                 h3 { span .id { (short_id(&self.id)) } " " span .soft { (tasks(self.tasks)) } }
                 p {
-                    (self.status)
+                    @if !self.name.is_empty() { (self.name) ": " } (self.status)
                     @if self.is_of_fargate { ", host of Fargate" }
                     @if self.cluster != DEFAULT_CLUSTER { ", cluster " (self.cluster) }
                     @if !self.is_connected { ", " span .bad { "its agent isn't connected" } }
                 }
-                (room(self.cpu, "CPU units"))
-                (room(self.memory, "MiB"))
+                (room(self.cpu, usage.map(|usage| usage.cpu), "CPU units"))
+                (room(self.memory, usage.map(|usage| usage.memory_mib), "MiB"))
             }
         }
     }

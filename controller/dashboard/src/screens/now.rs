@@ -262,7 +262,7 @@ fn deployment(answer: &ExplainServiceResponse) -> Markup {
                 (service_link(cluster, name))
                 @if let Some(deployment) = &answer.deployment { " goes to " (deployment.task_definition) }
             }
-            p { (new) " of " (desired) " new tasks run" @if old > 0 { ", and " (old) " of the old ones" } "." }
+            p { (new) @if new <= desired { " of " (desired) } " new tasks run" @if old > 0 { ", and " (old) " of the old ones" } "." }
             (bars(desired, &[("new", 0, new)]))
             // Its card among what is wrong has them.
             @if trouble::of(answer).is_none() { (sentences(wait_lines(answer).iter().map(String::as_str))) }

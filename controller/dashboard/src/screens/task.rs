@@ -97,9 +97,11 @@ fn steps(task: &ecs::Task, now: Option<&Timestamp>) -> Markup {
     // What ended by itself wasn't told to.
     let told =
         task.stopping_at.filter(|told| task.execution_stopped_at.is_none_or(|ended| millis(told) < millis(&ended)));
+    // A container's image is pulled when those that it depends on are ready.
+    let pulling = if task.containers.len() > 1 { "Pulling images, awaiting dependencies" } else { "Pulling images" };
     let marks = [
         (first, "waiting", task.created_at),
-        ("Pulling images", "old", task.pull_started_at),
+        (pulling, "old", task.pull_started_at),
         ("Starting", "new", task.pull_stopped_at),
         ("Running", "well", task.started_at),
         ("Stopping", "old", told),

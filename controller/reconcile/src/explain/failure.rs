@@ -12,14 +12,14 @@ use crate::service::{ended_by_itself, failed_checks, failed_to_start};
 /// Exit codes of what was told to stop, by SIGKILL and SIGTERM: such a container ended since another one had.
 const TOLD_TO_STOP: [i32; 2] = [137, 143];
 
-/// A task that couldn't be started, ended by itself, or was replaced since it failed its health checks.
+/// A task that couldn't be started, ended by itself, or failed its health checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TaskFailure {
     /// Which.
     pub task: TaskKey,
     /// The container whose fault it was, by its place in the definition; none where it was none's.
     pub container: Option<usize>,
-    /// When it stopped, or was told to.
+    /// When it stopped, was told to, or turned UNHEALTHY.
     pub at: Millis,
 }
 
@@ -36,10 +36,19 @@ pub(crate) fn last_failure(view: &State, service: ServiceKey) -> Option<TaskFail
             || failed_checks(task)
     });
     // One that ignores SIGTERM takes a while to end.
-    let stopping = view.live_tasks_of(service).filter(|task| task.is_told_to_stop() && failed_checks(task));
-    let at = |task: &TaskRow| task.times.stopping_at.or(task.times.stopped_at).unwrap_or(task.times.status_since);
+    let stopping =
+        view.live_tasks_of(service).filter(|task| (task.is_told_to_stop() && failed_checks(task)) || is_ill(task));
+    let at = |task: &TaskRow| {
+        let ill_since = task.health_since.filter(|_| is_ill(task));
+        task.times.stopping_at.or(task.times.stopped_at).or(ill_since).unwrap_or(task.times.status_since)
+    };
     let last = stopped.chain(stopping).filter(matters).max_by_key(|task| (at(task), task.key))?;
     Some(TaskFailure { task: last.key, container: at_fault(view, last), at: at(last) })
+}
+
+/// It fails its health checks, and runs on until its replacement is healthy.
+fn is_ill(task: &TaskRow) -> bool {
+    task.last_status == TaskStatus::Running && task.health == HealthStatus::Unhealthy && !task.is_told_to_stop()
 }
 
 fn at_fault(view: &State, task: &TaskRow) -> Option<usize> {
@@ -49,7 +58,7 @@ fn at_fault(view: &State, task: &TaskRow) -> Option<usize> {
     let first = |is: &dyn Fn(&ContainerRow) -> bool| {
         containers.iter().position(|(row, definition)| definition.essential.unwrap_or(true) && is(row))
     };
-    if failed_checks(task) {
+    if failed_checks(task) || is_ill(task) {
         let target = task.targets.iter().find(|target| target.is_unhealthy());
         let of_target = || {
             let name = &*target?.container;

@@ -9,6 +9,7 @@ use drydock_model::rebalancing::ZONE;
 use drydock_model::resources::Needs;
 use drydock_proto::ecs::{self, LaunchType, NetworkConfiguration};
 use drydock_state::capacity::placement_group;
+use drydock_state::hosts::moved;
 use drydock_state::row::{DefinitionRow, InstanceRow, RevisionRow, ServiceRow};
 use drydock_state::{ClusterId, DefinitionKey, InstanceSubjects, State};
 
@@ -138,11 +139,17 @@ impl<'f> Ask<'f> {
         cluster: ClusterId,
         network: Option<&NetworkConfiguration>,
     ) -> Self {
-        if self.pool.is_fargate() && view.hosting(cluster, LaunchType::Fargate) != cluster {
+        let hosts = if self.pool.is_fargate() { view.hosting(cluster, LaunchType::Fargate) } else { cluster };
+        if hosts != cluster {
             self.group = placement_group(&self.group, None, Some(cluster));
         }
         let located = view.located(cluster, network);
-        self.subnet_zones = located.map(|located| located.into_iter().map(|(_, zone)| zone).collect());
+        let (own, theirs) = (view.region_of(cluster), view.region_of(hosts));
+        // The hosts' zones that `apply` takes for a subnet's.
+        let of_hosts = |(_, zone): (_, Arc<str>)| {
+            [moved(&zone, own, theirs), Arc::clone(&zone)].into_iter().filter(move |of| moved(of, theirs, own) == zone)
+        };
+        self.subnet_zones = located.map(|located| located.into_iter().flat_map(of_hosts).collect());
         self
     }
 

@@ -130,12 +130,13 @@ async fn press(port: &Port, address: &Address, request: Request) -> Result<(), R
             why: "A form must say which page sent it, by an Origin header.".to_owned(),
         });
     }
-    let operation = match viewer::seen(core, |sight| action::write(sight, address, &form))? {
+    let scope = viewer::scope_of(core, address);
+    let operation = match viewer::seen(core, &scope, |sight| action::write(sight, address, &form))? {
         Write::UpdateService(request) => Operation::UpdateService(request),
         Write::StopServiceDeployment(request) => Operation::StopServiceDeployment(request),
         Write::StopTask(request) => Operation::StopTask(request),
     };
-    core.write(operation, &Caller::root(core.scope.clone())).await.map(drop).map_err(|error| refusal(&error))
+    core.write(operation, &Caller::root(scope)).await.map(drop).map_err(|error| refusal(&error))
 }
 
 fn refusal(error: &ApiError) -> Refusal {

@@ -1,12 +1,14 @@
 //! Renders one page of the dashboard, again and again: from this controller's replica, and from what only others know, which is
-//! logs, the other controllers and where listeners answer. None of them can hold a page up for long.
+//! logs, the other controllers, what machines use and where listeners answer. None of them can hold a page up for long.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use drydock_dashboard::logs::Reading;
 use drydock_dashboard::{Address, Beside, Explains, Page, Refusal, Sight, View, gather};
+use drydock_model::arn::Scope;
 use drydock_model::error::EcsError;
+use drydock_proto::agent::{Usages, UsagesWanted};
 use drydock_proto::control::{ExplainServiceRequest, ExplainServiceResponse, ExplainTaskRequest, ExplainTaskResponse};
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
@@ -41,17 +43,22 @@ impl Explains for Explainer<'_> {
     }
 }
 
+/// The region and account of a page.
+pub(super) fn scope_of(core: &Core, address: &Address) -> Scope {
+    let region = if address.region.is_empty() { &core.scope.region } else { &address.region };
+    Scope { region: region.clone(), account: core.scope.account.clone() }
+}
+
 /// Looks at the newest version of the state.
-pub(super) fn seen<T>(core: &Core, look: impl FnOnce(&Sight<'_>) -> Result<T, Refusal>) -> Result<T, Refusal> {
+pub(super) fn seen<T>(
+    core: &Core,
+    scope: &Scope,
+    look: impl FnOnce(&Sight<'_>) -> Result<T, Refusal>,
+) -> Result<T, Refusal> {
     core.takes_part().map_err(|error| super::refusal(&error))?;
     let version = core.view.now();
     let now = core.clock.now_ms().max(version.state.now());
-    look(&Sight {
-        state: &version.state,
-        scope: &core.scope,
-        now,
-        explains: &Explainer::new(&version, &core.scope, now),
-    })
+    look(&Sight { state: &version.state, scope, now, explains: &Explainer::new(&version, scope, now) })
 }
 
 impl Viewer {
@@ -65,7 +72,7 @@ impl Viewer {
         // With a million tasks it takes longer than other requests may wait for a worker.
         let gathered = tokio::task::spawn_blocking(move || {
             let begun = Instant::now();
-            (seen(&core, |sight| gather(sight, &address)), begun.elapsed())
+            (seen(&core, &scope_of(&core, &address), |sight| gather(sight, &address)), begun.elapsed())
         });
         let failed =
             |error: tokio::task::JoinError| (Err(Refusal { status: 500, why: error.to_string() }), Duration::ZERO);
@@ -86,25 +93,33 @@ impl Viewer {
         let is_leaderless = core.leaderships.now().leader.is_none();
         let readings = self.beside.logs.readings(view.wishes(&self.address));
         let cost = DASHBOARD_LOG_COST.saturating_mul(u32::try_from(readings.len()).unwrap_or(u32::MAX));
-        let (readings, status, edges) = tokio::join!(
-            join_all(readings.into_iter().map(|reading| read(core, reading, is_leaderless))),
+        let (scope, wanted) = (scope_of(core, &self.address), UsagesWanted { ids: view.machines() });
+        let (readings, status, edges, usages) = tokio::join!(
+            join_all(readings.into_iter().map(|reading| read(core, &scope, reading, is_leaderless))),
             async { if view.shows_controllers() { core.status().await } else { Default::default() } },
             async { if view.shows_listeners() { edges::of_all(core).await } else { Vec::new() } },
+            async { if wanted.ids.is_empty() || is_leaderless { None } else { usages(core, &wanted).await } },
         );
         readings.into_iter().for_each(|reading| self.beside.logs.take(reading));
+        self.beside.regions = [&core.scope.region].into_iter().chain(&status.other_regions).cloned().collect();
         self.beside.status = status;
+        self.beside.usages = usages.unwrap_or_default();
         self.beside.places = edges.into_iter().flat_map(|edge| edge.listeners).collect();
         self.beside.is_leaderless = is_leaderless;
         cost
     }
 }
 
-async fn read(core: &Arc<Core>, mut reading: Reading, is_leaderless: bool) -> Reading {
+async fn usages(core: &Arc<Core>, wanted: &UsagesWanted) -> Option<Usages> {
+    tokio::time::timeout(DASHBOARD_LOG_MAX, Box::pin(core.membership("Usages", wanted))).await.ok()?.ok()
+}
+
+async fn read(core: &Arc<Core>, scope: &Scope, mut reading: Reading, is_leaderless: bool) -> Reading {
     let all = async {
         if is_leaderless {
             return Err(Status::unavailable("no controller leads"));
         }
-        let mut lines = logs::get_logs(core, reading.request()).await?;
+        let mut lines = logs::get_logs(core, scope.clone(), reading.request()).await?;
         while let Some(line) = lines.next().await {
             reading.push(line?);
         }
@@ -112,7 +127,8 @@ async fn read(core: &Arc<Core>, mut reading: Reading, is_leaderless: bool) -> Re
     };
     match tokio::time::timeout(DASHBOARD_LOG_MAX, Box::pin(all)).await {
         Ok(Ok(())) => {}
-        Ok(Err(status)) => reading.fail(status.message().to_owned()),
+        // What follows a semicolon is advice for the command line.
+        Ok(Err(status)) => reading.fail(status.message().split(';').next().unwrap_or_default().to_owned()),
         Err(_) => reading.fail("its agent didn't send it in time".to_owned()),
     }
     reading

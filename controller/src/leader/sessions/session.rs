@@ -13,6 +13,7 @@ use tokio::sync::watch;
 use tonic::{Status, Streaming};
 
 use super::registry::{Down, Registered};
+use crate::caller::Caller;
 use crate::core::Core;
 use crate::leader::{Leader, fate_of};
 use crate::limits::SESSION_STALL_MAX;
@@ -22,11 +23,13 @@ use crate::view::Version;
 pub(crate) async fn run(core: Arc<Core>, leader: Arc<Leader>, mut up: Streaming<AgentMessage>, down: Down) {
     let cancelled = leader.cancel.clone();
     let session = Session::new(core.scope.clone(), leader.now());
-    let mut held = Held { core: Arc::clone(&core), leader, down: down.clone(), session, place: None };
+    let mut held =
+        Held { core: Arc::clone(&core), leader, down: down.clone(), session, place: None, measures_usage: false };
     let end = tokio::select! {
         end = held.hold(&mut up) => end,
         () = cancelled.cancelled() => End::NotLeader,
     };
+    held.place.iter().for_each(|place| held.leader.usages.leave(place.key, place.number));
     drop(held);
     tracing::debug!(reason = %end, "a session ends");
     let text = end.to_string();
@@ -67,6 +70,8 @@ struct Held {
     down: Down,
     session: Session,
     place: Option<Registered>,
+    /// As its hello has said.
+    measures_usage: bool,
 }
 
 impl Held {
@@ -77,6 +82,9 @@ impl Held {
                 Ok(input) => input,
                 Err(end) => return end,
             };
+            if let Input::Message(message) = &input {
+                self.heard(message);
+            }
             if let Err(end) = self.take(input).await {
                 return end;
             }
@@ -106,18 +114,21 @@ impl Held {
             () = self.leader.wait_until(self.session.deadline()) => Ok(Input::Tick),
             message = up.message() => {
                 let message = message.map_err(|_| End::Closed)?.ok_or(End::Closed)?;
-                self.heard(&message);
                 Ok(Input::Message(Box::new(message)))
             }
         }
     }
 
-    fn heard(&self, message: &AgentMessage) {
+    fn heard(&mut self, message: &AgentMessage) {
         let figures = &self.core.metrics.agents;
         if let Some(place) = &self.place {
             figures.heartbeats_missed.inc_by(u64::from(place.heard(self.leader.now())));
         }
         match &message.message {
+            Some(agent_message::Message::Hello(hello)) => self.measures_usage = hello.measures_usage,
+            Some(agent_message::Message::Usage(usage)) => {
+                self.place.iter().for_each(|place| self.leader.usages.note(place.key, *usage));
+            }
             Some(agent_message::Message::Heartbeat(_)) => drop(figures.heartbeats.inc()),
             Some(agent_message::Message::Reports(reports)) => {
                 figures.reports.inc_by(u64::try_from(reports.reports.len()).unwrap_or(u64::MAX));
@@ -141,7 +152,8 @@ impl Held {
                     }),
                     Act::Propose(command) => {
                         let stamp = self.core.stamp(self.leader.term);
-                        let proposed = self.core.propose(stamp, CALLER, command).await;
+                        let caller = Caller::named(self.session.scope().clone(), CALLER.to_owned());
+                        let proposed = self.core.propose_for(stamp, caller, command).await;
                         inputs.push_back((Input::Settled(fate_of(proposed)), None));
                     }
                     Act::Join(key) => inputs.push_back((Input::Joined(self.join(key)), None)),
@@ -159,7 +171,12 @@ impl Held {
         let (number, heartbeat_ms) = (place.number, place.heartbeat_ms);
         self.place = Some(place);
         let members = self.core.directory.now();
-        Some(Place { number, heartbeat_ms, controllers: members.api_addresses(), membership: members.mark() })
+        let aws_url_for_tasks = self.core.aws_url.clone().filter(|_| self.core.hands_on).unwrap_or_default();
+        if self.measures_usage {
+            self.leader.usages.join(key, number);
+        }
+        let (controllers, membership) = (members.api_addresses(), members.mark());
+        Some(Place { number, heartbeat_ms, controllers, membership, aws_url_for_tasks })
     }
 
     /// Queues a message; waits for a slow agent up to [`SESSION_STALL_MAX`].

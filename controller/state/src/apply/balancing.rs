@@ -1,19 +1,24 @@
 //! What load balancers mean to services: what may be asked of them, what agents say of their targets, and the events of tasks that
 //! come and go there (rule 2.3).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use drydock_model::arn::short_name;
 use drydock_model::error::EcsError;
 use drydock_model::status::{DesiredStatus, TaskStatus};
 use drydock_proto::ecs;
-use drydock_proto::elasticloadbalancingv2::TargetTypeEnum;
+use drydock_proto::edge::Drained;
+use drydock_proto::elasticloadbalancingv2::{
+    TargetHealth, TargetHealthReasonEnum, TargetHealthStateEnum, TargetTypeEnum,
+};
+use prost::Message as _;
 
-use super::Apply;
+use super::{Answer, Apply};
 use crate::balancing;
 use crate::command::SCHEMA_CALLS;
-use crate::key::{Millis, ServiceKey};
-use crate::outcome::Halt;
+use crate::key::{Millis, ServiceKey, TaskKey};
+use crate::outcome::{Halt, Outcome};
 use crate::plan::PutServiceEvent;
 use crate::row::{TargetRow, TaskRow, list};
 use crate::services::elasticloadbalancingv2::for_ecs::{load_balancer_of, misplaced, target_group};
@@ -105,7 +110,7 @@ impl Apply<'_> {
     /// Takes over what an agent says of a task's targets. One that turns unhealthy is told.
     pub(super) fn fold_targets(&mut self, row: &mut TaskRow, told: &[TargetRow]) -> Result<(), Halt> {
         // A task that ends says no more of them; how they were stays known.
-        if self.schema < SCHEMA_CALLS || told.is_empty() {
+        if self.schema < SCHEMA_CALLS || told.is_empty() || row.has_drained() {
             return Ok(());
         }
         let mut unwell = Vec::new();
@@ -170,6 +175,28 @@ impl Apply<'_> {
             self.say(&PutServiceEvent { service, message, task_set: Some(deployment) })?;
         }
         Ok(())
+    }
+
+    /// Takes tasks out of their target groups before the deregistration delay is over: their agents hear that there is none.
+    pub(crate) fn end_drains(&mut self, request: &[u8]) -> Answer {
+        let mut health = TargetHealth::default();
+        health.set_state(TargetHealthStateEnum::Unused);
+        health.set_reason(TargetHealthReasonEnum::TargetNotRegistered);
+        let named: BTreeSet<String> = Drained::decode(request).unwrap_or_default().task_arns.into_iter().collect();
+        let ids: BTreeSet<&str> = named.iter().map(|arn| short_name(arn)).collect();
+        let keys = self.state.index.targets.iter().map(|(_, key)| *key);
+        let keys: BTreeSet<TaskKey> = keys.filter(|key| ids.contains(key.to_string().as_str())).collect();
+        for key in keys {
+            let Some(row) = self.state.task(key).filter(|row| row.desired_status == DesiredStatus::Stopped) else {
+                continue;
+            };
+            let targets =
+                row.targets.iter().map(|target| TargetRow { health: health.clone(), ..target.clone() }).collect();
+            let row = TaskRow { targets, ..(**row).clone() };
+            self.touch_manifest(&row)?;
+            self.put_changed_task(row)?;
+        }
+        Ok(Outcome::Done)
     }
 
     /// How long a task that is told to stop may go on with what its load balancers have sent it, in milliseconds.

@@ -130,9 +130,9 @@ impl Apply<'_> {
     }
 
     /// Whether an instance is in the zone of one of the subnets that a task may be in.
-    pub(super) fn is_in_reach(&self, instance: &InstanceRow, launch: &TaskLaunch) -> bool {
-        let located = self.state.located(instance.key.cluster, launch.network_configuration.as_ref());
-        located.is_none_or(|located| subnet_at(&located, instance).is_some())
+    pub(super) fn is_in_reach(&self, cluster: ClusterId, instance: &InstanceRow, launch: &TaskLaunch) -> bool {
+        let located = self.state.located(cluster, launch.network_configuration.as_ref());
+        located.is_none_or(|located| subnet_at(&located, self.state.zone_for(cluster, instance).as_ref()).is_some())
     }
 
     /// Puts a task on an instance that was found to have room for it.
@@ -145,9 +145,9 @@ impl Apply<'_> {
         instance.version += 1;
         instance.changed_at = self.index;
         row.instance = Some(instance.key.id);
-        row.availability_zone = instance.availability_zone().cloned();
+        row.availability_zone = self.state.zone_for(row.key.cluster, &instance);
         row.gpus = list(gpus);
-        let full = self.give_address(&mut row, &instance);
+        let full = self.give_address(&mut row);
         if full.is_some() && self.schema >= SCHEMA_CORRECTED {
             row.attachments = row.attachments.iter().map(AttachmentRow::failed).collect();
         }
@@ -170,13 +170,13 @@ impl Apply<'_> {
     }
 
     /// Gives a task in awsvpc mode its address: of the subnet that it is in there. Returns why it has none.
-    fn give_address(&mut self, row: &mut TaskRow, instance: &InstanceRow) -> Option<String> {
+    fn give_address(&mut self, row: &mut TaskRow) -> Option<String> {
         if row.attachments.is_empty() {
             return None;
         }
         let network = row.launch.network_configuration.as_ref();
         let located = self.state.located(row.key.cluster, network)?;
-        let subnet = subnet_at(&located, instance)?;
+        let subnet = subnet_at(&located, row.availability_zone.as_ref())?;
         let scope = self.state.cluster(row.key.cluster)?.scope;
         let zone = located.iter().find(|(id, _)| id == subnet).map(|(_, zone)| zone)?;
         row.attachments = row.attachments.iter().map(|attachment| attachment.placed_in(subnet)).collect();

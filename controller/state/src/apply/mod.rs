@@ -111,8 +111,8 @@ impl State {
     /// # Errors
     /// As [`Self::apply`], and where they can't be decoded.
     pub fn apply_bytes(&mut self, index: u64, term: u64, bytes: &[u8]) -> Result<Applied, Halt> {
-        let envelope = codec::decode(index, bytes)?;
-        self.apply(index, term, &envelope)
+        let (envelope, invocation) = codec::decode_invoked(index, bytes)?;
+        Ok(Applied { invocation, ..self.apply(index, term, &envelope)? })
     }
 
     /// Applies one log entry of `term` at `index`. Entries come in order; indices that raft uses for itself are left
@@ -126,7 +126,12 @@ impl State {
             self.counters.schema = self.counters.schema.max(envelope.schema);
         }
         if envelope.epoch != term {
-            return Ok(Applied { outcome: Outcome::Superseded, events: Vec::new(), dirty: BTreeSet::new() });
+            return Ok(Applied {
+                outcome: Outcome::Superseded,
+                events: Vec::new(),
+                dirty: BTreeSet::new(),
+                invocation: 0,
+            });
         }
         let now = self.counters.last_now.max(envelope.now_ms);
         self.counters.last_now = now;
@@ -151,7 +156,7 @@ impl State {
             Err(Fail::Refused(error)) => Outcome::Refused(error),
             Err(Fail::Halt(halt)) => return Err(halt),
         };
-        Ok(Applied { outcome, events: apply.events, dirty: apply.dirty })
+        Ok(Applied { outcome, events: apply.events, dirty: apply.dirty, invocation: 0 })
     }
 
     /// Notes that the log has got to `index` with an entry that isn't a command (raft's own).

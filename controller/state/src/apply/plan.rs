@@ -170,7 +170,7 @@ impl Apply<'_> {
                 row.takes_tasks()
                     && row.serves(launch.launch_type)
                     && row.remaining.fits(&launch.needs).is_ok()
-                    && self.is_in_reach(row, launch)
+                    && self.is_in_reach(cluster, row, launch)
             }
             None => self.state.waiting_count(cluster) < WAITING_MAX,
         };

@@ -190,7 +190,7 @@ impl Apply<'_> {
             let (Placement::On(id) | Placement::Provided { instance: Some(id), .. }) = placement else { continue };
             let row = self.state.host(cluster, launch.launch.launch_type, *id);
             let row = row.filter(|row| row.takes_tasks() && row.serves(launch.launch.launch_type));
-            let row = row.filter(|row| self.is_in_reach(row, &launch.launch));
+            let row = row.filter(|row| self.is_in_reach(cluster, row, &launch.launch));
             let doubled = doubled(*id, left.contains_key(id));
             let fits =
                 row.is_some_and(|row| left.entry(*id).or_insert_with(|| row.remaining.clone()).take(needs).is_ok());
@@ -276,7 +276,7 @@ impl Apply<'_> {
         let (mut tasks, mut failures) = (Vec::new(), Vec::new());
         for text in &request.container_instances {
             let row = self.find_instance(&launch.cluster, text);
-            let in_reach = row.as_ref().is_none_or(|row| self.is_in_reach(row, &launch.launch));
+            let in_reach = row.as_ref().is_none_or(|row| self.is_in_reach(launch.cluster.id, row, &launch.launch));
             let left = row.as_ref().map(|row| self.left_on(row, &launch));
             match startable(row.as_deref(), &launch, in_reach, left.as_deref()) {
                 Ok(id) => tasks.push(self.launch_on(&launch, Some(id), None)?),

@@ -80,7 +80,7 @@ impl Apply<'_> {
         Ok(Outcome::Done)
     }
 
-    fn ask_of_deployment(&mut self, row: &DeploymentRow, ask: impl FnOnce(&mut DeploymentRow)) {
+    pub(super) fn ask_of_deployment(&mut self, row: &DeploymentRow, ask: impl FnOnce(&mut DeploymentRow)) {
         let mut row = row.clone();
         ask(&mut row);
         row.version += 1;

@@ -2,11 +2,12 @@
 //! rules of the load balancer follow the deployment's row in the same entry of the log.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use drydock_model::arn::Scope;
 use drydock_model::deployment::{ALL_TRAFFIC, strategy};
 use drydock_model::error::EcsError;
-use drydock_model::status::ServiceStatus;
+use drydock_model::status::{ServiceDeploymentStatus, ServiceStatus};
 use drydock_proto::ecs;
 
 use super::Apply;
@@ -15,6 +16,9 @@ use crate::key::{ClusterId, Key};
 use crate::plan::PutServiceEvent;
 use crate::row::{DeploymentRow, LifecycleStage, RevisionRow, RolloutState, ServiceRow};
 use crate::services::elasticloadbalancingv2::shares::{is_same_rule, share_rule, shares};
+
+/// `statusReason` of a deployment whose rule somebody else has changed.
+const OVERRULED: &str = "Service deployment stopped because its production listener rule was changed outside of it.";
 
 /// The highest weight that a target group may have is 999.
 const WHOLE: u32 = 100;
@@ -124,13 +128,15 @@ impl Apply<'_> {
     }
 
     /// A client has changed a rule that had these weights. Services whose deployments shift traffic by it hear who has that now:
-    /// Terraform and the CDK put it back on a target group that may be empty.
+    /// Terraform and the CDK put it back on a target group that may be empty. A deployment that goes on is stopped where it is, with
+    /// the tasks of both revisions, since its next steps rest on weights that are gone.
     pub(crate) fn note_rule_changed(&mut self, rule: &str, before: &BTreeMap<String, i32>) {
         let (state, scope) = (&*self.state, self.scope);
         let now = shares(state, scope, rule);
         if percents(&now) == percents(before) {
             return;
         }
+        let mut overruled = Vec::new();
         for service in state.all_services().filter(|row| row.status == ServiceStatus::Active) {
             let Some(revision) = state.revision(service.key.revision(service.target_revision)) else { continue };
             let mut sides = sides(revision);
@@ -147,6 +153,19 @@ impl Apply<'_> {
                  revision are in (target-group {own})."
             );
             self.registrations.overruled.push(PutServiceEvent { service: service.key, message, task_set: None });
+            let goes_on = |row: &&Arc<DeploymentRow>| {
+                matches!(row.status, ServiceDeploymentStatus::Pending | ServiceDeploymentStatus::InProgress)
+                    && shifts(Some(&row.configuration))
+            };
+            // A first deployment has no other revision that could lose its traffic.
+            let replaces = service.completed_deployment.is_some();
+            overruled.extend(state.deployment(service.primary_key()).filter(|row| replaces && goes_on(row)).cloned());
+        }
+        for row in overruled {
+            self.ask_of_deployment(&row, |row| {
+                row.status = ServiceDeploymentStatus::StopRequested;
+                row.status_reason = Some(OVERRULED.into());
+            });
         }
     }
 }

@@ -56,6 +56,14 @@ pub struct TooLarge {
 /// # Errors
 /// Where they would be more than [`ENVELOPE_BYTES_MAX`]: the request is refused before it is proposed.
 pub fn encode(envelope: &Envelope) -> Result<Vec<u8>, TooLarge> {
+    encode_invoked(envelope, 0)
+}
+
+/// The same with the number of a client's call, which comes back as [`crate::Applied::invocation`].
+///
+/// # Errors
+/// As [`encode`].
+pub fn encode_invoked(envelope: &Envelope, invocation: u64) -> Result<Vec<u8>, TooLarge> {
     let (seed_high, seed_low) = split(envelope.seed);
     let message = wire::Envelope {
         schema: envelope.schema,
@@ -66,6 +74,7 @@ pub fn encode(envelope: &Envelope) -> Result<Vec<u8>, TooLarge> {
         region: envelope.scope.region.clone(),
         account: envelope.scope.account.clone(),
         caller: envelope.caller.clone(),
+        invocation,
         command: Some(command::to_wire(&envelope.command)),
     };
     let bytes = message.encoded_len();
@@ -80,13 +89,18 @@ pub fn encode(envelope: &Envelope) -> Result<Vec<u8>, TooLarge> {
 /// # Errors
 /// [`Halt`] where the bytes aren't an envelope that this build knows whole: an entry is never skipped.
 pub fn decode(index: u64, bytes: &[u8]) -> Result<Envelope, Halt> {
+    decode_invoked(index, bytes).map(|(envelope, _)| envelope)
+}
+
+/// The same with the number of the client's call.
+pub(crate) fn decode_invoked(index: u64, bytes: &[u8]) -> Result<(Envelope, u64), Halt> {
     let undecodable = |reason: String| Halt::Undecodable { index, reason };
     let message = wire::Envelope::decode(bytes).map_err(|error| undecodable(error.to_string()))?;
     if message.schema == 0 || message.schema > SCHEMA {
         return Err(Halt::UnknownSchema { index, schema: message.schema, known: SCHEMA });
     }
     let command = message.command.ok_or_else(|| undecodable("it has no command that this build knows".to_owned()))?;
-    Ok(Envelope {
+    let envelope = Envelope {
         epoch: message.epoch,
         now_ms: message.now_ms,
         seed: join(message.seed_high, message.seed_low),
@@ -94,5 +108,6 @@ pub fn decode(index: u64, bytes: &[u8]) -> Result<Envelope, Halt> {
         scope: Scope { region: message.region, account: message.account },
         caller: message.caller,
         command: command::from_wire(command).map_err(|bad| undecodable(bad.0))?,
-    })
+    };
+    Ok((envelope, message.invocation))
 }

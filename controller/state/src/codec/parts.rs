@@ -366,6 +366,7 @@ macro_rules! settings {
                     other => Some(other),
                 },
                 fargate_vcpus: row.fargate_vcpus,
+                end_drains_early: row.end_drains_early,
                 $($field: row.$field),+
             }
         }
@@ -389,6 +390,7 @@ macro_rules! settings {
                     None => INSTANCES_A_CLUSTER_MAX,
                 },
                 fargate_vcpus: row.fargate_vcpus,
+                end_drains_early: row.end_drains_early,
                 $($field: row.$field),+
             }
         }

@@ -28,12 +28,11 @@ const OLD_SUBNET_PREFIX: u8 = 24;
 #[must_use]
 pub fn manifest(state: &State, instance: InstanceKey) -> Option<agent::Manifest> {
     let row = state.instance(instance)?;
-    let (scope, _) = home(state, instance.cluster)?;
     let tasks: Vec<&Arc<TaskRow>> = state.live_tasks_on(instance).collect();
     Some(agent::Manifest {
         sequence: row.changed_at,
         tasks: tasks.iter().filter_map(|row| assigned_task(state, row)).collect(),
-        task_definitions: definitions(state, scope, tasks.iter().map(|row| &row.definition)),
+        task_definitions: definitions(state, tasks.iter().map(|row| &row.definition)),
         more: false,
     })
 }
@@ -47,13 +46,11 @@ pub fn assigned_task(state: &State, row: &TaskRow) -> Option<agent::AssignedTask
 
 /// The task definitions of these keys, each once, as an agent gets them.
 #[must_use]
-pub fn definitions<'a>(
-    state: &State,
-    scope: &Scope,
-    keys: impl IntoIterator<Item = &'a DefinitionKey>,
-) -> Vec<ecs::TaskDefinition> {
+pub fn definitions<'a>(state: &State, keys: impl IntoIterator<Item = &'a DefinitionKey>) -> Vec<ecs::TaskDefinition> {
     let once: BTreeMap<&DefinitionKey, ()> = keys.into_iter().map(|key| (key, ())).collect();
-    once.into_keys().filter_map(|key| state.definition(key)).map(|row| definition::render(scope, row)).collect()
+    once.into_keys()
+        .filter_map(|key| Some(definition::render(state.scope(key.scope)?, state.definition(key)?)))
+        .collect()
 }
 
 /// The bytes that the digest of an instance's manifest is taken over: its tasks by ARN, each as ARN, NUL,

@@ -68,6 +68,8 @@ pub struct Settings {
     pub instances_a_cluster: u64,
     /// vCPUs that an account's Fargate tasks take in a region, as many again on Spot; `None`: as many as the hosts have.
     pub fargate_vcpus: Option<u64>,
+    /// A task that leaves its load balancers stops once no request is under way, without the rest of its deregistration delay.
+    pub end_drains_early: bool,
 }
 
 /// What `--fast` divides ECS's long waits by: 40 s become 2 s, 27 min become 81 s.
@@ -103,6 +105,7 @@ impl Default for Settings {
             clusters: CLUSTERS_MAX,
             instances_a_cluster: INSTANCES_A_CLUSTER_MAX,
             fargate_vcpus: None,
+            end_drains_early: false,
         }
     }
 }

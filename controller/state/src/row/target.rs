@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use drydock_model::status::HealthStatus;
-use drydock_proto::elasticloadbalancingv2::{TargetHealth, TargetHealthStateEnum};
+use drydock_proto::elasticloadbalancingv2::{TargetHealth, TargetHealthReasonEnum, TargetHealthStateEnum};
 
 use crate::key::Millis;
 use crate::row::TaskRow;
@@ -32,12 +32,24 @@ impl TargetRow {
         self.health.state() == TargetHealthStateEnum::Unhealthy
     }
 
+    /// Whether it has left its group before the deregistration delay was over.
+    #[must_use]
+    pub fn has_drained(&self) -> bool {
+        self.health.reason() == TargetHealthReasonEnum::TargetNotRegistered
+    }
+
     fn is_healthy(&self) -> bool {
         self.health.state() == TargetHealthStateEnum::Healthy
     }
 }
 
 impl TaskRow {
+    /// Whether its load balancers are known to have nothing under way for it.
+    #[must_use]
+    pub fn has_drained(&self) -> bool {
+        self.targets.iter().any(TargetRow::has_drained)
+    }
+
     /// What `count` targets of it say together, and since when: HEALTHY where each is, UNHEALTHY where one is.
     #[must_use]
     pub fn target_health(&self, count: usize) -> (HealthStatus, Option<Millis>) {

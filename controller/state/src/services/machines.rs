@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use drydock_model::arn::Scope;
 use drydock_model::error::EcsError;
 use drydock_model::ids;
 use drydock_model::status::InstanceStatus;
@@ -40,6 +41,15 @@ fn behind(records: &Records<'_>, group: &Group) -> Vec<InstanceRow> {
 fn list_machines(query: &Query<'_>, _: &ListMachinesRequest) -> Result<ListMachinesResponse, EcsError> {
     let records = records(query.state, query.scope, query.now, 0);
     let mut answer = ListMachinesResponse::default();
+    let others =
+        query.state.scopes.values().filter(|scope| scope.account == query.scope.account && ***scope != *query.scope);
+    let has_machines = |scope: &&Arc<Scope>| {
+        let mut clusters = query.state.scope_id(scope).into_iter().flat_map(|id| query.state.clusters(id, None));
+        // The machines of a group that is gone have yet to be deregistered.
+        clusters.any(|row| query.state.cluster_counts(row.id).registered_instances > 0)
+            || !Group::all(&self::records(query.state, scope, query.now, 0)).is_empty()
+    };
+    answer.other_regions = others.filter(has_machines).map(|scope| scope.region.clone()).collect();
     for group in Group::all(&records) {
         let mut settled = group.clone();
         settled.settle(&records);

@@ -116,6 +116,9 @@ impl Apply<'_> {
         if call.operation == elasticloadbalancingv2::CHECKED {
             return carry_out(self, &call.request, elasticloadbalancingv2::note_checked);
         }
+        if call.operation == crate::balancing::DRAINED {
+            return self.end_drains(&call.request);
+        }
         if call.operation == AUTHORITY {
             return carry_out(self, &call.request, acm::keep_authority);
         }

@@ -144,7 +144,7 @@ impl State {
         {
             self.leave_instance((instance, row.is_stopped()), TaskId(key.id));
         }
-        let turned = old.map(|row| row.desired_status) != new.map(|row| row.desired_status);
+        let turned = old.map(Post::of) != new.map(Post::of);
         if let Some(row) = new.filter(|_| moved || turned) {
             self.post(row);
         }

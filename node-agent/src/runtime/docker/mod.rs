@@ -48,6 +48,8 @@ mod processes;
 mod public;
 mod router;
 mod target;
+mod usage;
+mod variables;
 pub(crate) mod volume;
 pub(crate) mod vpc;
 
@@ -69,6 +71,7 @@ use drydock_engine::{
     RuntimeError, TaskSpec,
 };
 use drydock_model::arn::short_name;
+use drydock_proto::agent::Usage;
 use drydock_proto::control::ExecCommand;
 use futures_util::StreamExt as _;
 use tokio::sync::mpsc;
@@ -109,9 +112,6 @@ pub(crate) const LABEL_HOST_PORTS: &str = "drydock.host-ports";
 
 /// Ranges of ports that a container in bridge mode maps, for the same.
 pub(crate) const LABEL_PORT_RANGES: &str = "drydock.port-ranges";
-
-/// What containers are told of their region, unless somebody told them.
-const REGION: [&str; 2] = ["AWS_REGION", "AWS_DEFAULT_REGION"];
 
 /// One request to Docker, but for those that wait by their nature.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
@@ -369,22 +369,6 @@ impl DockerRuntime {
         }
     }
 
-    /// Tells a container its region, unless its definition, its environment files or its image say one, as ECS's agent has it.
-    async fn tell_region(&self, spec: &ContainerSpec, body: &mut ContainerCreateBody) {
-        let is_told = |env: &Option<Vec<String>>| {
-            let names = env.iter().flatten().map(|one| one.split_once('=').map_or(one.as_str(), |(name, _)| name));
-            names.into_iter().any(|name| REGION.contains(&name))
-        };
-        if is_told(&body.env) {
-            return;
-        }
-        let image = self.docker.inspect_image(body.image.as_deref().unwrap_or_default()).await.ok();
-        if !image.and_then(|image| image.config).is_some_and(|config| is_told(&config.env)) {
-            let region = spec.task.task_arn().split(':').nth(3).unwrap_or_default();
-            body.env.get_or_insert_default().extend(REGION.map(|name| format!("{name}={region}")));
-        }
-    }
-
     /// Whether a container of a task was made by an agent of the first release, which this one has replaced since.
     async fn is_named_as_released(&self, task: &TaskSpec, container: &str) -> bool {
         let [now, then] = [create::name(task, container), create::released_name(task, container)];
@@ -394,6 +378,8 @@ impl DockerRuntime {
 }
 
 impl ContainerRuntime for DockerRuntime {
+    const MEASURES_USAGE: bool = true;
+
     fn name(&self) -> &'static str {
         "docker"
     }
@@ -406,8 +392,13 @@ impl ContainerRuntime for DockerRuntime {
         self.capabilities.clone()
     }
 
-    fn session(&self, controller: &str) {
+    fn session(&self, controller: &str, aws_url: &str) {
         self.own_registry.is_at(controller);
+        self.endpoint.iter().for_each(|endpoint| endpoint.aws_port().is_at(controller, aws_url));
+    }
+
+    async fn usage(&self) -> Option<Usage> {
+        usage::measure(self).await
     }
 
     async fn pull(&self, spec: &ContainerSpec) -> Result<String, RuntimeError> {
@@ -430,7 +421,7 @@ impl ContainerRuntime for DockerRuntime {
             }
         }
         open_files::bound(&mut body, spec.definition(), self.open_files_max);
-        self.tell_region(spec, &mut body).await;
+        variables::tell_defaults(self, spec, &mut body).await;
         firelens::set_up(self, spec, &mut body).await?;
         volume::create(self, spec).await?;
         body.host_config.get_or_insert_default().cgroup_parent = self.cgroups.provide(&spec.task);

@@ -289,11 +289,8 @@ fn activities(records: &Records<'_>, group: &Group) -> Vec<Value> {
                 activity(group, machine.since, &launching, "PreInService", None)
             }
             Phase::Pending => {
-                let why = format!(
-                    "Nobody has started it. Only `drydock up --region {}` starts the machines of this region.",
-                    records.scope.region
-                );
-                activity(group, machine.since, &launching, "Failed", Some(&why))
+                let why = "Nobody has started it. Only `drydock up` starts machines.";
+                activity(group, machine.since, &launching, "Failed", Some(why))
             }
             Phase::Draining => activity(
                 group,
