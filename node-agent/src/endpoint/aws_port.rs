@@ -29,13 +29,13 @@ impl AwsPort {
         Some(self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()).filter(|url| !url.is_empty())
     }
 
-    /// What the containers of a task are told; `may_enter`: this agent can serve their own namespace.
-    pub(crate) fn url_for(&self, task: &TaskSpec, may_enter: bool) -> Option<String> {
+    /// What the containers of a task are told. Only root can serve a namespace of their own.
+    pub(crate) fn url_for(&self, task: &TaskSpec) -> Option<String> {
         let url = self.url()?;
         match task.network_mode() {
             NetworkMode::None => None,
             NetworkMode::Host => Some(url),
-            _ => may_enter.then(|| format!("http://{ADDRESS}:{AWS_PORT}")),
+            _ => rustix::process::geteuid().is_root().then(|| format!("http://{ADDRESS}:{AWS_PORT}")),
         }
     }
 

@@ -157,11 +157,6 @@ impl Endpoint {
         &self.desk.aws_port
     }
 
-    /// Whether nothing is known to keep it out of the namespaces of tasks.
-    pub(crate) fn may_enter(&self) -> bool {
-        rustix::process::geteuid().is_root() && !self.told.load(Ordering::Relaxed)
-    }
-
     pub(crate) fn host_port(&self) -> Option<u16> {
         self.host_port
     }
