@@ -282,6 +282,10 @@ fn tail(log: &Path) -> std::io::Result<String> {
 /// The last line that is no advice: what to do is `up`'s own affair.
 fn last_line(log: &Path) -> String {
     let end = tail(log).unwrap_or_default();
-    let line = end.lines().map(str::trim).rfind(|line| !line.starts_with("hint: ")).unwrap_or_default();
+    // Another thread of it may log after the error was printed.
+    let is_routine = |line: &str| line.split_whitespace().nth(1).is_some_and(|level| matches!(level, "INFO" | "DEBUG"));
+    let said = || end.lines().map(str::trim).filter(|line| !line.starts_with("hint: "));
+    let after_error = said().rfind(|line| !is_routine(line)).filter(|line| line.starts_with("error: "));
+    let line = after_error.or_else(|| said().next_back()).unwrap_or_default();
     line.strip_prefix("error: ").unwrap_or(line).to_owned()
 }
