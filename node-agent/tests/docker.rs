@@ -9,7 +9,8 @@ use std::time::Duration;
 use bollard::Docker;
 use bollard::models::{ContainerConfig, ContainerCreateBody, VolumeCreateRequest};
 use bollard::query_parameters::{
-    CommitContainerOptionsBuilder, CreateContainerOptions, RemoveContainerOptions, RemoveVolumeOptions,
+    CommitContainerOptionsBuilder, CreateContainerOptions, EventsOptionsBuilder, RemoveContainerOptions,
+    RemoveVolumeOptions,
 };
 use drydock_engine::{ContainerSpec, FailureKind, Observation, ObservedState, TaskSpec};
 use drydock_node_agent::config::{DockerConfig, PullBehavior};
@@ -20,6 +21,7 @@ use drydock_proto::ecs::{
     ContainerDefinition, EphemeralStorage, HealthCheck, KeyValuePair, LinuxParameters, LogConfiguration, LogDriver,
     NetworkMode, PortMapping, TaskDefinition,
 };
+use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
 
@@ -175,19 +177,19 @@ async fn what_ignores_sigterm_is_killed_and_events_tell() {
 async fn too_much_memory_ends_it() {
     let Some(runtime) = runtime("oom").await else { return };
     let eats = "x=a; while true; do x=$x$x$x$x; done";
-    // The second has a child that does, and fails for want of it.
-    let containers = [shell("app", eats), shell("parent", &format!("sh -c '{eats}'; exit 3"))].map(|mut container| {
-        container.memory = Some(8);
-        container.linux_parameters = Some(LinuxParameters { max_swap: Some(0), ..Default::default() });
-        container
-    });
-    let task = task("oom", containers.to_vec(), |_| ());
-    for (at, exit_code) in [(0, Some(137)), (1, Some(3))] {
-        let started = up(&runtime, &task.container(at)).await;
-        let ended = eventually(&runtime, &started.runtime_id, exited).await;
-        let reason = "OutOfMemoryError: Container killed due to memory usage".to_owned();
-        assert_eq!(ended.state, ObservedState::Exited { exit_code, reason });
-    }
+    // Docker misses a kill at the very start, and one that it hears of after the end. So children eat until it has told of one.
+    let mut app = shell("app", &format!("trap 'exit 3' TERM; while true; do sh -c '{eats}'; sleep 1; done"));
+    app.memory = Some(16);
+    app.linux_parameters = Some(LinuxParameters { max_swap: Some(0), ..Default::default() });
+    let task = task("oom", vec![app], |_| ());
+    let started = up(&runtime, &task.container(0)).await;
+    let filters = HashMap::from([("container", vec![started.runtime_id.as_str()]), ("event", vec!["oom"])]);
+    let options = EventsOptionsBuilder::default().filters(&filters).since("1").build();
+    let docker = Docker::connect_with_defaults().unwrap();
+    tokio::time::timeout(WAIT, docker.events(Some(options)).next()).await.expect("an event").unwrap().unwrap();
+    let ended = runtime.stop(&started.runtime_id, 30_000).await.unwrap();
+    let reason = "OutOfMemoryError: Container killed due to memory usage".to_owned();
+    assert_eq!(ended.state, ObservedState::Exited { exit_code: Some(3), reason });
     sweep(&runtime, &[&task]).await;
 }
 
