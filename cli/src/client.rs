@@ -9,6 +9,7 @@ use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::ecs::ecs_client::EcsClient;
 use drydock_proto::elasticloadbalancingv2::elastic_load_balancing_v2_client::ElasticLoadBalancingV2Client;
 use drydock_proto::machines::machines_client::MachinesClient;
+use drydock_proto::metadata::{CONSISTENCY_KEY, REGION_KEY};
 use drydock_proto::secretsmanager::secrets_manager_client::SecretsManagerClient;
 use drydock_proto::ssm::ssm_client::SsmClient;
 use tokio::sync::Mutex;
@@ -312,10 +313,10 @@ impl Client {
         let channel = self.channel(turn).await.map_err(Attempt::Refused)?;
         let mut request = Request::new(request.clone());
         if kind == Kind::Read && !self.stale {
-            request.metadata_mut().insert("drydock-consistency", MetadataValue::from_static("strong"));
+            request.metadata_mut().insert(CONSISTENCY_KEY, MetadataValue::from_static("strong"));
         }
         if let Some(region) = &self.region {
-            request.metadata_mut().insert("drydock-region", region.clone());
+            request.metadata_mut().insert(REGION_KEY, region.clone());
         }
         let silent = &self.shared.silent[turn];
         let again = kind != Kind::Once && self.shared.addresses.len() > 1 && !silent.load(Ordering::Relaxed);

@@ -80,7 +80,6 @@ mod vault;
 mod view;
 mod write;
 
-pub use api::context::{APPLIED_INDEX_KEY, CONSISTENCY_KEY, MIN_INDEX_KEY, REGION_KEY};
 pub use api::errors::{EXCEPTION_KEY, RETRY_KEY};
 pub use clock::Clocks;
 pub use config::Config;

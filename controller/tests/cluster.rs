@@ -2,10 +2,11 @@
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use crate::support::{Cluster, Member, eventually};
+use drydock_controller::EXCEPTION_KEY;
 use drydock_controller::config::Config;
-use drydock_controller::{APPLIED_INDEX_KEY, CONSISTENCY_KEY, EXCEPTION_KEY, MIN_INDEX_KEY};
 use drydock_proto::control::{ControllerRole, RemoveControllerRequest, TransferLeadershipRequest};
 use drydock_proto::ecs::{CreateClusterRequest, DescribeClustersRequest, ListClustersRequest};
+use drydock_proto::metadata::{APPLIED_INDEX_KEY, CONSISTENCY_KEY, MIN_INDEX_KEY};
 use tonic::{Code, Request};
 
 async fn create(member: &Member, name: &str) -> u64 {

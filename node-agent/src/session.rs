@@ -8,6 +8,7 @@ use drydock_proto::agent::agent_control_client::AgentControlClient;
 use drydock_proto::agent::agent_message::Message as Up;
 use drydock_proto::agent::controller_message::Message as Down;
 use drydock_proto::agent::{AgentMessage, ControllerMessage, Hello, Refused, Welcome};
+use drydock_proto::metadata::REGION_KEY;
 use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
@@ -193,7 +194,7 @@ async fn listen(
 pub(crate) fn in_region_of<T>(arn: &str, message: T) -> tonic::Request<T> {
     let mut request = tonic::Request::new(message);
     if let Some(region) = arn.split(':').nth(3).and_then(|region| region.parse().ok()) {
-        request.metadata_mut().insert("drydock-region", region);
+        request.metadata_mut().insert(REGION_KEY, region);
     }
     request
 }

@@ -6,6 +6,7 @@
 
 mod empties;
 pub mod json;
+pub mod metadata;
 
 #[allow(missing_docs, unreachable_pub, clippy::large_enum_variant, clippy::doc_markdown, reason = "generated code")]
 mod packages {

@@ -2,19 +2,11 @@
 //! entry of the log it has seen.
 
 use drydock_model::arn::{Scope, is_region_name};
+use drydock_proto::metadata::{APPLIED_INDEX_KEY, CONSISTENCY_KEY, MIN_INDEX_KEY, REGION_KEY};
 use tonic::metadata::{MetadataMap, MetadataValue};
 use tonic::{Code, Response};
 
 use super::errors::ApiError;
-
-/// Metadata key of an answer: the index of the log that it has seen.
-pub const APPLIED_INDEX_KEY: &str = "drydock-applied-index";
-/// Metadata key of a request: `strong` for a linearizable read, `local` (the default) for this replica's state.
-pub const CONSISTENCY_KEY: &str = "drydock-consistency";
-/// Metadata key of a request: the read must have seen this entry; the number comes from an earlier answer.
-pub const MIN_INDEX_KEY: &str = "drydock-min-index";
-/// Metadata key of a request: the region that it is for, where that isn't the controllers' own.
-pub const REGION_KEY: &str = "drydock-region";
 
 /// The region that a request names, in the controllers' account; `None` where it names none.
 ///

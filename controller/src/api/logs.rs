@@ -7,13 +7,13 @@ use drydock_model::arn::Scope;
 use drydock_proto::agent::{StartLogRead, StopLogRead, controller_message::Message};
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{GetLogsRequest, LogLine};
+use drydock_proto::metadata::REGION_KEY;
 use drydock_state::InstanceKey;
 use drydock_state::query::{self, Query};
 use futures_util::stream::{self, BoxStream, StreamExt as _};
 use tonic::Status;
 use tonic::transport::Endpoint;
 
-use super::context::REGION_KEY;
 use super::errors::ApiError;
 use crate::core::Core;
 use crate::identity;

@@ -76,7 +76,7 @@ pub fn leaving(state: &State) -> Vec<(String, Vec<String>)> {
 
 /// One text for a target.
 #[must_use]
-pub fn target_name(group: &str, id: &str, port: u32) -> String {
+pub fn target_name(group: &str, id: &str, port: impl std::fmt::Display) -> String {
     format!("{group} {id} {port}")
 }
 

@@ -3,13 +3,12 @@
 use std::borrow::Cow;
 use std::cmp::Reverse;
 
-use drydock_state::Millis;
 use drydock_state::query::rollout_state;
 use drydock_state::row::TaskRow;
 use drydock_words::failure::in_short;
 use drydock_words::short::short_id;
 
-use super::{Sight, has_failed};
+use super::{Sight, ended_at, has_failed};
 use crate::address::Address;
 use crate::limits::{BARS_MAX, EVENTS_MAX, LANES_MAX};
 use crate::page::Refusal;
@@ -35,11 +34,11 @@ pub(super) fn events(sight: &Sight<'_>, address: &Address) -> Result<Events, Ref
             let bars: Vec<Bar> = bars.collect();
             // ECS has no event for a task that ends by itself.
             let failed =
-                sight.state.stopped_tasks_of(row.key).filter(|task| has_failed(task) && stopped_at(task) >= since);
+                sight.state.stopped_tasks_of(row.key).filter(|task| has_failed(task) && ended_at(task) >= since);
             let mut failed: Vec<_> = failed.collect();
-            failed.sort_by_key(|task| Reverse(stopped_at(task)));
+            failed.sort_by_key(|task| Reverse(ended_at(task)));
             let failed =
-                failed.into_iter().take(EVENTS_MAX).map(|task| (task.key.id, stopped_at(task), failure(sight, task)));
+                failed.into_iter().take(EVENTS_MAX).map(|task| (task.key.id, ended_at(task), failure(sight, task)));
             let failed: Vec<_> = failed.filter(|(.., message)| message.contains(&address.text)).collect();
             if own.is_empty() && failed.is_empty() && (bars.is_empty() || !address.text.is_empty()) {
                 continue;
@@ -72,10 +71,6 @@ pub(super) fn events(sight: &Sight<'_>, address: &Address) -> Result<Events, Ref
     });
     let clusters = sight.cluster_names();
     Ok(Events { now: sight.now, since, clusters, lanes, all_lanes, events: events.collect(), all_events })
-}
-
-fn stopped_at(task: &TaskRow) -> Millis {
-    task.times.stopped_at.unwrap_or(task.times.status_since)
 }
 
 fn failure(sight: &Sight<'_>, task: &TaskRow) -> String {

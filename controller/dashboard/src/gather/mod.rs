@@ -85,6 +85,10 @@ fn task(sight: &Sight<'_>, address: &Address) -> Result<Task, Refusal> {
     })
 }
 
+fn ended_at(task: &TaskRow) -> Millis {
+    task.times.stopping_at.or(task.times.stopped_at).unwrap_or(task.times.status_since)
+}
+
 /// Whether a task couldn't be started, ended by itself or failed its health checks. A job that ends with 0 hasn't failed.
 fn has_failed(task: &TaskRow) -> bool {
     match task.stop_code {

@@ -11,7 +11,7 @@ use drydock_state::row::{ClusterRow, TaskRow};
 use drydock_state::{ClusterId, Millis, ServiceKey};
 use drydock_words::failure::of_task;
 
-use super::{Sight, has_failed};
+use super::{Sight, ended_at, has_failed};
 use crate::address::Address;
 use crate::limits::{FAILURE_COUNTS_MS, FAILURES_MAX, SERVICES_MAX};
 use crate::page::Refusal;
@@ -57,10 +57,6 @@ pub(super) fn now(sight: &Sight<'_>, address: &Address) -> Result<Now, Refusal> 
         disconnected: count(silent.len()),
         failures: failures.iter().take(FAILURES_MAX).map(|(task, all)| (failure(sight, task), *all)).collect(),
     })
-}
-
-fn ended_at(task: &TaskRow) -> Millis {
-    task.times.stopping_at.or(task.times.stopped_at).unwrap_or(task.times.status_since)
 }
 
 /// Of each group the task that failed last, and how many did; the newest first. So one that crashes all the time hides no other.

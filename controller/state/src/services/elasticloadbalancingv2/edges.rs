@@ -7,9 +7,9 @@ use drydock_proto::edge::{Checked, CheckedTarget, Target};
 use drydock_proto::elasticloadbalancingv2::TargetHealthStateEnum;
 use drydock_proto::state::{CookieKey, RegisteredTarget};
 
-use super::targets::{instance, target_name};
+use super::targets::instance;
 use crate::apply::Apply;
-use crate::balancing::machine_of;
+use crate::balancing::{machine_of, target_name};
 use crate::document::Document;
 use crate::key::Millis;
 use crate::tables::State;
@@ -65,7 +65,7 @@ fn changed(state: &State, found: &CheckedTarget, now: Millis) -> Option<(Scope, 
     let parts: Vec<&str> = found.target_group_arn.split(':').collect();
     let [_, _, _, region, account, ..] = parts.as_slice() else { return None };
     let scope = Scope { region: (*region).to_owned(), account: (*account).to_owned() };
-    let name = target_name(&found.target_group_arn, &found.id, i32::try_from(found.port).ok()?);
+    let name = target_name(&found.target_group_arn, &found.id, found.port);
     let known = state.document::<RegisteredTarget>(&scope, &name).filter(|known| known.draining_since.is_none())?;
     let health = found.health.clone().filter(|health| health.state() != TargetHealthStateEnum::Unspecified)?;
     let before = known.health.as_ref().map(|before| before.state);

@@ -22,7 +22,7 @@ use super::refusals::{check_range, invalid, missing, refused};
 use super::target_group_attributes::deregistration_delay_s;
 use super::target_groups::target_group;
 use crate::apply::Apply;
-use crate::balancing::tasks_in;
+use crate::balancing::{target_name, tasks_in};
 use crate::document::Document;
 use crate::key::Millis;
 use crate::query::{Query, timestamp};
@@ -45,10 +45,6 @@ const BEYOND_VPC: [(Ipv4Addr, u8); 5] = [
 /// Under the ARN of its group, its id and its port, with blanks between them, which none of them has.
 impl Document for RegisteredTarget {
     const KIND: &'static str = "elasticloadbalancing:target";
-}
-
-pub(super) fn target_name(group: &str, id: &str, port: i32) -> String {
-    format!("{group} {id} {port}")
 }
 
 /// A target with its health, as edges and clients are told it.
