@@ -21,6 +21,24 @@ pub(crate) fn told_by(told: &Told) -> (u64, Option<Vec<String>>) {
     (told.answer.id, told.answer.secrets_keys.as_ref().map(|keys| keys.ids.clone()))
 }
 
+impl Core {
+    /// What is wrong with a voter's key, if it would hand leadership on at once for that.
+    pub(crate) async fn key_against_leading(&self, id: u64) -> Option<&'static str> {
+        let members = self.directory.now();
+        let others = members.by_id.values().filter(|member| member.votes && member.id != self.me);
+        let told = self.ask_all(others.map(|member| member.id)).await;
+        let keys = self.keys_of_all(&told);
+        keys.better(id, told.iter().map(|told| told.answer.id).chain([self.me]))?;
+        keys.trouble(id, members.voters())
+    }
+
+    fn keys_of_all(&self, others: &[Told]) -> Keys {
+        let mut keys = Keys::default();
+        others.iter().map(told_by).chain([(self.me, Some(self.vault.ids()))]).for_each(|(id, ids)| keys.tell(id, ids));
+        keys
+    }
+}
+
 impl KeyWatch {
     /// Looks at its own file and at what the other voters have told. Gives the keys of all.
     pub(crate) async fn look(&mut self, core: &Core, told: &[Told]) -> &Keys {
@@ -32,11 +50,7 @@ impl KeyWatch {
             self.unread = read;
         }
         let members = core.directory.now();
-        self.known = Keys::default();
-        told.iter()
-            .map(told_by)
-            .chain([(core.me, Some(core.vault.ids()))])
-            .for_each(|(id, ids)| self.known.tell(id, ids));
+        self.known = core.keys_of_all(told);
         let (voters, answering) = (members.voters(), told.iter().map(|told| told.answer.id));
         let trouble = self.known.trouble(core.me, voters);
         let better = self.known.better(core.me, answering);

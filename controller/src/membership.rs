@@ -212,6 +212,12 @@ impl Core {
         if to == Some(self.me) {
             return Ok(self.me);
         }
+        if let Some(to) = to
+            && let Some(trouble) = self.key_against_leading(to).await
+        {
+            let message = format!("{name_or_id} can't lead: it {trouble}. Give all the same secrets_key");
+            return Err(refused(Code::FailedPrecondition, message));
+        }
         let (tell, told) = oneshot::channel();
         self.handle.transfer(to, move |done| drop(tell.send(done)));
         let done = tokio::time::timeout(MEMBERSHIP_MAX, told).await;

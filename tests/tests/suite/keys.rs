@@ -28,13 +28,13 @@ async fn a_controller_with_another_key_does_not_lead_and_a_new_key_needs_no_rest
     cluster.leader().await?;
     says(&cluster, &["status"], &["controller-3 has another key for secrets than most"]).await?;
     ensure!(cluster.command(&["status"])?.code == 1, "a script hears of it");
-    cluster.command(&["controller", "transfer", "controller-3"])?.ok()?;
-    wait::until("another one leads", READY_MAX, async || {
-        let leader = cluster.leader().await?;
-        ensure!(leader != 2, "controller-3 still does");
-        Ok(())
-    })
-    .await?;
+    another_than_the_third_leads(&mut cluster).await?;
+    let refused =
+        cluster.command(&["controller", "transfer", "controller-3"])?.ok().err().map(|error| error.to_string());
+    ensure!(
+        refused.as_ref().is_some_and(|why| why.contains("controller-3 can't lead: it has another key")),
+        "{refused:?}"
+    );
     put(&cluster, "after")?;
     assert_eq!(read(&cluster, 0, "after")?, read(&cluster, 1, "after")?);
 
@@ -45,7 +45,20 @@ async fn a_controller_with_another_key_does_not_lead_and_a_new_key_needs_no_rest
     cluster.command(&["controller", "transfer", "controller-3"])?.ok()?;
     put(&cluster, "by-the-third")?;
     assert_eq!(read(&cluster, 0, "by-the-third")?, read(&cluster, 2, "before")?);
+
+    // A leader whose key becomes another one hands over.
+    std::fs::write(&file, ANOTHER)?;
+    another_than_the_third_leads(&mut cluster).await?;
     cluster.finish().await
+}
+
+async fn another_than_the_third_leads(cluster: &mut Cluster) -> Result<()> {
+    wait::until("another one leads", READY_MAX, async || {
+        let leader = cluster.leader().await?;
+        ensure!(leader != 2, "controller-3 still does");
+        Ok(())
+    })
+    .await
 }
 
 /// What one controller tells of a parameter's value.

@@ -45,8 +45,14 @@ impl Stream {
         lines.sort_by_key(|(_, line)| moment(line));
         lines.drain(..lines.len().saturating_sub(usize::try_from(LOG_LINES_MAX).unwrap_or(usize::MAX)));
         let (cluster, name) = (address.one_cluster(), &address.service);
-        let whose =
-            if address.task.is_empty() { format!("--service={}", shell_word(name)) } else { shell_word(&address.task) };
+        // The command knows no revisions: it is given their tasks.
+        let of_revision = self.chosen(address).filter(|_| !address.revision.is_empty());
+        let of_revision: Vec<String> = of_revision.map(|(task, _)| short_id(task.task_arn())).collect();
+        let whose = match (&address.task[..], &of_revision[..]) {
+            ("", []) => format!("--service={}", shell_word(name)),
+            ("", tasks) => tasks.join(" "),
+            (task, _) => shell_word(task),
+        };
         let title = format!("Logs of {}", parts::service_name(cluster, name));
         let main = html! {
             (parts::service_tabs(cluster, name, Screen::Logs))
