@@ -58,7 +58,8 @@ async fn another_than_the_third_leads(cluster: &mut Cluster) -> Result<()> {
         ensure!(leader != 2, "controller-3 still does");
         Ok(())
     })
-    .await
+    .await?;
+    Ok(())
 }
 
 /// What one controller tells of a parameter's value.

@@ -8,7 +8,7 @@ use drydock_model::status::InstanceStatus;
 use drydock_proto::control::TaskFailure;
 use drydock_state::query::timestamp;
 use drydock_state::row::{ClusterRow, TaskRow};
-use drydock_state::{ClusterId, Millis, ServiceKey};
+use drydock_state::{ClusterId, ServiceKey};
 use drydock_words::failure::of_task;
 
 use super::{Sight, ended_at, has_failed};
