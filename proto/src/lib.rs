@@ -4,7 +4,6 @@
 //! names, enum spellings, times as in ECS) is derived from the same file at build time: see [`json`]. This crate holds
 //! no behaviour and may depend on no other crate of ours.
 
-mod empties;
 pub mod json;
 pub mod metadata;
 
@@ -57,6 +56,9 @@ pub const WIRES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/wires.rs"
 include!(concat!(env!("OUT_DIR"), "/operations.rs"));
 
 mod wire_impls {
+    use crate::json::shape::{Form, Rule, Shape, Slot, Table, Value, View};
+    use crate::json::{WireEnum, read, write};
+
     include!(concat!(env!("OUT_DIR"), "/wire_impls.rs"));
 }
 

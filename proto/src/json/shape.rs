@@ -1,0 +1,217 @@
+//! A message as a table of members, each of which can be looked at and filled without knowing its type. One reader and one writer
+//! serve all messages that way: derived ones, for each of 1,100 messages and each format, were much of the program and of its build.
+
+use std::collections::BTreeMap;
+
+use prost_types::Timestamp;
+
+/// Number and spelling of an enum's values.
+pub(crate) type Spellings = &'static [(i32, &'static str)];
+
+/// The members of a message, in the order in which they are written.
+pub(crate) struct Table {
+    pub(crate) name: &'static str,
+    /// As JSON has them. At most 128, which the build sees to.
+    pub(crate) names: &'static [&'static str],
+    pub(crate) rules: &'static [Rule],
+}
+
+/// What a member's type doesn't tell.
+#[derive(Clone, Copy)]
+pub(crate) struct Rule {
+    pub(crate) form: Form,
+    /// Written even where it is absent or empty.
+    pub(crate) always: bool,
+}
+
+/// How a member's values are spelt.
+#[derive(Clone, Copy)]
+pub(crate) enum Form {
+    Plain,
+    /// Numbers that stand for words. Where the member can't be absent, 0 is `null`.
+    Enum(&'static Spellings),
+    /// An empty text is absent: tools send one for what they don't use.
+    UnlessEmpty,
+    /// A list of structures, whose length is bounded.
+    Structures,
+    /// The text of any JSON object.
+    Document,
+}
+
+/// A message with members.
+pub(crate) trait Shape {
+    fn table(&self) -> &'static Table;
+    fn member(&self, at: usize) -> &dyn Value;
+    fn member_mut(&mut self, at: usize) -> &mut dyn Value;
+
+    /// The lists and maps within it that were given, and empty, if it keeps that: `containerDefinitions/0/links[]`,
+    /// `containerDefinitions/0/dockerLabels{}`. Protobuf can't tell them from absent ones, and ECS gives a task definition back as it
+    /// was registered: a client that compares both takes a `[]` that is missing for a change.
+    fn given_empty(&self) -> &[String] {
+        &[]
+    }
+
+    fn given_empty_mut(&mut self) -> Option<&mut Vec<String>> {
+        None
+    }
+}
+
+/// How the note about an empty list ends.
+pub(crate) const LIST: &str = "[]";
+/// The same of a map.
+pub(crate) const MAP: &str = "{}";
+
+/// Whatever a member, an item or an entry holds.
+pub(crate) trait Value {
+    fn view(&self) -> View<'_>;
+    fn slot(&mut self) -> Slot<'_>;
+}
+
+/// A value, to be looked at.
+#[derive(Clone, Copy)]
+pub(crate) enum View<'a> {
+    Absent,
+    Bool(bool),
+    Int32(i32),
+    Int64(i64),
+    Uint32(u32),
+    Uint64(u64),
+    Double(f64),
+    Text(&'a str),
+    Bytes(&'a [u8]),
+    Time(&'a Timestamp),
+    Structure(&'a dyn Shape),
+    List(&'a dyn List),
+    Map(&'a dyn Map),
+    /// A message that stands for its only member.
+    Bare(&'a dyn Value, Form),
+}
+
+/// A value, to be filled.
+pub(crate) enum Slot<'a> {
+    Bool(&'a mut bool),
+    Int32(&'a mut i32),
+    Int64(&'a mut i64),
+    Uint32(&'a mut u32),
+    Uint64(&'a mut u64),
+    Double(&'a mut f64),
+    Text(&'a mut String),
+    Bytes(&'a mut Vec<u8>),
+    Time(&'a mut Timestamp),
+    Optional(&'a mut dyn Optional),
+    Structure(&'a mut dyn Shape),
+    List(&'a mut dyn List),
+    Map(&'a mut dyn Map),
+    Bare(&'a mut dyn Value, Form),
+    /// One of several, and JSON doesn't say which.
+    Choice,
+}
+
+pub(crate) trait Optional {
+    /// Makes it present.
+    fn fill(&mut self) -> &mut dyn Value;
+}
+
+pub(crate) trait List {
+    fn len(&self) -> usize;
+    fn item(&self, at: usize) -> &dyn Value;
+    /// Appends an item.
+    fn add(&mut self) -> &mut dyn Value;
+}
+
+pub(crate) trait Map {
+    fn entries(&self) -> Vec<(&str, &dyn Value)>;
+    /// Adds an entry, in place of one with the same key.
+    fn add(&mut self, key: String) -> &mut dyn Value;
+}
+
+macro_rules! leaves {
+    ($($type:ty: $variant:ident($view:expr),)*) => {$(
+        impl Value for $type {
+            fn view(&self) -> View<'_> {
+                View::$variant($view(self))
+            }
+
+            fn slot(&mut self) -> Slot<'_> {
+                Slot::$variant(self)
+            }
+        }
+    )*};
+}
+
+leaves! {
+    bool: Bool(bool::clone),
+    i32: Int32(i32::clone),
+    i64: Int64(i64::clone),
+    u32: Uint32(u32::clone),
+    u64: Uint64(u64::clone),
+    f64: Double(f64::clone),
+    String: Text(String::as_str),
+    Vec<u8>: Bytes(Vec::as_slice),
+    Timestamp: Time(std::convert::identity),
+}
+
+impl<T: Value + Default> Value for Option<T> {
+    fn view(&self) -> View<'_> {
+        match self {
+            Some(value) => value.view(),
+            None => View::Absent,
+        }
+    }
+
+    fn slot(&mut self) -> Slot<'_> {
+        Slot::Optional(self)
+    }
+}
+
+impl<T: Value + Default> Optional for Option<T> {
+    fn fill(&mut self) -> &mut dyn Value {
+        self.insert(T::default())
+    }
+}
+
+impl<T: Value + Default> Value for Vec<T> {
+    fn view(&self) -> View<'_> {
+        View::List(self)
+    }
+
+    fn slot(&mut self) -> Slot<'_> {
+        Slot::List(self)
+    }
+}
+
+impl<T: Value + Default> List for Vec<T> {
+    fn len(&self) -> usize {
+        Vec::len(self)
+    }
+
+    fn item(&self, at: usize) -> &dyn Value {
+        &self[at]
+    }
+
+    fn add(&mut self) -> &mut dyn Value {
+        self.push_mut(T::default())
+    }
+}
+
+impl<T: Value + Default> Value for BTreeMap<String, T> {
+    fn view(&self) -> View<'_> {
+        View::Map(self)
+    }
+
+    fn slot(&mut self) -> Slot<'_> {
+        Slot::Map(self)
+    }
+}
+
+impl<T: Value + Default> Map for BTreeMap<String, T> {
+    fn entries(&self) -> Vec<(&str, &dyn Value)> {
+        self.iter().map(|(key, value)| (key.as_str(), value as &dyn Value)).collect()
+    }
+
+    fn add(&mut self, key: String) -> &mut dyn Value {
+        let value = self.entry(key).or_default();
+        *value = T::default();
+        value
+    }
+}
