@@ -13,9 +13,9 @@ use drydock_proto::metadata::{CONSISTENCY_KEY, REGION_KEY};
 use drydock_proto::secretsmanager::secrets_manager_client::SecretsManagerClient;
 use drydock_proto::ssm::ssm_client::SsmClient;
 use tokio::sync::Mutex;
-use tonic::metadata::{AsciiMetadataValue, MetadataValue};
+use tonic::metadata::{AsciiMetadataValue, MetadataMap, MetadataValue};
 use tonic::transport::{Channel, Endpoint};
-use tonic::{Code, Request, Response, Status};
+use tonic::{Code, Extensions, Request, Response, Status};
 
 use crate::failure::Failure;
 
@@ -244,105 +244,37 @@ impl Client {
         self.call(kind, request, async |channel, request| call(MachinesClient::new(channel), request).await).await
     }
 
+    /// Compiled anew for each of a hundred calls: whatever needn't know their types is in [`Attempts`].
     async fn call<Q: Clone, A>(
         &self,
         kind: Kind,
         request: Q,
         call: impl AsyncFn(Channel, Request<Q>) -> Result<Response<A>, Status>,
     ) -> Result<A, Failure> {
-        let start = Instant::now();
-        let mut pause = PAUSE_MIN;
-        let mut leaderless = None;
-        // An attempt whose fate isn't known: whatever later ones are told, it may have been carried out.
-        let mut lost = None;
+        let mut attempts = Attempts::new(self, kind);
         loop {
-            let mut refused = None;
-            let mut heard = false;
-            for _ in 0..self.shared.addresses.len() {
-                let turn = self.shared.next();
-                let left = self.patience.unwrap_or(LEADERLESS_PATIENCE).saturating_sub(start.elapsed());
-                match self.attempt(turn, kind, left, &request, &call).await {
-                    Ok(answer) => return Ok(answer),
-                    Err(Attempt::Final(failure)) => return Err(failure),
-                    Err(Attempt::Lost(reason)) if kind == Kind::Once => return Err(Failure::Uncertain(reason)),
-                    // What a controller said tells more than that another one said nothing.
-                    Err(Attempt::Lost(reason)) => {
-                        leaderless = leaderless.or_else(|| Some(reason.clone()));
-                        lost = lost.or(Some(reason));
-                    }
-                    Err(Attempt::Leaderless(reason)) => {
-                        leaderless = Some(reason);
-                        heard = true;
-                    }
-                    Err(Attempt::Refused(reason)) => refused = Some(reason),
+            let (channel, limit) = attempts.next().await?;
+            let request = Request::from_parts(self.metadata(kind), Extensions::new(), request.clone());
+            match tokio::time::timeout(limit, Box::pin(call(channel, request))).await {
+                Ok(Ok(answer)) => {
+                    attempts.silence().store(false, Ordering::Relaxed);
+                    return Ok(answer.into_inner());
                 }
-                self.shared.turn.store(turn + 1, Ordering::Relaxed);
+                Ok(Err(status)) => attempts.refused(&status).await?,
+                Err(_) => attempts.unanswered(limit).await?,
             }
-            // No other is left: those that were silent get their turn again.
-            if !heard {
-                self.shared.silent.iter().for_each(|silent| silent.store(false, Ordering::Relaxed));
-            }
-            let usual = if leaderless.is_some() { LEADERLESS_PATIENCE } else { REFUSED_PATIENCE };
-            if start.elapsed() + pause > self.patience.unwrap_or(usual) {
-                return Err(match (leaderless, refused) {
-                    (last, _) if kind != Kind::Read && lost.is_some() => {
-                        let (lost, last) = (lost.unwrap_or_default(), last.unwrap_or_default());
-                        let last = if last == lost { String::new() } else { format!("; a later attempt: {last}") };
-                        Failure::Uncertain(format!("{lost}{last}"))
-                    }
-                    (Some(reason), _) => Failure::Unavailable(reason),
-                    (None, reason) => Failure::Unreachable {
-                        endpoints: self.shared.addresses.join(", "),
-                        reason: reason.unwrap_or_default(),
-                    },
-                });
-            }
-            tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(PAUSE_MAX);
         }
     }
 
-    async fn attempt<Q: Clone, A>(
-        &self,
-        turn: usize,
-        kind: Kind,
-        left: Duration,
-        request: &Q,
-        call: &impl AsyncFn(Channel, Request<Q>) -> Result<Response<A>, Status>,
-    ) -> Result<A, Attempt> {
-        let channel = self.channel(turn).await.map_err(Attempt::Refused)?;
-        let mut request = Request::new(request.clone());
+    fn metadata(&self, kind: Kind) -> MetadataMap {
+        let mut metadata = MetadataMap::new();
         if kind == Kind::Read && !self.stale {
-            request.metadata_mut().insert(CONSISTENCY_KEY, MetadataValue::from_static("strong"));
+            metadata.insert(CONSISTENCY_KEY, MetadataValue::from_static("strong"));
         }
         if let Some(region) = &self.region {
-            request.metadata_mut().insert(REGION_KEY, region.clone());
+            metadata.insert(REGION_KEY, region.clone());
         }
-        let silent = &self.shared.silent[turn];
-        let again = kind != Kind::Once && self.shared.addresses.len() > 1 && !silent.load(Ordering::Relaxed);
-        let limit = match (kind, again) {
-            (Kind::Once, _) => ANSWER_MAX,
-            (_, true) => FIRST_ANSWER_MAX.min(left.max(ANSWER_MIN)),
-            (_, false) => ANSWER_MAX.min(left.max(ANSWER_MIN)),
-        };
-        match tokio::time::timeout(limit, Box::pin(call(channel, request))).await {
-            Ok(Ok(answer)) => {
-                silent.store(false, Ordering::Relaxed);
-                Ok(answer.into_inner())
-            }
-            Ok(Err(status)) => {
-                let attempt = judge(&status);
-                if !matches!(attempt, Attempt::Final(_)) && !status.metadata().contains_key(EXCEPTION_KEY) {
-                    self.forget(turn).await;
-                }
-                Err(attempt)
-            }
-            Err(_) => {
-                silent.store(true, Ordering::Relaxed);
-                self.forget(turn).await;
-                Err(Attempt::Lost(format!("{} gave no answer in {limit:?}", self.shared.addresses[turn])))
-            }
-        }
+        metadata
     }
 
     async fn channel(&self, turn: usize) -> Result<Channel, String> {
@@ -357,6 +289,120 @@ impl Client {
 
     async fn forget(&self, turn: usize) {
         self.shared.channels.lock().await[turn] = None;
+    }
+}
+
+/// The attempts of one call: round after round over the endpoints, with a growing pause between rounds.
+struct Attempts<'a> {
+    client: &'a Client,
+    kind: Kind,
+    start: Instant,
+    pause: Duration,
+    /// The endpoint that is being asked.
+    turn: usize,
+    round: Round,
+    leaderless: Option<String>,
+    /// An attempt whose fate isn't known: whatever later ones are told, it may have been carried out.
+    lost: Option<String>,
+}
+
+#[derive(Default)]
+struct Round {
+    asked: usize,
+    refused: Option<String>,
+    heard: bool,
+}
+
+impl<'a> Attempts<'a> {
+    fn new(client: &'a Client, kind: Kind) -> Self {
+        let (start, round) = (Instant::now(), Round::default());
+        Self { client, kind, start, pause: PAUSE_MIN, turn: 0, round, leaderless: None, lost: None }
+    }
+
+    /// Whom to ask, and how long to wait for the answer.
+    async fn next(&mut self) -> Result<(Channel, Duration), Failure> {
+        loop {
+            if self.round.asked == self.client.shared.addresses.len() {
+                self.end_round()?;
+                tokio::time::sleep(self.pause).await;
+                self.pause = (self.pause * 2).min(PAUSE_MAX);
+            }
+            self.turn = self.client.shared.next();
+            match self.client.channel(self.turn).await {
+                Ok(channel) => return Ok((channel, self.limit())),
+                Err(reason) => self.failed(Attempt::Refused(reason))?,
+            }
+        }
+    }
+
+    fn silence(&self) -> &AtomicBool {
+        &self.client.shared.silent[self.turn]
+    }
+
+    fn limit(&self) -> Duration {
+        let left = self.client.patience.unwrap_or(LEADERLESS_PATIENCE).saturating_sub(self.start.elapsed());
+        let again = self.client.shared.addresses.len() > 1 && !self.silence().load(Ordering::Relaxed);
+        match (self.kind, again) {
+            (Kind::Once, _) => ANSWER_MAX,
+            (_, true) => FIRST_ANSWER_MAX.min(left.max(ANSWER_MIN)),
+            (_, false) => ANSWER_MAX.min(left.max(ANSWER_MIN)),
+        }
+    }
+
+    async fn refused(&mut self, status: &Status) -> Result<(), Failure> {
+        let attempt = judge(status);
+        if !matches!(attempt, Attempt::Final(_)) && !status.metadata().contains_key(EXCEPTION_KEY) {
+            self.client.forget(self.turn).await;
+        }
+        self.failed(attempt)
+    }
+
+    async fn unanswered(&mut self, limit: Duration) -> Result<(), Failure> {
+        self.silence().store(true, Ordering::Relaxed);
+        self.client.forget(self.turn).await;
+        self.failed(Attempt::Lost(format!("{} gave no answer in {limit:?}", self.client.shared.addresses[self.turn])))
+    }
+
+    /// An error where no other attempt may follow.
+    fn failed(&mut self, attempt: Attempt) -> Result<(), Failure> {
+        match attempt {
+            Attempt::Final(failure) => return Err(failure),
+            Attempt::Lost(reason) if self.kind == Kind::Once => return Err(Failure::Uncertain(reason)),
+            // What a controller said tells more than that another one said nothing.
+            Attempt::Lost(reason) => {
+                self.leaderless.get_or_insert_with(|| reason.clone());
+                self.lost.get_or_insert(reason);
+            }
+            Attempt::Leaderless(reason) => {
+                self.leaderless = Some(reason);
+                self.round.heard = true;
+            }
+            Attempt::Refused(reason) => self.round.refused = Some(reason),
+        }
+        self.round.asked += 1;
+        self.client.shared.turn.store(self.turn + 1, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// An error where patience is at its end.
+    fn end_round(&mut self) -> Result<(), Failure> {
+        let (Round { refused, heard, .. }, shared) = (std::mem::take(&mut self.round), &self.client.shared);
+        // No other is left: those that were silent get their turn again.
+        if !heard {
+            shared.silent.iter().for_each(|silent| silent.store(false, Ordering::Relaxed));
+        }
+        let usual = if self.leaderless.is_some() { LEADERLESS_PATIENCE } else { REFUSED_PATIENCE };
+        if self.start.elapsed() + self.pause <= self.client.patience.unwrap_or(usual) {
+            return Ok(());
+        }
+        Err(match (self.lost.take().filter(|_| self.kind != Kind::Read), self.leaderless.take()) {
+            (Some(lost), Some(last)) if last != lost => Failure::Uncertain(format!("{lost}; a later attempt: {last}")),
+            (Some(lost), _) => Failure::Uncertain(lost),
+            (None, Some(reason)) => Failure::Unavailable(reason),
+            (None, None) => {
+                Failure::Unreachable { endpoints: shared.addresses.join(", "), reason: refused.unwrap_or_default() }
+            }
+        })
     }
 }
 

@@ -358,11 +358,12 @@ fn events() {
     };
     let task = |status: &str, desired: &str, exit: Value| -> Event {
         let resource = arn("task", "default/0123456789abcdef0123456789abcdef");
-        serde_json::from_value(json!({"detail-type": "ECS Task State Change", "resources": [resource],
-            "detail": {"taskArn": resource, "lastStatus": status, "desiredStatus": desired, "group": format!("service:{NAME}"),
+        let change = serde_json::from_value(
+            json!({"taskArn": resource, "lastStatus": status, "desiredStatus": desired, "group": format!("service:{NAME}"),
                 "stoppedReason": if exit.is_null() { Value::Null } else { json!("Essential container in task exited") },
-                "containers": [{"name": "app", "lastStatus": status, "exitCode": exit}]}}))
-        .unwrap()
+                "containers": [{"name": "app", "lastStatus": status, "exitCode": exit}]}),
+        );
+        Event { resources: vec![resource], detail: Some(Detail::Task(change.unwrap())), ..Event::default() }
     };
     let mut replaced = task("STOPPED", "STOPPED", json!(137));
     if let Some(Detail::Task(task)) = &mut replaced.detail {
