@@ -5,7 +5,7 @@ Run it by hand after adding an operation to SERVICES, or to see what AWS added s
 (it needs `pip install botocore`, nothing else does). A field or enum value that is already in a .proto keeps its
 number, new ones get the next free one, and nothing is ever removed, so the result is safe to diff and to commit.
 It writes the .proto files of SERVICES and, for those that don't speak JSON alone, wire.txt beside them (wire.py), and touches
-nothing else. Each operation is an rpc, which says whether it is a write: build.rs makes the lists of operations from them that
+nothing else. Each operation is an rpc, which says whether it is a write: the build makes the lists of operations from them that
 all other code uses.
 """
 import glob
