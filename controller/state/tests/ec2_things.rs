@@ -64,3 +64,39 @@ fn a_vpc_shows_its_dhcp_options_which_it_holds() {
     done(w, "ec2:AssociateDhcpOptions", json!({ "DhcpOptionsId": "default", "VpcId": vpc }));
     done(w, "ec2:DeleteDhcpOptions", json!({ "DhcpOptionsId": id }));
 }
+
+#[test]
+fn an_instance_is_in_its_subnet_and_leaves_nothing_but_its_last_state() {
+    let (mut world, vpc) = ec2_network::world();
+    let w = &mut world;
+    let subnet = json!({ "VpcId": vpc, "CidrBlock": "10.10.9.0/24" });
+    let subnet = ec2_network::done(w, "CreateSubnet", subnet)["Subnet"]["SubnetId"].take();
+    let tags = json!([{ "ResourceType": "volume", "Tags": [{ "Key": "a", "Value": "1" }] }]);
+    let mut request = json!({ "ImageId": "ami-1", "MinCount": 2, "MaxCount": 2, "SubnetId": "subnet-0123456789abcdef0",
+        "ClientToken": "t", "DisableApiTermination": true, "TagSpecifications": tags });
+    refused(w, "ec2:RunInstances", request.clone(), "InvalidSubnetID.NotFound");
+    request["SubnetId"] = subnet;
+    let made = done(w, "ec2:RunInstances", request.clone())["Instances"].take();
+    assert_eq!([&made[0]["PrivateIpAddress"], &made[1]["PrivateIpAddress"]], ["10.10.9.254", "10.10.9.253"]);
+    assert_eq!(made[0]["SecurityGroups"][0]["GroupName"], "default");
+    done(w, "ec2:RunInstances", request);
+    assert_eq!(done(w, "ec2:DescribeVolumes", by("tag:a", "1"))["Volumes"].as_array().unwrap().len(), 2);
+
+    let of_first = by("attachment.instance-id", made[0]["InstanceId"].as_str().unwrap());
+    let volume = done(w, "ec2:DescribeVolumes", of_first)["Volumes"][0]["VolumeId"].take();
+    assert_eq!(volume, made[0]["BlockDeviceMappings"][0]["Ebs"]["VolumeId"]);
+
+    let both = json!({ "InstanceIds": [made[0]["InstanceId"], made[1]["InstanceId"]] });
+    refused(w, "ec2:TerminateInstances", both.clone(), "OperationNotPermitted");
+    for one in made.as_array().unwrap() {
+        let allowed = json!({ "InstanceId": one["InstanceId"], "DisableApiTermination": { "Value": false } });
+        done(w, "ec2:ModifyInstanceAttribute", allowed);
+    }
+    done(w, "ec2:TerminateInstances", both.clone());
+    assert_eq!(
+        done(w, "ec2:DescribeInstances", both)["Reservations"][1]["Instances"][0]["State"]["Name"],
+        "terminated"
+    );
+    assert_eq!(done(w, "ec2:DescribeVolumes", json!({}))["Volumes"], json!([]));
+    assert_eq!(ec2_network::done(w, "DescribeTags", json!({}))["Tags"], json!([]));
+}

@@ -149,7 +149,7 @@ fn attributes() {
             ),
             (
                 set("{web}", "access_logs.s3.enabled", "true"),
-                "InvalidConfigurationRequestException: Access Denied for bucket: . Please check S3bucket permission",
+                "ValidationError: The value of 'access_logs.s3.bucket' cannot be empty",
             ),
             (
                 set("{web}", "load_balancing.cross_zone.enabled", "false"),

@@ -90,7 +90,7 @@ fn found_group(state: &State, scope: &Scope, name: &str) -> SecurityGroup {
 }
 
 /// All of a region, without their rules.
-pub(super) fn bare_groups(state: &State, scope: &Scope) -> Vec<SecurityGroup> {
+pub(crate) fn bare_groups(state: &State, scope: &Scope) -> Vec<SecurityGroup> {
     let mut all: Vec<SecurityGroup> = state.documents(scope, "");
     let made: BTreeSet<String> = all.iter().filter_map(|one| one.group_id.clone()).collect();
     let others = state.described_groups().into_iter().map(|name: Arc<str>| found_group(state, scope, &name));
@@ -120,7 +120,7 @@ pub(super) fn group_names(state: &State, scope: &Scope) -> BTreeMap<String, Stri
 ///
 /// # Errors
 /// It isn't there.
-pub(super) fn group(state: &State, scope: &Scope, id: &str, name: &str) -> Result<SecurityGroup, EcsError> {
+pub(crate) fn group(state: &State, scope: &Scope, id: &str, name: &str) -> Result<SecurityGroup, EcsError> {
     if id.is_empty() && name.is_empty() {
         return Err(refused("MissingParameter", "The request must contain the parameter groupName or groupId"));
     }

@@ -96,7 +96,7 @@ fn names_on_launch() -> PrivateDnsNameOptionsOnLaunch {
 }
 
 /// All of a region.
-pub(super) fn subnets(state: &State, scope: &Scope) -> Vec<Subnet> {
+pub(crate) fn subnets(state: &State, scope: &Scope) -> Vec<Subnet> {
     state.known_subnets(scope).iter().map(|known| subnet(state, scope, known)).collect()
 }
 
@@ -104,7 +104,7 @@ pub(super) fn subnets(state: &State, scope: &Scope) -> Vec<Subnet> {
 ///
 /// # Errors
 /// It isn't.
-pub(super) fn subnet_of(state: &State, scope: &Scope, id: &str) -> Result<Subnet, EcsError> {
+pub(crate) fn subnet_of(state: &State, scope: &Scope, id: &str) -> Result<Subnet, EcsError> {
     one(subnets(state, scope), id, "SubnetId")
 }
 

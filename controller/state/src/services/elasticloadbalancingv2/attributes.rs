@@ -11,8 +11,6 @@ use super::refusals::{constraint, invalid, unfit};
 const ATTRIBUTES_MAX: usize = 20;
 /// Characters of a value.
 const VALUE_CHARS_MAX: usize = 1_024;
-/// Characters of a header's name.
-const HEADER_CHARS_MAX: usize = 40;
 
 /// What an attribute takes.
 pub(super) enum Takes {
@@ -90,7 +88,7 @@ impl Takes {
             }
             Self::HeaderName => {
                 let is_one = |b: u8| b.is_ascii_alphanumeric() || b == b'-' || b == b'_';
-                (value.len() <= HEADER_CHARS_MAX && value.bytes().all(is_one)).then(|| value.to_owned())
+                (value.len() <= VALUE_CHARS_MAX && value.bytes().all(is_one)).then(|| value.to_owned())
             }
         }
     }
@@ -102,7 +100,7 @@ impl Takes {
             Self::NumberOrOff(from, to) => format!("'off' or an integer from {from} to {to}"),
             Self::Word(known) => format!("one of '{}'", known.join(", ")),
             Self::Text => format!("a text of at most {VALUE_CHARS_MAX} characters"),
-            Self::HeaderName => format!("letters, digits, '-' and '_', at most {HEADER_CHARS_MAX}"),
+            Self::HeaderName => format!("letters, digits, '-' and '_', at most {VALUE_CHARS_MAX}"),
         }
     }
 }

@@ -12,7 +12,7 @@ use drydock_proto::json::WireEnum as _;
 use super::attributes::Takes::{Number, Switch, Text, Word};
 use super::attributes::{Attribute, Owner, value};
 use super::load_balancers::load_balancer;
-use super::refusals::unfit;
+use super::refusals::{invalid, unfit};
 use crate::apply::Apply;
 use crate::document::Document;
 use crate::query::Query;
@@ -101,10 +101,12 @@ fn check(of: &LoadBalancer, before: &[LoadBalancerAttribute], after: &[LoadBalan
     if is_application(of) && value(after, CROSS_ZONE) != "true" {
         return Err(unfit("Cross-zone load balancing is always enabled for load balancers with type 'application'"));
     }
-    // There is no S3: each bucket is one that can't be written to.
-    if let Some(logs) = LOGS.iter().find(|logs| value(after, &format!("{logs}.s3.enabled")) == "true") {
-        let bucket = value(after, &format!("{logs}.s3.bucket"));
-        return Err(unfit(format!("Access Denied for bucket: {bucket}. Please check S3bucket permission")));
+    // Whether it is there isn't asked: another cloud may have the buckets.
+    let of_logs = |logs: &str, what: &str| value(after, &format!("{logs}.s3.{what}"));
+    if let Some(logs) =
+        LOGS.iter().find(|logs| of_logs(logs, "enabled") == "true" && of_logs(logs, "bucket").is_empty())
+    {
+        return Err(invalid(format!("The value of '{logs}.s3.bucket' cannot be empty")));
     }
     let addresses = |all| value(all, SECONDARY_IPS).parse::<u8>().unwrap_or_default();
     if addresses(after) < addresses(before) {

@@ -27,6 +27,7 @@ use crate::document::Document;
 use crate::key::Millis;
 use crate::query::{Query, timestamp};
 use crate::row::InstanceRow;
+use crate::services::recorded::ec2::zone_of_instance;
 use crate::tables::State;
 
 /// In place of a zone: all that the load balancer is in.
@@ -156,7 +157,10 @@ fn described(
             return Err(invalid(format!("Instance ID '{id}' is not valid")));
         }
         let missing = || refused("InvalidTargetException", format!("The following instances do not exist: '{id}'"));
-        instance(state, scope, id).ok_or_else(missing)?.availability_zone().map(ToString::to_string)
+        match instance(state, scope, id) {
+            Some(row) => row.availability_zone().map(ToString::to_string),
+            None => Some(zone_of_instance(state, scope, id).ok_or_else(missing)?),
+        }
     } else {
         Some(zone_for(state, scope, id, zone)?)
     };

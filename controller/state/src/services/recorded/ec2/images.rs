@@ -119,7 +119,11 @@ pub(super) fn describe_instance_types(records: &Records<'_>, given: &Members) ->
     }
     let described = |name: &str| {
         let (vcpus, memory_mib) = size(name);
+        // Graviton's families have a g behind their generation: t4g, c7gn.
+        let mut letters = name.split('.').next().unwrap_or_default().split(|letter: char| letter.is_ascii_digit());
+        let is_arm = letters.nth(1).is_some_and(|after| after.starts_with('g'));
         json!({
+            "ProcessorInfo": { "SupportedArchitectures": [if is_arm { "arm64" } else { "x86_64" }] },
             "InstanceType": name, "BurstablePerformanceSupported": name.starts_with('t') && !name.starts_with("trn"),
             "VCpuInfo": { "DefaultVCpus": vcpus }, "MemoryInfo": { "SizeInMiB": memory_mib },
         })

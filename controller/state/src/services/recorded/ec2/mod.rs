@@ -2,6 +2,7 @@
 //! so that CreateTags and DescribeTags know these things, too.
 
 mod images;
+mod instances;
 mod launch_templates;
 mod things;
 
@@ -10,6 +11,7 @@ use drydock_model::error::EcsError;
 use drydock_proto::ec2::{Filter, Tag, TagSpecification};
 pub(super) use images::is_optimized_for_ecs;
 pub use images::public_parameter;
+pub(crate) use instances::zone_of_instance;
 pub(super) use launch_templates::version_of;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -37,6 +39,8 @@ pub(super) const SERVICE: Service = Service {
         things::VPN_GATEWAY,
         things::PREFIX_LIST,
         things::RESERVATION,
+        instances::INSTANCE,
+        instances::VOLUME,
     ],
     operations: &[
         Operation::new("CreateLaunchTemplate", Does::Decide(launch_templates::create_template), "", ""),
@@ -111,6 +115,32 @@ pub(super) const SERVICE: Service = Service {
             things::RESERVATION.name,
             "",
         ),
+        Operation::new("RunInstances", Does::Decide(instances::run), instances::INSTANCE.name, ""),
+        Operation::new("DescribeInstances", Does::Answer(instances::describe_instances), instances::INSTANCE.name, ""),
+        Operation::new(
+            "DescribeInstanceAttribute",
+            Does::Answer(instances::describe_attribute),
+            instances::INSTANCE.name,
+            "",
+        ),
+        Operation::new(
+            "ModifyInstanceAttribute",
+            Does::Decide(instances::modify_attribute),
+            instances::INSTANCE.name,
+            "",
+        ),
+        Operation::new(
+            "DescribeInstanceCreditSpecifications",
+            Does::Answer(instances::describe_credits),
+            instances::INSTANCE.name,
+            "",
+        ),
+        Operation::new("MonitorInstances", Does::Decide(instances::monitor), instances::INSTANCE.name, ""),
+        Operation::new("UnmonitorInstances", Does::Decide(instances::unmonitor), instances::INSTANCE.name, ""),
+        Operation::new("StartInstances", Does::Decide(instances::start), instances::INSTANCE.name, ""),
+        Operation::new("StopInstances", Does::Decide(instances::stop), instances::INSTANCE.name, ""),
+        Operation::new("TerminateInstances", Does::Decide(instances::terminate), instances::INSTANCE.name, ""),
+        Operation::new("DescribeVolumes", Does::Answer(instances::describe_volumes), instances::INSTANCE.name, ""),
     ],
     tagging: Tagging { arn: "", pair: Some(("Key", "Value")), keys: "", missing: ("InvalidID", "") },
     pages: Pages { size: "MaxResults", from: "NextToken", next: "NextToken" },
