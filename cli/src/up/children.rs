@@ -356,6 +356,7 @@ impl Children {
             "machine": machine(),
             "metrics": metrics,
             "never_resend": self.traffic.never_resend,
+            "access_logs": self.traffic.access_logs,
         });
         let program = self.program("edge", EDGE, &config, EDGE_GRACE);
         match program.and_then(|program| Supervised::start(program, self.notices.clone())) {

@@ -131,8 +131,8 @@ pub struct Arguments {
     instance_memory: Option<u32>,
 }
 
-/// Where load balancers are to be quicker than AWS's, or just as unkind.
-#[derive(Debug, Clone, Copy, Default, Args)]
+/// Where load balancers are to be quicker than AWS's or just as unkind, and what they write down.
+#[derive(Debug, Clone, Default, Args)]
 pub struct TrafficFlags {
     /// A task that leaves its load balancer stops once no request is under way [after the whole deregistration delay, as on AWS].
     #[arg(long)]
@@ -140,6 +140,9 @@ pub struct TrafficFlags {
     /// Answers 502, as AWS does, where a target closes an idle connection just as a request is sent [it is sent once more].
     #[arg(long)]
     never_resend: bool,
+    /// Writes the access logs of load balancers into this folder.
+    #[arg(long, value_name = "FOLDER", value_parser = |folder: &str| std::path::absolute(folder))]
+    access_logs: Option<PathBuf>,
 }
 
 /// What runs the containers.
@@ -198,7 +201,7 @@ pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
         children.s3_folder = Some(whole);
     }
     children.public_addresses = arguments.public_addresses;
-    children.traffic = arguments.traffic;
+    children.traffic.clone_from(&arguments.traffic);
     children.public_names.clone_from(&arguments.public_name);
     // Until all has stopped.
     let forwarder = forwarder(docker.as_ref(), &layout).await?;

@@ -55,10 +55,32 @@ async fn silence_has_an_end() -> Result<()> {
     let (mut waits, mut owes, mut says_nothing) =
         (Client::new(at).await?, Client::new(at).await?, Client::new(at).await?);
     owes.send("POST / HTTP/1.1\r\nhost: a\r\ncontent-length: 10\r\n\r\nabc").await?;
+    let mut hesitates = Client::new(at).await?;
+    hesitates.send("GET / HTTP/1.1\r\nhost: a\r\n").await?;
     assert_eq!(waits.get("/", &[]).await?.status, 504);
+    assert_eq!(hesitates.answer().await?.status, 408);
     assert_eq!(owes.answer().await?.status, 408);
     says_nothing.closed().await?;
     waits.closed().await
+}
+
+#[tokio::test]
+async fn smuggled_lengths_reach_no_target() -> Result<()> {
+    let target = Target::named("hello").await?;
+    let world = World::with(forwards(address(), PORT, Http, &[target.at])).await?;
+    for (framing, status) in [
+        ("transfer-encoding: chunked\r\ntransfer-encoding: chunked", 400),
+        ("content-length: 5\r\ntransfer_encoding: chunked", 400),
+        ("content-length: 5\r\ncontent-length: 6", 400),
+        ("transfer-encoding: bogus, chunked", 501),
+    ] {
+        let mut client = Client::new(world.place().await?).await?;
+        client.send(&format!("POST / HTTP/1.1\r\nhost: a\r\n{framing}\r\n\r\n0\r\n\r\n")).await?;
+        assert_eq!(client.answer().await?.status, status, "{framing}");
+        client.closed().await?;
+    }
+    assert_eq!(target.requests().len(), 0);
+    Ok(())
 }
 
 #[tokio::test]

@@ -6,9 +6,9 @@ use http::{HeaderMap, Method, Uri, header};
 /// What is done about them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mode {
-    /// They are counted and passed on.
+    /// They are counted and passed on, with one framing.
     Monitor,
-    /// Ambiguous ones are passed on, and then both connections are closed.
+    /// Severe ones are refused. Ambiguous ones are passed on, and then both connections are closed.
     Defensive,
     /// Only what follows the standard is passed on.
     Strictest,
@@ -23,6 +23,8 @@ pub enum Class {
     Acceptable(&'static str),
     /// Servers read it differently.
     Ambiguous(&'static str),
+    /// It is made to be read differently.
+    Severe(&'static str),
 }
 
 /// What happens to a request.
@@ -40,6 +42,14 @@ impl Class {
     /// Sorts a request.
     #[must_use]
     pub fn of(method: &Method, uri: &Uri, headers: &HeaderMap) -> Self {
+        if codings(headers).filter(|coding| coding.eq_ignore_ascii_case(b"chunked")).count() > 1 {
+            return Self::Severe("MultipleTransferEncodingChunked");
+        }
+        let has_framing = |name| headers.contains_key(name);
+        let is_disguised = headers.keys().any(is_disguise);
+        if is_disguised && [header::CONTENT_LENGTH, header::TRANSFER_ENCODING].into_iter().any(has_framing) {
+            return Self::Severe("SuspiciousTeClPresent");
+        }
         let is_bodiless = matches!(*method, Method::GET | Method::HEAD);
         if is_bodiless && headers.contains_key(header::TRANSFER_ENCODING) {
             return Self::Ambiguous("UndefinedTransferEncodingSemantics");
@@ -50,7 +60,7 @@ impl Class {
                 _ => Self::Ambiguous("UndefinedContentLengthSemantics"),
             };
         }
-        if headers.keys().any(is_disguise) {
+        if is_disguised {
             return Self::Ambiguous("SuspiciousHeader");
         }
         if uri.path().bytes().any(|byte| !byte.is_ascii_graphic()) {
@@ -66,8 +76,15 @@ impl Class {
             Self::Compliant => ("-", "-"),
             Self::Acceptable(reason) => ("Acceptable", reason),
             Self::Ambiguous(reason) => ("Ambiguous", reason),
+            Self::Severe(reason) => ("Severe", reason),
         }
     }
+}
+
+/// What Transfer-Encoding lists, in all its lines.
+pub(crate) fn codings(headers: &HeaderMap) -> impl Iterator<Item = &[u8]> {
+    let lines = headers.get_all(header::TRANSFER_ENCODING).into_iter();
+    lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b',')).map(<[u8]>::trim_ascii)
 }
 
 /// A name that some servers take for one of the two that say how long a body is.
@@ -83,7 +100,7 @@ impl Mode {
         match (self, class) {
             (_, Class::Compliant) | (Self::Monitor, _) | (Self::Defensive, Class::Acceptable(_)) => Verdict::Pass,
             (Self::Defensive, Class::Ambiguous(_)) => Verdict::PassAndClose,
-            (Self::Strictest, _) => Verdict::Refuse,
+            (Self::Strictest, _) | (Self::Defensive, Class::Severe(_)) => Verdict::Refuse,
         }
     }
 }

@@ -81,11 +81,15 @@ pub struct Passage<'a> {
     pub drawn: [u64; 2],
 }
 
-/// Refuses headers that are too large, as an Application Load Balancer does.
+/// Refuses headers as an Application Load Balancer does.
 ///
 /// # Errors
-/// One of them is, or all together.
+/// One of them is too large, or all together; or they name an unknown transfer coding.
 pub fn check(headers: &HeaderMap) -> Result<(), Refusal> {
+    let is_known = |coding: &[u8]| coding.eq_ignore_ascii_case(b"chunked") || coding.eq_ignore_ascii_case(b"identity");
+    if !crate::desync::codings(headers).all(is_known) {
+        return Err(Refusal::and_close(501));
+    }
     let mut all = 0;
     for (name, value) in headers {
         // With `: ` and the end of the line.

@@ -170,6 +170,8 @@ fn ambiguous_requests_are_told_from_others() {
         ("GET /", &["content-length: 0"], Class::Acceptable("GetHeadZeroContentLength")),
         ("HEAD /", &["transfer-encoding: chunked"], Class::Ambiguous("UndefinedTransferEncodingSemantics")),
         ("POST /", &["content_length: 5"], Class::Ambiguous("SuspiciousHeader")),
+        ("POST /", &["transfer-encoding: chunked, Chunked"], Class::Severe("MultipleTransferEncodingChunked")),
+        ("POST /", &["content-length: 5", "transfer_encoding: chunked"], Class::Severe("SuspiciousTeClPresent")),
         ("POST /", &["content-length: 5", "my_name: x"], Class::Compliant),
     ] {
         let (method, uri) = line.split_once(' ').unwrap();

@@ -24,6 +24,17 @@ pub(crate) fn refuse<L>(listener: &Listener<L>, refusal: Refusal, record: Option
     answer
 }
 
+/// The whole answer, in HTTP/1.1, to a request whose head never came whole: the parser has no request to answer then.
+pub(crate) fn too_late<L>(listener: &Listener<L>) -> String {
+    let status = StatusCode::REQUEST_TIMEOUT;
+    listener.balancer.figures.answered(status);
+    let (title, page) = (refusal::title(status), refusal::page(status));
+    format!(
+        "HTTP/1.1 {title}\r\ncontent-type: text/html\r\ncontent-length: {}\r\nconnection: close\r\n\r\n{page}",
+        page.len()
+    )
+}
+
 /// Sends the client elsewhere.
 pub(crate) fn redirect<L>(
     listener: &Listener<L>,

@@ -15,7 +15,7 @@ use drydock_routing::headers;
 use hyper::server::conn::{http1, http2};
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 use tokio_rustls::server::TlsStream;
@@ -166,15 +166,14 @@ async fn serve_http1<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(client:
     let mut builder = http1::Builder::new();
     // Silence is watched below, for all that a connection does.
     builder.header_read_timeout(None).max_buf_size(CLIENT_BUFFER_BYTES);
-    let connection = builder.serve_connection(TokioIo::new(stream), service).with_upgrades();
-    let mut connection = std::pin::pin!(connection);
+    let mut connection = builder.serve_connection(TokioIo::new(stream), service).with_upgrades();
     let (watch, closing) = (&client.watch, &client.port.closing);
     let (mut is_last, mut unanswered) = (false, None);
     let mut timer = std::pin::pin!(tokio::time::sleep_until(client.silent_at()));
     loop {
         tokio::select! {
             biased;
-            ended = connection.as_mut() => {
+            ended = &mut connection => {
                 if let Err(error) = ended {
                     client.ended_badly(&error);
                 }
@@ -182,15 +181,18 @@ async fn serve_http1<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(client:
             }
             () = timer.as_mut() => {
                 if client.trickles(&mut unanswered) {
-                    return;
+                    break;
                 }
                 if client.silent_at() > Instant::now() {
                     timer.as_mut().reset(client.silent_at());
                     continue;
                 }
-                if client.busy.load(Ordering::Relaxed) == 0 || watch.is_over() {
-                    // Nobody waits for anything, or nobody takes what there is.
+                if watch.is_over() {
+                    // Nobody takes what there is.
                     return;
+                }
+                if client.busy.load(Ordering::Relaxed) == 0 {
+                    break;
                 }
                 // Whoever waits for the target hears it with the next turn of this loop, and answers.
                 watch.give_up();
@@ -198,9 +200,14 @@ async fn serve_http1<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(client:
             }
             () = closing.cancelled(), if !is_last => {
                 is_last = true;
-                connection.as_mut().graceful_shutdown();
+                std::pin::Pin::new(&mut connection).graceful_shutdown();
             }
         }
+    }
+    // No request is under way. Who has begun one is told why it ends.
+    if let Some(parts) = connection.into_parts().filter(|parts| !parts.read_buf.is_empty()) {
+        let (mut stream, answer) = (parts.io.into_inner(), answer::too_late(&client.port.listener.load()));
+        let _ = tokio::time::timeout(LAST_WORDS_MAX, stream.write_all(answer.as_bytes())).await;
     }
 }
 
