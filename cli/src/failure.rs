@@ -167,7 +167,7 @@ impl Failure {
                 "is a cluster running? `drydock up` starts one here; --endpoint or DRYDOCK_ENDPOINT names another"
             }
             Failure::Unavailable(_) => {
-                "a majority of the controllers must run: see `drydock status`; reads work with --stale meanwhile. Where most are lost \
+                "a majority of the controllers must run: see `drydock controller list`; reads work with --stale meanwhile. Where most are lost \
                  for good, `drydock controller recover` makes a new cluster of one that is left"
             }
             Failure::Lost(_) => {

@@ -22,17 +22,8 @@ pub(crate) fn told_by(told: &Told) -> (u64, Option<Vec<String>>) {
 }
 
 impl Core {
-    /// What is wrong with a voter's key, if it would hand leadership on at once for that.
-    pub(crate) async fn key_against_leading(&self, id: u64) -> Option<&'static str> {
-        let members = self.directory.now();
-        let others = members.by_id.values().filter(|member| member.votes && member.id != self.me);
-        let told = self.ask_all(others.map(|member| member.id)).await;
-        let keys = self.keys_of_all(&told);
-        keys.better(id, told.iter().map(|told| told.answer.id).chain([self.me]))?;
-        keys.trouble(id, members.voters())
-    }
-
-    fn keys_of_all(&self, others: &[Told]) -> Keys {
+    /// Its own keys, and those that the others have told of.
+    pub(crate) fn keys_of_all(&self, others: &[Told]) -> Keys {
         let mut keys = Keys::default();
         others.iter().map(told_by).chain([(self.me, Some(self.vault.ids()))]).for_each(|(id, ids)| keys.tell(id, ids));
         keys

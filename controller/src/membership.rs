@@ -182,7 +182,7 @@ impl Core {
         Err(refused(
             Code::FailedPrecondition,
             format!(
-                "without {} the controllers would have no majority: {live} of the {} that are left answer ({} doesn't). Start \
+                "without {} the controllers would have no majority: {live} of the {} that are left answer (not {}). Start \
                  what is down, or remove that first",
                 leaving.name,
                 left.len(),
@@ -213,9 +213,9 @@ impl Core {
             return Ok(self.me);
         }
         if let Some(to) = to
-            && let Some(trouble) = self.key_against_leading(to).await
+            && let Some(trouble) = self.against_leading(to).await
         {
-            let message = format!("{name_or_id} can't lead: it {trouble}. Give all the same secrets_key");
+            let message = format!("{name_or_id} can't lead: it {trouble}");
             return Err(refused(Code::FailedPrecondition, message));
         }
         let (tell, told) = oneshot::channel();

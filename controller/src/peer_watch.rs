@@ -8,7 +8,7 @@ use drydock_state::Millis;
 use futures_util::future::join_all;
 
 use crate::clock::apart;
-use crate::clock_watch::ClockWatch;
+use crate::clock_watch::{self, ClockWatch};
 use crate::core::Core;
 use crate::key_watch::KeyWatch;
 use crate::limits::PEERS_LOOK;
@@ -26,9 +26,7 @@ pub(crate) async fn watch(core: &Core) -> Infallible {
     let (mut keys, mut clocks) = (KeyWatch::default(), ClockWatch::default());
     let mut leaderships = core.leaderships.subscribe();
     loop {
-        let members = core.directory.now();
-        let others = members.by_id.values().filter(|member| member.votes && member.id != core.me);
-        let told = core.ask_all(others.map(|member| member.id)).await;
+        let told = core.ask_voters().await;
         let all = keys.look(core, &told).await;
         clocks.look(core, &told, all);
         if core.leaderships.now().role == Role::Leader && core.next_schema() > core.view.now().state.schema() {
@@ -41,6 +39,22 @@ pub(crate) async fn watch(core: &Core) -> Infallible {
 }
 
 impl Core {
+    /// What is wrong with a voter's key or clock, if it would hand leadership on at once for that.
+    pub(crate) async fn against_leading(&self, id: u64) -> Option<String> {
+        let told = self.ask_voters().await;
+        let keys = self.keys_of_all(&told);
+        let better = keys.better(id, told.iter().map(|told| told.answer.id).chain([self.me]));
+        let key = better.and(keys.trouble(id, self.directory.now().voters())).map(str::to_owned);
+        let clock = told.iter().find(|told| told.answer.id == id).and_then(|told| told.clock_ms);
+        key.or_else(|| clock_watch::trouble(apart(clock?, clock_watch::agreed_by(self, &told)?)))
+    }
+
+    async fn ask_voters(&self) -> Vec<Told> {
+        let members = self.directory.now();
+        let others = members.by_id.values().filter(|member| member.votes && member.id != self.me);
+        self.ask_all(others.map(|member| member.id)).await
+    }
+
     /// What those controllers tell of themselves that answer now.
     pub(crate) async fn ask_all(&self, ids: impl Iterator<Item = u64>) -> Vec<Told> {
         let asked = join_all(ids.map(async |id| {

@@ -18,7 +18,8 @@ use crate::limits::{REQUEST_BYTES_IN_FLIGHT_MAX, REQUESTS_IN_FLIGHT_MAX};
 const _: () = assert!(ENVELOPE_BYTES_MAX == drydock_consensus::config::COMMAND_BYTES_MAX);
 
 /// Why something waits for an upgrade to be over.
-pub(crate) const UPGRADE_FIRST: &str = "this can be done once all controllers have this release: upgrade the others";
+pub(crate) const UPGRADE_FIRST: &str =
+    "this can be done once all controllers have this release: upgrade the others, without hold_upgrade";
 
 /// What came of a command, and where in the log it is.
 #[derive(Debug, Clone)]
@@ -111,7 +112,8 @@ impl Core {
 
     /// The schema of the entries that this controller would write now: all others can read it.
     pub(crate) fn next_schema(&self) -> u32 {
-        self.view.now().state.next_schema(self.links.schema_of_all(self.me))
+        let known = if self.holds_upgrade { 0 } else { self.links.schema_of_all(self.me) };
+        self.view.now().state.next_schema(known)
     }
 
     /// Proposes a command of a part of this controller and waits for its outcome.

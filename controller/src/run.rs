@@ -309,12 +309,11 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         .map_err(|source| RunError::DataDir { path: config.data_dir.clone(), source })?;
     let (identity, start) = first_or_again(config).await?;
     let founds = matches!(start, Start::Bootstrap(_));
-    let directory = Directory::default();
+    let (directory, metrics) = (Directory::default(), Metrics::new());
     let links = Links::new(directory.clone(), tokio::runtime::Handle::current());
     let (view, events, leaderships, dirty) =
         (View::new(drydock_state::State::default(), 0), EventRing::new(0), Leaderships::new(), DirtyFeed::default());
     links.let_speak(!founds);
-    let metrics = Metrics::new();
     let told = (leaderships.clone(), directory.clone(), dirty.clone());
     let machine = Machine::new(view.clone(), events.clone(), told, metrics.clone());
     let (raft, invocations) = (metrics.raft.clone(), machine.invocations.clone());
@@ -345,6 +344,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let core = Arc::new(Core {
         me: credentials.id,
         name: config.name.clone(),
+        holds_upgrade: config.hold_upgrade,
         fingerprint: credentials.fingerprint,
         scope: Scope { region: config.region.clone(), account: config.account_id.clone() },
         aws_url: addresses.aws,

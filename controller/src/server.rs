@@ -30,8 +30,8 @@ use crate::core::Core;
 use crate::health;
 use crate::limits::{
     API_CONCURRENT_STREAMS_MAX, API_KEEPALIVE_INTERVAL, API_KEEPALIVE_TIMEOUT, API_MESSAGE_BYTES_MAX,
-    API_RESPONSE_BYTES_MAX, API_WINDOW_BYTES, PEER_CONCURRENT_STREAMS_MAX, PEER_KEEPALIVE_INTERVAL,
-    PEER_KEEPALIVE_TIMEOUT, PEER_MESSAGE_BYTES_MAX, PEER_WINDOW_BYTES,
+    API_RESPONSE_BYTES_MAX, API_WINDOW_BYTES, PEER_CONCURRENT_STREAMS_MAX, PEER_MESSAGE_BYTES_MAX,
+    PEER_SERVED_KEEPALIVE, PEER_WINDOW_BYTES,
 };
 use crate::peers::server::PeerService;
 use crate::request::PATHS;
@@ -153,8 +153,8 @@ pub(crate) async fn serve_peers(
         .initial_stream_window_size(PEER_WINDOW_BYTES)
         .initial_connection_window_size(PEER_WINDOW_BYTES)
         .max_concurrent_streams(PEER_CONCURRENT_STREAMS_MAX)
-        .http2_keepalive_interval(Some(PEER_KEEPALIVE_INTERVAL))
-        .http2_keepalive_timeout(Some(PEER_KEEPALIVE_TIMEOUT))
+        .http2_keepalive_interval(Some(PEER_SERVED_KEEPALIVE))
+        .http2_keepalive_timeout(Some(PEER_SERVED_KEEPALIVE))
         .layer(NoPages(names))
         .add_service(peer)
         .add_service(blobs)

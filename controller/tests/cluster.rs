@@ -134,7 +134,7 @@ async fn none_is_removed_that_the_others_need() {
     assert_eq!(refused.code(), Code::FailedPrecondition, "{refused}");
     let expected = format!("without {} the controllers would have no majority", request.controller);
     assert!(refused.message().contains(&expected), "{refused}");
-    assert!(refused.message().contains(&format!("({stopped} doesn't)")), "{refused}");
+    assert!(refused.message().contains(&format!("(not {stopped})")), "{refused}");
     create(&cluster.members[left[0]], "still").await;
     // The one that is down can be spared.
     let request = RemoveControllerRequest { controller: stopped };

@@ -107,7 +107,8 @@ pub struct Member {
     peer_address: String,
     kind: &'static str,
     files: Option<u64>,
-    config: PathBuf,
+    /// Its configuration file.
+    pub config: PathBuf,
     log: PathBuf,
     /// Length of the log when the present process was started.
     log_from: usize,

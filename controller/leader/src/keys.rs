@@ -61,7 +61,7 @@ impl Keys {
         Some(match (self.of(id).is_empty(), self.better(id, self.0.keys().copied())) {
             (true, _) => "has no key for secrets, and others have",
             (false, Some(_)) => "has another key for secrets than most",
-            (false, None) => "has another key for secrets than others",
+            (false, None) => "has another key for secrets than others, and too few answer to tell which is right",
         })
     }
 }

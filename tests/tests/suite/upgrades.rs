@@ -51,6 +51,9 @@ async fn members_of_two_releases_run_side_by_side() -> Result<()> {
     let mut writers = Writers::start(&cluster.addresses(), WRITERS);
 
     for at in 0..3 {
+        if at == 2 {
+            there_and_back(&mut cluster, &released).await?;
+        }
         replace(&mut cluster, at, &drydock_tests::binary()).await?;
         if at == 0 {
             // The way back, as long as not all are new.
@@ -133,6 +136,27 @@ async fn replace(cluster: &mut Cluster, at: usize, program: &Path) -> Result<()>
         member.start()?;
     }
     cluster.ready().await
+}
+
+/// With `hold_upgrade`, the last one that is old can be new for a while.
+async fn there_and_back(cluster: &mut Cluster, released: &Path) -> Result<()> {
+    let before: Vec<Vec<u8>> =
+        cluster.controllers.iter().map(|one| std::fs::read(&one.config)).collect::<Result<_, _>>()?;
+    for at in 0..3 {
+        cluster.controllers[at].configure(&json!({ "hold_upgrade": true }))?;
+        replace(cluster, at, &drydock_tests::binary()).await?;
+    }
+    // It has heard from all by the time that it leads.
+    let name = cluster.controllers[2].name.clone();
+    wait::holds("it leads", READY_MAX, async || cluster.command(&["controller", "transfer", &name])?.ok().map(drop))
+        .await?;
+    let answer = request_certificate(&cluster.controllers[2].aws_address, "shop.example")?;
+    ensure!(answer.body.contains("hold_upgrade"), "{}: {}", answer.status, answer.body);
+    for (at, config) in before.into_iter().enumerate().rev() {
+        std::fs::write(&cluster.controllers[at].config, config)?;
+        replace(cluster, at, &if at == 2 { released.to_owned() } else { drydock_tests::binary() }).await?;
+    }
+    Ok(())
 }
 
 /// Writes by the new member what the old ones must take in the same way, to the byte: one of everything, and what this program
