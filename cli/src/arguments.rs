@@ -176,7 +176,7 @@ pub enum Command {
         #[command(flatten)]
         arguments: Box<ci::Arguments>,
     },
-    /// Shows the controllers, the container instances and the tasks by status.
+    /// Shows what runs, on which instances, and the controllers; on a terminal, --cluster narrows it.
     Status,
     /// Clusters.
     #[command(subcommand)]

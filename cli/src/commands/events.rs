@@ -7,12 +7,13 @@ use clap::Args;
 use drydock_proto::control::event::Detail;
 use drydock_proto::control::watch_events_response::Item;
 use drydock_proto::control::{Event, WatchEventsRequest, WatchEventsResponse};
-use drydock_words::event::Teller;
+use drydock_words::event::{INSTANCE_CHANGE, Teller};
+use prost_types::Timestamp;
 use serde::Serialize;
 use tonic::Streaming;
 
 use super::controller::{Api, status};
-use super::{Context, ids, pages};
+use super::{Context, ids, logs, pages};
 use crate::client::{Client, Kind, ecs_failure};
 use crate::failure::Failure;
 use crate::output::Room;
@@ -55,10 +56,26 @@ pub struct Arguments {
     /// Only events of this task: id, the start of an id, or ARN.
     #[arg(long)]
     task: Option<String>,
+    /// Only events of this last time (10m, 2h), or since a moment (2026-01-23T17:57:58Z).
+    #[arg(long, value_name = "TIME", value_parser = logs::since)]
+    since: Option<Timestamp>,
+    /// Only events whose line has this text.
+    #[arg(long, value_name = "TEXT")]
+    filter: Option<String>,
     /// Adds the place in the log to each event of --output json or yaml, as `index` and `ordinal`. Without it an event
     /// is exactly what EventBridge delivers.
     #[arg(long)]
     with_index: bool,
+}
+
+impl Arguments {
+    fn wants(&self, placed: &Placed) -> bool {
+        let is_late = |since: &Timestamp| placed.event.time.is_some_and(|time| time.seconds >= since.seconds);
+        // In the words for programs or in those for people, which have the exit code.
+        let for_people = || Teller::default().tell(&placed.event).map(|told| told.line(usize::MAX)).unwrap_or_default();
+        let has = |text: &String| line(placed).contains(text) || for_people().contains(text);
+        self.since.as_ref().is_none_or(is_late) && self.filter.as_ref().is_none_or(has)
+    }
 }
 
 /// A kind of event, by EventBridge's `detail-type`.
@@ -78,7 +95,7 @@ impl DetailType {
     pub(crate) fn spelling(self) -> String {
         let text = match self {
             Self::Task => "ECS Task State Change",
-            Self::ContainerInstance => "ECS Container Instance State Change",
+            Self::ContainerInstance => INSTANCE_CHANGE,
             Self::ServiceAction => "ECS Service Action",
             Self::Deployment => "ECS Deployment State Change",
         };
@@ -201,23 +218,27 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
         return Err(ecs_failure("ClusterNotFoundException", "Cluster not found.".to_owned()));
     }
     let until = (!arguments.follow).then_some(now);
-    let newest = arguments.follow && arguments.tail.is_none();
+    let newest = arguments.follow && arguments.tail.is_none() && arguments.since.is_none();
     let oldest = if newest { now.saturating_sub(ENTRIES_BEFORE) } else { 0 };
     let after = Some(arguments.after.unwrap_or(oldest));
     let task = match &arguments.task {
         Some(given) => Some(ids::task(context, given).await?),
         None => None,
     };
-    let is_of_one = arguments.service.is_some();
+    let mut printer = Printer { context, arguments: &arguments, teller: Teller::default() };
+    if newest && arguments.after.is_none() && context.screen.is_for_people() {
+        let arns = pages::instance_arns(&context.client, &context.cluster, None, None).await.unwrap_or_default();
+        let (instances, _) = pages::instances(&context.client, &context.cluster, &arns).await.unwrap_or_default();
+        instances.iter().for_each(|instance| printer.teller.knows(instance));
+    }
     let wishes = WatchEventsRequest {
         cluster,
         detail_types: arguments.detail_type.iter().map(|of| of.spelling()).collect(),
-        service: arguments.service,
+        service: arguments.service.clone(),
         task,
         ..WatchEventsRequest::default()
     };
     let mut events = Events::new(&context.client, wishes, after);
-    let mut printer = Printer { context, with_index: arguments.with_index, is_of_one, teller: Teller::default() };
     if let Some(tail) = arguments.tail {
         printer.last(&mut events, now, tail).await?;
         if !arguments.follow {
@@ -242,26 +263,28 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
 /// Prints events: to people each change once.
 struct Printer<'a> {
     context: &'a Context,
-    with_index: bool,
-    /// Only one service was asked for.
-    is_of_one: bool,
+    arguments: &'a Arguments,
     teller: Teller,
 }
 
 impl Printer<'_> {
     fn print(&mut self, placed: &Placed) -> Result<(), Failure> {
-        let screen = &self.context.screen;
+        if !self.arguments.wants(placed) {
+            return Ok(());
+        }
+        let (screen, with_index, is_of_one) =
+            (&self.context.screen, self.arguments.with_index, self.arguments.service.is_some());
         if screen.is_for_people() {
             let time = clock(placed.event.time.as_ref());
             let time = time.split('.').next().unwrap_or_default();
-            let index = if self.with_index { format!("  {:>6}", placed.index) } else { String::new() };
+            let index = if with_index { format!("  {:>6}", placed.index) } else { String::new() };
             let before = format!("{time}{index}  ");
             let columns = if let Room::Columns(columns) = screen.room() { columns } else { usize::MAX };
-            let told = self.teller.tell(&placed.event).map(|told| if self.is_of_one { told.unnamed() } else { told });
+            let told = self.teller.tell(&placed.event).map(|told| if is_of_one { told.unnamed() } else { told });
             let told = told.map(|told| told.line(columns.saturating_sub(before.len())));
             return told.map_or(Ok(()), |told| screen.line(&(before + &told)));
         }
-        if self.with_index { screen.item(placed, || line(placed)) } else { screen.item(&placed.event, || line(placed)) }
+        if with_index { screen.item(placed, || line(placed)) } else { screen.item(&placed.event, || line(placed)) }
     }
 
     /// Prints the last `count` events up to an entry of the log; to people the last that say something new.
@@ -276,6 +299,7 @@ impl Printer<'_> {
                 Next::Lost(_) => continue,
             };
             let for_people = self.context.screen.is_for_people();
+            let event = event.filter(|placed| self.arguments.wants(placed));
             kept.extend(event.filter(|placed| !for_people || teller.tell(&placed.event).is_some()));
             kept.drain(..kept.len().saturating_sub(count));
             if is_last {

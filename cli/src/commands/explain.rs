@@ -6,7 +6,7 @@ use drydock_proto::control::{
     ExplainTaskResponse, LogLine, TaskFailure,
 };
 use drydock_proto::ecs::RunTaskRequest;
-use drydock_words::failure::{LOG_LINES, has_log, to_blame};
+use drydock_words::failure::{LOG_LINES, failure_lines, has_log, to_blame};
 use drydock_words::placement::{placement_lines, run_text};
 use drydock_words::service::{service_text, waited_for};
 use drydock_words::short::tasks;
@@ -95,6 +95,18 @@ pub async fn ask(context: &Context, service: &str) -> Result<ExplainServiceRespo
     let request = ExplainServiceRequest { cluster: context.cluster.clone(), service: service.to_owned() };
     let call = async |mut control: ControlApi, request| control.explain_service(request).await;
     context.client.control(Kind::Read, request, call).await
+}
+
+/// Says why the service's last task failed, if one did whose definition `will_do`: below an answer, or where programs read that, on
+/// stderr. What can't be had is left out.
+///
+/// # Errors
+/// The output is closed.
+pub async fn last_failure(context: &Context, service: &str, will_do: impl Fn(&str) -> bool) -> Result<(), Failure> {
+    let Ok((answer, log)) = of_service(context, service).await else { return Ok(()) };
+    let is_it = |failure: &&TaskFailure| failure.task.as_ref().is_some_and(|task| will_do(task.task_definition_arn()));
+    let Some(failure) = answer.last_failure.as_ref().filter(is_it) else { return Ok(()) };
+    context.screen.aside(&failure_lines(failure, &log, answer.now.as_ref()).join("\n"))
 }
 
 /// How a service stands, with the last lines of the container that failed last, or that others wait for in vain.

@@ -387,7 +387,8 @@ pub fn event_for_people(event: &ServiceEvent) -> String {
 }
 
 async fn events(context: &Context, service: String, tail: Option<usize>) -> Result<(), Failure> {
-    let (services, failures) = pages::services(&context.client, &context.cluster, &[service]).await?;
+    let (services, failures) =
+        pages::services(&context.client, &context.cluster, std::slice::from_ref(&service)).await?;
     context.none_failed(&failures)?;
     // ECS gives the newest first.
     let newest = services.into_iter().flat_map(|service| service.events).take(tail.unwrap_or(usize::MAX));
@@ -397,5 +398,7 @@ async fn events(context: &Context, service: String, tail: Option<usize>) -> Resu
         return context.screen.document(&events);
     }
     let line = if context.screen.is_for_people() { event_for_people } else { event_line };
-    events.iter().try_for_each(|event| context.screen.line(&line(event)))
+    events.iter().try_for_each(|event| context.screen.line(&line(event)))?;
+    // ECS has no event for a task that ends by itself.
+    super::explain::last_failure(context, &service, |_| true).await
 }

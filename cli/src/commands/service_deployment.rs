@@ -11,7 +11,7 @@ use drydock_proto::ecs::{
     StopServiceDeploymentStopType,
 };
 
-use super::{Context, pages, rollback};
+use super::{Context, explain, pages, rollback};
 use crate::client::Kind;
 use crate::failure::Failure;
 use crate::output::words::{age, clock, instant, name_of, now, number, spelling, text, until};
@@ -102,6 +102,10 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                     lines.splice(..1, [short(arn).to_owned()].into_iter().chain(runs));
                 }
                 lines.iter().try_for_each(|line| context.screen.line(line))?;
+                if found.status() != ServiceDeploymentStatus::Successful {
+                    let is_its = |arn: &str| revisions.values().any(|target| target.task_definition() == arn);
+                    explain::last_failure(context, found.service_arn(), is_its).await?;
+                }
             }
             Ok(())
         }

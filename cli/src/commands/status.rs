@@ -75,7 +75,11 @@ async fn show_all(context: &Context, control_plane: StatusResponse) -> Result<()
         if control_plane.leader_id == 0 {
             context.screen.line("nothing can be decided; what follows is as one controller knew it last")?;
         }
-        return clusters.iter().try_for_each(|cluster| show(context, cluster));
+        for cluster in &clusters {
+            show(context, cluster)?;
+            status_overview::note_troubles(context, &client, cluster).await;
+        }
+        return Ok(());
     }
     context.screen.document(&Overview { control_plane, clusters })
 }
@@ -88,8 +92,14 @@ fn health(status: &StatusResponse) -> Result<(), Failure> {
     if status.leader_id == 0 {
         return Err(Failure::Unavailable("nobody leads: a majority of the controllers must be up".to_owned()));
     }
-    if let Some(ill) = status.controllers.iter().find(|controller| !controller.trouble.is_empty()) {
-        return Err(Failure::Partly(format!("{} {}", ill.name, ill.trouble)));
+    let ill = status.controllers.iter().filter(|one| !one.trouble.is_empty());
+    let mut troubles: Vec<String> = ill.map(|one| format!("{} {}", one.name, one.trouble)).collect();
+    if !troubles.is_empty() {
+        // What those say who are away may decide whose fault it is.
+        troubles.extend(
+            status.controllers.iter().filter(|one| !one.reachable).map(|one| format!("can't reach {}", one.name)),
+        );
+        return Err(Failure::Partly(troubles.join("; ")));
     }
     if let Some(gone) = status.controllers.iter().find(|one| one.id == status.leader_id && !one.reachable) {
         return Err(Failure::Partly(format!("can't reach {}, which led: the others are electing a leader", gone.name)));

@@ -1,8 +1,10 @@
 //! `drydock status` on a terminal: first what runs, then what it runs on, then who controls it.
 
+use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_proto::control::StatusResponse;
 use drydock_proto::ecs::{ContainerInstance, ListServicesRequest, Service};
 use drydock_words::fit::{middle, wrapped};
+use drydock_words::short::name_of;
 use drydock_words::trouble;
 
 use super::status::{ClusterOverview, INSTANCES_SHOWN_MAX, notes, overview, stamped};
@@ -22,18 +24,42 @@ const NAME_MIN: usize = 8;
 /// Those of the calls.
 pub async fn show(context: &Context, client: &Client, control_plane: &StatusResponse) -> Result<(), Failure> {
     let (room, colour) = (context.screen.room(), context.screen.has_colour());
-    let arns = pages::cluster_arns(client).await?;
+    let mut arns = pages::cluster_arns(client).await?;
+    let named = name_of(&context.cluster);
+    if named != DEFAULT_CLUSTER && arns.iter().any(|arn| name_of(arn) == named) {
+        arns.retain(|arn| name_of(arn) == named);
+    }
     for cluster in pages::clusters(client, &arns).await?.0 {
         let found = overview(client, cluster).await?;
-        let request = ListServicesRequest { cluster: found.cluster.cluster_name.clone(), ..Default::default() };
-        let arns = pages::service_arns(client, request).await?;
-        let name = found.cluster.cluster_name.clone().unwrap_or_default();
-        let shown = arns.get(..SERVICES_SHOWN_MAX).unwrap_or(&arns);
-        let (services, _) = pages::services(client, &name, shown).await?;
-        print(&of_cluster(&found, &services, arns.len(), room, colour))?;
-        print(&troubles(&Context { client: client.clone(), cluster: name, ..context.clone() }, &services).await)?;
+        let context = within(context, client, &found);
+        let (services, all) = first_services(&context).await?;
+        print(&of_cluster(&found, &services, all, room, colour))?;
+        print(&troubles(&context, &services).await)?;
     }
     print(&of_controllers(control_plane, room, colour))
+}
+
+/// Says on stderr which services of a cluster aren't well: what programs read has no place for that.
+pub(super) async fn note_troubles(context: &Context, client: &Client, cluster: &ClusterOverview) {
+    let context = within(context, client, cluster);
+    let Ok((services, _)) = first_services(&context).await else { return };
+    troubles(&context, &services)
+        .await
+        .lines()
+        .filter(|line| !line.is_empty())
+        .for_each(|line| context.screen.note(line));
+}
+
+fn within(context: &Context, client: &Client, found: &ClusterOverview) -> Context {
+    Context { client: client.clone(), cluster: found.cluster.cluster_name().to_owned(), ..context.clone() }
+}
+
+/// The services that are shown, and how many there are.
+async fn first_services(context: &Context) -> Result<(Vec<Service>, usize), Failure> {
+    let request = ListServicesRequest { cluster: Some(context.cluster.clone()), ..Default::default() };
+    let arns = pages::service_arns(&context.client, request).await?;
+    let shown = arns.get(..SERVICES_SHOWN_MAX).unwrap_or(&arns);
+    Ok((pages::services(&context.client, &context.cluster, shown).await?.0, arns.len()))
 }
 
 /// Why services aren't well, a sentence each.

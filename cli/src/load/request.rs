@@ -149,7 +149,12 @@ fn is_json(name: &str, text: &str) -> bool {
     match name.rsplit_once('.').map(|(_, ending)| ending.to_ascii_lowercase()).as_deref() {
         Some("json") => true,
         Some("yaml" | "yml") => false,
-        _ => text.trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}').starts_with(['{', '[']),
+        _ => {
+            let text = text.trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}');
+            // `{ family: shop }` is YAML.
+            let is_flow = text.strip_prefix('{').is_some_and(|rest| rest.trim_start().starts_with(char::is_alphabetic));
+            text.starts_with(['{', '[']) && !is_flow
+        }
     }
 }
 

@@ -169,6 +169,18 @@ impl Screen {
         let _ = errors.lock().write_all(text.as_bytes());
     }
 
+    /// Prints what people should know beside an answer: below it, or on stderr where a program may read the answer.
+    ///
+    /// # Errors
+    /// The output is closed.
+    pub fn aside(&self, text: &str) -> Result<(), Failure> {
+        if self.is_for_people() {
+            return self.text(&format!("{text}\n"));
+        }
+        self.note(text);
+        Ok(())
+    }
+
     /// Whether progress can be shown moving.
     #[must_use]
     pub fn is_live(&self) -> bool {

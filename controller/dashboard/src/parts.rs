@@ -76,7 +76,12 @@ pub(crate) fn filter_option(text: &str) -> String {
 
 /// The command that shows the same as the page.
 pub(crate) fn command(words: &str, cluster: &str) -> Markup {
-    html! { p .command { span { "In a terminal" } " " code #command { (typed(words, cluster)) } } }
+    commands(&[typed(words, cluster)])
+}
+
+/// The same where it takes several.
+pub(crate) fn commands(typed: &[String]) -> Markup {
+    html! { p .command { span { "In a terminal" } " " code #command { (typed.join("; ")) } } }
 }
 
 /// A service's name as people tell it from others.
@@ -201,7 +206,17 @@ pub(crate) fn printable(message: &str) -> String {
         '\t' | ' '.. => letter,
         _ => char::from_u32(SIGNS + u32::from(letter)).unwrap_or(char::REPLACEMENT_CHARACTER),
     };
-    message.trim_end().chars().map(shown).collect()
+    without_colours(message.trim_end()).chars().map(shown).collect()
+}
+
+/// Without a terminal's codes for colours, `ESC [ 31 m`.
+fn without_colours(message: &str) -> String {
+    let mut pieces = message.split("\x1b[");
+    let first = pieces.next().unwrap_or_default().to_owned();
+    pieces.fold(first, |text, piece| {
+        let rest = piece.trim_start_matches(|letter: char| letter.is_ascii_digit() || letter == ';').strip_prefix('m');
+        rest.map_or_else(|| format!("{text}\x1b[{piece}"), |rest| format!("{text}{rest}"))
+    })
 }
 
 /// Lines by time, each with the ARN of its task where there are several tasks. It opens at its end.

@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 
 use drydock_proto::control::event::Detail;
 use drydock_proto::control::{Event, ServiceAction, TaskStateChange};
-use drydock_proto::ecs::{Container, TaskStopCode};
+use drydock_proto::ecs::{Container, ContainerInstance, TaskStopCode};
 
 use crate::failure::in_short;
 use crate::fit;
 use crate::short::{name_of, quoted, short_id};
 
+/// EventBridge's `detail-type` of events about instances.
+pub const INSTANCE_CHANGE: &str = "ECS Container Instance State Change";
 /// ECS's reason of a task that its service has no need of any more.
 const SCALING: &str = "Scaling activity";
 /// Things whose last line is remembered; of more all are forgotten, and a line may come twice.
@@ -62,6 +64,13 @@ pub struct Teller {
 }
 
 impl Teller {
+    /// Takes note of how an instance stands: each placement sends an event about it, which says nothing new.
+    pub fn knows(&mut self, instance: &ContainerInstance) {
+        let arn = instance.container_instance_arn();
+        let told = of_instance(arn, instance.status(), instance.agent_connected());
+        self.last.insert(format!("{INSTANCE_CHANGE} {arn}"), told);
+    }
+
     /// The event without its time; `None` where it says nothing new.
     #[must_use]
     pub fn tell(&mut self, event: &Event) -> Option<Told> {
@@ -88,11 +97,8 @@ fn told(event: &Event, name: &str) -> Told {
     let of_service = |what: &str, why: &str| Told { what: what.to_owned(), why: why.to_owned(), of: name.to_owned() };
     match &event.detail {
         Some(Detail::Task(task)) => of_task(task),
-        Some(Detail::ContainerInstance(instance)) => {
-            let agent = if instance.agent_connected { "connected" } else { "disconnected" };
-            let what =
-                format!("instance {}  {}, agent {agent}", short_id(&instance.container_instance_arn), instance.status);
-            Told { what, ..Told::default() }
+        Some(Detail::ContainerInstance(one)) => {
+            of_instance(&one.container_instance_arn, &one.status, one.agent_connected)
         }
         Some(Detail::ServiceAction(action)) => {
             of_service(&action.event_name, action.reason.as_deref().unwrap_or_default())
@@ -113,6 +119,11 @@ fn told(event: &Event, name: &str) -> Told {
         ),
         None => Told { what: event.detail_type.clone(), ..Told::default() },
     }
+}
+
+fn of_instance(arn: &str, status: &str, is_connected: bool) -> Told {
+    let agent = if is_connected { "connected" } else { "disconnected" };
+    Told { what: format!("instance {}  {status}, agent {agent}", short_id(arn)), ..Told::default() }
 }
 
 fn of_task(task: &TaskStateChange) -> Told {

@@ -20,6 +20,8 @@ const UNPULLED: &str = "CannotPullContainerError: ";
 pub const LOG_LINES: u32 = 10;
 /// Characters of such a line.
 const LOG_LINE_CHARS_MAX: usize = 300;
+/// Characters of a container's name that leave room for its exit code in a line of events, at 80 columns.
+const LEADING_NAME_CHARS_MAX: usize = 8;
 
 /// The failure in sentences. `log`: the last lines of its container, where somebody has fetched them.
 #[must_use]
@@ -121,7 +123,7 @@ fn container_line(task: &Task, container: &Container) -> String {
         });
     }
     match ended(container) {
-        Some(how) => sentence(&format!("Container {how}{reason}")),
+        Some(how) => sentence(&format!("Container {} {how}{reason}", container.name())),
         None if container.last_status() == "RUNNING" => {
             sentence(&format!("Container {} is being stopped{reason}", container.name()))
         }
@@ -133,19 +135,26 @@ fn container_line(task: &Task, container: &Container) -> String {
     }
 }
 
-/// How a container ended, where it has: `app exited with 127 (there is no such command)`.
+/// How a container ended, where it has: `exited with 127 (there is no such command)`.
 fn ended(container: &Container) -> Option<String> {
-    let name = container.name();
     if container.health_status() == HealthStatus::Unhealthy {
-        return Some(format!("{name} was UNHEALTHY"));
+        return Some("was UNHEALTHY".to_owned());
     }
-    container.exit_code.map(|code| format!("{name} exited with {code}{}", meaning(code)))
+    container.exit_code.map(|code| format!("exited with {code}{}", meaning(code)))
+}
+
+/// What happened to a container, for a line whose end may be cut: a long name comes last.
+fn of_container(container: &Container, how: &str) -> String {
+    match container.name() {
+        name if name.chars().count() <= LEADING_NAME_CHARS_MAX => format!("{name} {how}"),
+        name => format!("{how} in container {name}"),
+    }
 }
 
 /// `app was UNHEALTHY: health check exited with 1`
 fn was_ill(container: &Container) -> String {
     let said = said(container).map(|reason| format!(": {reason}")).unwrap_or_default();
-    format!("{} was UNHEALTHY{said}", container.name())
+    of_container(container, "was UNHEALTHY") + &said
 }
 
 fn said(container: &Container) -> Option<&str> {
@@ -183,7 +192,7 @@ pub fn in_short(reason: &str, containers: &[Container]) -> String {
     if let Some((other, how)) = waited_for(reason, containers) {
         let said = said(other).map(|reason| format!(": {reason}")).unwrap_or_default();
         let is_ill = other.health_status() == HealthStatus::Unhealthy;
-        return if is_ill { was_ill(other) } else { format!("{} {how}{said}", other.name()) };
+        return if is_ill { was_ill(other) } else { of_container(other, how) + &said };
     }
     // ECS says it at the end of a long sentence.
     for (what, name) in [("parameter", missing_parameter(reason)), ("secret", missing_secret(reason))] {
@@ -200,7 +209,7 @@ pub fn in_short(reason: &str, containers: &[Container]) -> String {
     if let Some(ill) = blamed.filter(|_| reason == FAILED_CHECKS) {
         return was_ill(ill);
     }
-    match blamed.and_then(|container| Some((said(container), ended(container)?))) {
+    match blamed.and_then(|container| Some((said(container), of_container(container, &ended(container)?)))) {
         Some((Some(reason), how)) => format!("{how}: {reason}"),
         Some((None, how)) => how,
         None if reason.starts_with(FAILED_TARGET) => {
@@ -256,6 +265,9 @@ pub(crate) fn to_type(failure: &TaskFailure) -> Vec<String> {
     }
     if let Some(name) = missing_secret(task.stopped_reason()).filter(|name| !has_random_end(name)) {
         commands.push(format!("drydock secret put {name}"));
+    }
+    if task.stopped_reason().contains("NoSuchBucket") {
+        commands.push("aws s3 mb s3://BUCKET, or drydock up --s3-folder FOLDER".to_owned());
     }
     let Some(id) = task.task_arn.as_deref().map(short_id) else { return commands };
     let log = to_blame(failure).filter(|_| has_log(failure));

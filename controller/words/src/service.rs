@@ -225,7 +225,7 @@ pub fn deployment_lines(answer: &ExplainServiceResponse) -> Vec<String> {
     };
     lines.extend(breaker.filter(looks).map(|breaker| {
         format!(
-            "  Its circuit breaker has counted {} of {} failures: tasks that are STOPPED.",
+            "  Its circuit breaker has counted {} of {} failures; a task counts once it is STOPPED.",
             breaker.failure_count(),
             breaker.threshold()
         )

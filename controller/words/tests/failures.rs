@@ -301,3 +301,11 @@ fn an_event_tells_whose_health_check_failed() {
         "app was UNHEALTHY: health check exited with 1: 404 Not Found"
     );
 }
+
+#[test]
+fn a_long_name_leaves_the_exit_code_at_the_beginning() {
+    let name = Some("a-very-long-container-name-of-forty-char".to_owned());
+    let container = drydock_proto::ecs::Container { name, exit_code: Some(3), ..Default::default() };
+    let told = in_short("Essential container in task exited", &[container]);
+    assert_eq!(told, "exited with 3 in container a-very-long-container-name-of-forty-char");
+}

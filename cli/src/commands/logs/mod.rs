@@ -55,7 +55,7 @@ pub struct Arguments {
 }
 
 /// Reads how long ago, or a moment.
-fn since(text: &str) -> Result<Timestamp, String> {
+pub(super) fn since(text: &str) -> Result<Timestamp, String> {
     if let Ok(ago) = flags::duration(text) {
         return Ok(Timestamp { seconds: now() - i64::try_from(ago.as_secs()).unwrap_or_default(), nanos: 0 });
     }

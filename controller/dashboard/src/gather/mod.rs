@@ -18,6 +18,7 @@ use drydock_state::query::Query;
 use drydock_state::row::{ClusterRow, ServiceRow, TaskRow};
 use drydock_state::{Millis, ServiceKey, State};
 use drydock_words::failure::failed_checks;
+use drydock_words::short::ID_CHARS;
 
 use crate::address::{Address, Screen};
 use crate::limits::EXPLAINED_MAX;
@@ -75,10 +76,14 @@ fn task(sight: &Sight<'_>, address: &Address) -> Result<Task, Refusal> {
             "There is no task {task} in cluster {cluster}. Stopped tasks are forgotten after a while."
         ))
     };
-    let row = sight.query().task(cluster, &address.task).map_err(missing)?;
+    // Ids are shown shortened, and typed as they are shown.
+    let begins_so = |row: &&Arc<TaskRow>| row.key.to_string().starts_with(&address.task);
+    let by_beginning = || sight.state.tasks(cluster.id).find(begins_so).filter(|_| address.task.len() >= ID_CHARS);
+    let row =
+        sight.query().task(cluster, &address.task).or_else(|error| by_beginning().ok_or(error)).map_err(missing)?;
     let service = row.service.and_then(|owner| sight.state.service(owner.service));
     Ok(Task {
-        explained: sight.explains.of_task(&cluster.name, &address.task).map_err(missing)?,
+        explained: sight.explains.of_task(&cluster.name, &row.key.to_string()).map_err(missing)?,
         service: service.map(|service| service.name.to_string()),
         has_failed: has_failed(row),
         tags: row.tags.to_vec(),

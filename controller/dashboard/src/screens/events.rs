@@ -85,6 +85,8 @@ impl Events {
             ("", _) => "events".to_owned(),
             (service, _) => format!("events --service={}", shell_word(service)),
         };
+        let words =
+            format!("{words} --since={}m{}", address.minutes.unwrap_or(MINUTES), parts::filter_option(&address.text));
         let title =
             if address.service.is_empty() { "Events".to_owned() } else { format!("Events of {}", address.service) };
         let now = timestamp(self.now);

@@ -11,6 +11,9 @@ use super::now::whose;
 use crate::address::{Address, DEFAULT_CLUSTER, Screen};
 use crate::parts::{self, bars, count, more};
 
+/// Clusters whose command is shown; those of the others are on their own pages.
+const COMMANDS_MAX: usize = 3;
+
 /// What it shows.
 #[derive(Debug, Clone, Default)]
 pub struct Fleet {
@@ -83,9 +86,16 @@ impl Fleet {
                 (parts::choice("Cluster", "cluster", &address.cluster, &parts::plain(&self.clusters)))
             }
         };
+        let zone = Some(&address.zone).filter(|zone| !zone.is_empty());
+        let zone = zone.map(|zone| format!("attribute:ecs.availability-zone == {zone}")).unwrap_or_default();
+        let words = format!("container-instance list{}", parts::filter_option(&zone));
+        let clusters =
+            if address.cluster.is_empty() { &self.clusters[..] } else { std::slice::from_ref(&address.cluster) };
+        let commands: Vec<String> =
+            clusters.iter().take(COMMANDS_MAX).map(|cluster| parts::typed(&words, cluster)).collect();
         let main = html! {
             h1 { "Fleet: " (times(count(self.machines), "machine")) }
-            (parts::command("container-instance list", &address.cluster))
+            (parts::commands(&commands))
             (self.unplaced())
             (parts::filter(Screen::Fleet, &[], &fields))
             ul .legend {

@@ -49,15 +49,17 @@ impl Stream {
         let of_revision = self.chosen(address).filter(|_| !address.revision.is_empty());
         let of_revision: Vec<String> = of_revision.map(|(task, _)| short_id(task.task_arn())).collect();
         let whose = match (&address.task[..], &of_revision[..]) {
-            ("", []) => format!("--service={}", shell_word(name)),
-            ("", tasks) => tasks.join(" "),
-            (task, _) => shell_word(task),
+            ("", []) => address.revision.is_empty().then(|| format!("--service={}", shell_word(name))),
+            ("", tasks) => Some(tasks.join(" ")),
+            (task, _) => Some(shell_word(task)),
         };
         let title = format!("Logs of {}", parts::service_name(cluster, name));
         let main = html! {
             (parts::service_tabs(cluster, name, Screen::Logs))
             h1 { (title) }
-            (parts::command(&format!("logs {whose}{} --follow", parts::filter_option(&address.text)), cluster))
+            @if let Some(whose) = whose {
+                (parts::command(&format!("logs {whose}{} --follow", parts::filter_option(&address.text)), cluster))
+            }
             (self.filter(address))
             section #lines {
                 @if lines.is_empty() { p .soft { "There are no such lines." } } @else { (parts::log_lines(&lines)) }

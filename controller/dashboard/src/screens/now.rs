@@ -93,7 +93,7 @@ impl Now {
             h1 #verdict .verdict .good[wrong.is_empty()] .bad[!wrong.is_empty()] aria-live="polite" {
                 (self.verdict(&wrong, &deploying))
             }
-            (parts::command("status", ""))
+            (parts::command("status", &address.cluster))
             @if wrong.iter().any(|one| one.page.is_some()) || wrong.len() > 1 {
                 section #wrong { h2 { "What is wrong" } @for one in &wrong { (card(one, beside)) } }
             }
@@ -275,12 +275,14 @@ fn is_well(controller: &Controller) -> bool {
 }
 
 fn controllers(status: &StatusResponse) -> Markup {
+    let mut by_name: Vec<_> = status.controllers.iter().collect();
+    by_name.sort_by_key(|one| &one.name);
     html! {
         section #controllers {
             h2 { "Controllers" }
             table {
                 (head(&["Controller", "State", "Address", "Version"]))
-                tbody { @for one in &status.controllers {
+                tbody { @for one in by_name {
                     tr {
                         td .name { (one.name) @if one.id == status.controller_id { " " span .soft { "serves this page" } } }
                         td .state .good[is_well(one)] .bad[!is_well(one)] {

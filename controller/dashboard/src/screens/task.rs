@@ -46,11 +46,15 @@ impl Task {
             status => ("moving", format!("is starting: {status}")),
         };
         let class = if self.has_failed { "bad" } else { class };
+        let container = Some(&address.container).filter(|name| !name.is_empty());
+        let container = container.map(|name| format!(" --container={}", parts::shell_word(name))).unwrap_or_default();
+        let logs = format!("logs {id}{container}{}", parts::filter_option(&address.text));
+        let commands = [format!("task explain {id}"), logs].map(|words| parts::typed(&words, cluster));
         let stop = html! { p { "Stops this task." @if self.service.is_some() { " Its service starts another." } } };
         let main = html! {
             @if let Some(service) = &self.service { (parts::service_tabs(cluster, service, Screen::Task)) }
             h1 #verdict class={ "verdict " (class) } aria-live="polite" { "Task " (id) " " (sentence(&verdict)) }
-            (parts::command(&format!("task explain {id}"), cluster))
+            (parts::commands(&commands))
             @if task.desired_status() != "STOPPED" {
                 div #actions .actions { (parts::button(&Address::of_task(task.task_arn()), "Stop", "x", "stop", &stop)) }
             }
