@@ -72,7 +72,8 @@ fn shape(message: &MessageDescriptor, path: &str) -> Result<String, String> {
         .partition(notes_empties);
     let rule = |form: &str, always: bool| format!("Rule {{ form: {form}, always: {always} }}");
     let plain = fields.iter().map(|field| {
-        let always = flag(&field.options(), "drydock.wire.emit_empty");
+        let has_no_presence = !(field.supports_presence() || field.is_list() || field.is_map());
+        let always = has_no_presence || flag(&field.options(), "drydock.wire.emit_empty");
         (field.name().to_owned(), field.json_name().to_owned(), rule(&form(field), always))
     });
     let chosen =

@@ -28,7 +28,7 @@ pub(crate) struct Rule {
 #[derive(Clone, Copy)]
 pub(crate) enum Form {
     Plain,
-    /// Numbers that stand for words. Where the member can't be absent, 0 is `null`.
+    /// Numbers that stand for words. Where the member is always written, 0 is `null`; elsewhere it is an error.
     Enum(&'static Spellings),
     /// An empty text is absent: tools send one for what they don't use.
     UnlessEmpty,

@@ -38,7 +38,10 @@ fn members<'a>(shape: &'a dyn Shape, given: &[&str]) -> Vec<(&'static str, View<
     let mut shown = Vec::with_capacity(table.names.len());
     for (at, (name, rule)) in table.names.iter().zip(table.rules).enumerate() {
         let was_given = |kind| given.iter().any(|note| note.strip_prefix(name) == Some(kind));
-        let view = shape.member(at).view();
+        let view = match (shape.member(at).view(), rule.form) {
+            (View::Int32(0), Form::Enum(_)) if rule.always => View::Absent,
+            (view, _) => view,
+        };
         let is_there = match view {
             View::Absent => false,
             View::List(list) => list.len() > 0 || was_given(LIST),
@@ -68,7 +71,7 @@ impl Written<'_> {
 impl Serialize for Written<'_> {
     fn serialize<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
         match (self.view, self.form) {
-            (View::Absent, _) | (View::Int32(0), Form::Enum(_)) => out.serialize_none(),
+            (View::Absent, _) => out.serialize_none(),
             (View::Int32(number), Form::Enum(spellings)) => match spelling(spellings, number) {
                 Some(word) => out.serialize_str(word),
                 None => Err(S::Error::custom(format_args!("no value {number} in this enum"))),

@@ -89,8 +89,11 @@ impl Fleet {
         let zone = Some(&address.zone).filter(|zone| !zone.is_empty());
         let zone = zone.map(|zone| format!("attribute:ecs.availability-zone == {zone}")).unwrap_or_default();
         let words = format!("container-instance list{}", parts::filter_option(&zone));
-        let clusters =
-            if address.cluster.is_empty() { &self.clusters[..] } else { std::slice::from_ref(&address.cluster) };
+        let clusters = if address.cluster.is_empty() && !self.clusters.is_empty() {
+            &self.clusters[..]
+        } else {
+            std::slice::from_ref(&address.cluster)
+        };
         let commands: Vec<String> =
             clusters.iter().take(COMMANDS_MAX).map(|cluster| parts::typed(&words, cluster)).collect();
         let main = html! {
