@@ -90,9 +90,17 @@ pub fn ask_and_leave(address: &str, operation: &str, body: &Value) -> Result<()>
 /// # Errors
 /// No answer.
 pub fn call_logs(address: &str, operation: &str, body: &Value) -> Result<Answer> {
+    call_in(address, "us-east-1/logs", &format!("Logs_20140328.{operation}"), body)
+}
+
+/// The same of any service that speaks JSON 1.1. `scope` is `REGION/SERVICE`.
+///
+/// # Errors
+/// No answer.
+pub fn call_in(address: &str, scope: &str, target: &str, body: &Value) -> Result<Answer> {
     let head = format!(
-        "POST / HTTP/1.1\r\nContent-Type: application/x-amz-json-1.1\r\nX-Amz-Target: Logs_20140328.{operation}\r\n\
-         Authorization: AWS4-HMAC-SHA256 Credential=AKID/20261126/us-east-1/logs/aws4_request, SignedHeaders=host, \
+        "POST / HTTP/1.1\r\nContent-Type: application/x-amz-json-1.1\r\nX-Amz-Target: {target}\r\n\
+         Authorization: AWS4-HMAC-SHA256 Credential=AKID/20261126/{scope}/aws4_request, SignedHeaders=host, \
          Signature=0\r\n"
     );
     send(address, &head, &body.to_string())

@@ -7,7 +7,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use drydock_tests::aws_port::done;
+use drydock_tests::aws_port::{call_in, done};
 use drydock_tests::process::{Process, Run};
 use drydock_tests::stage::{self, Stage};
 use drydock_tests::wait;
@@ -34,8 +34,7 @@ const STACKS: [Stack; 8] = [
     ("tf-ec2-bridge", "httpd:2.4", ANSWERS),
     ("tf-queue-worker", "busybox:1.36", &[]),
     ("tf-nlb", "nginx:1.27", ANSWERS),
-    // CodeDeploy changes its image, not Terraform.
-    ("tf-blue-green", "", ANSWERS),
+    ("tf-blue-green", "amazon-ecs-sample:latest", ANSWERS),
 ];
 
 /// A cluster of `drydock up`.
@@ -116,6 +115,32 @@ fn terraform(up: &Up, home: &Path, arguments: &[&str]) -> Result<String> {
     Ok(stdout)
 }
 
+fn state_of(home: &Path) -> Result<Value> {
+    Ok(serde_json::from_slice(&std::fs::read(home.join("terraform.tfstate"))?)?)
+}
+
+/// The attributes of the first resource of a type.
+fn resource<'a>(state: &'a Value, kind: &str) -> Option<&'a Value> {
+    let found = state["resources"].as_array()?.iter().find(|one| one["type"] == kind)?;
+    Some(&found["instances"][0]["attributes"])
+}
+
+/// Deploys the stack's task definition where that is CodeDeploy's work, and not Terraform's.
+fn code_deploy(up: &Up, state: &Value) -> Result<()> {
+    let Some(group) = resource(state, "aws_codedeploy_deployment_group") else { return Ok(()) };
+    let definition =
+        resource(state, "aws_ecs_task_definition").and_then(|one| one["arn"].as_str()).context("no definition")?;
+    let properties =
+        json!({"TaskDefinition": definition, "LoadBalancerInfo": {"ContainerName": "web", "ContainerPort": 80}});
+    let spec = json!({"version": 0.0, "Resources": [{"TargetService": {"Type": "AWS::ECS::Service", "Properties": properties}}]});
+    let request = json!({"applicationName": group["app_name"], "deploymentGroupName": group["deployment_group_name"],
+        "revision": {"revisionType": "AppSpecContent", "appSpecContent": {"content": spec.to_string()}}});
+    let scope = format!("{}/codedeploy", definition.split(':').nth(3).context("no region")?);
+    let answer = call_in(&up.aws, &scope, "CodeDeploy_20141006.CreateDeployment", &request)?;
+    ensure!(answer.status == 200, "{}", answer.body);
+    Ok(())
+}
+
 async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Stack) -> Result<()> {
     let home = up.folder.with_file_name(name);
     copy(&source.join(name), &home, ("", ""))?;
@@ -123,7 +148,7 @@ async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Stack) -> Res
     terraform(&up, &home, &["init", &mirror])?;
     terraform(&up, &home, &["apply", "-auto-approve"])?;
     terraform(&up, &home, &["plan", "-detailed-exitcode"])?;
-    let state: Value = serde_json::from_slice(&std::fs::read(home.join("terraform.tfstate"))?)?;
+    let state = state_of(&home)?;
     for (old, new, status) in asks {
         let url = state["outputs"]["url"]["value"].as_str().context("no url")?.replacen(old, new, 1);
         wait::holds(&url, WAIT, async || {
@@ -135,18 +160,16 @@ async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Stack) -> Res
         })
         .await?;
     }
-    let cluster = state["resources"].as_array().into_iter().flatten().find(|one| one["type"] == "aws_ecs_cluster");
-    let cluster = cluster.and_then(|one| one["instances"][0]["attributes"]["arn"].as_str()).context("no cluster")?;
-    if !image.is_empty() {
-        copy(&home, &home, (image, &format!("{image}-next")))?;
-        terraform(&up, &home, &["apply", "-auto-approve"])?;
-        wait::holds("the next image runs", WAIT, async || {
-            let images = up.images(cluster)?;
-            ensure!(images.iter().all(|(image, runs)| image.contains("-next") && *runs), "{images:?}");
-            Ok(())
-        })
-        .await?;
-    }
+    let cluster = resource(&state, "aws_ecs_cluster").and_then(|one| one["arn"].as_str()).context("no cluster")?;
+    copy(&home, &home, (image, &format!("{image}-next")))?;
+    terraform(&up, &home, &["apply", "-auto-approve"])?;
+    code_deploy(&up, &state_of(&home)?)?;
+    wait::holds("the next image runs", WAIT, async || {
+        let images = up.images(cluster)?;
+        ensure!(images.iter().all(|(image, runs)| image.contains("-next") && *runs), "{images:?}");
+        Ok(())
+    })
+    .await?;
     terraform(&up, &home, &["destroy", "-auto-approve"]).map(drop)
 }
 
