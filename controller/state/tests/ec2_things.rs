@@ -76,6 +76,11 @@ fn an_instance_is_in_its_subnet_and_leaves_nothing_but_its_last_state() {
         "ClientToken": "t", "DisableApiTermination": true, "TagSpecifications": tags });
     refused(w, "ec2:RunInstances", request.clone(), "InvalidSubnetID.NotFound");
     request["SubnetId"] = subnet;
+    for (member, wrong) in [("MaxCount", json!(101)), ("PrivateIpAddress", json!("10.10.8.7"))] {
+        let mut request = request.clone();
+        request[member] = wrong;
+        refused(w, "ec2:RunInstances", request, "InvalidParameterValue");
+    }
     let made = done(w, "ec2:RunInstances", request.clone())["Instances"].take();
     assert_eq!([&made[0]["PrivateIpAddress"], &made[1]["PrivateIpAddress"]], ["10.10.9.254", "10.10.9.253"]);
     assert_eq!(made[0]["SecurityGroups"][0]["GroupName"], "default");
@@ -92,6 +97,7 @@ fn an_instance_is_in_its_subnet_and_leaves_nothing_but_its_last_state() {
         let allowed = json!({ "InstanceId": one["InstanceId"], "DisableApiTermination": { "Value": false } });
         done(w, "ec2:ModifyInstanceAttribute", allowed);
     }
+    done(w, "ec2:TerminateInstances", both.clone());
     done(w, "ec2:TerminateInstances", both.clone());
     assert_eq!(
         done(w, "ec2:DescribeInstances", both)["Reservations"][1]["Instances"][0]["State"]["Name"],

@@ -2,7 +2,7 @@
 
 use drydock_proto::control::event::Detail;
 use drydock_proto::control::{ContainerInstanceStateChange, Event};
-use drydock_words::event::Teller;
+use drydock_words::event::{INSTANCE_CHANGE, Teller};
 use expect_test::expect;
 use serde_json::{Value, json};
 
@@ -10,12 +10,18 @@ const TASK: &str = "arn:aws:ecs:us-east-1:000000000000:task/default/0123456789ab
 
 fn task(status: &str, desired: &str, containers: Value) -> Value {
     let reason = if status == "STOPPED" { json!("Essential container in task exited") } else { Value::Null };
-    json!({"detail-type": "ECS Task State Change", "resources": [TASK], "detail": {"taskArn": TASK, "lastStatus": status,
-        "desiredStatus": desired, "group": "service:web", "containers": containers, "stoppedReason": reason}})
+    json!({"taskArn": TASK, "lastStatus": status,
+        "desiredStatus": desired, "group": "service:web", "containers": containers, "stoppedReason": reason})
 }
 
 fn event(of: &Value) -> Event {
-    serde_json::from_value(of.clone()).unwrap()
+    let detail = Some(Detail::Task(serde_json::from_value(of.clone()).unwrap()));
+    Event {
+        detail_type: "ECS Task State Change".to_owned(),
+        resources: vec![TASK.to_owned()],
+        detail,
+        ..Event::default()
+    }
 }
 
 #[test]
@@ -61,4 +67,20 @@ fn each_change_is_one_line() {
         told.last().map(|told| told.line(50)).as_deref(),
         Some("task 0123456789ab  STOPPED  app exited with …  web")
     );
+}
+
+#[test]
+fn what_is_known_of_an_instance_is_no_news() {
+    let (arn, status) = ("a/b".to_owned(), "ACTIVE".to_owned());
+    let event = |agent_connected| {
+        let (container_instance_arn, status) = (arn.clone(), status.clone());
+        let change =
+            ContainerInstanceStateChange { container_instance_arn, status, agent_connected, ..Default::default() };
+        let (detail_type, detail) = (INSTANCE_CHANGE.to_owned(), Some(Detail::ContainerInstance(change)));
+        Event { detail_type, resources: vec![arn.clone()], detail, ..Event::default() }
+    };
+    let mut teller = Teller::default();
+    let known = json!({"containerInstanceArn": arn, "status": status, "agentConnected": true});
+    teller.knows(&serde_json::from_value(known).unwrap());
+    assert_eq!([true, false].map(|is_connected| teller.tell(&event(is_connected)).is_some()), [false, true]);
 }

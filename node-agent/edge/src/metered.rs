@@ -15,6 +15,8 @@ use crate::patience::Watch;
 pub(crate) struct Metered<S> {
     pub(crate) inner: S,
     pub(crate) watch: Arc<Watch>,
+    /// Its last write has to wait: the client hasn't got all that is meant for it.
+    pub(crate) is_blocked: bool,
 }
 
 impl<S> Metered<S> {
@@ -38,6 +40,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Metered<S> {
 impl<S: AsyncWrite + Unpin> AsyncWrite for Metered<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<Result<usize>> {
         let written = Pin::new(&mut self.inner).poll_write(cx, bytes);
+        self.is_blocked = written.is_pending();
         if let Poll::Ready(Ok(bytes)) = written {
             self.count(|watch| &watch.sent, bytes);
         }
@@ -50,6 +53,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Metered<S> {
         slices: &[IoSlice<'_>],
     ) -> Poll<Result<usize>> {
         let written = Pin::new(&mut self.inner).poll_write_vectored(cx, slices);
+        self.is_blocked = written.is_pending();
         if let Poll::Ready(Ok(bytes)) = written {
             self.count(|watch| &watch.sent, bytes);
         }

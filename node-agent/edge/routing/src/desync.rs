@@ -84,7 +84,10 @@ impl Class {
 /// What Transfer-Encoding lists, in all its lines.
 pub(crate) fn codings(headers: &HeaderMap) -> impl Iterator<Item = &[u8]> {
     let lines = headers.get_all(header::TRANSFER_ENCODING).into_iter();
-    lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b',')).map(<[u8]>::trim_ascii)
+    lines
+        .flat_map(|line| line.as_bytes().split(|byte| *byte == b','))
+        .map(<[u8]>::trim_ascii)
+        .filter(|coding| !coding.is_empty())
 }
 
 /// A name that some servers take for one of the two that say how long a body is.

@@ -55,6 +55,9 @@ async fn respond(client: &Arc<Client>, request: Request<Incoming>) -> Response<D
     if class != Class::Compliant {
         listener.balancer.figures.desync_requests.count();
     }
+    if let Some(record) = &mut record {
+        record.what().class = class.words();
+    }
     if verdict == Verdict::Refuse {
         return answer::refuse(&listener, Refusal::and_close(400), record);
     }
@@ -68,7 +71,6 @@ async fn respond(client: &Arc<Client>, request: Request<Incoming>) -> Response<D
     listener.balancer.figures.rule_evaluations.add(decided.evaluated);
     if let Some(record) = &mut record {
         record.what().priority = Some(decided.priority);
-        record.what().class = class.words();
         record.what().actions = match &decided.outcome {
             Outcome::Redirect(..) => "redirect",
             Outcome::Fixed(_) => "fixed-response",

@@ -123,7 +123,7 @@ async fn hold<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
 ) {
     let listener = port.listener.load_full();
     let watch = Watch::new();
-    let metered = Metered { inner: stream, watch: Arc::clone(&watch) };
+    let metered = Metered { inner: stream, watch: Arc::clone(&watch), is_blocked: false };
     let client = Client {
         edge: Arc::clone(&admitted.edge),
         port,
@@ -204,8 +204,12 @@ async fn serve_http1<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(client:
             }
         }
     }
-    // No request is under way. Who has begun one is told why it ends.
-    if let Some(parts) = connection.into_parts().filter(|parts| !parts.read_buf.is_empty()) {
+    // No request is under way. Who has begun one is told why it ends, but not in the middle of an earlier answer. An empty line behind a
+    // body begins none.
+    if let Some(parts) = connection.into_parts()
+        && !parts.read_buf.trim_ascii().is_empty()
+        && !parts.io.inner().is_blocked
+    {
         let (mut stream, answer) = (parts.io.into_inner(), answer::too_late(&client.port.listener.load()));
         let _ = tokio::time::timeout(LAST_WORDS_MAX, stream.write_all(answer.as_bytes())).await;
     }

@@ -13,7 +13,7 @@ use drydock_proto::ec2::{ResourceType, Subnet, TagSpecification};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::super::changes::{Change, Decided};
+use super::super::changes::{Change, Decided, RESOURCES_MAX};
 use super::super::declaration::{Answered, Kind};
 use super::super::records::Records;
 use super::super::rows::{Row, refused, set, some};
@@ -27,8 +27,12 @@ use crate::tables::State;
 
 /// For so long one that was terminated is described, as on AWS: clients wait to see it so.
 const TERMINATED_KEPT: Millis = 3_600_000;
-/// Instances that a request may start or name, and volumes of one.
+/// Instances that a request may name, and volumes that it may make: each instance has at least one.
 const AT_ONCE_MAX: usize = 100;
+/// Bytes of a request that starts some, as JSON; AWS allows 16 KiB of user data.
+const REQUEST_BYTES_MAX: usize = 64 * 1_024;
+/// Security groups of one, as on AWS.
+const GROUPS_MAX: usize = 16;
 const ROOT_DEVICE: &str = "/dev/xvda";
 const STATES: [(&str, u8); 3] = [("running", 16), ("terminated", 48), ("stopped", 80)];
 
@@ -37,7 +41,7 @@ pub(super) const INSTANCE: Kind = Kind {
     key: &["InstanceId"],
     id: Some(("InstanceId", "i-0{hex16}")),
     made: r#"{
-        "LaunchTime": "{now}", "ReservationId": "r-0{hex16}", "Architecture": "x86_64", "Hypervisor": "xen",
+        "LaunchTime": "{now}", "Architecture": "x86_64", "Hypervisor": "xen",
         "VirtualizationType": "hvm", "RootDeviceName": "/dev/xvda", "RootDeviceType": "ebs", "AmiLaunchIndex": 0
     }"#,
     defaults: r#"{
@@ -102,31 +106,49 @@ pub(super) fn run(records: &Records<'_>, given: &Members) -> Result<Decided, Ecs
     if text(given, "ImageId").is_empty() {
         return Err(refused("MissingParameter", "The request must contain the parameter ImageId"));
     }
-    let count = u32::try_from(number(given, "MaxCount")).unwrap_or(u32::MAX);
-    if count == 0 || count as usize > AT_ONCE_MAX || items(given, "BlockDeviceMappings").count() > AT_ONCE_MAX {
-        return Err(invalid(format!(
-            "A request starts 1 to {AT_ONCE_MAX} instances, with at most as many volumes each."
-        )));
-    }
     let (token, all) = (text(given, "ClientToken"), listed(records, &INSTANCE));
-    let mut taken: BTreeSet<String> = all.iter().map(|one| text(&one.members, "PrivateIpAddress").to_owned()).collect();
+    let place =
+        |one: &Thing| (text(&one.members, "VpcId").to_owned(), text(&one.members, "PrivateIpAddress").to_owned());
+    let mut taken: Taken = all.iter().map(place).collect();
     let before = all.into_iter().filter(|one| !token.is_empty() && text(&one.members, "ClientToken") == token);
     let (mut changes, mut instances) = (Vec::new(), before.map(Thing::shown).collect::<Vec<_>>());
     if instances.is_empty() {
-        for at in 0..count {
-            let (more, instance) =
-                launch(&Records { bits: ids::hash(records.bits, at), ..*records }, given, &mut taken)?;
-            changes.extend(more);
+        let mut shared = some(given, &["ClientToken"]);
+        shared.insert("ReservationId".to_owned(), json!(records.filling(&[]).text("r-0{hex16}")));
+        for at in 0..count(records, given)? {
+            let own = Records { bits: ids::hash(records.bits, at), ..*records };
+            let (more, mut instance) = launch(&own, given, &mut taken)?;
+            instance.extend(shared.clone());
+            // Tags are kept beside it.
+            let kept = instance.clone().into_iter().filter(|(name, _)| name != "Tags").collect();
+            changes.extend(more.into_iter().chain([records.put(&INSTANCE, kept)?]));
             instances.push(instance);
         }
     }
     Ok((changes, reservation(records, instances)))
 }
 
-/// One instance, with its volumes. `taken` are the addresses of the others.
-fn launch(records: &Records<'_>, given: &Members, taken: &mut BTreeSet<String>) -> Result<Decided, EcsError> {
+/// How many a request starts, unless that is too much.
+fn count(records: &Records<'_>, given: &Members) -> Result<u32, EcsError> {
+    let count = u32::try_from(number(given, "MaxCount")).unwrap_or(u32::MAX);
+    let volumes = (count as usize).saturating_mul(items(given, "BlockDeviceMappings").count() + 1);
+    if !(1..=AT_ONCE_MAX).contains(&volumes) || json!(given).to_string().len() > REQUEST_BYTES_MAX {
+        let most =
+            format!("at most {REQUEST_BYTES_MAX} bytes, and starts instances with 1 to {AT_ONCE_MAX} volumes in all");
+        return Err(invalid(format!("A request has {most}.")));
+    }
+    if records.count(&VOLUME) + volumes > RESOURCES_MAX {
+        return Err(refused("InstanceLimitExceeded", format!("A region can have {RESOURCES_MAX} volumes here.")));
+    }
+    Ok(count)
+}
+
+/// The addresses of instances, each with its VPC.
+type Taken = BTreeSet<(String, String)>;
+
+/// One instance, with its volumes.
+fn launch(records: &Records<'_>, given: &Members, taken: &mut Taken) -> Result<Decided, EcsError> {
     const AS_GIVEN: &[&str] = &[
-        "ClientToken",
         "CpuOptions",
         "CreditSpecification",
         "DisableApiStop",
@@ -161,8 +183,6 @@ fn launch(records: &Records<'_>, given: &Members, taken: &mut BTreeSet<String>) 
     let (more, mappings) = volumes(records, given, &instance)?;
     changes.extend(more);
     instance.insert("BlockDeviceMappings".to_owned(), json!(mappings));
-    // Tags are kept beside it.
-    changes.push(records.put(&INSTANCE, instance.clone().into_iter().filter(|(name, _)| name != "Tags").collect())?);
     Ok((changes, instance))
 }
 
@@ -198,7 +218,7 @@ fn tags_for(given: &Members, kind: ResourceType) -> Result<Vec<TagSpecification>
 }
 
 /// Subnet, address and security groups of a new one, which a request names by itself or in its first interface.
-fn in_network(records: &Records<'_>, given: &Members, taken: &mut BTreeSet<String>) -> Result<Members, EcsError> {
+fn in_network(records: &Records<'_>, given: &Members, taken: &mut Taken) -> Result<Members, EcsError> {
     let interface = items(given, "NetworkInterfaces").next().cloned().unwrap_or_default();
     let named = |member| [text(given, member), text(&interface, member)].into_iter().find(|text| !text.is_empty());
     let zone = text(given, "Placement.AvailabilityZone");
@@ -212,17 +232,7 @@ fn in_network(records: &Records<'_>, given: &Members, taken: &mut BTreeSet<Strin
             })?
         }
     };
-    let free = || {
-        // From the end: tasks get theirs from the beginning.
-        let (first, last) = subnet.cidr_block().parse::<Cidr>().ok()?.usable();
-        let all = (first.to_bits()..=last.to_bits()).rev().map(|bits| Ipv4Addr::from_bits(bits).to_string());
-        all.into_iter().find(|address| !taken.contains(address))
-    };
-    let full = || refused("InsufficientFreeAddressesInSubnet", "There are not enough free addresses in the subnet.");
-    let address = named("PrivateIpAddress").map(str::to_owned).or_else(free).ok_or_else(full)?;
-    if !taken.insert(address.clone()) {
-        return Err(refused("InvalidIPAddress.InUse", format!("Address {address} is in use.")));
-    }
+    let address = address(&subnet, named("PrivateIpAddress"), taken)?;
     let ids = [texts(given.get("SecurityGroupIds")), texts(interface.get("Groups"))].concat();
     let groups = groups(records, subnet.vpc_id(), &ids, &texts(given.get("SecurityGroups")))?;
     let mut placement = set(json!({ "AvailabilityZone": subnet.availability_zone(), "Tenancy": "default" }));
@@ -245,8 +255,27 @@ fn in_network(records: &Records<'_>, given: &Members, taken: &mut BTreeSet<Strin
     })))
 }
 
+/// Takes the address that is asked for, or the last free one: tasks get theirs from the beginning.
+fn address(subnet: &Subnet, asked: Option<&str>, taken: &mut Taken) -> Result<String, EcsError> {
+    let full = || refused("InsufficientFreeAddressesInSubnet", "There are not enough free addresses in the subnet.");
+    let (first, last) = subnet.cidr_block().parse::<Cidr>().map_err(|_| full())?.usable();
+    let mut take = |address: &str| taken.insert((subnet.vpc_id().to_owned(), address.to_owned()));
+    let Some(asked) = asked else {
+        return (first..=last).rev().map(|address| address.to_string()).find(|address| take(address)).ok_or_else(full);
+    };
+    if !asked.parse::<Ipv4Addr>().is_ok_and(|address| (first..=last).contains(&address)) {
+        return Err(invalid(format!("Address {asked} does not fall within the subnet's address range")));
+    }
+    let in_use = || refused("InvalidIPAddress.InUse", format!("Address {asked} is in use."));
+    take(asked).then(|| asked.to_owned()).ok_or_else(in_use)
+}
+
 /// Security groups as an instance shows them; its VPC's own where none is named.
 fn groups(records: &Records<'_>, vpc: &str, ids: &[&str], names: &[&str]) -> Result<Value, EcsError> {
+    if ids.len() + names.len() > GROUPS_MAX {
+        let text = format!("An instance can have at most {GROUPS_MAX} security groups.");
+        return Err(refused("SecurityGroupsPerInstanceLimitExceeded", text));
+    }
     let (state, scope) = (records.state, records.scope);
     let named =
         ids.iter().map(|id| group(state, scope, id, "")).chain(names.iter().map(|name| group(state, scope, "", name)));
@@ -422,8 +451,14 @@ pub(super) fn stop(records: &Records<'_>, given: &Members) -> Result<Decided, Ec
 pub(super) fn terminate(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
     let forgotten = Terminated::under(records, "").filter(|(_, one)| one.at + TERMINATED_KEPT <= records.now);
     let mut changes: Vec<Change> = forgotten.map(|(id, _)| Terminated::remove(&id)).collect();
-    let mut told = Vec::new();
-    for mut members in named(records, given)? {
+    // Asking twice is no error.
+    let is_gone = |id: &&str| Terminated::get(records, id).is_some();
+    let (gone, there): (Vec<_>, Vec<_>) = texts(given.get("InstanceIds")).into_iter().partition(is_gone);
+    let same =
+        |id| json!({ "InstanceId": id, "PreviousState": state("terminated"), "CurrentState": state("terminated") });
+    let mut told: Vec<Value> = gone.into_iter().map(same).collect();
+    no_trial(given)?;
+    for mut members in named(records, &answer("InstanceIds", there))? {
         told.push(move_to(&mut members, "terminated", "DisableApiTermination")?);
         let id = text(&members, "InstanceId").to_owned();
         changes.extend(delete(records, &INSTANCE, answer("InstanceId", id.as_str()))?.0);

@@ -190,8 +190,10 @@ fn write(records: &Records<'_>, does: Does, kind: &Kind, mut given: Members) -> 
 /// Makes one, with its tags; the same client token gives the same one again.
 fn create(records: &Records<'_>, kind: &Kind, given: Members) -> Result<Decided, EcsError> {
     let (member, token) = (kind.id.map_or("", |(member, _)| member), text(&given, "ClientToken"));
-    let made_before = |members: &Members| !token.is_empty() && text(members, "ClientToken") == token;
-    if let Some(known) = listed(records, kind).into_iter().find(|thing| made_before(&thing.members)) {
+    if !token.is_empty()
+        && let Some(known) =
+            listed(records, kind).into_iter().find(|thing| text(&thing.members, "ClientToken") == token)
+    {
         return Ok((Vec::new(), known.shown()));
     }
     let specifications: Vec<TagSpecification> = typed(&given, "TagSpecifications")?;
