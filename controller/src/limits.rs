@@ -48,7 +48,7 @@ pub const PEER_REDIAL_MAX: Duration = Duration::from_millis(400);
 pub const PEER_REFUSED_WAIT: Duration = Duration::from_secs(2);
 /// Wait for a TCP connection to a peer; then it counts as lost.
 pub const PEER_CONNECT_MAX: Duration = Duration::from_millis(800);
-/// A ping goes out on a connection to a peer this often. With [`PEER_KEEPALIVE_TIMEOUT`] less than an election timeout.
+/// A ping goes out this often on a connection to a peer that has a stream or a call open. With [`PEER_KEEPALIVE_TIMEOUT`] less than an election timeout.
 pub const PEER_KEEPALIVE_INTERVAL: Duration = Duration::from_millis(200);
 /// A connection without an answer to a ping for this long is closed and dialled again.
 pub const PEER_KEEPALIVE_TIMEOUT: Duration = Duration::from_millis(250);
