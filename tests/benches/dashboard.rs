@@ -35,6 +35,8 @@ const TASKS_A_SERVICE: u32 = 500;
 const TASKS_AN_INSTANCE: u32 = 50;
 /// Between two StopTasks. Each makes some five changes: of that task, and of the next.
 const STOP_EVERY: Duration = Duration::from_millis(45);
+/// Changes before the first page is opened: services that have just launched all their tasks replace none for a minute.
+const WARM_UP_CHANGES: u64 = 9_000;
 /// All tasks must run within this.
 const PATIENCE: Duration = Duration::from_secs(900);
 /// Times that each page is fetched, and loaded in Chromium.
@@ -154,6 +156,11 @@ async fn open_pages(
     changes: &AtomicU64,
 ) -> Result<()> {
     let address = &cluster.controllers[followers[0]].aws_address.clone();
+    wait::holds("tasks are replaced", PATIENCE, async || {
+        ensure!(changes.load(Ordering::Relaxed) >= WARM_UP_CHANGES, "too few so far");
+        Ok(())
+    })
+    .await?;
     println!("open page   changes/s  of a core    KB/s  updates/s");
     for (name, path) in pages {
         let mut spent =
