@@ -72,6 +72,8 @@ def test_nothing_outlives_pytest(pytester: pytest.Pytester, end: signal.Signals)
         from pathlib import Path
 
         def test_it(drydock):
+            # A shell's background job, which this may be part of, ignores Ctrl-C.
+            signal.signal(signal.SIGINT, signal.default_int_handler)
             Path("part").write_text(drydock.endpoint_url)
             Path("part").rename("url")
             signal.pause()
