@@ -55,6 +55,7 @@ pub const WIRES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/wires.rs"
 
 include!(concat!(env!("OUT_DIR"), "/operations.rs"));
 
+#[allow(clippy::match_single_binding, reason = "generated code, also for messages without members")]
 mod wire_impls {
     use crate::json::shape::{Form, Rule, Shape, Slot, Table, Value, View};
     use crate::json::{WireEnum, read, write};

@@ -90,7 +90,7 @@ fn structure(members: &Members, path: &str) -> Members {
     at(members, path).and_then(Value::as_object).cloned().unwrap_or_default()
 }
 
-fn reservation(records: &Records<'_>, instances: Vec<Members>) -> Members {
+fn reservation(records: &Records<'_>, instances: &[Members]) -> Members {
     let id = instances.first().map(|first| text(first, "ReservationId").to_owned());
     set(json!({ "ReservationId": id, "OwnerId": records.scope.account, "Groups": [], "Instances": instances }))
 }
@@ -125,7 +125,7 @@ pub(super) fn run(records: &Records<'_>, given: &Members) -> Result<Decided, Ecs
             instances.push(instance);
         }
     }
-    Ok((changes, reservation(records, instances)))
+    Ok((changes, reservation(records, &instances)))
 }
 
 /// How many a request starts, unless that is too much.
@@ -314,7 +314,7 @@ pub(super) fn describe_instances(records: &Records<'_>, given: &Members) -> Answ
         if let Some(Value::Object(interface)) = instance.get_mut("NetworkInterfaces").and_then(|all| all.get_mut(0)) {
             interface.extend(shared.map(|(name, value)| (name.to_owned(), value)));
         }
-        Value::Object(reservation(records, vec![instance]))
+        Value::Object(reservation(records, &[instance]))
     };
     let reservations = items(&found, LISTING.list).map(shown).collect();
     found.insert(LISTING.list.to_owned(), reservations);
