@@ -1,7 +1,7 @@
 //! Compiles the .proto files (by protox: no protoc anywhere) and writes down, beside the types, how each AWS shape
 //! looks as JSON: member names, enum spellings, time formats; and the operations of AWS's services, as macros. Touches only OUT_DIR.
-#![allow(clippy::print_stdout, reason = "how a build script talks to cargo")]
 
+#[path = "build/json.rs"]
 mod json;
 
 use std::error::Error;
