@@ -122,9 +122,9 @@ async fn tasks_run_what_docker_pushed_to_a_controller_that_is_gone() -> Result<(
     docker(&cluster, &engine, &["rmi", &pushed])?;
     docker(&cluster, &engine, &["import", "--change", "ENV IMAGE=2", "root.tar", &local])?;
     cluster.controllers[at].kill()?;
-    let other = cluster.leader().await?;
+    cluster.leader().await?;
 
-    let ecs = Ecs { apis: vec![cluster.apis()?.swap_remove(other)] };
+    let ecs = Ecs { apis: cluster.apis()? };
     let of_aws = "000000000000.dkr.ecr.us-east-1.amazonaws.com/pushed";
     let mut tasks = Vec::new();
     for (image, code) in
