@@ -53,7 +53,7 @@ pub const PEER_KEEPALIVE_INTERVAL: Duration = Duration::from_millis(200);
 /// A connection without an answer to a ping for this long is closed and dialled again.
 pub const PEER_KEEPALIVE_TIMEOUT: Duration = Duration::from_millis(250);
 /// The same two on connections that peers have dialled. They watch those themselves: these pings only clear away what a peer that is gone
-/// has left, and frequent ones were a third of an idle controller's work.
+/// has left.
 pub const PEER_SERVED_KEEPALIVE: Duration = Duration::from_secs(2);
 /// HTTP/2 flow-control window of a peer's stream and connection, in bytes.
 pub const PEER_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
