@@ -166,12 +166,13 @@ impl Dialler {
             (self.unreachable)(self.id);
             match lost {
                 Lost::Refused(reason) => {
+                    // Waited first: a link to a former member, opened before the log was replayed, is closed by then.
+                    tokio::time::sleep(PEER_REFUSED_WAIT).await;
                     // Said once: it stays so until somebody does something about it.
                     if refused != reason {
                         tracing::warn!(peer = self.id, address = self.address, reason, "peer refuses us");
                         refused = reason;
                     }
-                    tokio::time::sleep(PEER_REFUSED_WAIT).await;
                 }
                 Lost::Unreachable(reason) => {
                     tracing::debug!(peer = self.id, address = self.address, reason, "peer is not reachable");

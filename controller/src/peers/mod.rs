@@ -148,8 +148,9 @@ impl Links {
         let (Some(credentials), Some(unreachable)) = (self.0.credentials.get(), self.0.unreachable.get()) else {
             return;
         };
-        let wanted = self.wanted(credentials.id);
+        // Locked first: the start and the replay of the log both come here, and the later one must have seen the later members.
         let mut open = self.lock();
+        let wanted = self.wanted(credentials.id);
         open.retain(|id, link| wanted.get(id).is_some_and(|address| *address == link.address));
         for (id, address) in wanted {
             if open.contains_key(&id) {
