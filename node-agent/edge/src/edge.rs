@@ -20,6 +20,8 @@ pub(crate) struct Edge {
     pub(crate) resends: bool,
     /// What requests go by.
     pub(crate) routes: ArcSwap<Routes<Link>>,
+    /// Bytes that connections hold of large heads that aren't whole yet.
+    pub(crate) head_bytes: Arc<AtomicUsize>,
     /// Of clients.
     connections: AtomicUsize,
     connections_max: usize,
@@ -36,6 +38,7 @@ impl Edge {
             log: config.access_logs.as_deref().map(AccessLog::open).transpose()?,
             resends: !config.never_resend,
             routes: ArcSwap::default(),
+            head_bytes: Arc::default(),
             connections: AtomicUsize::new(0),
             connections_max,
         }))

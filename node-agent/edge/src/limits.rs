@@ -5,8 +5,14 @@ use std::time::Duration;
 /// Connections of clients at once, of all listeners. One more is closed at once, and counted as rejected.
 pub(crate) const CONNECTIONS_MAX: usize = 20_000;
 /// Bytes that a client's connection may hold of a request before they are read, and of an answer before it takes them. Then the other
-/// side waits. Twice what headers may have, so that those that are too large are still read and refused in AWS's words.
+/// side waits. More than the largest head.
 pub(crate) const CLIENT_BUFFER_BYTES: usize = 128 * 1_024;
+/// Header lines of a request; more get 400.
+pub(crate) const HEADER_LINES_MAX: usize = 500;
+/// Bytes that every connection may hold of a head that isn't whole yet.
+pub(crate) const HEAD_BYTES_FREE: usize = 4 * 1_024;
+/// Bytes that all connections together hold beyond that; then a client that needs more gets 503.
+pub(crate) const HEADS_BYTES_MAX: usize = 64 * 1_024 * 1_024;
 /// A connection to a target must stand within this; else the client gets 504.
 pub(crate) const CONNECT_MAX: Duration = Duration::from_secs(10);
 /// A client and the edge must have agreed on TLS within this; else the connection is closed.

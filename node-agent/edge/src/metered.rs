@@ -8,6 +8,7 @@ use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
+use crate::http::heads::Heads;
 use crate::patience::Watch;
 
 /// The socket, or what TLS makes of it.
@@ -17,23 +18,30 @@ pub(crate) struct Metered<S> {
     pub(crate) watch: Arc<Watch>,
     /// Its last write has to wait: the client hasn't got all that is meant for it.
     pub(crate) is_blocked: bool,
+    /// What is read goes through this, where the client speaks HTTP/1.
+    pub(crate) heads: Option<Heads>,
 }
 
-impl<S> Metered<S> {
-    fn count(&self, counter: fn(&Watch) -> &AtomicU64, bytes: usize) {
-        if bytes > 0 {
-            counter(&self.watch).fetch_add(bytes as u64, Ordering::Relaxed);
-            self.watch.touch();
-        }
+fn count(watch: &Watch, counter: &AtomicU64, bytes: usize) {
+    if bytes > 0 {
+        counter.fetch_add(bytes as u64, Ordering::Relaxed);
+        watch.touch();
     }
 }
 
 impl<S: AsyncRead + Unpin> AsyncRead for Metered<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<Result<()>> {
-        let before = buffer.filled().len();
-        let read = Pin::new(&mut self.inner).poll_read(cx, buffer);
-        self.count(|watch| &watch.received, buffer.filled().len() - before);
-        read
+        let Self { inner, watch, heads, .. } = &mut *self;
+        let mut read = |buffer: &mut ReadBuf<'_>| {
+            let before = buffer.filled().len();
+            let read = Pin::new(&mut *inner).poll_read(cx, buffer);
+            count(watch, &watch.received, buffer.filled().len() - before);
+            read
+        };
+        match heads {
+            Some(heads) => heads.poll_read(buffer, read),
+            None => read(buffer),
+        }
     }
 }
 
@@ -42,7 +50,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Metered<S> {
         let written = Pin::new(&mut self.inner).poll_write(cx, bytes);
         self.is_blocked = written.is_pending();
         if let Poll::Ready(Ok(bytes)) = written {
-            self.count(|watch| &watch.sent, bytes);
+            count(&self.watch, &self.watch.sent, bytes);
         }
         written
     }
@@ -55,7 +63,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Metered<S> {
         let written = Pin::new(&mut self.inner).poll_write_vectored(cx, slices);
         self.is_blocked = written.is_pending();
         if let Poll::Ready(Ok(bytes)) = written {
-            self.count(|watch| &watch.sent, bytes);
+            count(&self.watch, &self.watch.sent, bytes);
         }
         written
     }

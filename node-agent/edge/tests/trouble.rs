@@ -73,6 +73,8 @@ async fn smuggled_lengths_reach_no_target() -> Result<()> {
         ("content-length: 5\r\ntransfer_encoding: chunked", 400),
         ("content-length: 5\r\ncontent-length: 6", 400),
         ("transfer-encoding: bogus, chunked", 501),
+        ("transfer-encoding: gzip", 501),
+        ("content-length: +5", 400),
     ] {
         let mut client = Client::new(world.place().await?).await?;
         client.send(&format!("POST / HTTP/1.1\r\nhost: a\r\n{framing}\r\n\r\n0\r\n\r\n")).await?;
@@ -124,8 +126,12 @@ async fn requests_above_the_limits_are_refused() -> Result<()> {
     let refused = async |request: String| -> Result<u16> {
         let mut client = Client::new(at).await?;
         client.send(&request).await?;
+        if request.contains("TEAPOT") {
+            tokio::io::AsyncWriteExt::shutdown(&mut client.stream).await?;
+        }
         let answer = client.answer().await?;
         client.closed().await?;
+        assert_eq!(answer.header("server"), Some("awselb/2.0"), "{answer:?}");
         Ok(answer.status)
     };
     let long = "x".repeat(17_000);
@@ -134,10 +140,22 @@ async fn requests_above_the_limits_are_refused() -> Result<()> {
     let many: String = (0..5).map(|at| format!("x-{at}: {}\r\n", "x".repeat(14_000))).collect();
     assert_eq!(refused(format!("GET / HTTP/1.1\r\nhost: a\r\n{many}\r\n")).await?, 400);
     assert_eq!(refused("GET / HTTP/1.1\r\n\r\n".to_owned()).await?, 400, "no host");
-    for framing in ["content-length: 1\r\ncontent-length: 2", "content-length: x", "transfer-encoding: gzip"] {
-        assert_eq!(refused(format!("POST / HTTP/1.1\r\nhost: a\r\n{framing}\r\n\r\n")).await?, 400, "{framing}");
+    let lines = |count: usize| (0..count).map(|at| format!("x-{at}: y\r\n")).collect::<String>();
+    for wrong in ["content-length: x\r\n", "no colon\r\n", "x: \0\r\n", &lines(501), &many.repeat(2)] {
+        assert_eq!(refused(format!("POST / HTTP/1.1\r\nhost: a\r\n{wrong}\r\n")).await?, 400, "{wrong:.40}");
     }
+    assert_eq!(refused(format!("GET /{} HTTP/1.1\r\nhost: a\r\n\r\n", long.repeat(4))).await?, 414);
+    assert_eq!(refused("GET / HTTP/2.0\r\nhost: a\r\n\r\n".to_owned()).await?, 505);
+    assert_eq!(refused("GET /a<b HTTP/1.1\r\nhost: a\r\n\r\n".to_owned()).await?, 400);
+    assert_eq!(refused("POST / HTTP/1.0\r\ntransfer-encoding: chunked\r\n\r\n".to_owned()).await?, 400);
+    assert_eq!(refused("\r\n".repeat(1_000)).await?, 400);
+    assert_eq!(refused("GET / TEAPOT\r\nhost: a\r\n\r\n".to_owned()).await?, 400);
     assert_eq!(target.requests().len(), 0);
+
+    // A refusal waits for its turn.
+    let mut client = Client::new(at).await?;
+    client.send(&format!("GET / HTTP/1.1\r\nhost: a\r\n{}\r\nGET / HTTP/2.0\r\n\r\n", lines(200))).await?;
+    assert_eq!((client.answer().await?.status, client.answer().await?.status), (200, 505));
     Ok(())
 }
 
@@ -146,17 +164,19 @@ async fn an_ambiguous_request_is_the_last_on_its_connections() -> Result<()> {
     let target = Target::named("hello").await?;
     let world = World::with(forwards(address(), PORT, Http, &[target.at])).await?;
     let at = world.place().await?;
-    for (before, line) in [(0, "content-length: 3"), (1, "content-length: 9\r\ntransfer-encoding: chunked")] {
+    for (method, line, body) in [
+        ("GET", "content-length: 3", "abc"),
+        ("POST", "content-length: 9\r\ntransfer-encoding: chunked", "3\r\nabc\r\n0\r\n\r\n"),
+        ("POST", "content-length: 3\r\ncontent-length: 3", "abc"),
+    ] {
         let mut client = Client::new(at).await?;
-        let body = if before == 0 { "abc" } else { "3\r\nabc\r\n0\r\n\r\n" };
-        let method = if before == 0 { "GET" } else { "POST" };
         client.send(&format!("{method} / HTTP/1.1\r\nhost: a\r\n{line}\r\n\r\n{body}")).await?;
         assert_eq!(client.answer().await?.status, 200);
         client.closed().await?;
     }
     let second = target.requests()[1].to_lowercase();
     assert!(second.contains("chunked") && !second.contains("content-length"), "one framing alone: {second}");
-    assert_eq!(target.connections(), 2);
+    assert_eq!(target.connections(), 3);
     Ok(())
 }
 

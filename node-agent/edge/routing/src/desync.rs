@@ -1,5 +1,5 @@
 //! Requests that two servers might read differently: where one ends and the next begins. AWS sorts them into classes, and a mode says
-//! which are refused. What the HTTP parser has already refused or mended isn't seen here.
+//! which are refused. What shows only in a head's own bytes is found by the edge, which reads them.
 
 use http::{HeaderMap, Method, Uri, header};
 

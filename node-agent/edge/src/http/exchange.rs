@@ -18,6 +18,7 @@ use http::{HeaderValue, Request, Response, StatusCode, Uri};
 use hyper::body::Incoming;
 
 use super::body::{Answer, Downward, Upward, What};
+use super::framing::Flaw;
 use super::record::{self, Record};
 use super::upgrade::{self, Wish};
 use super::{Busy, Client, answer};
@@ -28,39 +29,31 @@ use crate::patience::Patience;
 /// Answers a request. Whatever goes wrong has an answer, too.
 pub(crate) async fn answer(client: Arc<Client>, request: Request<Incoming>) -> Result<Response<Downward>, Infallible> {
     let mut busy = Busy::begin(&client);
-    let mut answer = respond(&client, request).await;
+    let flaw = client.flaws.next();
+    let mut answer = respond(&client, request, flaw).await;
+    let is_last = client.is_old() || matches!(flaw, Some(Flaw::Upgrading(_)));
     busy.is_answered = true;
     client.port.listener.load().set_headers(answer.headers_mut());
     if client.is_http2 {
         // There, a connection isn't closed by a header.
         answer.headers_mut().remove(CONNECTION);
-    } else if client.is_old() && answer.status() != StatusCode::SWITCHING_PROTOCOLS {
+    } else if is_last && answer.status() != StatusCode::SWITCHING_PROTOCOLS {
         answer.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
     }
     answer.body_mut().busy = Some(busy);
     Ok(answer)
 }
 
-async fn respond(client: &Arc<Client>, request: Request<Incoming>) -> Response<Downward> {
+async fn respond(client: &Arc<Client>, request: Request<Incoming>, flaw: Option<Flaw>) -> Response<Downward> {
     let listener = client.port.listener.load_full();
     let mut record = client.edge.log.as_ref().map(|log| {
         let what = describe(client, &listener, &request);
         Record::new(log, &client.watch, what)
     });
-    if let Err(refusal) = check(&request) {
-        return answer::refuse(&listener, refusal, record);
-    }
-    let class = Class::of(request.method(), request.uri(), request.headers());
-    let verdict = listener.balancer.desync.judge(class);
-    if class != Class::Compliant {
-        listener.balancer.figures.desync_requests.count();
-    }
-    if let Some(record) = &mut record {
-        record.what().class = class.words();
-    }
-    if verdict == Verdict::Refuse {
-        return answer::refuse(&listener, Refusal::and_close(400), record);
-    }
+    let verdict = match judge(&listener, &request, flaw, &mut record) {
+        Ok(verdict) => verdict,
+        Err(refusal) => return answer::refuse(&listener, refusal, record),
+    };
     let speaks = speaks(client, &request);
     let decided = {
         let chance = Chance { now: clock::now(), zone: client.edge.zone.as_deref(), draw: &clock::draw };
@@ -103,6 +96,43 @@ async fn respond(client: &Arc<Client>, request: Request<Incoming>) -> Response<D
             let closes = verdict == Verdict::PassAndClose;
             forward(client, &listener, &chosen, request, record, closes).await
         }
+    }
+}
+
+/// Whether a request goes on, by what it is and by how its head was sent.
+fn judge(
+    listener: &Listener<Link>,
+    request: &Request<Incoming>,
+    flaw: Option<Flaw>,
+    record: &mut Option<Record>,
+) -> Result<Verdict, Refusal> {
+    let (class, status) = match flaw {
+        Some(Flaw::Refused(status, class)) => (class, Some(status)),
+        _ => {
+            check(request)?;
+            match (Class::of(request.method(), request.uri(), request.headers()), flaw) {
+                (
+                    Class::Compliant | Class::Acceptable(_),
+                    Some(Flaw::Doubtful(class) | Flaw::Upgrading(Some(class))),
+                )
+                | (class, _) => (class, None),
+            }
+        }
+    };
+    if class != Class::Compliant {
+        listener.balancer.figures.desync_requests.count();
+    }
+    if let Some(what) = record.as_mut().map(Record::what) {
+        what.class = class.words();
+        if status.is_some() {
+            // The request here is a stand-in.
+            "- - -".clone_into(&mut what.request);
+        }
+    }
+    match (status, listener.balancer.desync.judge(class)) {
+        (Some(status), _) => Err(Refusal::and_close(status)),
+        (None, Verdict::Refuse) => Err(Refusal::and_close(400)),
+        (None, verdict) => Ok(verdict),
     }
 }
 

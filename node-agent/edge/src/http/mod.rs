@@ -3,6 +3,8 @@
 pub(crate) mod answer;
 pub(crate) mod body;
 pub(crate) mod exchange;
+mod framing;
+pub(crate) mod heads;
 pub(crate) mod record;
 pub(crate) mod upgrade;
 
@@ -21,11 +23,12 @@ use tokio::time::Instant;
 use tokio_rustls::server::TlsStream;
 
 use crate::edge::{Admitted, Edge};
-use crate::limits::{CLIENT_BUFFER_BYTES, LAST_WORDS_MAX, STREAMS_MAX};
+use crate::limits::{CLIENT_BUFFER_BYTES, HEADER_LINES_MAX, LAST_WORDS_MAX, STREAMS_MAX};
 use crate::metered::Metered;
 use crate::patience::Watch;
 use crate::ports::Port;
 use crate::tls;
+use heads::{Flaws, Heads};
 
 /// With which clients begin that speak HTTP/2 without having asked.
 const HTTP2_BEGINS: &[u8] = b"PRI ";
@@ -52,6 +55,8 @@ pub(crate) struct Client {
     pub(crate) watch: Arc<Watch>,
     pub(crate) is_http2: bool,
     pub(crate) encrypted: Option<Encrypted>,
+    /// Of its heads of HTTP/1, as they were sent.
+    flaws: Arc<Flaws>,
     /// Requests under way.
     pub(crate) busy: AtomicU32,
     /// It is counted until the last who knows it is gone, such as a WebSocket.
@@ -123,7 +128,9 @@ async fn hold<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
 ) {
     let listener = port.listener.load_full();
     let watch = Watch::new();
-    let metered = Metered { inner: stream, watch: Arc::clone(&watch), is_blocked: false };
+    let flaws = Arc::<Flaws>::default();
+    let heads = (!is_http2).then(|| Heads::new(Arc::clone(&flaws), Arc::clone(&admitted.edge.head_bytes)));
+    let metered = Metered { inner: stream, watch: Arc::clone(&watch), is_blocked: false, heads };
     let client = Client {
         edge: Arc::clone(&admitted.edge),
         port,
@@ -132,6 +139,7 @@ async fn hold<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         watch: Arc::clone(&watch),
         is_http2,
         encrypted,
+        flaws,
         busy: AtomicU32::new(0),
         _admitted: admitted,
     };
@@ -165,7 +173,7 @@ async fn serve_http1<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(client:
     };
     let mut builder = http1::Builder::new();
     // Silence is watched below, for all that a connection does.
-    builder.header_read_timeout(None).max_buf_size(CLIENT_BUFFER_BYTES);
+    builder.header_read_timeout(None).max_buf_size(CLIENT_BUFFER_BYTES).max_headers(HEADER_LINES_MAX);
     let mut connection = builder.serve_connection(TokioIo::new(stream), service).with_upgrades();
     let (watch, closing) = (&client.watch, &client.port.closing);
     let (mut is_last, mut unanswered) = (false, None);
@@ -207,7 +215,7 @@ async fn serve_http1<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(client:
     // No request is under way. Who has begun one is told why it ends, but not in the middle of an earlier answer. An empty line behind a
     // body begins none.
     if let Some(parts) = connection.into_parts()
-        && !parts.read_buf.trim_ascii().is_empty()
+        && (!parts.read_buf.trim_ascii().is_empty() || parts.io.inner().heads.as_ref().is_some_and(Heads::holds_one))
         && !parts.io.inner().is_blocked
     {
         let (mut stream, answer) = (parts.io.into_inner(), answer::too_late(&client.port.listener.load()));
