@@ -87,9 +87,6 @@ pub struct ControllerFlags {
     /// [parameters and secrets are refused].
     #[arg(long, value_name = "FILE")]
     secrets_key: Option<PathBuf>,
-    /// Keeps the way back to the release before open: new features wait, even where all controllers have them.
-    #[arg(long)]
-    hold_upgrade: bool,
     /// Where the raft log rests [raft-engine].
     #[arg(long, value_enum)]
     log_store: Option<LogStore>,
@@ -479,7 +476,6 @@ fn controller_config(flags: ControllerFlags) -> Result<ControllerConfig, Failure
     config.region = flags.region.unwrap_or(config.region);
     config.account_id = flags.account_id.unwrap_or(config.account_id);
     config.secrets_key = flags.secrets_key.or(config.secrets_key);
-    config.hold_upgrade |= flags.hold_upgrade;
     config.log_store = flags.log_store.map_or(config.log_store, LogStoreKind::from);
     config.settings.fast |= flags.fast;
     if let Some(time) = flags.healthy_after {

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use drydock_leader::Pace;
+use drydock_leader::limits::CLOCK_OFF_MS;
 use drydock_state::Millis;
 
 /// Those of a controller's machine; a test may have it on one whose clocks are wrong.
@@ -51,14 +52,16 @@ pub(crate) struct Clock {
     pace: Mutex<Pace>,
     /// How far the wall clock is ahead of what the controllers' say together, in milliseconds.
     off: Mutex<Option<i64>>,
+    /// How far what they said last was ahead of [`Self::running`], and whether that has ever jumped ahead.
+    agreed: Mutex<(Option<Millis>, bool)>,
     /// Held while a proposal gets its time and its place in the log, so that none has a time of before the state's was set.
     setting: RwLock<()>,
 }
 
 impl Clock {
     pub(crate) fn new(clocks: Clocks) -> Self {
-        let (pace, off, setting) = Default::default();
-        Self { clocks, started: Instant::now(), pace, off, setting }
+        let (pace, off, agreed, setting) = Default::default();
+        Self { clocks, started: Instant::now(), pace, off, agreed, setting }
     }
 
     fn pace(&self) -> MutexGuard<'_, Pace> {
@@ -77,6 +80,10 @@ impl Clock {
 
     /// The controllers' wall clocks say this together.
     pub(crate) fn look(&self, wall: Option<Millis>) {
+        if let Some(wall) = wall.map(|wall| wall.saturating_sub(self.running())) {
+            let (before, has_jumped) = &mut *self.agreed.lock().unwrap_or_else(PoisonError::into_inner);
+            *has_jumped |= before.replace(wall).is_some_and(|before| wall >= before.saturating_add(CLOCK_OFF_MS));
+        }
         self.pace().look(wall, self.running());
         let off = wall.map(|wall| apart(self.wall_ms(), wall));
         *self.off.lock().unwrap_or_else(PoisonError::into_inner) = off;
@@ -94,7 +101,17 @@ impl Clock {
         self.pace().to_set(self.running())
     }
 
-    /// The same where it can't be set.
+    /// Whether [following](Self::follow) won't do: the state's time is behind clocks that were seen to jump, and not only because nothing
+    /// was written for a while; or it is ahead of clocks that are steady.
+    pub(crate) fn must_be_set(&self) -> bool {
+        match self.off().1.filter(|ahead| ahead.unsigned_abs() >= CLOCK_OFF_MS) {
+            Some(..0) => self.agreed.lock().unwrap_or_else(PoisonError::into_inner).1,
+            Some(_) => self.steady_ms().is_some(),
+            None => false,
+        }
+    }
+
+    /// Goes ahead with the clocks, where the state's time can't be set.
     pub(crate) fn follow(&self) {
         self.pace().follow();
     }

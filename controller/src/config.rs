@@ -52,9 +52,6 @@ pub struct Config {
     /// Absent: they are refused.
     #[serde(default)]
     pub secrets_key: Option<PathBuf>,
-    /// As leader it begins nothing that the release before can't read, even where all have this one: the way back stays open.
-    #[serde(default)]
-    pub hold_upgrade: bool,
     /// Where the raft log rests.
     #[serde(default)]
     pub log_store: LogStoreKind,
@@ -378,7 +375,6 @@ mod tests {
             region: "us-east-1".to_owned(),
             account_id: "000000000000".to_owned(),
             secrets_key: None,
-            hold_upgrade: false,
             log_store: LogStoreKind::RaftEngine,
             settings: BootstrapSettings::default(),
             clocks: Clocks::default(),

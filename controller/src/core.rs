@@ -49,8 +49,8 @@ pub(crate) struct Core {
     pub(crate) aws_url: Option<String>,
     /// That port hands other services on to another cloud: then tasks are told where it is.
     pub(crate) hands_on: bool,
-    /// It writes no newer schema than the log has.
-    pub(crate) holds_upgrade: bool,
+    /// Somebody has asked it for what is new in this release, after all controllers had it.
+    pub(crate) finishes_upgrade: std::sync::atomic::AtomicBool,
     /// Under which names its ports answer.
     pub(crate) public_names: Arc<PublicNames>,
     /// For a new cluster.

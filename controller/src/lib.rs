@@ -76,6 +76,7 @@ mod standstill;
 mod status;
 mod tables;
 mod targets;
+mod upgrade;
 mod vault;
 mod view;
 mod write;

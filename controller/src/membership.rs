@@ -1,6 +1,5 @@
 //! Changes of who the controllers are, and of who leads: carried out by the leader, asked for at any controller.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use drydock_consensus::membership::MemberChange;
@@ -37,7 +36,7 @@ fn refused(code: Code, message: impl Into<String>) -> ApiError {
 impl Core {
     /// Carries out an operation on the membership, wherever the leader is.
     pub(crate) async fn membership<Q: Message, A: Message + Default>(
-        self: &Arc<Self>,
+        &self,
         method: &'static str,
         request: &Q,
     ) -> Result<A, ApiError> {
@@ -91,6 +90,7 @@ impl Core {
                     .unwrap_or_default()
                     .encode_to_vec())
             }
+            "FinishUpgrade" => Ok(self.finish_upgrade_here("request").await?.encode_to_vec()),
             "Reset" => self.reset_here().await.map(|()| Vec::new()),
             "TransferLeadership" => {
                 let leader_id =

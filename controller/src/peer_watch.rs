@@ -2,7 +2,6 @@
 
 use std::convert::Infallible;
 
-use drydock_consensus::Role;
 use drydock_proto::raft::IdentifyResponse;
 use drydock_state::Millis;
 use futures_util::future::join_all;
@@ -29,10 +28,6 @@ pub(crate) async fn watch(core: &Core) -> Infallible {
         let told = core.ask_voters().await;
         let all = keys.look(core, &told).await;
         clocks.look(core, &told, all);
-        if core.leaderships.now().role == Role::Leader && core.next_schema() > core.view.now().state.schema() {
-            // An upgrade is over: the reconciler is to say so.
-            core.dirty.add(Default::default());
-        }
         // The sender lives as long as the core.
         let _ = tokio::time::timeout(PEERS_LOOK, leaderships.changed()).await;
     }

@@ -13,13 +13,10 @@ use crate::api::errors::ApiError;
 use crate::caller::Caller;
 use crate::core::Core;
 use crate::limits::{REQUEST_BYTES_IN_FLIGHT_MAX, REQUESTS_IN_FLIGHT_MAX};
+use crate::upgrade::UPGRADE_FIRST;
 
 // An entry that the state writes is one that consensus takes.
 const _: () = assert!(ENVELOPE_BYTES_MAX == drydock_consensus::config::COMMAND_BYTES_MAX);
-
-/// Why something waits for an upgrade to be over.
-pub(crate) const UPGRADE_FIRST: &str =
-    "this can be done once all controllers have this release: upgrade the others, without hold_upgrade";
 
 /// What came of a command, and where in the log it is.
 #[derive(Debug, Clone)]
@@ -110,12 +107,6 @@ impl Core {
         Stamp { term, now_ms: self.clock.now_ms(), seed: self.seeds.next() }
     }
 
-    /// The schema of the entries that this controller would write now: all others can read it.
-    pub(crate) fn next_schema(&self) -> u32 {
-        let known = if self.holds_upgrade { 0 } else { self.links.schema_of_all(self.me) };
-        self.view.now().state.next_schema(known)
-    }
-
     /// Proposes a command of a part of this controller and waits for its outcome.
     ///
     /// # Errors
@@ -135,10 +126,13 @@ impl Core {
         caller: Caller,
         command: Command,
     ) -> Result<Proposed, ApiError> {
+        if self.next_schema() < command.since() && self.can_finish_upgrade() {
+            self.finish_upgrade_here(&caller.principal).await?;
+        }
         let (tell, told) = oneshot::channel();
         {
             let _held = self.clock.hold();
-            let schema = self.next_schema();
+            let schema = if matches!(command, Command::NewEpoch) { self.wanted_schema() } else { self.next_schema() };
             if schema < command.since() {
                 return Err(ApiError::Unavailable(UPGRADE_FIRST.to_owned()));
             }

@@ -33,6 +33,10 @@ impl Core {
             });
         }
         references::check(&request, &caller.scope)?;
+        if matches!(request, Request::Ec2(_)) && self.can_finish_upgrade() {
+            // The default VPC is new with this release.
+            self.finish_upgrade().await?;
+        }
         let version = self.version(freshness).await?;
         let answer = self.read_in(&version, &request, caller);
         if freshness == Freshness::default()

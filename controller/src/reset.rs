@@ -1,8 +1,6 @@
 //! Reset: removes all that requests made, for test suites that begin each test with nothing. Carried out by the leader;
 //! whether it is allowed is the business of the port that is asked.
 
-use std::sync::Arc;
-
 use drydock_consensus::Role;
 use drydock_state::{Command, Outcome};
 
@@ -19,7 +17,7 @@ impl Core {
     ///
     /// # Errors
     /// As for every write.
-    pub(crate) async fn reset(self: &Arc<Self>) -> Result<(), ApiError> {
+    pub(crate) async fn reset(&self) -> Result<(), ApiError> {
         self.takes_part()?;
         self.membership::<(), ()>("Reset", &()).await?;
         self.read_strong().await.map(drop)

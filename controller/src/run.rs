@@ -344,7 +344,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let core = Arc::new(Core {
         me: credentials.id,
         name: config.name.clone(),
-        holds_upgrade: config.hold_upgrade,
+        finishes_upgrade: false.into(),
         fingerprint: credentials.fingerprint,
         scope: Scope { region: config.region.clone(), account: config.account_id.clone() },
         aws_url: addresses.aws,

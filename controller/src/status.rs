@@ -85,6 +85,7 @@ impl Core {
             version: VERSION.to_owned(),
             fingerprint: hex(self.fingerprint),
             other_regions: self.view.now().state.other_regions(&self.scope),
+            can_go_back: self.can_go_back(),
             time_ahead_ms: self.clock.off().1,
             recorded_resources: u32::try_from(recorded::count(&self.view.now().state)).unwrap_or(u32::MAX),
         }

@@ -18,8 +18,9 @@ use crate::core::Core;
 use crate::invocations::Invocation;
 use crate::leadership::Where;
 use crate::limits::{LEADER_RETRY, LEADER_WAIT_MAX, OWN_WRITE_WAIT_MAX, REBIND_MAX};
-use crate::propose::{Proposed, UPGRADE_FIRST};
+use crate::propose::Proposed;
 use crate::request::{Request, Response};
+use crate::upgrade::UPGRADE_FIRST;
 use crate::{calls, certificates, log_groups, parameters, references, secrets};
 
 /// An answer and the index of the log that it has seen.
@@ -102,6 +103,10 @@ impl Core {
                 Err(ApiError::Ecs(_)) => self.command(&self.read_strong().await?.state, request, caller, stamp.seed)?,
                 decided => decided?,
             };
+            if self.can_finish_upgrade() && self.is_new(&stamp, caller, &command)? {
+                self.finish_upgrade_here(&caller.principal).await?;
+                continue;
+            }
             let proposed = self.propose_for(stamp, caller.clone(), command).await?;
             match proposed.outcome {
                 // Others took the instances in the meantime: decide anew, on a state that has seen that.

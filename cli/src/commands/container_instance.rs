@@ -1,17 +1,26 @@
 //! `drydock container-instance`.
 
+use std::time::Duration;
+
 use clap::Subcommand;
 use drydock_model::placement::{DISK_FULL, TROUBLE};
+use drydock_proto::agent::{Usage, Usages, UsagesWanted};
 use drydock_proto::ecs::{
     ContainerInstance, ContainerInstanceStatus, DeregisterContainerInstanceRequest, DescribeContainerInstancesResponse,
     ListContainerInstancesResponse, Resource, UpdateContainerInstancesStateRequest,
 };
+use serde_json::json;
 
+use super::controller::Api;
 use super::{Context, ids, pages};
 use crate::client::Kind;
 use crate::failure::Failure;
 use crate::output::words::{age, name_of, now, number, short_id, text};
 use crate::output::{Format, Table};
+
+/// Agents measure for about a second. They are asked so often, with this pause; then those that haven't answered are left out.
+const USAGE_ASKS: usize = 25;
+const USAGE_PAUSE: Duration = Duration::from_millis(200);
 
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
@@ -28,6 +37,12 @@ pub enum Verb {
         /// Prints whole ids only, one a line.
         #[arg(short, long)]
         quiet: bool,
+    },
+    /// Shows what tasks have reserved of each instance, and what their containers use. Simulated ones use nothing.
+    Usage {
+        /// Only those that this expression of the cluster query language matches.
+        #[arg(long, value_name = "EXPRESSION")]
+        filter: Option<String>,
     },
     /// Describes container instances.
     Describe {
@@ -92,6 +107,7 @@ impl From<Status> for ContainerInstanceStatus {
 pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
     match verb {
         Verb::List { status, filter, quiet } => list(context, status.map(Into::into), filter, quiet).await,
+        Verb::Usage { filter } => usage(context, filter).await,
         Verb::Describe { instances } => {
             let instances = ids::instances(context, &instances).await?;
             let (container_instances, failures) =
@@ -135,6 +151,49 @@ async fn list(
     };
     let answer = ListContainerInstancesResponse { container_instance_arns: arns, next_token: None };
     context.screen.answer(&answer, || table(&instances))
+}
+
+async fn usage(context: &Context, filter: Option<String>) -> Result<(), Failure> {
+    let arns = pages::instance_arns(&context.client, &context.cluster, None, filter).await?;
+    let mut usages = Usages { pending: arns.iter().map(|arn| name_of(arn).to_owned()).collect(), ..Usages::default() };
+    for _ in 0..USAGE_ASKS {
+        let call = async |mut control: Api, request| control.describe_usage(request).await;
+        let answer = context.client.control(Kind::Read, UsagesWanted { ids: usages.pending }, call).await?;
+        usages.of.extend(answer.of);
+        usages.pending = answer.pending;
+        if usages.pending.is_empty() {
+            break;
+        }
+        tokio::time::sleep(USAGE_PAUSE).await;
+    }
+    let instances = pages::instances(&context.client, &context.cluster, &arns).await?.0;
+    let of = |(id, usage): (&String, &Usage)| json!({ "containerInstance": id, "cpu": usage.cpu, "memoryMib": usage.memory_mib });
+    context.screen.answer(&usages.of.iter().map(of).collect::<Vec<_>>(), || usage_table(&instances, &usages))
+}
+
+/// By zone; CPU in units and memory in MiB.
+fn usage_table(instances: &[ContainerInstance], usages: &Usages) -> Table {
+    let heading = ["ZONE", "INSTANCE", "MACHINE", "TASKS", "CPU RESERVED", "CPU USED", "MIB RESERVED", "MIB USED"];
+    let mut table = Table::new(&heading).spare(&["MACHINE"]);
+    let mut sorted: Vec<&ContainerInstance> = instances.iter().collect();
+    sorted.sort_by_cached_key(|instance| attribute(instance, "ecs.availability-zone"));
+    for instance in sorted {
+        let usage = usages.of.get(name_of(instance.container_instance_arn()));
+        let used = |of: fn(&Usage) -> u32| usage.map(|usage| of(usage).to_string()).unwrap_or_default();
+        let reserved =
+            |name| room(instance, name).map(|(free, all)| format!("{}/{all}", all - free)).unwrap_or_default();
+        table.row([
+            attribute(instance, "ecs.availability-zone"),
+            short_id(instance.container_instance_arn()),
+            attribute(instance, "drydock.name"),
+            (instance.running_tasks_count() + instance.pending_tasks_count()).to_string(),
+            reserved("CPU"),
+            used(|usage| usage.cpu),
+            reserved("MEMORY"),
+            used(|usage| usage.memory_mib),
+        ]);
+    }
+    table
 }
 
 async fn set(context: &Context, instances: &[String], status: ContainerInstanceStatus) -> Result<(), Failure> {
@@ -185,13 +244,15 @@ fn attribute(instance: &ContainerInstance, name: &str) -> String {
 }
 
 fn share(instance: &ContainerInstance, name: &str) -> String {
+    room(instance, name).map(|(free, all)| format!("{free}/{all}")).unwrap_or_default()
+}
+
+/// What is free of a resource, and what there is.
+fn room(instance: &ContainerInstance, name: &str) -> Option<(i32, i32)> {
     let of = |resources: &[Resource]| {
         resources.iter().find(|r| r.name.as_deref() == Some(name)).and_then(|resource| resource.integer_value)
     };
-    match (of(&instance.remaining_resources), of(&instance.registered_resources)) {
-        (Some(free), Some(all)) => format!("{free}/{all}"),
-        _ => String::new(),
-    }
+    of(&instance.remaining_resources).zip(of(&instance.registered_resources))
 }
 
 fn describe(context: &Context, answer: &DescribeContainerInstancesResponse) -> Result<(), Failure> {

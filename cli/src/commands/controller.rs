@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use clap::Subcommand;
 use drydock_proto::control::{
-    AddControllerRequest, Controller, ControllerRole, RemoveControllerRequest, StatusRequest, StatusResponse,
-    TransferLeadershipRequest,
+    AddControllerRequest, Controller, ControllerRole, FinishUpgradeRequest, RemoveControllerRequest, StatusRequest,
+    StatusResponse, TransferLeadershipRequest,
 };
 
 use serde::Serialize;
@@ -49,6 +49,8 @@ pub enum Verb {
         /// Name or id; the one that is furthest along where none is given.
         controller: Option<String>,
     },
+    /// Begins what is new in this release now, and not with its first use. After it no controller can return to the release before.
+    FinishUpgrade,
     /// Writes the whole state to a file while the cluster runs. The key for secrets isn't in it.
     Backup {
         /// The file, readable by its owner alone; - for standard output.
@@ -98,6 +100,11 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             let name = now.controllers.iter().find(|c| c.id == answer.leader_id).map(|c| c.name.clone());
             let name = name.unwrap_or_else(|| answer.leader_id.to_string());
             context.screen.answer_line(&answer, || format!("{name} leads"))
+        }
+        Verb::FinishUpgrade => {
+            let call = async |mut control: Api, request| control.finish_upgrade(request).await;
+            let answer = context.client.control(Kind::Idempotent, FinishUpgradeRequest {}, call).await?;
+            context.screen.answer_line(&answer, || "the upgrade is finished".to_owned())
         }
         Verb::Backup { file } => recovery::backup(context, &file).await,
         Verb::Restore(arguments) => recovery::restore(context, &arguments),

@@ -37,6 +37,7 @@ pub mod target_group;
 pub mod task;
 pub mod task_definition;
 pub mod task_set;
+pub mod timeline;
 pub mod wait;
 
 use drydock_proto::ecs::Failure as EcsFailure;

@@ -14,7 +14,7 @@ use drydock_words::service::goes_on;
 
 use super::service_flags::{CreateFlags, UpdateFlags};
 use super::task_definition::DefinitionFile;
-use super::{Context, explain, flags, interrupt, logs, open, pages, rollback, service_description, wait};
+use super::{Context, explain, flags, interrupt, logs, open, pages, rollback, service_description, timeline, wait};
 use crate::client::{Kind, client_token};
 use crate::failure::Failure;
 use crate::load::request::SERVICE;
@@ -133,6 +133,8 @@ pub enum Verb {
         #[arg(long, value_name = "EVENTS")]
         tail: Option<usize>,
     },
+    /// Shows the events of services and their tasks that failed, oldest first.
+    Timeline(timeline::Arguments),
     /// The same as `drydock logs`.
     #[command(hide = true)]
     Logs(Box<logs::Arguments>),
@@ -215,6 +217,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 .answer_line(&answer, || service_line("deleted", answer.service.as_ref(), context.screen.room()))
         }
         Verb::Events { service, tail } => events(context, service, tail).await,
+        Verb::Timeline(arguments) => timeline::run(context, arguments).await,
         Verb::Logs(arguments) => logs::run(context, arguments.of_service()).await,
     }
 }

@@ -131,7 +131,10 @@ fn summary(status: &StatusResponse) -> String {
 /// What there is beside the clusters that are shown, a line each.
 pub(super) fn notes(status: &StatusResponse) -> Vec<String> {
     let other = |region: &String| format!("{region} has clusters: see them with `drydock status --region {region}`");
-    status.other_regions.iter().map(other).chain(recorded(status)).collect()
+    let upgrade = status.can_go_back.then(|| {
+        "the way back to the release before is open: `drydock controller finish-upgrade`, or a new feature, closes it".to_owned()
+    });
+    status.other_regions.iter().map(other).chain(recorded(status)).chain(upgrade).collect()
 }
 
 /// What looks like AWS and does nothing, where there is some.

@@ -148,6 +148,20 @@ impl Control for Fake {
         self.answer("remove_controller", &request)
     }
 
+    async fn finish_upgrade(
+        &self,
+        request: Request<control::FinishUpgradeRequest>,
+    ) -> Result<Response<control::FinishUpgradeResponse>, Status> {
+        self.answer("finish_upgrade", &request)
+    }
+
+    async fn describe_usage(
+        &self,
+        _: Request<drydock_proto::agent::UsagesWanted>,
+    ) -> Result<Response<drydock_proto::agent::Usages>, Status> {
+        Ok(Response::new(Default::default()))
+    }
+
     async fn transfer_leadership(
         &self,
         request: Request<control::TransferLeadershipRequest>,

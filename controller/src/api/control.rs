@@ -3,15 +3,16 @@
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
+use drydock_proto::agent::{Usages, UsagesWanted};
 use drydock_proto::control::control_server::Control;
 use drydock_proto::control::{
     AddControllerRequest, AddControllerResponse, BackupRequest, DescribeEdgesRequest, DescribeEdgesResponse,
     DescribeScalingRequest, DescribeScalingResponse, ExecOutput, ExecRequest, ExplainRunTaskRequest,
     ExplainRunTaskResponse, ExplainServiceRequest, ExplainServiceResponse, ExplainTaskRequest, ExplainTaskResponse,
-    GetCostsRequest, GetCostsResponse, GetLogsRequest, GetNamesRequest, GetNamesResponse, InterruptTaskRequest,
-    InterruptTaskResponse, LogLine, PutNamesRequest, PutNamesResponse, RemoveControllerRequest,
-    RemoveControllerResponse, StatusRequest, StatusResponse, TransferLeadershipRequest, TransferLeadershipResponse,
-    WatchEventsRequest, WatchEventsResponse,
+    FinishUpgradeRequest, FinishUpgradeResponse, GetCostsRequest, GetCostsResponse, GetLogsRequest, GetNamesRequest,
+    GetNamesResponse, InterruptTaskRequest, InterruptTaskResponse, LogLine, PutNamesRequest, PutNamesResponse,
+    RemoveControllerRequest, RemoveControllerResponse, StatusRequest, StatusResponse, TransferLeadershipRequest,
+    TransferLeadershipResponse, WatchEventsRequest, WatchEventsResponse,
 };
 use drydock_state::Millis;
 use drydock_state::query::{Arns, Query};
@@ -83,6 +84,17 @@ impl Control for ControlApi {
         request: Request<TransferLeadershipRequest>,
     ) -> Result<Response<TransferLeadershipResponse>, Status> {
         Ok(Response::new(self.core.membership("TransferLeadership", request.get_ref()).await?))
+    }
+
+    async fn finish_upgrade(
+        &self,
+        _: Request<FinishUpgradeRequest>,
+    ) -> Result<Response<FinishUpgradeResponse>, Status> {
+        Ok(Response::new(self.core.finish_upgrade().await?))
+    }
+
+    async fn describe_usage(&self, request: Request<UsagesWanted>) -> Result<Response<Usages>, Status> {
+        Ok(Response::new(self.core.membership("Usages", request.get_ref()).await?))
     }
 
     type WatchEventsStream = BoxStream<'static, Result<WatchEventsResponse, Status>>;

@@ -111,6 +111,7 @@ impl Scope {
     fn begin(core: &Arc<Core>, term: u64) -> Self {
         // Keys of the time before are of no use: the reconciler begins with all of them.
         drop(core.dirty.take());
+        core.forget_what_is_new();
         let version = core.view.now();
         let leader = Arc::new(Leader {
             term,
@@ -145,7 +146,7 @@ impl Scope {
         begin(core, &leader, Liveness);
         begin(core, &leader, Merging);
         begin(core, &leader, Checkpoints::new(leader.now()));
-        leader.spawn(drains::watch(Arc::clone(core), term));
+        leader.spawn(with_this_release(Arc::clone(core), Arc::clone(&leader), given));
         functions::ask_open(core, &leader, &version.state);
         core.leader.store(Some(Arc::clone(&leader)));
         Self { leader }
@@ -159,6 +160,16 @@ impl Scope {
         self.leader.tasks.wait().await;
         tracing::info!(term = self.leader.term, "this controller no longer leads");
     }
+}
+
+/// What has to wait for the end of an upgrade: the settings that the release before doesn't have, and what they turn on.
+async fn with_this_release(core: Arc<Core>, leader: Arc<Leader>, given: Given) {
+    if core.can_go_back() {
+        // The sender lives as long as the core.
+        drop(core.view.subscribe().wait_for(|_| !core.can_go_back()).await);
+        begin(&core, &leader, Opening::new(&core.view.now().state, given));
+    }
+    drains::watch(core, leader.term).await;
 }
 
 /// Runs a part as a task of the scope.

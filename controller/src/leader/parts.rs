@@ -147,7 +147,11 @@ impl Ours<Reconciling> {
         if self.core.next_schema() >= SCHEMA_ACCOUNTS {
             return self.core.clock.to_set();
         }
-        self.core.clock.follow();
+        if self.core.clock.must_be_set() && self.core.can_finish_upgrade() {
+            self.core.begin_what_is_new("the state's time");
+        } else {
+            self.core.clock.follow();
+        }
         None
     }
 }
@@ -165,8 +169,8 @@ impl Part for Ours<Reconciling> {
         functions::ask_changed(&self.core, &self.leader, sight.state, &changed.keys);
         deployment_functions::ask_new(&self.core, &self.leader, sight.state);
         self.part.reconciler.mark(changed.keys);
-        self.part.reconciler.set_schema(self.core.next_schema());
         self.part.reconciler.set_clock(self.to_set());
+        self.part.reconciler.set_schema(self.core.wanted_schema());
         let begun = Instant::now();
         let next = self.part.reconciler.next(sight);
         if let Next::Propose(proposal) = &next

@@ -59,7 +59,10 @@ impl Meters {
                 meter.asked = Some(Instant::now());
                 sessions.tell(meter.key, Message::MeasureUsage(MeasureUsage {}));
             }
-            usages.of.extend(meter.last.filter(|(at, _)| at.elapsed() < USAGE_AGE_MAX).map(|(_, usage)| (id, usage)));
+            match meter.last.filter(|(at, _)| at.elapsed() < USAGE_AGE_MAX) {
+                Some((_, usage)) => usages.of.extend([(id, usage)]),
+                None => usages.pending.push(id),
+            }
         }
         usages
     }

@@ -71,7 +71,6 @@ fn config(name: &str, folder: &TempDir, api: SocketAddr, peer: SocketAddr) -> Co
         region: "us-east-1".to_owned(),
         account_id: "000000000000".to_owned(),
         secrets_key: None,
-        hold_upgrade: false,
         log_store: LogStoreKind::RaftEngine,
         clocks: Clocks::default(),
         settings: BootstrapSettings { healthy_after_ms: Some(100), ..BootstrapSettings::default() },

@@ -8,7 +8,7 @@ use drydock_state::query::timestamp;
 use drydock_words::fit;
 use maud::{Markup, html};
 
-use crate::address::{Address, Screen};
+use crate::address::{Address, DEFAULT_CLUSTER, Screen};
 use crate::parts::{self, WIDTH, duration, extent, head, more, service_link, shell_word, when};
 
 /// How far it goes back where the address doesn't say.
@@ -80,13 +80,11 @@ pub struct Event {
 
 impl Events {
     pub(crate) fn render(&self, address: &Address) -> (String, Markup) {
-        let words = match (address.service.as_str(), address.cluster.as_str()) {
-            ("", "") => "events --all-clusters".to_owned(),
-            ("", _) => "events".to_owned(),
-            (service, _) => format!("events --service={}", shell_word(service)),
-        };
-        let words =
-            format!("{words} --since={}m{}", address.minutes.unwrap_or(MINUTES), parts::filter_option(&address.text));
+        let whose =
+            if address.service.is_empty() { String::new() } else { format!(" {}", shell_word(&address.service)) };
+        let all = if address.cluster.is_empty() && self.clusters != [DEFAULT_CLUSTER] { " --all-clusters" } else { "" };
+        let (minutes, filter) = (address.minutes.unwrap_or(MINUTES), parts::filter_option(&address.text));
+        let words = format!("service timeline{whose}{all} --since={minutes}m{filter}");
         let title =
             if address.service.is_empty() { "Events".to_owned() } else { format!("Events of {}", address.service) };
         let now = timestamp(self.now);

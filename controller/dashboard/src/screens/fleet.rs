@@ -3,7 +3,7 @@
 use drydock_proto::agent::{Usage, Usages};
 use drydock_proto::control::{ExplainServiceResponse, ExplainTaskResponse, Placement};
 use drydock_words::placement::placement_lines;
-use drydock_words::short::{short_id, tasks, times};
+use drydock_words::short::{name_of, short_id, tasks, times};
 use drydock_words::waits::wait_line;
 use maud::{Markup, html};
 
@@ -11,7 +11,7 @@ use super::now::whose;
 use crate::address::{Address, DEFAULT_CLUSTER, Screen};
 use crate::parts::{self, bars, count, more};
 
-/// Clusters whose command is shown; those of the others are on their own pages.
+/// Clusters whose command is shown, and services or tasks without a place; the others have theirs on their own pages.
 const COMMANDS_MAX: usize = 3;
 
 /// What it shows.
@@ -88,14 +88,14 @@ impl Fleet {
         };
         let zone = Some(&address.zone).filter(|zone| !zone.is_empty());
         let zone = zone.map(|zone| format!("attribute:ecs.availability-zone == {zone}")).unwrap_or_default();
-        let words = format!("container-instance list{}", parts::filter_option(&zone));
+        let words = format!("container-instance usage{}", parts::filter_option(&zone));
         let clusters = if address.cluster.is_empty() && !self.clusters.is_empty() {
             &self.clusters[..]
         } else {
             std::slice::from_ref(&address.cluster)
         };
-        let commands: Vec<String> =
-            clusters.iter().take(COMMANDS_MAX).map(|cluster| parts::typed(&words, cluster)).collect();
+        let machines = clusters.iter().take(COMMANDS_MAX).map(|cluster| parts::typed(&words, cluster));
+        let commands: Vec<String> = machines.chain(self.explanations().take(COMMANDS_MAX)).collect();
         let main = html! {
             h1 { "Fleet: " (times(count(self.machines), "machine")) }
             (parts::commands(&commands))
@@ -109,6 +109,18 @@ impl Fleet {
             (more(self.machines, self.zones.iter().map(|zone| zone.all_machines).sum(), "machines in other zones"))
         };
         ("Fleet".to_owned(), main)
+    }
+
+    /// The commands that say why tasks have no place.
+    fn explanations(&self) -> impl Iterator<Item = String> {
+        let services = self.services.iter().filter(|answer| answer.waits.iter().any(|wait| wait.placement.is_some()));
+        let services = services
+            .map(whose)
+            .map(|(cluster, name)| parts::typed(&format!("service explain {}", parts::shell_word(name)), cluster));
+        let tasks = self.waiting.iter().filter_map(|answer| answer.task.as_ref()).map(|task| {
+            parts::typed(&format!("task explain {}", short_id(task.task_arn())), name_of(task.cluster_arn()))
+        });
+        services.chain(tasks)
     }
 
     fn unplaced(&self) -> Markup {
