@@ -118,6 +118,19 @@ pub fn request_certificate(address: &str, domain: &str) -> Result<Answer> {
     send(address, head, &serde_json::json!({ "DomainName": domain }).to_string())
 }
 
+/// Sends a form to a service of the query protocol; the answer may be a refusal.
+///
+/// # Errors
+/// No answer.
+pub fn call_query(address: &str, service: &str, form: &str) -> Result<Answer> {
+    let head = format!(
+        "POST / HTTP/1.1\r\nContent-Type: application/x-www-form-urlencoded\r\n\
+         Authorization: AWS4-HMAC-SHA256 Credential=AKID/20261126/us-east-1/{service}/aws4_request, SignedHeaders=host, \
+         Signature=0\r\n"
+    );
+    send(address, &head, form)
+}
+
 /// Sends one attempt of a call of IAM, as AWS's SDKs number them; the answer may be a refusal.
 ///
 /// # Errors

@@ -2,6 +2,7 @@
 //! source tree for the house rules. Nothing here is part of the product.
 #![allow(clippy::print_stderr, clippy::print_stdout, reason = "test output is for whoever runs the tests")]
 
+pub mod aws_clients;
 pub mod aws_port;
 pub mod balancer;
 pub mod chromium;

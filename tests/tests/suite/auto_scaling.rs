@@ -1,6 +1,7 @@
 //! Auto Scaling groups on `drydock up`, by the AWS CLI: their machines are agents that come and go.
 
 use anyhow::{Result, ensure};
+use drydock_tests::aws_clients::client;
 use drydock_tests::aws_port::done;
 use drydock_tests::ecs_client::SETTLE_MAX;
 use drydock_tests::process::Run;
@@ -9,7 +10,6 @@ use drydock_tests::wait;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::aws::client;
 use crate::clean::pids;
 use crate::is_installed;
 use crate::stacks::Up;

@@ -1,11 +1,12 @@
 //! AWS's own clients against three controllers: the AWS CLI with its waiters, and Terraform with the AWS provider. They know
 //! nothing of Drydock but an endpoint. Where one isn't installed its test says that it is skipped.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use drydock_tests::aws_clients::{client, provider_mirror};
 use drydock_tests::cluster::{Cluster, Member, Options, READY_MAX};
 use drydock_tests::docker::IMAGE;
 use drydock_tests::ecs_client::Ecs;
@@ -17,23 +18,6 @@ use tokio::task::JoinHandle;
 
 use super::containers::{clean_up, engine, running};
 use super::is_installed;
-
-/// What every AWS client is told: credentials that nobody looks at, a region, and nothing of whoever runs the tests.
-pub(super) fn client(program: &str, home: &Path) -> Command {
-    let mut command = Command::new(program);
-    for name in ["AWS_PROFILE", "AWS_SESSION_TOKEN", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"] {
-        command.env_remove(name);
-    }
-    let told = [
-        ("AWS_ACCESS_KEY_ID", "any"),
-        ("AWS_SECRET_ACCESS_KEY", "any"),
-        ("AWS_DEFAULT_REGION", "us-east-1"),
-        ("AWS_EC2_METADATA_DISABLED", "true"),
-        ("AWS_PAGER", ""),
-    ];
-    command.envs(told).env("HOME", home).current_dir(home);
-    command
-}
 
 /// The AWS CLI, sent to one controller after the other.
 struct Aws<'a> {
@@ -232,12 +216,6 @@ async fn every_answer_is_as_botocore_models_it() -> Result<()> {
         agent.take_process()?.kill()?;
     }
     cluster.finish().await
-}
-
-/// Where people keep a mirror of Terraform's providers, by the name of its folder.
-pub(super) fn provider_mirror() -> Option<std::path::PathBuf> {
-    let above = ["/opt", "/usr/local/share", "/usr/share", "/var/lib"];
-    above.into_iter().map(|above| Path::new(above).join("tf-plugins")).find(|folder| folder.is_dir())
 }
 
 /// What modules and generators write into a container's definition that doesn't use it.

@@ -3,13 +3,13 @@
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context as _, Result, ensure};
+use drydock_tests::aws_clients::client;
 use drydock_tests::cluster::{Cluster, Member, Options, READY_MAX};
 use drydock_tests::http::{Answer, Connection};
 use drydock_tests::process::Run;
 use drydock_tests::wait;
 use sha2::{Digest as _, Sha256};
 
-use crate::aws::client;
 use crate::is_installed;
 
 /// For S3, as far as anybody looks.

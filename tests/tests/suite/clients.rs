@@ -4,13 +4,13 @@
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
+use drydock_tests::aws_clients::client;
 use drydock_tests::aws_port::done;
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::process::Run;
 use drydock_tests::workspace;
 use serde_json::{Value, json};
 
-use super::aws::client;
 use super::web;
 
 /// One of them, which knows nothing of Drydock but an endpoint.

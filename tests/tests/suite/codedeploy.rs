@@ -4,6 +4,7 @@ use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
 use drydock_proto::ecs;
+use drydock_tests::aws_clients::client;
 use drydock_tests::balancer::{Balancer, Load, answers, start_edge};
 use drydock_tests::client::{Api, anywhere};
 use drydock_tests::cluster::{CLUSTER, Cluster, Options, STOP_MAX};
@@ -11,7 +12,6 @@ use drydock_tests::ecs_client::{Ecs, SETTLE_MAX};
 use drydock_tests::process::Run;
 use serde_json::{Value, json};
 
-use super::aws::client;
 use super::is_installed;
 
 const CLIENTS: usize = 8;

@@ -8,13 +8,13 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use drydock_tests::aws_clients::client;
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::process::{Process, Run};
 use drydock_tests::stage::{self, Stage};
 use drydock_tests::{ports, wait};
 use tempfile::TempDir;
 
-use super::aws::client;
 use super::is_installed;
 
 /// Lines as they are in `~/.aws/credentials`.

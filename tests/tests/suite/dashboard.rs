@@ -59,6 +59,19 @@ async fn inspect(browser: &mut Browser, name: &str) -> Result<()> {
     Ok(())
 }
 
+/// The page has these texts, and so has what its command prints, which lacks another one.
+async fn its_command_shows(browser: &mut Browser, cluster: &Cluster, texts: &[&str], lacks: &str) -> Result<()> {
+    browser.shows("main", texts).await?;
+    let typed = browser.value("document.querySelector('#command').textContent").await?;
+    let mut printed = String::new();
+    for command in typed.as_str().context("no command")?.split("; ") {
+        let words = shlex::split(command).context("no words")?;
+        printed += &cluster.command(&words[1..].iter().map(String::as_str).collect::<Vec<_>>())?.ok()?;
+    }
+    ensure!(texts.iter().all(|text| printed.contains(text)) && !printed.contains(lacks), "{typed}: {printed}");
+    Ok(())
+}
+
 /// From the page of the service through all other screens and back; each shows its text.
 async fn tour(browser: &mut Browser, site: &str, during: &str, [logs, events, now]: [&str; 3]) -> Result<()> {
     inspect(browser, &format!("{during}-service")).await?;
@@ -130,7 +143,11 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
             == true
     );
 
+    browser.open(&format!("{site}/_drydock/events?service=web&text=exited")).await?;
+    its_command_shows(&mut browser, &cluster, &["failed: app exited with 3"], "has started").await?;
     hostile_texts_and_no_place(&mut browser, &ecs, &site).await?;
+    browser.open(&format!("{site}/_drydock/fleet?zone=us-east-1a")).await?;
+    its_command_shows(&mut browser, &cluster, &["us-east-1a", "too few CPU units left"], "us-east-1c").await?;
 
     // The page goes on under another leader, and its buttons work.
     browser.open(&site).await?;

@@ -4,13 +4,13 @@ use std::process::Command;
 
 use anyhow::{Context as _, Result};
 use drydock_proto::ecs;
+use drydock_tests::aws_clients::client;
 use drydock_tests::cluster::{Cluster, Member, Options};
 use drydock_tests::docker::{Engine, busybox};
 use drydock_tests::ecs_client::Ecs;
 use drydock_tests::process::Run;
 use serde_json::{Value, json};
 
-use crate::aws::client;
 use crate::buckets::{ask, run, s3, sha256};
 use crate::containers::{clean_up, engine};
 use crate::is_installed;

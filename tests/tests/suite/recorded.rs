@@ -3,11 +3,10 @@
 use std::process::Command;
 
 use anyhow::{Result, ensure};
+use drydock_tests::aws_clients::client;
 use drydock_tests::cluster::{Cluster, Member, Options};
 use drydock_tests::process::Run;
 use drydock_tests::workspace;
-
-use crate::aws::client;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn boto3_reads_back_what_is_recorded() -> Result<()> {

@@ -257,7 +257,7 @@ async fn aws_ecs_execute_command_gives_a_shell() -> Result<()> {
     for _ in 0..5 {
         let (ours, theirs) = pty()?;
         tcsetwinsize(&ours, Winsize { ws_row: 33, ws_col: 111, ws_xpixel: 0, ws_ypixel: 0 })?;
-        let mut command = crate::aws::client("aws", cluster.folder());
+        let mut command = drydock_tests::aws_clients::client("aws", cluster.folder());
         command.args(["--endpoint-url", &format!("http://{}", cluster.controllers[0].aws_address), "ecs"]);
         command.args(["execute-command", "--interactive", "--command", "sh", "--task", &task]);
         command.stdin(theirs.try_clone()?).stdout(theirs.try_clone()?).stderr(theirs);

@@ -1,12 +1,15 @@
 //! Whole Terraform stacks, as people write them, on `drydock up`: each applies while the leader is killed, plans nothing afterwards,
-//! answers at its address, rolls out another image, and leaves nothing. They are in the folder `DRYDOCK_TEST_STACKS`, and share one
-//! cluster, because Terraform mostly waits.
+//! answers at its address, rolls out another image, and leaves nothing. They are in the folder `DRYDOCK_TEST_STACKS`, and have a test each.
+//! Terraform mostly waits, so the first test runs all of them at once on one cluster, unless it alone was asked for by its name.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, anyhow, ensure};
+use drydock_tests::aws_clients::{Stack, last_lines};
 use drydock_tests::aws_port::{call_in, done};
 use drydock_tests::process::{Process, Run};
 use drydock_tests::stage::{self, Stage};
@@ -14,28 +17,43 @@ use drydock_tests::wait;
 use rustix::process::{Signal, kill_process};
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tokio::runtime::Handle;
+use tokio::runtime::{Handle, Runtime};
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinHandle;
 
-use crate::aws::{client, has_terraform, provider_mirror};
+use crate::aws::has_terraform;
 use crate::clean::{pids, up};
 
 /// Eight of Terraform share the processors.
 const WAIT: Duration = Duration::from_secs(420);
+const APPLY_MAX: Duration = Duration::from_secs(900);
 
-/// A stack's folder, the image that is changed, and what is asked at its `url`: text that is replaced in it, and the status.
-type Stack = (&'static str, &'static str, &'static [(&'static str, &'static str, &'static str)]);
+/// A stack's test, which is named as its folder; the image that is changed; and what is asked at its `url`: text that is replaced in it,
+/// and the status.
+type Case = (&'static str, &'static str, &'static [(&'static str, &'static str, &'static str)]);
 
 const ANSWERS: &[(&str, &str, &str)] = &[("", "", "200")];
-const STACKS: [Stack; 8] = [
-    ("tf-web-public", "nginx:1.27", ANSWERS),
-    ("tf-api-private", "python:3.12-slim", ANSWERS),
-    ("tf-paths-modules", "whoami:v1.10", &[("", "", "200"), ("catalog", "cart", "200"), ("catalog", "other", "404")]),
-    ("tf-https", "nginx:1.27", &[("", "", "200"), ("https", "http", "301")]),
-    ("tf-ec2-bridge", "httpd:2.4", ANSWERS),
-    ("tf-queue-worker", "busybox:1.36", &[]),
-    ("tf-nlb", "nginx:1.27", ANSWERS),
-    ("tf-blue-green", "amazon-ecs-sample:latest", ANSWERS),
-];
+
+macro_rules! stacks {
+    ($($name:ident: $image:expr, $asks:expr;)*) => {
+        const CASES: &[Case] = &[$((stringify!($name), $image, $asks)),*];
+        $(#[test]
+        fn $name() -> Result<()> {
+            outcome(stringify!($name))
+        })*
+    };
+}
+
+stacks! {
+    tf_web_public: "nginx:1.27", ANSWERS;
+    tf_api_private: "python:3.12-slim", ANSWERS;
+    tf_paths_modules: "whoami:v1.10", &[("", "", "200"), ("catalog", "cart", "200"), ("catalog", "other", "404")];
+    tf_https: "nginx:1.27", &[("", "", "200"), ("https", "http", "301")];
+    tf_ec2_bridge: "httpd:2.4", ANSWERS;
+    tf_queue_worker: "busybox:1.36", &[];
+    tf_nlb: "nginx:1.27", ANSWERS;
+    tf_blue_green: "amazon-ecs-sample:latest", ANSWERS;
+}
 
 /// A cluster of `drydock up`.
 #[derive(Clone)]
@@ -103,18 +121,6 @@ fn copy(from: &Path, to: &Path, (old, new): (&str, &str)) -> Result<()> {
     Ok(())
 }
 
-fn terraform(up: &Up, home: &Path, arguments: &[&str]) -> Result<String> {
-    let mut command = client("terraform", home);
-    command.env("AWS_ENDPOINT_URL", format!("http://{}", up.aws)).env("CHECKPOINT_DISABLE", "1");
-    command.env_remove("TF_CLI_CONFIG_FILE").env("TF_CLI_ARGS", "-no-color").args(arguments);
-    let Run { code, stdout, stderr, .. } = Run::of(&mut command)?;
-    // Its errors first: a plan is longer than what anybody reads.
-    let last: Vec<&str> = stdout.lines().collect();
-    let last = last[last.len().saturating_sub(40)..].join("\n");
-    ensure!(code == 0, "terraform {arguments:?}: exit code {code}\n{stderr}\n…\n{last}");
-    Ok(stdout)
-}
-
 fn state_of(home: &Path) -> Result<Value> {
     Ok(serde_json::from_slice(&std::fs::read(home.join("terraform.tfstate"))?)?)
 }
@@ -141,13 +147,40 @@ fn code_deploy(up: &Up, state: &Value) -> Result<()> {
     Ok(())
 }
 
-async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Stack) -> Result<()> {
-    let home = up.folder.with_file_name(name);
+/// Where the stacks meet, so that one death of the leader is in the middle of every apply.
+#[derive(Clone)]
+struct Meeting {
+    /// Dropped by whoever has arrived, or has failed before.
+    awaited: mpsc::Sender<()>,
+    goes_on: watch::Receiver<bool>,
+}
+
+/// Applies a stack. After its first resources Terraform stands still until the others have got as far.
+async fn apply(stack: &Stack, meeting: Meeting) -> Result<()> {
+    let (Meeting { awaited, mut goes_on }, log) = (meeting, stack.home.with_extension("log"));
+    let mut applying = Process::start("terraform", stack.command(&["apply", "-auto-approve"]), &log)?;
+    wait::holds("it has made something", WAIT, async || {
+        ensure!(applying.output().contains("Creation complete") || !applying.is_running(), "it hasn't");
+        Ok(())
+    })
+    .await?;
+    ensure!(applying.is_running(), "{}", last_lines(&applying.output()));
+    applying.signal(Signal::STOP)?;
+    drop(awaited);
+    goes_on.wait_for(|goes_on| *goes_on).await?;
+    applying.signal(Signal::CONT)?;
+    let status = applying.ended(APPLY_MAX).await?;
+    ensure!(status.success(), "terraform apply: {status}\n{}", last_lines(&std::fs::read_to_string(log)?));
+    Ok(())
+}
+
+async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Case, meeting: Meeting) -> Result<()> {
+    let name = name.replace('_', "-");
+    let home = up.folder.with_file_name(&name);
     copy(&source.join(name), &home, ("", ""))?;
-    let mirror = format!("-plugin-dir={}", provider_mirror().context("no mirror")?.display());
-    terraform(&up, &home, &["init", &mirror])?;
-    terraform(&up, &home, &["apply", "-auto-approve"])?;
-    terraform(&up, &home, &["plan", "-detailed-exitcode"])?;
+    let stack = Stack::init(home.clone(), &up.aws)?;
+    apply(&stack, meeting).await?;
+    stack.run(&["plan", "-detailed-exitcode"])?;
     let state = state_of(&home)?;
     for (old, new, status) in asks {
         let url = state["outputs"]["url"]["value"].as_str().context("no url")?.replacen(old, new, 1);
@@ -162,7 +195,7 @@ async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Stack) -> Res
     }
     let cluster = resource(&state, "aws_ecs_cluster").and_then(|one| one["arn"].as_str()).context("no cluster")?;
     copy(&home, &home, (image, &format!("{image}-next")))?;
-    terraform(&up, &home, &["apply", "-auto-approve"])?;
+    stack.run(&["apply", "-auto-approve"])?;
     code_deploy(&up, &state_of(&home)?)?;
     wait::holds("the next image runs", WAIT, async || {
         let images = up.images(cluster)?;
@@ -170,41 +203,68 @@ async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Stack) -> Res
         Ok(())
     })
     .await?;
-    terraform(&up, &home, &["destroy", "-auto-approve"]).map(drop)
+    stack.run(&["destroy", "-auto-approve"]).map(drop)
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn every_stack_comes_and_goes() -> Result<()> {
-    let Some(source) = std::env::var_os("DRYDOCK_TEST_STACKS").map(PathBuf::from).filter(|_| has_terraform()) else {
-        drydock_tests::skipped("DRYDOCK_TEST_STACKS names no folder of stacks");
-        return Ok(());
-    };
+/// What went wrong with each of these stacks, if anything did.
+async fn come_and_go_together(source: &Path, cases: &[Case]) -> Result<Vec<Option<String>>> {
     let runtime = std::env::var("DRYDOCK_TEST_STACKS_RUNTIME").unwrap_or_else(|_| "simulated".to_owned());
     let _stage = Stage::take().await?;
     let folder = TempDir::with_prefix_in("stacks-", stage::scratch())?;
     let (up, running) =
         Up::start(folder.path(), &["--runtime", &runtime, "--instance-cpu", "16384", "--instance-memory", "32768"])
             .await?;
-    let begun = STACKS.map(|stack| {
-        let (up, source) = (up.clone(), source.clone());
-        (stack.0, tokio::task::spawn_blocking(move || Handle::current().block_on(come_and_go(up, source, stack))))
-    });
+    let ((awaited, mut arrivals), (go_on, goes_on)) = (mpsc::channel(1), watch::channel(false));
+    let begin = |(case, meeting): (&Case, Meeting)| {
+        let (up, source, case) = (up.clone(), source.to_owned(), *case);
+        tokio::task::spawn_blocking(move || Handle::current().block_on(come_and_go(up, source, case, meeting)))
+    };
+    let begun: Vec<_> = cases.iter().zip(vec![Meeting { awaited, goes_on }; cases.len()]).map(begin).collect();
+    arrivals.recv().await;
+    go_on.send_replace(true);
     wait::holds("a stack has made its cluster", WAIT, async || {
-        ensure!(done(&up.aws, "ListClusters", &json!({}))?["clusterArns"][1].is_string(), "none has");
+        let has_one = done(&up.aws, "ListClusters", &json!({}))?["clusterArns"][1].is_string();
+        ensure!(
+            has_one || begun.iter().all(JoinHandle::is_finished) || up.drydock(&["status"])?.contains("has clusters"),
+            "none has"
+        );
         Ok(())
     })
     .await?;
     up.kill_leader()?;
     let mut failures = Vec::new();
-    for (name, stack) in begun {
-        failures.extend(stack.await?.err().map(|error| format!("{name}: {error:#}")));
+    for stack in begun {
+        failures.push(stack.await?.err().map(|error| format!("{error:#}")));
     }
-    ensure!(failures.is_empty(), "{}", failures.join("\n"));
+    if failures.iter().all(Option::is_none) {
+        nothing_is_left(&up)?;
+    }
+    running.terminate(WAIT).await?;
+    Ok(failures)
+}
 
+fn nothing_is_left(up: &Up) -> Result<()> {
     let clusters = done(&up.aws, "ListClusters", &json!({}))?["clusterArns"].take();
     ensure!(clusters[1].is_null(), "{clusters}");
     let left =
         [up.drydock(&["status"])?, up.drydock(&["load-balancer", "list"])?, up.drydock(&["names", "show"])?].concat();
     ensure!(!["only recorded", "has clusters", " active ", " 10."].iter().any(|text| left.contains(text)), "{left}");
-    running.terminate(WAIT).await.map(drop)
+    Ok(())
+}
+
+fn outcome(name: &'static str) -> Result<()> {
+    static FAILURES: Mutex<BTreeMap<&str, Option<String>>> = Mutex::new(BTreeMap::new());
+    let Some(source) = std::env::var_os("DRYDOCK_TEST_STACKS").map(PathBuf::from).filter(|_| has_terraform()) else {
+        drydock_tests::skipped("DRYDOCK_TEST_STACKS names no folder of stacks");
+        return Ok(());
+    };
+    let mut failures = FAILURES.lock().unwrap_or_else(PoisonError::into_inner);
+    if !failures.contains_key(name) {
+        let is_alone = std::env::args().any(|argument| argument.ends_with(name));
+        let cases: Vec<Case> = CASES.iter().copied().filter(|case| !is_alone || case.0 == name).collect();
+        let ran = Runtime::new()?.block_on(come_and_go_together(&source, &cases));
+        let ran = ran.unwrap_or_else(|error| vec![Some(format!("{error:#}")); cases.len()]);
+        failures.extend(cases.iter().map(|case| case.0).zip(ran));
+    }
+    failures[name].clone().map_or(Ok(()), |failure| Err(anyhow!(failure)))
 }

@@ -6,6 +6,7 @@ use std::process::Command;
 use anyhow::{Result, ensure};
 use drydock_proto::secretsmanager::CreateSecretRequest;
 use drydock_proto::secretsmanager::secrets_manager_client::SecretsManagerClient;
+use drydock_tests::aws_clients::client;
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::docker::IMAGE;
 use drydock_tests::ecs_client::{Ecs, SETTLE_MAX};
@@ -13,7 +14,6 @@ use drydock_tests::process::Run;
 use drydock_tests::{wait, workspace};
 use serde_json::{Value, json};
 
-use crate::aws::client;
 use crate::containers::{clean_up, engine};
 
 pub(crate) const ROLE: &str = "arn:aws:iam::000000000000:role/exec";

@@ -8,6 +8,7 @@ use drydock_tests::balancer::{Balancer, Load, answers, start_edge};
 use drydock_tests::client::anywhere;
 use drydock_tests::cluster::{CLUSTER, Cluster, Options};
 use drydock_tests::ecs_client::{Ecs, SETTLE_MAX};
+use drydock_tests::http::Connection;
 use serde_json::json;
 
 const CLIENTS: usize = 64;
@@ -66,6 +67,34 @@ async fn deploy_at_once(ecs: &Ecs, body: &str, bake_minutes: u32) -> Result<()> 
         ..Default::default()
     };
     ecs.update_service("web", request).await.map(drop)
+}
+
+/// Gives the listener another default action.
+async fn set_action(ecs: &Ecs, balancer: &Balancer, action: serde_json::Value) -> Result<()> {
+    let listener = balancer.rule.replace("listener-rule/", "listener/");
+    let change = json!({"ListenerArn": listener.rsplit_once('/').context("a rule")?.0, "DefaultActions": [action]});
+    let change: drydock_proto::elasticloadbalancingv2::ModifyListenerInput = serde_json::from_value(change)?;
+    let modify = async |mut api: drydock_tests::client::Api| api.elb.modify_listener(change.clone()).await;
+    anywhere(&ecs.apis, SETTLE_MAX, modify).await.map(drop)
+}
+
+/// A client that has got this text keeps getting it, as long as it sends its cookie.
+async fn stays_with_its_cookie(address: &str, text: &str) -> Result<()> {
+    let mut connection = Connection::dial(address).await?;
+    let request = |cookie: &str| format!("GET / HTTP/1.1\r\nHost: {address}\r\nCookie: {cookie}\r\n\r\n").into_bytes();
+    let mut answer = connection.call(&request("none=yet")).await?;
+    for _ in 0..CANARY_REQUESTS {
+        if answer.body.trim_ascii() == text.as_bytes() {
+            break;
+        }
+        answer = connection.call(&request("none=yet")).await?;
+    }
+    let cookie = answer.header("set-cookie").and_then(|cookie| cookie.split(';').next()).context("no cookie")?;
+    for _ in 0..200 {
+        let answer = connection.call(&request(cookie)).await?;
+        ensure!(answer.body.trim_ascii() == text.as_bytes(), "{cookie} of {text} got {:?}", answer.body);
+    }
+    Ok(())
 }
 
 /// Waits until some answers have this text.
@@ -179,6 +208,10 @@ async fn a_canary_gets_its_share_and_no_shift_fails_a_request() -> Result<()> {
     let edge = start_edge(&cluster)?;
     let canary = json!({"strategy": "CANARY", "bakeTimeInMinutes": 0,
         "canaryConfiguration": {"canaryPercent": 10.0, "canaryBakeTimeInMinutes": 60}});
+    let groups = [(0, 1), (1, 0)].map(|(at, weight)| json!({"TargetGroupArn": balancer.groups[at], "Weight": weight}));
+    let sticky =
+        json!({"TargetGroups": groups, "TargetGroupStickinessConfig": {"Enabled": true, "DurationSeconds": 600}});
+    set_action(&ecs, &balancer, json!({"Type": "forward", "ForwardConfig": sticky})).await?;
     create(&ecs, balancer.of_service("web", 80, true), canary).await?;
     answers(&balancer.address).await?;
     let load = Load::begin(&balancer.address, CLIENTS);
@@ -190,6 +223,9 @@ async fn a_canary_gets_its_share_and_no_shift_fails_a_request() -> Result<()> {
     let seen = load.end().await?;
     let (canary, all) = (seen.texts["two"], seen.texts.values().sum::<u64>());
     ensure!(CANARY_SHARE.contains(&(canary * 1_000 / all)), "{canary} of {all}");
+    for text in ["one", "two"] {
+        stays_with_its_cookie(&balancer.address, text).await?;
+    }
 
     // Back in one step: nobody notices but by the answers.
     let load = Load::begin(&balancer.address, CLIENTS);
@@ -221,15 +257,7 @@ async fn a_canary_gets_its_share_and_no_shift_fails_a_request() -> Result<()> {
     )
     .await?;
     has_traffic(&balancer.address, "five").await?;
-    let listener = balancer.rule.replace("listener-rule/", "listener/");
-    let listener = listener.rsplit_once('/').context("a rule")?.0;
-    let reset =
-        json!({"ListenerArn": listener, "DefaultActions": [{"Type": "forward", "TargetGroupArn": balancer.groups[0]}]});
-    let reset: drydock_proto::elasticloadbalancingv2::ModifyListenerInput = serde_json::from_value(reset)?;
-    anywhere(&ecs.apis, SETTLE_MAX, async |mut api: drydock_tests::client::Api| {
-        api.elb.modify_listener(reset.clone()).await
-    })
-    .await?;
+    set_action(&ecs, &balancer, json!({"Type": "forward", "TargetGroupArn": balancer.groups[0]})).await?;
     drydock_tests::wait::holds("the deployment is stopped", SETTLE_MAX, async || {
         let listed = cluster.command(&["service-deployment", "list", "web"])?.ok()?;
         ensure!(listed.lines().nth(1).is_some_and(|newest| newest.contains("STOPPED")), "{listed}");

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use drydock_proto::ecs;
-use drydock_tests::aws_port::{call_logs, request_certificate};
+use drydock_tests::aws_port::{call_logs, call_query, done, request_certificate};
 use drydock_tests::cluster::{CLUSTER, Cluster, Options, READY_MAX};
 use drydock_tests::ecs_client::Ecs;
 use drydock_tests::process::Run;
@@ -52,7 +52,7 @@ async fn members_of_two_releases_run_side_by_side() -> Result<()> {
 
     for at in 0..3 {
         if at == 2 {
-            there_and_back(&mut cluster, &released).await?;
+            there_and_back(&mut cluster, &writers, &released).await?;
         }
         replace(&mut cluster, at, &drydock_tests::binary()).await?;
         if at == 0 {
@@ -101,6 +101,43 @@ async fn members_of_two_releases_run_side_by_side() -> Result<()> {
     cluster.finish().await
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn whatever_needs_this_release_ends_the_upgrade_and_nothing_else_does() -> Result<()> {
+    let Some(release) = std::env::var_os("DRYDOCK_TEST_RELEASED").map(PathBuf::from) else {
+        drydock_tests::skipped("DRYDOCK_TEST_RELEASED names no release");
+        return Ok(());
+    };
+    let folder = tempfile::tempdir()?;
+    let program = unpack(&release.join("drydock.xz"), folder.path())?;
+    let uses: [fn(&Cluster) -> Result<()>; 3] = [
+        |cluster| cluster.command(&["controller", "finish-upgrade"])?.ok().map(drop),
+        |cluster| {
+            let setting = json!({ "name": "defaultLogDriverMode", "value": "non-blocking" });
+            done(&cluster.controllers[0].aws_address, "PutAccountSettingDefault", &setting).map(drop)
+        },
+        |cluster| {
+            let answer =
+                call_query(&cluster.controllers[0].aws_address, "ec2", "Action=DescribeSubnets&Version=2016-11-15")?;
+            ensure!(answer.body.contains("<subnetId>"), "{}", answer.body);
+            Ok(())
+        },
+    ];
+    for what_is_new in uses {
+        let options = Options { controllers: 1, instances: 0, program: program.clone(), ..Options::default() };
+        let mut cluster = Cluster::start(options).await?;
+        replace(&mut cluster, 0, &drydock_tests::binary()).await?;
+        cluster.command(&["cluster", "create", "old"])?.ok()?;
+        cluster.command(&["cluster", "delete", "old"])?.ok()?;
+        cluster.command(&["cluster", "delete", "old"])?;
+        cluster.command(&["load-balancer", "list"])?.ok()?;
+        ensure!(cluster.command(&["service", "scale", "none", "1"])?.code != 0 && can_go_back(&cluster)?);
+        what_is_new(&cluster)?;
+        ensure!(!can_go_back(&cluster)?);
+        cluster.finish().await?;
+    }
+    Ok(())
+}
+
 #[test]
 fn data_and_command_line_of_the_release_are_taken() -> Result<()> {
     let Some(release) = std::env::var_os("DRYDOCK_TEST_RELEASED").map(PathBuf::from) else {
@@ -138,25 +175,23 @@ async fn replace(cluster: &mut Cluster, at: usize, program: &Path) -> Result<()>
     cluster.ready().await
 }
 
-/// With `hold_upgrade`, the last one that is old can be new for a while.
-async fn there_and_back(cluster: &mut Cluster, released: &Path) -> Result<()> {
-    let before: Vec<Vec<u8>> =
-        cluster.controllers.iter().map(|one| std::fs::read(&one.config)).collect::<Result<_, _>>()?;
-    for at in 0..3 {
-        cluster.controllers[at].configure(&json!({ "hold_upgrade": true }))?;
-        replace(cluster, at, &drydock_tests::binary()).await?;
-    }
+/// All have this release for a while and one of them writes, but nobody uses what is new: the last one can return.
+async fn there_and_back(cluster: &mut Cluster, writers: &Writers, released: &Path) -> Result<()> {
+    let refused = cluster.command(&["controller", "finish-upgrade"])?;
+    ensure!(refused.code != 0 && refused.stderr.contains("upgrade the others"), "{}", refused.stderr);
+    replace(cluster, 2, &drydock_tests::binary()).await?;
     // It has heard from all by the time that it leads.
     let name = cluster.controllers[2].name.clone();
     wait::holds("it leads", READY_MAX, async || cluster.command(&["controller", "transfer", &name])?.ok().map(drop))
         .await?;
-    let answer = request_certificate(&cluster.controllers[2].aws_address, "shop.example")?;
-    ensure!(answer.body.contains("hold_upgrade"), "{}: {}", answer.status, answer.body);
-    for (at, config) in before.into_iter().enumerate().rev() {
-        std::fs::write(&cluster.controllers[at].config, config)?;
-        replace(cluster, at, &if at == 2 { released.to_owned() } else { drydock_tests::binary() }).await?;
-    }
-    Ok(())
+    go_on(cluster, writers, WRITES_BETWEEN).await?;
+    ensure!(can_go_back(cluster)?, "the way back is closed");
+    replace(cluster, 2, released).await?;
+    go_on(cluster, writers, WRITES_BETWEEN).await
+}
+
+fn can_go_back(cluster: &Cluster) -> Result<bool> {
+    Ok(cluster.command(&["status"])?.stdout.contains("the way back"))
 }
 
 /// Writes by the new member what the old ones must take in the same way, to the byte: one of everything, and what this program

@@ -1,0 +1,34 @@
+//! The processor time that Drydock needs while Terraform applies the 60 resources of `main.tf`: three controllers, three agents with
+//! simulated containers, and an edge.
+//!
+//! `cargo bench -p drydock-tests --bench stack`. The aim is less than 2 s.
+#![allow(clippy::print_stdout, reason = "a benchmark prints")]
+
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use drydock_tests::aws_clients::Stack;
+use drydock_tests::balancer::start_edge;
+use drydock_tests::cluster::{Cluster, Options};
+use drydock_tests::process::Process;
+
+fn cpu_time(cluster: &mut Cluster, edge: &Process) -> Result<Duration> {
+    let members = cluster.controllers.iter_mut().chain(&mut cluster.agents);
+    members.map(|member| member.process()?.cpu_time()).chain([edge.cpu_time()]).sum()
+}
+
+#[tokio::main]
+async fn main() -> Result<()> {
+    let mut cluster = Cluster::start(Options::default()).await?;
+    let (edge, folder) = (start_edge(&cluster)?, tempfile::tempdir()?);
+    std::fs::write(folder.path().join("main.tf"), include_str!("main.tf"))?;
+    let stack = Stack::init(folder.path().to_owned(), &cluster.controllers[0].aws_address)?;
+    for verb in ["apply", "destroy"] {
+        let (before, begun) = (cpu_time(&mut cluster, &edge)?, Instant::now());
+        let said = stack.run(&[verb, "-auto-approve"])?;
+        let (used, summary) = (cpu_time(&mut cluster, &edge)? - before, said.lines().last().unwrap_or_default());
+        println!("{used:.2?} of processor time in {:.0?}: {summary}", begun.elapsed());
+    }
+    edge.kill()?;
+    cluster.finish().await
+}

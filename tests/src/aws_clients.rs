@@ -1,0 +1,80 @@
+//! AWS's own clients and Terraform as commands that know nothing of whoever runs them.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context as _, Result, ensure};
+
+use crate::process::Run;
+
+/// What every AWS client is told: credentials that nobody looks at, a region, and nothing of whoever runs the tests.
+#[must_use]
+pub fn client(program: &str, home: &Path) -> Command {
+    let mut command = Command::new(program);
+    for name in ["AWS_PROFILE", "AWS_SESSION_TOKEN", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"] {
+        command.env_remove(name);
+    }
+    let told = [
+        ("AWS_ACCESS_KEY_ID", "any"),
+        ("AWS_SECRET_ACCESS_KEY", "any"),
+        ("AWS_DEFAULT_REGION", "us-east-1"),
+        ("AWS_EC2_METADATA_DISABLED", "true"),
+        ("AWS_PAGER", ""),
+    ];
+    command.envs(told).env("HOME", home).current_dir(home);
+    command
+}
+
+/// Where people keep a mirror of Terraform's providers, by the name of its folder.
+#[must_use]
+pub fn provider_mirror() -> Option<PathBuf> {
+    let above = ["/opt", "/usr/local/share", "/usr/share", "/var/lib"];
+    above.into_iter().map(|above| Path::new(above).join("tf-plugins")).find(|folder| folder.is_dir())
+}
+
+/// A folder for Terraform, all of whose requests go to one AWS port.
+#[derive(Debug)]
+pub struct Stack {
+    /// The folder.
+    pub home: PathBuf,
+    address: String,
+}
+
+impl Stack {
+    /// Installs its providers from the mirror.
+    ///
+    /// # Errors
+    /// There is none, or Terraform fails.
+    pub fn init(home: PathBuf, address: &str) -> Result<Self> {
+        let stack = Self { home, address: address.to_owned() };
+        stack.run(&["init", &format!("-plugin-dir={}", provider_mirror().context("no mirror")?.display())])?;
+        Ok(stack)
+    }
+
+    /// Terraform with these arguments.
+    #[must_use]
+    pub fn command(&self, arguments: &[&str]) -> Command {
+        let mut command = client("terraform", &self.home);
+        command.env("AWS_ENDPOINT_URL", format!("http://{}", self.address)).env("CHECKPOINT_DISABLE", "1");
+        command.env_remove("TF_CLI_CONFIG_FILE").env("TF_CLI_ARGS", "-no-color").args(arguments);
+        command
+    }
+
+    /// Runs it, and gives what it printed.
+    ///
+    /// # Errors
+    /// It fails.
+    pub fn run(&self, arguments: &[&str]) -> Result<String> {
+        let Run { code, stdout, stderr, .. } = Run::of(&mut self.command(arguments))?;
+        // Its errors first: a plan is longer than what anybody reads.
+        ensure!(code == 0, "terraform {arguments:?}: exit code {code}\n{stderr}\n…\n{}", last_lines(&stdout));
+        Ok(stdout)
+    }
+}
+
+/// The end of what Terraform has printed.
+#[must_use]
+pub fn last_lines(text: &str) -> String {
+    let lines: Vec<&str> = text.lines().collect();
+    lines[lines.len().saturating_sub(40)..].join("\n")
+}
