@@ -20,7 +20,7 @@ pub(crate) struct Edge {
     pub(crate) resends: bool,
     /// What requests go by.
     pub(crate) routes: ArcSwap<Routes<Link>>,
-    /// Bytes that connections hold of large heads that aren't whole yet.
+    /// Bytes that connections and requests hold of large heads.
     pub(crate) head_bytes: Arc<AtomicUsize>,
     /// Of clients.
     connections: AtomicUsize,

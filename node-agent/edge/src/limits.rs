@@ -7,11 +7,18 @@ pub(crate) const CONNECTIONS_MAX: usize = 20_000;
 /// Bytes that a client's connection may hold of a request before they are read, and of an answer before it takes them. Then the other
 /// side waits. More than the largest head.
 pub(crate) const CLIENT_BUFFER_BYTES: usize = 128 * 1_024;
+/// Bytes of a request's headers in HTTP/2, as that counts them. Twice AWS's limit, so that what is above it is still read and refused in
+/// AWS's words; more get 431.
+pub(crate) const HEADER_LIST_BYTES_MAX: u32 = 128 * 1_024;
+/// The same of an answer's, which is AWS's limit; more get the client 502.
+pub(crate) const ANSWER_HEADER_LIST_BYTES_MAX: u32 = 32 * 1_024;
 /// Header lines of a request; more get 400.
 pub(crate) const HEADER_LINES_MAX: usize = 500;
 /// Bytes that every connection may hold of a head that isn't whole yet.
 pub(crate) const HEAD_BYTES_FREE: usize = 4 * 1_024;
-/// Bytes that all connections together hold beyond that; then a client that needs more gets 503.
+/// The same of a request that is under way.
+pub(crate) const REQUEST_BYTES_FREE: usize = 16 * 1_024;
+/// Bytes that all heads together hold beyond those; then a client that needs more gets 503.
 pub(crate) const HEADS_BYTES_MAX: usize = 64 * 1_024 * 1_024;
 /// A connection to a target must stand within this; else the client gets 504.
 pub(crate) const CONNECT_MAX: Duration = Duration::from_secs(10);

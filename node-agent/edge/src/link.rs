@@ -14,7 +14,7 @@ use tokio::net::TcpStream;
 use tokio::task::AbortHandle;
 
 use crate::http::body::Upward;
-use crate::limits::{CONNECT_MAX, IDLE_CONNECTIONS_MAX};
+use crate::limits::{ANSWER_HEADER_LIST_BYTES_MAX, CONNECT_MAX, IDLE_CONNECTIONS_MAX};
 use crate::patience::Patience;
 use crate::simulated::Simulated;
 use crate::stream::Stream;
@@ -165,7 +165,8 @@ impl Link {
             return Ok(sender.clone());
         }
         let stream = connect_by(live, way).await?;
-        let builder = http2::Builder::new(TokioExecutor::new());
+        let mut builder = http2::Builder::new(TokioExecutor::new());
+        builder.max_header_list_size(ANSWER_HEADER_LIST_BYTES_MAX);
         let (sender, connection) = builder.handshake(TokioIo::new(stream)).await.map_err(|_| Failed::Broken)?;
         let task = tokio::spawn(async move { drop(connection.await) });
         self.keep(task.abort_handle());

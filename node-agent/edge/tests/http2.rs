@@ -122,3 +122,17 @@ async fn a_client_of_http2_reaches_targets_of_http1() -> Result<()> {
     assert!(seen.contains("host: example.com:8080\r\n") && seen.contains("cookie: a=1; b=2\r\n"), "{seen}");
     Ok(())
 }
+
+#[tokio::test]
+async fn headers_have_the_limits_of_http1() -> Result<()> {
+    let target = Target::named("hello").await?;
+    let world = world("HTTP1", &[target.at]).await?;
+    let mut client = connect(world.place().await?).await?;
+    for (count, status) in [(4, 200), (7, 400)] {
+        let headers = (0..count).map(|at| (format!("x-{at}"), "x".repeat(10_000)));
+        let request =
+            headers.fold(Request::get("http://example.com/"), |request, (name, value)| request.header(name, value));
+        assert_eq!(client.send_request(request.body(Message(Vec::new()))?).await?.status(), status, "{count} of them");
+    }
+    Ok(())
+}

@@ -58,7 +58,9 @@ async fn silence_has_an_end() -> Result<()> {
     let mut hesitates = Client::new(at).await?;
     hesitates.send("GET / HTTP/1.1\r\nhost: a\r\n").await?;
     assert_eq!(waits.get("/", &[]).await?.status, 504);
-    assert_eq!(hesitates.answer().await?.status, 408);
+    for late in [hesitates.answer().await?, says_nothing.answer().await?] {
+        assert_eq!((late.status, late.header("server")), (408, Some("awselb/2.0")));
+    }
     assert_eq!(owes.answer().await?.status, 408);
     says_nothing.closed().await?;
     waits.closed().await
@@ -146,6 +148,7 @@ async fn requests_above_the_limits_are_refused() -> Result<()> {
     }
     assert_eq!(refused(format!("GET /{} HTTP/1.1\r\nhost: a\r\n\r\n", long.repeat(4))).await?, 414);
     assert_eq!(refused("GET / HTTP/2.0\r\nhost: a\r\n\r\n".to_owned()).await?, 505);
+    assert_eq!(refused("GET /a b HTTP/1.1\r\nhost: a\r\n\r\n".to_owned()).await?, 400);
     assert_eq!(refused("GET /a<b HTTP/1.1\r\nhost: a\r\n\r\n".to_owned()).await?, 400);
     assert_eq!(refused("POST / HTTP/1.0\r\ntransfer-encoding: chunked\r\n\r\n".to_owned()).await?, 400);
     assert_eq!(refused("\r\n".repeat(1_000)).await?, 400);

@@ -11,7 +11,8 @@ use super::body::{Downward, What};
 use super::record::{Record, bytes};
 
 /// What load balancers call themselves.
-const SERVER_NAME: HeaderValue = HeaderValue::from_static("awselb/2.0");
+const SERVER_TEXT: &str = "awselb/2.0";
+const SERVER_NAME: HeaderValue = HeaderValue::from_static(SERVER_TEXT);
 const HTML: HeaderValue = HeaderValue::from_static("text/html");
 const CLOSE: HeaderValue = HeaderValue::from_static("close");
 
@@ -29,8 +30,9 @@ pub(crate) fn too_late<L>(listener: &Listener<L>) -> String {
     let status = StatusCode::REQUEST_TIMEOUT;
     listener.balancer.figures.answered(status);
     let (title, page) = (refusal::title(status), refusal::page(status));
+    let server = if listener.says_server { format!("server: {SERVER_TEXT}\r\n") } else { String::new() };
     format!(
-        "HTTP/1.1 {title}\r\ncontent-type: text/html\r\ncontent-length: {}\r\nconnection: close\r\n\r\n{page}",
+        "HTTP/1.1 {title}\r\n{server}content-type: text/html\r\ncontent-length: {}\r\nconnection: close\r\n\r\n{page}",
         page.len()
     )
 }

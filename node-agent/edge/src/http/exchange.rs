@@ -29,7 +29,10 @@ use crate::patience::Patience;
 /// Answers a request. Whatever goes wrong has an answer, too.
 pub(crate) async fn answer(client: Arc<Client>, request: Request<Incoming>) -> Result<Response<Downward>, Infallible> {
     let mut busy = Busy::begin(&client);
-    let flaw = client.flaws.next();
+    let flaw = match (client.flaws.next(), busy.has_room(request.headers())) {
+        (flaw, true) => flaw,
+        (_, false) => Some(Flaw::Refused(503, Class::Compliant)),
+    };
     let mut answer = respond(&client, request, flaw).await;
     let is_last = client.is_old() || matches!(flaw, Some(Flaw::Upgrading(_)));
     busy.is_answered = true;
@@ -125,7 +128,7 @@ fn judge(
     if let Some(what) = record.as_mut().map(Record::what) {
         what.class = class.words();
         if status.is_some() {
-            // The request here is a stand-in.
+            // It was refused unread: the request here may be a stand-in.
             "- - -".clone_into(&mut what.request);
         }
     }

@@ -116,7 +116,7 @@ fn head(bytes: &[u8]) -> Result<Option<(usize, Framing, Option<Class>)>, Flaw> {
         Ok(Status::Partial) | Err(httparse::Error::TooManyHeaders) => return Err(too_large()),
         Err(httparse::Error::Version) if !within.contains(&b'\n') && within.len() < HEAD_BYTES_MAX => return Ok(None),
         Err(httparse::Error::Version) => {
-            let version = first_line().rsplit(|byte| *byte == b' ').next().unwrap_or_default();
+            let version = first_line().splitn(3, |byte| *byte == b' ').last().unwrap_or_default();
             let is_other = matches!(version, [b'H', b'T', b'T', b'P', b'/', b'0'..=b'9', b'.', b'0'..=b'9']);
             return severe(if is_other { 505 } else { 400 }, "BadVersion");
         }

@@ -48,6 +48,32 @@ impl Flaws {
     }
 }
 
+/// One head's part of the room that all large ones share; given back on drop.
+#[derive(Debug)]
+pub(crate) struct Share {
+    all: Arc<AtomicUsize>,
+    bytes: usize,
+}
+
+impl Share {
+    pub(crate) const fn new(all: Arc<AtomicUsize>) -> Self {
+        Self { all, bytes: 0 }
+    }
+
+    /// It has so many bytes now. Says whether all of them fit.
+    pub(crate) fn resize(&mut self, bytes: usize) -> bool {
+        self.all.fetch_add(bytes, Ordering::Relaxed);
+        let before = std::mem::replace(&mut self.bytes, bytes);
+        self.all.fetch_sub(before, Ordering::Relaxed) - before <= HEADS_BYTES_MAX
+    }
+}
+
+impl Drop for Share {
+    fn drop(&mut self) {
+        self.resize(0);
+    }
+}
+
 /// Between one client and hyper.
 #[derive(Debug)]
 pub(crate) struct Heads {
@@ -58,14 +84,19 @@ pub(crate) struct Heads {
     cleared: usize,
     /// A head was refused: what follows it is dropped.
     has_ended: bool,
-    /// Bytes that all connections hold of large heads, and this one's part.
-    all: Arc<AtomicUsize>,
-    share: usize,
+    share: Share,
 }
 
 impl Heads {
     pub(crate) fn new(flaws: Arc<Flaws>, all: Arc<AtomicUsize>) -> Self {
-        Self { framing: Framing::Head(0), flaws, held: Vec::new(), cleared: 0, has_ended: false, all, share: 0 }
+        Self {
+            framing: Framing::Head(0),
+            flaws,
+            held: Vec::new(),
+            cleared: 0,
+            has_ended: false,
+            share: Share::new(all),
+        }
     }
 
     /// Whether a head has begun, and isn't whole.
@@ -129,7 +160,7 @@ impl Heads {
             }
             0
         };
-        if !self.has_ended && self.account() > HEADS_BYTES_MAX && self.held.len() - self.cleared > HEAD_BYTES_FREE {
+        if !self.has_ended && !self.account() && self.held.len() - self.cleared > HEAD_BYTES_FREE {
             self.has_ended = true;
             self.flaws.add(Some(Flaw::Refused(503, Class::Compliant)));
         }
@@ -141,18 +172,9 @@ impl Heads {
         passed
     }
 
-    /// Counts what it holds now. Gives what all hold.
-    fn account(&mut self) -> usize {
-        let share = self.held.capacity().saturating_sub(HEAD_BYTES_FREE);
-        self.all.fetch_add(share, Ordering::Relaxed);
-        let before = std::mem::replace(&mut self.share, share);
-        self.all.fetch_sub(before, Ordering::Relaxed) - before
-    }
-}
-
-impl Drop for Heads {
-    fn drop(&mut self) {
-        self.all.fetch_sub(self.share, Ordering::Relaxed);
+    /// Counts what it holds now. Says whether that fits.
+    fn account(&mut self) -> bool {
+        self.share.resize(self.held.capacity().saturating_sub(HEAD_BYTES_FREE))
     }
 }
 

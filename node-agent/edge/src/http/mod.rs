@@ -23,12 +23,14 @@ use tokio::time::Instant;
 use tokio_rustls::server::TlsStream;
 
 use crate::edge::{Admitted, Edge};
-use crate::limits::{CLIENT_BUFFER_BYTES, HEADER_LINES_MAX, LAST_WORDS_MAX, STREAMS_MAX};
+use crate::limits::{
+    CLIENT_BUFFER_BYTES, HEADER_LINES_MAX, HEADER_LIST_BYTES_MAX, LAST_WORDS_MAX, REQUEST_BYTES_FREE, STREAMS_MAX,
+};
 use crate::metered::Metered;
 use crate::patience::Watch;
 use crate::ports::Port;
 use crate::tls;
-use heads::{Flaws, Heads};
+use heads::{Flaws, Heads, Share};
 
 /// With which clients begin that speak HTTP/2 without having asked.
 const HTTP2_BEGINS: &[u8] = b"PRI ";
@@ -69,12 +71,20 @@ pub(crate) struct Busy {
     client: Arc<Client>,
     /// There was an answer, whether the client took it or not.
     is_answered: bool,
+    /// Where its head is large.
+    share: Option<Share>,
 }
 
 impl Busy {
     fn begin(client: &Arc<Client>) -> Self {
         client.busy.fetch_add(1, Ordering::Relaxed);
-        Self { client: Arc::clone(client), is_answered: false }
+        Self { client: Arc::clone(client), is_answered: false, share: None }
+    }
+
+    /// Whether there is room for a request with these headers while it is under way.
+    fn has_room(&mut self, headers: &http::HeaderMap) -> bool {
+        let bytes = usize::try_from(record::bytes(headers)).unwrap_or_default().saturating_sub(REQUEST_BYTES_FREE);
+        bytes == 0 || self.share.insert(Share::new(Arc::clone(&self.client.edge.head_bytes))).resize(bytes)
     }
 }
 
@@ -89,7 +99,7 @@ impl Drop for Busy {
 }
 
 /// Holds a connection until either side ends it, its time is over, or its listener is gone.
-pub(crate) async fn serve(admitted: Admitted, port: Arc<Port>, stream: TcpStream, address: SocketAddr) {
+pub(crate) async fn serve(admitted: Admitted, port: Arc<Port>, mut stream: TcpStream, address: SocketAddr) {
     // Small answers mustn't wait; where it can't be set they do.
     let _ = stream.set_nodelay(true);
     let listener = port.listener.load_full();
@@ -97,7 +107,7 @@ pub(crate) async fn serve(admitted: Admitted, port: Arc<Port>, stream: TcpStream
     let is_http2 = tokio::select! {
         is_http2 = speaks_http2(&stream) => is_http2,
         // It has never said anything.
-        () = tokio::time::sleep(idle) => return,
+        () = tokio::time::sleep(idle) => return say_too_late(&mut stream, &port).await,
         () = port.closing.cancelled() => return,
     };
     hold(admitted, port, stream, address, is_http2, None).await;
@@ -214,13 +224,20 @@ async fn serve_http1<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(client:
     }
     // No request is under way. Who has begun one is told why it ends, but not in the middle of an earlier answer. An empty line behind a
     // body begins none.
+    let has_said_nothing = watch.received.load(Ordering::Relaxed) == 0;
     if let Some(parts) = connection.into_parts()
-        && (!parts.read_buf.trim_ascii().is_empty() || parts.io.inner().heads.as_ref().is_some_and(Heads::holds_one))
+        && (has_said_nothing
+            || !parts.read_buf.trim_ascii().is_empty()
+            || parts.io.inner().heads.as_ref().is_some_and(Heads::holds_one))
         && !parts.io.inner().is_blocked
     {
-        let (mut stream, answer) = (parts.io.into_inner(), answer::too_late(&client.port.listener.load()));
-        let _ = tokio::time::timeout(LAST_WORDS_MAX, stream.write_all(answer.as_bytes())).await;
+        say_too_late(&mut parts.io.into_inner(), &client.port).await;
     }
+}
+
+async fn say_too_late(stream: &mut (impl AsyncWrite + Unpin), port: &Port) {
+    let answer = answer::too_late(&port.listener.load());
+    let _ = tokio::time::timeout(LAST_WORDS_MAX, stream.write_all(answer.as_bytes())).await;
 }
 
 impl Client {
@@ -260,7 +277,7 @@ async fn serve_http2<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(client:
         service_fn(move |request| exchange::answer(Arc::clone(&client), request))
     };
     let mut builder = http2::Builder::new(TokioExecutor::new());
-    builder.timer(TokioTimer::new()).max_concurrent_streams(STREAMS_MAX);
+    builder.timer(TokioTimer::new()).max_concurrent_streams(STREAMS_MAX).max_header_list_size(HEADER_LIST_BYTES_MAX);
     let mut connection = std::pin::pin!(builder.serve_connection(TokioIo::new(stream), service));
     let mut is_last = false;
     let mut look = tokio::time::interval(HTTP2_LOOK);
