@@ -165,7 +165,7 @@ async fn ended(context: &Context, service: &Service, wait: Wait) -> Result<Servi
             block.extend(failure.and_then(|failure| failure_line(failure, now)));
         }
         if goes_on && live.room().is_none() && next_look.is_some_and(|at| at <= Instant::now()) {
-            next_look = (!tell_hold_up(&patient, &name).await).then(|| Instant::now() + HOLD_UP_LOOK);
+            next_look = (!tell_hold_up(&patient, &name, &wanted, start).await).then(|| Instant::now() + HOLD_UP_LOOK);
         }
         let mut rolled_back = None;
         if let Some(arn) = now.current_service_deployment.clone() {
@@ -201,9 +201,16 @@ async fn ended(context: &Context, service: &Service, wait: Wait) -> Result<Servi
     }
 }
 
-/// Says what is ill, where something is: a log has no progress that would show it.
-async fn tell_hold_up(context: &Context, name: &str) -> bool {
-    let Some(mut answer) = explain::ask(context, name).await.ok().filter(is_held_up) else { return false };
+/// Says what is ill, or how a task of the deployment has failed since the wait began: a log has no progress that would show it.
+async fn tell_hold_up(context: &Context, name: &str, deployment: &str, start: Instant) -> bool {
+    let Ok(mut answer) = explain::ask(context, name).await else { return false };
+    let is_recent = |failure: &TaskFailure| {
+        let age = answer.now.zip(failure.at).map(|(now, at)| now.seconds.abs_diff(at.seconds));
+        started_by(failure) == Some(deployment) && age.is_some_and(|age| age <= start.elapsed().as_secs() + 1)
+    };
+    if !is_held_up(&answer) && !answer.last_failure.as_ref().is_some_and(is_recent) {
+        return false;
+    }
     answer.waits.clear();
     let mut lines = wait_lines(&answer);
     if lines.is_empty() {

@@ -147,6 +147,15 @@ async fn a_wait_that_fails_says_why() -> Result<()> {
         let ran = cluster.command(&["service", "explain", family])?;
         assert!(!ran.stdout.contains("the next one starts"), "nothing does: {}", ran.stdout);
     }
+    // Without a breaker it may never end: a log is told meanwhile.
+    let command = cluster.client(&["service", "create", "again", "-t", "crash", "--circuit-breaker", "off", "--wait"]);
+    let waiting = drydock_tests::process::Process::start("wait", command, &cluster.folder().join("wait.log"))?;
+    drydock_tests::wait::holds("it says why", drydock_tests::ecs_client::SETTLE_MAX, async || {
+        anyhow::ensure!(waiting.output().contains("exited with 127"), "{}", waiting.output());
+        Ok(())
+    })
+    .await?;
+    waiting.kill()?;
     cluster.finish().await
 }
 

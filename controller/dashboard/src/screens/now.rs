@@ -150,7 +150,10 @@ impl Now {
             [one] => format!("; {} is deploying", whose(one).1),
             several => format!("; {} services are deploying", several.len()),
         };
-        let (services, machines) = (times(self.all_services, "service"), times(self.machines, "machine"));
+        let services = times(self.all_services, "service");
+        // Its hosts are another cluster's.
+        let machines =
+            if self.machines == 0 && self.running > 0 { "Fargate".to_owned() } else { times(self.machines, "machine") };
         format!("All is well: {services}, {} running on {machines}{moving}.", tasks(self.running))
     }
 
