@@ -90,7 +90,7 @@ impl Core {
                     .unwrap_or_default()
                     .encode_to_vec())
             }
-            "FinishUpgrade" => Ok(self.finish_upgrade_here("request").await?.encode_to_vec()),
+            "FinishUpgrade" => Ok(self.finish_upgrade_here("finish-upgrade, or a read of EC2").await?.encode_to_vec()),
             "Reset" => self.reset_here().await.map(|()| Vec::new()),
             "TransferLeadership" => {
                 let leader_id =

@@ -127,7 +127,8 @@ impl Core {
         command: Command,
     ) -> Result<Proposed, ApiError> {
         if self.next_schema() < command.since() && self.can_finish_upgrade() {
-            self.finish_upgrade_here(&caller.principal).await?;
+            let by = if let Command::Call(call) = &command { &*call.operation } else { command.name() };
+            self.finish_upgrade_here(by).await?;
         }
         let (tell, told) = oneshot::channel();
         {

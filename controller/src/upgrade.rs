@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use drydock_proto::control::FinishUpgradeResponse;
 use drydock_state::command::SCHEMA;
 use drydock_state::{Command, Envelope, Outcome};
+use futures_util::future::join_all;
 use tonic::Code;
 
 use crate::api::errors::ApiError;
@@ -42,7 +43,7 @@ impl Core {
     /// Lets the reconciler raise the schema at its next turn.
     pub(crate) fn begin_what_is_new(&self, by: &str) {
         if self.can_finish_upgrade() && !self.finishes_upgrade.swap(true, Ordering::AcqRel) {
-            tracing::info!(by, "the upgrade ends: the release before can't read the log any more");
+            tracing::warn!(by, "the upgrade ends: the release before can't read the log any more");
         }
     }
 
@@ -64,8 +65,13 @@ impl Core {
 
     /// Ends it as the leader. The reconciler writes the entry, between two plans.
     pub(crate) async fn finish_upgrade_here(&self, by: &str) -> Result<FinishUpgradeResponse, ApiError> {
-        if self.can_go_back() && !self.can_finish_upgrade() {
-            return Err(too_early());
+        if self.can_go_back() {
+            // One that doesn't answer may be on its way back.
+            let members = self.directory.now();
+            let silent = join_all(members.by_id.values().map(|member| self.answers(member.id))).await.contains(&false);
+            if silent || !self.can_finish_upgrade() {
+                return Err(too_early());
+            }
         }
         self.begin_what_is_new(by);
         let mut applied = self.view.subscribe();
@@ -108,6 +114,6 @@ impl Core {
 }
 
 fn too_early() -> ApiError {
-    let message = format!("{UPGRADE_FIRST}, and start those that are down");
+    let message = format!("{UPGRADE_FIRST}, and start or remove those that are down");
     ApiError::Refused { code: Code::FailedPrecondition, message }
 }

@@ -104,7 +104,7 @@ impl Core {
                 decided => decided?,
             };
             if self.can_finish_upgrade() && self.is_new(&stamp, caller, &command)? {
-                self.finish_upgrade_here(&caller.principal).await?;
+                self.finish_upgrade_here(request.operation()).await?;
                 continue;
             }
             let proposed = self.propose_for(stamp, caller.clone(), command).await?;

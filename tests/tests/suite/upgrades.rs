@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use drydock_proto::ecs;
-use drydock_tests::aws_port::{call_logs, call_query, done, request_certificate};
+use drydock_tests::aws_port::{call_in, call_logs, call_query, done, request_certificate};
 use drydock_tests::cluster::{CLUSTER, Cluster, Options, READY_MAX};
 use drydock_tests::ecs_client::Ecs;
 use drydock_tests::process::Run;
@@ -130,6 +130,8 @@ async fn whatever_needs_this_release_ends_the_upgrade_and_nothing_else_does() ->
         cluster.command(&["cluster", "delete", "old"])?.ok()?;
         cluster.command(&["cluster", "delete", "old"])?;
         cluster.command(&["load-balancer", "list"])?.ok()?;
+        let target = "AmazonEC2ContainerRegistry_V20150921.DescribeRepositories";
+        ensure!(call_in(&cluster.controllers[0].aws_address, "us-east-1/ecr", target, &json!({}))?.status == 200);
         ensure!(cluster.command(&["service", "scale", "none", "1"])?.code != 0 && can_go_back(&cluster)?);
         what_is_new(&cluster)?;
         ensure!(!can_go_back(&cluster)?);
@@ -186,7 +188,14 @@ async fn there_and_back(cluster: &mut Cluster, writers: &Writers, released: &Pat
         .await?;
     go_on(cluster, writers, WRITES_BETWEEN).await?;
     ensure!(can_go_back(cluster)?, "the way back is closed");
-    replace(cluster, 2, released).await?;
+    // While it is down for that, nothing may close the way.
+    cluster.controllers[2].stop().await?;
+    cluster.leader().await?;
+    let refused = cluster.command(&["controller", "finish-upgrade"])?;
+    ensure!(refused.code != 0 && refused.stderr.contains("that are down"), "{}", refused.stderr);
+    cluster.controllers[2].program = released.to_owned();
+    cluster.controllers[2].start()?;
+    cluster.ready().await?;
     go_on(cluster, writers, WRITES_BETWEEN).await
 }
 

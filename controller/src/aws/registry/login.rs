@@ -77,6 +77,10 @@ pub(in super::super) async fn completed(
     {
         return Ok(document);
     }
+    if operation == "DescribeRepositories" && port.core.can_go_back() {
+        // There is none yet, and to keep the address would end the upgrade.
+        return Ok(document);
+    }
     let Some(host) = address(&port.core, headers).await? else { return Ok(document) };
     let mut answer: Value = serde_json::from_slice(&document).map_err(|error| Failure::internal(error.to_string()))?;
     let region = &caller.scope.region;
