@@ -12,8 +12,8 @@ pub(crate) const CLIENT_BUFFER_BYTES: usize = 128 * 1_024;
 pub(crate) const HEADER_LIST_BYTES_MAX: u32 = 128 * 1_024;
 /// The same of an answer's, which is AWS's limit; more get the client 502.
 pub(crate) const ANSWER_HEADER_LIST_BYTES_MAX: u32 = 32 * 1_024;
-/// Header lines of a request; more get 400.
-pub(crate) const HEADER_LINES_MAX: usize = 500;
+/// Header lines of a request; more get 400. As many as hyper has on its stack: room for more costs each request a tenth more time.
+pub(crate) const HEADER_LINES_MAX: usize = 100;
 /// Bytes that every connection may hold of a head that isn't whole yet.
 pub(crate) const HEAD_BYTES_FREE: usize = 4 * 1_024;
 /// The same of a request that is under way.

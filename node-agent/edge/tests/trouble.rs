@@ -143,7 +143,7 @@ async fn requests_above_the_limits_are_refused() -> Result<()> {
     assert_eq!(refused(format!("GET / HTTP/1.1\r\nhost: a\r\n{many}\r\n")).await?, 400);
     assert_eq!(refused("GET / HTTP/1.1\r\n\r\n".to_owned()).await?, 400, "no host");
     let lines = |count: usize| (0..count).map(|at| format!("x-{at}: y\r\n")).collect::<String>();
-    for wrong in ["content-length: x\r\n", "no colon\r\n", "x: \0\r\n", &lines(501), &many.repeat(2)] {
+    for wrong in ["content-length: x\r\n", "no colon\r\n", "x: \0\r\n", &lines(100), &many.repeat(2)] {
         assert_eq!(refused(format!("POST / HTTP/1.1\r\nhost: a\r\n{wrong}\r\n")).await?, 400, "{wrong:.40}");
     }
     assert_eq!(refused(format!("GET /{} HTTP/1.1\r\nhost: a\r\n\r\n", long.repeat(4))).await?, 414);
@@ -157,7 +157,7 @@ async fn requests_above_the_limits_are_refused() -> Result<()> {
 
     // A refusal waits for its turn.
     let mut client = Client::new(at).await?;
-    client.send(&format!("GET / HTTP/1.1\r\nhost: a\r\n{}\r\nGET / HTTP/2.0\r\n\r\n", lines(200))).await?;
+    client.send(&format!("GET / HTTP/1.1\r\nhost: a\r\n{}\r\nGET / HTTP/2.0\r\n\r\n", lines(99))).await?;
     assert_eq!((client.answer().await?.status, client.answer().await?.status), (200, 505));
     Ok(())
 }

@@ -23,9 +23,7 @@ use tokio::time::Instant;
 use tokio_rustls::server::TlsStream;
 
 use crate::edge::{Admitted, Edge};
-use crate::limits::{
-    CLIENT_BUFFER_BYTES, HEADER_LINES_MAX, HEADER_LIST_BYTES_MAX, LAST_WORDS_MAX, REQUEST_BYTES_FREE, STREAMS_MAX,
-};
+use crate::limits::{CLIENT_BUFFER_BYTES, HEADER_LIST_BYTES_MAX, LAST_WORDS_MAX, REQUEST_BYTES_FREE, STREAMS_MAX};
 use crate::metered::Metered;
 use crate::patience::Watch;
 use crate::ports::Port;
@@ -183,7 +181,7 @@ async fn serve_http1<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(client:
     };
     let mut builder = http1::Builder::new();
     // Silence is watched below, for all that a connection does.
-    builder.header_read_timeout(None).max_buf_size(CLIENT_BUFFER_BYTES).max_headers(HEADER_LINES_MAX);
+    builder.header_read_timeout(None).max_buf_size(CLIENT_BUFFER_BYTES);
     let mut connection = builder.serve_connection(TokioIo::new(stream), service).with_upgrades();
     let (watch, closing) = (&client.watch, &client.port.closing);
     let (mut is_last, mut unanswered) = (false, None);
