@@ -31,6 +31,8 @@ pub mod service;
 pub mod service_deployment;
 pub mod service_description;
 pub mod service_flags;
+pub mod service_revisions;
+pub mod service_traffic;
 pub mod status;
 pub mod status_overview;
 pub mod target_group;

@@ -24,9 +24,9 @@ fn page_size() -> Option<i32> {
 ///
 /// # Errors
 /// Those of `page`, or more than 1,000 pages.
-pub async fn all(
-    mut page: impl AsyncFnMut(Option<String>) -> Result<(Vec<String>, Option<String>), Failure>,
-) -> Result<Vec<String>, Failure> {
+pub async fn all<T>(
+    mut page: impl AsyncFnMut(Option<String>) -> Result<(Vec<T>, Option<String>), Failure>,
+) -> Result<Vec<T>, Failure> {
     let mut found = Vec::new();
     let mut token = None;
     for _ in 0..PAGES_MAX {

@@ -14,7 +14,10 @@ use drydock_words::service::goes_on;
 
 use super::service_flags::{CreateFlags, UpdateFlags};
 use super::task_definition::DefinitionFile;
-use super::{Context, explain, flags, interrupt, logs, open, pages, rollback, service_description, timeline, wait};
+use super::{
+    Context, explain, flags, interrupt, logs, open, pages, rollback, service_description, service_revisions,
+    service_traffic, timeline, wait,
+};
 use crate::client::{Kind, client_token};
 use crate::failure::Failure;
 use crate::load::request::SERVICE;
@@ -105,7 +108,11 @@ pub enum Verb {
     },
     /// Lists the services of the cluster.
     #[command(visible_alias = "ls")]
-    List,
+    List {
+        /// Only those whose name has this text.
+        #[arg(long, value_name = "TEXT")]
+        filter: Option<String>,
+    },
     /// Describes services.
     Describe {
         /// Names or ARNs.
@@ -133,7 +140,17 @@ pub enum Verb {
         #[arg(long, value_name = "EVENTS")]
         tail: Option<usize>,
     },
-    /// Shows the events of services and their tasks that failed, oldest first.
+    /// Shows a service's revisions, newest first, each with what differs from the one before.
+    Revisions {
+        /// Name or ARN.
+        service: String,
+    },
+    /// Shows the addresses that lead to a service, each target group's share of the requests, and how healthy its targets are.
+    Traffic {
+        /// Name or ARN.
+        service: String,
+    },
+    /// Shows the events and deployments of services and their tasks that failed, oldest first.
     Timeline(timeline::Arguments),
     /// The same as `drydock logs`.
     #[command(hide = true)]
@@ -197,7 +214,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             update(context, request, wait, "scaled").await
         }
         Verb::Open { service } => open::run(context, service).await,
-        Verb::List => list(context).await,
+        Verb::List { filter } => list(context, filter.as_deref().unwrap_or_default()).await,
         Verb::Describe { services } => {
             let (services, failures) = pages::services(&context.client, &context.cluster, &services).await?;
             let answer = DescribeServicesResponse { services, failures };
@@ -217,6 +234,8 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 .answer_line(&answer, || service_line("deleted", answer.service.as_ref(), context.screen.room()))
         }
         Verb::Events { service, tail } => events(context, service, tail).await,
+        Verb::Revisions { service } => service_revisions::run(context, &service).await,
+        Verb::Traffic { service } => service_traffic::run(context, &service).await,
         Verb::Timeline(arguments) => timeline::run(context, arguments).await,
         Verb::Logs(arguments) => logs::run(context, arguments.of_service()).await,
     }
@@ -338,9 +357,10 @@ async fn deploy(
     update(context, request, wait, "deployed").await
 }
 
-async fn list(context: &Context) -> Result<(), Failure> {
+async fn list(context: &Context, text: &str) -> Result<(), Failure> {
     let request = ListServicesRequest { cluster: context.in_cluster(), ..Default::default() };
-    let arns = pages::service_arns(&context.client, request).await?;
+    let mut arns = pages::service_arns(&context.client, request).await?;
+    arns.retain(|arn| name_of(arn).contains(text));
     let services = match context.screen.format {
         Format::Table => pages::services(&context.client, &context.cluster, &arns).await?.0,
         _ => Vec::new(),

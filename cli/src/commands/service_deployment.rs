@@ -6,7 +6,7 @@ use clap::{Subcommand, ValueEnum};
 use drydock_proto::ecs::{
     ContinueServiceDeploymentRequest, DeploymentLifecycleHookAction, DeploymentLifecycleHookStatus,
     DescribeServiceDeploymentsRequest, DescribeServiceDeploymentsResponse, ListServiceDeploymentsRequest,
-    ListServiceDeploymentsResponse, ServiceDeployment, ServiceDeploymentLifecycleStage,
+    ListServiceDeploymentsResponse, ServiceDeployment, ServiceDeploymentBrief, ServiceDeploymentLifecycleStage,
     ServiceDeploymentRollbackMonitorsStatus, ServiceDeploymentStatus, ServiceRevision, StopServiceDeploymentRequest,
     StopServiceDeploymentStopType,
 };
@@ -156,6 +156,18 @@ fn named<'a>(context: &Context, arn: &'a str) -> &'a str {
     if context.screen.is_for_people() { short(arn) } else { arn }
 }
 
+/// All deployments of a service that are remembered, the newest first.
+///
+/// # Errors
+/// Those of the calls.
+pub async fn all(context: &Context, service: &str) -> Result<Vec<ServiceDeploymentBrief>, Failure> {
+    let page = async |next_token| {
+        let answer = list(context, service.to_owned(), next_token).await?;
+        Ok((answer.service_deployments, answer.next_token))
+    };
+    pages::all(page).await
+}
+
 async fn list(
     context: &Context,
     service: String,
@@ -184,12 +196,8 @@ async fn arn(context: &Context, named: String) -> Result<String, Failure> {
         return Ok(named);
     }
     if let Some((service, _)) = named.split_once('/').filter(|_| !named.contains(':')) {
-        let arns = pages::all(async |next_token| {
-            let answer = list(context, service.to_owned(), next_token).await?;
-            let arns = answer.service_deployments.into_iter().filter_map(|brief| brief.service_deployment_arn);
-            Ok((arns.collect(), answer.next_token))
-        });
-        let found = arns.await?.into_iter().find(|arn| short(arn) == named);
+        let mut arns = all(context, service).await?.into_iter().filter_map(|brief| brief.service_deployment_arn);
+        let found = arns.find(|arn| short(arn) == named);
         return found.ok_or_else(|| Failure::Partly(format!("service {service} has no deployment {named}")));
     }
     let newest = list(context, named.clone(), None).await?.service_deployments.into_iter().next();

@@ -5,8 +5,9 @@ use std::path::PathBuf;
 use clap::{Subcommand, ValueEnum};
 use drydock_proto::elasticloadbalancingv2::{
     CreateTargetGroupInput, DeleteTargetGroupInput, DeregisterTargetsInput, DescribeTargetGroupsOutput,
-    DescribeTargetHealthInput, ModifyTargetGroupAttributesInput, ProtocolEnum, RegisterTargetsInput, Tag,
-    TargetDescription, TargetGroup, TargetGroupAttribute, TargetHealthStateEnum, TargetTypeEnum,
+    DescribeTargetHealthInput, DescribeTargetHealthOutput, ModifyTargetGroupAttributesInput, ProtocolEnum,
+    RegisterTargetsInput, Tag, TargetDescription, TargetGroup, TargetGroupAttribute, TargetHealthStateEnum,
+    TargetTypeEnum,
 };
 use drydock_words::address::name_in;
 
@@ -198,11 +199,18 @@ fn table(all: &[TargetGroup]) -> Table {
     table
 }
 
-async fn describe(context: &Context, name: &str) -> Result<(), Failure> {
-    let target_group_arn = balancers::target_group(context, name).await?.target_group_arn;
-    let request = DescribeTargetHealthInput { target_group_arn, ..Default::default() };
+/// DescribeTargetHealth of all targets of a group.
+///
+/// # Errors
+/// Those of the call.
+pub async fn health(context: &Context, arn: &str) -> Result<DescribeTargetHealthOutput, Failure> {
+    let request = DescribeTargetHealthInput { target_group_arn: Some(arn.to_owned()), ..Default::default() };
     let call = async |mut elb: ElbApi, request| elb.describe_target_health(request).await;
-    let answer = context.client.elb(Kind::Read, request, call).await?;
+    context.client.elb(Kind::Read, request, call).await
+}
+
+async fn describe(context: &Context, name: &str) -> Result<(), Failure> {
+    let answer = health(context, balancers::target_group(context, name).await?.target_group_arn()).await?;
     context.screen.answer(&answer, || {
         let mut table = Table::new(&["TARGET", "ZONE", "HEALTH", "WHY"]);
         for one in &answer.target_health_descriptions {

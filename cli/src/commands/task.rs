@@ -14,7 +14,7 @@ use drydock_words::failure::in_short as why;
 use drydock_words::task::go_on;
 
 use super::service_flags::{ExecFlags, LaunchTypeFlag, NetworkFlags, PlacementFlags, TagFlags};
-use super::{Context, cost, explain, flags, ids, interrupt, pages, protection, task_definition, wait};
+use super::{Context, cost, explain, flags, ids, interrupt, pages, protection, task_definition, timeline, wait};
 use crate::client::{ControlApi, Kind, client_token};
 use crate::failure::Failure;
 use crate::load::request::TASK;
@@ -90,6 +90,11 @@ pub enum Verb {
     },
     /// Says what a task waits for and until when, why it isn't placed, who decided that it stops.
     Explain {
+        /// Id, the start of an id, or ARN.
+        task: String,
+    },
+    /// Shows when each step of a task began, from its placement to its end, and how long it took.
+    Timeline {
         /// Id, the start of an id, or ARN.
         task: String,
     },
@@ -230,6 +235,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             list(context, request, quiet).await
         }
         Verb::Explain { task } => explain::task(context, &task).await,
+        Verb::Timeline { task } => timeline::of_task(context, &task).await,
         Verb::Describe { tasks } => {
             let tasks = ids::tasks(context, &tasks).await?;
             let (tasks, failures) = pages::tasks(&context.client, &context.cluster, &tasks).await?;

@@ -1,25 +1,29 @@
-//! `drydock service timeline`: the events of services and their tasks that failed, in the order of time.
+//! `drydock service timeline`: the events and deployments of services and their tasks that failed, in the order of time.
+//! `drydock task timeline`: the steps of a task.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use clap::Args;
 use drydock_proto::ecs::{
-    DesiredStatus, Failure as EcsFailure, ListServicesRequest, ListTasksRequest, Task, TaskStopCode,
+    DeploymentRolloutState, DesiredStatus, Failure as EcsFailure, ListServicesRequest, ListTasksRequest,
+    ServiceDeploymentStatus, Task, TaskStopCode,
 };
 use drydock_words::failure::{failed_checks, in_short};
-use drydock_words::fit;
+use drydock_words::{fit, steps};
 use prost_types::Timestamp;
 use serde::Serialize;
+use serde_json::json;
+use tonic::Code;
 
-use super::{Context, logs, pages};
+use super::{Context, explain, ids, logs, pages, rollback, service_deployment};
 use crate::failure::Failure;
-use crate::output::Format;
-use crate::output::words::{clock, name_of, short_id};
+use crate::output::words::{clock, duration, instant, millis, name_of, now, short_id};
+use crate::output::{Format, Table};
 
 /// Arguments of the command.
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// Name or ARN; all that aren't deleted where none is given.
+    /// Name or ARN; else all, and deleted ones for as long as a task of theirs is remembered.
     service: Option<String>,
     /// Services of all clusters, not only of --cluster.
     #[arg(long)]
@@ -82,40 +86,82 @@ async fn of_cluster(
     service: Option<&String>,
     missing: &mut Vec<EcsFailure>,
 ) -> Result<Vec<Entry>, Failure> {
+    let context = &Context { cluster: cluster.to_owned(), ..context.clone() };
     let (client, named) = (&context.client, Some(cluster.to_owned()));
-    let names = match service {
-        Some(service) => vec![service.clone()],
+    let desired_status = Some(DesiredStatus::Stopped.into());
+    let service_name = service.map(|service| name_of(service).to_owned());
+    let request = ListTasksRequest { cluster: named.clone(), desired_status, service_name, ..Default::default() };
+    let stopped = match pages::task_arns(client, request).await {
+        // DescribeServices says below that it is missing.
+        Err(Failure::Refused { code: Code::NotFound, .. }) if service.is_some() => Vec::new(),
+        arns => pages::tasks(client, cluster, &arns?).await?.0,
+    };
+    let names: BTreeSet<String> = match service {
+        Some(service) => [service.clone()].into(),
         None => {
-            pages::service_arns(client, ListServicesRequest { cluster: named.clone(), ..Default::default() }).await?
+            let listed =
+                pages::service_arns(client, ListServicesRequest { cluster: named, ..Default::default() }).await?;
+            // No request lists those that are deleted.
+            listed
+                .iter()
+                .map(|arn| name_of(arn))
+                .chain(stopped.iter().filter_map(service_of))
+                .map(str::to_owned)
+                .collect()
         }
     };
-    let (services, failures) = pages::services(client, cluster, &names).await?;
+    let (services, failures) = pages::services(client, cluster, &Vec::from_iter(names)).await?;
     missing.extend(failures);
     let entry = |service: &str, time: Option<Timestamp>, message: String| {
         let time = time.unwrap_or_default();
-        #[allow(clippy::cast_precision_loss, reason = "exact for millions of years")]
-        let at = time.seconds as f64 + f64::from(time.nanos / 1_000_000) / 1_000.0;
-        Entry { at, time, cluster: name_of(cluster).to_owned(), service: service.to_owned(), message }
+        Entry { at: seconds(&time), time, cluster: name_of(cluster).to_owned(), service: service.to_owned(), message }
     };
-    let (mut entries, mut groups) = (Vec::new(), BTreeMap::new());
+    let (mut entries, mut found) = (Vec::new(), BTreeSet::new());
     for service in &services {
         let (name, events) = (service.service_name(), service.events.iter().rev());
         entries.extend(events.map(|event| entry(name, event.created_at, event.message().to_owned())));
-        groups.insert(format!("service:{name}"), name);
+        entries.extend(deployments(context, name).await?.into_iter().map(|(at, told)| entry(name, Some(at), told)));
+        found.insert(name);
     }
     // ECS has no event for a task that ends by itself.
-    let desired_status = Some(DesiredStatus::Stopped.into());
-    let service_name = service.and(services.first()).and_then(|service| service.service_name.clone());
-    let stopped = pages::task_arns(
-        client,
-        ListTasksRequest { cluster: named, desired_status, service_name, ..Default::default() },
-    );
-    for task in pages::tasks(client, cluster, &stopped.await?).await?.0.iter().filter(|task| has_failed(task)) {
-        let Some(service) = groups.get(task.group()) else { continue };
+    for task in stopped.iter().filter(|task| has_failed(task)) {
+        let Some(service) = service_of(task).filter(|name| found.contains(name)) else { continue };
         let (id, why) = (short_id(task.task_arn()), in_short(task.stopped_reason(), &task.containers));
         entries.push(entry(service, task.stopping_at.or(task.stopped_at), format!("task {id} failed: {why}")));
     }
     Ok(entries)
+}
+
+fn service_of(task: &Task) -> Option<&str> {
+    task.group().strip_prefix("service:")
+}
+
+/// Since 1970, as in ECS's answers.
+#[allow(clippy::cast_precision_loss, reason = "exact for thousands of years")]
+fn seconds(time: &Timestamp) -> f64 {
+    millis(time) as f64 / 1_000.0
+}
+
+/// How each deployment went, at its end, or now where it goes on.
+async fn deployments(context: &Context, service: &str) -> Result<Vec<(Timestamp, String)>, Failure> {
+    let briefs = service_deployment::all(context, service).await?;
+    let revisions = rollback::revisions(context, rollback::targets(&briefs)).await?;
+    let told = briefs.iter().rev().filter_map(|brief| {
+        let definition = name_of(revisions.get(brief.target_service_revision_arn())?.task_definition());
+        let state = match brief.status() {
+            ServiceDeploymentStatus::Successful => DeploymentRolloutState::Completed,
+            ServiceDeploymentStatus::RollbackRequested
+            | ServiceDeploymentStatus::RollbackInProgress
+            | ServiceDeploymentStatus::RollbackSuccessful
+            | ServiceDeploymentStatus::RollbackFailed => DeploymentRolloutState::Failed,
+            _ => DeploymentRolloutState::InProgress,
+        };
+        let end = brief.finished_at.unwrap_or_else(|| instant(now() + 1));
+        let took = millis(&end).saturating_sub(millis(&brief.created_at?));
+        let why = brief.status_reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
+        Some((end, steps::of_deployment(definition, state, brief.finished_at.is_some(), took) + &why))
+    });
+    Ok(told.collect())
 }
 
 /// Of a service's task, which isn't meant to end.
@@ -125,4 +171,25 @@ fn has_failed(task: &Task) -> bool {
         TaskStopCode::ServiceSchedulerInitiated => failed_checks(task.stopped_reason()),
         _ => false,
     }
+}
+
+/// Runs `task timeline`.
+///
+/// # Errors
+/// Those of the calls.
+pub async fn of_task(context: &Context, task: &str) -> Result<(), Failure> {
+    let answer = explain::ask_task(context, ids::task(context, task).await?).await?;
+    let task = answer.task.unwrap_or_default();
+    let steps = steps::of_task(&task, answer.now.as_ref());
+    let told = |step: &steps::Step| json!({ "step": step.name, "began": seconds(&step.began), "tookMs": step.took });
+    context.screen.answer(&steps.iter().map(told).collect::<Vec<_>>(), || {
+        let mut table = Table::new(&["STEP", "BEGAN", "TOOK"]);
+        for step in &steps {
+            table.row([step.name.to_owned(), clock(Some(&step.began)), duration(step.took)]);
+        }
+        if let Some(at) = &task.stopped_at {
+            table.row(["Stopped".to_owned(), clock(Some(at)), String::new()]);
+        }
+        table
+    })
 }

@@ -150,15 +150,15 @@ impl Address {
     }
 }
 
-/// Keeps the links, forms and command of a page in its region, so that no screen has to think of it. Quotes and angle brackets in
+/// Keeps the links, forms and commands of a page in its region, so that no screen has to think of it. Quotes and angle brackets in
 /// what users wrote are escaped: only our own markup is found.
 pub(crate) fn within_region(html: &str, region: &str) -> String {
     if !is_region_name(region) {
         return html.to_owned();
     }
     let field = format!(r#"role="search"><input type="hidden" name="region" value="{region}">"#);
-    let command = format!(r#"id="command">drydock --region={region} "#);
-    let mut html = html.replace(r#"role="search">"#, &field).replace(r#"id="command">drydock "#, &command);
+    let command = format!(r#"class="typed">drydock --region={region} "#);
+    let mut html = html.replace(r#"role="search">"#, &field).replace(r#"class="typed">drydock "#, &command);
     for attribute in [r#" href="/"#, r#" action="/"#] {
         let within = |(at, rest): (usize, &str)| match rest.split_once('"') {
             Some((link, after)) if at > 0 && !link.contains("?region=") => {

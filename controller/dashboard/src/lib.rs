@@ -12,7 +12,6 @@
 
 pub mod action;
 mod address;
-pub mod difference;
 mod gather;
 pub mod limits;
 pub mod logs;

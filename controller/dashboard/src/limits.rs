@@ -46,3 +46,5 @@ pub const ZONES_MAX: usize = 12;
 pub const MACHINES_MAX: usize = 48;
 /// Tasks without a machine that are asked why, beside those of services.
 pub const UNPLACED_MAX: usize = 5;
+/// Clusters whose command a page shows, and services or tasks whose explanation; the others have theirs on their own pages.
+pub const COMMANDS_MAX: usize = 3;

@@ -7,17 +7,11 @@ use maud::{Markup, html};
 use prost_types::Timestamp;
 
 use crate::address::{Address, DEFAULT_CLUSTER, Screen};
-use crate::limits::EXCERPT_CHARS_MAX;
+use crate::limits::{COMMANDS_MAX, EXCERPT_CHARS_MAX};
 use crate::logs::{Log, moment};
 
 /// Width of a bar's drawing, which is stretched to the room that it has.
 pub(crate) const WIDTH: u64 = 1_000;
-
-/// Milliseconds since 1970.
-pub(crate) fn millis(time: &Timestamp) -> u64 {
-    let part = |number: i64| u64::try_from(number).unwrap_or_default();
-    part(time.seconds).saturating_mul(1_000).saturating_add(part(time.nanos.into()) / 1_000_000)
-}
 
 /// A number of things in memory, as messages count.
 pub(crate) fn count(things: usize) -> u32 {
@@ -42,15 +36,6 @@ pub(crate) fn ago(time: Option<&Timestamp>, now: Option<&Timestamp>) -> String {
     time.zip(now).map(|(time, now)| format!("{} ago", since(time, now))).unwrap_or_default()
 }
 
-/// `340 ms`, `2.5 s`, `4 min`.
-pub(crate) fn duration(ms: u64) -> String {
-    match ms {
-        0..1_000 => format!("{ms} ms"),
-        1_000..10_000 => format!("{}.{} s", ms / 1_000, ms % 1_000 / 100),
-        _ => since(&drydock_state::query::timestamp(0), &drydock_state::query::timestamp(ms)),
-    }
-}
-
 /// As much of a text as a table has room for.
 pub(crate) fn excerpt(text: &str) -> String {
     fit::end(text, EXCERPT_CHARS_MAX)
@@ -69,7 +54,18 @@ pub(crate) fn typed(words: &str, cluster: &str) -> String {
     }
 }
 
-/// The option that filters a log by a text; nothing where there is no text.
+/// A command in the cluster that an address names, or in the first ones of all.
+pub(crate) fn in_each_cluster<'a>(
+    words: &'a str,
+    address: &'a Address,
+    all: &'a [String],
+) -> impl Iterator<Item = String> {
+    let clusters =
+        if address.cluster.is_empty() && !all.is_empty() { all } else { std::slice::from_ref(&address.cluster) };
+    clusters.iter().take(COMMANDS_MAX).map(move |cluster| typed(words, cluster))
+}
+
+/// The option that filters by a text; nothing where there is no text.
 pub(crate) fn filter_option(text: &str) -> String {
     if text.is_empty() { String::new() } else { format!(" --filter={}", shell_word(text)) }
 }
@@ -81,7 +77,12 @@ pub(crate) fn command(words: &str, cluster: &str) -> Markup {
 
 /// The same where it takes several.
 pub(crate) fn commands(typed: &[String]) -> Markup {
-    html! { p .command { span { "In a terminal" } " " code #command { (typed.join("; ")) } } }
+    html! {
+        p .command {
+            span { "In a terminal" } " "
+            code #command { @for (at, one) in typed.iter().enumerate() { @if at > 0 { "; " } span .typed { (one) } } }
+        }
+    }
 }
 
 /// A service's name as people tell it from others.

@@ -67,7 +67,7 @@ fn what_users_name_is_text_on_every_page() {
 
 fn inside<'a>(html: &'a str, id: &str) -> &'a str {
     let (_, rest) = html.split_once(&format!("id=\"{id}\"")).unwrap();
-    rest.split(['>', '<']).nth(1).unwrap()
+    rest.split(['>', '<']).skip(1).step_by(2).find(|text| !text.is_empty()).unwrap()
 }
 
 #[test]
@@ -146,5 +146,14 @@ fn an_address_keeps_its_filters_and_refuses_what_is_none() {
     }
     for query in ["minutes=0", "minutes=x", "minutes=43201", "text=a%0Ab", &format!("text={}", "x".repeat(1_025))] {
         assert_eq!(Address::parse(Screen::Events, query).unwrap_err().status, 400, "{query}");
+    }
+}
+
+#[test]
+fn every_command_of_a_page_is_for_its_region() {
+    for screen in Screen::ALL {
+        let html = crate::views::page_in("eu-west-1", screen, "web").changing;
+        let commands: Vec<&str> = html.split(">drydock ").skip(1).collect();
+        assert!(!commands.is_empty() && commands.iter().all(|rest| rest.starts_with("--region=eu-west-1 ")), "{html}");
     }
 }

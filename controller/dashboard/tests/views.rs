@@ -1,6 +1,5 @@
 //! A view of each screen, of a service whose deployment fails. Every text that a user could have chosen is the same one.
 
-use drydock_dashboard::difference::between;
 use drydock_dashboard::screens::events::{Bar, Event, Events, Lane};
 use drydock_dashboard::screens::fleet::{Fleet, Machine, Room, Zone};
 use drydock_dashboard::screens::logs::Stream;
@@ -13,6 +12,8 @@ use drydock_proto::control::{ExplainServiceResponse, LogLine};
 use drydock_proto::ecs::DeploymentRolloutState;
 use drydock_state::TaskCounts;
 use drydock_state::query::timestamp;
+use drydock_words::address::Targets;
+use drydock_words::difference::between;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -83,9 +84,7 @@ fn service(text: &str) -> Service {
     let group = |weight| Group {
         arn: "targetgroup/blue/1".to_owned(),
         weight,
-        targets: 2,
-        healthy: 1,
-        complaint: text.to_owned(),
+        targets: Targets { all: 2, healthy: 1, complaint: text.to_owned() },
     };
     let route = Route {
         balancer: message(json!({ "DNSName": "127.31.0.1", "LoadBalancerName": text })),
@@ -153,6 +152,10 @@ fn fleet(text: &str) -> Fleet {
 
 /// The page of a screen, filtered by the text, with a line of it in each log.
 pub(crate) fn page(screen: Screen, text: &str) -> Page {
+    page_in("", screen, text)
+}
+
+pub(crate) fn page_in(region: &str, screen: Screen, text: &str) -> Page {
     let view = match screen {
         Screen::Now => View::Now(Box::new(now(text))),
         Screen::Service => View::Service(Box::new(service(text))),
@@ -172,7 +175,8 @@ pub(crate) fn page(screen: Screen, text: &str) -> Page {
         Screen::Events => View::Events(Box::new(events(text))),
         Screen::Fleet => View::Fleet(Box::new(fleet(text))),
     };
-    let address = Address { service: text.to_owned(), text: text.to_owned(), ..Address::of(screen) };
+    let address =
+        Address { region: region.to_owned(), service: text.to_owned(), text: text.to_owned(), ..Address::of(screen) };
     let controllers = json!([{ "name": text, "role": "LEADER", "reachable": true, "apiAddress": "127.0.0.1:7400" }]);
     let mut beside = Beside { status: message(json!({ "controllers": controllers })), ..Beside::default() };
     for mut reading in beside.logs.readings(view.wishes(&address)) {

@@ -2,7 +2,9 @@
 
 use drydock_proto::control::ListenerPlace;
 use drydock_proto::ecs::Service;
-use drydock_proto::elasticloadbalancingv2::{Listener, LoadBalancer, ProtocolEnum, Rule};
+use drydock_proto::elasticloadbalancingv2::{
+    Listener, LoadBalancer, ProtocolEnum, Rule, TargetHealthDescription, TargetHealthStateEnum,
+};
 
 /// ARNs of the target groups that a service's tasks are in, or will be in by a deployment; each once.
 #[must_use]
@@ -30,6 +32,39 @@ pub fn name_in(arn: &str) -> &str {
 pub fn leads_to(rule: &Rule, group: &str) -> bool {
     let forwards = rule.actions.iter().filter_map(|action| action.forward_config.as_ref());
     forwards.flat_map(|forward| &forward.target_groups).any(|one| one.target_group_arn() == group && one.weight() > 0)
+}
+
+/// The percentage of a rule's requests that go to a target group, by its weight and the sum of all.
+#[must_use]
+pub fn share(weight: u64, whole: u64) -> u64 {
+    (weight * 100 + whole / 2) / whole.max(1)
+}
+
+/// How the targets of a group are. Those that are being deregistered aren't counted.
+#[derive(Debug, Clone, Default)]
+pub struct Targets {
+    /// All of them.
+    pub all: usize,
+    /// Those that are healthy.
+    pub healthy: usize,
+    /// Why one of them is unhealthy, or else gets no requests.
+    pub complaint: String,
+}
+
+impl Targets {
+    /// Of what DescribeTargetHealth answers.
+    #[must_use]
+    pub fn of(described: &[TargetHealthDescription]) -> Self {
+        use TargetHealthStateEnum::{Draining, Healthy, Unhealthy, UnhealthyDraining, Unused};
+        let healths = described.iter().filter_map(|target| target.target_health.as_ref());
+        let of = |state| healths.clone().filter(move |health| health.state() == state);
+        let complaint = of(Unhealthy).chain(of(Unused)).next().map(|health| health.description().to_owned());
+        Self {
+            all: described.len() - of(Draining).chain(of(UnhealthyDraining)).count(),
+            healthy: of(Healthy).count(),
+            complaint: complaint.unwrap_or_default(),
+        }
+    }
 }
 
 /// Where the listener answers, with the path that the rule is for up to its first wildcard.

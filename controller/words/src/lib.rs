@@ -4,6 +4,7 @@
 #![deny(clippy::disallowed_types, clippy::disallowed_methods)]
 
 pub mod address;
+pub mod difference;
 pub mod event;
 pub mod failure;
 pub mod fit;
@@ -11,6 +12,7 @@ pub mod placement;
 pub mod rollback;
 pub mod service;
 pub mod short;
+pub mod steps;
 pub mod task;
 pub mod trouble;
 pub mod typed;

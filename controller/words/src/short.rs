@@ -81,6 +81,23 @@ pub fn since(then: &Timestamp, now: &Timestamp) -> String {
     }
 }
 
+/// Milliseconds since 1970.
+#[must_use]
+pub fn millis(time: &Timestamp) -> u64 {
+    let part = |number: i64| u64::try_from(number).unwrap_or_default();
+    part(time.seconds).saturating_mul(1_000).saturating_add(part(time.nanos.into()) / 1_000_000)
+}
+
+/// `340 ms`, `2.5 s`, `4 min`.
+#[must_use]
+pub fn duration(ms: u64) -> String {
+    match ms {
+        0..1_000 => format!("{ms} ms"),
+        1_000..10_000 => format!("{}.{} s", ms / 1_000, ms % 1_000 / 100),
+        _ => since(&instant(0), &instant(i64::try_from(ms / 1_000).unwrap_or(i64::MAX))),
+    }
+}
+
 /// The time of day with milliseconds, in UTC: `17:57:58.123`.
 #[must_use]
 pub fn clock(time: Option<&Timestamp>) -> String {

@@ -86,7 +86,12 @@ const TABLE: &[Row] = &[
         ]),
         never: OUTSIDE,
     },
-    Row { krate: "drydock-words", ours: &["drydock-proto"], others: Some(&["prost-types"]), never: OUTSIDE },
+    Row {
+        krate: "drydock-words",
+        ours: &["drydock-proto"],
+        others: Some(&["prost-types", "serde_json"]),
+        never: OUTSIDE,
+    },
     Row {
         krate: "drydock-dashboard",
         ours: &["drydock-reconcile", "drydock-words"],

@@ -66,7 +66,8 @@ async fn its_command_shows(browser: &mut Browser, cluster: &Cluster, texts: &[&s
     let mut printed = String::new();
     for command in typed.as_str().context("no command")?.split("; ") {
         let words = shlex::split(command).context("no words")?;
-        printed += &cluster.command(&words[1..].iter().map(String::as_str).collect::<Vec<_>>())?.ok()?;
+        let words: Vec<&str> = words[1..].iter().map(String::as_str).filter(|word| *word != "--follow").collect();
+        printed += &cluster.command(&words)?.ok()?;
     }
     ensure!(texts.iter().all(|text| printed.contains(text)) && !printed.contains(lacks), "{typed}: {printed}");
     Ok(())
@@ -115,13 +116,16 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
     done(&address, "CreateService", &service)?;
     browser.shows("h1", &["All is well: 1 service, 3 tasks running on 3 machines."]).await?;
     browser.go_by(&["j", "Enter"]).await?;
-    browser.shows("#traffic", &[&format!("http://{}", balancer.address), "blue100 %3 of 3", "green0 %"]).await?;
+    // One task is in a zone that the load balancer isn't in.
+    let (url, unused) = (format!("http://{}", balancer.address), "Availability Zone that is not enabled");
+    browser.shows("#traffic", &[&url, "blue100 %2 of 3", unused, "green0 %"]).await?;
 
     // It stays under way for as long as anybody looks.
     deploy(&ecs, "shop:2", &json!({ "drydock.sim/start-ms": "170000" })).await?;
     let moving = ["3 old, running", "new, starting", "minimum 3", "maximum 9", "counted 0 of 3", "It fails unless"];
     browser.shows("#deployment", &moving).await?;
-    browser.shows("#revisions", &["containerDefinitions[app].image shop:1 → shop:2"]).await?;
+    let difference = "containerDefinitions[app].image shop:1 → shop:2";
+    its_command_shows(&mut browser, &cluster, &[difference, &url, "100 %", unused], "registeredAt").await?;
     tour(&mut browser, &site, "rolling", ["app: line 1", "has started", "web is deploying"]).await?;
     browser.go_by(&["s"]).await?;
     browser.go_by(&["b", "Enter"]).await?;
@@ -134,7 +138,7 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
     browser.shows("#failure", &["app: exits with code 3"]).await?;
     tour(&mut browser, &site, "failing", ["exits with code 3", "has started", "app: exits with code 3"]).await?;
     browser.shows("h1", &["stopped because: app exited with 3"]).await?;
-    browser.shows("#log", &["started from shop"]).await?;
+    its_command_shows(&mut browser, &cluster, &["started from shop", "Placed", "Starting", "shop:3"], "shop:1").await?;
     browser.go_by(&["l"]).await?;
     browser.go_by(&["/", "e", "x", "i", "t", "Enter"]).await?;
     browser.shows("#lines", &["exits with code 3"]).await?;
@@ -143,6 +147,10 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
             == true
     );
 
+    browser.open(&format!("{site}/_drydock/logs?service=web&revision=web:1")).await?;
+    its_command_shows(&mut browser, &cluster, &["started from shop:1"], "shop:3").await?;
+    browser.open(&format!("{site}/?text=we")).await?;
+    its_command_shows(&mut browser, &cluster, &["app: exits with code 3"], "error").await?;
     browser.open(&format!("{site}/_drydock/events?service=web&text=exited")).await?;
     its_command_shows(&mut browser, &cluster, &["failed: app exited with 3"], "has started").await?;
     hostile_texts_and_no_place(&mut browser, &ecs, &site).await?;
@@ -267,6 +275,14 @@ async fn only_its_own_pages_press_buttons_and_aws_keeps_its_paths() -> Result<()
     press(&format!("POST /_drydock/task?task={task}"), "do=stop").await?;
     assert_eq!(ecs.reaches(&task, "STOPPED").await?.stopped_reason(), "Stopped in the dashboard");
     assert_eq!(press(&post, "do=stop").await?.desired_count(), 0);
+
+    // The commands of pages, where no browser is needed.
+    let printed = |words: &[&str]| cluster.command(words)?.ok();
+    ensure!(printed(&["service", "list", "--filter=e"])?.contains("web:1"));
+    ensure!(!printed(&["service", "list", "--filter=x"])?.contains("web"));
+    ensure!(printed(&["service", "timeline"])?.contains("web  web:2 deployed in "));
+    printed(&["service", "delete", "web"])?;
+    ensure!(printed(&["service", "timeline"])?.contains("web  has started 1 tasks"));
     cluster.finish().await
 }
 

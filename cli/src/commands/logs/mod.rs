@@ -34,6 +34,9 @@ pub struct Arguments {
     /// remembered.
     #[arg(long)]
     service: Option<String>,
+    /// Of a service, only the tasks of this task definition: FAMILY:REVISION, or the revision's number.
+    #[arg(long, value_name = "TASK_DEFINITION", conflicts_with = "others")]
+    revision: Option<String>,
     /// Goes on with lines as they come: of a task until its containers have stopped, of a service until it is interrupted.
     #[arg(short, long)]
     follow: bool,
@@ -107,6 +110,7 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
         }
         return service::run_named(context, tasks, &arguments).await;
     }
+    let arguments = if arguments.revision.is_some() { arguments.of_service() } else { arguments };
     if let Some(service) = &arguments.service {
         return service::run(context, service, &arguments).await;
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use drydock_proto::control::LogLine;
-use drydock_proto::ecs::{DesiredStatus, ListTasksRequest};
+use drydock_proto::ecs::{DesiredStatus, ListTasksRequest, Task};
 use futures_util::StreamExt as _;
 use futures_util::stream::{self, FuturesUnordered};
 use serde::Serialize;
@@ -60,7 +60,13 @@ struct Past {
 /// # Errors
 /// There is no such service, or no controller can be reached.
 pub(super) async fn run(context: &Context, service: &str, arguments: &Arguments) -> Result<(), Failure> {
-    merge(context, Some(service), tasks(context, service).await?, arguments).await
+    let (live, stopped) = tasks(context, service, arguments).await?;
+    if let Some(revision) = arguments.revision.as_ref().filter(|_| live.is_empty() && stopped.is_empty()) {
+        context
+            .screen
+            .note(&format!("note: {service} has no task of {revision}: see `drydock service revisions {service}`"));
+    }
+    merge(context, Some(service), (live, stopped), arguments).await
 }
 
 /// The same of tasks that are named. With `--follow` it ends when all have stopped.
@@ -120,7 +126,7 @@ async fn merge(
                     continue;
                 };
                 // Without an answer those that are there go on.
-                let Ok((live, stopped)) = tasks(context, service).await else { continue };
+                let Ok((live, stopped)) = tasks(context, service, arguments).await else { continue };
                 for task in live.into_iter().chain(stopped) {
                     if known.insert(task.clone()) {
                         let request = arguments.request(context, &task);
@@ -134,7 +140,11 @@ async fn merge(
 }
 
 /// ARNs of the service's tasks: those that should run, and those that are stopped or told to.
-async fn tasks(context: &Context, service: &str) -> Result<(BTreeSet<String>, BTreeSet<String>), Failure> {
+async fn tasks(
+    context: &Context,
+    service: &str,
+    arguments: &Arguments,
+) -> Result<(BTreeSet<String>, BTreeSet<String>), Failure> {
     let of = async |status: DesiredStatus| {
         let request = ListTasksRequest {
             cluster: context.in_cluster(),
@@ -142,12 +152,16 @@ async fn tasks(context: &Context, service: &str) -> Result<(BTreeSet<String>, BT
             desired_status: Some(status.into()),
             ..Default::default()
         };
-        pages::task_arns(&context.client, request).await
+        let arns = pages::task_arns(&context.client, request).await?;
+        let Some(revision) = arguments.revision.as_deref().map(name_of) else { return Ok(arns.into_iter().collect()) };
+        let is_of_it = |task: &Task| {
+            let definition = name_of(task.task_definition_arn());
+            definition == revision || definition.rsplit(':').next() == Some(revision)
+        };
+        let (tasks, _) = pages::tasks(&context.client, &context.cluster, &arns).await?;
+        Ok::<_, Failure>(tasks.into_iter().filter(is_of_it).filter_map(|task| task.task_arn).collect())
     };
-    Ok((
-        of(DesiredStatus::Running).await?.into_iter().collect(),
-        of(DesiredStatus::Stopped).await?.into_iter().collect(),
-    ))
+    Ok((of(DesiredStatus::Running).await?, of(DesiredStatus::Stopped).await?))
 }
 
 /// What all tasks have said so far, by time.

@@ -9,29 +9,18 @@ use drydock_proto::ecs::ServiceEvent;
 use drydock_reconcile::service::rolling::{lower_bound, upper_bound};
 use drydock_state::query::{Arns, timestamp};
 use drydock_state::row::{ClusterRow, RevisionRow, ServiceRow, TargetRow, TaskRow};
+use drydock_words::difference::{between, made_from};
 use drydock_words::rollback::before;
 use serde_json::{Value, json};
 
 use super::{Sight, no_service, traffic};
 use crate::address::Address;
-use crate::difference::between;
 use crate::limits::{LOG_TASKS_MAX, REVISIONS_MAX, SERVICE_EVENTS_MAX, SQUARES_MAX, TASKS_MAX};
 use crate::page::Refusal;
 use crate::parts::count;
 use crate::screens::logs::Stream;
 use crate::screens::service::{Revision, Service};
 use crate::screens::{Phase, Square, Squares};
-
-/// Members of a task definition that nobody wrote.
-const DERIVED: [&str; 7] = [
-    "taskDefinitionArn",
-    "revision",
-    "status",
-    "registeredAt",
-    "registeredBy",
-    "compatibilities",
-    "requiresAttributes",
-];
 
 pub(super) fn service(sight: &Sight<'_>, address: &Address) -> Result<Service, Refusal> {
     let (state, (cluster, row)) = (sight.state, sight.service(address)?);
@@ -49,7 +38,7 @@ pub(super) fn service(sight: &Sight<'_>, address: &Address) -> Result<Service, R
     let worked_before = before(&succeeded, &sight.definition(row.key, row.target_revision));
     Ok(Service {
         squares: squares(sight, cluster, row),
-        routes: explained.service.as_ref().map(|service| traffic::routes(sight, row, service)).unwrap_or_default(),
+        routes: explained.service.as_ref().map(|service| traffic::routes(sight, service)).unwrap_or_default(),
         tasks: tasks.map(|task| sight.query().render_task(task)).collect(),
         all_tasks: usize::try_from(counts.pending + counts.running + counts.stopping + counts.stopped)
             .unwrap_or_default(),
@@ -109,15 +98,12 @@ fn revisions(sight: &Sight<'_>, service: &ServiceRow) -> Vec<Revision> {
 
 /// All that a revision's tasks are made from; `None` where its task definition is gone.
 fn document(sight: &Sight<'_>, row: &RevisionRow) -> Option<Value> {
-    let mut document = json!(*sight.state.definition(&row.definition)?.document);
-    let members = document.as_object_mut()?;
-    members.retain(|name, _| !DERIVED.contains(&name.as_str()));
+    let definition = sight.state.definition(&row.definition)?;
     let mut service = json!(*row.document);
     service["networkConfiguration"] = json!(row.launch.network_configuration);
     service["platformVersion"] = json!(row.launch.platform_version);
     service["enableExecuteCommand"] = json!(row.launch.enable_execute_command);
-    members.insert("service".to_owned(), service);
-    Some(document)
+    Some(made_from(&definition.document, service))
 }
 
 pub(super) fn logs(sight: &Sight<'_>, address: &Address) -> Result<Stream, Refusal> {

@@ -6,11 +6,10 @@ use drydock_proto::ecs;
 use drydock_proto::elasticloadbalancingv2::{
     DescribeListenersInput, DescribeListenersOutput, DescribeLoadBalancersInput, DescribeLoadBalancersOutput,
     DescribeRulesInput, DescribeRulesOutput, DescribeTargetGroupsInput, DescribeTargetGroupsOutput,
-    TargetHealthStateEnum,
+    DescribeTargetHealthInput, DescribeTargetHealthOutput,
 };
-use drydock_state::row::ServiceRow;
 use drydock_state::services;
-use drydock_words::address::{leads_to, target_groups};
+use drydock_words::address::{Targets, leads_to, target_groups};
 use prost::Message;
 
 use super::Sight;
@@ -32,7 +31,7 @@ fn read<A: Message + Default>(sight: &Sight<'_>, operation: &str, request: &impl
     answer.and_then(Result::ok).and_then(|answer| A::decode(answer.as_slice()).ok()).unwrap_or_default()
 }
 
-pub(super) fn routes(sight: &Sight<'_>, row: &ServiceRow, service: &ecs::Service) -> Vec<Route> {
+pub(super) fn routes(sight: &Sight<'_>, service: &ecs::Service) -> Vec<Route> {
     let groups = target_groups(service);
     let owners = groups.iter().flat_map(|group| {
         let request = DescribeTargetGroupsInput { target_group_arns: vec![group.clone()], ..Default::default() };
@@ -43,7 +42,7 @@ pub(super) fn routes(sight: &Sight<'_>, row: &ServiceRow, service: &ecs::Service
         return Vec::new();
     }
     let request = DescribeLoadBalancersInput { load_balancer_arns: owners.into_iter().collect(), ..Default::default() };
-    let (targets, mut routes) = (targets(sight, row), Vec::new());
+    let (mut known, mut routes) = (BTreeMap::new(), Vec::new());
     for balancer in read::<DescribeLoadBalancersOutput>(sight, "DescribeLoadBalancers", &request).load_balancers {
         let request =
             DescribeListenersInput { load_balancer_arn: balancer.load_balancer_arn.clone(), ..Default::default() };
@@ -55,7 +54,10 @@ pub(super) fn routes(sight: &Sight<'_>, row: &ServiceRow, service: &ecs::Service
                 let groups = forwards.flat_map(|forward| &forward.target_groups).map(|one| Group {
                     arn: one.target_group_arn().to_owned(),
                     weight: one.weight().unsigned_abs().into(),
-                    ..targets.get(one.target_group_arn()).cloned().unwrap_or_default()
+                    targets: known
+                        .entry(one.target_group_arn().to_owned())
+                        .or_insert_with_key(|arn| targets(sight, arn))
+                        .clone(),
                 });
                 routes.push(Route {
                     balancer: balancer.clone(),
@@ -70,17 +72,7 @@ pub(super) fn routes(sight: &Sight<'_>, row: &ServiceRow, service: &ecs::Service
     routes
 }
 
-/// How the service's targets are, by the ARNs of their groups.
-fn targets<'a>(sight: &Sight<'a>, row: &ServiceRow) -> BTreeMap<&'a str, Group> {
-    let mut groups: BTreeMap<&str, Group> = BTreeMap::new();
-    let tasks = sight.state.live_tasks_of(row.key).filter(|task| !task.is_told_to_stop());
-    for target in tasks.flat_map(|task| task.targets.iter()) {
-        let group = groups.entry(&target.group).or_default();
-        group.targets += 1;
-        group.healthy += u32::from(target.health.state() == TargetHealthStateEnum::Healthy);
-        if target.is_unhealthy() {
-            target.health.description().clone_into(&mut group.complaint);
-        }
-    }
-    groups
+fn targets(sight: &Sight<'_>, group: &str) -> Targets {
+    let request = DescribeTargetHealthInput { target_group_arn: Some(group.to_owned()), ..Default::default() };
+    Targets::of(&read::<DescribeTargetHealthOutput>(sight, "DescribeTargetHealth", &request).target_health_descriptions)
 }

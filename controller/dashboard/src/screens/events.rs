@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use drydock_proto::ecs::DeploymentRolloutState;
 use drydock_state::Millis;
 use drydock_state::query::timestamp;
-use drydock_words::fit;
+use drydock_words::{fit, steps};
 use maud::{Markup, html};
 
 use crate::address::{Address, DEFAULT_CLUSTER, Screen};
-use crate::parts::{self, WIDTH, duration, extent, head, more, service_link, shell_word, when};
+use crate::parts::{self, WIDTH, extent, head, more, service_link, shell_word, when};
 
 /// How far it goes back where the address doesn't say.
 pub(crate) const MINUTES: u64 = 60;
@@ -158,12 +158,21 @@ impl Events {
         let marks: BTreeSet<u64> = lane.marks.iter().map(|at| place(*at, *at).0 / 4 * 4).collect();
         let marks: String = marks.iter().map(|x| format!("M{x} 16v7")).collect();
         let told = |bar: &Bar| {
-            let took = duration(bar.to.unwrap_or(self.now).saturating_sub(bar.from));
-            match bar.state {
-                DeploymentRolloutState::Completed => ("well", format!("{} deployed in {took}", bar.definition)),
-                DeploymentRolloutState::Failed => ("failed", format!("{} failed after {took}", bar.definition)),
-                _ => ("new", format!("{} deploying for {took}", bar.definition)),
-            }
+            let class = match bar.state {
+                DeploymentRolloutState::Completed => "well",
+                DeploymentRolloutState::Failed => "failed",
+                _ if bar.to.is_some() => "old",
+                _ => "new",
+            };
+            (
+                class,
+                steps::of_deployment(
+                    &bar.definition,
+                    bar.state,
+                    bar.to.is_some(),
+                    bar.to.unwrap_or(self.now).saturating_sub(bar.from),
+                ),
+            )
         };
         let label: Vec<String> = lane.bars.iter().map(|bar| told(bar).1).collect();
         let label = if label.is_empty() { "no deployment".to_owned() } else { label.join(", ") };

@@ -9,10 +9,8 @@ use maud::{Markup, html};
 
 use super::now::whose;
 use crate::address::{Address, DEFAULT_CLUSTER, Screen};
+use crate::limits::COMMANDS_MAX;
 use crate::parts::{self, bars, count, more};
-
-/// Clusters whose command is shown, and services or tasks without a place; the others have theirs on their own pages.
-const COMMANDS_MAX: usize = 3;
 
 /// What it shows.
 #[derive(Debug, Clone, Default)]
@@ -89,12 +87,7 @@ impl Fleet {
         let zone = Some(&address.zone).filter(|zone| !zone.is_empty());
         let zone = zone.map(|zone| format!("attribute:ecs.availability-zone == {zone}")).unwrap_or_default();
         let words = format!("container-instance usage{}", parts::filter_option(&zone));
-        let clusters = if address.cluster.is_empty() && !self.clusters.is_empty() {
-            &self.clusters[..]
-        } else {
-            std::slice::from_ref(&address.cluster)
-        };
-        let machines = clusters.iter().take(COMMANDS_MAX).map(|cluster| parts::typed(&words, cluster));
+        let machines = parts::in_each_cluster(&words, address, &self.clusters);
         let commands: Vec<String> = machines.chain(self.explanations().take(COMMANDS_MAX)).collect();
         let main = html! {
             h1 { "Fleet: " (times(count(self.machines), "machine")) }
@@ -104,6 +97,9 @@ impl Fleet {
             ul .legend {
                 li { i .square .new {} "used by containers, where they are real" }
                 li { i .square .old {} "reserved by tasks" }
+            }
+            @if self.machines == 0 && !address.cluster.is_empty() {
+                p .soft { "Tasks on Fargate also run on the machines of " a href=(Address::of(Screen::Fleet).href()) { "other clusters" } "." }
             }
             @for zone in &self.zones { (zone.render(usages)) }
             (more(self.machines, self.zones.iter().map(|zone| zone.all_machines).sum(), "machines in other zones"))

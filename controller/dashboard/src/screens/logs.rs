@@ -45,21 +45,16 @@ impl Stream {
         lines.sort_by_key(|(_, line)| moment(line));
         lines.drain(..lines.len().saturating_sub(usize::try_from(LOG_LINES_MAX).unwrap_or(usize::MAX)));
         let (cluster, name) = (address.one_cluster(), &address.service);
-        // The command knows no revisions: it is given their tasks.
-        let of_revision = self.chosen(address).filter(|_| !address.revision.is_empty());
-        let of_revision: Vec<String> = of_revision.map(|(task, _)| short_id(task.task_arn())).collect();
-        let whose = match (&address.task[..], &of_revision[..]) {
-            ("", []) => address.revision.is_empty().then(|| format!("--service={}", shell_word(name))),
-            ("", tasks) => Some(tasks.join(" ")),
-            (task, _) => Some(shell_word(task)),
+        let whose = match (&address.task[..], &address.revision[..]) {
+            ("", "") => format!("--service={}", shell_word(name)),
+            ("", revision) => format!("--service={} --revision={}", shell_word(name), shell_word(revision)),
+            (task, _) => shell_word(task),
         };
         let title = format!("Logs of {}", parts::service_name(cluster, name));
         let main = html! {
             (parts::service_tabs(cluster, name, Screen::Logs))
             h1 { (title) }
-            @if let Some(whose) = whose {
-                (parts::command(&format!("logs {whose}{} --follow", parts::filter_option(&address.text)), cluster))
-            }
+            (parts::command(&format!("logs {whose}{} --follow", parts::filter_option(&address.text)), cluster))
             (self.filter(address))
             section #lines {
                 @if lines.is_empty() { p .soft { "There are no such lines." } } @else { (parts::log_lines(&lines)) }

@@ -4,11 +4,12 @@ use drydock_proto::control::{Controller, ControllerRole, ExplainServiceResponse,
 use drydock_state::TaskCounts;
 use drydock_words::failure::{cause, to_blame};
 use drydock_words::service::wait_lines;
-use drydock_words::short::{name_of, number, spelling, tasks, times};
+use drydock_words::short::{name_of, number, short_id, spelling, tasks, times};
 use maud::{Markup, html};
 use prost_types::Timestamp;
 
 use crate::address::{Address, Screen, cluster_in};
+use crate::limits::COMMANDS_MAX;
 use crate::logs::Wish;
 use crate::page::Beside;
 use crate::parts::{self, ago, bars, count, excerpt, head, more, printable, sentences, service_link, service_name};
@@ -93,7 +94,7 @@ impl Now {
             h1 #verdict .verdict .good[wrong.is_empty()] .bad[!wrong.is_empty()] aria-live="polite" {
                 (self.verdict(&wrong, &deploying))
             }
-            (parts::command("status", &address.cluster))
+            (self.commands(address, &wrong, &deploying))
             @if wrong.iter().any(|one| one.page.is_some()) || wrong.len() > 1 {
                 section #wrong { h2 { "What is wrong" } @for one in &wrong { (card(one, beside)) } }
             }
@@ -105,6 +106,30 @@ impl Now {
             (controllers(&beside.status))
         };
         (title, main)
+    }
+
+    fn commands(&self, address: &Address, wrong: &[Wrong<'_>], deploying: &[&ExplainServiceResponse]) -> Markup {
+        let of_service =
+            |(cluster, name)| parts::typed(&format!("service explain {}", parts::shell_word(name)), cluster);
+        let services = wrong.iter().filter_map(|one| one.service).chain(deploying.iter().copied());
+        let failed = self.failures.iter().filter_map(|(failure, _)| failure.task.as_ref()).map(|task| {
+            let cluster = cluster_in(task.task_arn());
+            match task.group().strip_prefix("service:") {
+                Some(name) => of_service((cluster, name)),
+                None => parts::typed(&format!("task explain {}", short_id(task.task_arn())), cluster),
+            }
+        });
+        let mut commands = vec![parts::typed("status", &address.cluster)];
+        for command in services.map(whose).map(of_service).chain(failed) {
+            if commands.len() <= COMMANDS_MAX && !commands.contains(&command) {
+                commands.push(command);
+            }
+        }
+        if !address.text.is_empty() {
+            let words = format!("service list{}", parts::filter_option(&address.text));
+            commands.extend(parts::in_each_cluster(&words, address, &self.clusters));
+        }
+        parts::commands(&commands)
     }
 
     fn wrong(&self, beside: &Beside) -> Vec<Wrong<'_>> {

@@ -3,7 +3,8 @@
 use drydock_proto::control::{ExplainServiceResponse, ListenerPlace};
 use drydock_proto::ecs::{self, HealthStatus, SchedulingStrategy, ServiceDeploymentRollbackMonitorsStatus};
 use drydock_proto::elasticloadbalancingv2::{Listener, LoadBalancer, Rule};
-use drydock_words::address::{name_in, url};
+use drydock_words::address::{Targets, name_in, share, url};
+use drydock_words::difference::Difference;
 use drydock_words::failure::in_short;
 use drydock_words::service::{deployment_lines, given_up, wait_lines, what_failed};
 use drydock_words::short::{name_of, sentence, spelling, tasks};
@@ -14,7 +15,6 @@ use prost_types::Timestamp;
 use super::Squares;
 use super::now::whose;
 use crate::address::{Address, DEFAULT_CLUSTER, Screen};
-use crate::difference::Difference;
 use crate::limits::DIFFERENCES_MAX;
 use crate::page::Beside;
 use crate::parts::{self, bars, button, excerpt, head, more, sentences, when};
@@ -63,12 +63,8 @@ pub struct Group {
     pub arn: String,
     /// Its weight in the rule.
     pub weight: u64,
-    /// Targets of the service in it.
-    pub targets: u32,
-    /// Of these, the healthy ones.
-    pub healthy: u32,
-    /// What the health check found of one that is unhealthy.
-    pub complaint: String,
+    /// How its targets are.
+    pub targets: Targets,
 }
 
 /// What a service's tasks were made from for a time.
@@ -105,7 +101,7 @@ impl Service {
         let main = html! {
             (parts::service_tabs(cluster, name, Screen::Service))
             h1 #verdict class={ "verdict " (class) } aria-live="polite" { (title) " " (sentence(&verdict)) }
-            (parts::command(&format!("service describe {}", parts::shell_word(name)), cluster))
+            (self.commands(cluster, name))
             @if service.status() == "ACTIVE" { (self.buttons(address, &service)) }
             (self.deployment())
             (self.failure(cluster, beside))
@@ -121,6 +117,17 @@ impl Service {
             (tags(&self.tags))
         };
         (title, main)
+    }
+
+    fn commands(&self, cluster: &str, name: &str) -> Markup {
+        let traffic = (!self.routes.is_empty()).then_some("service traffic ");
+        let has_stopped = self.tasks.iter().any(|task| task.desired_status() == "STOPPED");
+        let stopped = has_stopped.then_some("task list --desired-status=STOPPED --service=");
+        let all =
+            [Some("service describe "), traffic, Some("task list --service="), stopped, Some("service revisions ")];
+        let all = all.into_iter().flatten();
+        let name = parts::shell_word(name);
+        parts::commands(&all.map(|words| parts::typed(&format!("{words}{name}"), cluster)).collect::<Vec<_>>())
     }
 
     fn buttons(&self, address: &Address, service: &ecs::Service) -> Markup {
@@ -184,7 +191,7 @@ impl Service {
                     (sentences(told.iter().map(String::as_str)))
                     @if log.is_some() { (parts::one_log(beside.logs.get(log.as_ref()), "Its log is empty.")) }
                     @if let Some(task) = failed { p { "More of task " (parts::task_link(task.task_arn())) } }
-                    @for command in commands.iter().skip(1) { p .command { span { "Try" } " " code { (here(command).trim()) } } }
+                    @for command in commands.iter().skip(1) { p .command { span { "Try" } " " code .typed { (here(command).trim()) } } }
                 }
             }
         }
@@ -261,10 +268,10 @@ impl Route {
                     tbody { @for group in &self.groups {
                         tr {
                             td .name { (name_in(&group.arn)) }
-                            td .wide { ((group.weight * 100 + whole / 2) / whole.max(1)) " %" (bars(whole, &[("new", 0, group.weight)])) }
+                            td .wide { (share(group.weight, whole)) " %" (bars(whole, &[("new", 0, group.weight)])) }
                             td data-head="healthy" {
-                                (group.healthy) " of " (group.targets)
-                                @if !group.complaint.is_empty() { " " span .bad { (excerpt(&group.complaint)) } }
+                                (group.targets.healthy) " of " (group.targets.all)
+                                @if !group.targets.complaint.is_empty() { " " span .bad { (excerpt(&group.targets.complaint)) } }
                             }
                         }
                     } }

@@ -3,7 +3,8 @@
 use drydock_proto::control::ExplainTaskResponse;
 use drydock_proto::ecs::{self, Container};
 use drydock_words::failure::in_short;
-use drydock_words::short::{name_of, number, sentence, short_id};
+use drydock_words::short::{duration, millis, name_of, number, sentence, short_id};
+use drydock_words::steps::{Activity, of_task};
 use drydock_words::task::task_text;
 use maud::{Markup, html};
 use prost_types::Timestamp;
@@ -12,7 +13,7 @@ use super::service::{health, tags};
 use crate::address::{Address, Screen, cluster_in};
 use crate::logs::Wish;
 use crate::page::Beside;
-use crate::parts::{self, bars, duration, excerpt, head, millis, sentences, shell_word, typed, when};
+use crate::parts::{self, bars, excerpt, head, sentences, shell_word, typed, when};
 
 /// What it shows.
 #[derive(Debug, Clone, Default)]
@@ -49,7 +50,8 @@ impl Task {
         let container = Some(&address.container).filter(|name| !name.is_empty());
         let container = container.map(|name| format!(" --container={}", parts::shell_word(name))).unwrap_or_default();
         let logs = format!("logs {id}{container}{}", parts::filter_option(&address.text));
-        let commands = [format!("task explain {id}"), logs].map(|words| parts::typed(&words, cluster));
+        let of_task = ["explain", "timeline", "describe"].map(|verb| format!("task {verb} {id}"));
+        let commands: Vec<String> = of_task.iter().chain([&logs]).map(|words| typed(words, cluster)).collect();
         let stop = html! { p { "Stops this task." @if self.service.is_some() { " Its service starts another." } } };
         let main = html! {
             @if let Some(service) = &self.service { (parts::service_tabs(cluster, service, Screen::Task)) }
@@ -95,43 +97,28 @@ impl Task {
     }
 }
 
-/// Each step from its beginning to that of the next one.
 fn steps(task: &ecs::Task, now: Option<&Timestamp>) -> Markup {
-    let first = if task.availability_zone.is_some() { "Placed" } else { "Waiting for a machine" };
-    // What ended by itself wasn't told to.
-    let told =
-        task.stopping_at.filter(|told| task.execution_stopped_at.is_none_or(|ended| millis(told) < millis(&ended)));
-    // A container's image is pulled when those that it depends on are ready.
-    let pulling = if task.containers.len() > 1 { "Pulling images, awaiting dependencies" } else { "Pulling images" };
-    let marks = [
-        (first, "waiting", task.created_at),
-        (pulling, "old", task.pull_started_at),
-        ("Starting", "new", task.pull_stopped_at),
-        ("Running", "well", task.started_at),
-        ("Stopping", "old", told),
-        ("Cleaning up", "waiting", task.execution_stopped_at),
-    ];
-    let mut marks: Vec<_> = marks.into_iter().filter_map(|(name, class, at)| Some((name, class, at?))).collect();
-    // Controllers and agents have clocks of their own: nothing begins before what it follows.
-    let mut latest = Timestamp::default();
-    for (_, _, at) in &mut marks {
-        latest = std::cmp::max_by_key(latest, *at, millis);
-        *at = latest;
-    }
-    let end = task.stopped_at.as_ref().or(now).map_or(0, millis).max(millis(&latest));
-    let begin = marks.first().map_or(end, |(_, _, at)| millis(at));
-    let ends = marks.iter().skip(1).map(|(_, _, at)| millis(at)).chain([end]);
+    let steps = of_task(task, now);
+    let (begin, whole) =
+        (steps.first().map_or(0, |step| millis(&step.began)), steps.iter().map(|step| step.took).sum());
+    let class = |activity| match activity {
+        Activity::Waiting => "waiting",
+        Activity::Pulling | Activity::Stopping => "old",
+        Activity::Starting => "new",
+        Activity::Running => "well",
+    };
     html! {
         section #steps {
             h2 { "Line of time" }
             table .steps {
                 (head(&["Step", "Began", "Took"]))
                 tbody {
-                    @for ((name, class, at), until) in marks.iter().zip(ends) {
+                    @for step in &steps {
+                        @let from = millis(&step.began) - begin;
                         tr {
-                            td .time { (name) }
-                            td .time { (when(Some(at), now)) }
-                            td .wide { (duration(until - millis(at))) (bars(end - begin, &[(*class, millis(at) - begin, until - begin)])) }
+                            td .time { (step.name) }
+                            td .time { (when(Some(&step.began), now)) }
+                            td .wide { (duration(step.took)) (bars(whole, &[(class(step.activity), from, from + step.took)])) }
                         }
                     }
                     @if let Some(at) = &task.stopped_at { tr { td .time { "Stopped" } td .time { (when(Some(at), now)) } td {} } }
@@ -161,7 +148,7 @@ fn containers(task: &ecs::Task) -> Markup {
                     }
                 } }
             }
-            @for container in runs.clone() { p .command { span { "A shell" } " " code { (shell(container)) } } }
+            @for container in runs.clone() { p .command { span { "A shell" } " " code .typed { (shell(container)) } } }
             @if runs.count() > 0 && !task.enable_execute_command() {
                 p .soft { "A shell needs " code { "enableExecuteCommand" } ", which this task was started without." }
             }

@@ -1,9 +1,23 @@
-//! What differs between two JSON documents, member by member. Items of a list that have a name are compared by it, so a variable
-//! that is put in front changes nothing else.
+//! What differs between two revisions of a service, member by member. Items of a list that have a name are compared by it, so a
+//! variable that is put in front changes nothing else.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
+use drydock_proto::ecs::TaskDefinition;
+use serde_json::{Value, json};
+
+/// Members of a task definition that nobody wrote.
+const DERIVED: [&str; 9] = [
+    "taskDefinitionArn",
+    "revision",
+    "status",
+    "registeredAt",
+    "registeredBy",
+    "deregisteredAt",
+    "deleteRequestedAt",
+    "compatibilities",
+    "requiresAttributes",
+];
 
 /// A member that differs.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -14,6 +28,17 @@ pub struct Difference {
     pub before: Option<String>,
     /// Absent where it is gone.
     pub after: Option<String>,
+}
+
+/// All that a revision's tasks are made from: their task definition, and what their service adds.
+#[must_use]
+pub fn made_from(definition: &TaskDefinition, service: Value) -> Value {
+    let mut document = json!(definition);
+    if let Some(members) = document.as_object_mut() {
+        members.retain(|name, _| !DERIVED.contains(&name.as_str()));
+        members.insert("service".to_owned(), service);
+    }
+    document
 }
 
 /// All differences, by path.

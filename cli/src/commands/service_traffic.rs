@@ -1,0 +1,107 @@
+//! `drydock service traffic`: the rules of load balancers that lead to a service, and how they share its requests.
+
+use std::collections::BTreeSet;
+
+use drydock_proto::control::{DescribeEdgesRequest, ListenerPlace};
+use drydock_proto::elasticloadbalancingv2::Rule;
+use drydock_words::address::{Targets, leads_to, name_in, share, target_groups, url};
+use serde::Serialize;
+
+use super::{Context, balancers, pages, target_group};
+use crate::client::{ControlApi, Kind};
+use crate::failure::Failure;
+use crate::output::Table;
+
+/// A rule that leads to a service.
+#[derive(Debug)]
+pub struct Route {
+    /// Where it answers, as people type it.
+    pub address: String,
+    rule: Rule,
+}
+
+/// A target group of a route.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Share {
+    address: String,
+    target_group_arn: String,
+    /// Of the rule's requests, by the weights.
+    percent: u64,
+    targets: usize,
+    healthy_targets: usize,
+    reason: String,
+}
+
+/// Runs the verb.
+///
+/// # Errors
+/// As [`routes`].
+pub async fn run(context: &Context, service: &str) -> Result<(), Failure> {
+    let mut shares = Vec::new();
+    for Route { address, rule } in routes(context, service).await? {
+        let forwards = rule.actions.iter().filter_map(|action| action.forward_config.as_ref());
+        let groups = forwards.flat_map(|forward| &forward.target_groups);
+        let groups: Vec<_> =
+            groups.map(|one| (one.target_group_arn(), u64::from(one.weight().unsigned_abs()))).collect();
+        let whole = groups.iter().map(|(_, weight)| weight).sum();
+        for (arn, weight) in groups {
+            let targets = Targets::of(&target_group::health(context, arn).await?.target_health_descriptions);
+            shares.push(Share {
+                address: address.clone(),
+                target_group_arn: arn.to_owned(),
+                percent: share(weight, whole),
+                targets: targets.all,
+                healthy_targets: targets.healthy,
+                reason: targets.complaint,
+            });
+        }
+    }
+    context.screen.answer(&shares, || table(&shares))
+}
+
+fn table(shares: &[Share]) -> Table {
+    let mut table = Table::new(&["ADDRESS", "TARGET GROUP", "SHARE", "HEALTHY", "WHY"]);
+    for share in shares {
+        table.row([
+            share.address.clone(),
+            name_in(&share.target_group_arn).to_owned(),
+            format!("{} %", share.percent),
+            format!("{} of {}", share.healthy_targets, share.targets),
+            share.reason.clone(),
+        ]);
+    }
+    table
+}
+
+/// The rules that lead to a service, by the order of its target groups: at least one.
+///
+/// # Errors
+/// It has no load balancer, none leads to it, or those of the calls.
+pub async fn routes(context: &Context, service: &str) -> Result<Vec<Route>, Failure> {
+    let (services, failures) = pages::services(&context.client, &context.cluster, &[service.to_owned()]).await?;
+    context.none_failed(&failures)?;
+    let groups: Vec<String> = services.iter().flat_map(target_groups).collect();
+    if groups.is_empty() {
+        return Err(Failure::Partly(format!(
+            "{service} has no load balancer: name a target group in its loadBalancers"
+        )));
+    }
+    let call = async |mut control: ControlApi, request| control.describe_edges(request).await;
+    let edges = context.client.control(Kind::Read, DescribeEdgesRequest { own: false }, call).await?;
+    let places: Vec<ListenerPlace> = edges.edges.into_iter().flat_map(|edge| edge.listeners).collect();
+    let (mut routes, mut seen) = (Vec::new(), BTreeSet::new());
+    for group in &groups {
+        let found = balancers::target_group(context, group).await?;
+        let Some(owner) = found.load_balancer_arns.first() else { continue };
+        let owner = balancers::load_balancer(context, owner).await?;
+        for listener in balancers::listeners(context, owner.load_balancer_arn()).await? {
+            for rule in balancers::rules(context, listener.listener_arn()).await? {
+                if leads_to(&rule, group) && seen.insert(rule.rule_arn().to_owned()) {
+                    routes.push(Route { address: url(&owner, &listener, &rule, &places), rule });
+                }
+            }
+        }
+    }
+    if routes.is_empty() { Err(Failure::Partly(format!("no listener leads to {service}"))) } else { Ok(routes) }
+}
