@@ -172,7 +172,8 @@ impl Failure {
             }
             Failure::Lost(_) => {
                 "where most of the controllers are lost, none can be removed: then `drydock controller recover` makes a new cluster of \
-                 one that still has its folder, and `drydock controller restore` one of a backup"
+                 one that still has its folder, and `drydock controller restore` one of a backup. If you were putting \
+                 folders back, stop all controllers, and put all folders back again"
             }
             Failure::Partly(text) if text.ends_with(": MISSING") => {
                 "it isn't in the cluster, or not any more: `list` shows what is; --cluster names another"

@@ -135,5 +135,12 @@ async fn a_leader_whose_clock_goes_wrong_says_so_and_leads_no_longer() {
     let ahead = controller.clock_ahead_ms.unwrap();
     assert!((119 * MINUTE_MS..121 * MINUTE_MS).contains(&ahead), "{ahead}");
     assert_eq!(status.controllers.iter().filter(|one| one.trouble.is_empty()).count(), 2);
+    eventually("its metrics have the distance", || async {
+        let request = b"GET /metrics HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n";
+        let metrics = crate::aws::raw(&cluster.members[wrong], request).await.body;
+        let seconds = metrics.lines().find_map(|line| line.strip_prefix("drydock_clock_ahead_seconds "));
+        (7_140.0..7_320.0).contains(&seconds.expect(&metrics).parse::<f64>().unwrap()).then_some(())
+    })
+    .await;
     cluster.stop().await;
 }

@@ -288,9 +288,9 @@ impl Server {
     }
 }
 
-/// The real binary, in an empty environment.
+/// The real binary, or the one that `DRYDOCK_BIN` names, in an empty environment.
 pub fn command(arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_drydock"));
+    let mut command = Command::new(std::env::var_os("DRYDOCK_BIN").unwrap_or(env!("CARGO_BIN_EXE_drydock").into()));
     command.env_clear().args(arguments);
     command
 }

@@ -106,6 +106,16 @@ fn status_fails_where_one_more_loss_would_end_everything() {
     }
 }
 
+#[test]
+fn status_says_how_far_the_clusters_time_is_off() {
+    let server = Server::start();
+    server.fake.ok("list_clusters", json!({}));
+    let controllers = json!([{ "id": 1, "name": "c1", "votes": true, "reachable": true }]);
+    server.fake.ok("status", json!({ "leaderId": 1, "controllers": controllers, "timeAheadMs": 7_200_000 }));
+    let ran = server.run(&["status"]);
+    assert!(ran.out.contains("time 2h ahead"), "{ran:?}");
+}
+
 /// The word of a controller that answers is told beside another's silence; but whoever was silent may have done it.
 #[test]
 fn a_refusal_for_want_of_a_leader_does_not_hide_that_another_was_silent() {

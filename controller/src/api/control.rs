@@ -56,6 +56,12 @@ impl ControlApi {
         let [watchers, backups] = [WATCHERS_MAX, BACKUPS_MAX].map(|most| Arc::new(Semaphore::new(most)));
         Self { core, watchers, backups, stop }
     }
+
+    /// Refuses a write that may have waited while this process stood still.
+    fn check_write<T>(&self, request: &Request<T>) -> Result<(), ApiError> {
+        self.core.standstill.check(&self.core.clock)?;
+        self.core.standstill.check_client(&self.core.clock, request.remote_addr())
+    }
 }
 
 #[tonic::async_trait]
@@ -69,6 +75,7 @@ impl Control for ControlApi {
         &self,
         request: Request<AddControllerRequest>,
     ) -> Result<Response<AddControllerResponse>, Status> {
+        self.check_write(&request)?;
         Ok(Response::new(self.core.membership("AddController", request.get_ref()).await?))
     }
 
@@ -76,6 +83,7 @@ impl Control for ControlApi {
         &self,
         request: Request<RemoveControllerRequest>,
     ) -> Result<Response<RemoveControllerResponse>, Status> {
+        self.check_write(&request)?;
         Ok(Response::new(self.core.membership("RemoveController", request.get_ref()).await?))
     }
 
@@ -83,13 +91,15 @@ impl Control for ControlApi {
         &self,
         request: Request<TransferLeadershipRequest>,
     ) -> Result<Response<TransferLeadershipResponse>, Status> {
+        self.check_write(&request)?;
         Ok(Response::new(self.core.membership("TransferLeadership", request.get_ref()).await?))
     }
 
     async fn finish_upgrade(
         &self,
-        _: Request<FinishUpgradeRequest>,
+        request: Request<FinishUpgradeRequest>,
     ) -> Result<Response<FinishUpgradeResponse>, Status> {
+        self.check_write(&request)?;
         Ok(Response::new(self.core.finish_upgrade().await?))
     }
 
@@ -123,6 +133,7 @@ impl Control for ControlApi {
         &self,
         request: Request<InterruptTaskRequest>,
     ) -> Result<Response<InterruptTaskResponse>, Status> {
+        self.check_write(&request)?;
         let scope = self.scope(request.metadata())?;
         let mut request = request.into_inner();
         if scope != self.core.scope && !request.cluster.starts_with("arn:") {
@@ -200,6 +211,7 @@ impl Control for ControlApi {
     }
 
     async fn put_names(&self, request: Request<PutNamesRequest>) -> Result<Response<PutNamesResponse>, Status> {
+        self.check_write(&request)?;
         Ok(Response::new(self.core.membership("PutNames", request.get_ref()).await?))
     }
 

@@ -123,3 +123,13 @@ async fn an_instance_that_drains_is_emptied_within_the_bounds() -> Result<()> {
     says(&cluster, &["service", "explain", SERVICE], &["It is in steady state"]).await?;
     cluster.finish().await
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_instance_has_the_name_of_its_machine() -> Result<()> {
+    let agent = serde_json::json!({ "name": null });
+    let cluster = Cluster::start(Options { controllers: 1, instances: 1, agent, ..Options::default() }).await?;
+    let host = std::fs::read_to_string("/proc/sys/kernel/hostname")?;
+    let listed = cluster.command(&["container-instance", "list", "--wide"])?.ok()?;
+    ensure!(listed.contains(host.trim()), "{listed}");
+    cluster.finish().await
+}

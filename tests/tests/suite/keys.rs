@@ -28,6 +28,7 @@ async fn a_controller_with_another_key_does_not_lead_and_a_new_key_needs_no_rest
     cluster.leader().await?;
     says(&cluster, &["status"], &["controller-3 has another key for secrets than most"]).await?;
     ensure!(cluster.command(&["status"])?.code == 1, "a script hears of it");
+    logs(&cluster, "this controller has another key for secrets").await?;
     another_than_the_third_leads(&mut cluster).await?;
     let refused =
         cluster.command(&["controller", "transfer", "controller-3"])?.ok().err().map(|error| error.to_string());
@@ -50,6 +51,29 @@ async fn a_controller_with_another_key_does_not_lead_and_a_new_key_needs_no_rest
     std::fs::write(&file, ANOTHER)?;
     another_than_the_third_leads(&mut cluster).await?;
     cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_controller_without_a_key_says_so_and_does_not_lead() -> Result<()> {
+    let mut cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
+    let odd = &mut cluster.controllers[2];
+    odd.stop().await?;
+    odd.configure(&json!({ "secrets_key": null }))?;
+    odd.start()?;
+    another_than_the_third_leads(&mut cluster).await?;
+    logs(&cluster, "this controller has no key for secrets").await?;
+    says(&cluster, &["status"], &["controller-3 has no key for secrets"]).await?;
+    says(&cluster, &["controller", "transfer", "controller-3"], &["controller-3 can't lead: it has no key"]).await?;
+    cluster.finish().await
+}
+
+/// The third controller's log comes to have this text.
+async fn logs(cluster: &Cluster, text: &str) -> Result<()> {
+    let said = wait::holds(text, READY_MAX, async || {
+        ensure!(cluster.controllers[2].said().contains(text), "{}", cluster.controllers[2].said());
+        Ok(())
+    });
+    said.await.map(drop)
 }
 
 async fn another_than_the_third_leads(cluster: &mut Cluster) -> Result<()> {

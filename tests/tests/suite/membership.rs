@@ -116,6 +116,8 @@ async fn a_controller_that_nobody_reaches_is_told_and_takes_no_part() -> Result<
         Ok(())
     })
     .await?;
+    let list = ["--endpoint", &cluster.controllers[leader].api_address, "controller", "list"];
+    says(&cluster, &list, &["unreachable voter"]).await?;
     cluster.controllers[(leader + 1) % 3].start()?;
 
     cluster.controllers[3].kill()?;
@@ -165,6 +167,30 @@ async fn a_controller_that_lost_its_disk_doesnt_start_as_if_nothing_were() -> Re
     cluster.controllers[victim].start()?;
     let said = refusal(&mut cluster, victim).await?;
     assert!(said.contains(&cluster.controllers[other].name), "{said}");
+    cluster.finish().await
+}
+
+/// As after a restore for which not all controllers were stopped.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_controller_with_an_old_copy_of_its_folder_is_told_to_stop_all() -> Result<()> {
+    let mut cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
+    let victim = (cluster.leader().await? + 1) % 3;
+    let (folder, old) = (cluster.controllers[victim].data_dir.clone(), cluster.folder().join("old"));
+    cluster.controllers[victim].stop().await?;
+    copy(&folder, &old)?;
+    cluster.controllers[victim].start()?;
+    // The third is away: this write is acknowledged by the one whose folder goes back.
+    let third = (victim + 1) % 3;
+    cluster.controllers[third].stop().await?;
+    says(&cluster, &["cluster", "create", "later"], &["ACTIVE"]).await?;
+    cluster.controllers[third].start()?;
+    cluster.leader().await?;
+    cluster.controllers[victim].kill()?;
+    std::fs::remove_dir_all(&folder)?;
+    std::fs::rename(&old, &folder)?;
+    cluster.controllers[victim].start()?;
+    let said = refusal(&mut cluster, victim).await?;
+    assert!(said.contains("stop all controllers") && said.contains("drydock controller recover"), "{said}");
     cluster.finish().await
 }
 

@@ -82,6 +82,7 @@ async fn one_of_three_disks_is_enough_to_go_on() -> Result<()> {
     assert!(asked.code == 1 && asked.stderr.contains("nothing is done yet"), "{asked:?}");
     let others = lost.iter().all(|at| asked.stdout.contains(&cluster.controllers[*at].name));
     assert!(others && asked.stdout.contains("the last write in it is of 20"), "{asked:?}");
+    assert!(asked.stdout.contains("nobody can tell"), "{asked:?}");
     cluster.command(&recover)?.ok()?;
 
     cluster.controllers[left].start()?;
@@ -250,6 +251,7 @@ async fn a_controller_whose_disk_was_replaced_needs_no_other_file() -> Result<()
     cluster.controllers[2].start()?;
     cluster.leader().await?;
     voters(&cluster, 3).await?;
+    drydock_tests::aws_port::done(&cluster.controllers[2].aws_address, "ListClusters", &json!({}))?;
     // Who starts again looks for none that was removed.
     cluster.controllers[0].stop().await?;
     cluster.controllers[0].start()?;

@@ -5,6 +5,7 @@ use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
+use drydock_proto::control::{Names, PutNamesRequest};
 use drydock_proto::ecs;
 use drydock_tests::cluster::{Cluster, Options, READY_MAX};
 use drydock_tests::ecs_client::Ecs;
@@ -47,6 +48,9 @@ async fn a_leader_that_stood_still_undoes_no_newer_write() -> Result<()> {
         ..ecs::UpdateServiceRequest::default()
     };
     let late = tokio::spawn(async move { waiting.update_service(late).await });
+    let mut waiting = ecs.apis[leader].control.clone();
+    let names = PutNamesRequest { names: Some(Names::default()) };
+    let late_names = tokio::spawn(async move { waiting.put_names(names).await });
     let others: Vec<_> =
         ecs.apis.iter().filter(|api| api.address != cluster.controllers[leader].api_address).cloned().collect();
     let others = Ecs { apis: others };
@@ -60,13 +64,15 @@ async fn a_leader_that_stood_still_undoes_no_newer_write() -> Result<()> {
 
     let process = cluster.controllers[leader].process()?;
     process.signal(Signal::CONT)?;
+    for answer in [late.await?.map(drop), late_names.await?.map(drop)] {
+        let refused = answer.expect_err("it waited while something newer was written");
+        assert_eq!(refused.code(), tonic::Code::Unavailable, "{refused}");
+    }
     wait::holds("it says so", READY_MAX, async || {
         ensure!(cluster.controllers[leader].said().contains("this process stood still"), "it doesn't");
         Ok(())
     })
     .await?;
-    let refused = late.await?.expect_err("it waited while something newer was written");
-    assert_eq!(refused.code(), tonic::Code::Unavailable, "{refused}");
     cluster.leader().await?;
     // Where its machine was paused, the client's system sends a request again when new connections are served already.
     wait::holds("it takes writes", READY_MAX, async || aws_port::done(&frozen, "CreateCluster", &json!({})).map(drop))
