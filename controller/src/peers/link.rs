@@ -17,7 +17,7 @@ use super::queue::PeerQueue;
 use super::{DISMISSED_KEY, Dismissed};
 use crate::limits::{
     PEER_CONNECT_MAX, PEER_KEEPALIVE_INTERVAL, PEER_KEEPALIVE_TIMEOUT, PEER_MESSAGE_BYTES_MAX, PEER_REDIAL_MAX,
-    PEER_REDIAL_MIN, PEER_REFUSED_WAIT, PEER_WINDOW_BYTES, UNREACHED_MIN,
+    PEER_REDIAL_MIN, PEER_REFUSED_WAIT, PEER_STREAM_KEEPALIVE_INTERVAL, PEER_WINDOW_BYTES, UNREACHED_MIN,
 };
 
 /// The way to one peer. Dropping it ends its task and its stream.
@@ -91,7 +91,7 @@ impl Link {
         let dialler = Dialler {
             id,
             address: address.to_owned(),
-            endpoint,
+            endpoint: endpoint.http2_keep_alive_interval(PEER_STREAM_KEEPALIVE_INTERVAL),
             hello,
             queue: link.queue.clone(),
             connected: Arc::clone(&link.connected),
