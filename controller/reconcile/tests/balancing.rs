@@ -168,6 +168,21 @@ fn a_task_whose_target_fails_is_replaced_after_the_grace_period() {
     let old = stopping(&world).remove(0);
     let reason = format!("Task failed ELB health checks in (target-group {group})");
     assert_eq!((old.key, old.stopped_reason.as_deref()), (task, Some(reason.as_str())));
+    let events = world.events("web");
+    assert!(events.iter().any(|one| one.contains("(instance i-") && one.contains("is unhealthy in")), "{events:#?}");
+}
+
+#[test]
+fn a_task_that_stops_has_the_deregistration_delay_and_explain_says_so() {
+    const DELAY_MS: u64 = 300_000;
+    let (mut world, group) = service(1, 0, false);
+    world.report_target(world.live("web")[0].key, &group, Health::Healthy);
+    world.update_service("web", |request| request.desired_count = Some(0));
+    world.run_for(0);
+    let waits = explain_service(&world.state, world.service("web").key, world.now).unwrap().waits;
+    assert!(waits.contains(&Wait::Draining { tasks: 1, until: world.now + DELAY_MS }), "{waits:?}");
+    let given_up = stopping(&world)[0].deadline.unwrap();
+    assert!(given_up >= world.now + DELAY_MS + world.state.settings().task_stop_limit_ms);
 }
 
 /// CodeDeploy moves the traffic to a task set as soon as it is steady.

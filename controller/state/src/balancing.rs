@@ -150,7 +150,7 @@ fn shown(state: &State, row: &TaskRow, target: &TargetRow, load_balancer: Option
 }
 
 /// As which target a task's port is registered: the task's own address, or its instance with the port that leads to it there.
-fn place(state: &State, row: &TaskRow, target: &TargetRow) -> (String, u16) {
+pub(crate) fn place(state: &State, row: &TaskRow, target: &TargetRow) -> (String, u16) {
     if let Some(address) = row.private_ipv4 {
         return (address.to_string(), target.port);
     }

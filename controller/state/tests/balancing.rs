@@ -255,16 +255,40 @@ fn deployments_take_turns_with_two_target_groups() {
     assert_eq!(group_of(&mut world), green);
     assert_eq!(shift(&mut world, 50), named([("blue", 950), ("green", 50)]));
     assert_eq!(shift(&mut world, 1_000), named([("blue", 0), ("green", 100)]));
-    let update = ecs::UpdateServiceRequest {
-        service: Some("web".into()),
-        force_new_deployment: Some(true),
-        ..Default::default()
-    };
-    world.apply(Command::UpdateService(Box::new(update)));
+    // Terraform sends the load balancers again, in which blue is still the first.
+    let update = json!({"service": "web", "forceNewDeployment": true, "loadBalancers": [both]});
+    world.apply(Command::UpdateService(Box::new(serde_json::from_value(update).unwrap())));
     assert_eq!(group_of(&mut world), blue);
     assert_eq!(shift(&mut world, 100), named([("blue", 100), ("green", 900)]));
     // Back in one step.
     assert_eq!(shift(&mut world, 0), named([("blue", 0), ("green", 100)]));
+}
+
+#[test]
+fn a_test_listener_leads_to_the_new_tasks_before_production_does() {
+    let mut world = world();
+    let (blue, green) = (target_group(&mut world, "blue"), target_group(&mut world, "green"));
+    let owner = load_balancer(&mut world, "web");
+    let port = listener(&mut world, &owner, &blue);
+    let tested = rule(&mut world, &port, 1, &green);
+    let default = text(&done(&mut world, "DescribeRules", json!({"ListenerArn": port})), "/Rules/1/RuleArn");
+    let mut both = balancer(&blue);
+    both["advancedConfiguration"] =
+        json!({"alternateTargetGroupArn": green, "productionListenerRule": default, "testListenerRule": tested});
+    let request = json!({"deploymentConfiguration": {"strategy": "BLUE_GREEN"}, "loadBalancers": [both]});
+    create(&mut world, "web", request).unwrap();
+    for (test_traffic, group) in [(1_000, &green), (0, &blue)] {
+        let service = world.state.service(world.service("web")).unwrap().clone();
+        let row = world.state.deployment(service.primary_key()).unwrap();
+        let set = SetDeployment { test_traffic: Some(test_traffic), ..SetDeployment::new(row.key, row.version) };
+        world.apply(Command::Plan(Plan { changes: vec![Change::SetDeployment(Box::new(set))] }));
+        let rules = done(&mut world, "DescribeRules", json!({"ListenerArn": port}));
+        let leads_to = |at: usize| {
+            let groups = rules["Rules"][at]["Actions"][0]["ForwardConfig"]["TargetGroups"].as_array().unwrap();
+            groups.iter().filter(|one| one["Weight"] != 0).map(|one| text(one, "/TargetGroupArn")).collect::<Vec<_>>()
+        };
+        assert_eq!([leads_to(0), leads_to(1)], [[group.clone()], [blue.clone()]]);
+    }
 }
 
 /// A LINEAR service whose first revision is COMPLETED in `green`; gives the load balancer, its listener, and both groups.

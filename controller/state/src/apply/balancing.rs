@@ -131,12 +131,11 @@ impl Apply<'_> {
         row.targets = list(targets);
         let Some(owner) = row.service.filter(|_| row.desired_status == DesiredStatus::Running) else { return Ok(()) };
         for target in unwell {
-            let (port, group) = (target.port, &target.group);
-            let reason = target.health.description();
-            let message = format!(
-                "(task {}) (port {port}) is unhealthy in (target-group {group}) due to (reason {reason}).",
-                row.key
-            );
+            let (id, port) = balancing::place(self.state, row, &target);
+            let who = if row.private_ipv4.is_some() { format!("task {}", row.key) } else { format!("instance {id}") };
+            let (group, reason) = (&target.group, target.health.description());
+            let message =
+                format!("({who}) (port {port}) is unhealthy in (target-group {group}) due to (reason {reason}).");
             self.say(&PutServiceEvent { service: owner.service, message, task_set: None })?;
         }
         Ok(())
