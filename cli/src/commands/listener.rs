@@ -77,7 +77,7 @@ pub enum Verb {
 
 /// `protocol` of a listener.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-#[value(rename_all = "UPPER")]
+#[value(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum Protocol {
     /// HTTP.
     Http,
@@ -87,6 +87,10 @@ pub enum Protocol {
     Tcp,
     /// Bytes over TLS.
     Tls,
+    /// Datagrams.
+    Udp,
+    /// Bytes and datagrams.
+    TcpUdp,
 }
 
 /// Runs the verb.
@@ -112,6 +116,8 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 Protocol::Https => ProtocolEnum::Https,
                 Protocol::Tcp => ProtocolEnum::Tcp,
                 Protocol::Tls => ProtocolEnum::Tls,
+                Protocol::Udp => ProtocolEnum::Udp,
+                Protocol::TcpUdp => ProtocolEnum::TcpUdp,
             });
             request.protocol = given.map(Into::into).or(request.protocol).or(Some(usual.into()));
             let certificate = certificate.map(|arn| Certificate { certificate_arn: Some(arn), is_default: None });

@@ -3,6 +3,7 @@
 pub mod children;
 pub mod clean;
 pub mod console;
+pub mod detours;
 pub mod example;
 mod example_address;
 pub mod forwarder;
@@ -37,6 +38,7 @@ use crate::output::words::{name_of, times};
 use crate::processes::{AwsFlags, public_name, stop_signal};
 use children::{Capacity, Children};
 use console::Console;
+use detours::Detours;
 use example::Example;
 use forwarder::Forwarder;
 use layout::{DataDir, Layout, Wishes};
@@ -390,10 +392,12 @@ async fn work(
     console.text(&next_steps(&layout, &subject(&context, arguments.example, address).await));
     let (mut machines, mut look) = (Machines::of(children), tokio::time::interval(LOOK));
     look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut detours = Detours::default();
     loop {
         look.tick().await;
         replacing.look(children, &client, console, When::Running).await;
         machines.look(children, &client, docker, console).await;
+        detours.look(&client, console).await;
     }
 }
 

@@ -2,10 +2,12 @@
 
 use anyhow::Result;
 use drydock_proto::elasticloadbalancingv2::ProtocolEnum::Http;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpListener;
 
 use crate::world::client::{Client, get};
 use crate::world::server::{Reply, Target, ok};
-use crate::world::tables::forwards;
+use crate::world::tables::{forwards, set};
 use crate::world::{World, address};
 
 const PORT: u16 = 8_080;
@@ -48,4 +50,28 @@ async fn a_client_that_does_not_read_holds_its_target_back() -> Result<()> {
     assert_eq!(get(at, "/small").await?.body, "small", "others needn't wait");
     assert_eq!(slow.answer().await?.body.len(), BODY_BYTES);
     Ok(())
+}
+
+#[tokio::test]
+async fn a_body_without_end_is_taken_no_faster_than_its_target_reads() -> Result<()> {
+    const CHUNK_BYTES: usize = 64 * 1_024;
+    /// Far more than the system's buffers of both connections hold.
+    const TAKEN_MAX: usize = 64 * 1_024 * 1_024;
+    let deaf = TcpListener::bind("127.0.0.1:0").await?;
+    let mut table = forwards(address(), PORT, Http, &[deaf.local_addr()?]);
+    set(&mut table, "idle_timeout.timeout_seconds", "1");
+    let world = World::with(table).await?;
+    let mut client = Client::new(world.place().await?).await?;
+    client.send("POST / HTTP/1.1\r\nhost: a\r\ntransfer-encoding: chunked\r\n\r\n").await?;
+    let chunk = format!("{CHUNK_BYTES:x}\r\n{}\r\n", "x".repeat(CHUNK_BYTES));
+    let (mut from, mut to) = client.stream.split();
+    for _ in 0..TAKEN_MAX / CHUNK_BYTES {
+        // It ends with an answer, or with the connection.
+        tokio::select! {
+            biased;
+            _ = from.read_u8() => return Ok(()),
+            sent = to.write_all(chunk.as_bytes()) => if sent.is_err() { return Ok(()) },
+        }
+    }
+    anyhow::bail!("the edge has taken {TAKEN_MAX} bytes that nobody reads")
 }

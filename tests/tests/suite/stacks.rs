@@ -23,16 +23,14 @@ use tokio::task::JoinHandle;
 
 use crate::aws::has_terraform;
 use crate::clean::{pids, up};
+use crate::stack_answers::{Ask, NEXT, StandIns, URL, is_on_docker};
 
 /// Eight of Terraform share the processors.
 const WAIT: Duration = Duration::from_secs(420);
 const APPLY_MAX: Duration = Duration::from_secs(900);
 
-/// A stack's test, which is named as its folder; the image that is changed; and what is asked at its `url`: text that is replaced in it,
-/// and the status.
-type Case = (&'static str, &'static str, &'static [(&'static str, &'static str, &'static str)]);
-
-const ANSWERS: &[(&str, &str, &str)] = &[("", "", "200")];
+/// A stack's test, which is named as its folder; its image; and what it must answer.
+type Case = (&'static str, &'static str, &'static [Ask]);
 
 macro_rules! stacks {
     ($($name:ident: $image:expr, $asks:expr;)*) => {
@@ -45,14 +43,20 @@ macro_rules! stacks {
 }
 
 stacks! {
-    tf_web_public: "nginx:1.27", ANSWERS;
-    tf_api_private: "python:3.12-slim", ANSWERS;
-    tf_paths_modules: "whoami:v1.10", &[("", "", "200"), ("catalog", "cart", "200"), ("catalog", "other", "404")];
-    tf_https: "nginx:1.27", &[("", "", "200"), ("https", "http", "301")];
-    tf_ec2_bridge: "httpd:2.4", ANSWERS;
+    tf_web_public: "nginx:1.27", &[Ask { tasks: 2, ..URL }];
+    tf_api_private: "public.ecr.aws/docker/library/python:3.12-slim",
+        &[Ask { of_container: &["DATABASE_URL=", "LOG_LEVEL="], ..URL }];
+    tf_paths_modules: "traefik/whoami:v1.10", &[
+        Ask { of_container: &["WHOAMI_PORT_NUMBER=8081"], ..URL },
+        Ask { edit: ("catalog", "cart"), of_container: &["WHOAMI_PORT_NUMBER=8082"], ..URL },
+        Ask { edit: ("catalog", "checkout"), of_container: &["WHOAMI_PORT_NUMBER=8083"], ..URL },
+        Ask { edit: ("catalog", "other"), status: "404", text: "nothing here", ..URL },
+    ];
+    tf_https: "public.ecr.aws/nginx/nginx:1.27", &[URL, Ask { edit: ("https", "http"), status: "301", ..URL }];
+    tf_ec2_bridge: "httpd:2.4", &[Ask { tasks: 3, ..URL }];
     tf_queue_worker: "busybox:1.36", &[];
-    tf_nlb: "nginx:1.27", ANSWERS;
-    tf_blue_green: "amazon-ecs-sample:latest", ANSWERS;
+    tf_nlb: "nginx:1.27", &[Ask { tasks: 2, of_container: &["shares its files"], ..URL }];
+    tf_blue_green: "public.ecr.aws/ecs-sample-image/amazon-ecs-sample:latest", &[URL, Ask { output: "test_url", ..URL }];
 }
 
 /// A cluster of `drydock up`.
@@ -83,8 +87,14 @@ impl Up {
         Ok((Self { folder, api, aws: aws.trim_start_matches("http://").to_owned() }, running))
     }
 
+    pub(super) fn command(&self) -> Command {
+        let mut command = Command::new(drydock_tests::binary());
+        command.args(["--endpoint", &self.api]);
+        command
+    }
+
     pub(super) fn drydock(&self, arguments: &[&str]) -> Result<String> {
-        Run::of(Command::new(drydock_tests::binary()).args(["--endpoint", &self.api]).args(arguments))?.ok()
+        Run::of(self.command().args(arguments))?.ok()
     }
 
     fn kill_leader(&self) -> Result<()> {
@@ -94,11 +104,23 @@ impl Up {
         Ok(kill_process(*found.first().context("no such process")?, Signal::KILL)?)
     }
 
-    /// The images of the tasks that aren't to stop in the cluster of an ARN, with whether each runs.
-    fn images(&self, cluster: &str) -> Result<Vec<(String, bool)>> {
+    /// A command in the cluster of an ARN.
+    fn within(&self, cluster: &str, words: &[&str]) -> Result<String> {
         let region = cluster.split(':').nth(3).context("no region")?;
-        let there =
-            |words: &[&str]| self.drydock(&[&["--region", region, "--cluster", cluster, "task"], words].concat());
+        self.drydock(&[&["--region", region, "--cluster", cluster], words].concat())
+    }
+
+    /// The log of a task in that cluster has this text.
+    fn logs(&self, cluster: &str, text: &str) -> Result<()> {
+        let ids = self.within(cluster, &["task", "list", "--quiet"])?;
+        let log = self.within(cluster, &["logs", ids.lines().next().context("no task")?])?;
+        ensure!(log.contains(text), "{log}");
+        Ok(())
+    }
+
+    /// The images of the tasks that aren't to stop in that cluster, with whether each runs.
+    fn images(&self, cluster: &str) -> Result<Vec<(String, bool)>> {
+        let there = |words: &[&str]| self.within(cluster, &[&["task"], words].concat());
         let ids = there(&["list", "--quiet"])?;
         let described = there(&["describe", "--output", "json"].into_iter().chain(ids.lines()).collect::<Vec<_>>())?;
         let tasks = serde_json::from_str::<Value>(&described)?["tasks"].take();
@@ -182,37 +204,38 @@ async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Case, meeting
     apply(&stack, meeting).await?;
     stack.run(&["plan", "-detailed-exitcode"])?;
     let state = state_of(&home)?;
-    for (old, new, status) in asks {
-        let url = state["outputs"]["url"]["value"].as_str().context("no url")?.replacen(old, new, 1);
-        wait::holds(&url, WAIT, async || {
-            let asked =
-                ["--silent", "--insecure", "--noproxy", "*", "--output", "/dev/null", "--write-out", "%{http_code}"];
-            let answer = Run::of(Command::new("curl").args(asked).arg(&url))?.stdout;
-            ensure!(answer == *status, "{answer}");
-            Ok(())
-        })
-        .await?;
+    // Nothing is behind a test listener before the first deployment.
+    for ask in asks.iter().filter(|ask| ask.output == URL.output) {
+        wait::holds(ask.output, WAIT, async || ask.is_answered(&up, &state["outputs"], image)).await?;
     }
     let cluster = resource(&state, "aws_ecs_cluster").and_then(|one| one["arn"].as_str()).context("no cluster")?;
-    copy(&home, &home, (image, &format!("{image}-next")))?;
+    if asks.is_empty() && is_on_docker() {
+        wait::holds("the worker logs", WAIT, async || up.logs(cluster, "waiting for http")).await?;
+    }
+    let next = format!("{image}{NEXT}");
+    copy(&home, &home, (image, &next))?;
     stack.run(&["apply", "-auto-approve"])?;
     code_deploy(&up, &state_of(&home)?)?;
     wait::holds("the next image runs", WAIT, async || {
         let images = up.images(cluster)?;
-        ensure!(images.iter().all(|(image, runs)| image.contains("-next") && *runs), "{images:?}");
+        ensure!(images.iter().all(|(image, runs)| image.contains(NEXT) && *runs), "{images:?}");
         Ok(())
     })
     .await?;
+    for ask in asks {
+        wait::holds(ask.output, WAIT, async || ask.is_answered(&up, &state["outputs"], &next)).await?;
+    }
     stack.run(&["destroy", "-auto-approve"]).map(drop)
 }
 
 /// What went wrong with each of these stacks, if anything did.
 async fn come_and_go_together(source: &Path, cases: &[Case]) -> Result<Vec<Option<String>>> {
-    let runtime = std::env::var("DRYDOCK_TEST_STACKS_RUNTIME").unwrap_or_else(|_| "simulated".to_owned());
+    let runtime = if is_on_docker() { "docker" } else { "simulated" };
     let _stage = Stage::take().await?;
+    let _images = is_on_docker().then(|| StandIns::make(cases.iter().map(|case| case.1))).transpose()?;
     let folder = TempDir::with_prefix_in("stacks-", stage::scratch())?;
     let (up, running) =
-        Up::start(folder.path(), &["--runtime", &runtime, "--instance-cpu", "16384", "--instance-memory", "32768"])
+        Up::start(folder.path(), &["--runtime", runtime, "--instance-cpu", "16384", "--instance-memory", "32768"])
             .await?;
     let ((awaited, mut arrivals), (go_on, goes_on)) = (mpsc::channel(1), watch::channel(false));
     let begin = |(case, meeting): (&Case, Meeting)| {

@@ -176,6 +176,38 @@ async fn no_request_reaches_the_next_owner_of_a_dynamic_port() -> Result<()> {
     cluster.finish().await
 }
 
+/// A simulated task answers for as long as anybody asks: only a container shows a request that comes too late.
+#[tokio::test(flavor = "multi_thread")]
+async fn no_request_fails_while_containers_are_replaced() -> Result<()> {
+    let Some(engine) = engine()? else { return Ok(()) };
+    let mut cluster =
+        Cluster::start(Options { controllers: 1, instances: 1, runtime: "docker", ..Options::default() }).await?;
+    let ecs = Ecs { apis: cluster.apis()? };
+    let balancer = Balancer::make_for(&ecs.apis, 5, TargetTypeEnum::Instance).await?;
+    let edge = start_edge(&cluster)?;
+    register(&ecs, "web", "bridge", serving("one", 0)).await?;
+    create(&ecs, &balancer, json!({ "desiredCount": 2 })).await?;
+    ecs.stable("web").await?;
+    answers(&balancer.address).await?;
+    // As many as busybox's server has room for in its backlog.
+    let load = Load::begin(&balancer.address, 8);
+    let task_definition = Some(register(&ecs, "web", "bridge", serving("two", 0)).await?);
+    ecs.update_service("web", ecs::UpdateServiceRequest { task_definition, ..Default::default() }).await?;
+    cluster.agents[0].kill()?;
+    load.goes_on(100).await?;
+    cluster.agents[0].start()?;
+    ecs.stable("web").await?;
+    for task in ecs.task_arns(None, ecs::DesiredStatus::Stopped).await? {
+        ecs.reaches(&task, "STOPPED").await?;
+    }
+    load.goes_on(100).await?;
+    let seen = load.end().await?;
+    ensure!(seen.texts.keys().eq(["one", "two"]), "{:?}", seen.texts);
+    clean_up(&engine, &stop_all(&ecs).await?)?;
+    edge.terminate(STOP_MAX).await?;
+    cluster.finish().await
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_security_group_may_let_in_the_load_balancer_alone() -> Result<()> {
     let Some(engine) = engine()? else { return Ok(()) };
