@@ -1,7 +1,7 @@
 //! The processor time that Drydock needs while Terraform applies the 60 resources of `main.tf`: three controllers, three agents with
 //! simulated containers, and an edge.
 //!
-//! `cargo bench -p drydock-tests --bench stack`. The aim is less than 2 s.
+//! `cargo bench -p drydock-tests --bench stack`. The aim is less than 2 s, with what the cluster takes when idle.
 #![allow(clippy::print_stdout, reason = "a benchmark prints")]
 
 use std::time::{Duration, Instant};

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
 
-use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, bounded};
+use crossbeam_channel::{Receiver, Select, Sender, bounded};
 use protobuf::Message as _;
 use raft::eraftpb::{Message, MessageType};
 
@@ -191,14 +191,12 @@ impl<S: StateMachine, P: Peers> Driver<S, P> {
     fn wait(&mut self) -> Result<(), Fatal> {
         let took = self.core.wants_proposals() && self.take_proposals()?;
         let patience = if took { Instant::now() } else { self.ticked + self.config.tick };
-        let mut next = match self.commands.recv_deadline(patience) {
-            Ok(command) => Some(command),
-            Err(RecvTimeoutError::Timeout) => None,
-            Err(RecvTimeoutError::Disconnected) => {
-                self.stopped = true;
-                None
-            }
-        };
+        // `recv_deadline` spins and yields before and after it sleeps, which is a tenth of what an idle controller does.
+        let mut select = Select::new();
+        select.recv(&self.commands);
+        let received = select.select_deadline(patience).ok().map(|ready| ready.recv(&self.commands));
+        self.stopped |= received.as_ref().is_some_and(Result::is_err);
+        let mut next = received.and_then(Result::ok);
         for taken in 1.. {
             let Some(command) = next else { break };
             self.take(command)?;
