@@ -129,7 +129,8 @@ async fn an_instance_has_the_name_of_its_machine() -> Result<()> {
     let agent = serde_json::json!({ "name": null });
     let cluster = Cluster::start(Options { controllers: 1, instances: 1, agent, ..Options::default() }).await?;
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname")?;
-    let listed = cluster.command(&["container-instance", "list", "--wide"])?.ok()?;
-    ensure!(listed.contains(host.trim()), "{listed}");
+    let id = cluster.command(&["container-instance", "list", "--quiet"])?.ok()?;
+    let described = cluster.command(&["container-instance", "describe", id.trim(), "--output", "json"])?.ok()?;
+    ensure!(described.contains(&format!("\"{}\"", host.trim())), "{described}");
     cluster.finish().await
 }

@@ -12,6 +12,7 @@ mod churn;
 mod ci;
 mod clean;
 mod clients;
+mod clocks;
 mod codedeploy;
 mod connections;
 mod containers;
