@@ -43,7 +43,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
     }
 }
 
-/// Tells whoever has made a listener where it doesn't answer at its own port, and why. It is there all the same if nobody can say.
+/// Says where a listener doesn't answer at its own port, and why. It is there all the same if nobody can say.
 pub(super) async fn note_detours(context: &Context, listener_arn: &str) {
     let until = Instant::now() + OPENED_MAX;
     let call = async |mut control: Api, request| control.describe_edges(request).await;

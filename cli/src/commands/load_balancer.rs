@@ -172,6 +172,7 @@ async fn rules(context: &Context, of: &LoadBalancer) -> Result<Table, Failure> {
                 balancers::does(&rule.actions),
             ]);
         }
+        super::edge::note_detours(context, listener.listener_arn()).await;
     }
     Ok(table)
 }

@@ -4,7 +4,6 @@ use drydock_proto::ecs::{ServiceDeploymentStatus, ServiceRevision};
 use drydock_words::difference::{Difference, between, made_from};
 use drydock_words::fit;
 use serde_json::{Value, json};
-use tonic::Code;
 
 use super::{Context, pages, rollback, service_deployment, task_definition};
 use crate::failure::Failure;
@@ -78,7 +77,7 @@ fn line(difference: &Difference) -> String {
 /// `None` where its task definition is gone.
 async fn document(context: &Context, revision: &ServiceRevision) -> Result<Option<Value>, Failure> {
     let definition = match task_definition::found(context, revision.task_definition().to_owned()).await {
-        Err(Failure::Refused { code: Code::NotFound | Code::InvalidArgument, .. }) => return Ok(None),
+        Err(Failure::Ecs { exception, .. }) if exception == "ClientException" => return Ok(None),
         found => found?,
     };
     // These differ each time, or follow from the task definition.

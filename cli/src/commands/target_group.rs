@@ -79,6 +79,9 @@ pub enum Verb {
         /// An address or instance, with its port where it isn't the group's: ID or ID:PORT.
         #[arg(required = true, value_name = "ID[:PORT]", value_parser = target)]
         targets: Vec<TargetDescription>,
+        /// Their Availability Zone; `all` for addresses outside the VPC.
+        #[arg(long)]
+        zone: Option<String>,
     },
     /// Deregisters targets: requests under way have the group's deregistration delay.
     Deregister {
@@ -161,7 +164,8 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             let answer = context.client.elb(Kind::Idempotent, request, call).await?;
             context.screen.answer_line(&answer, || format!("{name} is changed"))
         }
-        Verb::Register { name, targets } => {
+        Verb::Register { name, mut targets, zone } => {
+            targets.iter_mut().for_each(|target| target.availability_zone.clone_from(&zone));
             let target_group_arn = balancers::target_group(context, &name).await?.target_group_arn;
             let call = async |mut elb: ElbApi, request| elb.register_targets(request).await;
             let request = RegisterTargetsInput { target_group_arn, targets };

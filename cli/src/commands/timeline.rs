@@ -13,7 +13,6 @@ use drydock_words::{fit, steps};
 use prost_types::Timestamp;
 use serde::Serialize;
 use serde_json::json;
-use tonic::Code;
 
 use super::{Context, explain, ids, logs, pages, rollback, service_deployment};
 use crate::failure::Failure;
@@ -93,7 +92,7 @@ async fn of_cluster(
     let request = ListTasksRequest { cluster: named.clone(), desired_status, service_name, ..Default::default() };
     let stopped = match pages::task_arns(client, request).await {
         // DescribeServices says below that it is missing.
-        Err(Failure::Refused { code: Code::NotFound, .. }) if service.is_some() => Vec::new(),
+        Err(Failure::Ecs { exception, .. }) if exception == "ServiceNotFoundException" => Vec::new(),
         arns => pages::tasks(client, cluster, &arns?).await?.0,
     };
     let names: BTreeSet<String> = match service {

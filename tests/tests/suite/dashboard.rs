@@ -281,6 +281,11 @@ async fn only_its_own_pages_press_buttons_and_aws_keeps_its_paths() -> Result<()
     ensure!(printed(&["service", "list", "--filter=e"])?.contains("web:1"));
     ensure!(!printed(&["service", "list", "--filter=x"])?.contains("web"));
     ensure!(printed(&["service", "timeline"])?.contains("web  web:2 deployed in "));
+    printed(&["cluster", "create", "other"])?;
+    ensure!(printed(&["service", "timeline", "web", "--all-clusters"])?.contains("default/web  "));
+    printed(&["task-definition", "deregister", "web:2"])?;
+    done(address, "DeleteTaskDefinitions", &json!({ "taskDefinitions": ["web:2"] }))?;
+    ensure!(printed(&["service", "revisions", "web"])?.contains("web:1 (current)"));
     printed(&["service", "delete", "web"])?;
     ensure!(printed(&["service", "timeline"])?.contains("web  has started 1 tasks"));
     cluster.finish().await

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use drydock_model::status::{HealthStatus, ServiceDeploymentStatus};
-use drydock_proto::ecs::ServiceEvent;
+use drydock_proto::ecs::{ServiceEvent, ServiceRevision};
 use drydock_reconcile::service::rolling::{lower_bound, upper_bound};
 use drydock_state::query::{Arns, timestamp};
 use drydock_state::row::{ClusterRow, RevisionRow, ServiceRow, TargetRow, TaskRow};
@@ -99,7 +99,8 @@ fn revisions(sight: &Sight<'_>, service: &ServiceRow) -> Vec<Revision> {
 /// All that a revision's tasks are made from; `None` where its task definition is gone.
 fn document(sight: &Sight<'_>, row: &RevisionRow) -> Option<Value> {
     let definition = sight.state.definition(&row.definition)?;
-    let mut service = json!(*row.document);
+    // Its images are those of the task definition.
+    let mut service = json!(ServiceRevision { container_images: Vec::new(), ..(*row.document).clone() });
     service["networkConfiguration"] = json!(row.launch.network_configuration);
     service["platformVersion"] = json!(row.launch.platform_version);
     service["enableExecuteCommand"] = json!(row.launch.enable_execute_command);

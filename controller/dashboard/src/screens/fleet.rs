@@ -98,9 +98,7 @@ impl Fleet {
                 li { i .square .new {} "used by containers, where they are real" }
                 li { i .square .old {} "reserved by tasks" }
             }
-            @if self.machines == 0 && !address.cluster.is_empty() {
-                p .soft { "Tasks on Fargate also run on the machines of " a href=(Address::of(Screen::Fleet).href()) { "other clusters" } "." }
-            }
+            @if self.machines == 0 { p .soft { "Tasks on Fargate also run on the machines of other clusters and regions." } }
             @for zone in &self.zones { (zone.render(usages)) }
             (more(self.machines, self.zones.iter().map(|zone| zone.all_machines).sum(), "machines in other zones"))
         };
