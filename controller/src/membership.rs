@@ -43,8 +43,9 @@ impl Core {
         let body = request.encode_to_vec();
         let until = Instant::now() + LEADER_WAIT_MAX;
         loop {
-            let left = until.saturating_duration_since(Instant::now());
-            let answer = match self.leaderships.find(self.me, left).await {
+            let leader = self.leaderships.find(self.me, until.saturating_duration_since(Instant::now())).await;
+            self.standstill.check(&self.clock)?;
+            let answer = match leader {
                 None => return Err(ApiError::Unavailable("no controller leads at present; retry".to_owned())),
                 Some(Where::Here { .. }) => self.control(method, &body).await.map(Into::into),
                 Some(Where::There(leader)) => self.forward_control(leader, method, body.clone(), CALLER).await,

@@ -48,9 +48,9 @@ impl Core {
         let caller = &Caller { invocation: Invocation::of_write(caller, &request), ..caller.clone() };
         let until = Instant::now() + LEADER_WAIT_MAX;
         loop {
+            let leader = self.leaderships.find(self.me, until.saturating_duration_since(Instant::now())).await;
             self.standstill.check(&self.clock)?;
-            let left = until.saturating_duration_since(Instant::now());
-            let refused = match self.leaderships.find(self.me, left).await {
+            let refused = match leader {
                 None => return Err(no_leader()),
                 Some(Where::Here { term }) => match self.write_here(&request, caller, term).await {
                     Err(refused @ ApiError::Unavailable(_)) => refused,

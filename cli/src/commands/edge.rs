@@ -13,7 +13,7 @@ use crate::failure::Failure;
 use crate::output::Table;
 
 /// Edges have opened a new listener within this; else nothing is said of where it answers.
-const OPENED_MAX: Duration = Duration::from_secs(3);
+pub(super) const OPENED_MAX: Duration = Duration::from_secs(3);
 /// How often they are asked meanwhile.
 const POLL: Duration = Duration::from_millis(50);
 
@@ -44,8 +44,8 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
 }
 
 /// Says where a listener doesn't answer at its own port, and why. It is there all the same if nobody can say.
-pub(super) async fn note_detours(context: &Context, listener_arn: &str) {
-    let until = Instant::now() + OPENED_MAX;
+pub(super) async fn note_detours(context: &Context, listener_arn: &str, patience: Duration) {
+    let until = Instant::now() + patience;
     let call = async |mut control: Api, request| control.describe_edges(request).await;
     let edges = loop {
         let asked = context.client.control(Kind::Read, DescribeEdgesRequest { own: false }, call).await;

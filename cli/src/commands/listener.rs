@@ -129,7 +129,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             let answer = context.client.elb(Kind::Idempotent, request, call).await?;
             context.screen.answer_line(&answer, || format!("{listener} is there"))?;
             if let Some(made) = answer.listeners.first() {
-                super::edge::note_detours(context, made.listener_arn()).await;
+                super::edge::note_detours(context, made.listener_arn(), super::edge::OPENED_MAX).await;
             }
             Ok(())
         }

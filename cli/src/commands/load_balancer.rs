@@ -1,6 +1,7 @@
 //! `drydock load-balancer`.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::{Subcommand, ValueEnum};
 use drydock_proto::elasticloadbalancingv2::{
@@ -172,7 +173,7 @@ async fn rules(context: &Context, of: &LoadBalancer) -> Result<Table, Failure> {
                 balancers::does(&rule.actions),
             ]);
         }
-        super::edge::note_detours(context, listener.listener_arn()).await;
+        super::edge::note_detours(context, listener.listener_arn(), Duration::ZERO).await;
     }
     Ok(table)
 }

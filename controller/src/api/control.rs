@@ -57,9 +57,8 @@ impl ControlApi {
         Self { core, watchers, backups, stop }
     }
 
-    /// Refuses a write that may have waited while this process stood still.
+    /// Refuses a write on a connection from before this process stood still.
     fn check_write<T>(&self, request: &Request<T>) -> Result<(), ApiError> {
-        self.core.standstill.check(&self.core.clock)?;
         self.core.standstill.check_client(&self.core.clock, request.remote_addr())
     }
 }

@@ -8,7 +8,7 @@ use tokio::net::TcpListener;
 use crate::world::client::{Client, get};
 use crate::world::server::{Reply, Target, ok};
 use crate::world::tables::{forwards, set};
-use crate::world::{World, address};
+use crate::world::{WAIT_MAX, World, address};
 
 const PORT: u16 = 8_080;
 /// With both ends of each and the target's, as many as files can be open in a process.
@@ -65,13 +65,23 @@ async fn a_body_without_end_is_taken_no_faster_than_its_target_reads() -> Result
     client.send("POST / HTTP/1.1\r\nhost: a\r\ntransfer-encoding: chunked\r\n\r\n").await?;
     let chunk = format!("{CHUNK_BYTES:x}\r\n{}\r\n", "x".repeat(CHUNK_BYTES));
     let (mut from, mut to) = client.stream.split();
-    for _ in 0..TAKEN_MAX / CHUNK_BYTES {
-        // It ends with an answer, or with the connection.
+    let mut taken = 0;
+    let sends = async {
+        while taken < TAKEN_MAX && to.write_all(chunk.as_bytes()).await.is_ok() {
+            taken += CHUNK_BYTES;
+        }
+    };
+    // It ends with an answer, or with the connection.
+    let ends = async {
         tokio::select! {
             biased;
-            _ = from.read_u8() => return Ok(()),
-            sent = to.write_all(chunk.as_bytes()) => if sent.is_err() { return Ok(()) },
+            _ = from.read_u8() => {}
+            () = sends => {}
         }
-    }
-    anyhow::bail!("the edge has taken {TAKEN_MAX} bytes that nobody reads")
+    };
+    tokio::time::timeout(WAIT_MAX, ends).await?;
+    assert!(taken < TAKEN_MAX, "the edge takes what nobody reads");
+    let (mut forwarded, _) = tokio::time::timeout(WAIT_MAX, deaf.accept()).await??;
+    assert_eq!(forwarded.read_u8().await?, b'P', "the request was on its way");
+    Ok(())
 }

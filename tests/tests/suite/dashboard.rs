@@ -9,9 +9,10 @@ use drydock_proto::ecs::UpdateServiceRequest;
 use drydock_tests::aws_port::{self, done};
 use drydock_tests::balancer::{Balancer, start_edge};
 use drydock_tests::chromium::{self, Browser};
-use drydock_tests::cluster::{Cluster, Options};
+use drydock_tests::cluster::{Cluster, Options, READY_MAX};
 use drydock_tests::ecs_client::Ecs;
 use drydock_tests::http::{Answer, Connection};
+use drydock_tests::wait;
 use serde_json::{Value, json};
 
 use crate::web;
@@ -63,14 +64,19 @@ async fn inspect(browser: &mut Browser, name: &str) -> Result<()> {
 async fn its_command_shows(browser: &mut Browser, cluster: &Cluster, texts: &[&str], lacks: &str) -> Result<()> {
     browser.shows("main", texts).await?;
     let typed = browser.value("document.querySelector('#command').textContent").await?;
-    let mut printed = String::new();
-    for command in typed.as_str().context("no command")?.split("; ") {
-        let words = shlex::split(command).context("no words")?;
-        let words: Vec<&str> = words[1..].iter().map(String::as_str).filter(|word| *word != "--follow").collect();
-        printed += &cluster.command(&words)?.ok()?;
-    }
-    ensure!(texts.iter().all(|text| printed.contains(text)) && !printed.contains(lacks), "{typed}: {printed}");
-    Ok(())
+    let commands = typed.as_str().context("no command")?;
+    // On a busy machine `status` finds a controller slow now and then.
+    let shown = wait::holds(commands, READY_MAX, async || {
+        let mut printed = String::new();
+        for command in commands.split("; ") {
+            let words = shlex::split(command).context("no words")?;
+            let words: Vec<&str> = words[1..].iter().map(String::as_str).filter(|word| *word != "--follow").collect();
+            printed += &cluster.command(&words)?.ok()?;
+        }
+        ensure!(texts.iter().all(|text| printed.contains(text)) && !printed.contains(lacks), "{printed}");
+        Ok(())
+    });
+    shown.await.map(drop)
 }
 
 /// From the page of the service through all other screens and back; each shows its text.

@@ -174,22 +174,36 @@ async fn a_controller_that_lost_its_disk_doesnt_start_as_if_nothing_were() -> Re
 #[tokio::test(flavor = "multi_thread")]
 async fn a_controller_with_an_old_copy_of_its_folder_is_told_to_stop_all() -> Result<()> {
     let mut cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
-    let victim = (cluster.leader().await? + 1) % 3;
-    let (folder, old) = (cluster.controllers[victim].data_dir.clone(), cluster.folder().join("old"));
-    cluster.controllers[victim].stop().await?;
+    let (folder, old) = (cluster.controllers[2].data_dir.clone(), cluster.folder().join("old"));
+    cluster.controllers[2].stop().await?;
     copy(&folder, &old)?;
-    cluster.controllers[victim].start()?;
-    // The third is away: this write is acknowledged by the one whose folder goes back.
-    let third = (victim + 1) % 3;
-    cluster.controllers[third].stop().await?;
-    says(&cluster, &["cluster", "create", "later"], &["ACTIVE"]).await?;
-    cluster.controllers[third].start()?;
-    cluster.leader().await?;
-    cluster.controllers[victim].kill()?;
-    std::fs::remove_dir_all(&folder)?;
-    std::fs::rename(&old, &folder)?;
-    cluster.controllers[victim].start()?;
-    let said = refusal(&mut cluster, victim).await?;
+    cluster.controllers[2].start()?;
+    // Only the leader to which it acknowledged a later write can tell: after an election meanwhile, this begins again.
+    let refused = wait::until("it is refused", CHANGED_MAX * 4, async || {
+        let (first, third) = (Api::new(&cluster.controllers[0].api_address)?, &cluster.controllers[2]);
+        let third = Api::new(&third.api_address)?;
+        cluster.command(&["controller", "transfer", &cluster.controllers[0].name])?.ok()?;
+        cluster.command(&["cluster", "create", "later"])?.ok()?;
+        let written = first.status().await?.applied_index;
+        wait::holds("it has the write", CHANGED_MAX, async || {
+            ensure!(third.status().await?.applied_index >= written, "not yet");
+            Ok(())
+        })
+        .await?;
+        cluster.controllers[2].kill()?;
+        std::fs::remove_dir_all(&folder)?;
+        copy(&old, &folder)?;
+        cluster.controllers[2].start()?;
+        let has_ended = wait::until("it ends or catches up", CHANGED_MAX, async || {
+            let has_ended = cluster.controllers[2].said().contains("hint:");
+            ensure!(has_ended || third.status().await?.applied_index >= written, "neither");
+            Ok(has_ended)
+        });
+        ensure!(has_ended.await?.0, "it has caught up");
+        Ok(())
+    });
+    refused.await?;
+    let said = refusal(&mut cluster, 2).await?;
     assert!(said.contains("stop all controllers") && said.contains("drydock controller recover"), "{said}");
     cluster.finish().await
 }

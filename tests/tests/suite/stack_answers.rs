@@ -84,7 +84,7 @@ impl StandIns {
         let entry = format!("ENTRYPOINT {}", json!(["/bin/sh", "-c", SERVE, "serve"]));
         for name in images.flat_map(|image| [image.to_owned(), format!("{image}{NEXT}")]).collect::<BTreeSet<_>>() {
             let is_there = Run::of(Command::new("docker").args(["image", "inspect", &name]))?.code == 0;
-            ensure!(!is_there, "the engine has an image {name}, whose name this test needs");
+            ensure!(!is_there, "the engine has an image {name}, whose name this test needs: `docker image rm` it");
             let import = ["import", "--change", &entry, "--change", &format!("ENV IMAGE={name} PATH=/bin")];
             Run::of(Command::new("docker").args(import).arg(root.path()).arg(&name))?.ok()?;
             made.0.push(name);
