@@ -60,8 +60,10 @@ impl Ask {
             curl.arg("--cacert").arg(root);
         }
         let mut texts = vec![self.text];
-        texts.extend((self.status == URL.status).then_some(image));
-        texts.extend(self.of_container.iter().filter(|_| is_on_docker()));
+        // A simulated task names its image by the digest.
+        if is_on_docker() {
+            texts.extend(self.of_container.iter().copied().chain((self.status == URL.status).then_some(image)));
+        }
         let mut answers = BTreeSet::new();
         for _ in 0..self.tasks * REQUESTS_A_TASK {
             let answer = Run::of(&mut curl)?.stdout;
