@@ -50,7 +50,7 @@ pub const PEER_REFUSED_WAIT: Duration = Duration::from_secs(2);
 pub const PEER_CONNECT_MAX: Duration = Duration::from_millis(800);
 /// A ping goes out this often on a connection to a peer that has a call open. With [`PEER_KEEPALIVE_TIMEOUT`] less than an election timeout.
 pub const PEER_KEEPALIVE_INTERVAL: Duration = Duration::from_millis(200);
-/// The same on the connection for raft's messages, which is always open: pings would be most of what an idle controller does. Raft
+/// The same on the connection for raft's messages, which is always open: quick pings would cost an idle controller much of its time. Raft
 /// notices a silent peer by itself; these only replace a connection that would be slow to wake when the peer is back.
 pub const PEER_STREAM_KEEPALIVE_INTERVAL: Duration = Duration::from_secs(1);
 /// A connection without an answer to a ping for this long is closed and dialled again.
