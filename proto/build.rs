@@ -1,20 +1,25 @@
-//! Compiles the .proto files (by protox: no protoc anywhere) and writes down, beside the types, how each AWS shape
-//! looks as JSON: member names, enum spellings, time formats; and the operations of AWS's services, as macros. Touches only OUT_DIR.
+//! Compiles the .proto files (by protox: no protoc anywhere) and writes down, beside the types, a table of each public message:
+//! member names and numbers, enum spellings, time formats; and the operations of AWS's services, as macros. Touches only OUT_DIR.
 
-#[path = "build/json.rs"]
-mod json;
+#[path = "build/binary.rs"]
+mod binary;
+#[path = "build/tables.rs"]
+mod tables;
 
 use std::error::Error;
 use std::path::{Path, PathBuf};
 
-use protox::prost_reflect::{DynamicMessage, MethodDescriptor, ReflectMessage as _, ServiceDescriptor};
+use prost::Message as _;
+use protox::prost_reflect::{
+    DescriptorPool, DynamicMessage, MessageDescriptor, MethodDescriptor, ReflectMessage as _, ServiceDescriptor, Value,
+};
 
 /// Packages whose messages have no JSON form: none but Drydock itself reads them. All others are AWS's or people's.
 const INNER_PACKAGES: [&str; 6] =
     ["drydock.agent.v1", "drydock.edge.v1", "drydock.raft.v1", "drydock.state.v1", "drydock.wire", "google.protobuf"];
 
-/// Services that the programs here ask by gRPC. The controllers answer all of them, by their bytes alone.
-const ASKED: [&str; 5] = ["ecs", "elasticloadbalancingv2", "machines", "ssm", "secretsmanager"];
+/// Services that agents or tests ask by a generated client. The controllers answer all of them, by their bytes alone.
+const ASKED: [&str; 4] = ["ecs", "elasticloadbalancingv2", "ssm", "secretsmanager"];
 
 fn main() -> Result<(), Box<dyn Error>> {
     let root = PathBuf::from(std::env::var("CARGO_MANIFEST_DIR")?);
@@ -24,15 +29,18 @@ fn main() -> Result<(), Box<dyn Error>> {
     compiler.open_files(protos(&root.join("drydock"))?)?;
     let pool = compiler.descriptor_pool();
     let out = PathBuf::from(std::env::var("OUT_DIR")?);
-    std::fs::write(out.join("descriptors.bin"), compiler.encode_file_descriptor_set())?;
+    std::fs::write(out.join("descriptors.bin"), descriptors(&compiler))?;
 
     let mut config = prost_build::Config::new();
-    config.btree_map(["."]).enable_type_names();
+    config.btree_map(["."]);
     config.bytes([".drydock.raft.v1"]);
     // Most tasks have none of their own, and it is the largest part by far.
     config.boxed(".drydock.state.v1.TaskRow.launch");
-    config.skip_debug(json::shown_by_table(&pool));
-    std::fs::write(out.join("wire_impls.rs"), json::implementations(&pool)?)?;
+    config.skip_debug(tables::shown_by_table(&pool));
+    let implementations =
+        [tables::implementations(&pool)?, binary::implementations(&pool), operations_of_requests(&pool)];
+    std::fs::write(out.join("wire_impls.rs"), implementations.concat())?;
+    std::fs::write(out.join("tabled.rs"), binary::list(&pool))?;
     std::fs::write(out.join("wires.rs"), wires(&root.join("drydock"))?)?;
     let mut services = tonic_prost_build::configure().include_file("packages.rs");
     let mut operations = String::new();
@@ -49,7 +57,20 @@ fn main() -> Result<(), Box<dyn Error>> {
     }
     std::fs::write(out.join("operations.rs"), operations)?;
     services.compile_fds_with_config(compiler.file_descriptor_set(), config)?;
-    Ok(())
+    binary::remove_derives(&pool, &out)
+}
+
+/// All files for reflection. Where in its file each name and number stands would be two thirds of that, and no client shows it.
+fn descriptors(compiler: &protox::Compiler) -> Vec<u8> {
+    let mut set = compiler.file_descriptor_set();
+    for source in set.file.iter_mut().filter_map(|file| file.source_code_info.as_mut()) {
+        source.location.retain(|place| {
+            place.leading_comments.is_some()
+                || place.trailing_comments.is_some()
+                || !place.leading_detached_comments.is_empty()
+        });
+    }
+    set.encode_to_vec()
 }
 
 fn protos(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
@@ -115,6 +136,25 @@ fn macro_of_operations(service: &ServiceDescriptor) -> String {
     )
 }
 
+/// `Operation` for the request of each rpc that users call and that has one answer.
+fn operations_of_requests(pool: &DescriptorPool) -> String {
+    let path = |message: MessageDescriptor| tables::rust_path(message.package_name(), message.name());
+    let mut out = String::new();
+    for service in pool.services().filter(|service| is_json(service.package_name())) {
+        for method in service.methods().filter(|method| !method.is_client_streaming() && !method.is_server_streaming())
+        {
+            out += &format!(
+                "impl crate::Operation for {} {{ type Answer = {}; const PATH: &'static str = \"/{}/{}\"; }}\n",
+                path(method.input()),
+                path(method.output()),
+                service.full_name(),
+                method.name()
+            );
+        }
+    }
+    out
+}
+
 /// `ListTagsForResource` becomes `list_tags_for_resource`.
 fn snake(name: &str) -> String {
     let letters: Vec<char> = name.chars().collect();
@@ -138,7 +178,7 @@ fn flag(options: &DynamicMessage, name: &str) -> bool {
     option(options, name).is_some_and(|value| value.as_bool() == Some(true))
 }
 
-fn option(options: &DynamicMessage, name: &str) -> Option<protox::prost_reflect::Value> {
+fn option(options: &DynamicMessage, name: &str) -> Option<Value> {
     let extension = options.descriptor().parent_pool().get_extension_by_name(name)?;
     options.has_extension(&extension).then(|| options.get_extension(&extension).into_owned())
 }

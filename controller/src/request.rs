@@ -5,18 +5,44 @@
 //! Which operations there are is said in `proto/from_botocore.py` alone. Another service has a line at the end of the lists here, and a
 //! row in `crate::aws::services`.
 
-use drydock_proto::ecs;
-use prost::Message as _;
+use drydock_proto::{AnyMessage, Blank, Tabled as _, ecs};
+use serde::de::DeserializeSeed as _;
 
 /// Why a JSON text isn't a request, and where.
 pub type JsonError = serde_path_to_error::Error<serde_json::Error>;
 
-fn read_json<T: serde::de::DeserializeOwned>(body: &[u8]) -> Result<T, JsonError> {
-    let nowhere = |error| JsonError::new(serde_path_to_error::Track::new().path(), error);
-    let mut text = serde_json::Deserializer::from_slice(body);
-    let request = serde_path_to_error::deserialize(&mut text)?;
-    text.end().map_err(nowhere)?;
-    Ok(request)
+fn read_json(request: Blank<'_>, body: &[u8]) -> Result<(), JsonError> {
+    let (mut text, mut track) = (serde_json::Deserializer::from_slice(body), serde_path_to_error::Track::new());
+    let read = request.deserialize(serde_path_to_error::Deserializer::new(&mut text, &mut track));
+    read.and_then(|()| text.end()).map_err(|error| JsonError::new(track.path(), error))
+}
+
+/// The message in an enum of requests or responses. All that reads or writes one goes through these, so none of it is compiled for each
+/// operation.
+macro_rules! messages {
+    ($name:ident: $($own:ident)*; $($other:ident)*) => {
+        impl $name {
+            pub(crate) fn as_any(&self) -> AnyMessage<'_> {
+                match self {
+                    $(Self::$own(message) => message.as_any(),)*
+                    $(Self::$other(message) => message.as_any(),)*
+                }
+            }
+
+            pub(crate) fn as_blank(&mut self) -> Blank<'_> {
+                match self {
+                    $(Self::$own(message) => message.as_blank(),)*
+                    $(Self::$other(message) => message.as_blank(),)*
+                }
+            }
+
+            /// Its bytes on the wire.
+            #[must_use]
+            pub fn encode(&self) -> Vec<u8> {
+                self.as_any().encode_to_vec()
+            }
+        }
+    };
 }
 
 /// The operations of one service, as `drydock_proto` lists them. `beside` are other services' enums, made by this very macro, which
@@ -94,24 +120,34 @@ macro_rules! operations {
                 }
             }
 
-            /// Its bytes on the wire.
-            #[must_use]
-            pub fn encode(&self) -> Vec<u8> {
-                match self {
-                    $(Self::$write(request) => request.encode_to_vec(),)*
-                    $(Self::$read(request) => request.encode_to_vec(),)*
-                    $($(Self::$other(request) => request.encode(),)+)?
+            /// The request of an operation of this service, without members.
+            fn empty(operation: &str) -> Option<Self> {
+                match operation {
+                    $(stringify!($write) => Some(Self::$write(Box::default())),)*
+                    $(stringify!($read) => Some(Self::$read(Box::default())),)*
+                    _ => None,
                 }
             }
 
-            /// How many these are.
+            /// The same by a gRPC method, also of the services beside it.
+            pub(crate) fn empty_by_method(method: &str) -> Option<Self> {
+                let own = method.strip_prefix($service).and_then(Self::empty);
+                own$($(.or_else(|| $module::Request::empty_by_method(method).map(Self::$other)))+)?
+            }
+
+            /// The response to it, without members.
+            pub(crate) fn empty_response(&self) -> Response {
+                match self {
+                    $(Self::$write(_) => Response::$write(Box::default()),)*
+                    $(Self::$read(_) => Response::$read(Box::default()),)*
+                    $($(Self::$other(request) => Response::$other(request.empty_response()),)+)?
+                }
+            }
+
+            /// How many bytes it has on the wire.
             #[must_use]
             pub fn encoded_len(&self) -> usize {
-                match self {
-                    $(Self::$write(request) => request.encoded_len(),)*
-                    $(Self::$read(request) => request.encoded_len(),)*
-                    $($(Self::$other(request) => request.encoded_len(),)+)?
-                }
+                self.as_any().encoded_len()
             }
 
             /// The request of a gRPC method; `None` where there is no such method.
@@ -119,18 +155,8 @@ macro_rules! operations {
             /// # Errors
             /// The bytes aren't that request.
             pub fn decode(method: &str, body: &[u8]) -> Option<Result<Self, prost::DecodeError>> {
-                $($(if let Some(decoded) = $module::Request::decode(method, body) {
-                    return Some(decoded.map(Self::$other));
-                })+)?
-                match method.strip_prefix($service)? {
-                    $(stringify!($write) => {
-                        Some($package::$write_request::decode(body).map(|r| Self::$write(Box::new(r))))
-                    })*
-                    $(stringify!($read) => {
-                        Some($package::$read_request::decode(body).map(|r| Self::$read(Box::new(r))))
-                    })*
-                    _ => None,
-                }
+                let mut request = Self::empty_by_method(method)?;
+                Some(request.as_blank().merge(body).map(|()| request))
             }
 
             /// The request of an operation of this service from AWS's JSON; `None` where there is no such operation. Members
@@ -139,11 +165,8 @@ macro_rules! operations {
             /// # Errors
             /// The text isn't JSON or isn't that request; with the path of what is wrong.
             pub fn from_json(operation: &str, body: &[u8]) -> Option<Result<Self, JsonError>> {
-                match operation {
-                    $(stringify!($write) => Some(read_json::<$package::$write_request>(body).map(Self::from)),)*
-                    $(stringify!($read) => Some(read_json::<$package::$read_request>(body).map(Self::from)),)*
-                    _ => None,
-                }
+                let mut request = Self::empty(operation)?;
+                Some(read_json(request.as_blank(), body).map(|()| request))
             }
 
             /// The response to this request from its bytes.
@@ -151,35 +174,21 @@ macro_rules! operations {
             /// # Errors
             /// The bytes aren't that response.
             pub fn decode_response(&self, body: &[u8]) -> Result<Response, prost::DecodeError> {
-                Ok(match self {
-                    $(Self::$write(_) => Response::$write(Box::new($package::$write_response::decode(body)?)),)*
-                    $(Self::$read(_) => Response::$read(Box::new($package::$read_response::decode(body)?)),)*
-                    $($(Self::$other(request) => Response::$other(request.decode_response(body)?),)+)?
-                })
+                let mut response = self.empty_response();
+                response.as_blank().merge(body).map(|()| response)
             }
         }
 
-        impl Response {
-            /// Its bytes on the wire.
-            #[must_use]
-            pub fn encode(&self) -> Vec<u8> {
-                match self {
-                    $(Self::$write(response) => response.encode_to_vec(),)*
-                    $(Self::$read(response) => response.encode_to_vec(),)*
-                    $($(Self::$other(response) => response.encode(),)+)?
-                }
-            }
+        messages! { Request: $($write)* $($read)*; $($($other)+)? }
+        messages! { Response: $($write)* $($read)*; $($($other)+)? }
 
+        impl Response {
             /// AWS's JSON of it.
             ///
             /// # Errors
             /// A number that its enum doesn't have: a defect of ours.
             pub fn to_json(&self) -> Result<Vec<u8>, serde_json::Error> {
-                match self {
-                    $(Self::$write(response) => serde_json::to_vec(response),)*
-                    $(Self::$read(response) => serde_json::to_vec(response),)*
-                    $($(Self::$other(response) => response.to_json(),)+)?
-                }
+                serde_json::to_vec(&self.as_any())
             }
         }
 
@@ -202,8 +211,7 @@ macro_rules! services {
     ($($service:ident $module:ident $operations:ident,)+) => {
         $(#[doc = concat!("The operations of ", stringify!($service), ".")]
         pub mod $module {
-            use drydock_proto::$module;
-            use prost::Message as _;
+            use drydock_proto::{AnyMessage, Blank, Tabled as _, $module};
 
             use super::{JsonError, read_json};
 

@@ -4,8 +4,13 @@
 //! names, enum spellings, times as in ECS) is derived from the same file at build time: see [`json`]. This crate holds
 //! no behaviour and may depend on no other crate of ours.
 
+mod any;
+mod binary;
 pub mod json;
 pub mod metadata;
+mod shape;
+
+pub use any::{AnyMessage, Blank, Tabled};
 
 #[allow(missing_docs, unreachable_pub, clippy::large_enum_variant, clippy::doc_markdown, reason = "generated code")]
 mod packages {
@@ -49,19 +54,31 @@ pub use packages::drydock::state::v1 as state;
 /// Whose credentials they are, as AWS names it (API version 2011-06-15).
 pub use packages::drydock::sts::v1 as sts;
 
+/// A request, which says by its type what is asked and what the answer is.
+pub trait Operation: prost::Message {
+    /// The response.
+    type Answer: prost::Message + Default;
+    /// The path of its rpc.
+    const PATH: &'static str;
+}
+
 /// What the wire of services that don't speak JSON alone is beyond their shapes: the package, and its table for
 /// `drydock_protocols::Model`.
 pub const WIRES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/wires.rs"));
 
 include!(concat!(env!("OUT_DIR"), "/operations.rs"));
 
-#[allow(clippy::match_single_binding, reason = "generated code, also for messages without members")]
+#[allow(missing_docs, clippy::match_single_binding, reason = "generated code, also for messages without members")]
 mod wire_impls {
-    use crate::json::shape::{Form, Rule, Shape, Slot, Table, Value, View};
+    use prost::bytes::{Buf, BufMut};
+    use prost::encoding::{DecodeContext, WireType};
+
     use crate::json::{WireEnum, read, write};
+    use crate::shape::{Field, Form, Rule, Shape, Slot, Table, Value, View};
+    use crate::{AnyMessage, Blank, Tabled, binary};
 
     include!(concat!(env!("OUT_DIR"), "/wire_impls.rs"));
 }
 
-/// The encoded `FileDescriptorSet` of all files, for gRPC reflection.
+/// The encoded `FileDescriptorSet` of all files with their comments, for gRPC reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));

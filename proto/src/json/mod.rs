@@ -1,13 +1,13 @@
 //! How AWS's shapes look as JSON: members by AWS's names, enums by its spelling, times as epoch seconds (the AWS wire) or ISO 8601 (what
-//! people read), `null` as absent. The build gives each message a table ([`shape`]), and serde's traits by it. No IO.
+//! people read), `null` as absent. The build gives each message a table ([`crate::shape`]), and serde's traits by it. No IO.
 
 pub(crate) mod read;
-pub(crate) mod shape;
 mod time;
 pub(crate) mod write;
 
-use shape::Spellings;
 pub use time::{TimeFormat, with_times};
+
+use crate::shape::Spellings;
 
 /// Structures in one list that are read at most; a longer list is refused. Three bytes of JSON (`{},`) may become a thousand
 /// in memory, and ECS has no list of structures that is nearly as long.

@@ -8,14 +8,19 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::de::{Deserialize, DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 
-use super::shape::{Form, LIST, List, MAP, Map, Optional, Shape, Slot, Spellings, Value};
 use super::{STRUCTURES_MAX, number, time};
+use crate::shape::{Form, LIST, List, MAP, Map, Optional, Shape, Slot, Spellings, Value};
 
 /// Reads a message.
 pub(crate) fn message<'de, T: Value + Default, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
     let mut message = T::default();
-    Reading { value: &mut message as &mut dyn Value, form: Form::Plain, notes: None }.deserialize(from)?;
+    fill(message.slot(), from)?;
     Ok(message)
+}
+
+/// Reads into a message that is empty.
+pub(crate) fn fill<'de, D: Deserializer<'de>>(message: Slot<'_>, from: D) -> Result<(), D::Error> {
+    value(message, Form::Plain, None, from)
 }
 
 /// Where a value is, from the message that keeps what was given empty.
@@ -56,44 +61,47 @@ impl<'de> DeserializeSeed<'de> for Reading<'_, '_, dyn Value + '_> {
     type Value = ();
 
     fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<(), D::Error> {
-        let Self { value, form, notes } = self;
-        match (value.slot(), form) {
-            (slot, Form::Enum(spellings)) => return words(slot, spellings, notes, from),
-            (Slot::Optional(value), Form::UnlessEmpty) => {
-                let text = Option::<String>::deserialize(from)?.filter(|text| !text.is_empty());
-                if let Some(text) = text
-                    && let Slot::Text(slot) = value.fill().slot()
-                {
-                    *slot = text;
-                }
-            }
-            (Slot::Text(slot), Form::Document) => {
-                *slot = serde_json::Value::Object(serde_json::Map::deserialize(from)?).to_string();
-            }
-            (Slot::Bool(slot), _) => *slot = Deserialize::deserialize(from)?,
-            (Slot::Int32(slot), _) => *slot = Deserialize::deserialize(from)?,
-            (Slot::Int64(slot), _) => *slot = Deserialize::deserialize(from)?,
-            (Slot::Uint32(slot), _) => *slot = Deserialize::deserialize(from)?,
-            (Slot::Uint64(slot), _) => *slot = Deserialize::deserialize(from)?,
-            (Slot::Double(slot), _) => *slot = Deserialize::deserialize(from)?,
-            (Slot::Text(slot), _) => *slot = Deserialize::deserialize(from)?,
-            (Slot::Bytes(slot), _) => {
-                // Never with a part of the text: it may be a secret.
-                *slot = STANDARD.decode(String::deserialize(from)?).map_err(|_| Error::custom("this isn't base64"))?;
-            }
-            (Slot::Time(slot), _) => *slot = time::read(from)?,
-            (Slot::Bare(value, form), _) => Reading { value, form, notes }.deserialize(from)?,
-            (Slot::Optional(value), _) => from.deserialize_option(Reading { value, form, notes })?,
-            (Slot::List(value), _) => from.deserialize_option(OrNull(Reading { value, form, notes }))?,
-            (Slot::Map(value), _) => from.deserialize_option(OrNull(Reading { value, form, notes }))?,
-            (Slot::Structure(value), _) => {
-                let table = value.table();
-                from.deserialize_struct(table.name, table.names, Reading { value, form, notes })?;
-            }
-            (Slot::Choice, _) => return Err(Error::custom("this is only ever written")),
-        }
-        Ok(())
+        value(self.value.slot(), self.form, self.notes, from)
     }
+}
+
+fn value<'de, D: Deserializer<'de>>(slot: Slot<'_>, form: Form, notes: Notes<'_>, from: D) -> Result<(), D::Error> {
+    match (slot, form) {
+        (slot, Form::Enum(spellings)) => return words(slot, spellings, notes, from),
+        (Slot::Optional(value), Form::UnlessEmpty) => {
+            let text = Option::<String>::deserialize(from)?.filter(|text| !text.is_empty());
+            if let Some(text) = text
+                && let Slot::Text(slot) = value.fill().slot()
+            {
+                *slot = text;
+            }
+        }
+        (Slot::Text(slot), Form::Document) => {
+            *slot = serde_json::Value::Object(serde_json::Map::deserialize(from)?).to_string();
+        }
+        (Slot::Bool(slot), _) => *slot = Deserialize::deserialize(from)?,
+        (Slot::Int32(slot), _) => *slot = Deserialize::deserialize(from)?,
+        (Slot::Int64(slot), _) => *slot = Deserialize::deserialize(from)?,
+        (Slot::Uint32(slot), _) => *slot = Deserialize::deserialize(from)?,
+        (Slot::Uint64(slot), _) => *slot = Deserialize::deserialize(from)?,
+        (Slot::Double(slot), _) => *slot = Deserialize::deserialize(from)?,
+        (Slot::Text(slot), _) => *slot = Deserialize::deserialize(from)?,
+        (Slot::Bytes(slot), _) => {
+            // Never with a part of the text: it may be a secret.
+            *slot = STANDARD.decode(String::deserialize(from)?).map_err(|_| Error::custom("this isn't base64"))?;
+        }
+        (Slot::Time(slot), _) => *slot = time::read(from)?,
+        (Slot::Bare(value, form), _) => Reading { value, form, notes }.deserialize(from)?,
+        (Slot::Optional(value), _) => from.deserialize_option(Reading { value, form, notes })?,
+        (Slot::List(value), _) => from.deserialize_option(OrNull(Reading { value, form, notes }))?,
+        (Slot::Map(value), _) => from.deserialize_option(OrNull(Reading { value, form, notes }))?,
+        (Slot::Structure(value), _) => {
+            let table = value.table();
+            from.deserialize_struct(table.name, table.names, Reading { value, form, notes })?;
+        }
+        (Slot::Choice, _) => return Err(Error::custom("this is only ever written")),
+    }
+    Ok(())
 }
 
 /// Reads the word of an enum, or a list of them. An empty word is absent, but not in a list.

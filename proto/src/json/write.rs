@@ -6,17 +6,17 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::ser::{Error as _, Serialize, SerializeMap as _, SerializeSeq as _, SerializeStruct as _, Serializer};
 
-use super::shape::{Form, LIST, MAP, Shape, Value, View};
 use super::{spelling, time};
+use crate::shape::{Form, LIST, MAP, Shape, View};
 
 /// Writes a message.
-pub(crate) fn write<S: Serializer>(message: &dyn Value, out: S) -> Result<S::Ok, S::Error> {
-    Written { view: message.view(), form: Form::Plain, given: &[] }.serialize(out)
+pub(crate) fn write<S: Serializer>(view: View<'_>, out: S) -> Result<S::Ok, S::Error> {
+    Written { view, form: Form::Plain, given: &[] }.serialize(out)
 }
 
 /// Shows a message in tests and logs, with the members that it has.
-pub(crate) fn debug(message: &dyn Value, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-    fmt::Debug::fmt(&Written { view: message.view(), form: Form::Plain, given: &[] }, out)
+pub(crate) fn debug(view: View<'_>, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+    fmt::Debug::fmt(&Written { view, form: Form::Plain, given: &[] }, out)
 }
 
 #[derive(Clone, Copy)]

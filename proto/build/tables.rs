@@ -1,4 +1,4 @@
-//! Writes down how each message looks as JSON: its table for `src/json`, and the spellings of enums.
+//! Writes down each message's table (`src/shape.rs`), serde's traits by it, and the spellings of enums.
 
 use std::fmt::Write as _;
 
@@ -6,7 +6,7 @@ use protox::prost_reflect::{
     DescriptorPool, DynamicMessage, EnumDescriptor, FieldDescriptor, Kind, MessageDescriptor, OneofDescriptor,
 };
 
-use crate::{flag, is_json, module, option, rust_name, snake};
+use crate::{binary, flag, is_json, module, option, rust_name, snake};
 
 /// The reader tells by so many bits which members it has seen.
 const MEMBERS_MAX: usize = 128;
@@ -32,15 +32,15 @@ fn is_shown_by_table(message: &MessageDescriptor) -> bool {
     choices(message).next().is_none()
 }
 
-fn messages(pool: &DescriptorPool) -> impl Iterator<Item = MessageDescriptor> {
+pub(crate) fn messages(pool: &DescriptorPool) -> impl Iterator<Item = MessageDescriptor> {
     pool.all_messages().filter(|message| is_json(message.package_name()) && !message.is_map_entry())
 }
 
-fn choices(message: &MessageDescriptor) -> impl Iterator<Item = OneofDescriptor> {
+pub(crate) fn choices(message: &MessageDescriptor) -> impl Iterator<Item = OneofDescriptor> {
     message.oneofs().filter(|oneof| !oneof.is_synthetic())
 }
 
-fn rust_path(package: &str, name: &str) -> String {
+pub(crate) fn rust_path(package: &str, name: &str) -> String {
     format!("crate::{}::{}", module(package), rust_name(name))
 }
 
@@ -50,6 +50,9 @@ fn value(message: &MessageDescriptor) -> Result<String, String> {
     let is_document = flag(&message.options(), "drydock.wire.document");
     if is_document || flag(&message.options(), "drydock.wire.list") {
         let only = message.fields().next().ok_or_else(|| format!("{path} has no member"))?;
+        if only.number() != 1 || only.supports_presence() || message.fields().len() > 1 {
+            return Err(format!("{path} stands for its only member, which must be number 1, and not optional"));
+        }
         let (name, form) = (only.name(), if is_document { "Form::Document".to_owned() } else { form(&only) });
         let (view, slot) =
             (format!("View::Bare(&self.{name}, {form})"), format!("Slot::Bare(&mut self.{name}, {form})"));
@@ -60,7 +63,8 @@ fn value(message: &MessageDescriptor) -> Result<String, String> {
 
 fn viewed(path: &str, view: &str, slot: &str) -> String {
     format!(
-        "impl Value for {path} {{\n    fn view(&self) -> View<'_> {{ {view} }}\n    fn slot(&mut self) -> Slot<'_> {{ {slot} }}\n}}\n"
+        "impl Value for {path} {{\n    #[inline(never)] fn view(&self) -> View<'_> {{ {view} }}\n    \
+         #[inline(never)] fn slot(&mut self) -> Slot<'_> {{ {slot} }}\n}}\n"
     )
 }
 
@@ -84,12 +88,15 @@ fn shape(message: &MessageDescriptor, path: &str) -> Result<String, String> {
     }
     let names: Vec<&String> = members.iter().map(|(_, name, _)| name).collect();
     let rules: Vec<&str> = members.iter().map(|(_, _, rule)| rule.as_str()).collect();
+    let all: Vec<&str> =
+        members.iter().map(|(field, _, _)| field.as_str()).chain(notes.iter().map(|note| note.name())).collect();
     let find = |borrow: &str| {
-        let arms = members.iter().enumerate().map(|(at, (field, _, _))| format!("{at} => {borrow}self.r#{field}, "));
+        let arms = all.iter().enumerate().map(|(at, field)| format!("{at} => {borrow}self.r#{field}, "));
         format!("match at {{ {}_ => self }}", arms.collect::<String>())
     };
     let mut out = format!("impl Shape for {path} {{\n");
-    let table = format!("name: {:?}, names: &{names:?}, rules: &[{}]", rust_name(message.name()), rules.join(", "));
+    let (name, rules, fields) = (rust_name(message.name()), rules.join(", "), binary::fields(message, &all));
+    let table = format!("name: {name:?}, names: &{names:?}, rules: &[{rules}], fields: &[{fields}]");
     let _ = writeln!(out, "    fn table(&self) -> &'static Table {{ &Table {{ {table} }} }}");
     let _ = writeln!(out, "    fn member(&self, at: usize) -> &dyn Value {{ {} }}", find("&"));
     let _ = writeln!(out, "    fn member_mut(&mut self, at: usize) -> &mut dyn Value {{ {} }}", find("&mut "));
@@ -116,7 +123,7 @@ fn traits(message: &MessageDescriptor) -> String {
     let path = rust_path(message.package_name(), message.name());
     let mut out = format!(
         "impl serde::Serialize for {path} {{\n    \
-         fn serialize<S: serde::Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {{ write::write(self, out) }}\n}}\n\
+         fn serialize<S: serde::Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {{ write::write(self.view(), out) }}\n}}\n\
          impl<'de> serde::Deserialize<'de> for {path} {{\n    \
          fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {{ read::message(from) }}\n}}\n"
     );
@@ -124,7 +131,7 @@ fn traits(message: &MessageDescriptor) -> String {
         let _ = writeln!(
             out,
             "impl std::fmt::Debug for {path} {{\n    \
-             fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {{ write::debug(self, out) }}\n}}"
+             fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {{ write::debug(self.view(), out) }}\n}}"
         );
     }
     out

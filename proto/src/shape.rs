@@ -1,8 +1,10 @@
 //! A message as a table of members, each of which can be looked at and filled without knowing its type. One reader and one writer
-//! serve all messages that way: derived ones, for each of 1,100 messages and each format, were much of the program and of its build.
+//! of each format serve all messages that way: derived ones, for each of 1,100 messages, would be much of the program and of its build.
 
 use std::collections::BTreeMap;
 
+use prost::DecodeError;
+use prost::encoding::WireType;
 use prost_types::Timestamp;
 
 /// Number and spelling of an enum's values.
@@ -14,6 +16,18 @@ pub(crate) struct Table {
     /// As JSON has them. At most 128, which the build sees to.
     pub(crate) names: &'static [&'static str],
     pub(crate) rules: &'static [Rule],
+    /// As protobuf has them, in the order of their numbers.
+    pub(crate) fields: &'static [Field],
+}
+
+/// A member in protobuf.
+#[derive(Clone, Copy)]
+pub(crate) struct Field {
+    pub(crate) number: u16,
+    /// Which member it is. Past the table's names stands the one that JSON doesn't have: [`Shape::given_empty`].
+    pub(crate) at: u8,
+    /// Whether zero, false and the empty text are values of their own, and so are written.
+    pub(crate) has_presence: bool,
 }
 
 /// What a member's type doesn't tell.
@@ -61,10 +75,19 @@ pub(crate) const LIST: &str = "[]";
 /// The same of a map.
 pub(crate) const MAP: &str = "{}";
 
-/// Whatever a member, an item or an entry holds.
+/// Whatever a member, an item or an entry holds. A message's methods are never inlined: whoever made a `dyn` of it in another crate
+/// would compile its members' code there once more.
 pub(crate) trait Value {
     fn view(&self) -> View<'_>;
     fn slot(&mut self) -> Slot<'_>;
+
+    /// How each item of a list of these is written, if protobuf packs them all under one key.
+    fn packed_as() -> Option<WireType>
+    where
+        Self: Sized,
+    {
+        None
+    }
 }
 
 /// A value, to be looked at.
@@ -107,8 +130,19 @@ pub(crate) enum Slot<'a> {
     Choice,
 }
 
+impl Slot<'_> {
+    /// The same message, to be filled once more. Of anything else, a slot that takes nothing.
+    pub(crate) fn reborrow(&mut self) -> Slot<'_> {
+        match self {
+            Self::Structure(shape) => Slot::Structure(*shape),
+            Self::Bare(value, form) => Slot::Bare(*value, *form),
+            _ => Slot::Choice,
+        }
+    }
+}
+
 pub(crate) trait Optional {
-    /// Makes it present.
+    /// Makes it present, if it isn't.
     fn fill(&mut self) -> &mut dyn Value;
 }
 
@@ -117,16 +151,23 @@ pub(crate) trait List {
     fn item(&self, at: usize) -> &dyn Value;
     /// Appends an item.
     fn add(&mut self) -> &mut dyn Value;
+    /// [`Value::packed_as`] of its items.
+    fn packed_as(&self) -> Option<WireType>;
 }
 
 pub(crate) trait Map {
     fn entries(&self) -> Vec<(&str, &dyn Value)>;
     /// Adds an entry, in place of one with the same key.
     fn add(&mut self, key: String) -> &mut dyn Value;
+    /// The same where the key may be read after the value.
+    fn add_read(&mut self, read: &mut EntryReader<'_>) -> Result<(), DecodeError>;
 }
 
+/// Fills an entry's key and value.
+pub(crate) type EntryReader<'a> = dyn FnMut(&mut String, &mut dyn Value) -> Result<(), DecodeError> + 'a;
+
 macro_rules! leaves {
-    ($($type:ty: $variant:ident($view:expr),)*) => {$(
+    ($($type:ty: $variant:ident($view:expr) $(packed as $packed:ident)?,)*) => {$(
         impl Value for $type {
             fn view(&self) -> View<'_> {
                 View::$variant($view(self))
@@ -135,17 +176,21 @@ macro_rules! leaves {
             fn slot(&mut self) -> Slot<'_> {
                 Slot::$variant(self)
             }
+
+            $(fn packed_as() -> Option<WireType> {
+                Some(WireType::$packed)
+            })?
         }
     )*};
 }
 
 leaves! {
-    bool: Bool(bool::clone),
-    i32: Int32(i32::clone),
-    i64: Int64(i64::clone),
-    u32: Uint32(u32::clone),
-    u64: Uint64(u64::clone),
-    f64: Double(f64::clone),
+    bool: Bool(bool::clone) packed as Varint,
+    i32: Int32(i32::clone) packed as Varint,
+    i64: Int64(i64::clone) packed as Varint,
+    u32: Uint32(u32::clone) packed as Varint,
+    u64: Uint64(u64::clone) packed as Varint,
+    f64: Double(f64::clone) packed as SixtyFourBit,
     String: Text(String::as_str),
     Vec<u8>: Bytes(Vec::as_slice),
     Timestamp: Time(std::convert::identity),
@@ -166,7 +211,7 @@ impl<T: Value + Default> Value for Option<T> {
 
 impl<T: Value + Default> Optional for Option<T> {
     fn fill(&mut self) -> &mut dyn Value {
-        self.insert(T::default())
+        self.get_or_insert_default()
     }
 }
 
@@ -192,6 +237,10 @@ impl<T: Value + Default> List for Vec<T> {
     fn add(&mut self) -> &mut dyn Value {
         self.push_mut(T::default())
     }
+
+    fn packed_as(&self) -> Option<WireType> {
+        T::packed_as()
+    }
 }
 
 impl<T: Value + Default> Value for BTreeMap<String, T> {
@@ -213,5 +262,12 @@ impl<T: Value + Default> Map for BTreeMap<String, T> {
         let value = self.entry(key).or_default();
         *value = T::default();
         value
+    }
+
+    fn add_read(&mut self, read: &mut EntryReader<'_>) -> Result<(), DecodeError> {
+        let (mut key, mut value) = (String::new(), T::default());
+        read(&mut key, &mut value)?;
+        self.insert(key, value);
+        Ok(())
     }
 }
