@@ -35,7 +35,7 @@ pub const CLUSTER_DEFAULT: &str = "default";
 /// An open ECS and Fargate: a replicated control plane, agents that run tasks as containers, and this command.
 ///
 /// Exit codes: 0 well; 1 refused by a controller; 2 wrong command line or file; 3 no controller reached; 4 what was
-/// waited for failed or came too late.
+/// waited for failed or came too late; 5 and 6 a controller or agent that must not be restarted as it is.
 #[derive(Debug, Parser)]
 #[command(name = "drydock", version, propagate_version = true)]
 pub struct Cli {
@@ -253,7 +253,8 @@ pub enum Command {
     Events(events::Arguments),
     /// Rehearses a scenario in virtual time: deployments, outages and load on a pretended fleet.
     ///
-    /// Exit codes: 0 where all that was expected held; 1 where something didn't; 2 where the scenario is wrong.
+    /// Exit codes: 0 where all that was expected held; 1 where something didn't; 2 where the scenario is wrong; 3 where it
+    /// needs a cluster, and none was found.
     Simulate(Box<simulate::Arguments>),
     /// Shows the output of a task's containers.
     Logs(logs::Arguments),

@@ -5,18 +5,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
+use drydock_proto::Operation;
 use drydock_proto::control::control_client::ControlClient;
-use drydock_proto::ecs::ecs_client::EcsClient;
-use drydock_proto::elasticloadbalancingv2::elastic_load_balancing_v2_client::ElasticLoadBalancingV2Client;
-use drydock_proto::machines::machines_client::MachinesClient;
 use drydock_proto::metadata::{CONSISTENCY_KEY, REGION_KEY};
-use drydock_proto::secretsmanager::secrets_manager_client::SecretsManagerClient;
-use drydock_proto::ssm::ssm_client::SsmClient;
+use prost::Message as _;
 use tokio::sync::Mutex;
+use tonic::client::Grpc;
+use tonic::codegen::http::uri::PathAndQuery;
 use tonic::metadata::{AsciiMetadataValue, MetadataMap, MetadataValue};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Extensions, Request, Response, Status};
 
+use crate::encoded::Encoded;
 use crate::failure::Failure;
 
 /// Wait for a TCP connection to one controller; then the next one is tried.
@@ -61,13 +61,7 @@ pub enum Kind {
     Once,
 }
 
-/// A controller's ECS API, for the closures that make calls.
-pub type EcsApi = EcsClient<Channel>;
-
-/// A controller's API of load balancers, for the same.
-pub type ElbApi = ElasticLoadBalancingV2Client<Channel>;
-
-/// A controller's own API, for the same.
+/// A controller's own API, for the closures that open streams.
 pub type ControlApi = ControlClient<Channel>;
 
 /// A client of all controllers. Clones share the connections.
@@ -157,27 +151,30 @@ impl Client {
         &self.shared.addresses
     }
 
-    /// Makes a call of the ECS API.
+    /// Makes a call that has one answer.
     ///
     /// # Errors
     /// Refused, unreachable or uncertain.
-    pub async fn ecs<Q: Clone, A>(
-        &self,
-        kind: Kind,
-        request: Q,
-        call: impl AsyncFn(EcsClient<Channel>, Request<Q>) -> Result<Response<A>, Status>,
-    ) -> Result<A, Failure> {
+    pub async fn ask<Q: Operation>(&self, kind: Kind, request: Q) -> Result<Q::Answer, Failure> {
+        let answer = Box::pin(self.ask_encoded(kind, Q::PATH, request.encode_to_vec())).await?;
+        Q::Answer::decode(answer.as_slice()).map_err(|error| unreadable(kind, &error))
+    }
+
+    /// By bytes, so that gRPC's code is compiled once and not for each of a hundred operations.
+    async fn ask_encoded(&self, kind: Kind, path: &'static str, request: Vec<u8>) -> Result<Vec<u8>, Failure> {
         self.call(kind, request, async |channel, request| {
-            call(EcsClient::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX), request).await
+            let mut grpc = Grpc::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX);
+            grpc.ready().await.map_err(|error| Status::unknown(format!("Service was not ready: {error}")))?;
+            grpc.unary(request, PathAndQuery::from_static(path), Encoded).await
         })
         .await
     }
 
-    /// Makes a call of the control API.
+    /// Opens a stream of the control API.
     ///
     /// # Errors
     /// Refused, unreachable or uncertain.
-    pub async fn control<Q: Clone, A>(
+    pub async fn open<Q: Clone, A>(
         &self,
         kind: Kind,
         request: Q,
@@ -189,62 +186,6 @@ impl Client {
         .await
     }
 
-    /// Makes a call of Elastic Load Balancing's API.
-    ///
-    /// # Errors
-    /// Refused, unreachable or uncertain.
-    pub async fn elb<Q: Clone, A>(
-        &self,
-        kind: Kind,
-        request: Q,
-        call: impl AsyncFn(ElbApi, Request<Q>) -> Result<Response<A>, Status>,
-    ) -> Result<A, Failure> {
-        self.call(kind, request, async |channel, request| {
-            call(ElbApi::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX), request).await
-        })
-        .await
-    }
-
-    /// Makes a call of Systems Manager's API.
-    ///
-    /// # Errors
-    /// Refused, unreachable or uncertain.
-    pub async fn ssm<Q: Clone, A>(
-        &self,
-        kind: Kind,
-        request: Q,
-        call: impl AsyncFn(SsmClient<Channel>, Request<Q>) -> Result<Response<A>, Status>,
-    ) -> Result<A, Failure> {
-        self.call(kind, request, async |channel, request| call(SsmClient::new(channel), request).await).await
-    }
-
-    /// Makes a call of Secrets Manager's API.
-    ///
-    /// # Errors
-    /// Refused, unreachable or uncertain.
-    pub async fn secrets<Q: Clone, A>(
-        &self,
-        kind: Kind,
-        request: Q,
-        call: impl AsyncFn(SecretsManagerClient<Channel>, Request<Q>) -> Result<Response<A>, Status>,
-    ) -> Result<A, Failure> {
-        self.call(kind, request, async |channel, request| call(SecretsManagerClient::new(channel), request).await).await
-    }
-
-    /// Makes a call about the machines of Auto Scaling groups.
-    ///
-    /// # Errors
-    /// Refused, unreachable or uncertain.
-    pub async fn machines<Q: Clone, A>(
-        &self,
-        kind: Kind,
-        request: Q,
-        call: impl AsyncFn(MachinesClient<Channel>, Request<Q>) -> Result<Response<A>, Status>,
-    ) -> Result<A, Failure> {
-        self.call(kind, request, async |channel, request| call(MachinesClient::new(channel), request).await).await
-    }
-
-    /// Compiled anew for each of a hundred calls: whatever needn't know their types is in [`Attempts`].
     async fn call<Q: Clone, A>(
         &self,
         kind: Kind,
@@ -290,6 +231,12 @@ impl Client {
     async fn forget(&self, turn: usize) {
         self.shared.channels.lock().await[turn] = None;
     }
+}
+
+/// An answer that is no protobuf: a write may have been carried out all the same.
+fn unreadable(kind: Kind, error: &prost::DecodeError) -> Failure {
+    let text = format!("the controller's answer can't be read: {error}");
+    if kind == Kind::Read { Failure::Other(text) } else { Failure::Uncertain(text) }
 }
 
 /// The attempts of one call: round after round over the endpoints, with a growing pause between rounds.

@@ -13,7 +13,7 @@ use super::report::Report;
 use super::target_group;
 use crate::client::{Kind, client_token};
 use crate::commands::service::Wait;
-use crate::commands::{Context, Ecs, task_definition, wait};
+use crate::commands::{Context, task_definition, wait};
 use crate::failure::Failure;
 use crate::output::live::Progress;
 use crate::up::console::Console;
@@ -95,8 +95,7 @@ impl Run<'_> {
                 request.load_balancers = self.make_groups(at).await?;
                 request.health_check_grace_period_seconds.get_or_insert(GRACE_S);
             }
-            let call = async |mut ecs: Ecs, request| ecs.create_service(request).await;
-            let answer = self.context.client.ecs(Kind::Idempotent, request, call).await?;
+            let answer = self.context.client.ask(Kind::Idempotent, request).await?;
             created.push((self.checks[at].created, answer.service.unwrap_or_default()));
         }
         Ok(self.are_healthy(&created, begun, report).await)
@@ -120,8 +119,7 @@ impl Run<'_> {
                     let grace = service.request.health_check_grace_period_seconds;
                     request.health_check_grace_period_seconds = grace.or(Some(GRACE_S));
                 }
-                let call = async |mut ecs: Ecs, request| ecs.update_service(request).await;
-                let answer = self.context.client.ecs(Kind::Idempotent, request, call).await?;
+                let answer = self.context.client.ask(Kind::Idempotent, request).await?;
                 updated.extend(self.checks[at].deployed.zip(answer.service));
             }
         }

@@ -8,7 +8,7 @@ use drydock_proto::elasticloadbalancingv2::{
 };
 
 use super::expected::Expected;
-use crate::client::{ElbApi, Kind};
+use crate::client::Kind;
 use crate::commands::{Context, balancers};
 use crate::failure::Failure;
 
@@ -38,8 +38,7 @@ pub async fn make(
         subnets: ["subnet-1", "subnet-2", "subnet-3"].map(str::to_owned).into(),
         ..Default::default()
     };
-    let call = async |mut elb: ElbApi, request| elb.create_load_balancer(request).await;
-    let made = context.client.elb(Kind::Idempotent, request, call).await?.load_balancers.pop().unwrap_or_default();
+    let made = context.client.ask(Kind::Idempotent, request).await?.load_balancers.pop().unwrap_or_default();
     let kind = if by_address { TargetTypeEnum::Ip } else { TargetTypeEnum::Instance };
     let request = CreateTargetGroupInput {
         name: Some(name.to_owned()),
@@ -54,16 +53,14 @@ pub async fn make(
         unhealthy_threshold_count: Some(FAILURES),
         ..Default::default()
     };
-    let call = async |mut elb: ElbApi, request| elb.create_target_group(request).await;
-    let group = context.client.elb(Kind::Idempotent, request, call).await?.target_groups.pop().unwrap_or_default();
+    let group = context.client.ask(Kind::Idempotent, request).await?.target_groups.pop().unwrap_or_default();
     let delay = TargetGroupAttribute {
         key: Some("deregistration_delay.timeout_seconds".to_owned()),
         value: Some(DEREGISTRATION_DELAY_S.to_owned()),
     };
     let request =
         ModifyTargetGroupAttributesInput { target_group_arn: group.target_group_arn.clone(), attributes: vec![delay] };
-    let call = async |mut elb: ElbApi, request| elb.modify_target_group_attributes(request).await;
-    context.client.elb(Kind::Idempotent, request, call).await?;
+    context.client.ask(Kind::Idempotent, request).await?;
     let request = CreateListenerInput {
         load_balancer_arn: made.load_balancer_arn,
         protocol: Some(ProtocolEnum::Http.into()),
@@ -71,8 +68,7 @@ pub async fn make(
         default_actions: vec![balancers::forward(context, &[name.to_owned()]).await?],
         ..Default::default()
     };
-    let call = async |mut elb: ElbApi, request| elb.create_listener(request).await;
-    context.client.elb(Kind::Idempotent, request, call).await?;
+    context.client.ask(Kind::Idempotent, request).await?;
     Ok(LoadBalancer {
         target_group_arn: group.target_group_arn,
         container_name: Some(container.clone()),
@@ -87,8 +83,7 @@ pub async fn make(
 /// Those of the call.
 pub async fn wrong_answer(context: &Context, group: &LoadBalancer) -> Result<Option<String>, Failure> {
     let request = DescribeTargetHealthInput { target_group_arn: group.target_group_arn.clone(), ..Default::default() };
-    let call = async |mut elb: ElbApi, request| elb.describe_target_health(request).await;
-    let found = context.client.elb(Kind::Read, request, call).await?.target_health_descriptions;
+    let found = context.client.ask(Kind::Read, request).await?.target_health_descriptions;
     let health = found.into_iter().filter_map(|one| one.target_health);
     let mut wrong = health.filter(|health| health.state() == TargetHealthStateEnum::Unhealthy);
     Ok(wrong.next().map(|health| health.description().to_owned()))

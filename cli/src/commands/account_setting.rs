@@ -89,20 +89,17 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         }
         Verb::Put { name, value, principal } => {
             let request = PutAccountSettingRequest { name: Some(name), value: Some(value), principal_arn: principal };
-            let call = async |mut ecs: super::Ecs, request| ecs.put_account_setting(request).await;
-            let answer = client.ecs(Kind::Idempotent, request, call).await?;
+            let answer = client.ask(Kind::Idempotent, request).await?;
             context.screen.answer_line(&answer, || line(answer.setting.as_ref()))
         }
         Verb::PutDefault { name, value } => {
             let request = PutAccountSettingDefaultRequest { name: Some(name), value: Some(value) };
-            let call = async |mut ecs: super::Ecs, request| ecs.put_account_setting_default(request).await;
-            let answer = client.ecs(Kind::Idempotent, request, call).await?;
+            let answer = client.ask(Kind::Idempotent, request).await?;
             context.screen.answer_line(&answer, || line(answer.setting.as_ref()))
         }
         Verb::Delete { name, principal } => {
             let request = DeleteAccountSettingRequest { name: Some(name), principal_arn: principal };
-            let call = async |mut ecs: super::Ecs, request| ecs.delete_account_setting(request).await;
-            let answer = client.ecs(Kind::Idempotent, request, call).await?;
+            let answer = client.ask(Kind::Idempotent, request).await?;
             context.screen.answer_line(&answer, || format!("deleted {}", line(answer.setting.as_ref())))
         }
     }
@@ -111,8 +108,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
 async fn list(context: &Context, mut request: ListAccountSettingsRequest) -> Result<(), Failure> {
     let mut settings = Vec::new();
     loop {
-        let call = async |mut ecs: super::Ecs, request| ecs.list_account_settings(request).await;
-        let answer = context.client.ecs(Kind::Read, request.clone(), call).await?;
+        let answer = context.client.ask(Kind::Read, request.clone()).await?;
         settings.extend(answer.settings);
         request.next_token = answer.next_token;
         if request.next_token.is_none() {

@@ -56,16 +56,14 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             };
             let attributes = attributes.iter().map(one).collect();
             let request = PutAttributesRequest { cluster: context.in_cluster(), attributes };
-            let call = context.client.ecs(Kind::Idempotent, request, async |mut ecs, r| ecs.put_attributes(r).await);
-            let answer = call.await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             context.screen.answer(&answer, || table(&answer.attributes))
         }
         Verb::Delete { instance, names } => {
             let target = ids::instance(context, &instance).await?;
             let attributes = names.iter().map(|name| attribute(&target, name, None)).collect();
             let request = DeleteAttributesRequest { cluster: context.in_cluster(), attributes };
-            let call = context.client.ecs(Kind::Idempotent, request, async |mut ecs, r| ecs.delete_attributes(r).await);
-            let answer = call.await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             context.screen.answer(&answer, || table(&answer.attributes))
         }
         Verb::List { name, value } => list(context, name, value).await,
@@ -91,8 +89,7 @@ async fn list(context: &Context, name: Option<String>, value: Option<String>) ->
     };
     let mut attributes = Vec::new();
     loop {
-        let call = context.client.ecs(Kind::Read, request.clone(), async |mut ecs, r| ecs.list_attributes(r).await);
-        let answer = call.await?;
+        let answer = context.client.ask(Kind::Read, request.clone()).await?;
         attributes.extend(answer.attributes);
         request.next_token = answer.next_token;
         if request.next_token.is_none() {

@@ -7,7 +7,7 @@ use drydock_proto::elasticloadbalancingv2::{
 use drydock_words::address::name_in;
 
 use super::Context;
-use crate::client::{ElbApi, Kind};
+use crate::client::Kind;
 use crate::failure::Failure;
 
 /// Whether a text is an ARN, and no name.
@@ -37,8 +37,7 @@ pub async fn load_balancers(context: &Context, name: Option<&str>) -> Result<Vec
     list.extend(name.map(str::to_owned));
     let mut all = Vec::new();
     loop {
-        let call = async |mut elb: ElbApi, request| elb.describe_load_balancers(request).await;
-        let page = context.client.elb(Kind::Read, request.clone(), call).await?;
+        let page = context.client.ask(Kind::Read, request.clone()).await?;
         all.extend(page.load_balancers);
         request.marker = page.next_marker;
         if request.marker.is_none() {
@@ -65,8 +64,7 @@ pub async fn target_groups(context: &Context, name: Option<&str>) -> Result<Vec<
     list.extend(name.map(str::to_owned));
     let mut all = Vec::new();
     loop {
-        let call = async |mut elb: ElbApi, request| elb.describe_target_groups(request).await;
-        let page = context.client.elb(Kind::Read, request.clone(), call).await?;
+        let page = context.client.ask(Kind::Read, request.clone()).await?;
         all.extend(page.target_groups);
         request.marker = page.next_marker;
         if request.marker.is_none() {
@@ -90,9 +88,8 @@ pub async fn target_group(context: &Context, name: &str) -> Result<TargetGroup, 
 pub async fn listeners(context: &Context, load_balancer_arn: &str) -> Result<Vec<Listener>, Failure> {
     let request =
         DescribeListenersInput { load_balancer_arn: Some(load_balancer_arn.to_owned()), ..Default::default() };
-    let call = async |mut elb: ElbApi, request| elb.describe_listeners(request).await;
     // A load balancer has at most 50, and a page 400.
-    Ok(context.client.elb(Kind::Read, request, call).await?.listeners)
+    Ok(context.client.ask(Kind::Read, request).await?.listeners)
 }
 
 /// The listener that is named as `LOAD_BALANCER:PORT` or by its ARN.
@@ -102,8 +99,7 @@ pub async fn listeners(context: &Context, load_balancer_arn: &str) -> Result<Vec
 pub async fn listener(context: &Context, name: &str) -> Result<Listener, Failure> {
     if is_arn(name) {
         let request = DescribeListenersInput { listener_arns: vec![name.to_owned()], ..Default::default() };
-        let call = async |mut elb: ElbApi, request| elb.describe_listeners(request).await;
-        let found = context.client.elb(Kind::Read, request, call).await?;
+        let found = context.client.ask(Kind::Read, request).await?;
         return found.listeners.into_iter().next().ok_or_else(|| missing("listener", name));
     }
     let parts = name.rsplit_once(':').and_then(|(name, port)| Some((name, port.parse::<i32>().ok()?)));
@@ -120,9 +116,8 @@ pub async fn listener(context: &Context, name: &str) -> Result<Listener, Failure
 /// Those of the call.
 pub async fn rules(context: &Context, listener_arn: &str) -> Result<Vec<Rule>, Failure> {
     let request = DescribeRulesInput { listener_arn: Some(listener_arn.to_owned()), ..Default::default() };
-    let call = async |mut elb: ElbApi, request| elb.describe_rules(request).await;
     // A load balancer has at most 100, and a page 400.
-    Ok(context.client.elb(Kind::Read, request, call).await?.rules)
+    Ok(context.client.ask(Kind::Read, request).await?.rules)
 }
 
 /// An action that forwards to target groups: `NAME`, or several as `NAME=WEIGHT`.

@@ -11,7 +11,7 @@ use drydock_proto::ecs::{
 };
 
 use super::{Context, flags};
-use crate::client::{ControlApi, EcsApi, Kind};
+use crate::client::Kind;
 use crate::failure::Failure;
 use crate::output::words::{age, name_of, now, number, spelling, text};
 use crate::output::{Format, Table};
@@ -144,8 +144,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 tags: tag,
                 ..Default::default()
             };
-            let call = async |mut ecs: EcsApi, request| ecs.create_capacity_provider(request).await;
-            let answer = context.client.ecs(Kind::Once, request, call).await?;
+            let answer = context.client.ask(Kind::Once, request).await?;
             context.screen.answer_line(&answer, || line("created", answer.capacity_provider.as_ref()))
         }
         Verb::Update { name, scaling } => {
@@ -158,8 +157,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 }),
                 ..Default::default()
             };
-            let call = async |mut ecs: EcsApi, request| ecs.update_capacity_provider(request).await;
-            let answer = context.client.ecs(Kind::Idempotent, request, call).await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             context.screen.answer_line(&answer, || line("updated", answer.capacity_provider.as_ref()))
         }
         Verb::List => {
@@ -173,8 +171,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
 
 async fn delete(context: &Context, name: String) -> Result<(), Failure> {
     let request = DeleteCapacityProviderRequest { capacity_provider: Some(name), ..Default::default() };
-    let call = async |mut ecs: EcsApi, request| ecs.delete_capacity_provider(request).await;
-    let answer = context.client.ecs(Kind::Once, request, call).await?;
+    let answer = context.client.ask(Kind::Once, request).await?;
     let provider = answer.capacity_provider.as_ref();
     if provider.is_some_and(|p| p.update_status() == CapacityProviderUpdateStatus::DeleteFailed) {
         return Err(Failure::Partly(text(provider.and_then(|p| p.update_status_reason.as_deref()))));
@@ -191,8 +188,7 @@ async fn providers(context: &Context, names: Vec<String>) -> Result<DescribeCapa
         ..Default::default()
     };
     for _ in 0..PAGES_MAX {
-        let call = async |mut ecs: EcsApi, request| ecs.describe_capacity_providers(request).await;
-        let page = context.client.ecs(Kind::Read, request.clone(), call).await?;
+        let page = context.client.ask(Kind::Read, request.clone()).await?;
         all.capacity_providers.extend(page.capacity_providers);
         all.failures = page.failures;
         request.next_token = page.next_token;
@@ -211,8 +207,7 @@ async fn describe(context: &Context, names: Vec<String>) -> Result<(), Failure> 
     }
     context.screen.rows(&table(&answer.capacity_providers))?;
     let request = DescribeScalingRequest::default();
-    let call = async |mut control: ControlApi, request| control.describe_scaling(request).await;
-    let scaling: DescribeScalingResponse = context.client.control(Kind::Read, request, call).await?;
+    let scaling: DescribeScalingResponse = context.client.ask(Kind::Read, request).await?;
     let described = |decision: &&ScalingDecision| {
         let arn = Some(decision.capacity_provider_arn.as_str());
         answer.capacity_providers.iter().any(|provider| provider.capacity_provider_arn.as_deref() == arn)

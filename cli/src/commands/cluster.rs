@@ -8,7 +8,7 @@ use drydock_proto::ecs::{
 };
 
 use super::{Context, cost, flags, pages};
-use crate::client::{EcsApi, Kind};
+use crate::client::Kind;
 use crate::failure::Failure;
 use crate::output::words::{name_of, number, text};
 use crate::output::{Format, Table};
@@ -65,8 +65,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 capacity_providers: capacity_provider,
                 default_capacity_provider_strategy: default_strategy,
             };
-            let call = async |mut ecs: EcsApi, request| ecs.put_cluster_capacity_providers(request).await;
-            let answer = context.client.ecs(Kind::Idempotent, request, call).await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             let providers = answer.cluster.as_ref().map(|cluster| cluster.capacity_providers.join(", "));
             let line = || format!("cluster {name} has the capacity providers {}", text(providers.as_deref()));
             context.screen.answer_line(&answer, line)
@@ -81,10 +80,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         }
         Verb::Delete { name } => {
             let request = DeleteClusterRequest { cluster: Some(name.clone()) };
-            let answer = context
-                .client
-                .ecs(Kind::Idempotent, request, async |mut ecs, request| ecs.delete_cluster(request).await)
-                .await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             context.screen.answer_line(&answer, || format!("deleted cluster {name}"))
         }
     }
@@ -92,10 +88,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
 
 async fn create(context: &Context, name: String, tags: Vec<Tag>) -> Result<(), Failure> {
     let request = CreateClusterRequest { cluster_name: Some(name), tags, ..Default::default() };
-    let answer = context
-        .client
-        .ecs(Kind::Idempotent, request, async |mut ecs, request| ecs.create_cluster(request).await)
-        .await?;
+    let answer = context.client.ask(Kind::Idempotent, request).await?;
     context.screen.answer_line(&answer, || {
         let cluster = answer.cluster.clone().unwrap_or_default();
         format!("cluster {} is {}", text(cluster.cluster_name.as_deref()), text(cluster.status.as_deref()))

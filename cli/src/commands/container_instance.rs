@@ -11,7 +11,6 @@ use drydock_proto::ecs::{
 };
 use serde_json::json;
 
-use super::controller::Api;
 use super::{Context, ids, pages};
 use crate::client::Kind;
 use crate::failure::Failure;
@@ -124,12 +123,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 container_instance: Some(ids::instance(context, &instance).await?),
                 force: Some(force),
             };
-            let answer = context
-                .client
-                .ecs(Kind::Idempotent, request, async |mut ecs, request| {
-                    ecs.deregister_container_instance(request).await
-                })
-                .await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             context.screen.answer_line(&answer, || format!("deregistered {instance}"))
         }
     }
@@ -157,8 +151,7 @@ async fn usage(context: &Context, filter: Option<String>) -> Result<(), Failure>
     let arns = pages::instance_arns(&context.client, &context.cluster, None, filter).await?;
     let mut usages = Usages { pending: arns.iter().map(|arn| name_of(arn).to_owned()).collect(), ..Usages::default() };
     for _ in 0..USAGE_ASKS {
-        let call = async |mut control: Api, request| control.describe_usage(request).await;
-        let answer = context.client.control(Kind::Read, UsagesWanted { ids: usages.pending }, call).await?;
+        let answer = context.client.ask(Kind::Read, UsagesWanted { ids: usages.pending }).await?;
         usages.of.extend(answer.of);
         usages.pending = answer.pending;
         if usages.pending.is_empty() {
@@ -202,10 +195,7 @@ async fn set(context: &Context, instances: &[String], status: ContainerInstanceS
         container_instances: ids::instances(context, instances).await?,
         status: Some(status.into()),
     };
-    let answer = context
-        .client
-        .ecs(Kind::Idempotent, request, async |mut ecs, request| ecs.update_container_instances_state(request).await)
-        .await?;
+    let answer = context.client.ask(Kind::Idempotent, request).await?;
     context.answer_beside(&answer, &answer.failures, || table(&answer.container_instances))
 }
 

@@ -82,28 +82,24 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         }
         Verb::Add { name, id, api_address, peer_address } => {
             let request = AddControllerRequest { id, name, api_address, peer_address };
-            let call = async |mut control: Api, request| control.add_controller(request).await;
-            let answer = context.client.control(Kind::Idempotent, request, call).await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             told(context, &answer, &answer.controllers).await
         }
         Verb::Remove { controller } => {
             let request = RemoveControllerRequest { controller };
-            let call = async |mut control: Api, request| control.remove_controller(request).await;
-            let answer = context.client.control(Kind::Once, request, call).await?;
+            let answer = context.client.ask(Kind::Once, request).await?;
             told(context, &answer, &answer.controllers).await
         }
         Verb::Transfer { controller } => {
             let request = TransferLeadershipRequest { controller: controller.unwrap_or_default() };
-            let call = async |mut control: Api, request| control.transfer_leadership(request).await;
-            let answer = context.client.control(Kind::Once, request, call).await?;
+            let answer = context.client.ask(Kind::Once, request).await?;
             let now = status(context).await?;
             let name = now.controllers.iter().find(|c| c.id == answer.leader_id).map(|c| c.name.clone());
             let name = name.unwrap_or_else(|| answer.leader_id.to_string());
             context.screen.answer_line(&answer, || format!("{name} leads"))
         }
         Verb::FinishUpgrade => {
-            let call = async |mut control: Api, request| control.finish_upgrade(request).await;
-            let answer = context.client.control(Kind::Idempotent, FinishUpgradeRequest {}, call).await?;
+            let answer = context.client.ask(Kind::Idempotent, FinishUpgradeRequest {}).await?;
             context.screen.answer_line(&answer, || "the upgrade is finished".to_owned())
         }
         Verb::Backup { file } => recovery::backup(context, &file).await,
@@ -124,16 +120,12 @@ async fn told(context: &Context, answer: &impl Serialize, members: &[Controller]
     context.screen.answer(answer, || table(&shown))
 }
 
-/// The control API's client.
-pub type Api = drydock_proto::control::control_client::ControlClient<tonic::transport::Channel>;
-
 /// What the controller that answers says of the control plane.
 ///
 /// # Errors
 /// Those of the call.
 pub async fn status(context: &Context) -> Result<StatusResponse, Failure> {
-    let call = async |mut control: Api, request| control.status(request).await;
-    context.client.control(Kind::Read, StatusRequest {}, call).await
+    context.client.ask(Kind::Read, StatusRequest {}).await
 }
 
 /// Controllers for people.

@@ -4,7 +4,6 @@ use drydock_proto::control::{CostSum, GetCostsRequest, GetCostsResponse, TaskCos
 use serde::Serialize;
 
 use super::Context;
-use super::controller::Api;
 use crate::client::Kind;
 use crate::failure::Failure;
 
@@ -23,10 +22,7 @@ pub struct WithCosts<'a, T, C> {
 /// # Errors
 /// Those of the call.
 pub async fn costs(context: &Context, request: GetCostsRequest) -> Result<GetCostsResponse, Failure> {
-    context
-        .client
-        .control(Kind::Read, request, async |mut control: Api, request| control.get_costs(request).await)
-        .await
+    context.client.ask(Kind::Read, request).await
 }
 
 /// `$0.0123 (…)` of a task, on one line; for people in whole cents.

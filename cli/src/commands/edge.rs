@@ -7,7 +7,6 @@ use clap::Subcommand;
 use drydock_proto::control::{DescribeEdgesRequest, Edge};
 
 use super::Context;
-use super::controller::Api;
 use crate::client::Kind;
 use crate::failure::Failure;
 use crate::output::Table;
@@ -32,8 +31,7 @@ pub enum Verb {
 /// # Errors
 /// Those of the call.
 pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
-    let call = async |mut control: Api, request| control.describe_edges(request).await;
-    let answer = context.client.control(Kind::Read, DescribeEdgesRequest { own: false }, call).await?;
+    let answer = context.client.ask(Kind::Read, DescribeEdgesRequest { own: false }).await?;
     match verb {
         Verb::List => context.screen.answer(&answer, || table(&answer.edges)),
         Verb::RootCertificate if answer.root_certificate.is_empty() => {
@@ -46,9 +44,8 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
 /// Says where a listener doesn't answer at its own port, and why. It is there all the same if nobody can say.
 pub(super) async fn note_detours(context: &Context, listener_arn: &str, patience: Duration) {
     let until = Instant::now() + patience;
-    let call = async |mut control: Api, request| control.describe_edges(request).await;
     let edges = loop {
-        let asked = context.client.control(Kind::Read, DescribeEdgesRequest { own: false }, call).await;
+        let asked = context.client.ask(Kind::Read, DescribeEdgesRequest { own: false }).await;
         let edges = asked.map(|answer| answer.edges).unwrap_or_default();
         let has_it = |edge: &Edge| edge.listeners.iter().any(|place| place.listener_arn == listener_arn);
         if edges.iter().all(has_it) || Instant::now() > until {

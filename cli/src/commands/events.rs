@@ -12,9 +12,9 @@ use prost_types::Timestamp;
 use serde::Serialize;
 use tonic::Streaming;
 
-use super::controller::{Api, status};
+use super::controller::status;
 use super::{Context, ids, logs, pages};
-use crate::client::{Client, Kind, ecs_failure};
+use crate::client::{Client, ControlApi, Kind, ecs_failure};
 use crate::failure::Failure;
 use crate::output::Room;
 use crate::output::words::{clock, name_of, short_id};
@@ -177,8 +177,8 @@ impl Events {
         // A break can have split the events of one entry.
         let after_ordinal = self.last.filter(|(index, _)| self.after == Some(*index)).map(|(_, ordinal)| ordinal);
         let request = WatchEventsRequest { after_index: self.after, after_ordinal, ..self.wishes.clone() };
-        let call = async |mut control: Api, request| control.watch_events(request).await;
-        self.client.control(Kind::Read, request, call).await
+        let call = async |mut control: ControlApi, request| control.watch_events(request).await;
+        self.client.open(Kind::Read, request, call).await
     }
 
     fn take(&mut self, message: WatchEventsResponse) -> Option<Next> {

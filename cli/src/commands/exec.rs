@@ -18,9 +18,8 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 
-use super::controller::Api;
 use super::{Context, ids, pages};
-use crate::client::{Kind, refused};
+use crate::client::{ControlApi, Kind, refused};
 use crate::failure::Failure;
 use crate::output::terminal::{self, Changed, Output, Stream};
 use crate::output::words::short_id;
@@ -88,14 +87,14 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
         region: context.client.region().unwrap_or_default().to_owned(),
         session_id: String::new(),
     };
-    let call = async |mut control: Api, request: tonic::Request<ExecTarget>| {
+    let call = async |mut control: ControlApi, request: tonic::Request<ExecTarget>| {
         let (to, requests) = mpsc::channel(MESSAGES_MAX);
         // There is room for one.
         let _ = to.try_send(ExecRequest { item: Some(exec_request::Item::Target(request.into_inner())) });
         let outputs = control.exec(ReceiverStream::new(requests)).await?;
         Ok(outputs.map(|outputs| (outputs, to)))
     };
-    let (outputs, to) = context.client.control(Kind::Once, target, call).await?;
+    let (outputs, to) = context.client.open(Kind::Once, target, call).await?;
     let session = Session { to, outputs, tty, input };
     // The terminal is itself again before anything is said of the end.
     match session.hold().await? {

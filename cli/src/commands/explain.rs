@@ -13,7 +13,7 @@ use drydock_words::short::tasks;
 use drydock_words::task::task_text;
 
 use super::{Context, ids, logs};
-use crate::client::{ControlApi, Kind};
+use crate::client::Kind;
 use crate::failure::Failure;
 use crate::output::Format;
 
@@ -44,8 +44,7 @@ pub async fn task(context: &Context, task: &str) -> Result<(), Failure> {
 /// Those of the call.
 pub async fn ask_task(context: &Context, task: String) -> Result<ExplainTaskResponse, Failure> {
     let request = ExplainTaskRequest { cluster: context.cluster.clone(), task };
-    let call = async |mut control: ControlApi, request| control.explain_task(request).await;
-    context.client.control(Kind::Read, request, call).await
+    context.client.ask(Kind::Read, request).await
 }
 
 /// Runs `task run --dry-run`: where the tasks would go.
@@ -74,10 +73,7 @@ pub async fn unplaced(context: &Context, mut request: RunTaskRequest, failed: us
 async fn explain_run(context: &Context, mut request: RunTaskRequest) -> Result<ExplainRunTaskResponse, Failure> {
     request.client_token = None;
     let request = ExplainRunTaskRequest { run_task: Some(request) };
-    context
-        .client
-        .control(Kind::Read, request, async |mut control, request| control.explain_run_task(request).await)
-        .await
+    context.client.ask(Kind::Read, request).await
 }
 
 fn show<T: serde::Serialize>(context: &Context, answer: &T, words: fn(&T) -> String) -> Result<(), Failure> {
@@ -93,8 +89,7 @@ fn show<T: serde::Serialize>(context: &Context, answer: &T, words: fn(&T) -> Str
 /// Those of the call.
 pub async fn ask(context: &Context, service: &str) -> Result<ExplainServiceResponse, Failure> {
     let request = ExplainServiceRequest { cluster: context.cluster.clone(), service: service.to_owned() };
-    let call = async |mut control: ControlApi, request| control.explain_service(request).await;
-    context.client.control(Kind::Read, request, call).await
+    context.client.ask(Kind::Read, request).await
 }
 
 /// Says why the service's last task failed, if one did whose definition `will_do`: below an answer, or where programs read that, on

@@ -10,7 +10,7 @@ use drydock_proto::elasticloadbalancingv2::{
 
 use super::load_balancer::replace;
 use super::{Context, balancers};
-use crate::client::{ElbApi, Kind};
+use crate::client::Kind;
 use crate::failure::Failure;
 use crate::load::load;
 use crate::load::request::BALANCING;
@@ -125,8 +125,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             if !target_group.is_empty() {
                 request.default_actions = vec![balancers::forward(context, &target_group).await?];
             }
-            let call = async |mut elb: ElbApi, request| elb.create_listener(request).await;
-            let answer = context.client.elb(Kind::Idempotent, request, call).await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             context.screen.answer_line(&answer, || format!("{listener} is there"))?;
             if let Some(made) = answer.listeners.first() {
                 super::edge::note_detours(context, made.listener_arn(), super::edge::OPENED_MAX).await;
@@ -151,8 +150,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             if !target_group.is_empty() {
                 request.actions = vec![balancers::forward(context, &target_group).await?];
             }
-            let call = async |mut elb: ElbApi, request| elb.create_rule(request).await;
-            let answer = context.client.elb(Kind::Once, request, call).await?;
+            let answer = context.client.ask(Kind::Once, request).await?;
             context.screen.answer_line(&answer, || format!("{listener} has rule {priority}"))
         }
         Verb::Rules { listener } => show_rules(context, &listener).await,
@@ -162,14 +160,12 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             let rule = rules.into_iter().find(|rule| rule.priority() == priority.to_string());
             let missing = || Failure::Missing { noun: "rule".to_owned(), name: format!("{priority} of {listener}") };
             let request = DeleteRuleInput { rule_arn: rule.ok_or_else(missing)?.rule_arn };
-            let call = async |mut elb: ElbApi, request| elb.delete_rule(request).await;
-            let answer = context.client.elb(Kind::Once, request, call).await?;
+            let answer = context.client.ask(Kind::Once, request).await?;
             context.screen.answer_line(&answer, || format!("rule {priority} of {listener} is deleted"))
         }
         Verb::Delete { listener } => {
             let listener_arn = balancers::listener(context, &listener).await?.listener_arn;
-            let call = async |mut elb: ElbApi, request| elb.delete_listener(request).await;
-            let answer = context.client.elb(Kind::Once, DeleteListenerInput { listener_arn }, call).await?;
+            let answer = context.client.ask(Kind::Once, DeleteListenerInput { listener_arn }).await?;
             context.screen.answer_line(&answer, || format!("{listener} is deleted"))
         }
     }

@@ -10,7 +10,7 @@ use drydock_proto::elasticloadbalancingv2::{
 };
 
 use super::{Context, balancers, flags};
-use crate::client::{ElbApi, Kind};
+use crate::client::Kind;
 use crate::failure::Failure;
 use crate::load::load;
 use crate::load::request::BALANCING;
@@ -101,8 +101,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 request.set_scheme(LoadBalancerSchemeEnum::Internal);
             }
             // The same twice is the same load balancer.
-            let call = async |mut elb: ElbApi, request| elb.create_load_balancer(request).await;
-            let answer = context.client.elb(Kind::Idempotent, request, call).await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             let made = answer.load_balancers.first();
             context.screen.answer_line(&answer, || {
                 made.map(|made| format!("{} answers at {}", made.load_balancer_name(), made.dns_name()))
@@ -125,15 +124,13 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             let pair = |(key, value)| LoadBalancerAttribute { key: Some(key), value: Some(value) };
             let attributes = attributes.into_iter().map(pair).collect();
             let request = ModifyLoadBalancerAttributesInput { load_balancer_arn, attributes };
-            let call = async |mut elb: ElbApi, request| elb.modify_load_balancer_attributes(request).await;
-            let answer = context.client.elb(Kind::Idempotent, request, call).await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             context.screen.answer_line(&answer, || format!("{name} is changed"))
         }
         Verb::Delete { name } => {
             let load_balancer_arn = balancers::load_balancer(context, &name).await?.load_balancer_arn;
-            let call = async |mut elb: ElbApi, request| elb.delete_load_balancer(request).await;
             let request = DeleteLoadBalancerInput { load_balancer_arn };
-            let answer = context.client.elb(Kind::Idempotent, request, call).await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             context.screen.answer_line(&answer, || format!("{name} is deleted"))
         }
     }

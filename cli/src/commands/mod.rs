@@ -52,9 +52,6 @@ use crate::failure::Failure;
 use crate::output::words::name_of;
 use crate::output::{Format, Screen, Table};
 
-/// The ECS API's client.
-pub type Ecs = drydock_proto::ecs::ecs_client::EcsClient<tonic::transport::Channel>;
-
 /// What every command has.
 #[derive(Debug, Clone)]
 pub struct Context {

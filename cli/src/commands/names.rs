@@ -7,7 +7,6 @@ use clap::Subcommand;
 use drydock_proto::control::{GetNamesRequest, GetNamesResponse, Names, PutNamesRequest, SecurityGroupRule};
 
 use super::Context;
-use super::controller::Api;
 use crate::client::{Client, Kind};
 use crate::failure::Failure;
 use crate::load::load;
@@ -65,8 +64,7 @@ pub fn read(file: &Path, strict: bool) -> Result<Names, Failure> {
 /// Those of the call.
 pub async fn put(client: &Client, names: Names) -> Result<Names, Failure> {
     let request = PutNamesRequest { names: Some(names) };
-    let call = async |mut control: Api, request| control.put_names(request).await;
-    Ok(client.control(Kind::Idempotent, request, call).await?.names.unwrap_or_default())
+    Ok(client.ask(Kind::Idempotent, request).await?.names.unwrap_or_default())
 }
 
 /// What is known of names.
@@ -74,8 +72,7 @@ pub async fn put(client: &Client, names: Names) -> Result<Names, Failure> {
 /// # Errors
 /// Those of the call.
 pub async fn get(client: &Client) -> Result<GetNamesResponse, Failure> {
-    let call = async |mut control: Api, request| control.get_names(request).await;
-    client.control(Kind::Read, GetNamesRequest {}, call).await
+    client.ask(Kind::Read, GetNamesRequest {}).await
 }
 
 /// Refuses from now on what isn't described; what is, stays.

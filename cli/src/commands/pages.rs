@@ -47,7 +47,7 @@ pub async fn all<T>(
 pub async fn cluster_arns(client: &Client) -> Result<Vec<String>, Failure> {
     all(async |next_token| {
         let request = ListClustersRequest { next_token, max_results: page_size() };
-        let answer = client.ecs(Kind::Read, request, async |mut ecs, request| ecs.list_clusters(request).await).await?;
+        let answer = client.ask(Kind::Read, request).await?;
         Ok((answer.cluster_arns, answer.next_token))
     })
     .await
@@ -61,8 +61,7 @@ pub async fn clusters(client: &Client, names: &[String]) -> Result<(Vec<Cluster>
     let mut found = (Vec::new(), Vec::new());
     for names in names.chunks(PAGE) {
         let request = DescribeClustersRequest { clusters: names.to_vec(), ..Default::default() };
-        let answer =
-            client.ecs(Kind::Read, request, async |mut ecs, request| ecs.describe_clusters(request).await).await?;
+        let answer = client.ask(Kind::Read, request).await?;
         found.0.extend(answer.clusters);
         found.1.extend(answer.failures);
     }
@@ -76,7 +75,7 @@ pub async fn clusters(client: &Client, names: &[String]) -> Result<(Vec<Cluster>
 pub async fn service_arns(client: &Client, request: ListServicesRequest) -> Result<Vec<String>, Failure> {
     all(async |next_token| {
         let request = ListServicesRequest { next_token, max_results: page_size(), ..request.clone() };
-        let answer = client.ecs(Kind::Read, request, async |mut ecs, request| ecs.list_services(request).await).await?;
+        let answer = client.ask(Kind::Read, request).await?;
         Ok((answer.service_arns, answer.next_token))
     })
     .await
@@ -98,8 +97,7 @@ pub async fn services(
             services: names.to_vec(),
             ..Default::default()
         };
-        let answer =
-            client.ecs(Kind::Read, request, async |mut ecs, request| ecs.describe_services(request).await).await?;
+        let answer = client.ask(Kind::Read, request).await?;
         found.0.extend(answer.services);
         found.1.extend(answer.failures);
     }
@@ -113,7 +111,7 @@ pub async fn services(
 pub async fn task_arns(client: &Client, request: ListTasksRequest) -> Result<Vec<String>, Failure> {
     all(async |next_token| {
         let request = ListTasksRequest { next_token, max_results: page_size(), ..request.clone() };
-        let answer = client.ecs(Kind::Read, request, async |mut ecs, request| ecs.list_tasks(request).await).await?;
+        let answer = client.ask(Kind::Read, request).await?;
         Ok((answer.task_arns, answer.next_token))
     })
     .await
@@ -128,8 +126,7 @@ pub async fn tasks(client: &Client, cluster: &str, ids: &[String]) -> Result<(Ve
     for ids in ids.chunks(PAGE) {
         let request =
             DescribeTasksRequest { cluster: Some(cluster.to_owned()), tasks: ids.to_vec(), ..Default::default() };
-        let answer =
-            client.ecs(Kind::Read, request, async |mut ecs, request| ecs.describe_tasks(request).await).await?;
+        let answer = client.ask(Kind::Read, request).await?;
         found.0.extend(answer.tasks);
         found.1.extend(answer.failures);
     }
@@ -154,9 +151,7 @@ pub async fn instance_arns(
             next_token,
             max_results: page_size(),
         };
-        let answer = client
-            .ecs(Kind::Read, request, async |mut ecs, request| ecs.list_container_instances(request).await)
-            .await?;
+        let answer = client.ask(Kind::Read, request).await?;
         Ok((answer.container_instance_arns, answer.next_token))
     })
     .await
@@ -178,9 +173,7 @@ pub async fn instances(
             container_instances: ids.to_vec(),
             ..Default::default()
         };
-        let answer = client
-            .ecs(Kind::Read, request, async |mut ecs, request| ecs.describe_container_instances(request).await)
-            .await?;
+        let answer = client.ask(Kind::Read, request).await?;
         found.0.extend(answer.container_instances);
         found.1.extend(answer.failures);
     }

@@ -4,12 +4,10 @@ use std::path::PathBuf;
 
 use clap::Subcommand;
 use drydock_proto::json::WireEnum as _;
-use drydock_proto::ssm::ssm_client::SsmClient;
 use drydock_proto::ssm::{
     DeleteParameterRequest, DescribeParametersRequest, DescribeParametersResult, GetParameterRequest,
     ParameterStringFilter, ParameterType, PutParameterRequest,
 };
-use tonic::transport::Channel;
 
 use super::Context;
 use super::secret::{OnTheLine, value};
@@ -57,8 +55,6 @@ pub enum Verb {
     },
 }
 
-type Api = SsmClient<Channel>;
-
 fn parameter_type(name: &str) -> Result<i32, String> {
     ParameterType::number(name).ok_or_else(|| "it must be String, StringList or SecureString".to_owned())
 }
@@ -84,19 +80,19 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 overwrite: Some(true),
                 ..PutParameterRequest::default()
             };
-            let answer = client.ssm(Kind::Once, request, async |mut api: Api, r| api.put_parameter(r).await).await?;
+            let answer = client.ask(Kind::Once, request).await?;
             screen.answer_line(&answer, || format!("{name} has version {}", answer.version.unwrap_or_default()))
         }
         Verb::Get { name } => {
             let request = GetParameterRequest { name: Some(name), with_decryption: Some(true) };
-            let answer = client.ssm(Kind::Read, request, async |mut api: Api, r| api.get_parameter(r).await).await?;
+            let answer = client.ask(Kind::Read, request).await?;
             let value = answer.parameter.as_ref().and_then(|parameter| parameter.value.clone());
             screen.answer_line(&answer, || value.unwrap_or_default())
         }
         Verb::List { path } => list(context, path).await,
         Verb::Delete { name } => {
             let request = DeleteParameterRequest { name: Some(name.clone()) };
-            let answer = client.ssm(Kind::Once, request, async |mut api: Api, r| api.delete_parameter(r).await).await?;
+            let answer = client.ask(Kind::Once, request).await?;
             screen.answer_line(&answer, || format!("deleted {name}"))
         }
     }
@@ -105,7 +101,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
 /// What a parameter is; `None` where there is none of this name.
 async fn kind_of(context: &Context, name: &str) -> Result<Option<i32>, Failure> {
     let request = GetParameterRequest { name: Some(name.to_owned()), with_decryption: None };
-    match context.client.ssm(Kind::Read, request, async |mut api: Api, r| api.get_parameter(r).await).await {
+    match context.client.ask(Kind::Read, request).await {
         Ok(answer) => Ok(answer.parameter.and_then(|parameter| parameter.r#type)),
         Err(Failure::Ecs { exception, .. }) if exception == "ParameterNotFound" => Ok(None),
         Err(failure) => Err(failure),
@@ -122,8 +118,7 @@ async fn list(context: &Context, path: Option<String>) -> Result<(), Failure> {
     let mut request = DescribeParametersRequest { parameter_filters, ..DescribeParametersRequest::default() };
     let mut parameters = Vec::new();
     loop {
-        let call = async |mut api: Api, request| api.describe_parameters(request).await;
-        let answer = context.client.ssm(Kind::Read, request.clone(), call).await?;
+        let answer = context.client.ask(Kind::Read, request.clone()).await?;
         parameters.extend(answer.parameters);
         request.next_token = answer.next_token;
         if request.next_token.is_none() {

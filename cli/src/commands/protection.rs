@@ -21,10 +21,7 @@ pub async fn protect(context: &Context, tasks: &[String], lasting: Option<Durati
         protection_enabled: Some(!off),
         expires_in_minutes: lasting.map(minutes),
     };
-    let answer = context
-        .client
-        .ecs(Kind::Idempotent, request, async |mut ecs, request| ecs.update_task_protection(request).await)
-        .await?;
+    let answer = context.client.ask(Kind::Idempotent, request).await?;
     context.answer_beside(&answer, &answer.failures, || table(&answer.protected_tasks))
 }
 
@@ -34,10 +31,7 @@ pub async fn protect(context: &Context, tasks: &[String], lasting: Option<Durati
 /// Those of the call, or an answer with failures.
 pub async fn protection(context: &Context, tasks: &[String]) -> Result<(), Failure> {
     let request = GetTaskProtectionRequest { cluster: context.in_cluster(), tasks: ids::tasks(context, tasks).await? };
-    let answer = context
-        .client
-        .ecs(Kind::Read, request, async |mut ecs, request| ecs.get_task_protection(request).await)
-        .await?;
+    let answer = context.client.ask(Kind::Read, request).await?;
     context.answer_beside(&answer, &answer.failures, || table(&answer.protected_tasks))
 }
 

@@ -11,8 +11,7 @@ use drydock_proto::control::{BackupHeader, BackupRequest};
 use serde::Serialize;
 
 use super::Context;
-use super::controller::Api;
-use crate::client::{Kind, refused};
+use crate::client::{ControlApi, Kind, refused};
 use crate::failure::Failure;
 use crate::output::{self, words};
 use crate::processes::LogStore;
@@ -88,8 +87,8 @@ impl Drop for Sink {
 /// # Errors
 /// Refused, the connection breaks, or the file can't be written.
 pub async fn backup(context: &Context, path: &Path) -> Result<(), Failure> {
-    let call = async |mut control: Api, request| control.backup(request).await;
-    let mut parts = context.client.control(Kind::Read, BackupRequest {}, call).await?;
+    let call = async |mut control: ControlApi, request| control.backup(request).await;
+    let mut parts = context.client.open(Kind::Read, BackupRequest {}, call).await?;
     let cut = |why: &str| Failure::Unavailable(format!("the backup was cut off, and isn't kept: {why}"));
     let mut sink = Sink::open(path)?;
     let (mut header, mut bytes) = (None, 0);

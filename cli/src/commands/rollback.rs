@@ -72,8 +72,7 @@ async fn begun_from(context: &Context, service: &Service, to: &str) -> Result<Op
 async fn stop(context: &Context, service: Service, arn: String, wait: Wait) -> Result<(), Failure> {
     let stop_type = Some(StopServiceDeploymentStopType::Rollback.into());
     let request = StopServiceDeploymentRequest { service_deployment_arn: Some(arn), stop_type };
-    let call = async |mut ecs: super::Ecs, request| ecs.stop_service_deployment(request).await;
-    context.client.ecs(Kind::Idempotent, request, call).await?;
+    context.client.ask(Kind::Idempotent, request).await?;
     let name = service.service_name().to_owned();
     let service = if wait.wait {
         let back = wait::replaced(context, service, wait.timeout).await?;
@@ -108,8 +107,7 @@ async fn succeeded(context: &Context, service: &str) -> Result<Vec<String>, Fail
         status: vec![ServiceDeploymentStatus::Successful.into()],
         ..Default::default()
     };
-    let call = async |mut ecs: super::Ecs, request| ecs.list_service_deployments(request).await;
-    let answer = context.client.ecs(Kind::Read, request, call).await?;
+    let answer = context.client.ask(Kind::Read, request).await?;
     let revisions = revisions(context, targets(&answer.service_deployments)).await?;
     let definition = |brief: &ServiceDeploymentBrief| {
         revisions.get(brief.target_service_revision_arn.as_deref()?)?.task_definition.clone()
@@ -143,8 +141,7 @@ pub async fn revisions(context: &Context, mut arns: Vec<String>) -> Result<BTree
     let mut found = BTreeMap::new();
     for arns in arns.chunks(REVISIONS_A_CALL) {
         let request = DescribeServiceRevisionsRequest { service_revision_arns: arns.to_vec() };
-        let call = async |mut ecs: super::Ecs, request| ecs.describe_service_revisions(request).await;
-        let answer = context.client.ecs(Kind::Read, request, call).await?;
+        let answer = context.client.ask(Kind::Read, request).await?;
         let revisions = answer.service_revisions.into_iter();
         found.extend(revisions.filter_map(|revision| Some((revision.service_revision_arn.clone()?, revision))));
     }

@@ -5,12 +5,10 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use drydock_model::text_file;
-use drydock_proto::secretsmanager::secrets_manager_client::SecretsManagerClient;
 use drydock_proto::secretsmanager::{
     CreateSecretRequest, DeleteSecretRequest, GetSecretValueRequest, ListSecretsRequest, ListSecretsResponse,
     PutSecretValueRequest,
 };
-use tonic::transport::Channel;
 
 use super::{Context, interrupt};
 use crate::client::{Kind, client_token};
@@ -89,8 +87,6 @@ impl OnTheLine {
 /// Bytes of a value that are read: more than any store takes.
 const VALUE_BYTES_MAX: u64 = 128 * 1024;
 
-type Api = SecretsManagerClient<Channel>;
-
 /// Runs the verb.
 ///
 /// # Errors
@@ -104,8 +100,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         }
         Verb::Get { name, stage, version_id } => {
             let request = GetSecretValueRequest { secret_id: Some(name), version_id, version_stage: stage };
-            let call = async |mut api: Api, request| api.get_secret_value(request).await;
-            let answer = client.secrets(Kind::Read, request, call).await?;
+            let answer = client.ask(Kind::Read, request).await?;
             if answer.secret_binary.is_some() {
                 return screen.document(&answer);
             }
@@ -118,8 +113,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 recovery_window_in_days: recovery_window,
                 force_delete_without_recovery: force.then_some(true),
             };
-            let call = async |mut api: Api, request| api.delete_secret(request).await;
-            let answer = client.secrets(Kind::Once, request, call).await?;
+            let answer = client.ask(Kind::Once, request).await?;
             screen.answer_line(&answer, || match force {
                 true => format!("deleted {name}"),
                 false => {
@@ -185,8 +179,7 @@ async fn put(context: &Context, name: String, value: String) -> Result<(), Failu
         secret_string: Some(value.clone()),
         ..PutSecretValueRequest::default()
     };
-    let call = async |mut api: Api, request| api.put_secret_value(request).await;
-    match client.secrets(Kind::Idempotent, request, call).await {
+    match client.ask(Kind::Idempotent, request).await {
         Err(Failure::Ecs { exception, .. }) if exception == "ResourceNotFoundException" => {}
         answer => {
             let answer = answer?;
@@ -199,8 +192,7 @@ async fn put(context: &Context, name: String, value: String) -> Result<(), Failu
         secret_string: Some(value),
         ..CreateSecretRequest::default()
     };
-    let call = async |mut api: Api, request| api.create_secret(request).await;
-    let answer = client.secrets(Kind::Idempotent, request, call).await?;
+    let answer = client.ask(Kind::Idempotent, request).await?;
     screen.answer_line(&answer, || format!("created {}", text(answer.arn.as_deref())))
 }
 
@@ -209,8 +201,7 @@ async fn list(context: &Context, deleted: bool) -> Result<(), Failure> {
         ListSecretsRequest { include_planned_deletion: deleted.then_some(true), ..ListSecretsRequest::default() };
     let mut secret_list = Vec::new();
     loop {
-        let call = async |mut api: Api, request| api.list_secrets(request).await;
-        let answer = context.client.secrets(Kind::Read, request.clone(), call).await?;
+        let answer = context.client.ask(Kind::Read, request.clone()).await?;
         secret_list.extend(answer.secret_list);
         request.next_token = answer.next_token;
         if request.next_token.is_none() {

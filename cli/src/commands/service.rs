@@ -225,10 +225,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         Verb::Delete { service, force } => {
             let request =
                 DeleteServiceRequest { cluster: context.in_cluster(), service: Some(service), force: Some(force) };
-            let answer = context
-                .client
-                .ecs(Kind::Idempotent, request, async |mut ecs, request| ecs.delete_service(request).await)
-                .await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             context
                 .screen
                 .answer_line(&answer, || service_line("deleted", answer.service.as_ref(), context.screen.room()))
@@ -288,10 +285,7 @@ pub async fn create(context: &Context, mut request: CreateServiceRequest, wait: 
         request.client_token = Some(client_token()?);
     }
     let cluster = request.cluster.clone();
-    let answer = context
-        .client
-        .ecs(Kind::Idempotent, request, async |mut ecs, request| ecs.create_service(request).await)
-        .await?;
+    let answer = context.client.ask(Kind::Idempotent, request).await?;
     let service = answer.service.clone();
     if !wait.wait {
         return context
@@ -312,8 +306,7 @@ pub async fn update(context: &Context, request: UpdateServiceRequest, wait: Wait
     let forces = request.force_new_deployment == Some(true);
     let kind = if forces { Kind::Once } else { Kind::Idempotent };
     let cluster = request.cluster.clone();
-    let mut answer =
-        context.client.ecs(kind, request, async |mut ecs, request| ecs.update_service(request).await).await?;
+    let mut answer = context.client.ask(kind, request).await?;
     if wait.wait {
         let context = Context { cluster: cluster.unwrap_or_default(), ..context.clone() };
         let service = answer.service.take().unwrap_or_default();

@@ -116,10 +116,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             };
             let service_deployment_arn = Some(arn(context, deployment).await?);
             let request = StopServiceDeploymentRequest { service_deployment_arn, stop_type: Some(stop_type.into()) };
-            let answer = context
-                .client
-                .ecs(Kind::Idempotent, request, async |mut ecs, request| ecs.stop_service_deployment(request).await)
-                .await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             context
                 .screen
                 .answer_line(&answer, || format!("stopping {}", named(context, answer.service_deployment_arn())))
@@ -139,10 +136,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 hook_id: Some(hook_id),
                 action: Some(action.into()),
             };
-            let answer = context
-                .client
-                .ecs(Kind::Once, request, async |mut ecs, request| ecs.continue_service_deployment(request).await)
-                .await?;
+            let answer = context.client.ask(Kind::Once, request).await?;
             let done = if action == DeploymentLifecycleHookAction::Continue { "continued" } else { "rolling back" };
             context
                 .screen
@@ -175,7 +169,7 @@ async fn list(
 ) -> Result<ListServiceDeploymentsResponse, Failure> {
     let (cluster, service) = (context.in_cluster(), Some(service));
     let request = ListServiceDeploymentsRequest { cluster, service, next_token, ..Default::default() };
-    context.client.ecs(Kind::Read, request, async |mut ecs, request| ecs.list_service_deployments(request).await).await
+    context.client.ask(Kind::Read, request).await
 }
 
 /// DescribeServiceDeployments of one.
@@ -184,10 +178,7 @@ async fn list(
 /// Those of the call.
 pub async fn describe(context: &Context, arn: String) -> Result<DescribeServiceDeploymentsResponse, Failure> {
     let request = DescribeServiceDeploymentsRequest { service_deployment_arns: vec![arn] };
-    context
-        .client
-        .ecs(Kind::Read, request, async |mut ecs, request| ecs.describe_service_deployments(request).await)
-        .await
+    context.client.ask(Kind::Read, request).await
 }
 
 /// The ARN itself, that which ends in SERVICE/ID, or that of the newest deployment of the service with this name.

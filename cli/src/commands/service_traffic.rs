@@ -8,7 +8,7 @@ use drydock_words::address::{Targets, leads_to, name_in, share, target_groups, u
 use serde::Serialize;
 
 use super::{Context, balancers, pages, target_group};
-use crate::client::{ControlApi, Kind};
+use crate::client::Kind;
 use crate::failure::Failure;
 use crate::output::Table;
 
@@ -87,8 +87,7 @@ pub async fn routes(context: &Context, service: &str) -> Result<Vec<Route>, Fail
             "{service} has no load balancer: name a target group in its loadBalancers"
         )));
     }
-    let call = async |mut control: ControlApi, request| control.describe_edges(request).await;
-    let edges = context.client.control(Kind::Read, DescribeEdgesRequest { own: false }, call).await?;
+    let edges = context.client.ask(Kind::Read, DescribeEdgesRequest { own: false }).await?;
     let places: Vec<ListenerPlace> = edges.edges.into_iter().flat_map(|edge| edge.listeners).collect();
     let (mut routes, mut seen) = (Vec::new(), BTreeSet::new());
     for group in &groups {

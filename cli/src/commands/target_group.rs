@@ -13,7 +13,7 @@ use drydock_words::address::name_in;
 
 use super::load_balancer::replace;
 use super::{Context, balancers, flags};
-use crate::client::{ElbApi, Kind};
+use crate::client::Kind;
 use crate::failure::Failure;
 use crate::load::load;
 use crate::load::request::BALANCING;
@@ -144,8 +144,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 request.set_target_type(TargetTypeEnum::Instance);
             }
             replace(&mut request.tags, tag);
-            let call = async |mut elb: ElbApi, request| elb.create_target_group(request).await;
-            let answer = context.client.elb(Kind::Idempotent, request, call).await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             let arn = answer.target_groups.first().map(|group| group.target_group_arn().to_owned());
             context.screen.answer_line(&answer, || arn.unwrap_or_default())
         }
@@ -160,30 +159,25 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             let pair = |(key, value)| TargetGroupAttribute { key: Some(key), value: Some(value) };
             let attributes = attributes.into_iter().map(pair).collect();
             let request = ModifyTargetGroupAttributesInput { target_group_arn, attributes };
-            let call = async |mut elb: ElbApi, request| elb.modify_target_group_attributes(request).await;
-            let answer = context.client.elb(Kind::Idempotent, request, call).await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             context.screen.answer_line(&answer, || format!("{name} is changed"))
         }
         Verb::Register { name, mut targets, zone } => {
             targets.iter_mut().for_each(|target| target.availability_zone.clone_from(&zone));
             let target_group_arn = balancers::target_group(context, &name).await?.target_group_arn;
-            let call = async |mut elb: ElbApi, request| elb.register_targets(request).await;
             let request = RegisterTargetsInput { target_group_arn, targets };
-            let answer = context.client.elb(Kind::Idempotent, request, call).await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             context.screen.answer_line(&answer, || format!("registered in {name}"))
         }
         Verb::Deregister { name, targets } => {
             let target_group_arn = balancers::target_group(context, &name).await?.target_group_arn;
-            let call = async |mut elb: ElbApi, request| elb.deregister_targets(request).await;
             let request = DeregisterTargetsInput { target_group_arn, targets };
-            let answer = context.client.elb(Kind::Idempotent, request, call).await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             context.screen.answer_line(&answer, || format!("deregistered from {name}"))
         }
         Verb::Delete { name } => {
             let target_group_arn = balancers::target_group(context, &name).await?.target_group_arn;
-            let call = async |mut elb: ElbApi, request| elb.delete_target_group(request).await;
-            let answer =
-                context.client.elb(Kind::Idempotent, DeleteTargetGroupInput { target_group_arn }, call).await?;
+            let answer = context.client.ask(Kind::Idempotent, DeleteTargetGroupInput { target_group_arn }).await?;
             context.screen.answer_line(&answer, || format!("{name} is deleted"))
         }
     }
@@ -209,8 +203,7 @@ fn table(all: &[TargetGroup]) -> Table {
 /// Those of the call.
 pub async fn health(context: &Context, arn: &str) -> Result<DescribeTargetHealthOutput, Failure> {
     let request = DescribeTargetHealthInput { target_group_arn: Some(arn.to_owned()), ..Default::default() };
-    let call = async |mut elb: ElbApi, request| elb.describe_target_health(request).await;
-    context.client.elb(Kind::Read, request, call).await
+    context.client.ask(Kind::Read, request).await
 }
 
 async fn describe(context: &Context, name: &str) -> Result<(), Failure> {

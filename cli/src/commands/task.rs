@@ -15,7 +15,7 @@ use drydock_words::task::go_on;
 
 use super::service_flags::{ExecFlags, LaunchTypeFlag, NetworkFlags, PlacementFlags, TagFlags};
 use super::{Context, cost, explain, flags, ids, interrupt, pages, protection, task_definition, timeline, wait};
-use crate::client::{ControlApi, Kind, client_token};
+use crate::client::{Kind, client_token};
 use crate::failure::Failure;
 use crate::load::request::TASK;
 use crate::load::{Loaded, load};
@@ -189,10 +189,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         Verb::Stop { task, reason, wait, timeout } => {
             let request =
                 StopTaskRequest { cluster: context.in_cluster(), task: Some(ids::task(context, &task).await?), reason };
-            let answer = context
-                .client
-                .ecs(Kind::Idempotent, request, async |mut ecs, request| ecs.stop_task(request).await)
-                .await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             if wait {
                 let arn = answer.task.as_ref().and_then(|task| task.task_arn.clone()).unwrap_or_default();
                 let arns = [arn];
@@ -210,8 +207,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         Verb::Interrupt { task } => {
             let task = ids::task(context, &task).await?;
             let request = InterruptTaskRequest { cluster: context.cluster.clone(), task };
-            let call = async |mut control: ControlApi, request| control.interrupt_task(request).await;
-            let answer = context.client.control(Kind::Idempotent, request, call).await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             context.screen.answer_line(&answer, || format!("interrupted {}", stopped_name(answer.task.as_ref())))
         }
         Verb::List { service, family, container_instance, started_by, desired_status, quiet } => {
@@ -282,8 +278,7 @@ async fn run_tasks(context: &Context, arguments: Run) -> Result<(), Failure> {
         return explain::dry_run(context, request).await;
     }
     let asked = request.clone();
-    let mut answer =
-        context.client.ecs(Kind::Idempotent, request, async |mut ecs, request| ecs.run_task(request).await).await?;
+    let mut answer = context.client.ask(Kind::Idempotent, request).await?;
     if !answer.failures.is_empty() && context.screen.format == Format::Table {
         let placed = u32::try_from(answer.tasks.len()).unwrap_or_default();
         let wanted = asked.count.and_then(|count| u32::try_from(count).ok()).unwrap_or(1);

@@ -101,20 +101,14 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         Verb::Describe { task_definition } => describe(context, task_definition).await,
         Verb::Deregister { task_definition } => {
             let request = DeregisterTaskDefinitionRequest { task_definition: Some(task_definition) };
-            let answer = context
-                .client
-                .ecs(Kind::Idempotent, request, async |mut ecs, request| ecs.deregister_task_definition(request).await)
-                .await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             let definition = answer.task_definition.clone().unwrap_or_default();
             let line = || format!("{} is {}", short_name(&definition), status_of(&definition));
             context.screen.answer_line(&answer, line)
         }
         Verb::Delete { task_definitions } => {
             let request = DeleteTaskDefinitionsRequest { task_definitions };
-            let answer = context
-                .client
-                .ecs(Kind::Idempotent, request, async |mut ecs, request| ecs.delete_task_definitions(request).await)
-                .await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             context.screen.answer(&answer, || {
                 let mut table = Table::new(&["TASK DEFINITION", "STATUS"]);
                 answer.task_definitions.iter().for_each(|d| table.row([short_name(d), status_of(d)]));
@@ -172,7 +166,7 @@ pub async fn register(
     context: &Context,
     request: RegisterTaskDefinitionRequest,
 ) -> Result<RegisterTaskDefinitionResponse, Failure> {
-    context.client.ecs(Kind::Once, request, async |mut ecs, request| ecs.register_task_definition(request).await).await
+    context.client.ask(Kind::Once, request).await
 }
 
 /// `registered web:3`.
@@ -201,10 +195,7 @@ async fn list(context: &Context, family: Option<String>, status: Status, newest_
             next_token,
             max_results: Some(100),
         };
-        let answer = context
-            .client
-            .ecs(Kind::Read, request, async |mut ecs, request| ecs.list_task_definitions(request).await)
-            .await?;
+        let answer = context.client.ask(Kind::Read, request).await?;
         Ok((answer.task_definition_arns, answer.next_token))
     })
     .await?;
@@ -229,10 +220,7 @@ async fn list_families(context: &Context, prefix: Option<String>, status: Status
             next_token,
             max_results: Some(100),
         };
-        let answer = context
-            .client
-            .ecs(Kind::Read, request, async |mut ecs, request| ecs.list_task_definition_families(request).await)
-            .await?;
+        let answer = context.client.ask(Kind::Read, request).await?;
         Ok((answer.families, answer.next_token))
     })
     .await?;
@@ -250,8 +238,7 @@ async fn list_families(context: &Context, prefix: Option<String>, status: Status
 /// Those of the call.
 pub async fn found(context: &Context, name: String) -> Result<TaskDefinition, Failure> {
     let request = DescribeTaskDefinitionRequest { task_definition: Some(name), ..Default::default() };
-    let call = async |mut ecs: super::Ecs, request| ecs.describe_task_definition(request).await;
-    Ok(context.client.ecs(Kind::Read, request, call).await?.task_definition.unwrap_or_default())
+    Ok(context.client.ask(Kind::Read, request).await?.task_definition.unwrap_or_default())
 }
 
 async fn describe(context: &Context, task_definition: String) -> Result<(), Failure> {
@@ -259,10 +246,7 @@ async fn describe(context: &Context, task_definition: String) -> Result<(), Fail
         task_definition: Some(task_definition),
         include: vec![TaskDefinitionField::Tags.into()],
     };
-    let answer = context
-        .client
-        .ecs(Kind::Read, request, async |mut ecs, request| ecs.describe_task_definition(request).await)
-        .await?;
+    let answer = context.client.ask(Kind::Read, request).await?;
     if context.screen.format != Format::Table {
         return context.screen.document(&answer);
     }

@@ -172,10 +172,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 task_set: Some(task_set_id(task_set)),
                 scale: Some(scale(value)),
             };
-            let answer = context
-                .client
-                .ecs(Kind::Idempotent, request, async |mut ecs, request| ecs.update_task_set(request).await)
-                .await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             say(context, service, "updated", answer.task_set, wait).await
         }
         Verb::Delete { service, task_set, force, wait } => {
@@ -185,10 +182,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 task_set: Some(task_set_id(task_set)),
                 force: Some(force),
             };
-            let answer = context
-                .client
-                .ecs(Kind::Idempotent, request, async |mut ecs, request| ecs.delete_task_set(request).await)
-                .await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             say(context, service, "deleted", answer.task_set, wait).await
         }
         Verb::Describe { service, task_sets, quiet } => {
@@ -208,12 +202,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 service: Some(service),
                 primary_task_set: Some(task_set_id(task_set)),
             };
-            let answer = context
-                .client
-                .ecs(Kind::Idempotent, request, async |mut ecs, request| {
-                    ecs.update_service_primary_task_set(request).await
-                })
-                .await?;
+            let answer = context.client.ask(Kind::Idempotent, request).await?;
             context.screen.answer_line(&answer, || line("set as primary:", answer.task_set.as_ref()))
         }
     }
@@ -242,14 +231,10 @@ async fn create(
     let service = request.service.clone().unwrap_or_default();
     let context = Context { cluster: request.cluster.clone().unwrap_or_default(), ..context.clone() };
     let rules = |request: &_| rules::create_task_set(request).err().map(|error| error.message);
-    let answer = context
-        .client
-        .ecs(Kind::Idempotent, request, async |mut ecs, request| ecs.create_task_set(request).await)
-        .await
-        .map_err(|failure: Failure| match &source {
-            Some(source) => failure.placed(source, rules),
-            None => failure,
-        })?;
+    let answer = context.client.ask(Kind::Idempotent, request).await.map_err(|failure: Failure| match &source {
+        Some(source) => failure.placed(source, rules),
+        None => failure,
+    })?;
     say(&context, service, "created", answer.task_set, wait).await
 }
 
@@ -309,7 +294,7 @@ async fn ask(
         task_sets,
         include: vec![TaskSetField::Tags.into()],
     };
-    context.client.ecs(Kind::Read, request, async |mut ecs, request| ecs.describe_task_sets(request).await).await
+    context.client.ask(Kind::Read, request).await
 }
 
 fn line(done: &str, task_set: Option<&TaskSet>) -> String {

@@ -13,7 +13,7 @@ use drydock_simulator::rehearsal::{DEREGISTRATION_DELAY, Materials};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::client::{ElbApi, Kind};
+use crate::client::Kind;
 use crate::commands::{Context, balancers, names, pages, task_definition};
 use crate::failure::Failure;
 use crate::load::Shape;
@@ -109,8 +109,7 @@ async fn target_groups(
     let mut found = BTreeMap::new();
     for arn in arns {
         let request = DescribeTargetGroupAttributesInput { target_group_arn: Some(arn.clone()) };
-        let call = async |mut elb: ElbApi, request| elb.describe_target_group_attributes(request).await;
-        let attributes = context.client.elb(Kind::Read, request, call).await?.attributes;
+        let attributes = context.client.ask(Kind::Read, request).await?.attributes;
         let delay = attributes.iter().find(|attribute| attribute.key() == DEREGISTRATION_DELAY);
         let group = balancers::target_groups(context, Some(&arn)).await?.pop().unwrap_or_default();
         let like = TargetGroup {

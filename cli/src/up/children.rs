@@ -19,7 +19,6 @@ use super::layout::{ControllerPlace, DataDir, FLEET, Layout, replace, taken};
 use super::supervise::{NOTICES_MAX, Notice, Program, Supervised};
 use super::{image, ready};
 use crate::client::{Client, Kind};
-use crate::commands::controller::Api;
 use crate::failure::Failure;
 use crate::output::Table;
 use crate::processes::AwsFlags;
@@ -271,8 +270,7 @@ impl Children {
     /// # Errors
     /// None of them answers.
     pub async fn members(&self, client: &Client) -> Result<Vec<String>, Failure> {
-        let ask = async |mut control: Api, request| control.status(request).await;
-        let status = client.control(Kind::Read, StatusRequest {}, ask).await?;
+        let status = client.ask(Kind::Read, StatusRequest {}).await?;
         Ok(status.controllers.into_iter().map(|member| member.name).collect())
     }
 
@@ -294,14 +292,12 @@ impl Children {
     pub async fn replace_controller(&mut self, name: &str, client: &Client) -> Result<Option<PathBuf>, Failure> {
         let at = self.layout.controllers.iter().position(|place| place.name == name);
         let at = at.ok_or_else(|| Failure::Other(format!("there is no controller {name}")))?;
-        let ask = async |mut control: Api, request| control.status(request).await;
-        let status = client.control(Kind::Read, StatusRequest {}, ask).await?;
+        let status = client.ask(Kind::Read, StatusRequest {}).await?;
         // It isn't where somebody removed it, or a try that failed later did.
         if let Some(member) = status.controllers.iter().find(|member| member.name == name) {
             self.begun.insert(name.to_owned());
             let request = RemoveControllerRequest { controller: member.id.to_string() };
-            let remove = async |mut control: Api, request| control.remove_controller(request).await;
-            client.control(Kind::Once, request, remove).await?;
+            client.ask(Kind::Once, request).await?;
         }
         let aside = self.move_aside(name)?;
         self.layout.controllers[at].joined = true;

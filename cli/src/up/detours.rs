@@ -8,7 +8,7 @@ use drydock_proto::control::DescribeEdgesRequest;
 use drydock_words::address::name_in;
 
 use super::console::Console;
-use crate::client::{Client, ControlApi, Kind};
+use crate::client::{Client, Kind};
 
 /// Between two questions, each of which goes to all controllers; and for so long the answer is waited for.
 const ASK_EVERY: Duration = Duration::from_secs(2);
@@ -26,8 +26,7 @@ impl Detours {
         if self.asked.is_some_and(|asked| asked.elapsed() < ASK_EVERY) {
             return;
         }
-        let call = async |mut control: ControlApi, request| control.describe_edges(request).await;
-        let answer = client.patient(ASK_EVERY).control(Kind::Read, DescribeEdgesRequest { own: false }, call).await;
+        let answer = client.patient(ASK_EVERY).ask(Kind::Read, DescribeEdgesRequest { own: false }).await;
         self.asked = Some(Instant::now());
         let places = answer.into_iter().flat_map(|answer| answer.edges).flat_map(|edge| edge.listeners);
         for place in places.filter(|place| !place.reason.is_empty()) {

@@ -100,8 +100,7 @@ pub async fn show(
             if example == Example::Web {
                 request.load_balancers = vec![example_address::prepare(context, name).await?];
             }
-            let call = async |mut ecs: Api, request| ecs.create_service(request).await;
-            context.client.ecs(Kind::Idempotent, request, call).await?;
+            context.client.ask(Kind::Idempotent, request).await?;
             console.line(&format!("created service {name}"));
         }
     }
@@ -129,8 +128,6 @@ pub async fn show(
     Ok(address)
 }
 
-type Api = drydock_proto::ecs::ecs_client::EcsClient<tonic::transport::Channel>;
-
 /// A service of an earlier run stays as it is, unless Docker has lost (or never had) an image of it.
 async fn keep(
     context: &Context,
@@ -143,8 +140,7 @@ async fn keep(
     let Some(docker) = docker else { return Ok(()) };
     let request =
         DescribeTaskDefinitionRequest { task_definition: service.task_definition.clone(), include: Vec::new() };
-    let call = async |mut ecs: Api, request| ecs.describe_task_definition(request).await;
-    let definition = context.client.ecs(Kind::Read, request, call).await?.task_definition.unwrap_or_default();
+    let definition = context.client.ask(Kind::Read, request).await?.task_definition.unwrap_or_default();
     let mut missing = false;
     for image in definition.container_definitions.iter().filter_map(|container| container.image.as_ref()) {
         missing |= !image::is_there(docker, image).await;
@@ -159,8 +155,7 @@ async fn keep(
         task_definition: Some(example.name().to_owned()),
         ..Default::default()
     };
-    let call = async |mut ecs: Api, request| ecs.update_service(request).await;
-    context.client.ecs(Kind::Idempotent, request, call).await.map(|_| ())
+    context.client.ask(Kind::Idempotent, request).await.map(|_| ())
 }
 
 async fn register(
@@ -272,8 +267,7 @@ async fn job(context: &Context, console: &Console) -> Result<(), Failure> {
     let mut request: RunTaskRequest = embedded(JOB_RUN, TASK)?;
     request.cluster = context.in_cluster();
     request.client_token = Some(client_token()?);
-    let call = async |mut ecs: Api, request| ecs.run_task(request).await;
-    let answer = context.client.ecs(Kind::Idempotent, request, call).await?;
+    let answer = context.client.ask(Kind::Idempotent, request).await?;
     context.none_failed(&answer.failures)?;
     let arns: Vec<String> = answer.tasks.iter().filter_map(|task| task.task_arn.clone()).collect();
     let ids: Vec<String> = arns.iter().map(|arn| short_id(name_of(arn))).collect();

@@ -8,7 +8,7 @@ use drydock_proto::elasticloadbalancingv2::{
     ModifyTargetGroupAttributesInput, ProtocolEnum, TargetGroupAttribute, TargetHealthStateEnum, TargetTypeEnum,
 };
 
-use crate::client::{ElbApi, Kind};
+use crate::client::Kind;
 use crate::commands::{Context, balancers, open};
 use crate::failure::Failure;
 
@@ -29,8 +29,7 @@ pub(super) async fn prepare(context: &Context, name: &str) -> Result<ecs::LoadBa
         subnets: ["subnet-1", "subnet-2", "subnet-3"].map(str::to_owned).into(),
         ..Default::default()
     };
-    let call = async |mut elb: ElbApi, request| elb.create_load_balancer(request).await;
-    let made = context.client.elb(Kind::Idempotent, request, call).await?.load_balancers.into_iter().next();
+    let made = context.client.ask(Kind::Idempotent, request).await?.load_balancers.into_iter().next();
     let balancer = made.unwrap_or_default();
     let request = CreateTargetGroupInput {
         name: Some(name.to_owned()),
@@ -40,8 +39,7 @@ pub(super) async fn prepare(context: &Context, name: &str) -> Result<ecs::LoadBa
         vpc_id: balancer.vpc_id.clone(),
         ..Default::default()
     };
-    let call = async |mut elb: ElbApi, request| elb.create_target_group(request).await;
-    let made = context.client.elb(Kind::Idempotent, request, call).await?.target_groups.into_iter().next();
+    let made = context.client.ask(Kind::Idempotent, request).await?.target_groups.into_iter().next();
     let target_group_arn = made.unwrap_or_default().target_group_arn;
     let delay = TargetGroupAttribute {
         key: Some("deregistration_delay.timeout_seconds".to_owned()),
@@ -49,8 +47,7 @@ pub(super) async fn prepare(context: &Context, name: &str) -> Result<ecs::LoadBa
     };
     let request =
         ModifyTargetGroupAttributesInput { target_group_arn: target_group_arn.clone(), attributes: vec![delay] };
-    let call = async |mut elb: ElbApi, request| elb.modify_target_group_attributes(request).await;
-    context.client.elb(Kind::Idempotent, request, call).await?;
+    context.client.ask(Kind::Idempotent, request).await?;
     let request = CreateListenerInput {
         load_balancer_arn: balancer.load_balancer_arn,
         protocol: Some(ProtocolEnum::Http.into()),
@@ -58,8 +55,7 @@ pub(super) async fn prepare(context: &Context, name: &str) -> Result<ecs::LoadBa
         default_actions: vec![balancers::forward(context, &[name.to_owned()]).await?],
         ..Default::default()
     };
-    let call = async |mut elb: ElbApi, request| elb.create_listener(request).await;
-    context.client.elb(Kind::Idempotent, request, call).await?;
+    context.client.ask(Kind::Idempotent, request).await?;
     Ok(ecs::LoadBalancer {
         target_group_arn,
         container_name: Some(name.to_owned()),
@@ -77,8 +73,7 @@ pub(super) async fn answers(context: &Context, name: &str, until: Instant) -> Re
     loop {
         let request =
             DescribeTargetHealthInput { target_group_arn: group.target_group_arn.clone(), ..Default::default() };
-        let call = async |mut elb: ElbApi, request| elb.describe_target_health(request).await;
-        let found = context.client.elb(Kind::Read, request, call).await?.target_health_descriptions;
+        let found = context.client.ask(Kind::Read, request).await?.target_health_descriptions;
         let states = found.iter().filter_map(|one| one.target_health.as_ref());
         if states.into_iter().any(|health| health.state() == TargetHealthStateEnum::Healthy) {
             return open::address(context, name).await.map(Some);

@@ -6,10 +6,8 @@ use std::time::Duration;
 
 use bollard::Docker;
 use drydock_node_agent::leftovers;
-use drydock_proto::machines::machines_client::MachinesClient;
 use drydock_proto::machines::{ListMachinesRequest, ListMachinesResponse, Machine, ReportMachinesRequest};
 use serde_json::json;
-use tonic::transport::Channel;
 
 use super::children::Children;
 use super::console::Console;
@@ -20,8 +18,6 @@ use crate::failure::Failure;
 const AGENTS_MAX: usize = 64;
 /// For which the controllers are waited for: the next look asks again.
 const PATIENCE: Duration = Duration::from_secs(1);
-
-type Api = MachinesClient<Channel>;
 
 /// What is remembered between two looks.
 #[derive(Debug)]
@@ -61,8 +57,7 @@ impl Machines {
                 ended: ended.clone(),
             };
             if listed.wants_report || report != ReportMachinesRequest::default() {
-                let tell = async |mut api: Api, request| api.report_machines(request).await;
-                is_told &= client.machines(Kind::Once, report, tell).await.is_ok();
+                is_told &= client.ask(Kind::Once, report).await.is_ok();
             }
         }
         // Its folder goes last: until then another run would report it again.
@@ -140,12 +135,11 @@ impl Machines {
 
 /// The machines of each region, with a client for it.
 async fn list(own: &Client) -> Result<Vec<(Client, ListMachinesResponse)>, Failure> {
-    let list = async |mut api: Api, request| api.list_machines(request).await;
-    let listed = own.machines(Kind::Read, ListMachinesRequest {}, list).await?;
+    let listed = own.ask(Kind::Read, ListMachinesRequest {}).await?;
     let mut all = Vec::new();
     for region in &listed.other_regions {
         let client = own.in_region(Some(region))?;
-        all.push((client.clone(), client.machines(Kind::Read, ListMachinesRequest {}, list).await?));
+        all.push((client.clone(), client.ask(Kind::Read, ListMachinesRequest {}).await?));
     }
     all.push((own.clone(), listed));
     Ok(all)

@@ -8,7 +8,6 @@ use drydock_proto::ecs::{ContainerInstanceStatus, CreateClusterRequest};
 
 use super::layout::Layout;
 use crate::client::{Client, Kind};
-use crate::commands::controller::Api;
 use crate::commands::pages;
 use crate::failure::Failure;
 
@@ -42,8 +41,7 @@ pub async fn leader(layout: &Layout, lost: impl Fn() -> Vec<String>) -> Result<S
         let gone = lost();
         let mut found: Vec<Result<StatusResponse, Failure>> = Vec::new();
         for (_, client) in clients.iter().filter(|(place, _)| !gone.contains(&place.name)) {
-            let call = async |mut control: Api, request| control.status(request).await;
-            found.push(client.control(Kind::Read, StatusRequest {}, call).await);
+            found.push(client.ask(Kind::Read, StatusRequest {}).await);
         }
         let agreed = |status: &StatusResponse| {
             let same = |other: &Result<StatusResponse, Failure>| {
@@ -88,7 +86,7 @@ fn said(found: &Result<StatusResponse, Failure>) -> String {
 /// Those of the call.
 pub async fn cluster(client: &Client) -> Result<(), Failure> {
     let request = CreateClusterRequest { cluster_name: Some(CLUSTER.to_owned()), ..Default::default() };
-    client.ecs(Kind::Idempotent, request, async |mut ecs, request| ecs.create_cluster(request).await).await.map(|_| ())
+    client.ask(Kind::Idempotent, request).await.map(|_| ())
 }
 
 /// Waits until `wanted` agents have a session and as many instances are ACTIVE and connected; or until `refused` names agents
@@ -101,8 +99,7 @@ pub async fn instances(client: &Client, wanted: usize, refused: impl Fn() -> Vec
     let limit = INSTANCES_MAX + Duration::from_secs(limit.into());
     let deadline = Instant::now() + limit;
     loop {
-        let call = async |mut control: Api, request| control.status(request).await;
-        let status = client.control(Kind::Read, StatusRequest {}, call).await?;
+        let status = client.ask(Kind::Read, StatusRequest {}).await?;
         let sessions = usize::try_from(status.connected_agents.unwrap_or_default()).unwrap_or_default();
         let mut connected = 0;
         if sessions >= wanted {

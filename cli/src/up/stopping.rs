@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use drydock_proto::ecs::{ContainerDefinition, DescribeTaskDefinitionRequest, DesiredStatus, ListTasksRequest, Task};
 
 use super::console::Console;
-use crate::client::{Client, EcsApi, Kind};
+use crate::client::{Client, Kind};
 use crate::commands::pages;
 use crate::failure::Failure;
 use crate::output::words::tasks;
@@ -40,8 +40,7 @@ async fn at_most(client: &Client, definitions: BTreeSet<String>) -> u64 {
     let mut longest = 0;
     for arn in definitions {
         let request = DescribeTaskDefinitionRequest { task_definition: Some(arn), ..Default::default() };
-        let call = async |mut ecs: EcsApi, request| ecs.describe_task_definition(request).await;
-        let Ok(answer) = client.ecs(Kind::Read, request, call).await else { return 0 };
+        let Ok(answer) = client.ask(Kind::Read, request).await else { return 0 };
         let containers = answer.task_definition.unwrap_or_default().container_definitions;
         let waits = |one: &ContainerDefinition| {
             one.stop_timeout.and_then(|timeout| u64::try_from(timeout).ok()).unwrap_or(STOP_TIMEOUT_S)

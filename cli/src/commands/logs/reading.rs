@@ -52,7 +52,7 @@ impl Reading {
             let request = GetLogsRequest { tail, since: since.or(self.request.since), ..self.request.clone() };
             let call = async |mut control: ControlApi, request| control.get_logs(request).await;
             let client = if breaks == 0 { self.client.clone() } else { self.client.patient(RECONNECT_PATIENCE) };
-            let mut stream = client.control(Kind::Read, request, call).await?;
+            let mut stream = client.open(Kind::Read, request, call).await?;
             let broken = loop {
                 match stream.message().await {
                     Ok(Some(line)) => {
