@@ -134,7 +134,7 @@ pub struct InitialController {
     pub api_address: String,
 }
 
-/// The two stores that the log can rest in (ARCHITECTURE §5, "Where bytes rest").
+/// The two stores that the log can rest in (ARCHITECTURE §5).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LogStoreKind {

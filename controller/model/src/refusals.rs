@@ -395,7 +395,7 @@ pub const ACCOUNT_SETTING: &[Refusal<Setting>] = &[
     },
     Refusal {
         field: "value: on, of tagResourceAuthorization",
-        reason: "there is no IAM",
+        reason: "IAM's policies aren't enforced",
         given: |setting| setting.name() == SettingName::TagResourceAuthorization && setting.value() != "off",
     },
 ];

@@ -1,4 +1,4 @@
-//! Every deployment and every task ends (ARCHITECTURE §6): whatever is done to a cluster, and whatever fails in it, once
+//! Every deployment and every task ends (ARCHITECTURE §2.12): whatever is done to a cluster, and whatever fails in it, once
 //! nothing more is done each deployment is final, or held by a wait that says until when or by what; each task that was
 //! told to stop is STOPPED; what was deleted is gone.
 //!

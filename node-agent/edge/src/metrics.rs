@@ -1,5 +1,5 @@
 //! `GET /metrics`: what CloudWatch would have of load balancers, in OpenMetrics' text form, under CloudWatch's names. Read when somebody asks;
-//! docs/metrics.md lists them.
+//! docs/edge.md lists them.
 
 use std::convert::Infallible;
 use std::fmt::Write as _;
