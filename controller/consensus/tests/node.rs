@@ -91,9 +91,12 @@ fn a_node_far_behind_is_brought_up_by_a_snapshot_file() {
                 propose(&cluster, b"pace", LONG);
             }
         }
-        propose(&cluster, b"last", LONG);
-        // The log that the absent one would need goes when a snapshot is durable.
-        wait_for(LONG, || cluster.handle(cluster.wait_leader(LONG)).status().first_index > 500);
+        // The log that the absent one would need goes when a snapshot is durable. Only an entry begins one, and on a busy machine
+        // the first may have been written until after the last entry above.
+        wait_for(LONG, || {
+            propose(&cluster, b"more", LONG);
+            cluster.handle(cluster.wait_leader(LONG)).status().first_index > 500
+        });
         cluster.start(away);
         // A status may be a tick old: what counts is what was applied.
         wait_for(LONG, || cluster.payloads(away) == cluster.payloads(leader));
