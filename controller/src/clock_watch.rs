@@ -8,7 +8,7 @@ use drydock_leader::limits::CLOCK_OFF_MS;
 use drydock_state::Millis;
 
 use crate::core::Core;
-use crate::peer_watch::Told;
+use crate::peer_watch::PeerReport;
 
 /// The last thing that was said, so that it is said once.
 #[derive(Debug, Default)]
@@ -34,7 +34,7 @@ pub(crate) fn words(ms: Millis) -> String {
 }
 
 /// What the clocks of all that answered say together.
-pub(crate) fn agreed_by(core: &Core, told: &[Told]) -> Option<Millis> {
+pub(crate) fn agreed_by(core: &Core, told: &[PeerReport]) -> Option<Millis> {
     let members = core.directory.now();
     let own = core.clock.wall_ms();
     let clocks: Vec<_> = told.iter().map(|one| one.clock_ms).chain([Some(own)]).collect();
@@ -42,14 +42,14 @@ pub(crate) fn agreed_by(core: &Core, told: &[Told]) -> Option<Millis> {
 }
 
 /// Who should lead in place of one whose clock is wrong: one whose clock is right and whose key for secrets is, too.
-fn better(wall: Millis, told: &[Told], keys: &Keys, voters: usize) -> Option<RaftId> {
-    let is_right = |one: &&Told| one.clock_ms.is_some_and(|clock| clock.abs_diff(wall) < CLOCK_OFF_MS);
+fn better(wall: Millis, told: &[PeerReport], keys: &Keys, voters: usize) -> Option<RaftId> {
+    let is_right = |one: &&PeerReport| one.clock_ms.is_some_and(|clock| clock.abs_diff(wall) < CLOCK_OFF_MS);
     told.iter().filter(is_right).map(|one| one.answer.id).find(|id| keys.trouble(*id, voters).is_none())
 }
 
 impl ClockWatch {
     /// Looks at what the voters have told.
-    pub(crate) fn look(&mut self, core: &Core, told: &[Told], keys: &Keys) {
+    pub(crate) fn look(&mut self, core: &Core, told: &[PeerReport], keys: &Keys) {
         let wall = agreed_by(core, told);
         core.clock.see(core.view.now().state.now());
         core.clock.look(wall);

@@ -12,7 +12,7 @@ use drydock_state::Outcome;
 use tokio::sync::oneshot;
 
 use crate::api::errors::ApiError;
-use crate::aws::Held;
+use crate::aws::PortCounters;
 use crate::aws::registry::Uploads;
 use crate::aws::session::tickets::Tickets;
 use crate::blobs::Blobs;
@@ -65,7 +65,7 @@ pub(crate) struct Core {
     pub(crate) admission: Admission,
     pub(crate) invocations: Invocations,
     /// What the AWS wire holds.
-    pub(crate) held: Arc<Held>,
+    pub(crate) held: Arc<PortCounters>,
     pub(crate) seeds: Seeds,
     pub(crate) clock: Clock,
     pub(crate) standstill: Standstill,

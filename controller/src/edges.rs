@@ -49,12 +49,12 @@ impl Edges {
     }
 
     /// An edge has a session, until what this returns is dropped.
-    pub(crate) fn greet(&self, hello: Hello, controller: String) -> Known {
+    pub(crate) fn greet(&self, hello: Hello, controller: String) -> EdgeSession {
         let mut known = lock(&self.known);
         let place = known.last_key_value().map_or(0, |(last, _)| last + 1);
         let edge = Edge { id: hello.edge_id, machine: hello.machine, controller, ..Edge::default() };
         known.insert(place, edge);
-        Known { place, edges: self.clone() }
+        EdgeSession { place, edges: self.clone() }
     }
 
     /// All of them.
@@ -65,12 +65,12 @@ impl Edges {
 
 /// An edge that has a session.
 #[derive(Debug)]
-pub(crate) struct Known {
+pub(crate) struct EdgeSession {
     place: u64,
     edges: Edges,
 }
 
-impl Known {
+impl EdgeSession {
     /// It says what it serves.
     pub(crate) fn serves(&self, served: Served) {
         if let Some(edge) = lock(&self.edges.known).get_mut(&self.place) {
@@ -89,7 +89,7 @@ impl Known {
     }
 }
 
-impl Drop for Known {
+impl Drop for EdgeSession {
     fn drop(&mut self) {
         lock(&self.edges.known).remove(&self.place);
     }

@@ -38,15 +38,15 @@ struct Waiting {
 }
 
 /// A command that waits for its agent. Dropping it gives the command up.
-pub(crate) struct Asked {
+pub(crate) struct WaitingExec {
     pub(crate) id: String,
     agent: oneshot::Receiver<Streaming<ExecMessage>>,
     permit: OwnedSemaphorePermit,
     /// Last: the place is given back whatever becomes of the others.
-    _place: Place,
+    _place: ExecSlot,
 }
 
-struct Place {
+struct ExecSlot {
     id: String,
     execs: Execs,
 }
@@ -66,7 +66,7 @@ impl Execs {
     ///
     /// # Errors
     /// `ClientException`, with ECS's text: there are too many.
-    pub(crate) fn ask(&self, id: String, inputs: Inputs) -> Result<Asked, EcsError> {
+    pub(crate) fn ask(&self, id: String, inputs: Inputs) -> Result<WaitingExec, EcsError> {
         let permit = Arc::clone(&self.permits).try_acquire_owned().map_err(|_| {
             EcsError::client(format!(
                 "Unable to start new execute sessions because the maximum session limit of {EXECS_MAX} has been reached."
@@ -74,8 +74,8 @@ impl Execs {
         })?;
         let (to, agent) = oneshot::channel();
         self.lock().insert(id.clone(), Waiting { inputs, agent: to });
-        let place = Place { id: id.clone(), execs: self.clone() };
-        Ok(Asked { id, agent, permit, _place: place })
+        let place = ExecSlot { id: id.clone(), execs: self.clone() };
+        Ok(WaitingExec { id, agent, permit, _place: place })
     }
 
     /// An agent comes with the id, and with what the command will say: it gets what goes in. `None`: nobody waits.
@@ -85,13 +85,13 @@ impl Execs {
     }
 }
 
-impl Drop for Place {
+impl Drop for ExecSlot {
     fn drop(&mut self) {
         self.execs.lock().remove(&self.id);
     }
 }
 
-impl Asked {
+impl WaitingExec {
     /// Waits for the agent; gives what its command says.
     pub(crate) async fn taken(self) -> Option<Outputs> {
         let Self { agent, permit, .. } = self;

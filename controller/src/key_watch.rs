@@ -5,7 +5,7 @@ use drydock_consensus::Role;
 use drydock_leader::keys::Keys;
 
 use crate::core::Core;
-use crate::peer_watch::Told;
+use crate::peer_watch::PeerReport;
 
 /// What is known, and what was said last, so that it is said once.
 #[derive(Debug, Default)]
@@ -17,13 +17,13 @@ pub(crate) struct KeyWatch {
 }
 
 /// What a controller tells of its keys.
-pub(crate) fn told_by(told: &Told) -> (u64, Option<Vec<String>>) {
+pub(crate) fn told_by(told: &PeerReport) -> (u64, Option<Vec<String>>) {
     (told.answer.id, told.answer.secrets_keys.as_ref().map(|keys| keys.ids.clone()))
 }
 
 impl Core {
     /// Its own keys, and those that the others have told of.
-    pub(crate) fn keys_of_all(&self, others: &[Told]) -> Keys {
+    pub(crate) fn keys_of_all(&self, others: &[PeerReport]) -> Keys {
         let mut keys = Keys::default();
         others.iter().map(told_by).chain([(self.me, Some(self.vault.ids()))]).for_each(|(id, ids)| keys.tell(id, ids));
         keys
@@ -32,7 +32,7 @@ impl Core {
 
 impl KeyWatch {
     /// Looks at its own file and at what the other voters have told. Gives the keys of all.
-    pub(crate) async fn look(&mut self, core: &Core, told: &[Told]) -> &Keys {
+    pub(crate) async fn look(&mut self, core: &Core, told: &[PeerReport]) -> &Keys {
         let read = core.vault.read_again().await.map_err(|error| error.to_string()).err().unwrap_or_default();
         if read != self.unread {
             if !read.is_empty() {

@@ -131,7 +131,7 @@ impl Asking<'_> {
         let group = self.group(requests::named(name, identifier, self.scope)?)?;
         let name = requests::stream_name(request.log_stream_name.as_ref())?;
         let stream = self.state().log_stream(&group.key, name).ok_or_else(requests::no_stream)?;
-        let place = request.next_token.as_deref().map(requests::Place::parse).transpose()?;
+        let place = request.next_token.as_deref().map(requests::StreamPosition::parse).transpose()?;
         let start = requests::time(request.start_time, "startTime")?.unwrap_or(0);
         let query = ReadLogStream {
             stream: name.to_owned(),
@@ -150,7 +150,7 @@ impl Asking<'_> {
             message: Some(event.message),
             ingestion_time: number(event.ingestion_time),
         };
-        let token = |backwards, position| Some(requests::Place { backwards, position }.token());
+        let token = |backwards, position| Some(requests::StreamPosition { backwards, position }.token());
         Ok(GetLogEventsResponse {
             events: answer.events.into_iter().map(event).collect(),
             next_forward_token: token(false, answer.ends_at),

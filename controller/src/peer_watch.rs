@@ -14,7 +14,7 @@ use crate::limits::PEERS_LOOK;
 
 /// What another controller has told.
 #[derive(Debug)]
-pub(crate) struct Told {
+pub(crate) struct PeerReport {
     pub(crate) answer: IdentifyResponse,
     /// What its wall clock says by now, where it tells.
     pub(crate) clock_ms: Option<Millis>,
@@ -44,14 +44,14 @@ impl Core {
         key.or_else(|| clock_watch::trouble(apart(clock?, clock_watch::agreed_by(self, &told)?)))
     }
 
-    async fn ask_voters(&self) -> Vec<Told> {
+    async fn ask_voters(&self) -> Vec<PeerReport> {
         let members = self.directory.now();
         let others = members.by_id.values().filter(|member| member.votes && member.id != self.me);
         self.ask_all(others.map(|member| member.id)).await
     }
 
     /// What those controllers tell of themselves that answer now.
-    pub(crate) async fn ask_all(&self, ids: impl Iterator<Item = u64>) -> Vec<Told> {
+    pub(crate) async fn ask_all(&self, ids: impl Iterator<Item = u64>) -> Vec<PeerReport> {
         let asked = join_all(ids.map(async |id| {
             let sent = self.clock.wall_ms();
             let answer = self.ask(id).await?;
@@ -62,7 +62,7 @@ impl Core {
         }));
         let asked: Vec<_> = asked.await.into_iter().flatten().collect();
         let now = self.clock.wall_ms();
-        let told = |(answer, ahead): (IdentifyResponse, Option<i64>)| Told {
+        let told = |(answer, ahead): (IdentifyResponse, Option<i64>)| PeerReport {
             answer,
             clock_ms: ahead.map(|ahead| now.saturating_add_signed(ahead)),
         };

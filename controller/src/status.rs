@@ -16,7 +16,7 @@ use crate::disk;
 use crate::key_watch::told_by;
 use crate::limits::STATUS_PEER_MAX;
 use crate::members::MemberInfo;
-use crate::peer_watch::Told;
+use crate::peer_watch::PeerReport;
 use crate::peers::hex;
 use crate::peers::link::client;
 
@@ -57,9 +57,10 @@ impl Core {
         let others = members.by_id.keys().copied().filter(|id| *id != self.me);
         let told = self.ask_all(others).await;
         let wall = clock_watch::agreed_by(self, &told);
-        let own = Told { answer: self.identify(), clock_ms: Some(self.clock.wall_ms()) };
+        let own = PeerReport { answer: self.identify(), clock_ms: Some(self.clock.wall_ms()) };
         let (leader_id, term) = (own.answer.leader_id, own.answer.term);
-        let known: BTreeMap<RaftId, Told> = told.into_iter().chain([own]).map(|told| (told.answer.id, told)).collect();
+        let known: BTreeMap<RaftId, PeerReport> =
+            told.into_iter().chain([own]).map(|told| (told.answer.id, told)).collect();
         let mut keys = Keys::default();
         let voters = known.values().filter(|told| members.votes(told.answer.id));
         voters.map(told_by).for_each(|(id, ids)| keys.tell(id, ids));

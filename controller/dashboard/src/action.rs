@@ -7,7 +7,7 @@ use drydock_proto::ecs::{
 use drydock_state::query::Arns;
 
 use crate::address::{Address, Screen, fields};
-use crate::gather::Sight;
+use crate::gather::PageContext;
 use crate::page::Refusal;
 
 /// `stoppedReason` of a task that was stopped by its button.
@@ -26,7 +26,7 @@ pub enum Write {
 ///
 /// # Errors
 /// It is none of that page's, or what it is about isn't there.
-pub fn write(sight: &Sight<'_>, address: &Address, form: &[u8]) -> Result<Write, Refusal> {
+pub fn write(sight: &PageContext<'_>, address: &Address, form: &[u8]) -> Result<Write, Refusal> {
     let form = fields(form)?;
     let field = |name: &str| form.iter().find(|(known, _)| known == name).map_or("", |(_, value)| value.as_str());
     let cluster = Some(address.one_cluster().to_owned());
@@ -58,7 +58,7 @@ pub fn write(sight: &Sight<'_>, address: &Address, form: &[u8]) -> Result<Write,
 }
 
 /// ARN of the service's deployment, where it goes on and left that task definition: its tasks that are still there can stay.
-fn begun_from(sight: &Sight<'_>, address: &Address, to: &str) -> Result<Option<String>, Refusal> {
+fn begun_from(sight: &PageContext<'_>, address: &Address, to: &str) -> Result<Option<String>, Refusal> {
     let (cluster, service) = sight.service(address)?;
     let goes_on = [ServiceDeploymentStatus::Pending, ServiceDeploymentStatus::InProgress];
     let is_that = |number: &u64| {

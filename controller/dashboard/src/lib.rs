@@ -22,5 +22,5 @@ pub mod screens;
 mod trouble;
 
 pub use address::{Address, Screen};
-pub use gather::{Explains, Sight, gather};
+pub use gather::{Explains, PageContext, gather};
 pub use page::{ASSETS, Beside, CONTENT_SECURITY_POLICY, Page, Refusal, View};

@@ -51,7 +51,7 @@ pub(crate) struct Http<'a> {
 
 /// Where a member is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Place<'a> {
+pub(crate) enum MemberLocation<'a> {
     Body,
     /// It is the body, and this the name of its XML.
     Payload(&'a str),
@@ -74,7 +74,7 @@ pub(crate) struct Member<'a> {
     pub(crate) form: &'a str,
     /// In answers, and in bodies of REST JSON.
     pub(crate) xml: &'a str,
-    pub(crate) place: Place<'a>,
+    pub(crate) place: MemberLocation<'a>,
     pub(crate) of: Type<'a>,
 }
 
@@ -218,12 +218,12 @@ impl<'a> Member<'a> {
         let name = names.next()?;
         let mut other = || names.next().filter(|other| !other.is_empty()).unwrap_or(name);
         let (of, place) = of.split_once('@').map_or((of, None), |(of, place)| (of, Some(place)));
-        let place = place.map_or(Some(Place::Body), Place::read)?;
+        let place = place.map_or(Some(MemberLocation::Body), MemberLocation::read)?;
         Some(Self { name, form: other(), xml: other(), place, of: Type::read(of)? })
     }
 }
 
-impl<'a> Place<'a> {
+impl<'a> MemberLocation<'a> {
     fn read(text: &'a str) -> Option<Self> {
         let (place, name) = text.split_once(':')?;
         Some(match place {

@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 use crate::elements::{self, Element};
 use crate::form::scalar_of;
 use crate::limits::QUERY_PARAMETERS_MAX;
-use crate::model::{Member, Model, Place, Type};
+use crate::model::{Member, MemberLocation, Model, Type};
 use crate::{Answer, Malformed, Sent, Unwritable, xml};
 
 fn malformed(message: impl Into<String>) -> Malformed {
@@ -24,25 +24,25 @@ pub(crate) fn read(model: &Model<'_>, operation: &str, sent: &Sent<'_>, is_xml: 
     let labels = path.map_or_else(|| Ok(Vec::new()), |path| path.labels(sent.path))?;
     let mut parameters = parameters(sent.query)?;
     parameters.retain(|(name, _)| !path.is_some_and(|path| path.names(name)));
-    let mut found = if members.iter().any(|member| matches!(member.place, Place::Payload(_))) {
+    let mut found = if members.iter().any(|member| matches!(member.place, MemberLocation::Payload(_))) {
         Map::new()
     } else {
         body(model, members, sent.body, is_xml)?
     };
     for member in members {
         let value = match member.place {
-            Place::Body | Place::Status | Place::Attribute(_) => None,
-            Place::Path(name) => {
+            MemberLocation::Body | MemberLocation::Status | MemberLocation::Attribute(_) => None,
+            MemberLocation::Path(name) => {
                 let label = labels.iter().find(|(label, _)| *label == name);
                 label.map(|(_, text)| scalar_of(&member.of, text.clone(), name)).transpose()?
             }
-            Place::Query(name) => in_query(members, member, name, &parameters)?,
-            Place::Header(name) => {
+            MemberLocation::Query(name) => in_query(members, member, name, &parameters)?,
+            MemberLocation::Header(name) => {
                 let header = sent.headers.iter().find(|(given, _)| given.eq_ignore_ascii_case(name));
                 header.map(|(_, text)| in_header(&member.of, text, name)).transpose()?
             }
-            Place::Headers(prefix) => prefixed(prefix, sent.headers),
-            Place::Payload(_) => payload(model, member, sent.body, is_xml)?,
+            MemberLocation::Headers(prefix) => prefixed(prefix, sent.headers),
+            MemberLocation::Payload(_) => payload(model, member, sent.body, is_xml)?,
         };
         if let Some(value) = value {
             found.insert(member.name.to_owned(), value);
@@ -54,7 +54,7 @@ pub(crate) fn read(model: &Model<'_>, operation: &str, sent: &Sent<'_>, is_xml: 
 /// The members that are in a body.
 fn body(model: &Model<'_>, members: &[Member<'_>], body: &[u8], is_xml: bool) -> Result<Map<String, Value>, Malformed> {
     // Some clients send a body with requests that have no members in it.
-    if body.is_empty() || !members.iter().any(|member| member.place == Place::Body) {
+    if body.is_empty() || !members.iter().any(|member| member.place == MemberLocation::Body) {
         return Ok(Map::new());
     }
     if is_xml {
@@ -99,7 +99,7 @@ fn in_query(
         }
         Type::Map { .. } => {
             let is_taken = |given: &str| {
-                members.iter().any(|member| member.place == Place::Query(given) && !member.of.has_parts())
+                members.iter().any(|member| member.place == MemberLocation::Query(given) && !member.of.has_parts())
             };
             let others = parameters.iter().filter(|(given, _)| !is_taken(given));
             let map: Map<_, _> = others.map(|(name, text)| (name.clone(), Value::from(text.as_str()))).collect();
@@ -164,11 +164,11 @@ fn of_element(model: &Model<'_>, members: &[Member<'_>], element: &Element) -> R
     let mut found = Map::new();
     for member in members {
         let value = match member.place {
-            Place::Attribute(name) => {
+            MemberLocation::Attribute(name) => {
                 let attribute = element.attributes.iter().find(|(given, _)| given == name);
                 attribute.map(|(_, text)| scalar_of(&member.of, text.clone(), name)).transpose()?
             }
-            Place::Body => {
+            MemberLocation::Body => {
                 let named: Vec<&Element> = element.children.iter().filter(|child| child.name == member.form).collect();
                 value_of(model, &member.of, &named, member.form)?
             }
@@ -239,7 +239,7 @@ fn by_names(
     mut given: Map<String, Value>,
     is_request: bool,
 ) -> Map<String, Value> {
-    let in_body = members.iter().filter(|member| member.place == Place::Body);
+    let in_body = members.iter().filter(|member| member.place == MemberLocation::Body);
     let named = in_body.filter_map(|member| {
         let (from, to) = if is_request { (member.xml, member.name) } else { (member.name, member.xml) };
         let value = given.remove(from).filter(|value| is_request || !value.is_null())?;
@@ -258,13 +258,13 @@ pub(crate) fn answer(model: &Model<'_>, operation: &str, document: &Value, is_xm
     for member in members {
         let Some(value) = given(member) else { continue };
         match member.place {
-            Place::Header(name) => answer.headers.push((name.to_owned(), header_of(&member.of, value)?)),
-            Place::Headers(prefix) => {
+            MemberLocation::Header(name) => answer.headers.push((name.to_owned(), header_of(&member.of, value)?)),
+            MemberLocation::Headers(prefix) => {
                 for (name, value) in value.as_object().into_iter().flatten() {
                     answer.headers.push((format!("{prefix}{name}"), header_of(&Type::Text, value)?));
                 }
             }
-            Place::Status => {
+            MemberLocation::Status => {
                 let status = value.as_u64().and_then(|status| u16::try_from(status).ok());
                 answer.status = status.ok_or_else(|| Unwritable(format!("{value} is no HTTP status")))?;
             }
@@ -272,7 +272,7 @@ pub(crate) fn answer(model: &Model<'_>, operation: &str, document: &Value, is_xm
         }
     }
     let payload = members.iter().find_map(|member| match member.place {
-        Place::Payload(name) => Some((name, member)),
+        MemberLocation::Payload(name) => Some((name, member)),
         _ => None,
     });
     if let Some((name, member)) = payload {
@@ -352,7 +352,7 @@ PutRequest Id=s@path:Id Limit=i@query:max Names=[]s@query:name Since=t@header:If
 Owner=Owner Tags:Tag:Tag=[]Tag Parts=[Part]i Map={key,value}b
 Owner Kind=s@attribute:xsi:type Name:name:name=s
 Tag Key=s Value=s
-PutAnswer Place=s@header:Location Code=i@status: Own={key,value}s@headers:x-own- Owner=Owner Parts=[Part]i Made=t
+PutAnswer MemberLocation=s@header:Location Code=i@status: Own={key,value}s@headers:x-own- Owner=Owner Parts=[Part]i Made=t
 LoadRequest Id=s@path:Id Data=x@payload:Data
 LoadAnswer Kind=s@header:x-kind Owner=Owner@payload:TheOwner";
 

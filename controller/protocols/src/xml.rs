@@ -4,7 +4,7 @@ use aws_smithy_types::date_time::{DateTime, Format};
 use serde_json::Value;
 
 use crate::Unwritable;
-use crate::model::{Model, Place, Type};
+use crate::model::{MemberLocation, Model, Type};
 
 /// An answer to an operation.
 pub(crate) fn answer(
@@ -97,7 +97,9 @@ impl Writer<'_> {
     fn attributes(&self, structure: &str, document: &Value) -> String {
         let mut out = String::new();
         for member in self.model.members(structure) {
-            if let (Place::Attribute(name), Some(Value::String(text))) = (member.place, document.get(member.name)) {
+            if let (MemberLocation::Attribute(name), Some(Value::String(text))) =
+                (member.place, document.get(member.name))
+            {
                 if name.starts_with("xsi:") {
                     out.push_str(" xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\"");
                 }
@@ -109,7 +111,7 @@ impl Writer<'_> {
 
     fn members(&mut self, structure: &str, document: &Value) -> Result<(), Unwritable> {
         let model = self.model;
-        for member in model.members(structure).iter().filter(|member| member.place == Place::Body) {
+        for member in model.members(structure).iter().filter(|member| member.place == MemberLocation::Body) {
             match document.get(member.name) {
                 None | Some(Value::Null) => {}
                 Some(value) => self.value(member.xml, &member.of, value)?,

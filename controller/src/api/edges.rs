@@ -17,7 +17,7 @@ use tonic::transport::Endpoint;
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::core::Core;
-use crate::edges::Known;
+use crate::edges::EdgeSession;
 use crate::limits::{EDGE_HELLO_MAX, EDGE_LEADERLESS_MAX, EDGE_TABLE_PAUSE, LEADER_WAIT_MAX, STATUS_PEER_MAX};
 
 /// The service.
@@ -53,7 +53,7 @@ impl EdgeControl for EdgeApi {
 /// Holds a session until either side ends it.
 async fn hold(
     core: Arc<Core>,
-    known: Known,
+    known: EdgeSession,
     mut messages: Streaming<EdgeMessage>,
     to: mpsc::Sender<Result<Table, Status>>,
     stop: CancellationToken,

@@ -38,12 +38,12 @@ pub(crate) async fn get_logs(core: &Arc<Core>, scope: Scope, request: GetLogsReq
         Some(Where::Here { .. }) => {
             let leader = core.leader.load_full().ok_or_else(|| Status::unavailable("the leader is starting; retry"))?;
             match locate(core, &scope, &request)? {
-                Place::There(instance, task_arn) => read(leader, request, instance, task_arn).await,
-                Place::NotYet if request.follow => Ok(later(Arc::clone(core), leader, scope, request)),
-                Place::NotYet => Err(Status::failed_precondition(
+                OutputLocation::There(instance, task_arn) => read(leader, request, instance, task_arn).await,
+                OutputLocation::NotYet if request.follow => Ok(later(Arc::clone(core), leader, scope, request)),
+                OutputLocation::NotYet => Err(Status::failed_precondition(
                     "the task isn't placed on a container instance yet: it has no logs; --follow waits for them",
                 )),
-                Place::Never => Err(Status::failed_precondition(
+                OutputLocation::Never => Err(Status::failed_precondition(
                     "the task stopped before it was placed on a container instance: it has no logs",
                 )),
             }
@@ -57,9 +57,9 @@ fn later(core: Arc<Core>, leader: Arc<Leader>, scope: Scope, request: GetLogsReq
         let mut changes = core.view.subscribe();
         loop {
             match locate(&core, &scope, &request)? {
-                Place::There(instance, task_arn) => return read(leader, request, instance, task_arn).await,
-                Place::NotYet => {}
-                Place::Never => return Ok(stream::empty().boxed()),
+                OutputLocation::There(instance, task_arn) => return read(leader, request, instance, task_arn).await,
+                OutputLocation::NotYet => {}
+                OutputLocation::Never => return Ok(stream::empty().boxed()),
             }
             // Another controller leads now: the client asks that one.
             let leads = core.leader.load().as_ref().is_some_and(|now| Arc::ptr_eq(now, &leader));
@@ -133,7 +133,7 @@ async fn read(
 }
 
 /// Where a task's output is.
-enum Place {
+enum OutputLocation {
     /// On that instance, under the task's ARN.
     There(InstanceKey, String),
     /// The task isn't placed.
@@ -143,7 +143,7 @@ enum Place {
 }
 
 /// Where a task runs.
-fn locate(core: &Core, scope: &Scope, request: &GetLogsRequest) -> Result<Place, Status> {
+fn locate(core: &Core, scope: &Scope, request: &GetLogsRequest) -> Result<OutputLocation, Status> {
     let version = core.view.now();
     let query = Query::new(&version.state, scope);
     let cluster = query.cluster(Some(&request.cluster).filter(|name| !name.is_empty()).map(String::as_str));
@@ -153,9 +153,9 @@ fn locate(core: &Core, scope: &Scope, request: &GetLogsRequest) -> Result<Place,
     let key = drydock_leader::intake::task_key(key, &request.task).map_err(|_| no_task())?;
     let task = version.state.task(key).ok_or_else(no_task)?;
     Ok(match task.instance_key() {
-        Some(instance) => Place::There(instance, query::Arns::new(scope, &cluster.name).task(key)),
-        None if task.is_stopped() => Place::Never,
-        None => Place::NotYet,
+        Some(instance) => OutputLocation::There(instance, query::Arns::new(scope, &cluster.name).task(key)),
+        None if task.is_stopped() => OutputLocation::Never,
+        None => OutputLocation::NotYet,
     })
 }
 

@@ -22,7 +22,7 @@ use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 
 use super::failure::Failure;
-use super::held::Held;
+use super::held::PortCounters;
 use super::refusal;
 use super::stalling::Stalling;
 use crate::limits::{
@@ -65,7 +65,7 @@ pub(super) async fn serve(
     router: Router,
     listener: TcpListener,
     bounds: Bounds,
-    held: Arc<Held>,
+    held: Arc<PortCounters>,
     stop: CancellationToken,
     taken: impl Fn(SocketAddr),
 ) {
@@ -167,7 +167,7 @@ mod tests {
     use tokio::task::JoinHandle;
     use tokio_util::sync::CancellationToken;
 
-    use super::{Bounds, Held, serve};
+    use super::{Bounds, PortCounters, serve};
 
     const PATIENCE: Duration = Duration::from_secs(20);
     const SHORT: Duration = Duration::from_millis(50);
@@ -177,7 +177,7 @@ mod tests {
 
     struct Port {
         address: SocketAddr,
-        held: Arc<Held>,
+        held: Arc<PortCounters>,
         stop: CancellationToken,
         /// Told by `/wait` when it was asked, and by the test when it may answer.
         asked: Arc<Notify>,

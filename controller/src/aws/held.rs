@@ -10,12 +10,12 @@ use crate::limits::AWS_HELD_BYTES_MAX;
 
 /// The counters of one port.
 #[derive(Debug, Default)]
-pub(crate) struct Held {
+pub(crate) struct PortCounters {
     connections: AtomicUsize,
     bytes: AtomicUsize,
 }
 
-impl Held {
+impl PortCounters {
     /// Connections that are served.
     pub(crate) fn connections(&self) -> usize {
         self.connections.load(Ordering::Relaxed)
@@ -51,7 +51,7 @@ impl Held {
 /// Bytes of one request or answer; given back when dropped.
 #[derive(Debug)]
 pub(super) struct Share {
-    held: Arc<Held>,
+    held: Arc<PortCounters>,
     bytes: usize,
 }
 
@@ -84,12 +84,12 @@ impl AsRef<[u8]> for Answer {
 mod tests {
     use std::sync::Arc;
 
-    use super::Held;
+    use super::PortCounters;
     use crate::limits::AWS_HELD_BYTES_MAX;
 
     #[test]
     fn an_answer_counts_until_the_last_of_it_is_gone() {
-        let held = Arc::new(Held::default());
+        let held = Arc::new(PortCounters::default());
         let mut body = held.share();
         body.add(AWS_HELD_BYTES_MAX - 3);
         assert!(held.has_room());

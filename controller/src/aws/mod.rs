@@ -61,7 +61,7 @@ use connections::Bounds;
 use destination::Destination;
 use failure::{Failure, with_id, with_protocol};
 use gate::Gate;
-pub(crate) use held::Held;
+pub(crate) use held::PortCounters;
 use held::Share;
 use other_cloud::OtherCloud;
 use signature::{Payload, Received};
@@ -165,7 +165,7 @@ async fn figures(State(core): State<Arc<Core>>) -> Response {
 
 /// Every other request: a page of the dashboard, or one operation.
 async fn any(State(port): State<Port>, request: Request) -> Response {
-    if let Some(asked) = dashboard::Asked::of(&request) {
+    if let Some(asked) = dashboard::DashboardRequest::of(&request) {
         return Box::pin(dashboard::answer(&port, asked, request)).await;
     }
     if port.beyond.is_some() && is_anybody_s(&request) {

@@ -55,7 +55,7 @@ pub(crate) struct Authority {
 }
 
 /// What a certificate is to say.
-pub(crate) struct Wanted<'a> {
+pub(crate) struct CertificateContents<'a> {
     /// What its key follows from: its ARN.
     pub(crate) id: &'a str,
     /// Names or addresses, the first one for people.
@@ -134,7 +134,7 @@ impl Authority {
     ///
     /// # Errors
     /// See [`Unmade`].
-    pub(crate) fn issue(&self, wanted: &Wanted<'_>) -> Result<Issued, Unmade> {
+    pub(crate) fn issue(&self, wanted: &CertificateContents<'_>) -> Result<Issued, Unmade> {
         let key = key_of(&self.seed, wanted.id)?;
         let first = wanted.names.first().filter(|name| name.len() <= COMMON_NAME_MAX);
         let subject = first.map(|name| Name::from_str(&format!("CN={name}"))).transpose().map_err(unmade)?;
@@ -224,7 +224,7 @@ mod tests {
     use rustls::pki_types::pem::PemObject as _;
     use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 
-    use super::{Authority, Wanted};
+    use super::{Authority, CertificateContents};
 
     const DAY: Duration = Duration::from_secs(86_400);
 
@@ -232,7 +232,8 @@ mod tests {
     fn clients_that_trust_the_root_trust_its_certificates_for_their_names_and_time() {
         let authority = |seed| Authority::new([seed; 32], 20_000 * DAY).unwrap();
         let names = ["shop.example".to_owned(), "*.shop.example".to_owned(), "127.1.2.3".to_owned()];
-        let wanted = Wanted { id: "arn", names: &names, serial: [0x40; 16], valid: (20_000 * DAY, 20_100 * DAY) };
+        let wanted =
+            CertificateContents { id: "arn", names: &names, serial: [0x40; 16], valid: (20_000 * DAY, 20_100 * DAY) };
         let issued = authority(1).issue(&wanted).unwrap();
         assert_eq!(authority(1).issue(&wanted).unwrap(), issued, "another controller makes another one");
         let der = |pem: &str| CertificateDer::from_pem_slice(pem.as_bytes()).unwrap();

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use authority::{Authority, Issued, SEED_BYTES, Wanted};
+use authority::{Authority, CertificateContents, Issued, SEED_BYTES};
 use drydock_model::arn::Scope;
 use drydock_model::error::{EcsError, ExceptionName};
 use drydock_proto::acm::GetCertificateResponse;
@@ -142,7 +142,7 @@ fn issue(authority: &Authority, state: &State, arn: &str, more: &[String]) -> Re
     let names: Vec<String> = row.iter().flat_map(certificates::names).chain(more.iter().cloned()).collect();
     let since = since(authority, row.as_ref());
     let valid = (since, since + Duration::from_millis(certificates::NOT_AFTER_MS));
-    authority.issue(&Wanted { id: arn, names: &names, serial: certificates::serial(arn), valid })
+    authority.issue(&CertificateContents { id: arn, names: &names, serial: certificates::serial(arn), valid })
 }
 
 /// What is at hand while one table is completed.

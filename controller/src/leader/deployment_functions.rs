@@ -17,9 +17,9 @@ use crate::propose::Stamp;
 
 /// The questions that were asked, by their ids, while they are open.
 #[derive(Debug, Default)]
-pub(crate) struct Asked(Mutex<BTreeSet<String>>);
+pub(crate) struct OpenQuestions(Mutex<BTreeSet<String>>);
 
-impl Asked {
+impl OpenQuestions {
     /// Those that weren't asked before.
     fn new_of(&self, open: Vec<Question>) -> Vec<Question> {
         let mut asked = self.0.lock().unwrap_or_else(PoisonError::into_inner);

@@ -17,10 +17,10 @@ use crate::limits::{LOG_ANSWER_MAX, LOG_QUERIES_MAX};
 
 /// The questions that wait for their answer; clones share them.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct LogQueries(Arc<Mutex<HashMap<String, Asked>>>);
+pub(crate) struct LogQueries(Arc<Mutex<HashMap<String, OpenQuery>>>);
 
 #[derive(Debug)]
-struct Asked {
+struct OpenQuery {
     answer: oneshot::Sender<LogAnswer>,
     /// Events that the agent is to keep, until it fetches them.
     events: Vec<LogEvent>,
@@ -36,7 +36,7 @@ impl Drop for Entry<'_> {
 }
 
 impl LogQueries {
-    fn lock(&self) -> MutexGuard<'_, HashMap<String, Asked>> {
+    fn lock(&self) -> MutexGuard<'_, HashMap<String, OpenQuery>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -60,7 +60,7 @@ impl LogQueries {
             if asked.len() >= LOG_QUERIES_MAX {
                 return Err(ApiError::Overloaded(format!("{LOG_QUERIES_MAX} questions about logs are under way")));
             }
-            asked.insert(query_id.clone(), Asked { answer, events });
+            asked.insert(query_id.clone(), OpenQuery { answer, events });
         }
         let _entry = Entry(self, query_id.clone());
         let query = LogQuery { query_id, group_arn: group_arn.to_owned(), query: Some(query) };

@@ -28,11 +28,11 @@ use crate::core::Core;
 use crate::leadership::Leadership;
 use crate::machine::Dirty;
 use crate::propose::{Proposed, Stamp};
-use deployment_functions::Asked;
+use deployment_functions::OpenQuestions;
 use functions::Functions;
 use log_queries::LogQueries;
 use logs::LogBroker;
-use parts::{Liveness, Merging, Ours, Reconciling};
+use parts::{Liveness, Merging, PartContext, Reconciling};
 use reports::SharedReports;
 use sessions::registry::Sessions;
 use usages::Meters;
@@ -52,7 +52,7 @@ pub(crate) struct Leader {
     pub(crate) log_queries: LogQueries,
     pub(crate) usages: Meters,
     functions: Functions,
-    asked: Asked,
+    asked: OpenQuestions,
     /// Moments are counted from here.
     since: Instant,
 }
@@ -123,7 +123,7 @@ impl Scope {
             log_queries: LogQueries::default(),
             usages: Meters::default(),
             functions: Functions::default(),
-            asked: Asked::default(),
+            asked: OpenQuestions::default(),
             since: Instant::now(),
         });
         tracing::info!(term, "this controller leads");
@@ -175,9 +175,9 @@ async fn with_this_release(core: Arc<Core>, leader: Arc<Leader>, given: Given) {
 /// Runs a part as a task of the scope.
 fn begin<P>(core: &Arc<Core>, leader: &Arc<Leader>, part: P)
 where
-    Ours<P>: parts::Part + Send + 'static,
+    PartContext<P>: parts::Part + Send + 'static,
 {
-    let ours = Ours { core: Arc::clone(core), leader: Arc::clone(leader), part };
+    let ours = PartContext { core: Arc::clone(core), leader: Arc::clone(leader), part };
     leader.spawn(parts::run(Arc::clone(core), Arc::clone(leader), ours));
 }
 

@@ -57,13 +57,13 @@ pub(super) async fn run(core: Arc<Core>, leader: Arc<Leader>, mut part: impl Par
 }
 
 /// What every part has.
-pub(super) struct Ours<P> {
+pub(super) struct PartContext<P> {
     pub(super) core: Arc<Core>,
     pub(super) leader: Arc<Leader>,
     pub(super) part: P,
 }
 
-impl Part for Ours<Opening> {
+impl Part for PartContext<Opening> {
     fn next(&mut self, sight: &Sight<'_>) -> Next {
         self.part.next(sight)
     }
@@ -73,7 +73,7 @@ impl Part for Ours<Opening> {
     }
 }
 
-impl Part for Ours<Checkpoints> {
+impl Part for PartContext<Checkpoints> {
     fn next(&mut self, sight: &Sight<'_>) -> Next {
         self.part.next(sight)
     }
@@ -93,7 +93,7 @@ impl Part for Ours<Checkpoints> {
 /// Of all sessions: who was silent for too long.
 pub(super) struct Liveness;
 
-impl Part for Ours<Liveness> {
+impl Part for PartContext<Liveness> {
     fn next(&mut self, _: &Sight<'_>) -> Next {
         let next = self.leader.sessions.next(&self.leader, &self.core);
         if let Next::Propose(proposal) = &next {
@@ -114,7 +114,7 @@ impl Part for Ours<Liveness> {
 /// Of all sessions: what they report.
 pub(super) struct Merging;
 
-impl Part for Ours<Merging> {
+impl Part for PartContext<Merging> {
     fn next(&mut self, sight: &Sight<'_>) -> Next {
         self.leader.reports.lock().next(sight)
     }
@@ -141,7 +141,7 @@ pub(super) struct Reconciling {
     pub(super) changed: Dirty,
 }
 
-impl Ours<Reconciling> {
+impl PartContext<Reconciling> {
     /// What the state's time must be set to.
     fn to_set(&self) -> Option<Millis> {
         if self.core.next_schema() >= SCHEMA_ACCOUNTS {
@@ -156,7 +156,7 @@ impl Ours<Reconciling> {
     }
 }
 
-impl Part for Ours<Reconciling> {
+impl Part for PartContext<Reconciling> {
     fn gather(&mut self) {
         self.part.changed = self.core.dirty.take();
     }

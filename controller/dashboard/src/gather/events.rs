@@ -8,13 +8,13 @@ use drydock_state::row::TaskRow;
 use drydock_words::failure::in_short;
 use drydock_words::short::short_id;
 
-use super::{Sight, ended_at, has_failed};
+use super::{PageContext, ended_at, has_failed};
 use crate::address::Address;
 use crate::limits::{BARS_MAX, EVENTS_MAX, LANES_MAX};
 use crate::page::Refusal;
 use crate::screens::events::{Bar, Event, Events, Lane, MINUTES};
 
-pub(super) fn events(sight: &Sight<'_>, address: &Address) -> Result<Events, Refusal> {
+pub(super) fn events(sight: &PageContext<'_>, address: &Address) -> Result<Events, Refusal> {
     let since = sight.now.saturating_sub(address.minutes.unwrap_or(MINUTES).saturating_mul(60_000));
     let (mut lanes, mut events) = (Vec::new(), Vec::<(_, _, _)>::new());
     for cluster in sight.clusters(address)? {
@@ -73,7 +73,7 @@ pub(super) fn events(sight: &Sight<'_>, address: &Address) -> Result<Events, Ref
     Ok(Events { now: sight.now, since, clusters, lanes, all_lanes, events: events.collect(), all_events })
 }
 
-fn failure(sight: &Sight<'_>, task: &TaskRow) -> String {
+fn failure(sight: &PageContext<'_>, task: &TaskRow) -> String {
     let task = sight.query().render_task(task);
     format!("task {} failed: {}", short_id(task.task_arn()), in_short(task.stopped_reason(), &task.containers))
 }

@@ -7,7 +7,7 @@ use drydock_model::resources::Available;
 use drydock_model::status::InstanceStatus;
 use drydock_state::row::{ClusterRow, InstanceRow};
 
-use super::Sight;
+use super::PageContext;
 use crate::address::Address;
 use crate::limits::{MACHINES_MAX, UNPLACED_MAX, ZONES_MAX};
 use crate::page::Refusal;
@@ -16,7 +16,7 @@ use crate::screens::fleet::{Fleet, Machine, Room, Zone};
 
 type Instance<'a> = (&'a Arc<ClusterRow>, &'a Arc<InstanceRow>);
 
-pub(super) fn fleet(sight: &Sight<'_>, address: &Address) -> Result<Fleet, Refusal> {
+pub(super) fn fleet(sight: &PageContext<'_>, address: &Address) -> Result<Fleet, Refusal> {
     let (state, clusters) = (sight.state, sight.clusters(address)?);
     let mut zones: BTreeMap<&str, Vec<Instance<'_>>> = BTreeMap::new();
     for cluster in &clusters {
@@ -42,7 +42,7 @@ pub(super) fn fleet(sight: &Sight<'_>, address: &Address) -> Result<Fleet, Refus
     })
 }
 
-fn zone(sight: &Sight<'_>, name: &str, mut rows: Vec<Instance<'_>>, shown: usize) -> Zone {
+fn zone(sight: &PageContext<'_>, name: &str, mut rows: Vec<Instance<'_>>, shown: usize) -> Zone {
     let (all_machines, cpu, memory) = (rows.len(), room(&rows, |of| of.cpu), room(&rows, |of| of.memory_mib));
     rows.sort_by_key(|(_, row)| (row.takes_tasks(), row.remaining.cpu));
     rows.truncate(shown);
@@ -58,7 +58,7 @@ fn room(rows: &[Instance<'_>], amount: fn(&Available) -> u32) -> Room {
     Room { all, reserved: all.saturating_sub(left) }
 }
 
-fn machine(sight: &Sight<'_>, instance: Instance<'_>) -> Machine {
+fn machine(sight: &PageContext<'_>, instance: Instance<'_>) -> Machine {
     let (cluster, row) = instance;
     Machine {
         id: format!("{:032x}", row.key.id),

@@ -42,7 +42,7 @@ pub trait Explains {
 
 /// What there is to see.
 #[derive(Clone, Copy)]
-pub struct Sight<'a> {
+pub struct PageContext<'a> {
     /// A version of the state.
     pub state: &'a State,
     /// The region and account that are looked at.
@@ -57,7 +57,7 @@ pub struct Sight<'a> {
 ///
 /// # Errors
 /// The address names something that isn't there.
-pub fn gather(sight: &Sight<'_>, address: &Address) -> Result<View, Refusal> {
+pub fn gather(sight: &PageContext<'_>, address: &Address) -> Result<View, Refusal> {
     Ok(match address.screen {
         Screen::Now => View::Now(Box::new(now::now(sight, address)?)),
         Screen::Service => View::Service(Box::new(service::service(sight, address)?)),
@@ -68,7 +68,7 @@ pub fn gather(sight: &Sight<'_>, address: &Address) -> Result<View, Refusal> {
     })
 }
 
-fn task(sight: &Sight<'_>, address: &Address) -> Result<Task, Refusal> {
+fn task(sight: &PageContext<'_>, address: &Address) -> Result<Task, Refusal> {
     let cluster = sight.cluster(address.one_cluster())?;
     let missing = |_| {
         let (task, cluster) = (&address.task, &cluster.name);
@@ -111,7 +111,7 @@ fn has_failed(task: &TaskRow) -> bool {
 
 type Service<'a> = (&'a Arc<ClusterRow>, &'a Arc<ServiceRow>);
 
-impl<'a> Sight<'a> {
+impl<'a> PageContext<'a> {
     const fn query(&self) -> Query<'a> {
         Query::new(self.state, self.scope)
     }

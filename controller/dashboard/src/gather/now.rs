@@ -11,14 +11,14 @@ use drydock_state::row::{ClusterRow, TaskRow};
 use drydock_state::{ClusterId, ServiceKey};
 use drydock_words::failure::of_task;
 
-use super::{Sight, ended_at, has_failed};
+use super::{PageContext, ended_at, has_failed};
 use crate::address::Address;
 use crate::limits::{FAILURE_COUNTS_MS, FAILURES_MAX, SERVICES_MAX};
 use crate::page::Refusal;
 use crate::parts::count;
 use crate::screens::now::{Brief, Now};
 
-pub(super) fn now(sight: &Sight<'_>, address: &Address) -> Result<Now, Refusal> {
+pub(super) fn now(sight: &PageContext<'_>, address: &Address) -> Result<Now, Refusal> {
     let (state, clusters) = (sight.state, sight.clusters(address)?);
     let failures = failures(sight, &clusters);
     let recent = failures.iter().filter(|(task, _)| sight.now.saturating_sub(ended_at(task)) < FAILURE_COUNTS_MS);
@@ -60,7 +60,7 @@ pub(super) fn now(sight: &Sight<'_>, address: &Address) -> Result<Now, Refusal> 
 }
 
 /// Of each group the task that failed last, and how many did; the newest first. So one that crashes all the time hides no other.
-fn failures<'a>(sight: &Sight<'a>, clusters: &[&Arc<ClusterRow>]) -> Vec<(&'a TaskRow, u32)> {
+fn failures<'a>(sight: &PageContext<'a>, clusters: &[&Arc<ClusterRow>]) -> Vec<(&'a TaskRow, u32)> {
     let mut groups: BTreeMap<(ClusterId, &str), (&TaskRow, u32)> = BTreeMap::new();
     for task in clusters.iter().flat_map(|cluster| sight.state.tasks(cluster.id)).filter(|task| has_failed(task)) {
         let (last, all) = groups.entry((task.key.cluster, &*task.group)).or_insert((&**task, 0));
@@ -74,7 +74,7 @@ fn failures<'a>(sight: &Sight<'a>, clusters: &[&Arc<ClusterRow>]) -> Vec<(&'a Ta
     failures
 }
 
-fn failure(sight: &Sight<'_>, task: &TaskRow) -> TaskFailure {
+fn failure(sight: &PageContext<'_>, task: &TaskRow) -> TaskFailure {
     let target = task.targets.iter().find(|target| target.is_unhealthy());
     let mut failure = of_task(&sight.query().render_task(task));
     failure.at = Some(timestamp(ended_at(task)));

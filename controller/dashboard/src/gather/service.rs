@@ -13,7 +13,7 @@ use drydock_words::difference::{between, made_from};
 use drydock_words::rollback::before;
 use serde_json::{Value, json};
 
-use super::{Sight, no_service, traffic};
+use super::{PageContext, no_service, traffic};
 use crate::address::Address;
 use crate::limits::{LOG_TASKS_MAX, REVISIONS_MAX, SERVICE_EVENTS_MAX, SQUARES_MAX, TASKS_MAX};
 use crate::page::Refusal;
@@ -22,7 +22,7 @@ use crate::screens::logs::Stream;
 use crate::screens::service::{Revision, Service};
 use crate::screens::{Phase, Square, Squares};
 
-pub(super) fn service(sight: &Sight<'_>, address: &Address) -> Result<Service, Refusal> {
+pub(super) fn service(sight: &PageContext<'_>, address: &Address) -> Result<Service, Refusal> {
     let (state, (cluster, row)) = (sight.state, sight.service(address)?);
     let explained = sight.explains.of_service(&cluster.name, &row.name).map_err(|_| no_service(address))?;
     let tasks = state.live_tasks_of(row.key).rev().take(TASKS_MAX);
@@ -50,7 +50,7 @@ pub(super) fn service(sight: &Sight<'_>, address: &Address) -> Result<Service, R
     })
 }
 
-fn squares(sight: &Sight<'_>, cluster: &ClusterRow, row: &ServiceRow) -> Squares {
+fn squares(sight: &PageContext<'_>, cluster: &ClusterRow, row: &ServiceRow) -> Squares {
     let square = |task: &TaskRow| {
         let phase = match task.is_running() {
             true if task.health == HealthStatus::Unhealthy || task.targets.iter().any(TargetRow::is_unhealthy) => {
@@ -78,7 +78,7 @@ fn squares(sight: &Sight<'_>, cluster: &ClusterRow, row: &ServiceRow) -> Squares
     }
 }
 
-fn revisions(sight: &Sight<'_>, service: &ServiceRow) -> Vec<Revision> {
+fn revisions(sight: &PageContext<'_>, service: &ServiceRow) -> Vec<Revision> {
     let rows: Vec<_> = sight.state.revisions(service.key).rev().take(REVISIONS_MAX + 1).collect();
     let documents: Vec<Option<Value>> = rows.iter().map(|row| document(sight, row)).collect();
     let revision = |(at, row): (usize, &&Arc<RevisionRow>)| {
@@ -97,7 +97,7 @@ fn revisions(sight: &Sight<'_>, service: &ServiceRow) -> Vec<Revision> {
 }
 
 /// All that a revision's tasks are made from; `None` where its task definition is gone.
-fn document(sight: &Sight<'_>, row: &RevisionRow) -> Option<Value> {
+fn document(sight: &PageContext<'_>, row: &RevisionRow) -> Option<Value> {
     let definition = sight.state.definition(&row.definition)?;
     // Its images are those of the task definition.
     let mut service = json!(ServiceRevision { container_images: Vec::new(), ..(*row.document).clone() });
@@ -107,7 +107,7 @@ fn document(sight: &Sight<'_>, row: &RevisionRow) -> Option<Value> {
     Some(made_from(&definition.document, service))
 }
 
-pub(super) fn logs(sight: &Sight<'_>, address: &Address) -> Result<Stream, Refusal> {
+pub(super) fn logs(sight: &PageContext<'_>, address: &Address) -> Result<Stream, Refusal> {
     let (state, (_, row)) = (sight.state, sight.service(address)?);
     let all = state.live_tasks_of(row.key).chain(state.stopped_tasks_of(row.key));
     let mut tasks: Vec<_> = all.filter(|task| task.containers.iter().any(|one| one.runtime_id.is_some())).collect();

@@ -12,7 +12,7 @@ use drydock_state::services;
 use drydock_words::address::{Targets, leads_to, target_groups};
 use prost::Message;
 
-use super::Sight;
+use super::PageContext;
 use crate::limits::ROUTES_MAX;
 use crate::screens::service::{Group, Route};
 
@@ -25,13 +25,13 @@ macro_rules! its_path {
 drydock_proto::elasticloadbalancingv2_operations! { its_path! }
 
 /// An empty answer where what is named is gone.
-fn read<A: Message + Default>(sight: &Sight<'_>, operation: &str, request: &impl Message) -> A {
+fn read<A: Message + Default>(sight: &PageContext<'_>, operation: &str, request: &impl Message) -> A {
     let answer =
         services::read(sight.state, sight.scope, sight.now, &format!("{PATH}{operation}"), &request.encode_to_vec());
     answer.and_then(Result::ok).and_then(|answer| A::decode(answer.as_slice()).ok()).unwrap_or_default()
 }
 
-pub(super) fn routes(sight: &Sight<'_>, service: &ecs::Service) -> Vec<Route> {
+pub(super) fn routes(sight: &PageContext<'_>, service: &ecs::Service) -> Vec<Route> {
     let groups = target_groups(service);
     let owners = groups.iter().flat_map(|group| {
         let request = DescribeTargetGroupsInput { target_group_arns: vec![group.clone()], ..Default::default() };
@@ -72,7 +72,7 @@ pub(super) fn routes(sight: &Sight<'_>, service: &ecs::Service) -> Vec<Route> {
     routes
 }
 
-fn targets(sight: &Sight<'_>, group: &str) -> Targets {
+fn targets(sight: &PageContext<'_>, group: &str) -> Targets {
     let request = DescribeTargetHealthInput { target_group_arn: Some(group.to_owned()), ..Default::default() };
     Targets::of(&read::<DescribeTargetHealthOutput>(sight, "DescribeTargetHealth", &request).target_health_descriptions)
 }

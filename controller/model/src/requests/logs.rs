@@ -266,14 +266,14 @@ pub fn is_newest_first(request: &logs::FilterLogEventsRequest) -> Result<bool, E
 
 /// A place in a stream as GetLogEvents gives it: `f/…` before the next events, `b/…` behind the ones before.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Place {
+pub struct StreamPosition {
     /// Whether the events before it are wanted.
     pub backwards: bool,
     /// Where.
     pub position: u64,
 }
 
-impl Place {
+impl StreamPosition {
     /// Reads a token.
     ///
     /// # Errors
@@ -353,7 +353,8 @@ mod tests {
     use drydock_proto::logs::{CreateLogGroupRequest, InputLogEvent, RejectedLogEventsInfo};
 
     use super::{
-        Place, arn, by_arn, create_group, is_free, limit, named, pattern, put_events, retention, stream_name, streams,
+        StreamPosition, arn, by_arn, create_group, is_free, limit, named, pattern, put_events, retention, stream_name,
+        streams,
     };
     use crate::arn::Scope;
 
@@ -401,11 +402,12 @@ mod tests {
 
     #[test]
     fn tokens_are_read_again() {
-        for place in [Place { backwards: false, position: 7 }, Place { backwards: true, position: 0 }] {
-            assert_eq!(Place::parse(&place.token()), Ok(place));
+        for place in [StreamPosition { backwards: false, position: 7 }, StreamPosition { backwards: true, position: 0 }]
+        {
+            assert_eq!(StreamPosition::parse(&place.token()), Ok(place));
         }
         for wrong in ["", "x", "f/", "g/1", "f/-1"] {
-            assert!(Place::parse(wrong).is_err(), "{wrong}");
+            assert!(StreamPosition::parse(wrong).is_err(), "{wrong}");
         }
     }
 

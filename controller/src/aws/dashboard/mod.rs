@@ -35,7 +35,7 @@ const HEADERS: [(HeaderName, &str); 5] = [
 
 /// What a request wants of the dashboard.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Asked {
+pub(super) enum DashboardRequest {
     /// A file: its type and its text.
     Asset(&'static str, &'static str),
     Page(Screen),
@@ -44,7 +44,7 @@ pub(super) enum Asked {
     Button(Screen),
 }
 
-impl Asked {
+impl DashboardRequest {
     /// `None` where it is somebody else's. AWS's clients ask for `/` too: that is the dashboard's only for who wants a page and
     /// names neither a service nor an operation.
     pub(super) fn of(request: &Request) -> Option<Self> {
@@ -75,10 +75,10 @@ fn accepts(headers: &HeaderMap, kind: &str) -> bool {
 }
 
 /// Pages of other origins were refused before it comes here.
-pub(super) async fn answer(port: &Port, asked: Asked, request: Request) -> Response {
+pub(super) async fn answer(port: &Port, asked: DashboardRequest, request: Request) -> Response {
     let mut response = match asked {
-        Asked::Asset(kind, text) => ([(header::CONTENT_TYPE, kind)], text).into_response(),
-        Asked::Page(screen) | Asked::Changes(screen) | Asked::Button(screen) => {
+        DashboardRequest::Asset(kind, text) => ([(header::CONTENT_TYPE, kind)], text).into_response(),
+        DashboardRequest::Page(screen) | DashboardRequest::Changes(screen) | DashboardRequest::Button(screen) => {
             match admit(port, screen, request.uri().query().unwrap_or_default()) {
                 Ok(address) => of_page(port, asked, address, request).await,
                 Err(refusal) => {
@@ -101,10 +101,10 @@ fn admit(port: &Port, screen: Screen, query: &str) -> Result<Address, Refusal> {
     Address::parse(screen, query)
 }
 
-async fn of_page(port: &Port, asked: Asked, address: Address, request: Request) -> Response {
+async fn of_page(port: &Port, asked: DashboardRequest, address: Address, request: Request) -> Response {
     match asked {
-        Asked::Changes(_) => port.streams.open(Viewer::new(Arc::clone(&port.core), address)),
-        Asked::Button(_) => match press(port, &address, request).await {
+        DashboardRequest::Changes(_) => port.streams.open(Viewer::new(Arc::clone(&port.core), address)),
+        DashboardRequest::Button(_) => match press(port, &address, request).await {
             Ok(()) => (StatusCode::SEE_OTHER, [(header::LOCATION, address.href())]).into_response(),
             Err(refusal) => shown(port, &Page::refused(&address, &refusal, true), false),
         },

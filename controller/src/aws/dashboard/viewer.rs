@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use drydock_dashboard::logs::Reading;
-use drydock_dashboard::{Address, Beside, Explains, Page, Refusal, Sight, View, gather};
+use drydock_dashboard::{Address, Beside, Explains, Page, PageContext, Refusal, View, gather};
 use drydock_model::arn::Scope;
 use drydock_model::error::EcsError;
 use drydock_proto::agent::{Usages, UsagesWanted};
@@ -53,12 +53,12 @@ pub(super) fn scope_of(core: &Core, address: &Address) -> Scope {
 pub(super) fn seen<T>(
     core: &Core,
     scope: &Scope,
-    look: impl FnOnce(&Sight<'_>) -> Result<T, Refusal>,
+    look: impl FnOnce(&PageContext<'_>) -> Result<T, Refusal>,
 ) -> Result<T, Refusal> {
     core.takes_part().map_err(|error| super::refusal(&error))?;
     let version = core.view.now();
     let now = core.clock.now_ms().max(version.state.now());
-    look(&Sight { state: &version.state, scope, now, explains: &Explainer::new(&version, scope, now) })
+    look(&PageContext { state: &version.state, scope, now, explains: &Explainer::new(&version, scope, now) })
 }
 
 impl Viewer {

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use super::super::request_id;
 use super::super::streams::{content_range, header, range};
-use super::{Asked, DIGEST, Refusal, answered};
+use super::{DIGEST, Refusal, RegistryRequest, answered};
 use crate::blobs::BlobError;
 use crate::blobs::folder::{Incoming, digits};
 use crate::images::Repository;
@@ -51,12 +51,12 @@ impl Uploads {
     }
 }
 
-async fn find(asked: &Asked<'_>, digest: &str) -> Result<Blob, Refusal> {
+async fn find(asked: &RegistryRequest<'_>, digest: &str) -> Result<Blob, Refusal> {
     let unknown = || Refusal::new(StatusCode::NOT_FOUND, "BLOB_UNKNOWN", "The repository has no such layer.");
     asked.repository.layer(digest).await?.ok_or_else(unknown)
 }
 
-pub(super) async fn get(asked: &Asked<'_>, digest: &str) -> Result<Response, Refusal> {
+pub(super) async fn get(asked: &RegistryRequest<'_>, digest: &str) -> Result<Response, Refusal> {
     let blob = find(asked, digest).await?;
     let mut headers = vec![("content-type", "application/octet-stream".to_owned()), (DIGEST, digest.to_owned())];
     let (status, wanted) = match header(&asked.head.headers, "range").and_then(|wanted| range(wanted, blob.size)) {
@@ -80,26 +80,26 @@ pub(super) async fn get(asked: &Asked<'_>, digest: &str) -> Result<Response, Ref
     }
 }
 
-pub(super) async fn delete(asked: &Asked<'_>, digest: &str) -> Result<Response, Refusal> {
+pub(super) async fn delete(asked: &RegistryRequest<'_>, digest: &str) -> Result<Response, Refusal> {
     find(asked, digest).await?;
     asked.repository.ask(FORGET_LAYER, json!({ "digest": digest })).await?;
     Ok(answered(StatusCode::ACCEPTED, [], Body::empty()))
 }
 
-async fn keep(asked: &Asked<'_>, blob: Blob) -> Result<Response, Refusal> {
+async fn keep(asked: &RegistryRequest<'_>, blob: Blob) -> Result<Response, Refusal> {
     asked.repository.ask(KEEP_LAYER, json!({ "blob": blob })).await?;
     Ok(asked.created("blobs", &blob.digest))
 }
 
 /// The layer that a request asks to have from another repository. Where that can't be, it is uploaded.
-async fn mounted(asked: &Asked<'_>) -> Option<Blob> {
+async fn mounted(asked: &RegistryRequest<'_>) -> Option<Blob> {
     let (core, digest) = (&asked.port.core, asked.parameter("mount")?);
     let other = Repository::at(core, &asked.repository.caller, &asked.parameter("from")?).await.ok()?;
     let blob = other.layer(&digest).await.ok()??;
     core.read_blobs(std::slice::from_ref(&blob), 0..blob.size).await.is_ok().then_some(blob)
 }
 
-pub(super) async fn begin(asked: &Asked<'_>, body: Body) -> Result<Response, Refusal> {
+pub(super) async fn begin(asked: &RegistryRequest<'_>, body: Body) -> Result<Response, Refusal> {
     if let Some(blob) = mounted(asked).await {
         return keep(asked, blob).await;
     }
@@ -113,7 +113,7 @@ pub(super) async fn begin(asked: &Asked<'_>, body: Body) -> Result<Response, Ref
 }
 
 /// Any later request of an upload.
-pub(super) async fn go_on(asked: &Asked<'_>, id: &str, body: Body) -> Result<Response, Refusal> {
+pub(super) async fn go_on(asked: &RegistryRequest<'_>, id: &str, body: Body) -> Result<Response, Refusal> {
     let (uploads, location) = (&asked.port.core.uploads, format!("/v2/{}/blobs/uploads/{id}", asked.path));
     let unknown = || Refusal::new(StatusCode::NOT_FOUND, "BLOB_UPLOAD_UNKNOWN", "This controller has no such upload.");
     let (_, incoming) = uploads.lock().remove(&location).ok_or_else(unknown)?;
@@ -129,7 +129,7 @@ pub(super) async fn go_on(asked: &Asked<'_>, id: &str, body: Body) -> Result<Res
     }
 }
 
-async fn with_body(asked: &Asked<'_>, incoming: Incoming, body: Body) -> Result<Incoming, Refusal> {
+async fn with_body(asked: &RegistryRequest<'_>, incoming: Incoming, body: Body) -> Result<Incoming, Refusal> {
     let length = header(&asked.head.headers, "content-length").and_then(|length| length.parse::<u64>().ok());
     if length.is_some_and(|length| length.saturating_add(incoming.size()) > BLOB_BYTES_MAX) {
         return Err(BlobError::TooLarge.into());
@@ -138,7 +138,7 @@ async fn with_body(asked: &Asked<'_>, incoming: Incoming, body: Body) -> Result<
     incoming.with_all(body.into_data_stream().map_err(broken)).await
 }
 
-async fn finish(asked: &Asked<'_>, incoming: Incoming, body: Body) -> Result<Response, Refusal> {
+async fn finish(asked: &RegistryRequest<'_>, incoming: Incoming, body: Body) -> Result<Response, Refusal> {
     let digest = asked.parameter("digest").filter(|digest| digits(digest).is_some()).ok_or_else(|| {
         Refusal::new(StatusCode::BAD_REQUEST, "DIGEST_INVALID", "The parameter digest must be sha256: and 64 digits.")
     })?;

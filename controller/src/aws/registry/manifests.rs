@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use super::super::streams::header;
-use super::{Asked, DIGEST, Refusal, answered, login};
+use super::{DIGEST, Refusal, RegistryRequest, answered, login};
 use crate::blobs::hex;
 use crate::images::image_id;
 
@@ -18,13 +18,13 @@ fn unknown() -> Refusal {
     Refusal::new(StatusCode::NOT_FOUND, "MANIFEST_UNKNOWN", "Requested image not found")
 }
 
-pub(super) async fn get(asked: &Asked<'_>, reference: &str) -> Result<Response, Refusal> {
+pub(super) async fn get(asked: &RegistryRequest<'_>, reference: &str) -> Result<Response, Refusal> {
     let manifest = asked.repository.manifest(reference).await?.ok_or_else(unknown)?;
     let headers = [("content-type", manifest.media_type), (DIGEST, manifest.digest)];
     Ok(answered(StatusCode::OK, headers, manifest.text.into()))
 }
 
-pub(super) async fn put(asked: &Asked<'_>, reference: &str, body: Body) -> Result<Response, Refusal> {
+pub(super) async fn put(asked: &RegistryRequest<'_>, reference: &str, body: Body) -> Result<Response, Refusal> {
     let bytes = to_bytes(body, MANIFEST_BYTES_MAX).await.map_err(|_| {
         let text = format!("A manifest must come whole, with at most {MANIFEST_BYTES_MAX} bytes.");
         Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, "MANIFEST_INVALID", text)
@@ -43,7 +43,7 @@ pub(super) async fn put(asked: &Asked<'_>, reference: &str, body: Body) -> Resul
     }
 }
 
-pub(super) async fn delete(asked: &Asked<'_>, reference: &str) -> Result<Response, Refusal> {
+pub(super) async fn delete(asked: &RegistryRequest<'_>, reference: &str) -> Result<Response, Refusal> {
     let answer = asked.repository.ask("BatchDeleteImage", json!({ "imageIds": [image_id(reference)] })).await?;
     let failure = &answer["failures"][0];
     match (failure["failureCode"].as_str(), failure["failureReason"].as_str()) {
@@ -53,7 +53,7 @@ pub(super) async fn delete(asked: &Asked<'_>, reference: &str) -> Result<Respons
     }
 }
 
-pub(super) async fn tags(asked: &Asked<'_>) -> Result<Response, Refusal> {
+pub(super) async fn tags(asked: &RegistryRequest<'_>) -> Result<Response, Refusal> {
     let (mut all, mut token) = (BTreeSet::new(), json!(""));
     while !token.is_null() {
         let page = asked.repository.ask("ListImages", json!({ "maxResults": 1_000, "nextToken": token })).await?;

@@ -53,7 +53,7 @@ async fn carry_out(port: &Port, head: &Parts, body: Body) -> Result<Response, Re
     let (name, noun) =
         noun.and_then(|noun| Some((rest.strip_suffix(noun)?, noun))).ok_or_else(Refusal::no_such_path)?;
     let last = &*percent_encoding::percent_decode_str(last).decode_utf8_lossy();
-    let asked = Asked { port, head, path: name, repository: Repository::at(core, &caller, name).await? };
+    let asked = RegistryRequest { port, head, path: name, repository: Repository::at(core, &caller, name).await? };
     match (method, noun, last) {
         ("GET", "/tags", "list") => manifests::tags(&asked).await,
         ("GET" | "HEAD", "/manifests", _) => manifests::get(&asked, last).await,
@@ -68,7 +68,7 @@ async fn carry_out(port: &Port, head: &Parts, body: Body) -> Result<Response, Re
 }
 
 /// A request about a repository.
-struct Asked<'a> {
+struct RegistryRequest<'a> {
     port: &'a Port,
     head: &'a Parts,
     /// What it calls the repository.
@@ -76,7 +76,7 @@ struct Asked<'a> {
     repository: Repository,
 }
 
-impl Asked<'_> {
+impl RegistryRequest<'_> {
     fn parameter(&self, name: &str) -> Option<String> {
         super::streams::parameter(self.head.uri.query().unwrap_or_default(), name)
     }

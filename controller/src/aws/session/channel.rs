@@ -26,7 +26,7 @@ pub(super) struct Stamp {
 
 /// What the client says.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Heard {
+pub(super) enum ClientMessage {
     /// It has shaken hands.
     Ready,
     /// Keys.
@@ -119,13 +119,13 @@ impl Channel {
 
     /// Takes what came; gives what it says and how it is acknowledged. What isn't a message says nothing. Without `room` keys
     /// aren't taken: they come again.
-    pub(super) fn hear(&mut self, bytes: &[u8], room: bool, stamp: Stamp) -> (Heard, Option<Vec<u8>>) {
-        let Some(heard) = Message::decode(bytes) else { return (Heard::Nothing, None) };
+    pub(super) fn hear(&mut self, bytes: &[u8], room: bool, stamp: Stamp) -> (ClientMessage, Option<Vec<u8>>) {
+        let Some(heard) = Message::decode(bytes) else { return (ClientMessage::Nothing, None) };
         if heard.kind == ACKNOWLEDGE {
             if let Ok(taken) = serde_json::from_slice::<Acknowledged>(&heard.payload) {
                 self.waiting.retain(|(number, ..)| *number != taken.acknowledged_message_sequence_number);
             }
-            return (Heard::Nothing, None);
+            return (ClientMessage::Nothing, None);
         }
         // One that comes too early comes again.
         let is_new = heard.sequence == self.heard;
@@ -133,7 +133,7 @@ impl Channel {
             || heard.sequence > self.heard
             || (is_new && !room && heard.payload_type == payload::BYTES)
         {
-            return (Heard::Nothing, None);
+            return (ClientMessage::Nothing, None);
         }
         let acknowledgement = json!({
             "AcknowledgedMessageType": heard.kind, "AcknowledgedMessageId": super::super::uuid(heard.id),
@@ -142,21 +142,21 @@ impl Channel {
         let payload = acknowledgement.to_string().into_bytes();
         let acknowledgement = Some(message(ACKNOWLEDGE, 0, 0, payload, stamp).encode());
         if !is_new {
-            return (Heard::Nothing, acknowledgement);
+            return (ClientMessage::Nothing, acknowledgement);
         }
         self.heard += 1;
         (said(heard), acknowledgement)
     }
 }
 
-fn said(message: Message) -> Heard {
+fn said(message: Message) -> ClientMessage {
     match message.payload_type {
-        payload::BYTES => Heard::Input(message.payload),
+        payload::BYTES => ClientMessage::Input(message.payload),
         payload::SIZE => serde_json::from_slice(&message.payload)
-            .map_or(Heard::Nothing, |Size { cols, rows }| Heard::Size { rows, columns: cols }),
-        payload::HANDSHAKE_RESPONSE => Heard::Ready,
-        payload::FLAG if message.payload == TERMINATE => Heard::End,
-        _ => Heard::Nothing,
+            .map_or(ClientMessage::Nothing, |Size { cols, rows }| ClientMessage::Size { rows, columns: cols }),
+        payload::HANDSHAKE_RESPONSE => ClientMessage::Ready,
+        payload::FLAG if message.payload == TERMINATE => ClientMessage::End,
+        _ => ClientMessage::Nothing,
     }
 }
 
@@ -167,7 +167,7 @@ fn message(kind: &str, sequence: u64, payload_type: u32, payload: Vec<u8>, stamp
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
-    use super::{ACKNOWLEDGE, Channel, Heard, INPUT, Message, RESEND_MS, Stamp, WINDOW_MAX, message, payload};
+    use super::{ACKNOWLEDGE, Channel, ClientMessage, INPUT, Message, RESEND_MS, Stamp, WINDOW_MAX, message, payload};
     use serde_json::json;
 
     const NOW: Stamp = Stamp { now_ms: 1_000, id: 5 };
@@ -183,15 +183,15 @@ mod tests {
             let (heard, acknowledgement) = channel.hear(&input(sequence, kind, bytes), room, NOW);
             (heard, acknowledgement.is_some())
         };
-        assert_eq!(heard(0, payload::HANDSHAKE_RESPONSE, b"{}", true), (Heard::Ready, true));
-        assert_eq!(heard(2, payload::BYTES, b"b", true), (Heard::Nothing, false));
+        assert_eq!(heard(0, payload::HANDSHAKE_RESPONSE, b"{}", true), (ClientMessage::Ready, true));
+        assert_eq!(heard(2, payload::BYTES, b"b", true), (ClientMessage::Nothing, false));
         // What there is no room for comes again, and what has come needs none.
-        assert_eq!(heard(1, payload::BYTES, b"a", false), (Heard::Nothing, false));
-        assert_eq!(heard(1, payload::BYTES, b"a", true), (Heard::Input(b"a".to_vec()), true));
-        assert_eq!(heard(1, payload::BYTES, b"a", false), (Heard::Nothing, true));
-        let size = Heard::Size { rows: 30, columns: 90 };
+        assert_eq!(heard(1, payload::BYTES, b"a", false), (ClientMessage::Nothing, false));
+        assert_eq!(heard(1, payload::BYTES, b"a", true), (ClientMessage::Input(b"a".to_vec()), true));
+        assert_eq!(heard(1, payload::BYTES, b"a", false), (ClientMessage::Nothing, true));
+        let size = ClientMessage::Size { rows: 30, columns: 90 };
         assert_eq!(heard(2, payload::SIZE, br#"{"cols":90,"rows":30}"#, false), (size, true));
-        assert_eq!(heard(3, payload::FLAG, &[0, 0, 0, 2], false), (Heard::End, true));
+        assert_eq!(heard(3, payload::FLAG, &[0, 0, 0, 2], false), (ClientMessage::End, true));
     }
 
     #[test]

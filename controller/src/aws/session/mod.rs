@@ -43,7 +43,7 @@ use crate::limits::{
     EXEC_INPUTS_MAX, EXEC_START_MAX, SESSION_INBOX_MAX, SESSION_INPUT_BYTES_MAX, SESSION_LOOK,
     SESSION_MESSAGE_BYTES_MAX, SESSION_SETTLE_MAX,
 };
-use channel::{Channel, Heard, Stamp};
+use channel::{Channel, ClientMessage, Stamp};
 
 /// Where sessions are, below the controller's URL for AWS's clients.
 pub(super) const PATH: &str = "/v1/data-channel/{session}";
@@ -71,8 +71,14 @@ pub(super) async fn open(State(core): State<Arc<Core>>, Path(session): Path<Stri
         let Ok(upgraded) = upgrade.await else { return };
         let limits = Limits::default().max_payload_len(Some(SESSION_MESSAGE_BYTES_MAX));
         let socket = ServerBuilder::new().limits(limits).serve(TokioIo::new(upgraded));
-        let held =
-            Held { core, session, socket, channel: Channel::default(), keys: Keys::default(), inbox: VecDeque::new() };
+        let held = OpenSession {
+            core,
+            session,
+            socket,
+            channel: Channel::default(),
+            keys: Keys::default(),
+            inbox: VecDeque::new(),
+        };
         if let Err(error) = held.hold().await {
             tracing::debug!(error, "a session of AWS's client ended");
         }
@@ -98,7 +104,7 @@ fn accept(headers: &HeaderMap) -> Option<HeaderValue> {
 type Socket = WebSocketStream<TokioIo<hyper::upgrade::Upgraded>>;
 
 /// A session under way.
-struct Held {
+struct OpenSession {
     core: Arc<Core>,
     session: String,
     socket: Socket,
@@ -145,13 +151,13 @@ impl Keys {
     }
 }
 
-impl Held {
+impl OpenSession {
     /// Until its end. Errors are for our log: the client has been told what matters to it.
     async fn hold(mut self) -> Result<(), String> {
         let target = self.target().await?;
         let begin = self.channel.begin(self.stamp());
         self.send(begin).await?;
-        while self.heard().await? != Heard::Ready {}
+        while self.heard().await? != ClientMessage::Ready {}
         let (to, inputs) = mpsc::channel(EXEC_INPUTS_MAX);
         let why = match exec::open(&self.core, target, ReceiverStream::new(inputs)).await {
             Ok(outputs) => {
@@ -215,12 +221,12 @@ impl Held {
                     }
                 }
                 heard = Self::next(&mut self.socket, &mut self.inbox) => match self.take(&heard?).await? {
-                    Heard::Input(bytes) => self.keys.push(&bytes),
-                    Heard::Size { rows, columns } => {
+                    ClientMessage::Input(bytes) => self.keys.push(&bytes),
+                    ClientMessage::Size { rows, columns } => {
                         to.send(say(In::Size(TerminalSize { rows, columns }))).await.map_err(gone)?;
                     }
-                    Heard::End => return Ok(String::new()),
-                    Heard::Ready | Heard::Nothing => {}
+                    ClientMessage::End => return Ok(String::new()),
+                    ClientMessage::Ready | ClientMessage::Nothing => {}
                 },
                 () = sleep_until(look) => {
                     look = Instant::now() + SESSION_LOOK;
@@ -242,7 +248,7 @@ impl Held {
         Ok(())
     }
 
-    async fn heard(&mut self) -> Result<Heard, String> {
+    async fn heard(&mut self) -> Result<ClientMessage, String> {
         let heard = timeout(EXEC_START_MAX, Self::next(&mut self.socket, &mut self.inbox)).await;
         let heard = heard.map_err(|_| "no answer")??;
         self.take(&heard).await
@@ -261,7 +267,7 @@ impl Held {
         }
     }
 
-    async fn take(&mut self, message: &Message) -> Result<Heard, String> {
+    async fn take(&mut self, message: &Message) -> Result<ClientMessage, String> {
         let stamp = self.stamp();
         let (heard, acknowledgement) = self.channel.hear(message.as_payload(), self.keys.has_room(), stamp);
         if let Some(acknowledgement) = acknowledgement {

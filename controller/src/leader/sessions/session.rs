@@ -23,8 +23,14 @@ use crate::view::Version;
 pub(crate) async fn run(core: Arc<Core>, leader: Arc<Leader>, mut up: Streaming<AgentMessage>, down: Down) {
     let cancelled = leader.cancel.clone();
     let session = Session::new(core.scope.clone(), leader.now());
-    let mut held =
-        Held { core: Arc::clone(&core), leader, down: down.clone(), session, place: None, measures_usage: false };
+    let mut held = OpenSession {
+        core: Arc::clone(&core),
+        leader,
+        down: down.clone(),
+        session,
+        place: None,
+        measures_usage: false,
+    };
     let end = tokio::select! {
         end = held.hold(&mut up) => end,
         () = cancelled.cancelled() => End::NotLeader,
@@ -64,7 +70,7 @@ pub(crate) fn redirect(core: &Core) -> Redirect {
 }
 
 /// A session under way.
-struct Held {
+struct OpenSession {
     core: Arc<Core>,
     leader: Arc<Leader>,
     down: Down,
@@ -74,7 +80,7 @@ struct Held {
     measures_usage: bool,
 }
 
-impl Held {
+impl OpenSession {
     async fn hold(&mut self, up: &mut Streaming<AgentMessage>) -> End {
         let mut members = self.core.directory.subscribe();
         loop {

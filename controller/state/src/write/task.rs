@@ -49,7 +49,7 @@ impl State {
             let Some(first) = alike.first() else { continue };
             alike.iter().for_each(|row| self.reindex_own(row.key, None, Some(row)));
             self.count_with_owners(first, |counts| {
-                alike.iter().for_each(|row| Place::change(counts, None, Some(Place::of(row))));
+                alike.iter().for_each(|row| Tally::change(counts, None, Some(Tally::of(row))));
             });
             let ids: Vec<TaskId> = alike.iter().map(|row| TaskId(row.key.id)).collect();
             if let Some(place) = place_in_service(first) {
@@ -64,7 +64,7 @@ impl State {
             neighbours.iter().for_each(|row| self.count_in_group(None, Some(row)));
             count(&mut self.index.instance_counts, place.0, |counts| {
                 let shown = neighbours.iter().filter(|row| row.is_shown_on_instance());
-                shown.for_each(|row| Place::change(counts, None, Some(Place::of(row))));
+                shown.for_each(|row| Tally::change(counts, None, Some(Tally::of(row))));
             });
             let posts = self.index.tasks_by_instance.entry(place).or_default();
             posts.0.extend(neighbours.iter().map(|row| (TaskId(row.key.id), Post::of(row))));
@@ -84,9 +84,9 @@ impl State {
 
     fn reindex_by_id(&mut self, key: TaskKey, old: Option<&TaskRow>, new: Option<&TaskRow>) {
         self.reindex_own(key, old, new);
-        let (before, after) = (old.map(Place::of), new.map(Place::of));
+        let (before, after) = (old.map(Tally::of), new.map(Tally::of));
         if let Some(row) = new.or(old).filter(|_| before != after) {
-            self.count_with_owners(row, |counts| Place::change(counts, before, after));
+            self.count_with_owners(row, |counts| Tally::change(counts, before, after));
         }
         if old.map(TaskRow::is_stopped) == new.map(TaskRow::is_stopped) {
             return;
@@ -132,11 +132,11 @@ impl State {
 
     fn reindex_by_instance(&mut self, key: TaskKey, old: Option<&TaskRow>, new: Option<&TaskRow>) {
         self.count_in_group(old, new);
-        let (before, after) = (old.map(Place::of), new.map(Place::of));
+        let (before, after) = (old.map(Tally::of), new.map(Tally::of));
         if let Some(row) = new.or(old).filter(|row| before != after && row.is_shown_on_instance())
             && let Some(instance) = row.instance_key()
         {
-            count(&mut self.index.instance_counts, instance, |counts| Place::change(counts, before, after));
+            count(&mut self.index.instance_counts, instance, |counts| Tally::change(counts, before, after));
         }
         let moved = old.map(TaskRow::is_stopped) != new.map(TaskRow::is_stopped);
         if let Some(row) = old.filter(|_| moved)
@@ -225,14 +225,14 @@ impl State {
 
 /// Which of the counts a task is in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum Tally {
     Pending,
     Running,
     Stopping,
     Stopped,
 }
 
-impl Place {
+impl Tally {
     fn of(row: &TaskRow) -> Self {
         if row.is_stopped() {
             Self::Stopped

@@ -88,7 +88,7 @@ struct Maker<'a> {
 }
 
 /// Where an interface is, and whose it is.
-struct Place<'a> {
+struct InterfaceSite<'a> {
     id: String,
     subnet: &'a str,
     /// The AWS service that it belongs to.
@@ -98,7 +98,7 @@ struct Place<'a> {
 }
 
 impl Maker<'_> {
-    fn make(&self, place: &Place<'_>) -> NetworkInterface {
+    fn make(&self, place: &InterfaceSite<'_>) -> NetworkInterface {
         let group =
             |id: &String| GroupIdentifier { group_id: Some(id.clone()), group_name: self.names.get(id).cloned() };
         let address = place.address.map(|address| address.to_string());
@@ -144,7 +144,7 @@ impl Maker<'_> {
         };
         let subnet = attachment.subnet()?;
         let groups = self.state.groups_of(row);
-        let place = Place {
+        let place = InterfaceSite {
             id: detail("networkInterfaceId")?,
             subnet,
             owner: "amazon-ecs",
@@ -173,7 +173,8 @@ impl Maker<'_> {
             let range = self.range_of(zone.subnet_id());
             let address = range.map(|range| range.vpc().router());
             let subnet = zone.subnet_id();
-            let mut made = self.make(&Place { id, subnet, owner: "amazon-elb", address, groups: &one.security_groups });
+            let mut made =
+                self.make(&InterfaceSite { id, subnet, owner: "amazon-elb", address, groups: &one.security_groups });
             made.description = Some(format!("ELB {path}"));
             made.association = is_public.then(|| public(one.dns_name().to_owned()));
             if one.r#type() == LoadBalancerTypeEnum::Network {
@@ -193,7 +194,8 @@ impl Maker<'_> {
         let interface = |address: &NatGatewayAddress| {
             let id = address.network_interface_id().to_owned();
             let private = address.private_ip().parse().ok();
-            let place = Place { id, subnet: one.subnet_id(), owner: "amazon-aws", address: private, groups: &[] };
+            let place =
+                InterfaceSite { id, subnet: one.subnet_id(), owner: "amazon-aws", address: private, groups: &[] };
             let mut made = self.make(&place);
             made.description = Some(format!("Interface for NAT Gateway {}", one.nat_gateway_id()));
             made.interface_type = Some(NetworkInterfaceType::NatGateway.into());
@@ -213,7 +215,7 @@ impl Maker<'_> {
         let interfaces = kept.map(|kept: NetworkInterface| {
             let id = kept.network_interface_id().to_owned();
             let address = kept.private_ip_address().parse().ok();
-            let place = Place { id, subnet: kept.subnet_id(), owner: "amazon-aws", address, groups: &groups };
+            let place = InterfaceSite { id, subnet: kept.subnet_id(), owner: "amazon-aws", address, groups: &groups };
             let mut made = self.make(&place);
             made.description = Some(format!("VPC Endpoint Interface {}", one.vpc_endpoint_id()));
             made.interface_type = Some(NetworkInterfaceType::VpcEndpoint.into());

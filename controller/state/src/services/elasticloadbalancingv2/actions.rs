@@ -25,7 +25,7 @@ const BODY_CHARS_MAX: usize = 1_024;
 const CONTENT_TYPES: [&str; 5] = ["text/plain", "text/css", "text/html", "application/javascript", "application/json"];
 
 /// Where actions are to stand.
-pub(super) struct Place<'a> {
+pub(super) struct ActionContext<'a> {
     pub(super) state: &'a State,
     pub(super) scope: &'a Scope,
     pub(super) load_balancer: &'a LoadBalancer,
@@ -36,7 +36,7 @@ fn wrong(text: impl Into<String>) -> EcsError {
     refused("InvalidLoadBalancerActionException", text)
 }
 
-impl Place<'_> {
+impl ActionContext<'_> {
     /// The actions as answers have them.
     ///
     /// # Errors

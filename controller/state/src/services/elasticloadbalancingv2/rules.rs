@@ -9,7 +9,7 @@ use drydock_proto::elasticloadbalancingv2::{
     RuleTransform, SetRulePrioritiesInput, SetRulePrioritiesOutput,
 };
 
-use super::actions::Place;
+use super::actions::ActionContext;
 use super::arns::{self, is_of, listener_of, load_balancer_of, rules_in};
 use super::associations::{groups_of, settle};
 use super::conditions::conditions;
@@ -122,7 +122,8 @@ pub(super) fn create_rule(apply: &mut Apply<'_>, request: &CreateRuleInput) -> R
     check_range(request.priority, "priority", PRIORITIES)?;
     check_transforms(&request.transforms)?;
     let conditions = conditions(&request.conditions)?;
-    let place = Place { state: apply.state, scope, load_balancer: &load_balancer, protocol: listener.protocol() };
+    let place =
+        ActionContext { state: apply.state, scope, load_balancer: &load_balancer, protocol: listener.protocol() };
     let actions = place.actions(&request.actions)?;
     let tags = tagged(Vec::new(), &request.tags)?;
     if rules_of(apply.state, scope, arn).iter().any(|rule| order(rule) == priority) {
@@ -162,7 +163,8 @@ pub(super) fn modify_rule(apply: &mut Apply<'_>, request: &ModifyRuleInput) -> R
         changed.conditions = conditions(&request.conditions)?;
     }
     if !request.actions.is_empty() {
-        let place = Place { state: apply.state, scope, load_balancer: &load_balancer, protocol: listener.protocol() };
+        let place =
+            ActionContext { state: apply.state, scope, load_balancer: &load_balancer, protocol: listener.protocol() };
         changed.actions = place.actions(&request.actions)?;
     }
     let owner = load_balancer.load_balancer_arn();

@@ -15,7 +15,7 @@ use super::{ITEM, TABLE};
 const LEGACY: [&str; 3] = ["AttributesToGet", "ConditionalOperator", "Expected"];
 
 /// The place of the item that a request is about.
-struct Place {
+struct ItemKey {
     /// In the state.
     name: String,
     /// What tells it from others.
@@ -23,7 +23,7 @@ struct Place {
     item: Option<Members>,
 }
 
-impl Place {
+impl ItemKey {
     /// `member`: the one with the item, or with its key.
     fn of(records: &Records<'_>, given: &Members, member: &str) -> Result<Self, EcsError> {
         if let Some(legacy) = LEGACY.iter().find(|name| given.contains_key(**name)) {
@@ -63,7 +63,7 @@ impl Place {
 }
 
 pub(super) fn get(records: &Records<'_>, given: &Members) -> Answered {
-    let mut item = Place::of(records, given, "Key")?.item;
+    let mut item = ItemKey::of(records, given, "Key")?.item;
     if let Some(projection) = given.get("ProjectionExpression").and_then(Value::as_str) {
         let words = Words::of(given);
         let names: Result<Vec<&str>, String> = projection.split(',').map(|name| words.name(name.trim())).collect();
@@ -74,7 +74,7 @@ pub(super) fn get(records: &Records<'_>, given: &Members) -> Answered {
 }
 
 pub(super) fn put(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
-    let (place, kind) = (Place::of(records, given, "Item")?, records.kind(ITEM));
+    let (place, kind) = (ItemKey::of(records, given, "Item")?, records.kind(ITEM));
     let answer = place.written(records, given)?;
     let mut members = place.members;
     members.insert("Item".to_owned(), json!(given.get("Item")));
@@ -89,7 +89,7 @@ pub(super) fn put(records: &Records<'_>, given: &Members) -> Result<Decided, Ecs
 }
 
 pub(super) fn delete(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
-    let place = Place::of(records, given, "Key")?;
+    let place = ItemKey::of(records, given, "Key")?;
     let answer = place.written(records, given)?;
     Ok((vec![Change::Remove(place.name)], answer))
 }
