@@ -1,16 +1,19 @@
 //! Durable writes a second and their latency for 1, 64, 256 and 1,000 concurrent clients: three controllers on this
 //! machine beside a three-member etcd, in the same run, by the same load generator, in alternated rounds.
 //!
-//! `cargo bench -p drydock-tests --bench writes -- [--seconds N] [--rounds N] [--clients 1,64] [--spread] [--etcd-only]`
+//! `cargo bench -p drydock-tests --bench writes -- [--seconds N] [--rounds N] [--clients 1,64] [--spread] [--etcd-only]
+//! [--beside PROGRAM]`
 //!
 //! By default every connection goes to the leader of either side; `--spread` gives each member a third of them. Both
-//! sides acknowledge after a quorum has synced the write to its disk; etcd runs with its defaults.
+//! sides acknowledge after a quorum has synced the write to its disk; etcd runs with its defaults. `--beside` puts
+//! another `drydock`, such as an earlier release, in etcd's place.
 #![allow(
     clippy::print_stdout,
     clippy::cast_precision_loss,
     reason = "a benchmark prints, and its figures are for people"
 )]
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -34,11 +37,18 @@ struct Arguments {
     clients: Vec<usize>,
     spread: bool,
     etcd_only: bool,
+    beside: Option<PathBuf>,
 }
 
 fn arguments() -> Result<Arguments> {
-    let mut found =
-        Arguments { seconds: 3, rounds: 3, clients: vec![1, 64, 256, 1_000], spread: false, etcd_only: false };
+    let mut found = Arguments {
+        seconds: 3,
+        rounds: 3,
+        clients: vec![1, 64, 256, 1_000],
+        spread: false,
+        etcd_only: false,
+        beside: None,
+    };
     let mut given = std::env::args().skip(1);
     while let Some(flag) = given.next() {
         let mut value = || given.next().with_context(|| format!("{flag} needs a value"));
@@ -48,6 +58,7 @@ fn arguments() -> Result<Arguments> {
             "--clients" => found.clients = value()?.split(',').map(str::parse).collect::<Result<_, _>>()?,
             "--spread" => found.spread = true,
             "--etcd-only" => found.etcd_only = true,
+            "--beside" => found.beside = Some(std::fs::canonicalize(value()?).context("--beside")?),
             // What `cargo bench` puts in.
             "--bench" => {}
             other => bail!("unknown argument {other}"),
@@ -58,14 +69,24 @@ fn arguments() -> Result<Arguments> {
 
 /// One side of the comparison, ready to take load.
 enum Side {
-    Drydock { addresses: Vec<String>, arns: Vec<String> },
+    Drydock { name: &'static str, cluster: Box<Cluster>, addresses: Vec<String>, arns: Vec<String> },
     Etcd(Etcd),
 }
 
 impl Side {
+    async fn drydock(name: &'static str, program: PathBuf, arguments: &Arguments) -> Result<Self> {
+        let options = Options { instances: 0, alone: arguments.beside.is_none(), program, ..Options::default() };
+        let mut cluster = Cluster::start(options).await?;
+        let leader = cluster.leader().await?;
+        let arns = writes::prepare(&cluster.apis()?).await?;
+        let all = cluster.controllers.iter().map(|c| c.api_address.clone());
+        let addresses = if arguments.spread { all.collect() } else { all.skip(leader).take(1).collect() };
+        Ok(Self::Drydock { name, cluster: Box::new(cluster), addresses, arns })
+    }
+
     fn name(&self) -> &'static str {
         match self {
-            Self::Drydock { .. } => "drydock",
+            Self::Drydock { name, .. } => name,
             Self::Etcd(_) => "etcd",
         }
     }
@@ -73,7 +94,7 @@ impl Side {
     async fn round(&self, clients: usize, time: Duration, spread: bool) -> Result<Measured> {
         let connections = load::connections(clients);
         Ok(match self {
-            Self::Drydock { addresses, arns } => {
+            Self::Drydock { addresses, arns, .. } => {
                 let target = Tags::connect(addresses, connections, arns, VALUE_BYTES).await?;
                 load::run(&Arc::new(target), clients, time).await
             }
@@ -135,7 +156,7 @@ async fn measure(sides: &[Side], arguments: &Arguments) -> Result<()> {
         }
         if let [ours, theirs] = levels.as_slice() {
             println!(
-                "  ratio    {:.2} times etcd's rate, p99 {:.2} times etcd's",
+                "  ratio    {:.2} times the peer's rate, p99 {:.2} times the peer's",
                 ours.rate() / theirs.rate(),
                 ours.all.percentile_ms(99) / theirs.all.percentile_ms(99)
             );
@@ -149,26 +170,20 @@ async fn main() -> Result<()> {
     let arguments = arguments()?;
     let processors = std::thread::available_parallelism()?;
     println!(
-        "Durable writes: TagResource with a value of {VALUE_BYTES} bytes against three controllers, a put of {VALUE_BYTES} \
-         bytes against three members of etcd; {processors} processors, {} rounds of {} s each, connections {}",
+        "Durable writes: TagResource with a value of {VALUE_BYTES} bytes against three controllers (for etcd, a put of \
+         as many against three members); {processors} processors, {} rounds of {} s each, connections {}",
         arguments.rounds,
         arguments.seconds,
         if arguments.spread { "spread over the members" } else { "to the leader" }
     );
     let mut sides = Vec::new();
-    let mut cluster = None;
     if !arguments.etcd_only {
         cost_of_a_task().await?;
-        let started =
-            cluster.insert(Cluster::start(Options { instances: 0, alone: true, ..Options::default() }).await?);
-        let leader = started.leader().await?;
-        let apis = started.apis()?;
-        let arns = writes::prepare(&apis).await?;
-        let all = started.controllers.iter().map(|c| c.api_address.clone());
-        let addresses = if arguments.spread { all.collect() } else { all.skip(leader).take(1).collect() };
-        sides.push(Side::Drydock { addresses, arns });
+        sides.push(Side::drydock("drydock", drydock_tests::binary(), &arguments).await?);
     }
-    if etcd::is_installed() {
+    if let Some(program) = &arguments.beside {
+        sides.push(Side::drydock("beside", program.clone(), &arguments).await?);
+    } else if etcd::is_installed() {
         let etcd = Etcd::start().await?;
         println!("etcd {}", etcd.version);
         sides.push(Side::Etcd(etcd));
@@ -177,14 +192,12 @@ async fn main() -> Result<()> {
     }
     measure(&sides, &arguments).await?;
     for side in sides {
-        if let Side::Etcd(etcd) = side {
-            etcd.finish()?;
+        match side {
+            Side::Drydock { cluster, .. } => cluster.finish().await?,
+            Side::Etcd(etcd) => etcd.finish()?,
         }
     }
-    match cluster {
-        Some(cluster) => cluster.finish().await,
-        None => Ok(()),
-    }
+    Ok(())
 }
 
 /// On a cluster of its own, so that its log holds nothing else.
