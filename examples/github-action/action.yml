@@ -23,6 +23,9 @@ inputs:
   within:
     description: How long the services may take to become healthy, and again after a deployment.
     default: 3m
+  healthy-after:
+    description: How long a task must keep running to count as healthy.
+    default: 2s
   runtime:
     description: docker, simulated, or auto.
     default: auto
@@ -45,11 +48,12 @@ runs:
         VARIABLES: ${{ inputs.variables }}
         GETS: ${{ inputs.gets }}
         WITHIN: ${{ inputs.within }}
+        HEALTHY_AFTER: ${{ inputs.healthy-after }}
         RUNTIME: ${{ inputs.runtime }}
         JUNIT: ${{ inputs.junit }}
         PROGRAM: ${{ inputs.program }}
       run: |
-        arguments=("--within=$WITHIN" "--runtime=$RUNTIME")
+        arguments=("--within=$WITHIN" "--healthy-after=$HEALTHY_AFTER" "--runtime=$RUNTIME")
         each() {
           while IFS= read -r line; do
             if [ -n "$line" ]; then arguments+=("$1=$line"); fi

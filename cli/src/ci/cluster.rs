@@ -46,7 +46,7 @@ impl Cluster {
     /// No folder or port can be had, or no engine where one is asked for.
     pub async fn prepare(
         runtime: Runtime,
-        healthy_after: Option<Duration>,
+        healthy_after: Duration,
         console: &Console,
     ) -> Result<(Self, mpsc::Receiver<Notice>), Failure> {
         let docker = up::runtime(runtime, console).await?;
@@ -59,7 +59,7 @@ impl Cluster {
             api_port: Some(0),
             aws_port: Some(0),
             fast: true,
-            healthy_after_ms: healthy_after.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX)),
+            healthy_after_ms: Some(u64::try_from(healthy_after.as_millis()).unwrap_or(u64::MAX)),
             ..Wishes::default()
         };
         let (layout, _) = data.layout(&wishes)?;

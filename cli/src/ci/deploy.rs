@@ -2,9 +2,11 @@
 
 use std::time::{Duration, Instant};
 
+use drydock_proto::control::TaskFailure;
 use drydock_proto::ecs::{
-    LoadBalancer, LoadBalancerList, RegisterTaskDefinitionRequest, Service, UpdateServiceRequest,
+    LoadBalancer, LoadBalancerList, RegisterTaskDefinitionRequest, Service, Task, UpdateServiceRequest,
 };
+use drydock_words::failure::{cause, failure_lines};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 
@@ -13,13 +15,24 @@ use super::report::Report;
 use super::target_group;
 use crate::client::{Kind, client_token};
 use crate::commands::service::Wait;
-use crate::commands::{Context, task_definition, wait};
+use crate::commands::{Context, explain, task_definition, wait};
 use crate::failure::Failure;
 use crate::output::live::Progress;
 use crate::up::console::Console;
 
 /// Seconds in which a task that has started must begin to answer as expected, unless the service's file says otherwise.
 const GRACE_S: i32 = 30;
+/// Between two looks at tasks that have answered and must keep running.
+const LOOK_EVERY: Duration = Duration::from_millis(200);
+
+/// How long a run waits.
+#[derive(Debug, Clone, Copy)]
+pub struct Times {
+    /// For services to become healthy, at most.
+    pub within: Duration,
+    /// For tasks to crash, at least.
+    pub healthy_after: Duration,
+}
 
 /// Places of a service's checks in the report.
 struct Checks {
@@ -33,11 +46,13 @@ pub struct Run<'a> {
     plan: &'a Plan,
     context: &'a Context,
     console: &'a Console,
-    within: Duration,
+    times: Times,
     /// In the order of the plan's services.
     checks: Vec<Checks>,
     /// The target groups of each service's answers, once there are any.
     groups: Vec<Vec<LoadBalancer>>,
+    /// The ARN of the task definition that each service got last.
+    revisions: Vec<String>,
 }
 
 /// Adds all checks of a plan to the report: those that aren't reached are told, too.
@@ -67,14 +82,14 @@ pub async fn carry_out(
     context: &Context,
     console: &Console,
     plan: &Plan,
-    within: Duration,
+    times: Times,
     report: &mut Report,
 ) -> Result<(), Failure> {
     let checks = checks(plan, report);
     let groups = vec![Vec::new(); plan.services.len()];
-    let mut run = Run { plan, context, console, within, checks, groups };
+    let mut run = Run { plan, context, console, times, checks, groups, revisions: Vec::new() };
     let goes_on = run.create(report).await? && run.deploy(report).await?;
-    run.ask(report, goes_on).await
+    if goes_on { run.watch(report).await } else { run.blame(report).await }
 }
 
 impl Run<'_> {
@@ -90,6 +105,7 @@ impl Run<'_> {
             request.cluster = self.context.in_cluster();
             request.client_token = Some(client_token()?);
             request.task_definition = Some(arns[service.definition].clone());
+            self.revisions.push(arns[service.definition].clone());
             // The old image may not know yet what the new one shall answer.
             if self.checks[at].deployed.is_none() && !service.answers.is_empty() {
                 request.load_balancers = self.make_groups(at).await?;
@@ -114,6 +130,7 @@ impl Run<'_> {
                     task_definition: Some(arn.clone()),
                     ..Default::default()
                 };
+                self.revisions[at].clone_from(&arn);
                 if !service.answers.is_empty() {
                     request.load_balancers = Some(LoadBalancerList { items: self.make_groups(at).await? });
                     let grace = service.request.health_check_grace_period_seconds;
@@ -144,7 +161,7 @@ impl Run<'_> {
 
     /// Waits for all deployments at once, until all have ended well or one hasn't.
     async fn are_healthy(&self, services: &[(usize, Service)], begun: Instant, report: &mut Report) -> bool {
-        let wait = Wait { wait: true, timeout: self.within, progress: Progress::Plain };
+        let wait = Wait { wait: true, timeout: self.times.within, progress: Progress::Plain };
         let each = services
             .iter()
             .map(async |(check, service)| (*check, Box::pin(wait::service(self.context, service, wait)).await));
@@ -159,18 +176,59 @@ impl Run<'_> {
         true
     }
 
-    /// Notes how tasks answer: as expected where all deployments went well, which waited for it.
-    async fn ask(&self, report: &mut Report, went_well: bool) -> Result<(), Failure> {
-        for (checks, groups) in self.checks.iter().zip(&self.groups) {
-            for (check, group) in checks.answers.iter().zip(groups) {
-                let begun = Instant::now();
-                let wrong = target_group::wrong_answer(self.context, group).await?;
-                if went_well || wrong.is_some() {
+    /// All tasks have answered. To ECS they are healthy from their first answer on, so a crash right after it fails no deployment:
+    /// that is looked for here.
+    async fn watch(&self, report: &mut Report) -> Result<(), Failure> {
+        let begun = Instant::now();
+        let mut open: Vec<usize> = (0..self.groups.len()).filter(|at| !self.groups[*at].is_empty()).collect();
+        while !open.is_empty() {
+            let is_over = begun.elapsed() >= self.times.healthy_after;
+            for at in std::mem::take(&mut open) {
+                let crash = match self.last_failure(at).await? {
+                    Some(failure) => Some(self.crash_text(&failure).await),
+                    None if is_over => None,
+                    None => {
+                        open.push(at);
+                        continue;
+                    }
+                };
+                for (check, group) in self.checks[at].answers.iter().zip(&self.groups[at]) {
+                    let wrong = crash.clone().or(target_group::wrong_answer(self.context, group).await?);
                     let ended = wrong.map_or(Ok(()), |wrong| Err(Failure::Wait(wrong)));
                     self.console.line(&report.ended(*check, begun, ended));
                 }
             }
+            if !open.is_empty() {
+                tokio::time::sleep(LOOK_EVERY).await;
+            }
         }
         Ok(())
+    }
+
+    async fn crash_text(&self, failure: &TaskFailure) -> String {
+        let lines = failure_lines(failure, &explain::last_words(self.context, failure).await, None);
+        format!("a task didn't keep running: {}\n{}", cause(failure).unwrap_or_default(), lines.join("\n"))
+    }
+
+    /// A deployment has failed: notes the wrong answers that tasks give, or were stopped for.
+    async fn blame(&self, report: &mut Report) -> Result<(), Failure> {
+        for (at, groups) in self.groups.iter().enumerate().filter(|(_, groups)| !groups.is_empty()) {
+            let (begun, failure) = (Instant::now(), self.last_failure(at).await?.unwrap_or_default());
+            let reason = failure.task.as_ref().map_or("", |task| task.stopped_reason());
+            for (check, group) in self.checks[at].answers.iter().zip(groups) {
+                let stopped = reason.contains(group.target_group_arn()).then(|| failure.target_health.clone());
+                if let Some(wrong) = target_group::wrong_answer(self.context, group).await?.or(stopped) {
+                    self.console.line(&report.ended(*check, begun, Err(Failure::Wait(wrong))));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The last task of a service that failed, if it is of the revision that is tested.
+    async fn last_failure(&self, at: usize) -> Result<Option<TaskFailure>, Failure> {
+        let failure = explain::ask(self.context, &self.plan.services[at].name).await?.last_failure;
+        let is_tested = |task: &Task| task.task_definition_arn() == self.revisions[at];
+        Ok(failure.filter(|failure| failure.task.as_ref().is_some_and(is_tested)))
     }
 }

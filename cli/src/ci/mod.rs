@@ -55,9 +55,9 @@ pub struct Arguments {
     /// How long services may take to become healthy, and again after a deployment.
     #[arg(long, value_name = "DURATION", default_value = "3m", value_parser = flags::duration)]
     within: Duration,
-    /// Time in RUNNING after which a task without health check counts as healthy [2s].
-    #[arg(long, value_name = "DURATION", value_parser = flags::duration)]
-    healthy_after: Option<Duration>,
+    /// How long a task without health check must keep running to count as healthy; with --get, after it has answered.
+    #[arg(long, value_name = "DURATION", default_value = "2s", value_parser = flags::duration)]
+    healthy_after: Duration,
     /// What runs the containers; `auto` is Docker where an engine is reachable, else simulated.
     #[arg(long, value_enum, default_value_t)]
     runtime: Runtime,
@@ -128,7 +128,8 @@ async fn work(
             report.runtime,
             begun.elapsed().as_secs_f64()
         ));
-        deploy::carry_out(&context, console, plan, arguments.within, report).await
+        let times = deploy::Times { within: arguments.within, healthy_after: arguments.healthy_after };
+        deploy::carry_out(&context, console, plan, times, report).await
     };
     if let Err(failure) = done.await {
         console.line(&report.broke(begun, failure));

@@ -161,16 +161,26 @@ async fn a_broken_deployment_fails_with_its_reason() -> Result<()> {
     ensure!(!ran.stdout.contains("Try:"), "the cluster is gone, and what one could type: {}", ran.stdout);
     holds(
         &project.read("junit.xml")?,
-        &["failures=\"1\" errors=\"0\" skipped=\"1\"", "<failure message=\"service shop_web: "],
+        &["failures=\"2\" errors=\"0\" skipped=\"0\"", "<failure message=\"service shop_web: "],
     )?;
     holds(&project.read("junit.xml")?, &why)?;
     holds(
         &project.read("own.md")?,
-        &["| **failed** | shop\\_web |", "| skipped | shop\\_web |", "```text\nservice shop_web: "],
+        &["| **failed** | shop\\_web |", "| **failed** | shop\\_web | GET :8080/health", "```text\nservice shop_web: "],
     )?;
     holds(&project.read("own.md")?, &why)?;
     ensure!(!project.file("page.md").exists(), "--summary names another file");
     project.nothing_is_left()
+}
+
+/// To ECS, a task behind a load balancer is healthy from its first answer on.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_task_that_answers_and_then_crashes_fails_the_run() -> Result<()> {
+    let _stage = Stage::share(false).await?;
+    let project = Project::new(&json!({ "drydock.sim/run-for-ms": "15000", "drydock.sim/exit-code": "7" }))?;
+    let ran = Run::of(&mut project.ci(&["--get", "shop_web:8080/health=200", "--healthy-after", "90s"]))?;
+    ensure!(ran.code == FAILED, "{ran:?}");
+    holds(&ran.stdout, &["exited with 7"])
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -197,10 +207,10 @@ fn the_action_passes_its_inputs_on() -> Result<()> {
         .env("SERVICES", "a b.json\n$(c).json")
         .env("IMAGES", "")
         .env("GETS", "");
-    shell.env("WITHIN", "3m").env("RUNTIME", "auto").env("JUNIT", "");
+    shell.env("WITHIN", "3m").env("RUNTIME", "auto").env("JUNIT", "").env("HEALTHY_AFTER", "5s");
     shell.env("START_IMAGES", "app=shop:1").env("VARIABLES", "A=b c");
-    let expected = "ci --within=3m --runtime=auto --task-definition=web.json --service=a b.json --service=$(c).json \
-                    --start-image=app=shop:1 --env=A=b c\n";
+    let expected = "ci --within=3m --healthy-after=5s --runtime=auto --task-definition=web.json \
+                    --service=a b.json --service=$(c).json --start-image=app=shop:1 --env=A=b c\n";
     assert_eq!(Run::of(&mut shell)?.ok()?, expected);
     Ok(())
 }
