@@ -10,3 +10,4 @@ mod recorded;
 mod released;
 mod rules;
 mod tidy;
+mod times;
