@@ -352,7 +352,7 @@ PutRequest Id=s@path:Id Limit=i@query:max Names=[]s@query:name Since=t@header:If
 Owner=Owner Tags:Tag:Tag=[]Tag Parts=[Part]i Map={key,value}b
 Owner Kind=s@attribute:xsi:type Name:name:name=s
 Tag Key=s Value=s
-PutAnswer MemberLocation=s@header:Location Code=i@status: Own={key,value}s@headers:x-own- Owner=Owner Parts=[Part]i Made=t
+PutAnswer Place=s@header:Location Code=i@status: Own={key,value}s@headers:x-own- Owner=Owner Parts=[Part]i Made=t
 LoadRequest Id=s@path:Id Data=x@payload:Data
 LoadAnswer Kind=s@header:x-kind Owner=Owner@payload:TheOwner";
 
