@@ -5,9 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use drydock_proto::Operation;
+use bytes::Bytes;
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::metadata::{CONSISTENCY_KEY, REGION_KEY};
+use drydock_proto::{Encoded, Operation};
 use prost::Message as _;
 use tokio::sync::Mutex;
 use tonic::client::Grpc;
@@ -16,7 +17,6 @@ use tonic::metadata::{AsciiMetadataValue, MetadataMap, MetadataValue};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Extensions, Request, Response, Status};
 
-use crate::encoded::Encoded;
 use crate::failure::Failure;
 
 /// Wait for a TCP connection to one controller; then the next one is tried.
@@ -157,11 +157,11 @@ impl Client {
     /// Refused, unreachable or uncertain.
     pub async fn ask<Q: Operation>(&self, kind: Kind, request: Q) -> Result<Q::Answer, Failure> {
         let answer = Box::pin(self.ask_encoded(kind, Q::PATH, request.encode_to_vec())).await?;
-        Q::Answer::decode(answer.as_slice()).map_err(|error| unreadable(kind, &error))
+        Q::Answer::decode(answer).map_err(|error| unreadable(kind, &error))
     }
 
     /// By bytes, so that gRPC's code is compiled once and not for each of a hundred operations.
-    async fn ask_encoded(&self, kind: Kind, path: &'static str, request: Vec<u8>) -> Result<Vec<u8>, Failure> {
+    async fn ask_encoded(&self, kind: Kind, path: &'static str, request: Vec<u8>) -> Result<Bytes, Failure> {
         self.call(kind, request, async |channel, request| {
             let mut grpc = Grpc::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX);
             grpc.ready().await.map_err(|error| Status::unknown(format!("Service was not ready: {error}")))?;

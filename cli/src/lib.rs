@@ -9,7 +9,6 @@ pub mod arguments;
 pub mod ci;
 pub mod client;
 pub mod commands;
-mod encoded;
 pub mod failure;
 pub mod hello;
 mod huge_pages;

@@ -6,11 +6,13 @@
 
 mod any;
 mod binary;
+mod encoded;
 pub mod json;
 pub mod metadata;
 mod shape;
 
 pub use any::{AnyMessage, Blank, Tabled};
+pub use encoded::Encoded;
 
 #[allow(missing_docs, unreachable_pub, clippy::large_enum_variant, clippy::doc_markdown, reason = "generated code")]
 mod packages {

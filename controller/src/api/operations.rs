@@ -5,11 +5,11 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::body::Body as Taken;
-use bytes::{Buf as _, BufMut as _, Bytes};
+use bytes::Bytes;
+use drydock_proto::Encoded;
 use http::{HeaderMap, HeaderValue};
 use tokio::time::Instant;
 use tonic::body::Body;
-use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::metadata::MetadataMap;
 use tonic::server::Grpc;
 use tonic::service::Routes;
@@ -21,7 +21,7 @@ use crate::caller::Caller;
 use crate::core::Core;
 use crate::limits::{API_MESSAGE_BYTES_MAX, API_RESPONSE_BYTES_MAX};
 use crate::metrics::Face;
-use crate::request::{PATHS, Request as Operation, Response as Answered};
+use crate::request::{PATHS, Request as Operation};
 use crate::write::Answer;
 
 /// Answers the operations of all services.
@@ -53,7 +53,7 @@ impl Operations {
             let (operations, path) = (self.clone(), Arc::clone(&path));
             async move { operations.call(&path, request).await }
         });
-        let mut grpc = Grpc::new(Bare)
+        let mut grpc = Grpc::new(Encoded)
             .max_decoding_message_size(API_MESSAGE_BYTES_MAX)
             .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
         let mut answer = grpc.unary(call, request).await;
@@ -61,7 +61,7 @@ impl Operations {
         answer
     }
 
-    async fn call(&self, path: &str, request: Request<Bytes>) -> Result<Response<Answered>, Status> {
+    async fn call(&self, path: &str, request: Request<Bytes>) -> Result<Response<Vec<u8>>, Status> {
         let client = request.remote_addr();
         let (metadata, _, message) = request.into_parts();
         let operation = Operation::decode(path, &message).ok_or_else(|| Status::unimplemented(""))?;
@@ -71,7 +71,7 @@ impl Operations {
         let exception = answered.as_ref().err().map(ApiError::exception);
         self.core.metrics.requests.answered(Face::Grpc, name, exception, begun.elapsed());
         let Answer { response, index } = answered?;
-        Ok(with_index(response, index))
+        Ok(with_index(response.encode(), index))
     }
 
     async fn carry_out(
@@ -104,42 +104,4 @@ fn name_refusal(headers: &mut HeaderMap) {
         _ => return,
     };
     headers.insert(EXCEPTION_KEY, HeaderValue::from_static(exception));
-}
-
-/// Hands on the bytes of messages: which they are is known by the path alone.
-#[derive(Debug, Clone, Copy)]
-struct Bare;
-
-impl Codec for Bare {
-    type Encode = Answered;
-    type Decode = Bytes;
-    type Encoder = Self;
-    type Decoder = Self;
-
-    fn encoder(&mut self) -> Self {
-        *self
-    }
-
-    fn decoder(&mut self) -> Self {
-        *self
-    }
-}
-
-impl Encoder for Bare {
-    type Item = Answered;
-    type Error = Status;
-
-    fn encode(&mut self, answer: Answered, into: &mut EncodeBuf<'_>) -> Result<(), Status> {
-        into.put_slice(&answer.encode());
-        Ok(())
-    }
-}
-
-impl Decoder for Bare {
-    type Item = Bytes;
-    type Error = Status;
-
-    fn decode(&mut self, message: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
-        Ok(Some(message.copy_to_bytes(message.remaining())))
-    }
 }

@@ -1,16 +1,16 @@
 //! gRPC's codec for messages that are encoded already.
 
-use prost::bytes::{Buf as _, BufMut as _};
+use prost::bytes::{Buf as _, BufMut as _, Bytes};
 use tonic::Status;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 
-/// Hands on the bytes of requests and answers.
+/// Hands on the bytes of requests and answers: which messages they are is known by the path alone.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Encoded;
+pub struct Encoded;
 
 impl Codec for Encoded {
     type Encode = Vec<u8>;
-    type Decode = Vec<u8>;
+    type Decode = Bytes;
     type Encoder = Self;
     type Decoder = Self;
 
@@ -27,17 +27,17 @@ impl Encoder for Encoded {
     type Item = Vec<u8>;
     type Error = Status;
 
-    fn encode(&mut self, request: Vec<u8>, into: &mut EncodeBuf<'_>) -> Result<(), Status> {
-        into.put_slice(&request);
+    fn encode(&mut self, message: Vec<u8>, into: &mut EncodeBuf<'_>) -> Result<(), Status> {
+        into.put_slice(&message);
         Ok(())
     }
 }
 
 impl Decoder for Encoded {
-    type Item = Vec<u8>;
+    type Item = Bytes;
     type Error = Status;
 
-    fn decode(&mut self, answer: &mut DecodeBuf<'_>) -> Result<Option<Vec<u8>>, Status> {
-        Ok(Some(answer.copy_to_bytes(answer.remaining()).into()))
+    fn decode(&mut self, message: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
+        Ok(Some(message.copy_to_bytes(message.remaining())))
     }
 }
