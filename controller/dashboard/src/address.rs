@@ -1,12 +1,10 @@
 //! The address of a page: its screen and all its filters. Read from URLs and written into links here, and nowhere else.
 
 use drydock_model::arn::is_region_name;
+use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 
 use crate::limits::{MINUTES_MAX, VALUE_BYTES_MAX};
 use crate::page::Refusal;
-
-/// The cluster of a service or a task whose address names none.
-pub(crate) const DEFAULT_CLUSTER: &str = "default";
 
 /// A kind of page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

@@ -1,12 +1,13 @@
 //! What several screens are made of. maud escapes every text that is put in; links come from [`Address`] alone.
 
+use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_proto::control::LogLine;
 use drydock_words::fit;
 use drydock_words::short::{clock, short_id, since};
 use maud::{Markup, html};
 use prost_types::Timestamp;
 
-use crate::address::{Address, DEFAULT_CLUSTER, Screen};
+use crate::address::{Address, Screen};
 use crate::limits::{COMMANDS_MAX, EXCERPT_CHARS_MAX};
 use crate::logs::{Log, moment};
 

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_proto::ecs::DeploymentRolloutState;
 use drydock_state::Millis;
 use drydock_state::query::timestamp;
 use drydock_words::{fit, steps};
 use maud::{Markup, html};
 
-use crate::address::{Address, DEFAULT_CLUSTER, Screen};
+use crate::address::{Address, Screen};
 use crate::parts::{self, WIDTH, extent, head, more, service_link, shell_word, when};
 
 /// How far it goes back where the address doesn't say.

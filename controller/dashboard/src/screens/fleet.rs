@@ -1,5 +1,6 @@
 //! *Fleet*: the machines by zone, what tasks have reserved and use of them, and why tasks have no place.
 
+use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_proto::agent::{Usage, Usages};
 use drydock_proto::control::{ExplainServiceResponse, ExplainTaskResponse, Placement};
 use drydock_words::placement::placement_lines;
@@ -8,7 +9,7 @@ use drydock_words::waits::wait_line;
 use maud::{Markup, html};
 
 use super::now::whose;
-use crate::address::{Address, DEFAULT_CLUSTER, Screen};
+use crate::address::{Address, Screen};
 use crate::limits::COMMANDS_MAX;
 use crate::parts::{self, bars, count, more};
 

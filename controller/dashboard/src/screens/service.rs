@@ -1,5 +1,6 @@
 //! *Service*: its deployment as it moves, what failed, its traffic, tasks, events and revisions, and its buttons.
 
+use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_proto::control::{ExplainServiceResponse, ListenerPlace};
 use drydock_proto::ecs::{self, HealthStatus, SchedulingStrategy, ServiceDeploymentRollbackMonitorsStatus};
 use drydock_proto::elasticloadbalancingv2::{Listener, LoadBalancer, Rule};
@@ -14,7 +15,7 @@ use prost_types::Timestamp;
 
 use super::Squares;
 use super::now::whose;
-use crate::address::{Address, DEFAULT_CLUSTER, Screen};
+use crate::address::{Address, Screen};
 use crate::limits::DIFFERENCES_MAX;
 use crate::page::Beside;
 use crate::parts::{self, bars, button, excerpt, head, more, sentences, when};

@@ -20,7 +20,7 @@ impl Query<'_> {
     ) -> Result<ecs::DescribeClustersResponse, EcsError> {
         requests::clusters::describe_clusters(request)?;
         let include: Vec<ClusterField> = request.include().collect();
-        let default = [lookup::DEFAULT_CLUSTER.to_owned()];
+        let default = [requests::clusters::DEFAULT_CLUSTER.to_owned()];
         let names = if request.clusters.is_empty() { &default[..] } else { &request.clusters[..] };
         let mut response = ecs::DescribeClustersResponse::default();
         for name in names {

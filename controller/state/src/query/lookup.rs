@@ -4,14 +4,12 @@ use std::sync::Arc;
 
 use drydock_model::arn::{Arn, Resource, Scope};
 use drydock_model::error::EcsError;
+use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_model::status::{ClusterStatus, TaskDefinitionStatus};
 
 use crate::key::{ClusterId, DefinitionKey, FamilyKey, InstanceKey, ScopeId, TaskKey};
 use crate::row::{ClusterRow, DefinitionRow, InstanceRow, ServiceRow, TaskRow};
 use crate::tables::State;
-
-/// The cluster that a request means where it names none.
-pub(super) const DEFAULT_CLUSTER: &str = "default";
 
 /// What a request's text names, once its scope is known to be the caller's.
 fn resource(scope: &Scope, text: &str) -> Option<Resource> {
