@@ -167,13 +167,24 @@ impl Run<'_> {
             .map(async |(check, service)| (*check, Box::pin(wait::service(self.context, service, wait)).await));
         let mut waits: FuturesUnordered<_> = each.collect();
         while let Some((check, ended)) = waits.next().await {
-            let went_well = ended.is_ok();
-            self.console.line(&report.ended(check, begun, ended.map(drop)));
-            if !went_well {
+            if let Err(failure) = ended {
+                let failure = self.led_by_cause(check, failure).await;
+                self.console.line(&report.ended(check, begun, Err(failure)));
                 return false;
             }
+            self.console.line(&report.ended(check, begun, Ok(())));
         }
         true
+    }
+
+    /// Puts why a task failed before what the breaker says of any failure: pages of test results show only the first line.
+    async fn led_by_cause(&self, check: usize, failure: Failure) -> Failure {
+        let at = self.checks.iter().position(|checks| checks.created == check || checks.deployed == Some(check));
+        let (Some(at), Failure::Wait(text)) = (at, &failure) else { return failure };
+        match self.last_failure(at).await.ok().flatten().as_ref().and_then(cause) {
+            Some(cause) => Failure::Wait(format!("a task failed: {cause}\n{text}")),
+            None => failure,
+        }
     }
 
     /// All tasks have answered. To ECS they are healthy from their first answer on, so a crash right after it fails no deployment:
@@ -193,7 +204,8 @@ impl Run<'_> {
                     }
                 };
                 for (check, group) in self.checks[at].answers.iter().zip(&self.groups[at]) {
-                    let wrong = crash.clone().or(target_group::wrong_answer(self.context, group).await?);
+                    let answer = target_group::wrong_answer(self.context, group).await?;
+                    let wrong = crash.clone().or(answer.map(|wrong| target_group::explained(wrong, group)));
                     let ended = wrong.map_or(Ok(()), |wrong| Err(Failure::Wait(wrong)));
                     self.console.line(&report.ended(*check, begun, ended));
                 }
@@ -218,6 +230,7 @@ impl Run<'_> {
             for (check, group) in self.checks[at].answers.iter().zip(groups) {
                 let stopped = reason.contains(group.target_group_arn()).then(|| failure.target_health.clone());
                 if let Some(wrong) = target_group::wrong_answer(self.context, group).await?.or(stopped) {
+                    let wrong = target_group::explained(wrong, group);
                     self.console.line(&report.ended(*check, begun, Err(Failure::Wait(wrong))));
                 }
             }

@@ -22,6 +22,8 @@ const TIMEOUT_S: i32 = 4;
 const FAILURES: i32 = 2;
 /// Seconds that a task may serve on before it is stopped: nobody has requests under way.
 const DEREGISTRATION_DELAY_S: &str = "0";
+/// All that AWS says of a target whose connection is refused or broken.
+const NO_ANSWER: &str = "Health checks failed";
 
 /// Makes the group with what leads to it, under a name that nothing else has. Gives what the service needs of it.
 ///
@@ -87,4 +89,16 @@ pub async fn wrong_answer(context: &Context, group: &LoadBalancer) -> Result<Opt
     let health = found.into_iter().filter_map(|one| one.target_health);
     let mut wrong = health.filter(|health| health.state() == TargetHealthStateEnum::Unhealthy);
     Ok(wrong.next().map(|health| health.description().to_owned()))
+}
+
+/// What a health check found, with what to look at where AWS's words don't tell.
+#[must_use]
+pub fn explained(description: String, group: &LoadBalancer) -> String {
+    if description != NO_ANSWER {
+        return description;
+    }
+    let (container, port) = (group.container_name(), group.container_port());
+    format!(
+        "container {container} gave no HTTP answer on port {port}: it must listen there on 0.0.0.0, not only on localhost"
+    )
 }

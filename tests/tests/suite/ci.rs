@@ -158,19 +158,33 @@ async fn a_broken_deployment_fails_with_its_reason() -> Result<()> {
         &["FAILED  shop_web: its new image takes the place of the old one", "failed: 1 of 3 checks hold"],
     )?;
     holds(&ran.stdout, &why)?;
+    let cause = format!("a task failed: failed the health check of target group ci-0-0: {}", why[0]);
     ensure!(!ran.stdout.contains("Try:"), "the cluster is gone, and what one could type: {}", ran.stdout);
     holds(
         &project.read("junit.xml")?,
-        &["failures=\"2\" errors=\"0\" skipped=\"0\"", "<failure message=\"service shop_web: "],
+        &["failures=\"2\" errors=\"0\" skipped=\"0\"", &format!("<failure message=\"{cause}\">")],
     )?;
     holds(&project.read("junit.xml")?, &why)?;
     holds(
         &project.read("own.md")?,
-        &["| **failed** | shop\\_web |", "| **failed** | shop\\_web | GET :8080/health", "```text\nservice shop_web: "],
+        &[
+            "| **failed** | shop\\_web |",
+            "| **failed** | shop\\_web | GET :8080/health",
+            &format!("```text\n{cause}\nservice shop_web: "),
+        ],
     )?;
     holds(&project.read("own.md")?, &why)?;
     ensure!(!project.file("page.md").exists(), "--summary names another file");
     project.nothing_is_left()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_port_on_which_nothing_answers_is_named() -> Result<()> {
+    let _stage = Stage::share(false).await?;
+    let project = Project::new(&json!({ "drydock.sim/healthy-after-ms": "600000" }))?;
+    let ran = Run::of(&mut project.ci(&["--get", "shop_web:8080/health=200"]))?;
+    ensure!(ran.code == FAILED, "{ran:?}");
+    holds(&project.read("junit.xml")?, &["<failure message=\"container app gave no HTTP answer on port 8080: "])
 }
 
 /// To ECS, a task behind a load balancer is healthy from its first answer on.
