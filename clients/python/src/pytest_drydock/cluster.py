@@ -88,6 +88,8 @@ class Cluster:
         wanted = read(service)
         if task_definition is None and not isinstance(service, Mapping):
             task_definition = definition_beside(Path(service), wanted)
+            if task_definition is None:
+                self._need_registered(Path(service), wanted)
         options = ["--wait", "--timeout", f"{round(timeout * 1000)}ms"]
         if task_definition is not None:
             registered = self._drydock(["task-definition", "register"], task_definition)
@@ -106,6 +108,21 @@ class Cluster:
             answer = self._drydock(["service", "create", *options], service, timeout)
         steady = ecs.describe_services(services=[answer["service"]["serviceArn"]], **place)
         return cast("dict[str, Any]", steady["services"][0])
+
+    def _need_registered(self, path: Path, service: Mapping[str, Any]) -> None:
+        """Refuse a service's file whose task definition isn't registered, and say which file would have had it."""
+        __tracebackhide__ = True
+        ecs, named = self.client("ecs"), service.get("taskDefinition")
+        if not isinstance(named, str):
+            return
+        try:
+            ecs.describe_task_definition(taskDefinition=named)
+        except ecs.exceptions.ClientError as error:
+            beside = path.with_stem(DEFINITION_NAME)
+            said = error.response["Error"]["Message"]
+            raise DeploymentError(
+                f"{path} is for task definition {named} ({said}), and there is no {beside}: pass task_definition"
+            ) from None
 
     def _drydock(self, command: list[str], file: Document, timeout: float = 0) -> Any:  # noqa: ANN401
         """Run a command of `drydock` that reads a file. Returns its answer."""
