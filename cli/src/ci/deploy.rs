@@ -168,7 +168,9 @@ impl Run<'_> {
         let mut waits: FuturesUnordered<_> = each.collect();
         while let Some((check, ended)) = waits.next().await {
             if let Err(failure) = ended {
-                let failure = self.led_by_cause(check, failure).await;
+                // Where the time is up, a task that failed on the way needn't be why.
+                let is_late = begun.elapsed() >= self.times.within;
+                let failure = if is_late { failure } else { self.led_by_cause(check, failure).await };
                 self.console.line(&report.ended(check, begun, Err(failure)));
                 return false;
             }
@@ -177,7 +179,7 @@ impl Run<'_> {
         true
     }
 
-    /// Puts why a task failed before what the breaker says of any failure: pages of test results show only the first line.
+    /// Puts why a task failed before the breaker's sentence: pages of test results show only the first line.
     async fn led_by_cause(&self, check: usize, failure: Failure) -> Failure {
         let at = self.checks.iter().position(|checks| checks.created == check || checks.deployed == Some(check));
         let (Some(at), Failure::Wait(text)) = (at, &failure) else { return failure };
@@ -204,8 +206,7 @@ impl Run<'_> {
                     }
                 };
                 for (check, group) in self.checks[at].answers.iter().zip(&self.groups[at]) {
-                    let answer = target_group::wrong_answer(self.context, group).await?;
-                    let wrong = crash.clone().or(answer.map(|wrong| target_group::explained(wrong, group)));
+                    let wrong = crash.clone().or(target_group::wrong_answer(self.context, group).await?);
                     let ended = wrong.map_or(Ok(()), |wrong| Err(Failure::Wait(wrong)));
                     self.console.line(&report.ended(*check, begun, ended));
                 }

@@ -98,7 +98,5 @@ pub fn explained(description: String, group: &LoadBalancer) -> String {
         return description;
     }
     let (container, port) = (group.container_name(), group.container_port());
-    format!(
-        "container {container} gave no HTTP answer on port {port}: it must listen there on 0.0.0.0, not only on localhost"
-    )
+    format!("container {container} gave no HTTP answer on port {port}: does it listen there in time, and on 0.0.0.0?")
 }
