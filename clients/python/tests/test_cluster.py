@@ -69,7 +69,7 @@ def test_wrong_files_are_refused(drydock: Cluster, web: Path, tmp_path: Path):
     with pytest.raises(DeploymentError, match=r"service\.json:3:19: desiredCount: expected a whole number"):
         drydock.deploy(service, web / "task-definition.json")
     service.write_text('{"serviceName": "shop", "taskDefinition": "shop:2"}')
-    with pytest.raises(DeploymentError, match=r"is for task definition shop:2 .* there is no .*task-definition\.json"):
+    with pytest.raises(DeploymentError, match=r"shop:2 isn't registered, and there is no .*task-definition\.json"):
         drydock.deploy(service)
     (tmp_path / "task-definition.json").write_text('{"family": "web"}')
     with pytest.raises(DeploymentError, match=r"is for task definition shop, but .* is web"):

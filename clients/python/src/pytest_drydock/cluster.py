@@ -21,6 +21,8 @@ ANSWER_MAX_SECONDS = 60
 
 DEFINITION_NAME = "task-definition"
 """The task definition that belongs to a service: in the folder of its file, and with the same ending."""
+NOT_REGISTERED = "Unable to describe task definition."
+"""What ECS says of a task definition that it doesn't have."""
 YAML_ENDINGS = (".yaml", ".yml")
 """All other files are JSON."""
 CREATE_ONLY = frozenset({"clientToken", "launchType", "role", "schedulingStrategy", "serviceName", "tags"})
@@ -118,11 +120,12 @@ class Cluster:
         try:
             ecs.describe_task_definition(taskDefinition=named)
         except ecs.exceptions.ClientError as error:
-            beside = path.with_stem(DEFINITION_NAME)
-            said = error.response["Error"]["Message"]
-            raise DeploymentError(
-                f"{path} is for task definition {named} ({said}), and there is no {beside}: pass task_definition"
-            ) from None
+            # Any other refusal comes again from the request that follows.
+            if error.response["Error"]["Message"] == NOT_REGISTERED:
+                beside = path.with_stem(DEFINITION_NAME)
+                raise DeploymentError(
+                    f"task definition {named} isn't registered, and there is no {beside}: pass task_definition"
+                ) from None
 
     def _drydock(self, command: list[str], file: Document, timeout: float = 0) -> Any:  # noqa: ANN401
         """Run a command of `drydock` that reads a file. Returns its answer."""
