@@ -123,7 +123,7 @@ async fn by_drydock(ecs: &Ecs, engine: &Engine, count: usize) -> Result<Duration
         let started = ecs.run_as(request(i32::try_from(some)?)).await?;
         arns.extend(started.iter().map(|task| task.task_arn().to_owned()));
     }
-    wait::holds("all tasks are RUNNING", PATIENCE, async || all_are(&ecs.tasks(&arns).await?, "RUNNING")).await?;
+    wait::timed("all tasks are RUNNING", PATIENCE, async || all_are(&ecs.tasks(&arns).await?, "RUNNING")).await?;
     let took = begun.elapsed();
     for arn in &arns {
         ecs.stop(arn, "measured").await?;
@@ -175,7 +175,7 @@ async fn service(ecs: &Ecs, engine: &Engine, count: usize) -> Result<Duration> {
     let begun = Instant::now();
     let wanted = i32::try_from(count)?;
     ecs.create_service("many", "plain", wanted).await?;
-    wait::holds("the service runs", PATIENCE, async || {
+    wait::timed("the service runs", PATIENCE, async || {
         let running = ecs.service("many").await?.running_count();
         ensure!(running == wanted, "{running} of {wanted} run");
         Ok(())
@@ -203,7 +203,7 @@ async fn swarm(count: usize) -> Result<Option<Duration>> {
     docker(
         &[&["service", "create", "--detach", "--no-resolve-image"], &name[..], &[IMAGE, "sleep", "1000000"]].concat(),
     )?;
-    wait::holds("Swarm's service runs", PATIENCE, async || {
+    wait::timed("Swarm's service runs", PATIENCE, async || {
         let states = docker(&["service", "ps", "drydock-bench", "--format", "{{.CurrentState}}"])?;
         let running = states.lines().filter(|state| state.starts_with("Running")).count();
         ensure!(running == count, "{running} of {count} run");

@@ -82,7 +82,7 @@ impl Endurance {
             async move { load::run(&target, CLIENTS, Duration::from_secs(10)).await }
         });
         let what = format!("the follower has applied entry {reached}");
-        let (status, _) = wait::until(&what, CAUGHT_UP_MAX, async || {
+        let (status, _) = wait::timed(&what, CAUGHT_UP_MAX, async || {
             let status = follower.status().await?;
             ensure!(status.applied_index >= reached, "it is at {}", status.applied_index);
             Ok(status)

@@ -105,7 +105,7 @@ async fn main() -> Result<()> {
     let mut cluster = Cluster::start(options).await?;
     let leader = cluster.leader().await?;
     let address = cluster.controllers[leader].aws_address.clone();
-    wait::until("all simulated instances have joined", PATIENCE, async || {
+    wait::timed("all simulated instances have joined", PATIENCE, async || {
         let found = described(&address)?;
         ensure!(found["registeredContainerInstancesCount"] == instances, "{found}");
         Ok(())
@@ -126,7 +126,7 @@ async fn main() -> Result<()> {
         client.await??;
     }
     let accepted = begun.elapsed();
-    wait::until("all simulated tasks are RUNNING", PATIENCE, async || {
+    wait::timed("all simulated tasks are RUNNING", PATIENCE, async || {
         let found = described(&address)?;
         ensure!(found["runningTasksCount"] == tasks, "{found}");
         Ok(())

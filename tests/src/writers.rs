@@ -82,7 +82,7 @@ impl Writers {
     /// # Errors
     /// None within `within`.
     pub async fn served_since(&self, since: Instant, within: Duration) -> Result<Duration> {
-        let served = wait::until("a write is acknowledged", within, async || {
+        let served = wait::timed("a write is acknowledged", within, async || {
             let newest = self.record.lock().unwrap_or_else(PoisonError::into_inner).newest;
             let (asked, acknowledged) = newest.context("none so far")?;
             ensure!(asked > since, "none that was asked for since then");
