@@ -1,7 +1,7 @@
 //! Controllers that aren't alike: the file of one has another key for secrets than the others', or its program is of an earlier release.
 
 use drydock_state::State;
-use drydock_state::command::{SCHEMA, SCHEMA_ACCOUNTS, SCHEMA_RELEASED};
+use drydock_state::command::{SCHEMA, SCHEMA_ACCOUNTS, SCHEMA_FIRST_RELEASE};
 
 use crate::controller::{Controller, RIGHT_KEY};
 use crate::world::World;
@@ -65,7 +65,7 @@ impl World {
         let Some(controller) = self.controllers.get_mut(&id) else { return false };
         controller.program = match (controller.reads < SCHEMA, another) {
             (true, _) => SCHEMA,
-            (false, true) => SCHEMA_RELEASED,
+            (false, true) => SCHEMA_FIRST_RELEASE,
             (false, false) => return false,
         };
         let which = if controller.program == SCHEMA { "next" } else { "earlier" };

@@ -12,7 +12,7 @@ use drydock_proto::agent::agent_message::Message as Up;
 use drydock_proto::agent::controller_message::Message as Down;
 use drydock_proto::agent::{AgentMessage, Capacity, Hello, StopVerification};
 use drydock_proto::ecs;
-use drydock_state::command::{SCHEMA, SCHEMA_RELEASED};
+use drydock_state::command::{SCHEMA, SCHEMA_FIRST_RELEASE};
 use drydock_state::{Change, Command, Envelope, InstanceKey, Key, Outcome, Settings, State};
 
 fn scope() -> Scope {
@@ -250,14 +250,14 @@ fn the_end_of_an_upgrade_is_written_at_once() {
         epoch: 1,
         now_ms: 1_000,
         seed: 7,
-        schema: SCHEMA_RELEASED,
+        schema: SCHEMA_FIRST_RELEASE,
         scope: scope(),
         caller: String::new(),
         command: Command::NewEpoch,
     };
     state.apply(1, 1, &envelope).unwrap();
     let mut reconciler = Reconciler::new(&state);
-    reconciler.set_schema(SCHEMA_RELEASED);
+    reconciler.set_schema(SCHEMA_FIRST_RELEASE);
     assert_eq!(proposed(&mut reconciler, &state, 0), None);
     reconciler.set_schema(SCHEMA);
     assert_eq!(proposed(&mut reconciler, &state, 1), Some(Command::NewEpoch));

@@ -30,7 +30,11 @@ pub const SCHEMA_ACCOUNTS: u32 = 4;
 /// The first with [`Command::Call`].
 pub const SCHEMA_CALLS: u32 = 5;
 /// What the first release writes, and the highest that it reads.
-pub const SCHEMA_RELEASED: u32 = 3;
+pub const SCHEMA_FIRST_RELEASE: u32 = 3;
+/// The schema of the latest release. Entries up to this schema must keep their effect, so a new or changed write needs a higher
+/// [`SCHEMA`].
+pub const SCHEMA_RELEASED: u32 = 5;
+const _: () = assert!(SCHEMA_RELEASED <= SCHEMA);
 
 /// Largest encoded envelope, in bytes: a larger one is refused by [`crate::codec::encode`] before it is proposed. It is
 /// the most that one entry of the log may have.
@@ -392,7 +396,7 @@ impl Command {
             Self::SetClock(_) => SCHEMA_ACCOUNTS,
             // An operation that comes later has a line of its own here.
             Self::Call(_) => SCHEMA_CALLS,
-            _ => SCHEMA_RELEASED,
+            _ => SCHEMA_FIRST_RELEASE,
         }
     }
 

@@ -10,7 +10,7 @@ use drydock_proto::ecs::SettingName;
 
 use crate::census::Census;
 use crate::certificates;
-use crate::command::{SCHEMA, SCHEMA_RELEASED};
+use crate::command::{SCHEMA, SCHEMA_FIRST_RELEASE};
 use crate::index::{ClusterCounts, TaskCounts};
 use crate::key::{
     ClusterId, DefinitionKey, DeploymentKey, FamilyKey, InstanceKey, Key, Millis, RevisionKey, ScopeId, ServiceKey,
@@ -47,7 +47,7 @@ impl State {
     /// Highest schema of the log so far: whatever only a newer one can carry has to wait for it.
     #[must_use]
     pub fn schema(&self) -> u32 {
-        self.counters.schema.max(SCHEMA_RELEASED)
+        self.counters.schema.max(SCHEMA_FIRST_RELEASE)
     }
 
     /// The schema that a leader writes, where `known` is the highest that every controller can read: entries that all of them

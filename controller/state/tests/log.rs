@@ -13,7 +13,7 @@ use drydock_model::status::{
 use drydock_proto::{ecs, state as wire};
 use drydock_state::command::{
     ContainerReport, InterruptTask, LogChange, Placement, RegisterInstance, ReportTimes, RunTask, SCHEMA,
-    SCHEMA_RELEASED, TaskReport,
+    SCHEMA_FIRST_RELEASE, TaskReport,
 };
 use drydock_state::event::Level;
 use drydock_state::plan::{
@@ -407,7 +407,7 @@ fn the_encoding_of_every_command_stays_as_it_is() {
     let mut golden = String::new();
     for command in commands() {
         let name = command.name();
-        let envelope = Envelope { schema: SCHEMA_RELEASED, ..envelope(command) };
+        let envelope = Envelope { schema: SCHEMA_FIRST_RELEASE, ..envelope(command) };
         let bytes = codec::encode(&envelope).unwrap();
         assert_eq!(codec::decode(1, &bytes).unwrap(), envelope, "{name}");
         let hex: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
@@ -484,14 +484,14 @@ fn an_entry_that_this_build_does_not_know_whole_halts() {
 #[test]
 fn entries_have_a_schema_that_every_controller_reads() {
     let mut state = State::default();
-    assert_eq!(state.next_schema(SCHEMA_RELEASED), SCHEMA, "a new cluster begins with the newest");
+    assert_eq!(state.next_schema(SCHEMA_FIRST_RELEASE), SCHEMA, "a new cluster begins with the newest");
     let entry = |schema| Envelope { schema, ..envelope(Command::NewEpoch) };
-    state.apply(1, 5, &entry(SCHEMA_RELEASED)).unwrap();
-    assert_eq!(state.next_schema(SCHEMA_RELEASED), SCHEMA_RELEASED);
+    state.apply(1, 5, &entry(SCHEMA_FIRST_RELEASE)).unwrap();
+    assert_eq!(state.next_schema(SCHEMA_FIRST_RELEASE), SCHEMA_FIRST_RELEASE);
     assert_eq!(state.next_schema(SCHEMA), SCHEMA, "all have told that they read it");
     assert_eq!(snapshot_format(&state), 1, "the first release reads it");
     state.apply(2, 5, &entry(SCHEMA)).unwrap();
-    assert_eq!(state.next_schema(SCHEMA_RELEASED), SCHEMA, "there is no way back from what the log has");
+    assert_eq!(state.next_schema(SCHEMA_FIRST_RELEASE), SCHEMA, "there is no way back from what the log has");
     assert_eq!(snapshot_format(&state), FORMAT, "the first release says why it doesn't");
     assert_eq!(State::import(state.export()).unwrap().schema(), SCHEMA);
 }
