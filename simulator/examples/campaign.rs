@@ -10,7 +10,7 @@
 
 use std::process::{Command, ExitCode};
 
-use drydock_simulator::{Campaign, Plan, Random, Violation, campaign, find_planted, shrink, told};
+use drydock_simulator::{Bug, Campaign, Plan, Random, Violation, campaign, find_planted, shrink, told};
 use mimalloc::MiMalloc;
 
 /// As in the product.
@@ -105,7 +105,7 @@ fn main() -> ExitCode {
     let Asked { first, seeds, bad_ms, jobs, .. } = asked;
     if let Some(nights) = asked.planted {
         println!("{:<22} night  what it shows", "planted bug");
-        let all = find_planted(nights, PLANTED_MS, jobs);
+        let all = find_planted(&Bug::ALL, nights, PLANTED_MS, jobs);
         all.iter().for_each(|found| println!("{found}"));
         return if all.iter().all(|found| found.night.is_some()) { ExitCode::SUCCESS } else { ExitCode::FAILURE };
     }

@@ -99,16 +99,16 @@ fn shown(bug: Bug, seed: u64, bad_ms: u64) -> Option<String> {
     }
 }
 
-/// Plants each bug, one after another, and runs nights of `bad_ms` milliseconds with faults until one shows it, `nights` at
+/// Plants each of `bugs`, one after another, and runs nights of `bad_ms` milliseconds with faults until one shows it, `nights` at
 /// most.
 #[must_use]
-pub fn find_planted(nights: u64, bad_ms: u64, jobs: usize) -> Vec<Found> {
+pub fn find_planted(bugs: &[Bug], nights: u64, bad_ms: u64, jobs: usize) -> Vec<Found> {
     let next = AtomicU64::new(0);
     let work = || {
         let mut own = Vec::new();
         loop {
             let at = usize::try_from(next.fetch_add(1, Ordering::Relaxed)).unwrap_or(usize::MAX);
-            let Some(bug) = Bug::ALL.get(at).copied() else { return own };
+            let Some(bug) = bugs.get(at).copied() else { return own };
             let first = (1..=nights).find_map(|seed| Some((seed, shown(bug, seed, bad_ms)?)));
             let (night, what) = first.map_or((None, String::new()), |(seed, what)| (Some(seed), what));
             own.push(Found { bug, night, what });

@@ -2,6 +2,8 @@
 //! asked for. One that isn't says with which command its seed is told again.
 #![allow(clippy::unwrap_used, reason = "a test")]
 
+use std::ops::RangeInclusive;
+
 use drydock_simulator::{Bug, Fault, Plan, Random, Violation, find_planted, night, planted, shrink};
 
 /// Milliseconds of faults of a night here: two minutes, as [`again`] says.
@@ -26,17 +28,28 @@ fn the_same_seed_gives_the_same_night() {
     assert_ne!(run(7), run(8));
 }
 
-#[test]
-fn bad_nights_end_well() {
-    let mut steps = 0;
-    for seed in 1..=8 {
+/// Runs the nights of these seeds, and returns how many steps their deployments took to shift traffic.
+fn bad_nights(seeds: RangeInclusive<u64>) -> u64 {
+    let run = |seed| {
         let plan = Plan::of(&mut Random::new(seed));
-        steps += night(seed, plan, BAD_MS).unwrap_or_else(|violation| panic!("{violation}\n{}", again(seed))).steps;
-    }
-    assert!(steps > 0, "no deployment shifted its traffic step by step");
+        night(seed, plan, BAD_MS).unwrap_or_else(|violation| panic!("{violation}\n{}", again(seed))).steps
+    };
+    seeds.map(run).sum()
 }
 
 #[test]
+fn three_bad_nights_end_well() {
+    bad_nights(1..=3);
+}
+
+#[test]
+#[ignore = "full"]
+fn eight_bad_nights_end_well() {
+    assert!(bad_nights(1..=8) > 0, "no deployment shifted its traffic step by step");
+}
+
+#[test]
+#[ignore = "full"]
 fn each_kind_of_fault_happens_and_is_got_over() {
     for kind in Fault::ALL {
         let plan = Plan { bad_every: 2_000, ..Plan::calm() };
@@ -54,6 +67,7 @@ fn each_kind_of_fault_happens_and_is_got_over() {
 /// Nights that nobody has seen before. One that fails says its seed; what it found gets a test where it was.
 #[test]
 #[allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "the one place where a seed comes from outside")]
+#[ignore = "full"]
 fn fresh_nights_end_well() {
     let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap();
     for seed in (now.as_secs() << 8..).take(3) {
@@ -136,14 +150,31 @@ const SHOWN: [(Bug, &[&str]); 39] = [
     (Bug::WaitedServed, &["gave up long ago"]),
 ];
 
-#[test]
 #[allow(clippy::print_stdout, reason = "seeds to detection")]
-fn planted_bugs_are_found() {
-    let all = find_planted(40, BAD_MS, 2);
+fn are_found(bugs: &[Bug]) {
+    let all = find_planted(bugs, 40, BAD_MS, 2);
     all.iter().for_each(|found| println!("{found}"));
-    assert_eq!(all.len(), Bug::ALL.len());
-    for (bug, shown) in SHOWN {
-        let found = all.iter().find(|found| found.bug == bug).unwrap();
+    assert_eq!(all.len(), bugs.len());
+    for found in all {
+        let (_, shown) = SHOWN.iter().find(|(bug, _)| *bug == found.bug).unwrap();
         assert!(shown.iter().any(|part| found.what.contains(part)), "{found}");
     }
+}
+
+/// One bug each in the log, the state, reads, deployments and upgrades.
+#[test]
+fn five_planted_bugs_are_found() {
+    are_found(&[
+        Bug::AcknowledgeBeforeSync,
+        Bug::EntrySkipped,
+        Bug::StaleRead,
+        Bug::MinimumIgnored,
+        Bug::NewestWritten,
+    ]);
+}
+
+#[test]
+#[ignore = "full"]
+fn all_planted_bugs_are_found() {
+    are_found(&Bug::ALL);
 }

@@ -20,6 +20,7 @@ pub mod openmetrics;
 pub mod ports;
 pub mod process;
 pub mod registry;
+pub mod releases;
 pub mod stage;
 pub mod tasks;
 pub mod wait;

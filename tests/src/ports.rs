@@ -7,7 +7,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use anyhow::{Result, bail};
 
 const FIRST: u32 = 12_000;
-const COUNT: u32 = 18_000;
+/// The range ends below the fixed ports in the data of earlier releases, which begin at 24,566.
+const COUNT: u32 = 12_000;
 
 static NEXT: AtomicU32 = AtomicU32::new(0);
 

@@ -2,12 +2,10 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs, unreachable_pub)]
 
-mod common;
-
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use common::{Cluster, propose, wait_for};
+use crate::common::{Cluster, propose, wait_for};
 use drydock_consensus::{Config, Fatal, Role, StoreKind};
 
 const LONG: Duration = Duration::from_secs(30);

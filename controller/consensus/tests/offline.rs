@@ -2,14 +2,12 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::fs;
 use std::path::Path;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use common::{Cluster, Nobody, Payloads, Tape, propose, wait_for};
+use crate::common::{Cluster, Nobody, Payloads, Tape, propose, wait_for};
 use drydock_consensus::offline::{self, Founder, Remains};
 use drydock_consensus::{Config, Identity, Node, NodeOptions, OnSync, Role, Start, StateMachine as _, StoreKind};
 use tempfile::TempDir;

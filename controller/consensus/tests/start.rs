@@ -2,12 +2,10 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
-use common::{Nobody, Payloads, Tape};
+use crate::common::{Nobody, Payloads, Tape};
 use drydock_consensus::log_store::memory::MemoryDisk;
 use drydock_consensus::{
     Config, EntryRef, Fatal, Halt, Handle, Identity, Membership, Node, NodeOptions, ProposeError, RaftId, Role,
@@ -123,7 +121,7 @@ fn a_missing_or_damaged_snapshot_is_refused_by_name() {
 }
 
 fn wait(done: impl Fn() -> bool) {
-    common::wait_for(Duration::from_secs(30), done);
+    crate::common::wait_for(Duration::from_secs(30), done);
 }
 
 #[test]

@@ -6,6 +6,7 @@ mod examples;
 mod overrides;
 mod query;
 mod real_definitions;
+mod registration;
 mod registration_laws;
 mod requests;
 mod task_sets;

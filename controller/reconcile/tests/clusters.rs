@@ -1,4 +1,4 @@
-//! Deciders are pure and idempotent, and cross no bound: 100,000 random clusters, each with a short random history.
+//! Deciders are pure and idempotent, and cross no bound: thousands of random clusters, each with a short random history.
 //!
 //! Every step of each is checked against the laws in `crate::support::laws`; each is made twice from the same arguments. A
 //! cluster is a function of its number, which is printed where one fails.
@@ -14,10 +14,7 @@ use crate::support::{World, kinds, limit_launches, percents};
 use drydock_proto::ecs;
 use drydock_state::Command;
 
-/// Clusters that are looked at.
-const CLUSTERS: u64 = 100_000;
-
-/// Threads that share them.
+/// Threads that share the clusters.
 const THREADS: u64 = 4;
 
 /// Happenings of one cluster, at most.
@@ -122,14 +119,24 @@ fn look_at(number: u64, worlds: &[World; 2]) -> u64 {
 }
 
 #[test]
+fn five_thousand_random_clusters_obey_the_laws() {
+    obey_the_laws(5_000);
+}
+
+#[test]
+#[ignore = "full"]
 fn a_hundred_thousand_random_clusters_obey_the_laws() {
+    obey_the_laws(100_000);
+}
+
+fn obey_the_laws(count: u64) {
     let (clusters, steps) = (AtomicU64::new(0), AtomicU64::new(0));
     std::thread::scope(|scope| {
         for thread in 0..THREADS {
             let (clusters, steps) = (&clusters, &steps);
             scope.spawn(move || {
                 let worlds = [World::new(), kinds::with_providers(World::new())];
-                for number in (thread..CLUSTERS).step_by(usize::try_from(THREADS).unwrap()) {
+                for number in (thread..count).step_by(usize::try_from(THREADS).unwrap()) {
                     steps.fetch_add(look_at(number, &worlds), Ordering::Relaxed);
                     clusters.fetch_add(1, Ordering::Relaxed);
                 }
@@ -138,6 +145,6 @@ fn a_hundred_thousand_random_clusters_obey_the_laws() {
     });
     let (clusters, steps) = (clusters.into_inner(), steps.into_inner());
     println!("{clusters} random clusters, {steps} steps");
-    assert_eq!(clusters, 100_000);
+    assert_eq!(clusters, count);
     assert!(steps > 3 * clusters, "something happens in most of them");
 }

@@ -1,5 +1,5 @@
 //! What apply costs. Ignored: it measures, and a busy machine would fail it. Run it with
-//! `cargo test -p drydock-state --release --test all cost -- --ignored --nocapture`.
+//! `cargo test -p drydock-state --release --test state cost -- --ignored --nocapture`.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

@@ -133,6 +133,8 @@ const TABLE: &[Row] = &[
         never: &[],
     },
     Row { krate: "drydock-tests", ours: &["drydock-cli"], others: None, never: &[] },
+    Row { krate: "drydock-sdk-tests", ours: &["drydock-tests"], others: None, never: &[] },
+    Row { krate: "drydock-features", ours: &["drydock-tests"], others: None, never: &[] },
 ];
 
 struct Workspace {

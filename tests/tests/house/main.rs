@@ -5,6 +5,7 @@
 mod arrows;
 mod compatibility;
 mod documents;
+mod features;
 mod labels;
 mod recorded;
 mod released;

@@ -1,44 +1,55 @@
-//! What an earlier release promised by its protos and labels: no field changes its number, type or meaning, and no rpc or label goes.
-//! Logs, snapshots, peers and agents rely on it as clients do. `DRYDOCK_TEST_RELEASED` names the folder of that release.
+//! What each earlier release promised by its protos and labels: no field changes its number, type or meaning, and no rpc or label goes.
+//! Logs, snapshots, peers and agents rely on that as clients do.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use drydock_engine::simulated::knobs::LABEL_PREFIX;
-use drydock_tests::workspace;
+use drydock_state::command::{SCHEMA, SCHEMA_RELEASED};
+use drydock_tests::{releases, workspace};
 
 use crate::labels;
 
-/// The folder of the release, where there is one.
-fn release() -> Option<PathBuf> {
-    let named = std::env::var_os("DRYDOCK_TEST_RELEASED").map(PathBuf::from);
-    if named.is_none() {
-        drydock_tests::skipped("DRYDOCK_TEST_RELEASED names no release");
-    }
-    named
-}
-
 #[test]
-fn every_label_of_the_release_is_obeyed() -> Result<()> {
-    let Some(release) = release() else { return Ok(()) };
-    let before = std::fs::read_to_string(release.join("labels.txt"))?;
+fn every_label_of_each_release_is_obeyed() -> Result<()> {
     let now = labels::obeyed();
     let is_obeyed = |label: &str| label.strip_prefix(LABEL_PREFIX).is_some_and(|name| now.contains_key(name));
-    let gone: Vec<&str> = before.lines().filter(|label| !is_obeyed(label)).collect();
-    assert!(gone.is_empty() && !before.is_empty(), "gone: {gone:#?}");
+    for release in releases::all()? {
+        let before = std::fs::read_to_string(release.folder.join("labels.txt"))?;
+        let gone: Vec<&str> = before.lines().filter(|label| !is_obeyed(label)).collect();
+        assert!(gone.is_empty() && !before.is_empty(), "gone since {}: {gone:#?}", release.name);
+    }
     Ok(())
 }
 
 #[test]
-fn every_field_and_rpc_of_the_release_is_there() -> Result<()> {
-    let Some(release) = release() else { return Ok(()) };
-    let (mut before, mut now) = (BTreeSet::new(), BTreeSet::new());
-    declarations(&release.join("proto"), &mut before)?;
+fn every_field_and_rpc_of_each_release_is_there() -> Result<()> {
+    let mut now = BTreeSet::new();
     declarations(&workspace::root().join("proto/drydock"), &mut now)?;
-    assert!(before.len() > 1_000, "{} declarations in {}", before.len(), release.display());
-    let gone: Vec<&String> = before.difference(&now).collect();
-    assert!(gone.is_empty(), "gone or changed: {gone:#?}");
+    for release in releases::all()? {
+        let mut before = BTreeSet::new();
+        declarations(&release.folder.join("proto"), &mut before)?;
+        assert!(before.len() > 1_000, "{} declarations in {}", before.len(), release.name);
+        let gone: Vec<&String> = before.difference(&now).collect();
+        assert!(gone.is_empty(), "gone or changed since {}: {gone:#?}", release.name);
+    }
+    Ok(())
+}
+
+/// A released controller would drop a field or refuse a write that it doesn't know, and its state would differ from that of the others.
+#[test]
+fn a_new_write_or_stored_field_needs_a_new_schema() -> Result<()> {
+    let (mut stored, mut released) = (BTreeSet::new(), BTreeSet::new());
+    declarations(&workspace::root().join("proto/drydock/state"), &mut stored)?;
+    for release in releases::all()? {
+        declarations(&release.folder.join("proto"), &mut released)?;
+    }
+    let protos = workspace::files(&[".proto"])?;
+    let writes = protos.iter().flat_map(|file| file.text.lines()).filter(|line| line.contains("wire.write) = true"));
+    let new_writes = writes.map(|line| wire(line.trim())).filter(|rpc| !released.iter().any(|old| old.ends_with(rpc)));
+    let new: Vec<&str> = stored.difference(&released).map(String::as_str).chain(new_writes).collect();
+    assert!(released.is_empty() || new.is_empty() || SCHEMA > SCHEMA_RELEASED, "raise SCHEMA for these: {new:#?}");
     Ok(())
 }
 

@@ -1,5 +1,5 @@
 //! The ledger of ECS's rules: each rule of the catalogue in `tests/rules` has a test that names it. Reads the tree, and prints each
-//! rule with its tests where it is asked to: `cargo test -p drydock-tests --test house print_the_rules -- --ignored --nocapture`.
+//! rule with its tests where it is asked to: `cargo test --workspace --test house print_the_rules -- --ignored --nocapture`.
 //!
 //! **The catalogue** has a file a section of the rules (`2.1.txt` …), a rule a line: `ID | STATE | SENTENCE`. An id is
 //! `SECTION/words-with-hyphens`. The states:
@@ -103,6 +103,9 @@ fn markers(file: &SourceFile) -> (Vec<(String, Test)>, Vec<String>) {
     (found, wrong)
 }
 
+/// Marks a test that only `.ci/run --full` runs. Such a test still counts for a rule.
+const FULL: &str = "#[ignore = \"full\"]";
+
 /// The test that the comment on line `at` (from 0) stands above, or inside of.
 fn test_of(lines: &[&str], at: usize, bodies: &[(String, usize, usize)]) -> Result<String, String> {
     let mut next = at + 1;
@@ -124,7 +127,7 @@ fn test_of(lines: &[&str], at: usize, bodies: &[(String, usize, usize)]) -> Resu
     if !attributes.iter().any(|line| line.starts_with("#[test]") || line.starts_with("#[tokio::test")) {
         return Err(format!("{name} is no test"));
     }
-    if attributes.iter().any(|line| line.starts_with("#[ignore")) {
+    if attributes.iter().any(|line| line.starts_with("#[ignore") && *line != FULL) {
         return Err(format!("{name} is ignored, so it shows nothing"));
     }
     Ok(name)

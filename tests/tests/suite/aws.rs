@@ -356,6 +356,7 @@ fn ecs_of(cluster: &Cluster) -> Result<Ecs> {
 /// time that Terraform waits for the service the leader gets a kill -9: first another controller than the one that is asked, then
 /// that one itself.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn terraform_applies_though_leaders_are_killed_and_then_has_nothing_to_do() -> Result<()> {
     if !has_terraform() {
         return Ok(());

@@ -158,6 +158,7 @@ impl Stage {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn tasks_end_as_was_done_to_them_and_leave_nothing() -> Result<()> {
     let Some(mut docker) = Own::lay(true)? else {
         drydock_tests::skipped("an engine of the test's own needs root and dockerd");

@@ -41,6 +41,7 @@ fn played(cluster: &Cluster) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn ansible_has_nothing_to_change_the_second_time() -> Result<()> {
     let there = Command::new("ansible-doc").arg("community.aws.ecs_service").output();
     if !there.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).contains("ecs_service")) {
@@ -65,6 +66,7 @@ fn ecs(cluster: &Cluster, arguments: &str) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn ecs_deploy_deploys_scales_and_runs() -> Result<()> {
     let version = Command::new("ecs").arg("--version").output();
     if !version.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).contains("ecs-deploy")) {

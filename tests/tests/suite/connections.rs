@@ -97,6 +97,7 @@ async fn storm(files: Option<u64>) -> Result<(usize, usize)> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn ten_thousand_connections_at_once_get_ten_thousand_answers() -> Result<()> {
     let (served, _) = storm(None).await?;
     ensure!(served > 0);

@@ -97,6 +97,7 @@ async fn tour(browser: &mut Browser, site: &str, during: &str, [logs, events, no
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<()> {
     if !chromium::is_installed() {
         drydock_tests::skipped("Chromium isn't installed");

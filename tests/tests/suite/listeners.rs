@@ -52,6 +52,7 @@ async fn whoever_makes_a_listener_at_a_taken_port_is_told_where_it_answers() -> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn of_ten_thousand_clients_those_above_the_limit_are_refused_within_bounded_memory() -> Result<()> {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let wanted = u64::try_from(FILES)?;

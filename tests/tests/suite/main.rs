@@ -1,5 +1,5 @@
 //! Suites over real processes: every test starts controllers and agents of the `drydock` program, with real disks and
-//! sockets, and ends them. One cluster runs at a time (`drydock_tests::stage`).
+//! sockets, and ends them. Most tests share the machine (`drydock_tests::stage`).
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::print_stdout, reason = "tests")]
 
 mod auto_scaling;

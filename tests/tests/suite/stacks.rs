@@ -1,14 +1,12 @@
 //! Whole Terraform stacks, as people write them, on `drydock up`: each applies while the leader is killed, plans nothing afterwards,
-//! answers at its address, rolls out another image, and leaves nothing. They are in the folder `DRYDOCK_TEST_STACKS`, and have a test each.
-//! Terraform mostly waits, so the first test runs all of them at once on one cluster, unless it alone was asked for by its name.
+//! answers at its address, rolls out another image, and leaves nothing. They are in the folder `DRYDOCK_TEST_STACKS`.
+//! The gate runs one stack. Terraform mostly waits, so the full run applies all stacks at once to one cluster.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, anyhow, ensure};
+use anyhow::{Context as _, Result, ensure};
 use drydock_tests::aws_clients::{Stack, last_lines};
 use drydock_tests::aws_port::{call_in, done};
 use drydock_tests::process::{Process, Run};
@@ -17,7 +15,7 @@ use drydock_tests::wait;
 use rustix::process::{Signal, kill_process};
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tokio::runtime::{Handle, Runtime};
+use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
@@ -29,34 +27,63 @@ use crate::stack_answers::{Ask, NEXT, StandIns, URL, is_on_docker};
 const WAIT: Duration = Duration::from_secs(420);
 const APPLY_MAX: Duration = Duration::from_secs(900);
 
-/// A stack's test, which is named as its folder; its image; and what it must answer.
+/// A stack's folder, its image, and the answers that it must give.
 type Case = (&'static str, &'static str, &'static [Ask]);
 
-macro_rules! stacks {
-    ($($name:ident: $image:expr, $asks:expr;)*) => {
-        const CASES: &[Case] = &[$((stringify!($name), $image, $asks)),*];
-        $(#[test]
-        fn $name() -> Result<()> {
-            outcome(stringify!($name))
-        })*
-    };
+const CASES: &[Case] = &[
+    ("tf-web-public", "nginx:1.27", &[Ask { tasks: 2, ..URL }]),
+    (
+        "tf-api-private",
+        "public.ecr.aws/docker/library/python:3.12-slim",
+        &[Ask { of_container: &["DATABASE_URL=", "LOG_LEVEL="], ..URL }],
+    ),
+    (
+        "tf-paths-modules",
+        "traefik/whoami:v1.10",
+        &[
+            Ask { of_container: &["WHOAMI_PORT_NUMBER=8081"], ..URL },
+            Ask { edit: ("catalog", "cart"), of_container: &["WHOAMI_PORT_NUMBER=8082"], ..URL },
+            Ask { edit: ("catalog", "checkout"), of_container: &["WHOAMI_PORT_NUMBER=8083"], ..URL },
+            Ask { edit: ("catalog", "other"), status: "404", text: "nothing here", ..URL },
+        ],
+    ),
+    ("tf-https", "public.ecr.aws/nginx/nginx:1.27", &[URL, Ask { edit: ("https", "http"), status: "301", ..URL }]),
+    ("tf-ec2-bridge", "httpd:2.4", &[Ask { tasks: 3, ..URL }]),
+    ("tf-queue-worker", "busybox:1.36", &[]),
+    ("tf-nlb", "nginx:1.27", &[Ask { tasks: 2, of_container: &["shares its files"], ..URL }]),
+    (
+        "tf-blue-green",
+        "public.ecr.aws/ecs-sample-image/amazon-ecs-sample:latest",
+        &[URL, Ask { output: "test_url", ..URL }],
+    ),
+];
+
+/// `DRYDOCK_TEST_STACK` is the name of a stack, or a commit's id. Ids spread the commits evenly over the stacks.
+#[tokio::test(flavor = "multi_thread")]
+async fn one_stack_is_applied_changed_and_destroyed() -> Result<()> {
+    let wanted = std::env::var("DRYDOCK_TEST_STACK").unwrap_or_else(|_| CASES[0].0.to_owned());
+    let by_commit = || Some(usize::from_str_radix(wanted.get(..7)?, 16).ok()? % CASES.len());
+    let at = CASES.iter().position(|case| case.0 == wanted).or_else(by_commit);
+    let at =
+        at.with_context(|| format!("DRYDOCK_TEST_STACK is {wanted:?}, which is neither a stack nor a commit's id"))?;
+    check(&CASES[at..=at]).await
 }
 
-stacks! {
-    tf_web_public: "nginx:1.27", &[Ask { tasks: 2, ..URL }];
-    tf_api_private: "public.ecr.aws/docker/library/python:3.12-slim",
-        &[Ask { of_container: &["DATABASE_URL=", "LOG_LEVEL="], ..URL }];
-    tf_paths_modules: "traefik/whoami:v1.10", &[
-        Ask { of_container: &["WHOAMI_PORT_NUMBER=8081"], ..URL },
-        Ask { edit: ("catalog", "cart"), of_container: &["WHOAMI_PORT_NUMBER=8082"], ..URL },
-        Ask { edit: ("catalog", "checkout"), of_container: &["WHOAMI_PORT_NUMBER=8083"], ..URL },
-        Ask { edit: ("catalog", "other"), status: "404", text: "nothing here", ..URL },
-    ];
-    tf_https: "public.ecr.aws/nginx/nginx:1.27", &[URL, Ask { edit: ("https", "http"), status: "301", ..URL }];
-    tf_ec2_bridge: "httpd:2.4", &[Ask { tasks: 3, ..URL }];
-    tf_queue_worker: "busybox:1.36", &[];
-    tf_nlb: "nginx:1.27", &[Ask { tasks: 2, of_container: &["shares its files"], ..URL }];
-    tf_blue_green: "public.ecr.aws/ecs-sample-image/amazon-ecs-sample:latest", &[URL, Ask { output: "test_url", ..URL }];
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn all_stacks_are_applied_changed_and_destroyed_together() -> Result<()> {
+    check(CASES).await
+}
+
+async fn check(cases: &[Case]) -> Result<()> {
+    let Some(source) = std::env::var_os("DRYDOCK_TEST_STACKS").map(PathBuf::from).filter(|_| has_terraform()) else {
+        drydock_tests::skipped("DRYDOCK_TEST_STACKS names no folder of stacks");
+        return Ok(());
+    };
+    let names: Vec<&str> = cases.iter().map(|case| case.0).collect();
+    let failures = come_and_go_together(&source, cases).await.with_context(|| names.join(", "))?;
+    ensure!(failures.is_empty(), "{}", failures.join("\n\n"));
+    Ok(())
 }
 
 /// A cluster of `drydock up`.
@@ -197,8 +224,7 @@ async fn apply(stack: &Stack, meeting: Meeting) -> Result<()> {
 }
 
 async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Case, meeting: Meeting) -> Result<()> {
-    let name = name.replace('_', "-");
-    let home = up.folder.with_file_name(&name);
+    let home = up.folder.with_file_name(name);
     copy(&source.join(name), &home, ("", ""))?;
     let stack = Stack::init(home.clone(), &up.aws)?;
     apply(&stack, meeting).await?;
@@ -228,10 +254,10 @@ async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Case, meeting
     stack.run(&["destroy", "-auto-approve"]).map(drop)
 }
 
-/// What went wrong with each of these stacks, if anything did.
-async fn come_and_go_together(source: &Path, cases: &[Case]) -> Result<Vec<Option<String>>> {
+/// Returns a message for each of these stacks that failed.
+async fn come_and_go_together(source: &Path, cases: &[Case]) -> Result<Vec<String>> {
     let runtime = if is_on_docker() { "docker" } else { "simulated" };
-    let _stage = Stage::take().await?;
+    let _stage = if cases.len() > 1 { Stage::take().await? } else { Stage::share(is_on_docker()).await? };
     let _images = is_on_docker().then(|| StandIns::make(cases.iter().map(|case| case.1))).transpose()?;
     let folder = TempDir::with_prefix_in("stacks-", stage::scratch())?;
     let (up, running) =
@@ -256,10 +282,10 @@ async fn come_and_go_together(source: &Path, cases: &[Case]) -> Result<Vec<Optio
     .await?;
     up.kill_leader()?;
     let mut failures = Vec::new();
-    for stack in begun {
-        failures.push(stack.await?.err().map(|error| format!("{error:#}")));
+    for (stack, (name, ..)) in begun.into_iter().zip(cases) {
+        failures.extend(stack.await?.err().map(|error| format!("{name}: {error:#}")));
     }
-    if failures.iter().all(Option::is_none) {
+    if failures.is_empty() {
         nothing_is_left(&up)?;
     }
     running.terminate(WAIT).await?;
@@ -273,21 +299,4 @@ fn nothing_is_left(up: &Up) -> Result<()> {
         [up.drydock(&["status"])?, up.drydock(&["load-balancer", "list"])?, up.drydock(&["names", "show"])?].concat();
     ensure!(!["only recorded", "has clusters", " active ", " 10."].iter().any(|text| left.contains(text)), "{left}");
     Ok(())
-}
-
-fn outcome(name: &'static str) -> Result<()> {
-    static FAILURES: Mutex<BTreeMap<&str, Option<String>>> = Mutex::new(BTreeMap::new());
-    let Some(source) = std::env::var_os("DRYDOCK_TEST_STACKS").map(PathBuf::from).filter(|_| has_terraform()) else {
-        drydock_tests::skipped("DRYDOCK_TEST_STACKS names no folder of stacks");
-        return Ok(());
-    };
-    let mut failures = FAILURES.lock().unwrap_or_else(PoisonError::into_inner);
-    if !failures.contains_key(name) {
-        let is_alone = std::env::args().any(|argument| argument.ends_with(name));
-        let cases: Vec<Case> = CASES.iter().copied().filter(|case| !is_alone || case.0 == name).collect();
-        let ran = Runtime::new()?.block_on(come_and_go_together(&source, &cases));
-        let ran = ran.unwrap_or_else(|error| vec![Some(format!("{error:#}")); cases.len()]);
-        failures.extend(cases.iter().map(|case| case.0).zip(ran));
-    }
-    failures[name].clone().map_or(Ok(()), |failure| Err(anyhow!(failure)))
 }

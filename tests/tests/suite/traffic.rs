@@ -153,6 +153,7 @@ async fn roll_back(ecs: &Ecs) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "full"]
 async fn no_request_fails_whatever_changes() -> Result<()> {
     let mut cluster = Cluster::start(Options { alone: true, ..Options::default() }).await?;
     let ecs = Ecs { apis: cluster.apis()? };
@@ -201,6 +202,7 @@ async fn no_request_fails_whatever_changes() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "full"]
 async fn a_canary_gets_its_share_and_no_shift_fails_a_request() -> Result<()> {
     let cluster = Cluster::start(Options::default()).await?;
     let ecs = Ecs { apis: cluster.apis()? };

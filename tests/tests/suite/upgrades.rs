@@ -1,10 +1,9 @@
-//! An upgrade, one machine at a time: controllers and agents of an earlier release are replaced by this program's while writes go
-//! on and a deployment runs. `DRYDOCK_TEST_RELEASED` names the folder of that release, with its program as `drydock.xz`.
+//! An upgrade from each earlier release, one machine at a time: its controllers and agents are replaced by this program's while writes
+//! go on and a deployment runs.
 
 use std::collections::BTreeSet;
-use std::os::unix::fs::PermissionsExt as _;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::path::Path;
+use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
@@ -13,6 +12,8 @@ use drydock_tests::aws_port::{call_in, call_logs, call_query, done, request_cert
 use drydock_tests::cluster::{CLUSTER, Cluster, Options, READY_MAX};
 use drydock_tests::ecs_client::Ecs;
 use drydock_tests::process::Run;
+use drydock_tests::releases::{self, Release};
+use drydock_tests::stage::Stage;
 use drydock_tests::wait;
 use drydock_tests::writers::Writers;
 use serde_json::json;
@@ -27,17 +28,20 @@ const WRITES_COMPARED: usize = 1_100;
 const WRITES_MAX: Duration = Duration::from_secs(300);
 /// Clients that write meanwhile.
 const WRITERS: usize = 8;
-/// What the release answered wrongly, as its check tells the difference: ECS's default for log drivers is another one.
-const CORRECTED: [&str; 1] = [r#".settings[3].value: "blocking" became "non-blocking""#];
+/// Wrong answers of a release that have been corrected, as its check reports the difference: ECS has another default for log drivers.
+const CORRECTED: [(&str, &str); 1] = [("d63646b", r#".settings[3].value: "blocking" became "non-blocking""#)];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn members_of_two_releases_run_side_by_side() -> Result<()> {
-    let Some(release) = std::env::var_os("DRYDOCK_TEST_RELEASED").map(PathBuf::from) else {
-        drydock_tests::skipped("DRYDOCK_TEST_RELEASED names no release");
-        return Ok(());
-    };
+    for release in releases::all()? {
+        upgrade_under_load(&release).await.with_context(|| format!("from {}", release.name))?;
+    }
+    Ok(())
+}
+
+async fn upgrade_under_load(release: &Release) -> Result<()> {
     let folder = tempfile::tempdir()?;
-    let released = unpack(&release.join("drydock.xz"), folder.path())?;
+    let released = release.unpack(folder.path())?;
     let options = Options { instances: 2, program: released.clone(), ..Options::default() };
     let mut cluster = Cluster::start(options).await?;
     let ecs = Ecs { apis: cluster.apis()? };
@@ -50,9 +54,10 @@ async fn members_of_two_releases_run_side_by_side() -> Result<()> {
     ecs.create_service("moves", "site:1", 4).await?;
     let mut writers = Writers::start(&cluster.addresses(), WRITERS);
 
+    let mut has_older_schema = false;
     for at in 0..3 {
         if at == 2 {
-            there_and_back(&mut cluster, &writers, &released).await?;
+            there_and_back(&mut cluster, &writers, &released, has_older_schema).await?;
         }
         replace(&mut cluster, at, &drydock_tests::binary()).await?;
         if at == 0 {
@@ -62,7 +67,7 @@ async fn members_of_two_releases_run_side_by_side() -> Result<()> {
             let change = ecs::UpdateServiceRequest { task_definition: Some("site:2".to_owned()), ..Default::default() };
             ecs.update_service("moves", change).await?;
         }
-        if at == 0 {
+        if at == 0 && !has_other_services(release) {
             what_is_new_waits(&cluster).await?;
         }
         // Each of them leads once, and writes what the others must read.
@@ -72,7 +77,8 @@ async fn members_of_two_releases_run_side_by_side() -> Result<()> {
         })
         .await?;
         if at == 0 {
-            write_one_of_each(&cluster, &ecs, &release).await?;
+            has_older_schema = can_go_back(&cluster)?;
+            write_one_of_each(&cluster, &ecs, release).await?;
             go_on(&mut cluster, &writers, WRITES_COMPARED).await?;
         }
         go_on(&mut cluster, &writers, WRITES_BETWEEN).await?;
@@ -90,25 +96,39 @@ async fn members_of_two_releases_run_side_by_side() -> Result<()> {
     writers.finish().await?;
     println!("{} acknowledged writes, none lost", writers.check(&cluster.apis()?).await?);
 
-    // Now that entries are written that the earlier release can't read, it says so and ends.
+    // The release itself shows whether its schema is older: if so, it can't read the log any more, says so and ends.
+    cluster.command(&["controller", "finish-upgrade"])?.ok()?;
     let last = &mut cluster.controllers[2];
     last.stop().await?;
     last.program = released;
     last.start()?;
-    let status = last.take_process()?.ended(READY_MAX).await?;
-    let said = last.said();
-    assert!(!status.success() && said.contains("this build knows only"), "{status} {said}");
+    if has_older_schema {
+        let status = last.take_process()?.ended(READY_MAX).await?;
+        let said = last.said();
+        assert!(!status.success() && said.contains("this build knows only"), "{status} {said}");
+    } else {
+        cluster.ready().await?;
+        writers.check(&cluster.apis()?).await?;
+    }
     cluster.finish().await
+}
+
+/// Whether a release has the services beside ECS, such as EC2 and ACM.
+fn has_other_services(release: &Release) -> bool {
+    release.folder.join("proto/drydock/acm").is_dir()
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn whatever_needs_this_release_ends_the_upgrade_and_nothing_else_does() -> Result<()> {
-    let Some(release) = std::env::var_os("DRYDOCK_TEST_RELEASED").map(PathBuf::from) else {
-        drydock_tests::skipped("DRYDOCK_TEST_RELEASED names no release");
-        return Ok(());
-    };
+    for release in releases::all()?.iter().filter(|release| !has_other_services(release)) {
+        end_the_upgrade(release).await.with_context(|| format!("from {}", release.name))?;
+    }
+    Ok(())
+}
+
+async fn end_the_upgrade(release: &Release) -> Result<()> {
     let folder = tempfile::tempdir()?;
-    let program = unpack(&release.join("drydock.xz"), folder.path())?;
+    let program = release.unpack(folder.path())?;
     let uses: [fn(&Cluster) -> Result<()>; 3] = [
         |cluster| cluster.command(&["controller", "finish-upgrade"])?.ok().map(drop),
         |cluster| {
@@ -140,21 +160,27 @@ async fn whatever_needs_this_release_ends_the_upgrade_and_nothing_else_does() ->
     Ok(())
 }
 
-#[test]
-fn data_and_command_line_of_the_release_are_taken() -> Result<()> {
-    let Some(release) = std::env::var_os("DRYDOCK_TEST_RELEASED").map(PathBuf::from) else {
-        drydock_tests::skipped("DRYDOCK_TEST_RELEASED names no release");
-        return Ok(());
-    };
-    let (checks, name) = (release.parent().context("a folder")?, release.file_name().context("a name")?);
-    let opened = Run::of(Command::new(checks.join("check")).arg(name).arg(drydock_tests::binary()))?;
-    let is_right =
-        opened.code == 0 || (!opened.stdout.is_empty() && opened.stdout.lines().all(|line| CORRECTED.contains(&line)));
-    ensure!(is_right, "{}{}", opened.stdout, opened.stderr);
+#[tokio::test]
+async fn data_and_command_line_of_each_release_are_taken() -> Result<()> {
+    let _stage = Stage::share(false).await?;
+    for release in releases::all()? {
+        open_data(&release).and_then(|()| take_commands(&release)).with_context(|| format!("of {}", release.name))?;
+    }
+    Ok(())
+}
 
-    let surface = Run::of(Command::new(checks.join("surface.py")).arg(drydock_tests::binary()))?.ok()?;
+fn open_data(release: &Release) -> Result<()> {
+    let opened = Run::of(Command::new(release.script("check")).arg(&release.name).arg(drydock_tests::binary()))?;
+    let is_corrected = |line: &str| CORRECTED.contains(&(release.name.as_str(), line));
+    let is_right = opened.code == 0 || (!opened.stdout.is_empty() && opened.stdout.lines().all(is_corrected));
+    ensure!(is_right, "{}{}", opened.stdout, opened.stderr);
+    Ok(())
+}
+
+fn take_commands(release: &Release) -> Result<()> {
+    let surface = Run::of(Command::new(release.script("surface.py")).arg(drydock_tests::binary()))?.ok()?;
     let now: BTreeSet<&str> = surface.lines().collect();
-    let before = std::fs::read_to_string(release.join("commands.txt"))?;
+    let before = std::fs::read_to_string(release.folder.join("commands.txt"))?;
     // That list leaves out arguments which are optional. One that has become so is taken as before.
     let is_optional = |line: &str| {
         line.strip_suffix('>').and_then(|line| line.split_once(" <")).is_some_and(|(command, name)| {
@@ -178,21 +204,31 @@ async fn replace(cluster: &mut Cluster, at: usize, program: &Path) -> Result<()>
 }
 
 /// All have this release for a while and one of them writes, but nobody uses what is new: the last one can return.
-async fn there_and_back(cluster: &mut Cluster, writers: &Writers, released: &Path) -> Result<()> {
-    let refused = cluster.command(&["controller", "finish-upgrade"])?;
-    ensure!(refused.code != 0 && refused.stderr.contains("upgrade the others"), "{}", refused.stderr);
+async fn there_and_back(
+    cluster: &mut Cluster,
+    writers: &Writers,
+    released: &Path,
+    has_older_schema: bool,
+) -> Result<()> {
+    // If both releases have the same schema, there is no upgrade to finish.
+    let cannot_finish = |cluster: &Cluster, why: &str| {
+        let ran = cluster.command(&["controller", "finish-upgrade"])?;
+        let is_right = if has_older_schema { ran.code != 0 && ran.stderr.contains(why) } else { ran.code == 0 };
+        ensure!(is_right, "{ran:?}");
+        Ok(())
+    };
+    cannot_finish(cluster, "upgrade the others")?;
     replace(cluster, 2, &drydock_tests::binary()).await?;
     // It has heard from all by the time that it leads.
     let name = cluster.controllers[2].name.clone();
     wait::holds("it leads", READY_MAX, async || cluster.command(&["controller", "transfer", &name])?.ok().map(drop))
         .await?;
     go_on(cluster, writers, WRITES_BETWEEN).await?;
-    ensure!(can_go_back(cluster)?, "the way back is closed");
+    ensure!(can_go_back(cluster)? == has_older_schema, "the way back is closed");
     // While it is down for that, nothing may close the way.
     cluster.controllers[2].stop().await?;
     cluster.leader().await?;
-    let refused = cluster.command(&["controller", "finish-upgrade"])?;
-    ensure!(refused.code != 0 && refused.stderr.contains("that are down"), "{}", refused.stderr);
+    cannot_finish(cluster, "that are down")?;
     cluster.controllers[2].program = released.to_owned();
     cluster.controllers[2].start()?;
     cluster.ready().await?;
@@ -205,10 +241,13 @@ fn can_go_back(cluster: &Cluster) -> Result<bool> {
 
 /// Writes by the new member what the old ones must take in the same way, to the byte: one of everything, and what this program
 /// treats otherwise once all are new.
-async fn write_one_of_each(cluster: &Cluster, ecs: &Ecs, release: &Path) -> Result<()> {
+async fn write_one_of_each(cluster: &Cluster, ecs: &Ecs, release: &Release) -> Result<()> {
     let url = format!("http://{}", cluster.controllers[0].aws_address);
-    let clients = release.parent().context("a folder")?.join("clients.py");
-    Run::of(Command::new("python3").arg(clients).args(["fill", &url]))?.ok()?;
+    for script in ["clients.py"].into_iter().chain(has_other_services(release).then_some("around.py")) {
+        let mut fill = Command::new("python3");
+        fill.arg(release.script(script)).args(["fill", &url]).env("AWS_EC2_METADATA_DISABLED", "true");
+        Run::of(&mut fill)?.ok()?;
+    }
     let mut empties = web("empties", "nginx:1");
     empties["containerDefinitions"][0]["dockerLabels"] = json!({});
     empties["containerDefinitions"][0]["linuxParameters"] = json!({ "capabilities": { "add": [], "drop": ["ALL"] } });
@@ -296,14 +335,4 @@ async fn go_on(cluster: &mut Cluster, writers: &Writers, writes: usize) -> Resul
     .await?;
     cluster.leader().await?;
     writers.check(&cluster.apis()?).await.map(drop)
-}
-
-/// The program behind an `.xz` file.
-fn unpack(packed: &Path, folder: &Path) -> Result<PathBuf> {
-    let program = folder.join("drydock");
-    let file = std::fs::File::create(&program)?;
-    let ran = Command::new("xz").arg("-dc").arg(packed).stdout(Stdio::from(file)).status().context("xz")?;
-    ensure!(ran.success(), "xz -dc {}: {ran}", packed.display());
-    std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755))?;
-    Ok(program)
 }

@@ -2,8 +2,8 @@
 
 use drydock_consensus::{MemberChange, RaftId};
 
-use crate::world::{Faults, World, small};
-use crate::{clients, disturb, harsh, seeds};
+use super::world::{Faults, World, small};
+use super::{clients, disturb, harsh, seeds};
 
 fn add(id: RaftId) -> MemberChange {
     MemberChange::AddLearner { id, context: format!("at {id}").into_bytes() }

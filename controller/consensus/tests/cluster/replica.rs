@@ -7,7 +7,7 @@ use drydock_consensus::log_store::memory::{MemoryDisk, MemoryStore};
 use drydock_consensus::log_store::{Identity, LogStore, StoreError, WriteBatch};
 use drydock_consensus::{Config, Fatal, Membership, RaftId, SnapshotMeta, Status};
 
-use crate::checks::Counter;
+use super::checks::Counter;
 
 pub type SnapshotFile = (SnapshotMeta, Vec<Vec<u8>>);
 

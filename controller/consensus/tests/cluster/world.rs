@@ -9,8 +9,8 @@ use drydock_consensus::snapshot::ServeEnd;
 use drydock_consensus::{Config, Membership, ProposeError, RaftId, Role, SnapshotMeta};
 use raft::eraftpb::Message;
 
-use crate::checks::{Counter, Ledger, SharedLedger};
-use crate::replica::Replica;
+use super::checks::{Counter, Ledger, SharedLedger};
+use super::replica::Replica;
 
 /// Milliseconds of virtual time.
 pub type Time = u64;

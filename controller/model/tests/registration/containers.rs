@@ -1,6 +1,6 @@
 //! Containers by themselves and among each other: dependencies, health checks, restarts, time-outs.
 
-use crate::{check, ec2};
+use super::{check, ec2};
 
 // rule: 2.1/essential-needed, 2.2/text-no-essential, 2.1/depends-unknown, 2.1/depends-cycle
 // rule: 2.1/depends-not-on-essential, 2.1/depends-healthy-needs-check

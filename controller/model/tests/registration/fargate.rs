@@ -3,7 +3,7 @@
 use drydock_model::fargate::sizes;
 use drydock_model::task_definition::validate_registration;
 
-use crate::{check, fargate, patched};
+use super::{check, fargate, patched};
 
 // rule: 2.2/unit-spellings
 #[test]

@@ -1,6 +1,6 @@
 //! What a task asks of its host: ports, volumes, the kernel, log drivers.
 
-use crate::{check, ec2, fargate};
+use super::{check, ec2, fargate};
 
 // rule: 2.2/text-awsvpc-ports, 2.5/none-mode
 #[test]

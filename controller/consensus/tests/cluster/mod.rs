@@ -1,6 +1,6 @@
 //! Whole clusters in virtual time: real cores, pretended disks and network, faults drawn from a seed.
 //!
-//! Replay one seed with `SEED=<n> cargo test -p drydock-consensus --test cluster`; run more with `SEEDS=<count>`.
+//! Replay one seed with `SEED=<n> cargo test --workspace --test consensus cluster::`; run more with `SEEDS=<count>`.
 
 #![allow(
     clippy::unwrap_used,

@@ -1,8 +1,4 @@
 //! `drydock up` as a real supervisor over real processes, with the simulated runtime (and Docker, where there is one).
-#![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
-
-#[path = "commands/fake.rs"]
-mod fake;
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::path::{Path, PathBuf};
@@ -10,7 +6,7 @@ use std::process::{Child, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
-use fake::{Ran, command};
+use crate::fake::{Ran, command};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
@@ -150,7 +146,7 @@ fn the_first_command_brings_up_everything_and_once_takes_it_down() {
     up.says("3 of 3 tasks RUNNING");
     assert_eq!(up.ended(), Some(0), "{}", up.said.join("\n"));
     assert_eq!(processes(&folder), []);
-    // Issue 2 asks for 3 s on a quiet machine; the suites measure it. Here a machine may be busy.
+    // The benchmark `idle` measures the start on a quiet machine. Here the machine may be busy.
     let seconds: f64 = ready.split(' ').find_map(|word| word.parse().ok()).unwrap();
     assert!(seconds < 30.0, "{ready}");
 }

@@ -1,5 +1,4 @@
 //! What the loader makes of files, good and bad: one table of texts, with what a person gets to read.
-#![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 use drydock_cli::load::request::{SERVICE, TASK_DEFINITION, from_text, load};
 use drydock_cli::load::{FILE_BYTES_MAX, Shape};

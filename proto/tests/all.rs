@@ -1,0 +1,4 @@
+//! The tests of the generated messages, in one program so that they are linked once.
+
+mod binary;
+mod json;

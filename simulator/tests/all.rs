@@ -1,0 +1,4 @@
+//! The tests of the simulator, in one program so that they are linked once.
+
+mod crowd;
+mod nights;

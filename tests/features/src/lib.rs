@@ -1,0 +1,4 @@
+//! This crate has no code. Cargo chooses the features of dependencies from the packages that a command selects, so
+//! `cargo test -p drydock-state` would build tokio, tonic and everything above them a second time. Selecting this package too, as in
+//! `cargo test -p drydock-features -p drydock-state`, gives every dependency the features that it has in `cargo test --workspace`.
+//! Nothing is built for this package itself, because it has no tests.

@@ -1,0 +1,62 @@
+//! The earlier releases that this build must stay compatible with. `DRYDOCK_TEST_RELEASED` names a folder that has the scripts for
+//! checking a release, and one subfolder for each release with its program, data, protos, commands and labels.
+
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context as _, Result, ensure};
+
+/// The file that makes a subfolder a release.
+const PROGRAM: &str = "drydock.xz";
+
+/// One earlier release.
+#[derive(Debug, Clone)]
+pub struct Release {
+    /// The name of its folder, which is its commit.
+    pub name: String,
+    /// Its folder.
+    pub folder: PathBuf,
+}
+
+impl Release {
+    /// The path of a script that all releases share.
+    #[must_use]
+    pub fn script(&self, name: &str) -> PathBuf {
+        self.folder.with_file_name(name)
+    }
+
+    /// Unpacks the release's program into `folder`, and returns its path.
+    ///
+    /// # Errors
+    /// `xz` fails, or the file can't be written.
+    pub fn unpack(&self, folder: &Path) -> Result<PathBuf> {
+        let (packed, program) = (self.folder.join(PROGRAM), folder.join("drydock"));
+        let file = std::fs::File::create(&program)?;
+        let ran = Command::new("xz").arg("-dc").arg(&packed).stdout(file).status().context("xz")?;
+        ensure!(ran.success(), "xz -dc {}: {ran}", packed.display());
+        std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755))?;
+        Ok(program)
+    }
+}
+
+/// All releases, sorted by name. If the variable isn't set, there are none, and the calling test is reported as skipped.
+///
+/// # Errors
+/// The folder can't be read, or holds no release.
+pub fn all() -> Result<Vec<Release>> {
+    let Some(parent) = std::env::var_os("DRYDOCK_TEST_RELEASED").map(PathBuf::from) else {
+        crate::skipped("DRYDOCK_TEST_RELEASED names no folder of releases");
+        return Ok(Vec::new());
+    };
+    let mut found = Vec::new();
+    for entry in std::fs::read_dir(&parent).with_context(|| parent.display().to_string())? {
+        let entry = entry?;
+        if entry.path().join(PROGRAM).is_file() {
+            found.push(Release { name: entry.file_name().to_string_lossy().into_owned(), folder: entry.path() });
+        }
+    }
+    ensure!(!found.is_empty(), "no subfolder of {} has a {PROGRAM}", parent.display());
+    found.sort_by(|a, b| a.name.cmp(&b.name));
+    Ok(found)
+}
