@@ -19,6 +19,7 @@ pub const PAGES_RUN: [&str; 11] = [
 /// Commands that it doesn't run, by how they begin, each with the reason.
 pub const NOT_RUN: &[(&str, &str)] = &[
     ("cargo test", "it is what runs"),
+    (".ci/run", "it is what runs"),
     ("aws logs tail", "it is in version 2 of AWS's command alone: the suite `logs` runs it where that is"),
     ("sudo apt install ./drydock_", "changes the machine: cli/package/check installs the package in a root of its own"),
     ("cargo bench", "takes minutes, and a quiet machine"),

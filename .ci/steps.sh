@@ -1,0 +1,104 @@
+# Sourced by .ci/run: runs its steps in the foreground or background, and reports their times and the tests' results.
+# shellcheck shell=bash disable=SC2154
+
+declare -A background=()
+mkfifo "$scratch/first-test"
+# Open at both ends, so that neither side blocks if the other side has ended.
+exec 9<>"$scratch/first-test"
+
+strictly() { (set -e && "$@"); }
+
+# step NAME COMMAND…: runs the command in a subshell, and records its elapsed time and processor time, even if it fails.
+step() {
+    local name=$1 status
+    shift
+    printf '\n=== %s (after %d s)\n' "$name" "$SECONDS"
+    set +e
+    (
+        TIMEFORMAT="%R %U %S $name"
+        { time strictly "$@" 2>&3 3>&-; } 3>&2 2>>"$scratch/steps"
+    )
+    status=$?
+    set -e
+    [ $status = 0 ] || echo "$name" >>"$scratch/failed"
+    return $status
+}
+
+# in_background NAME COMMAND…: starts the command in a process group of its own, which `finish` ends.
+in_background() {
+    local name=$1
+    shift
+    set -m
+    "$@" </dev/null >"$scratch/$name.log" 2>&1 &
+    background[$name]=$!
+    set +m
+}
+
+# await NAME: waits for that background command, and shows its output if it has failed.
+await() {
+    local status=0
+    wait "${background[$1]}" || status=$?
+    unset "background[$1]"
+    [ $status = 0 ] || cat "$scratch/$1.log"
+    return $status
+}
+
+await_first_test() { read -r _ <&9; }
+
+# Passes cargo's output on, and records the time of each test program and the sum of their results.
+record_tests() {
+    awk -v scratch="$scratch" '
+        { print; fflush() }
+        /^ +Running / {
+            if (!programs++) { print "" >(scratch "/first-test"); close(scratch "/first-test") }
+            program = $0
+            sub(/-[0-9a-f]+\)$/, "", program)
+            sub(/.*\//, "", program)
+        }
+        /^test result: / {
+            passed += $4; failed += $6; skipped += $8
+            printf "%6.0f s  %s\n", $NF, program >(scratch "/programs")
+        }
+        END { printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped >(scratch "/sum") }'
+}
+
+report() {
+    if [ -e "$scratch/programs" ]; then
+        printf '\nThe slowest test programs:\n'
+        sort -rn "$scratch/programs" | sed -n 1,8p
+    fi
+    printf '\n%8s %10s  %s\n' elapsed processor step
+    awk -v elapsed="$SECONDS" -v budget="$budget_minutes" -v full="$full" '
+        function clock(seconds) { return sprintf("%d:%02d", seconds / 60, seconds % 60) }
+        {
+            name = $0
+            sub(/^[^ ]+ [^ ]+ [^ ]+ /, "", name)
+            printf "%8s %10s  %s\n", clock($1), clock($2 + $3), name
+            total += $2 + $3
+            if (name == "tests") tests = ($2 + $3) / 60
+        }
+        END {
+            printf "%8s %10s  total\n", clock(elapsed), clock(total)
+            if (tests && full == "false") {
+                printf "\nThe tests took %.1f processor minutes of a budget of %d.\n", tests, budget
+                if (tests > budget) print "That is over budget: make tests cheaper, or mark the heaviest with #[ignore = \"full\"]."
+            }
+        }' "$scratch/steps"
+}
+
+# Ends whatever still runs in the background, and prints the report. The last line is the tests' summary.
+finish() {
+    local status=$? group
+    set +e
+    for group in "${background[@]}"; do kill -- "-$group" 2>/dev/null; done
+    [ ! -e "$scratch/steps" ] || report
+    echo
+    if [ -e "$scratch/passed" ]; then
+        echo "All steps passed."
+    else
+        echo "FAILED: $(tail -n 1 "$scratch/failed" 2>/dev/null || echo "the run was interrupted")"
+    fi
+    cat "$scratch/sum" 2>/dev/null
+    rm -rf --one-file-system "$scratch"
+    exit $status
+}

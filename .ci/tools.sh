@@ -1,0 +1,84 @@
+# Sourced by .ci/run: installs the programs that the tests use. Debian packages need root; the rest is kept in the target folder.
+# shellcheck shell=bash disable=SC2154
+
+plugin_tools=$PWD/target/plugin-tools
+plugin_packages=(boto3 flit-core==4.2.0 mypy==2.5.0 pytest==9.2.0 pytest-xdist==3.9.0 pyyaml ruff==0.17.8)
+# Tools that deploy to ECS. The tests find them on the path.
+deploy_tools=$PWD/target/deploy-tools
+deploy_packages=(ansible-core==2.19.15 boto3 ecs-deploy==1.17.0)
+export PATH=$PATH:$deploy_tools/bin
+# The Debian package is installed here. It has this machine's release, whose glibc the program was linked with.
+debian_root=$PWD/target/debian-root
+
+# need_package PROGRAM PACKAGE: installs the Debian package unless the program is there.
+need_package() {
+    local program=$1 package=$2
+    command -v "$program" >/dev/null && return
+    if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
+        apt-get install -y -qq "$package" >/dev/null || { apt-get update -qq && apt-get install -y -qq "$package" >/dev/null; }
+    else
+        echo "$program is missing, and can't be installed here (Debian: apt-get install $package)"
+    fi
+}
+
+install_tools() {
+    cargo --version
+    rustc --version
+    need_package cc gcc
+    if [ -S /var/run/docker.sock ] || [ -n "${DOCKER_HOST:-}" ]; then
+        need_package busybox busybox-static
+    else
+        echo "There is no Docker engine here. The tests that need Docker will say that they are skipped."
+    fi
+    need_package curl curl
+    need_package faketime faketime
+    need_package xz xz-utils
+}
+
+# is_installed FOLDER PACKAGE…: whether the virtual environment was completed with exactly these packages.
+is_installed() { [ "$(cat "$1/complete" 2>/dev/null)" = "${*:2}" ]; }
+
+install_plugin_tools() {
+    ! is_installed "$plugin_tools" "${plugin_packages[@]}" || return 0
+    python3 -m venv --clear "$plugin_tools"
+    "$plugin_tools/bin/pip" install --quiet "${plugin_packages[@]}"
+    echo "${plugin_packages[*]}" >"$plugin_tools/complete"
+}
+
+install_deploy_tools() {
+    ! is_installed "$deploy_tools" "${deploy_packages[@]}" || return 0
+    python3 -m venv --clear "$deploy_tools"
+    "$deploy_tools/bin/pip" install --quiet "${deploy_packages[@]}"
+    # Only two of this package's hundred collections are unpacked: all of them would take half a gigabyte.
+    "$deploy_tools/bin/pip" download --quiet --no-deps --dest "$scratch" ansible==12.3.0
+    "$deploy_tools/bin/python" - "$scratch"/ansible-*.whl <<'PYTHON'
+import sys, sysconfig, zipfile
+wheel = zipfile.ZipFile(sys.argv[1])
+wanted = ("ansible_collections/community/aws/", "ansible_collections/amazon/aws/")
+wheel.extractall(sysconfig.get_path("purelib"), [name for name in wheel.namelist() if name.startswith(wanted)])
+PYTHON
+    echo "${deploy_packages[*]}" >"$deploy_tools/complete"
+}
+
+install_debian_root() {
+    [ ! -e "$debian_root.complete" ] || return 0
+    need_package debootstrap debootstrap
+    rm -rf --one-file-system "$debian_root"
+    # Its mounts end with the namespace.
+    unshare --mount debootstrap --variant=minbase "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$debian_root"
+    touch "$debian_root.complete"
+}
+
+install_chromium() { need_package chromium chromium; }
+
+# Tries each installation, even after another one has failed.
+install_clients() {
+    local installs=(install_plugin_tools) install status=0
+    if $full; then installs+=(install_chromium install_deploy_tools install_debian_root); fi
+    mkdir -p target
+    for install in "${installs[@]}"; do
+        "$install" &
+        wait $! || status=1
+    done
+    return $status
+}
