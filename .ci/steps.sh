@@ -9,6 +9,7 @@ exec 9<>"$scratch/first-test"
 strictly() { (set -e && "$@"); }
 
 # step NAME COMMAND…: runs the command in a subshell, and records its elapsed time and processor time, even if it fails.
+# The subshell holds the cache's lock, but programs don't inherit it: a process that a test leaves behind must not block later runs.
 step() {
     local name=$1 status
     shift
@@ -16,7 +17,7 @@ step() {
     set +e
     (
         TIMEFORMAT="%R %U %S $name"
-        { time strictly "$@" 2>&3 3>&-; } 3>&2 2>>"$scratch/steps"
+        { time strictly "$@" 2>&3 3>&- 8>&-; } 3>&2 2>>"$scratch/steps"
     )
     status=$?
     set -e
@@ -24,21 +25,18 @@ step() {
     return $status
 }
 
-# in_background NAME COMMAND…: starts the command in a process group of its own, which `finish` ends.
+# in_background NAME COMMAND…: starts the command with its output in a file.
 in_background() {
     local name=$1
     shift
-    set -m
     "$@" </dev/null >"$scratch/$name.log" 2>&1 &
     background[$name]=$!
-    set +m
 }
 
 # await NAME: waits for that background command, and shows its output if it has failed.
 await() {
     local status=0
     wait "${background[$1]}" || status=$?
-    unset "background[$1]"
     [ $status = 0 ] || cat "$scratch/$1.log"
     return $status
 }
@@ -55,6 +53,7 @@ record_tests() {
             sub(/-[0-9a-f]+\)$/, "", program)
             sub(/.*\//, "", program)
         }
+        /skips what it can.t do here/ { print >(scratch "/incomplete") }
         /^test result: / {
             passed += $4; failed += $6; skipped += $8
             printf "%6.0f s  %s\n", $NF, program >(scratch "/programs")
@@ -63,6 +62,10 @@ record_tests() {
 }
 
 report() {
+    if [ -e "$scratch/incomplete" ]; then
+        printf '\nThese tests lack a program or an input here, and count as passed:\n'
+        cat "$scratch/incomplete"
+    fi
     if [ -e "$scratch/programs" ]; then
         printf '\nThe slowest test programs:\n'
         sort -rn "$scratch/programs" | sed -n 1,8p
@@ -86,17 +89,26 @@ report() {
         }' "$scratch/steps"
 }
 
-# Ends whatever still runs in the background, and prints the report. The last line is the tests' summary.
+descendants() {
+    local child
+    for child in $(pgrep --parent "$1"); do
+        echo "$child"
+        descendants "$child"
+    done
+}
+
+# Ends whatever still runs, and prints the report. The last line is the tests' summary.
 finish() {
-    local status=$? group
+    local status=$?
     set +e
-    for group in "${background[@]}"; do kill -- "-$group" 2>/dev/null; done
+    # shellcheck disable=SC2046
+    kill $(descendants $$) 2>/dev/null
     [ ! -e "$scratch/steps" ] || report
     echo
     if [ -e "$scratch/passed" ]; then
         echo "All steps passed."
     else
-        echo "FAILED: $(tail -n 1 "$scratch/failed" 2>/dev/null || echo "the run was interrupted")"
+        echo "FAILED: $(paste -sd , "$scratch/failed" 2>/dev/null || echo "the run was interrupted")"
     fi
     cat "$scratch/sum" 2>/dev/null
     rm -rf --one-file-system "$scratch"

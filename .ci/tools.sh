@@ -1,14 +1,13 @@
 # Sourced by .ci/run: installs the programs that the tests use. Debian packages need root; the rest is kept in the target folder.
 # shellcheck shell=bash disable=SC2154
 
-plugin_tools=$PWD/target/plugin-tools
+plugin_tools=target/plugin-tools
 plugin_packages=(boto3 flit-core==4.2.0 mypy==2.5.0 pytest==9.2.0 pytest-xdist==3.9.0 pyyaml ruff==0.17.8)
 # Tools that deploy to ECS. The tests find them on the path.
-deploy_tools=$PWD/target/deploy-tools
+deploy_tools=target/deploy-tools
 deploy_packages=(ansible-core==2.19.15 boto3 ecs-deploy==1.17.0)
-export PATH=$PATH:$deploy_tools/bin
 # The Debian package is installed here. It has this machine's release, whose glibc the program was linked with.
-debian_root=$PWD/target/debian-root
+debian_root=target/debian-root
 
 # need_package PROGRAM PACKAGE: installs the Debian package unless the program is there.
 need_package() {
@@ -32,6 +31,7 @@ install_tools() {
     fi
     need_package curl curl
     need_package faketime faketime
+    need_package pgrep procps
     need_package xz xz-utils
 }
 
@@ -65,7 +65,7 @@ install_debian_root() {
     need_package debootstrap debootstrap
     rm -rf --one-file-system "$debian_root"
     # Its mounts end with the namespace.
-    unshare --mount debootstrap --variant=minbase "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$debian_root"
+    unshare --mount debootstrap --variant=minbase "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$PWD/$debian_root"
     touch "$debian_root.complete"
 }
 
