@@ -1,14 +1,12 @@
 //! The earlier releases that this build must stay compatible with. `DRYDOCK_TEST_RELEASED` names a folder that has the scripts for
-//! checking a release, and one subfolder for each release with its program, data, protos, commands and labels.
+//! checking a release, and one subfolder for each release, named after its commit,
+//! with its program, data, protos, commands and labels.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
-
-/// The file that makes a subfolder a release.
-const PROGRAM: &str = "drydock.xz";
 
 /// One earlier release.
 #[derive(Debug, Clone)]
@@ -31,7 +29,7 @@ impl Release {
     /// # Errors
     /// `xz` fails, or the file can't be written.
     pub fn unpack(&self, folder: &Path) -> Result<PathBuf> {
-        let (packed, program) = (self.folder.join(PROGRAM), folder.join("drydock"));
+        let (packed, program) = (self.folder.join("drydock.xz"), folder.join("drydock"));
         let file = std::fs::File::create(&program)?;
         let ran = Command::new("xz").arg("-dc").arg(&packed).stdout(file).status().context("xz")?;
         ensure!(ran.success(), "xz -dc {}: {ran}", packed.display());
@@ -52,11 +50,13 @@ pub fn all() -> Result<Vec<Release>> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(&parent).with_context(|| parent.display().to_string())? {
         let entry = entry?;
-        if entry.path().join(PROGRAM).is_file() {
-            found.push(Release { name: entry.file_name().to_string_lossy().into_owned(), folder: entry.path() });
+        let name = entry.file_name().to_string_lossy().into_owned();
+        // Python leaves this folder beside the scripts.
+        if entry.path().is_dir() && name != "__pycache__" {
+            found.push(Release { name, folder: entry.path() });
         }
     }
-    ensure!(!found.is_empty(), "no subfolder of {} has a {PROGRAM}", parent.display());
+    ensure!(!found.is_empty(), "{} has no subfolder with a release", parent.display());
     found.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(found)
 }

@@ -210,25 +210,25 @@ async fn there_and_back(
     released: &Path,
     has_older_schema: bool,
 ) -> Result<()> {
-    // If both releases have the same schema, there is no upgrade to finish.
-    let cannot_finish = |cluster: &Cluster, why: &str| {
+    // The command is refused for this reason, unless both releases have the same schema and it has nothing to do.
+    let try_to_finish = |cluster: &Cluster, why: &str| {
         let ran = cluster.command(&["controller", "finish-upgrade"])?;
         let is_right = if has_older_schema { ran.code != 0 && ran.stderr.contains(why) } else { ran.code == 0 };
         ensure!(is_right, "{ran:?}");
         Ok(())
     };
-    cannot_finish(cluster, "upgrade the others")?;
+    try_to_finish(cluster, "upgrade the others")?;
     replace(cluster, 2, &drydock_tests::binary()).await?;
     // It has heard from all by the time that it leads.
     let name = cluster.controllers[2].name.clone();
     wait::holds("it leads", READY_MAX, async || cluster.command(&["controller", "transfer", &name])?.ok().map(drop))
         .await?;
     go_on(cluster, writers, WRITES_BETWEEN).await?;
-    ensure!(can_go_back(cluster)? == has_older_schema, "the way back is closed");
+    ensure!(can_go_back(cluster)? == has_older_schema, "status must show a way back exactly if the schema is older");
     // While it is down for that, nothing may close the way.
     cluster.controllers[2].stop().await?;
     cluster.leader().await?;
-    cannot_finish(cluster, "that are down")?;
+    try_to_finish(cluster, "that are down")?;
     cluster.controllers[2].program = released.to_owned();
     cluster.controllers[2].start()?;
     cluster.ready().await?;
