@@ -155,6 +155,7 @@ async fn terraform_reads_its_data_sources() {
 
 /// A second plan is empty, and nothing is left in the end but what was there before.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "full"]
 async fn terraform_s_network_stays_as_it_is_and_goes() {
     let cluster = Cluster::start(1).await;
     if let Some(terraform) = terraform(&cluster, include_str!("network.tf")) {
@@ -208,6 +209,7 @@ resource "aws_iam_role_policy_attachment" "secrets" {
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "full"]
 async fn terraform_s_roles_stay_as_they_are_and_go() {
     let cluster = Cluster::start(1).await;
     if let Some(terraform) = terraform(&cluster, ROLES) {

@@ -169,6 +169,7 @@ resource "aws_lb_listener_rule" "gone" {
 
 /// The provider waits a minute after each load balancer, whatever it is answered.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "full"]
 async fn terraform_finds_nothing_to_change_and_leaves_nothing() {
     let cluster = Cluster::start(1).await;
     if let Some(terraform) = terraform(&cluster, RESOURCES) {

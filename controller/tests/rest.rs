@@ -170,6 +170,7 @@ resource "aws_scheduler_schedule" "nightly" {
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "full"]
 async fn terraform_finds_nothing_to_change() {
     let cluster = Cluster::start(1).await;
     let Some(terraform) = terraform(&cluster, STACK) else { return };

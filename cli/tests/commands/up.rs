@@ -82,11 +82,13 @@ impl Drop for Up {
 fn holds<T>(mut look: impl FnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + PATIENCE;
     loop {
+        let begun = Instant::now();
         if let Some(found) = look() {
             return found;
         }
         assert!(Instant::now() < deadline, "not within {PATIENCE:?}");
-        std::thread::sleep(Duration::from_millis(20));
+        // Many checks start the program, so the pause grows with their cost.
+        std::thread::sleep((begun.elapsed() * 20).clamp(Duration::from_millis(20), Duration::from_millis(500)));
     }
 }
 
