@@ -74,6 +74,7 @@ async fn managed_scaling_adds_machines_and_a_refresh_replaces_them() -> Result<(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn the_machines_of_another_region_join_its_cluster() -> Result<()> {
     if !is_installed("aws") {
         drydock_tests::skipped("the AWS CLI isn't installed");

@@ -193,6 +193,7 @@ async fn a_reset_stops_everything(cluster: &Cluster, aws: &mut Aws<'_>) -> Resul
 
 /// boto3 calls each operation, and botocore's own model of ECS is held against every answer.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn every_answer_is_as_botocore_models_it() -> Result<()> {
     let there = Command::new("python3").args(["-c", "import boto3"]).output();
     if !there.is_ok_and(|output| output.status.success()) {

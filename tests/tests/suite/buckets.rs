@@ -110,6 +110,7 @@ async fn bytes_outlive_the_controller_that_took_them_and_garbage_goes() -> Resul
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn the_aws_cli_copies_in_parts_and_terraform_keeps_its_state() -> Result<()> {
     if !is_installed("aws") || !is_installed("terraform") {
         drydock_tests::skipped("the AWS CLI or Terraform isn't installed");

@@ -25,6 +25,7 @@ const CAUGHT_UP_MAX: Duration = Duration::from_secs(120);
 const DISK_BYTES_MAX: u64 = 192 * 1024 * 1024;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_follower_that_missed_the_log_catches_up_by_snapshot() -> Result<()> {
     let entries = std::env::var("DRYDOCK_TEST_ENTRIES").ok().and_then(|text| text.parse().ok()).unwrap_or(ENTRIES);
     let mut cluster = Cluster::start(Options { instances: 0, alone: true, ..Options::default() }).await?;

@@ -124,6 +124,7 @@ async fn what_needs_an_account_is_replaced_or_left_out() -> Result<()> {
 
 /// More tasks than a run has instances.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn tasks_with_a_fixed_port_find_room() -> Result<()> {
     let _stage = Stage::share(false).await?;
     let project = Project::new(&json!({}))?;
@@ -133,6 +134,7 @@ async fn tasks_with_a_fixed_port_find_room() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn the_first_failed_task_ends_the_run_of_one_service() -> Result<()> {
     let _stage = Stage::share(false).await?;
     let project = Project::new(&json!({ "drydock.sim/http-status": "404", "drydock.sim/stop-ms": "600000" }))?;
@@ -179,6 +181,7 @@ async fn a_broken_deployment_fails_with_its_reason() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_port_on_which_nothing_answers_is_named() -> Result<()> {
     let _stage = Stage::share(false).await?;
     let project = Project::new(&json!({ "drydock.sim/healthy-after-ms": "600000" }))?;
@@ -189,6 +192,7 @@ async fn a_port_on_which_nothing_answers_is_named() -> Result<()> {
 
 /// To ECS, a task behind a load balancer is healthy from its first answer on.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_task_that_answers_and_then_crashes_fails_the_run() -> Result<()> {
     let _stage = Stage::share(false).await?;
     let project = Project::new(&json!({ "drydock.sim/run-for-ms": "15000", "drydock.sim/exit-code": "7" }))?;
@@ -198,6 +202,7 @@ async fn a_task_that_answers_and_then_crashes_fails_the_run() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn an_interrupted_run_leaves_nothing() -> Result<()> {
     let _stage = Stage::share(false).await?;
     let project = Project::new(&json!({ "drydock.sim/stop-ms": "600000" }))?;

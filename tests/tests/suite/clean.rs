@@ -121,6 +121,7 @@ async fn what_killed_runs_left_is_removed_and_nothing_else() -> Result<()> {
 
 /// While a cluster runs, it is left alone.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_run_is_never_cleaned_away() -> Result<()> {
     let _stage = Stage::take().await?;
     let folder = TempDir::with_prefix_in("clean-", stage::scratch())?;

@@ -145,6 +145,7 @@ async fn exit_codes_and_logs_come_through() -> Result<()> {
 
 // rule: 2.5/agent-uri
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_task_protects_itself() -> Result<()> {
     let Some(engine) = engine()? else { return Ok(()) };
     if !docker::may_enter_networks()? {
@@ -258,6 +259,7 @@ async fn logs(ecs: &Ecs, task: &str) -> Result<Vec<LogLine>> {
 
 /// Its AWS port answers an ordinary request of ECS, and the Fleet page shows what it really uses.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn with_another_cloud_behind_it_a_task_finds_the_aws_port_and_its_use_is_shown() -> Result<()> {
     let Some(engine) = engine()? else { return Ok(()) };
     if !drydock_tests::docker::may_enter_networks()? {

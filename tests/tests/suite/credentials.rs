@@ -119,6 +119,7 @@ except botocore.exceptions.ClientError as error:
 
 // rule: 2.2/throttling
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_client_that_tries_again_gets_through_the_token_buckets() -> Result<()> {
     if !has_boto3() {
         drydock_tests::skipped("boto3 isn't installed");
@@ -147,6 +148,7 @@ fn drydock(home: &Path, arguments: &str) -> Command {
 
 /// Flags reach the controllers, which are other processes in other folders; what can't be used is said before any is started.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn up_and_controllers_are_told_by_flags() -> Result<()> {
     let _stage = Stage::take().await?;
     let folder = TempDir::with_prefix_in("credentials-", stage::scratch())?;

@@ -147,13 +147,23 @@ async fn run_page(page: &str) -> Result<()> {
     Ok(())
 }
 
-/// All pages at once, each on a thread of its own: most of the time they wait for a service to be stable.
-#[tokio::test]
-async fn every_command_that_is_shown_works() -> Result<()> {
+/// Runs all the pages at once, each on a thread of its own: most of the time they wait for a service to be stable.
+async fn run_pages(pages: &[&str]) -> Result<()> {
     let _stage = Stage::take().await?;
     let run = |page| tokio::runtime::Runtime::new()?.block_on(run_page(page));
     std::thread::scope(|scope| {
-        let pages = PAGES_RUN.map(|page| scope.spawn(move || run(page)));
-        pages.into_iter().try_for_each(|page| page.join().map_err(|_| anyhow!("a page's thread panicked"))?)
+        let threads: Vec<_> = pages.iter().map(|page| scope.spawn(move || run(page))).collect();
+        threads.into_iter().try_for_each(|page| page.join().map_err(|_| anyhow!("a page's thread panicked"))?)
     })
+}
+
+#[tokio::test]
+async fn every_command_of_the_readme_works() -> Result<()> {
+    run_pages(&["README.md"]).await
+}
+
+#[tokio::test]
+#[ignore = "full"]
+async fn every_command_of_the_other_pages_works() -> Result<()> {
+    run_pages(&PAGES_RUN.into_iter().filter(|page| *page != "README.md").collect::<Vec<_>>()).await
 }

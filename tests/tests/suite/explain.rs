@@ -61,6 +61,7 @@ async fn a_task_without_a_place_is_explained_by_any_controller() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn each_end_of_a_task_has_somebody_who_decided_it() -> Result<()> {
     let cluster = Cluster::start(Options { instances: 1, ..Options::default() }).await?;
     let ecs = Ecs { apis: cluster.apis()? };
@@ -102,6 +103,7 @@ async fn each_end_of_a_task_has_somebody_who_decided_it() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_deployment_says_what_it_waits_for_and_a_lost_agent_is_told() -> Result<()> {
     let options = Options { instances: 1, healthy_after_ms: LONG_MS, ..Options::default() };
     let mut cluster = Cluster::start(options).await?;
@@ -179,6 +181,7 @@ async fn a_container_that_waits_for_another_is_named() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn the_logs_of_a_service_are_those_of_all_its_tasks() -> Result<()> {
     let cluster = Cluster::start(Options { instances: 2, ..Options::default() }).await?;
     let ecs = Ecs { apis: cluster.apis()? };

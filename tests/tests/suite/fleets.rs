@@ -50,6 +50,7 @@ async fn connected(address: &str, count: usize) -> Result<BTreeSet<(String, Stri
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn one_process_pretends_a_fleet() -> Result<()> {
     let fleet = Some(u32::try_from(INSTANCES)?);
     let mut cluster = Cluster::start(Options { instances: 1, fleet, alone: true, ..Options::default() }).await?;

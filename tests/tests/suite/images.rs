@@ -30,6 +30,7 @@ fn container(image: &str) -> Result<ContainerSpec> {
 
 /// Characters whose bits give `+` and `/` in base64, at each place that they can have there.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn logins_arrive_whatever_is_in_them() -> Result<()> {
     let Some(engine) = engine()? else { return Ok(()) };
     let folder = TempDir::new()?;
@@ -62,6 +63,7 @@ async fn logins_arrive_whatever_is_in_them() -> Result<()> {
 
 /// An image's tag moves on, and then its registry has trouble.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn the_pull_behaviour_says_when_a_tag_is_looked_up() -> Result<()> {
     let Some(engine) = engine()? else { return Ok(()) };
     let registry = Registry::start(None)?;

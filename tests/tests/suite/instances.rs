@@ -34,6 +34,7 @@ async fn one_on_each_of(ecs: &Ecs, count: usize) -> Result<Vec<ecs::Task>> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_daemon_follows_instances_in_and_out() -> Result<()> {
     let options = Options { instances: 2, alone: true, instance_lost_after_ms: Some(1_000), ..Options::default() };
     let mut cluster = Cluster::start(options).await?;

@@ -54,6 +54,7 @@ async fn a_controller_with_another_key_does_not_lead_and_a_new_key_needs_no_rest
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_controller_without_a_key_says_so_and_does_not_lead() -> Result<()> {
     let mut cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
     let odd = &mut cluster.controllers[2];

@@ -146,6 +146,7 @@ async fn simulated_containers_are_in_cloudwatch_logs() -> Result<()> {
 
 // rule: 2.5/exec-logging
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn what_commands_say_is_logged_where_the_cluster_says() -> Result<()> {
     let mut cluster = Cluster::start(Options { instances: 1, ..Options::default() }).await?;
     let ecs = Ecs { apis: cluster.apis()? };
@@ -303,6 +304,7 @@ async fn lines_of_real_containers_outlive_their_agent_and_themselves() -> Result
 /// The log router is played by the test, which listens where the router's socket would be.
 // rule: 2.6/firelens-router
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_log_router_hears_what_the_others_write() -> Result<()> {
     let engine = match Engine::reach() {
         Ok(engine) => engine,

@@ -17,6 +17,7 @@ fn more_tasks_than_the_largest_clusters_have_are_refused() -> Result<()> {
 }
 
 #[test]
+#[ignore = "full"]
 fn what_takes_long_says_so_before_and_what_takes_too_much_is_refused() -> Result<()> {
     let large = small("capacity_providers: [nobodys]\n").replace("desired_count: 2", "desired_count: 5000");
     let (_folder, file) = written(&large)?;

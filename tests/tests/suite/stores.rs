@@ -94,6 +94,7 @@ async fn a_task_without_its_secret_says_why_it_stopped() -> Result<()> {
 
 /// Terraform writes the address of a database after it has made the service that needs it.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_task_waits_for_the_first_value_of_a_secret() -> Result<()> {
     let cluster = Cluster::start(Options { controllers: 1, instances: 1, ..Options::default() }).await?;
     let ecs = Ecs { apis: cluster.apis()? };

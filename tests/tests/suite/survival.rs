@@ -175,6 +175,7 @@ async fn a_machine_starts_again() -> Result<()> {
 
 /// Nobody will ever tell its agent to stop anything.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_deregistered_instance_takes_all_that_is_its_own_along() -> Result<()> {
     let Some(engine) = engine()? else { return Ok(()) };
     let options = Options { controllers: 1, instances: 2, runtime: "docker", ..Options::default() };
@@ -212,6 +213,7 @@ async fn a_deregistered_instance_takes_all_that_is_its_own_along() -> Result<()>
 /// A host that serves Fargate alone is no container instance that somebody could deregister. It stays as long as a task of another
 /// cluster runs there.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_deleted_cluster_takes_its_fargate_hosts_along() -> Result<()> {
     let Some(engine) = engine()? else { return Ok(()) };
     let agent = json!({ "cluster": "hosts", "serves": "fargate" });

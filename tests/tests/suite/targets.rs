@@ -56,6 +56,7 @@ async fn stop_all(ecs: &Ecs) -> Result<Vec<String>> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_wait_and_explain_name_what_a_target_answers_within_its_grace_period() -> Result<()> {
     let cluster = Cluster::start(Options { controllers: 1, instances: 1, ..Options::default() }).await?;
     let ecs = Ecs { apis: cluster.apis()? };
@@ -91,6 +92,7 @@ async fn a_wait_and_explain_name_what_a_target_answers_within_its_grace_period()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_task_that_fails_in_one_of_two_groups_rolls_its_deployment_back() -> Result<()> {
     let cluster = Cluster::start(Options { controllers: 1, instances: 1, ..Options::default() }).await?;
     let ecs = Ecs { apis: cluster.apis()? };
@@ -123,6 +125,7 @@ async fn a_task_that_fails_in_one_of_two_groups_rolls_its_deployment_back() -> R
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_long_drain_ends_with_its_last_request_where_that_is_wanted() -> Result<()> {
     let mut cluster = Cluster::prepare(Options::default()).await?;
     cluster
@@ -149,6 +152,7 @@ async fn a_long_drain_ends_with_its_last_request_where_that_is_wanted() -> Resul
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn no_request_reaches_the_next_owner_of_a_dynamic_port() -> Result<()> {
     let Some(engine) = engine()? else { return Ok(()) };
     let cluster =

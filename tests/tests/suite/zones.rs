@@ -40,6 +40,7 @@ async fn come_to(ecs: &Ecs, expected: &str) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_zone_that_comes_back_gets_its_share_of_the_tasks() -> Result<()> {
     let options = Options { instances: AGENTS, alone: true, instance_lost_after_ms: Some(1_000), ..Options::default() };
     let mut cluster = Cluster::start(options).await?;
