@@ -16,9 +16,10 @@ use crate::row::{AttachmentRow, BindingRow, InterfaceRow, Names, Sealed, Setting
 /// their age; entries of 1 give the ids that they gave when they were written. Since 3, rules that were obeyed
 /// in part are obeyed in full: whatever is behind [`SCHEMA_CORRECTED`]. Since 4, requests do what they do on real accounts, where
 /// the first release did something else: whatever is behind [`SCHEMA_ACCOUNTS`]. Since 5, there are [`Command::Call`] and documents.
+/// Since 6, more requests behave as on AWS: whatever is behind [`SCHEMA_STRICTER`].
 ///
 /// A release that has another operation of [`crate::services`] than the one before has another schema.
-pub const SCHEMA: u32 = 5;
+pub const SCHEMA: u32 = 6;
 /// The first whose tasks have such ids.
 pub(crate) const SCHEMA_AGED_IDS: u32 = 2;
 /// The first whose rollbacks restore the whole revision, whose deadlines have room for the timeouts of containers, and whose
@@ -29,6 +30,8 @@ pub(crate) const SCHEMA_CORRECTED: u32 = 3;
 pub const SCHEMA_ACCOUNTS: u32 = 4;
 /// The first with [`Command::Call`].
 pub const SCHEMA_CALLS: u32 = 5;
+/// The first that release 0.2.0 can't read. It obeys parameters that the release ignored, and refuses requests that AWS refuses.
+pub const SCHEMA_STRICTER: u32 = 6;
 /// What the first release writes, and the highest that it reads.
 pub const SCHEMA_FIRST_RELEASE: u32 = 3;
 /// The schema of the latest release. Entries up to this schema must keep their effect, so a new or changed write needs a higher
