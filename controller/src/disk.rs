@@ -1,29 +1,44 @@
 //! Whether the disk of a controller's data folder has room. One that has none ends, so it is said before.
 
 use std::convert::Infallible;
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 
+use crate::blobs::folder::PRIVATE;
 use crate::limits::{ROOM_BYTES_MIN, ROOM_LOOK};
 
 /// What is wrong with a controller whose disk is full, in words.
 pub(crate) const FULL: &str = "has a full disk, and ends when nothing is left";
 
+/// Closes a new data folder to other users. It holds the environments of tasks, and objects such as Terraform's state.
+pub(crate) fn make_private(folder: &Path) {
+    if let Err(error) = std::fs::set_permissions(folder, Permissions::from_mode(PRIVATE)) {
+        tracing::warn!(folder = %folder.display(), %error, "the data folder can't be closed to other users");
+    }
+}
+
 /// What is known of it.
 #[derive(Debug)]
 pub(crate) struct Disk {
     folder: PathBuf,
-    is_full: AtomicBool,
+    free_bytes: AtomicU64,
 }
 
 impl Disk {
     pub(crate) fn of(folder: &Path) -> Self {
-        Self { folder: folder.to_owned(), is_full: AtomicBool::new(false) }
+        Self { folder: folder.to_owned(), free_bytes: AtomicU64::new(u64::MAX) }
+    }
+
+    /// The free space at the last look.
+    pub(crate) fn free_bytes(&self) -> u64 {
+        self.free_bytes.load(Ordering::Relaxed)
     }
 
     /// Whether it has less than [`ROOM_BYTES_MIN`] left.
     pub(crate) fn is_full(&self) -> bool {
-        self.is_full.load(Ordering::Relaxed)
+        self.free_bytes() < ROOM_BYTES_MIN
     }
 
     /// Looks again and again; never ends.
@@ -33,9 +48,9 @@ impl Disk {
             // The disk may not answer at all.
             let told = tokio::task::spawn_blocking(move || rustix::fs::statvfs(&folder)).await;
             if let Ok(Ok(told)) = told {
-                let is_full = told.f_bavail.saturating_mul(told.f_frsize) < ROOM_BYTES_MIN;
+                let free = told.f_bavail.saturating_mul(told.f_frsize);
                 let folder = self.folder.display();
-                match (self.is_full.swap(is_full, Ordering::Relaxed), is_full) {
+                match (self.free_bytes.swap(free, Ordering::Relaxed) < ROOM_BYTES_MIN, free < ROOM_BYTES_MIN) {
                     (false, true) => {
                         tracing::error!(%folder, "the disk is full: this controller ends when nothing is left")
                     }

@@ -79,11 +79,27 @@ pub const BLOB_KEEP_MAX: Duration = Duration::from_secs(8 * 60);
 pub const BLOB_TRIES_MAX: usize = 4;
 /// Room on the disk below which no blob is written: the log needs it more.
 pub const BLOB_ROOM_BYTES_MIN: u64 = 4 * ROOM_BYTES_MIN;
-/// A blob that the state doesn't name stays for so long after it was written: the write that names it may be under way.
+/// A blob stays for this long after it was written, and after the state last referred to it: a write or a read may be under way.
 pub const BLOB_GRACE: Duration = Duration::from_secs(10 * 60);
 const _: () = assert!(BLOB_KEEP_MAX.as_secs() + FORWARD_MAX.as_secs() < BLOB_GRACE.as_secs());
 /// Between two looks at which blobs are lacking or unwanted, and which images expire.
 pub const BLOBS_LOOK: Duration = Duration::from_secs(30);
+/// A controller that has been copying blobs for this long reports the rest as missing.
+pub const BLOBS_LATE: Duration = Duration::from_secs(2);
+/// Missing blobs that are fetched at the same time. The others wait.
+pub const BLOB_FETCHES_MAX: usize = 4;
+/// A blob up to this size is hashed before every read. A larger blob is hashed first only if its file has changed.
+pub const BLOB_ALWAYS_VERIFIED_BYTES_MAX: u64 = 1_024 * 1_024;
+/// The pause after each part that the background verification reads, which limits it to 10 MiB or 40 files a second.
+pub const BLOB_SCRUB_PAUSE: Duration = Duration::from_millis(25);
+/// The pause between two rounds of the background verification.
+pub const BLOB_SCRUB_REST: Duration = Duration::from_secs(24 * 60 * 60);
+/// How long the leader waits for a controller's list of missing blobs. After that, the controller counts as holding none.
+pub const BLOB_AUDIT_MAX: Duration = Duration::from_secs(4);
+/// The shortest pause between two checks for missing blobs.
+pub const BLOB_AUDIT_PAUSE_MIN: Duration = Duration::from_millis(100);
+/// Digests in one message of such a list.
+pub const BLOB_DIGESTS_PER_MESSAGE: usize = 10_000;
 /// Uploads of layers that wait for their next request. One more: the one that has waited longest is given up.
 pub const LAYER_UPLOADS_MAX: usize = 256;
 /// One that has waited for so long is given up, too.

@@ -61,6 +61,11 @@ impl Members {
         self.by_id.get(&id).is_some_and(|member| member.votes)
     }
 
+    /// The ids of the voters.
+    pub(crate) fn voter_ids(&self) -> std::collections::BTreeSet<RaftId> {
+        self.by_id.values().filter(|member| member.votes).map(|member| member.id).collect()
+    }
+
     /// How many vote.
     pub(crate) fn voters(&self) -> usize {
         self.by_id.values().filter(|member| member.votes).count()

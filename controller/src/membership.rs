@@ -20,6 +20,7 @@ use tonic::Code;
 use tonic::transport::Endpoint;
 
 use crate::api::errors::ApiError;
+use crate::blobs::audit;
 use crate::config::{check_address, check_name};
 use crate::core::Core;
 use crate::leadership::Where;
@@ -160,6 +161,7 @@ impl Core {
         let member = members.find(name_or_id);
         let member = member.ok_or_else(|| refused(Code::NotFound, format!("there is no controller {name_or_id:?}")))?;
         self.others_can_do_without(&members, member).await?;
+        audit::check_removal(self, member).await?;
         let (id, (tell, told)) = (member.id, oneshot::channel());
         self.handle.remove(id, move |done| drop(tell.send(done)));
         self.changed(told).await
@@ -193,7 +195,7 @@ impl Core {
     }
 
     /// Waits for a change of the membership, and until it is visible here.
-    async fn changed(&self, told: oneshot::Receiver<Result<u64, ConfError>>) -> Result<(), ApiError> {
+    pub(crate) async fn changed(&self, told: oneshot::Receiver<Result<u64, ConfError>>) -> Result<(), ApiError> {
         let done = tokio::time::timeout(MEMBERSHIP_MAX, told).await;
         let unknown =
             || ApiError::Unknown("it isn't known whether the membership changed: look at the status".to_owned());

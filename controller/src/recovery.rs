@@ -16,16 +16,18 @@ use drydock_consensus::{
     EntryRef, Fatal, Halt, Identity, Membership, RaftId, Role, SnapshotError, SnapshotSource, StateMachine, StoreError,
 };
 use drydock_proto::control::BackupHeader;
+use drydock_state::services::recorded::stored;
 use drydock_state::{Millis, ScopeId, State};
 use prost::Message as _;
 
+use crate::blobs::folder::Folder;
 use crate::config::LogStoreKind;
 use crate::identity::{self, NoRandomness};
 use crate::machine::import;
 use crate::members::{encode_context, member_name};
 use crate::peers::from_hex;
 use crate::run::store_of;
-use crate::vault;
+use crate::{blobs, disk, vault};
 
 /// Why no cluster could be made. The folder is as it was.
 #[derive(Debug, thiserror::Error)]
@@ -57,6 +59,9 @@ pub enum RecoveryError {
     /// The file is whole, and yet can't be used: a newer version made it, say.
     #[error("this backup can't be restored: {0}")]
     Content(String),
+    /// The blobs don't fit on the disk, or the disk failed.
+    #[error("the backup's objects and image layers can't be written: {0}")]
+    Blobs(String),
     /// The operating system gives no randomness.
     #[error(transparent)]
     Randomness(#[from] NoRandomness),
@@ -64,7 +69,7 @@ pub enum RecoveryError {
 
 /// What is left of a lost cluster in the folder of one of its controllers. While it is held no controller can start there.
 #[derive(Debug)]
-pub struct Remains(offline::Remains<Replay>);
+pub struct Remains(offline::Remains<Replay>, PathBuf);
 
 /// What the folder tells.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -79,6 +84,8 @@ pub struct Findings {
     pub last_write: Millis,
     /// Ids of the keys that parameters and secrets are encrypted with.
     pub secrets_keys: Vec<String>,
+    /// Blobs to which the state refers, and which the folder lacks.
+    pub missing_blobs: usize,
 }
 
 impl Remains {
@@ -91,13 +98,13 @@ impl Remains {
         let read = offline::read(folder, Replay::default()).map_err(|error| in_use(folder, error))?;
         // A controller that never heard of its cluster has no members.
         let remains = read.filter(|remains| !remains.membership.is_empty()).ok_or_else(nothing)?;
-        Ok(Self(remains))
+        Ok(Self(remains, folder.to_owned()))
     }
 
     /// What it has found.
     #[must_use]
     pub fn findings(&self) -> Findings {
-        let Self(remains) = self;
+        let Self(remains, folder) = self;
         let members = remains.membership.members();
         let own = remains.identity.raft_id;
         Findings {
@@ -106,6 +113,7 @@ impl Remains {
             index: remains.index,
             last_write: remains.state_machine.0.now(),
             secrets_keys: keys(&remains.state_machine.0),
+            missing_blobs: missing_blobs(&remains.state_machine.0, folder),
         }
     }
 
@@ -114,7 +122,7 @@ impl Remains {
     /// # Errors
     /// The disk's error.
     pub fn recover(self) -> Result<PathBuf, RecoveryError> {
-        let Self(remains) = self;
+        let Self(remains, _) = self;
         let gone = everybody(&remains.membership, remains.identity.raft_id);
         let founder = founder(remains.identity.fingerprint, (remains.index, remains.term), gone)?;
         Ok(remains.recover(&founder)?)
@@ -140,14 +148,28 @@ impl<R: Read> Backup<R> {
         Ok(Self { header, chunks })
     }
 
-    /// Makes an empty folder that of a new cluster's only controller, with the state that is in the backup.
+    /// Makes an empty folder that of a new cluster's only controller, with the state and the blobs that are in the backup. Returns how
+    /// many of the state's blobs the folder lacks.
     ///
     /// # Errors
     /// The folder isn't empty; or the backup isn't whole, or is of a newer version. Then the folder stays empty.
-    pub fn restore(mut self, folder: &Path, log_store: LogStoreKind) -> Result<(), RecoveryError> {
+    pub fn restore(self, folder: &Path, log_store: LogStoreKind) -> Result<usize, RecoveryError> {
         if identity_of(folder).map_err(Fatal::from)?.is_some() {
             return Err(RecoveryError::Taken { path: folder.to_owned() });
         }
+        let blobs = folder.join(blobs::folder::FOLDER);
+        let had_blobs = blobs.exists();
+        let restored = self.unpack(folder, log_store);
+        if restored.is_ok() {
+            disk::make_private(folder);
+        } else if !had_blobs {
+            // The folder may not have been made yet.
+            let _ = std::fs::remove_dir_all(blobs);
+        }
+        restored
+    }
+
+    fn unpack(mut self, folder: &Path, log_store: LogStoreKind) -> Result<usize, RecoveryError> {
         let mut broken = None;
         let whole = self.chunks.by_ref().map_while(|chunk| chunk.map_err(|error| broken = Some(error)).ok());
         let imported = State::import(whole);
@@ -157,9 +179,12 @@ impl<R: Read> Backup<R> {
         let state = imported.map_err(|error| RecoveryError::Content(error.to_string()))?;
         let fingerprint = from_hex(&self.header.fingerprint);
         let fingerprint = fingerprint.ok_or_else(|| RecoveryError::Content("it names no cluster".to_owned()))?;
+        // The log is written last: until then, no controller takes the folder for that of a cluster.
+        blobs::backup::unpack(&mut self.chunks, folder)?;
+        let missing = missing_blobs(&state, folder);
         let founder = founder(fingerprint, (self.header.index, self.header.term), self.header.controllers)?;
         let made = offline::found(folder, store_of(log_store), &founder, Replay(state).snapshot().as_mut());
-        made.map_err(|error| in_use(folder, error))
+        made.map(|()| missing).map_err(|error| in_use(folder, error))
     }
 }
 
@@ -188,6 +213,10 @@ pub(crate) fn clear_unused(folder: &Path, by: RaftId) -> Result<bool, Fatal> {
         return Ok(false);
     }
     remains.clear().map(|()| true)
+}
+
+fn missing_blobs(state: &State, folder: &Path) -> usize {
+    stored::digests(state).difference(&Folder::open(folder).digests()).count()
 }
 
 fn in_use(folder: &Path, error: Fatal) -> RecoveryError {

@@ -229,6 +229,9 @@ async fn first_or_again(config: &Config) -> Result<(Identity, Start), RunError> 
         }
         return Ok((kept, Start::Restart));
     }
+    if config.join.is_some() || !config.initial.is_empty() {
+        crate::disk::make_private(&config.data_dir);
+    }
     let marker = identity::random()?;
     if let Some(address) = &config.join {
         let fingerprint = fingerprint_of(address, config).await?;
@@ -292,6 +295,11 @@ pub(crate) const fn store_of(kind: LogStoreKind) -> StoreKind {
     }
 }
 
+/// The leader promotes learners itself, once they have the blobs.
+fn consensus_config() -> drydock_consensus::Config {
+    drydock_consensus::Config { auto_promote: false, ..Default::default() }
+}
+
 /// Refuses the disk of a member that the others know by another name.
 fn check_name(directory: &Directory, id: RaftId, config: &Config) -> Result<(), RunError> {
     match directory.now().by_id.get(&id) {
@@ -324,7 +332,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         identity,
         expected_marker: None,
         start,
-        config: drydock_consensus::Config::default(),
+        config: consensus_config(),
         seed: u64::from_le_bytes(identity::random_id()?.to_le_bytes()),
         on_sync: OnSync::new(move |took| raft.synced(took)),
     };

@@ -9,6 +9,7 @@ use drydock_proto::control::{Controller, ControllerRole, StatusResponse};
 use drydock_proto::raft::{IdentifyRequest, IdentifyResponse, SecretsKeys};
 use drydock_state::services::recorded;
 
+use crate::blobs;
 use crate::clock::apart;
 use crate::clock_watch;
 use crate::core::Core;
@@ -47,6 +48,8 @@ impl Core {
             clock_ms: Some(self.clock.wall_ms()),
             removed: false,
             disk_full: self.disk.is_full(),
+            missing_blobs: Some(self.blobs.missing()),
+            no_room_for_blobs: self.has_no_room_for_blobs(),
             connected_agents: leads.as_ref().map(|leader| u32::try_from(leader.sessions.count()).unwrap_or(u32::MAX)),
         }
     }
@@ -70,7 +73,11 @@ impl Core {
             let clock_ahead_ms = told.and_then(|told| Some(apart(told.clock_ms?, wall?)));
             let clock = clock_ahead_ms.and_then(clock_watch::trouble);
             let disk = told.filter(|told| told.answer.disk_full).map(|_| disk::FULL);
-            let trouble: Vec<String> = key.into_iter().chain(disk).map(str::to_owned).chain(clock).collect();
+            let blobs = told.into_iter().flat_map(|PeerReport { answer, .. }| {
+                blobs::troubles(answer.missing_blobs(), answer.no_room_for_blobs && !answer.disk_full)
+            });
+            let trouble: Vec<String> =
+                key.into_iter().chain(disk).map(str::to_owned).chain(clock).chain(blobs).collect();
             let shown = controller(member, told.map(|told| &told.answer));
             Controller { trouble: trouble.join(", and "), clock_ahead_ms, ..shown }
         });
@@ -126,6 +133,7 @@ fn controller(member: &MemberInfo, told: Option<&IdentifyResponse>) -> Controlle
         trouble: String::new(),
         votes: member.votes,
         clock_ahead_ms: None,
+        missing_blobs: told_or.missing_blobs,
         secrets_keys: told_or.secrets_keys.iter().flat_map(|keys| keys.ids.clone()).collect(),
     }
 }

@@ -51,11 +51,14 @@ pub enum Verb {
     },
     /// Begins what is new in this release now, and not with its first use. After it no controller can return to the release before.
     FinishUpgrade,
-    /// Writes the whole state to a file while the cluster runs. The key for secrets isn't in it.
+    /// Writes the whole state, with objects and image layers, to a file while the cluster runs. The key for secrets isn't in it.
     Backup {
         /// The file, readable by its owner alone; - for standard output.
         #[arg(value_name = "FILE")]
         file: PathBuf,
+        /// Leaves out the contents of objects and the layers of images.
+        #[arg(long)]
+        no_blobs: bool,
     },
     /// Makes a new cluster of one controller from a backup, in an empty data folder.
     Restore(RestoreArguments),
@@ -102,7 +105,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             let answer = context.client.ask(Kind::Idempotent, FinishUpgradeRequest {}).await?;
             context.screen.answer_line(&answer, || "the upgrade is finished".to_owned())
         }
-        Verb::Backup { file } => recovery::backup(context, &file).await,
+        Verb::Backup { file, no_blobs } => recovery::backup(context, &file, !no_blobs).await,
         Verb::Restore(arguments) => recovery::restore(context, &arguments),
         Verb::Recover { data_dir, force } => recovery::recover(context, &data_dir, force),
     }
@@ -131,16 +134,28 @@ pub async fn status(context: &Context) -> Result<StatusResponse, Failure> {
 /// Controllers for people.
 #[must_use]
 pub fn table(controllers: &[Controller]) -> Table {
-    let heading =
-        ["CONTROLLER", "ROLE", "API", "PEERS", "TERM", "COMMITTED", "APPLIED", "SNAPSHOT", "ID", "KEYS", "VERSION"];
+    let heading = [
+        "CONTROLLER",
+        "ROLE",
+        "API",
+        "PEERS",
+        "TERM",
+        "COMMITTED",
+        "APPLIED",
+        "SNAPSHOT",
+        "ID",
+        "KEYS",
+        "VERSION",
+        "MISSING BLOBS",
+    ];
     let mut versions = controllers.iter().filter(|one| one.reachable).map(|one| &one.version);
     let first = versions.next();
     // It only tells something during an upgrade.
     let spare: &[&str] = match versions.all(|version| Some(version) == first) {
-        true => &["VERSION", "ID", "PEERS", "SNAPSHOT", "TERM"],
-        false => &["ID", "PEERS", "SNAPSHOT", "TERM", "COMMITTED"],
+        true => &["MISSING BLOBS", "VERSION", "ID", "PEERS", "SNAPSHOT", "TERM"],
+        false => &["MISSING BLOBS", "ID", "PEERS", "SNAPSHOT", "TERM", "COMMITTED"],
     };
-    let mut table = Table::new(&heading).spare(spare).added(&["KEYS", "VERSION"]);
+    let mut table = Table::new(&heading).spare(spare).added(&["KEYS", "VERSION", "MISSING BLOBS"]);
     let mut sorted: Vec<&Controller> = controllers.iter().collect();
     sorted.sort_by(|one, other| one.name.cmp(&other.name));
     for controller in sorted {
@@ -162,6 +177,7 @@ pub fn table(controllers: &[Controller]) -> Table {
             controller.id.to_string(),
             controller.secrets_keys.join(","),
             controller.version.clone(),
+            controller.missing_blobs.map(|count| count.to_string()).unwrap_or_default(),
         ]);
     }
     table

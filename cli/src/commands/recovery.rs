@@ -85,16 +85,16 @@ impl Drop for Sink {
 /// Writes a backup.
 ///
 /// # Errors
-/// Refused, the connection breaks, or the file can't be written.
-pub async fn backup(context: &Context, path: &Path) -> Result<(), Failure> {
+/// Refused, the connection breaks, or the file can't be written; or the file was written, and lacks blobs that were asked for.
+pub async fn backup(context: &Context, path: &Path, include_blobs: bool) -> Result<(), Failure> {
     let call = async |mut control: ControlApi, request| control.backup(request).await;
-    let mut parts = context.client.open(Kind::Read, BackupRequest {}, call).await?;
+    let mut parts = context.client.open(Kind::Read, BackupRequest { include_blobs }, call).await?;
     let cut = |why: &str| Failure::Unavailable(format!("the backup was cut off, and isn't kept: {why}"));
     let mut sink = Sink::open(path)?;
     let (mut header, mut bytes) = (None, 0);
-    loop {
+    let missing = loop {
         let part = match parts.message().await {
-            Ok(Some(part)) if part.last => break,
+            Ok(Some(part)) if part.last => break part.missing_blobs,
             Ok(Some(part)) => part,
             Ok(None) => return Err(cut("the controller stops")),
             Err(status) if status.code() == tonic::Code::Unavailable => return Err(cut(status.message())),
@@ -105,23 +105,51 @@ pub async fn backup(context: &Context, path: &Path) -> Result<(), Failure> {
         // The connection must be answered while a slow disk or pipe is waited for.
         let put = tokio::task::spawn_blocking(move || sink.put(&part.data).map(|()| sink)).await;
         sink = put.map_err(|error| Failure::Other(error.to_string()))??;
-    }
+    };
     sink.finish()?;
     let header = header.unwrap_or_default();
-    let text = format!("{bytes} bytes, {}", contents(&header));
+    let blobs = match header.blobs {
+        Some(0) => String::new(),
+        Some(count) if include_blobs => format!(" and {}", blobs(count.saturating_sub(missing))),
+        Some(count) => format!(" but without its {}", blobs(count)),
+        None => " but without objects and image layers, which the controller's release doesn't back up".to_owned(),
+    };
+    let text = format!("{bytes} bytes, {}", contents(&header, &blobs));
     if matches!(sink, Sink::Standard) {
         context.screen.note(&text);
-        return Ok(());
+    } else {
+        context.screen.answer_line(&header, || format!("{}: {text}", path.display()))?;
     }
-    context.screen.answer_line(&header, || format!("{}: {text}", path.display()))
+    match missing {
+        0 => Ok(()),
+        _ => {
+            Err(Failure::Partly(format!("the backup lacks {} that no reachable controller has", self::blobs(missing))))
+        }
+    }
 }
 
-fn contents(header: &BackupHeader) -> String {
+fn blobs(count: u64) -> String {
+    format!("{count} {} (contents of objects, or image layers)", if count == 1 { "blob" } else { "blobs" })
+}
+
+/// A sentence about the blobs that a data folder lacks, if it lacks any.
+fn note_missing_blobs(context: &Context, folder: &Path, missing: usize) {
+    if missing > 0 {
+        context.screen.note(&format!(
+            "{} lacks {}. Reads of them will fail unless you copy their files into {} from another controller's folder.",
+            folder.display(),
+            blobs(missing as u64),
+            folder.join("blobs").display()
+        ));
+    }
+}
+
+fn contents(header: &BackupHeader, blobs: &str) -> String {
     let keys = match &header.secrets_keys[..] {
         [] => String::new(),
         keys => format!("; without the key for secrets {} its parameters and secrets can't be read", keys.join(", ")),
     };
-    format!("with everything up to entry {} of the log{keys}", header.index)
+    format!("with everything up to entry {} of the log{blobs}{keys}", header.index)
 }
 
 /// Makes the data folder of a new cluster's only controller from a backup.
@@ -149,7 +177,8 @@ pub fn restore(context: &Context, arguments: &RestoreArguments) -> Result<(), Fa
             return Err(Failure::Other(format!("the backup needs the key for secrets {missing}, and {key} has {has}")));
         }
     }
-    backup.restore(data_dir, log_store.unwrap_or(LogStore::RaftEngine).into()).map_err(failed)?;
+    let missing = backup.restore(data_dir, log_store.unwrap_or(LogStore::RaftEngine).into()).map_err(failed)?;
+    note_missing_blobs(context, data_dir, missing);
     context.screen.answer_line(&header, || {
         let made = header.made_at.as_ref().map(ToString::to_string).unwrap_or_default();
         let key = match (&header.secrets_keys[..], secrets_key) {
@@ -190,7 +219,7 @@ struct Recovered {
 pub fn recover(context: &Context, folder: &Path, force: bool) -> Result<(), Failure> {
     let failed = |error: RecoveryError| Failure::Other(error.to_string());
     let remains = Remains::read(folder).map_err(failed)?;
-    let Findings { name, others, index, last_write, secrets_keys } = remains.findings();
+    let Findings { name, others, index, last_write, secrets_keys, missing_blobs } = remains.findings();
     // One that was restored has its name from its first start on.
     let name = if name.is_empty() { "a controller that has never started".to_owned() } else { name };
     let written = words::instant(i64::try_from(last_write / 1_000).unwrap_or(i64::MAX));
@@ -207,6 +236,7 @@ pub fn recover(context: &Context, folder: &Path, force: bool) -> Result<(), Fail
          {written}, {age} ago.{unknown}",
         folder.display()
     ))?;
+    note_missing_blobs(context, folder, missing_blobs);
     if !force {
         return Err(Failure::Other(format!(
             "nothing is done yet. With --force this becomes a new cluster of one controller. Only do that where most of the \

@@ -12,6 +12,7 @@
 //! - [`Pace`] is the time that its proposals carry.
 //! - [`Standstill`] tells what may have waited while nobody ran.
 //! - [`keys::Keys`] says whose key for secrets may be used, [`level`] what all members can read.
+//! - [`copies`] says when a blob is stored, and when a controller may be promoted or removed.
 //! - [`checkpoints::Checkpoints`] and [`opening::Opening`] are what else a leader proposes by itself.
 //!
 //! No clock, randomness, IO, thread, float or hash map (ARCHITECTURE §2.1; clippy.toml beside this crate). May depend on
@@ -20,6 +21,7 @@
 #![deny(clippy::float_arithmetic, clippy::disallowed_types, clippy::disallowed_methods)]
 
 pub mod checkpoints;
+pub mod copies;
 pub mod fleet;
 pub mod intake;
 pub mod keys;

@@ -1,6 +1,9 @@
 //! A session from its hello on, and the reconcilers' turns, over a real state: what is wanted, step by step.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
+#[path = "parts/copies.rs"]
+mod copies;
+
 use std::collections::BTreeSet;
 
 use drydock_leader::fleet::Fleet;

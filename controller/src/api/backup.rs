@@ -1,4 +1,4 @@
-//! A backup for whoever asks: the state as a file that needs nothing beside it, made while its client takes it. It is of an
+//! A backup for whoever asks: the state and its blobs as a file that needs nothing beside it, made while its client takes it. It is of an
 //! immutable version, so that nobody waits for it. What parameters and secrets hold stays sealed; everything else is what the same
 //! port answers anyway.
 
@@ -9,12 +9,15 @@ use drydock_consensus::snapshot::Walk;
 use drydock_consensus::snapshot::archive::Packing;
 use drydock_proto::control::{BackupHeader, BackupPart};
 use drydock_state::query::timestamp;
+use drydock_state::services::recorded::stored;
 use futures_util::stream::{BoxStream, StreamExt as _};
 use prost::Message as _;
+use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
+use crate::blobs;
 use crate::core::Core;
 use crate::limits::{BACKUP_PARTS_AHEAD_MAX, BACKUP_STALL_MAX};
 use crate::peers::hex;
@@ -26,29 +29,63 @@ use crate::view::Version;
 pub(crate) type Parts = BoxStream<'static, Result<BackupPart, Status>>;
 
 /// Begins a backup of a version of the state. The permit is held until it has ended.
-pub(crate) fn backup(core: &Core, version: &Arc<Version>, permit: OwnedSemaphorePermit) -> Parts {
-    let state = version.state.clone();
-    let walk = Walk::begin(version.index, move |take| state.export().all(take));
-    let packing = Packing::new(header(core, version).encode_to_vec(), Box::new(walk));
+pub(crate) async fn backup(
+    core: Arc<Core>,
+    version: Arc<Version>,
+    include_blobs: bool,
+    permit: OwnedSemaphorePermit,
+) -> Parts {
+    let hold = blobs::backup::hold(&core).await;
     let (parts, receiver) = mpsc::channel(BACKUP_PARTS_AHEAD_MAX);
-    let runtime = tokio::runtime::Handle::current();
+    let client = Client { parts, runtime: Handle::current() };
     // A thread of the blocking pool: it waits for the walk, and for the client.
     tokio::task::spawn_blocking(move || {
-        let _permit = permit;
-        let end = std::iter::once(Ok(BackupPart { data: Vec::new(), last: true }));
-        let data = packing.map(|data| match data {
-            Ok(data) => Ok(BackupPart { data, last: false }),
-            Err(halt) => Err(Status::internal(halt.to_string())),
-        });
-        for part in data.chain(end) {
-            let broken = part.is_err();
-            let sent = runtime.block_on(tokio::time::timeout(BACKUP_STALL_MAX, parts.send(part)));
-            if broken || !matches!(sent, Ok(Ok(()))) {
-                return;
-            }
-        }
+        let _held = (permit, hold);
+        let last = write(&core, &version, include_blobs, &client);
+        let _ = client.send(last.map(|missing_blobs| BackupPart { data: Vec::new(), last: true, missing_blobs }));
     });
     ReceiverStream::new(receiver).boxed()
+}
+
+struct Client {
+    parts: mpsc::Sender<Result<BackupPart, Status>>,
+    runtime: Handle,
+}
+
+impl Client {
+    fn send(&self, part: Result<BackupPart, Status>) -> Result<(), Status> {
+        let sent = self.runtime.block_on(async { self.parts.send_timeout(part, BACKUP_STALL_MAX).await });
+        sent.map_err(|_| Status::deadline_exceeded("the client stopped reading the backup"))
+    }
+
+    fn send_data(&self, data: Vec<u8>) -> Result<(), Status> {
+        self.send(Ok(BackupPart { data, ..BackupPart::default() }))
+    }
+}
+
+/// Sends the file, and returns how many blobs it lacks. Without blobs, the file has the format that earlier releases can restore.
+fn write(core: &Core, version: &Version, include_blobs: bool, client: &Client) -> Result<u64, Status> {
+    let (state, referenced) = (version.state.clone(), stored::digests(&version.state));
+    let header = BackupHeader { blobs: Some(referenced.len() as u64), ..header(core, version) };
+    let walk = Walk::begin(version.index, move |take| state.export().all(take));
+    let mut packing = Packing::new(header.encode_to_vec(), Box::new(walk));
+    let attachments = (include_blobs && !referenced.is_empty()).then(|| packing.attach());
+    for data in packing {
+        client.send_data(data.map_err(|halt| Status::internal(halt.to_string()))?)?;
+    }
+    let Some(mut attachments) = attachments else { return Ok(0) };
+    let (mut missing, failed) = (0, |error: blobs::BlobError| Status::unavailable(error.to_string()));
+    for digest in blobs::backup::in_order(core, &referenced) {
+        let Some(mut parts) = client.runtime.block_on(blobs::backup::pack(core, digest)).map_err(failed)? else {
+            missing += 1;
+            continue;
+        };
+        while let Some(attachment) = client.runtime.block_on(parts.next()) {
+            client.send_data(attachments.pack(&attachment.map_err(failed)?))?;
+        }
+    }
+    client.send_data(attachments.end())?;
+    Ok(missing)
 }
 
 fn header(core: &Core, version: &Version) -> BackupHeader {
@@ -64,5 +101,6 @@ fn header(core: &Core, version: &Version) -> BackupHeader {
         fingerprint: hex(core.fingerprint),
         secrets_keys: keys.into_iter().collect(),
         controllers: members.by_id.keys().chain(&members.removed).copied().collect(),
+        blobs: None,
     }
 }

@@ -227,7 +227,7 @@ impl Control for ControlApi {
         let permit = permit.map_err(|_| {
             Status::resource_exhausted(format!("{BACKUPS_MAX} backups are being made already; try again later"))
         })?;
-        let parts = backup::backup(&self.core, &version, permit);
+        let parts = backup::backup(Arc::clone(&self.core), version, request.get_ref().include_blobs, permit).await;
         Ok(Response::new(parts.take_until(self.stop.clone().cancelled_owned()).boxed()))
     }
 }

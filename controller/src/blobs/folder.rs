@@ -1,32 +1,52 @@
-//! The folder `blobs` of a controller: a file for each, named by the SHA-256 of its bytes. A file gets its name once it is whole and on
-//! the disk, and never changes. Everything here may block.
+//! The folder `blobs` of a controller: a file for each blob, named by the SHA-256 of its bytes. A file gets its name once it is complete
+//! and on the disk. A file whose bytes no longer match its name is set aside when that is noticed. Everything here may block.
 
-use std::fs::File;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{DirBuilder, File, Metadata, Permissions};
 use std::io::{self, Write as _};
-use std::os::unix::fs::FileExt as _;
+use std::ops::Range;
+use std::os::unix::fs::{DirBuilderExt as _, FileExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use drydock_state::services::recorded::stored::{BLOB_BYTES_MAX, Blob};
+use rustix::io::Errno;
 use sha2::{Digest as _, Sha256};
+use tokio::sync::Notify;
 
 use super::{BlobError, hex};
-use crate::limits::BLOB_ROOM_BYTES_MIN;
+use crate::limits::{BLOB_ALWAYS_VERIFIED_BYTES_MAX, BLOB_PART_BYTES, BLOB_ROOM_BYTES_MIN};
 
-const FOLDER: &str = "blobs";
+pub(crate) const FOLDER: &str = "blobs";
 /// Within it, for what isn't whole yet.
 const INCOMING: &str = "incoming";
+/// Within it, for damaged files. They stay until a good copy arrives, because they may be all that is left of an object.
+const DAMAGED: &str = "damaged";
 const ALGORITHM: &str = "sha256:";
+/// Objects hold things such as Terraform's state, so only the owner may enter the folder.
+pub(crate) const PRIVATE: u32 = 0o700;
+
+/// A file's inode, size and time of last change. Any write through the file system changes the stamp.
+type Stamp = (u64, u64, i64, i64);
+
+fn stamp(file: &Metadata) -> Stamp {
+    (file.ino(), file.len(), file.ctime(), file.ctime_nsec())
+}
 
 /// It is made with its first blob.
 #[derive(Debug)]
 pub(crate) struct Folder {
     path: PathBuf,
-    /// Held while a file is renewed or removed, so that none goes that somebody was just promised.
-    names: Mutex<()>,
+    /// The stamps that large files had when they were last verified. The lock is also held while a file is renewed, replaced or removed,
+    /// so that no file goes that somebody was just promised.
+    verified: Mutex<BTreeMap<String, Stamp>>,
     next: AtomicU64,
+    /// Files that this process has found damaged.
+    pub(super) damaged: AtomicU64,
+    /// Notified when a blob may be missing.
+    pub(super) needs_repair: Notify,
 }
 
 /// The digits of a digest; `None` where it isn't one. Nothing else is ever a file's name.
@@ -41,58 +61,173 @@ impl Folder {
         let path = data.join(FOLDER);
         // Most have none.
         let _ = std::fs::remove_dir_all(path.join(INCOMING));
-        Self { path, names: Mutex::default(), next: AtomicU64::default() }
+        // Earlier releases made the folder readable by everybody.
+        let _ = std::fs::set_permissions(&path, Permissions::from_mode(PRIVATE));
+        let (next, damaged) = Default::default();
+        Self { path, verified: Mutex::default(), next, damaged, needs_repair: Notify::new() }
     }
 
-    fn lock(&self) -> MutexGuard<'_, ()> {
-        self.names.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Stamp>> {
+        self.verified.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn file(&self, digest: &str) -> io::Result<PathBuf> {
         digits(digest).map(|digits| self.path.join(digits)).ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 
-    pub(super) fn has(&self, digest: &str) -> bool {
-        self.file(digest).is_ok_and(|file| file.exists())
+    fn aside(&self, digest: &str) -> PathBuf {
+        self.path.join(DAMAGED).join(digits(digest).unwrap_or_default())
     }
 
-    /// Whether it is here; it counts as new then.
-    pub(super) fn renew(&self, digest: &str) -> bool {
+    /// Whether a blob is here and matches its digest. A large file is hashed again only if it has changed since it was last verified.
+    pub(super) fn is_intact(self: &Arc<Self>, digest: &str) -> Result<bool, BlobError> {
+        let verified = self.read(digest, 0..u64::MAX).and_then(|mut reader| {
+            let is_known = self.lock().get(digest) == Some(&reader.stamp);
+            if is_known { Ok(()) } else { reader.try_for_each(|part| part.map(drop)) }
+        });
+        match verified {
+            Ok(()) => Ok(true),
+            Err(BlobError::Nowhere(_) | BlobError::Damaged(_)) => Ok(false),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Starts a blob's grace period again, if the blob is here.
+    pub(super) fn renew(&self, digest: &str) -> io::Result<()> {
         let _held = self.lock();
-        self.file(digest).and_then(File::open).and_then(|file| file.set_modified(SystemTime::now())).is_ok()
+        match self.file(digest).and_then(File::open) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            file => file?.set_modified(SystemTime::now()),
+        }
     }
 
-    /// At most so many bytes from an offset on; none at the end.
-    pub(super) fn read(&self, digest: &str, offset: u64, most: usize) -> io::Result<Vec<u8>> {
-        let mut part = vec![0; most];
-        let length = File::open(self.file(digest)?)?.read_at(&mut part, offset)?;
-        part.truncate(length);
-        Ok(part)
+    /// Opens a range of a blob. The range may reach past the blob's end.
+    pub(super) fn read(self: &Arc<Self>, digest: &str, range: Range<u64>) -> Result<Reader, BlobError> {
+        let file = match self.file(digest).and_then(File::open) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(BlobError::Nowhere(digest.to_owned())),
+            file => file?,
+        };
+        let metadata = file.metadata()?;
+        let size = metadata.len();
+        Ok(Reader {
+            folder: Arc::clone(self),
+            digest: digest.to_owned(),
+            file,
+            stamp: stamp(&metadata),
+            hash: (range.start == 0 && range.end >= size).then(Sha256::new),
+            left: Some(range.start.min(size)..range.end.min(size)),
+        })
     }
 
-    /// The digests of all that are here.
-    pub(super) fn digests(&self) -> Vec<String> {
-        let entries = std::fs::read_dir(&self.path).into_iter().flatten().flatten();
-        let named = entries.map(|entry| format!("{ALGORITHM}{}", entry.file_name().to_string_lossy()));
-        named.filter(|digest| digits(digest).is_some()).collect()
+    /// The digests of all blobs that are here.
+    pub(crate) fn digests(&self) -> BTreeSet<String> {
+        digests_in(&self.path)
     }
 
     /// Removes one, unless it was written or renewed within a time.
     pub(super) fn remove_if_older(&self, digest: &str, age: Duration) -> io::Result<()> {
-        let (_held, file) = (self.lock(), self.file(digest)?);
-        let is_old = file.metadata()?.modified()?.elapsed().is_ok_and(|since| since >= age);
-        if is_old { std::fs::remove_file(file) } else { Ok(()) }
+        let (mut verified, file) = (self.lock(), self.file(digest)?);
+        if file.metadata()?.modified()?.elapsed().is_ok_and(|since| since >= age) {
+            verified.remove(digest);
+            std::fs::remove_file(file)?;
+        }
+        Ok(())
+    }
+
+    /// Removes the damaged files, except those of the blobs that are still `missing`.
+    pub(super) fn remove_damaged(&self, missing: &BTreeSet<String>) -> io::Result<()> {
+        let _held = self.lock();
+        let damaged = digests_in(&self.path.join(DAMAGED));
+        damaged.difference(missing).try_for_each(|digest| std::fs::remove_file(self.aside(digest)))
+    }
+
+    /// Moves a damaged file out of the way, unless a good copy has replaced it meanwhile.
+    fn set_aside(&self, digest: &str, (inode, ..): Stamp) -> io::Result<()> {
+        let (mut verified, file) = (self.lock(), self.file(digest)?);
+        if file.metadata().is_ok_and(|now| now.ino() == inode) {
+            tracing::error!(digest, "a blob's file is damaged: it is set aside, and fetched from another controller");
+            verified.remove(digest);
+            self.damaged.fetch_add(1, Ordering::Relaxed);
+            std::fs::create_dir_all(self.path.join(DAMAGED))?;
+            std::fs::rename(file, self.aside(digest))?;
+            self.needs_repair.notify_one();
+        }
+        Ok(())
     }
 
     /// Begins a new one.
-    pub(super) fn begin(self: &Arc<Self>) -> io::Result<Incoming> {
+    pub(crate) fn begin(self: &Arc<Self>) -> io::Result<Incoming> {
         let incoming = self.path.join(INCOMING);
         if !incoming.exists() {
-            std::fs::create_dir_all(&incoming)?;
+            DirBuilder::new().recursive(true).mode(PRIVATE).create(&incoming)?;
             File::open(self.path.parent().unwrap_or(&self.path))?.sync_all()?;
         }
         let path = incoming.join(self.next.fetch_add(1, Ordering::Relaxed).to_string());
         Ok(Incoming { folder: Arc::clone(self), file: File::create(&path)?, path, hash: Sha256::new(), size: 0 })
+    }
+}
+
+fn digests_in(folder: &Path) -> BTreeSet<String> {
+    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    let named = entries.map(|entry| format!("{ALGORITHM}{}", entry.file_name().to_string_lossy()));
+    named.filter(|digest| digits(digest).is_some()).collect()
+}
+
+fn digest_of(hash: Sha256) -> String {
+    format!("{ALGORITHM}{}", hex(&hash.finalize()))
+}
+
+/// The parts of a range of a blob. If the range is the whole blob, its digest is checked before the last part is returned, so nobody
+/// receives all the bytes of a damaged file.
+#[derive(Debug)]
+pub(super) struct Reader {
+    folder: Arc<Folder>,
+    digest: String,
+    file: File,
+    stamp: Stamp,
+    hash: Option<Sha256>,
+    /// `None` after the last part, or after an error.
+    left: Option<Range<u64>>,
+}
+
+impl Reader {
+    fn part(&mut self, left: Range<u64>) -> Result<Vec<u8>, BlobError> {
+        let length = usize::try_from(left.end.saturating_sub(left.start)).unwrap_or(usize::MAX).min(BLOB_PART_BYTES);
+        let mut part = vec![0; length];
+        if let Err(error) = self.file.read_exact_at(&mut part, left.start) {
+            let is_damage =
+                error.kind() == io::ErrorKind::UnexpectedEof || Errno::from_io_error(&error) == Some(Errno::IO);
+            return Err(if is_damage { self.damaged() } else { error.into() });
+        }
+        if let Some(hash) = &mut self.hash {
+            hash.update(&part);
+        }
+        self.left = Some(left.start + length as u64..left.end).filter(|rest| !rest.is_empty());
+        if let Some(hash) = self.hash.take_if(|_| self.left.is_none()) {
+            if digest_of(hash) != self.digest {
+                return Err(self.damaged());
+            }
+            if left.end > BLOB_ALWAYS_VERIFIED_BYTES_MAX {
+                self.folder.lock().insert(self.digest.clone(), self.stamp);
+            }
+        }
+        Ok(part)
+    }
+
+    fn damaged(&self) -> BlobError {
+        match self.folder.set_aside(&self.digest, self.stamp) {
+            Ok(()) => BlobError::Damaged(self.digest.clone()),
+            Err(error) => error.into(),
+        }
+    }
+}
+
+impl Iterator for Reader {
+    type Item = Result<Vec<u8>, BlobError>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        let left = self.left.take()?;
+        Some(self.part(left))
     }
 }
 
@@ -112,7 +247,7 @@ impl Incoming {
         self.size
     }
 
-    pub(super) fn write(&mut self, bytes: &[u8]) -> Result<(), BlobError> {
+    pub(crate) fn write(&mut self, bytes: &[u8]) -> Result<(), BlobError> {
         self.size += bytes.len() as u64;
         if self.size > BLOB_BYTES_MAX {
             return Err(BlobError::TooLarge);
@@ -126,16 +261,19 @@ impl Incoming {
     }
 
     /// Gives it its name, if that is the one that is expected.
-    pub(super) fn finish(self, expected: Option<&str>) -> Result<Blob, BlobError> {
-        let digest = format!("{ALGORITHM}{}", hex(&self.hash.clone().finalize()));
+    pub(crate) fn finish(self, expected: Option<&str>) -> Result<Blob, BlobError> {
+        let digest = digest_of(self.hash.clone());
         if expected.is_some_and(|expected| expected != digest) {
             return Err(BlobError::Other(digest));
         }
         self.file.set_modified(SystemTime::now())?;
         self.file.sync_all()?;
-        let held = self.folder.lock();
+        let mut verified = self.folder.lock();
         std::fs::rename(&self.path, self.folder.file(&digest)?)?;
-        drop(held);
+        if self.size > BLOB_ALWAYS_VERIFIED_BYTES_MAX {
+            verified.insert(digest.clone(), stamp(&self.file.metadata()?));
+        }
+        drop(verified);
         File::open(&self.folder.path)?.sync_all()?;
         Ok(Blob { digest, size: self.size })
     }
@@ -145,5 +283,51 @@ impl Drop for Incoming {
     fn drop(&mut self) {
         // One that was finished isn't there any more.
         let _ = std::fs::remove_file(&self.path);
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+
+    fn stored(folder: &Arc<Folder>, bytes: &[u8]) -> (String, PathBuf) {
+        let mut incoming = folder.begin().unwrap();
+        incoming.write(bytes).unwrap();
+        let digest = incoming.finish(None).unwrap().digest;
+        let file = folder.file(&digest).unwrap();
+        (digest, file)
+    }
+
+    #[test]
+    fn a_changed_or_truncated_file_is_set_aside_until_a_good_copy_arrives() {
+        let data = tempfile::tempdir().unwrap();
+        let folder = Arc::new(Folder::open(data.path()));
+        for damaged in ["{\"serial\": 9}", "{\"serial\"", ""] {
+            let (digest, file) = stored(&folder, b"{\"serial\": 7}");
+            assert!(folder.is_intact(&digest).unwrap());
+            std::fs::write(&file, damaged).unwrap();
+            assert!(!folder.is_intact(&digest).unwrap() && folder.digests().is_empty(), "{damaged}");
+            folder.remove_damaged(&BTreeSet::from([digest.clone()])).unwrap();
+            assert_eq!(std::fs::read_to_string(folder.aside(&digest)).unwrap(), damaged);
+            folder.remove_damaged(&BTreeSet::new()).unwrap();
+            assert!(!folder.aside(&digest).exists());
+        }
+        assert_eq!(folder.damaged.load(Ordering::Relaxed), 3);
+        assert_eq!(folder.path.metadata().unwrap().mode() & 0o777, 0o700);
+    }
+
+    #[test]
+    fn damage_that_appears_during_a_read_withholds_the_last_part_and_spares_a_new_copy() {
+        let data = tempfile::tempdir().unwrap();
+        let folder = Arc::new(Folder::open(data.path()));
+        let bytes = vec![7; BLOB_PART_BYTES + 1];
+        let (digest, file) = stored(&folder, &bytes);
+        let mut reader = folder.read(&digest, 0..u64::MAX).unwrap();
+        File::options().write(true).open(file).unwrap().write_all_at(b"x", 0).unwrap();
+        stored(&folder, &bytes);
+        assert_eq!(reader.next().unwrap().unwrap().len(), BLOB_PART_BYTES);
+        assert!(matches!(reader.next(), Some(Err(BlobError::Damaged(_)))) && reader.next().is_none());
+        assert!(folder.is_intact(&digest).unwrap());
     }
 }

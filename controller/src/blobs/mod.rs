@@ -1,23 +1,28 @@
-//! The bytes of images and objects, which are too many for the log. The state names them by their digests; each controller keeps them
-//! in a [`folder`]. A blob is on the disks of a majority before anything names it ([`peers`]), and each controller fetches what it
-//! lacks and removes what nothing names any more ([`upkeep`]).
+//! The bytes of images and objects, which are too large for the log. The state refers to them by their digests, and each controller keeps
+//! them in a [`folder`]. A blob is on the disks of a majority before a write refers to it ([`peers`]). Each controller fetches the blobs
+//! that it lacks, verifies those that it has, and removes garbage ([`upkeep`]). Changes of the membership wait for copies ([`audit`]).
 
+pub(crate) mod audit;
+pub(crate) mod backup;
 pub(crate) mod folder;
 pub(crate) mod peers;
 pub(crate) mod upkeep;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 
 use bytes::Bytes;
+use drydock_consensus::RaftId;
 use drydock_state::services::recorded::stored::{BLOB_BYTES_MAX, Blob};
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _, stream};
+use tokio::sync::RwLock;
 
 use crate::core::Core;
-use crate::limits::BLOB_PART_BYTES;
+use crate::limits::{BLOB_PART_BYTES, BLOB_ROOM_BYTES_MIN};
 use folder::{Folder, Incoming};
 
 /// Why bytes aren't kept, or can't be had.
@@ -32,6 +37,8 @@ pub(crate) enum BlobError {
     Other(String),
     #[error("The controller's disk fails: {0}")]
     Disk(#[from] io::Error),
+    #[error("This controller's copy of the blob {0} was damaged; retry.")]
+    Damaged(String),
     #[error("No controller that can be reached has the blob {0}.")]
     Nowhere(String),
     #[error("A majority of the controllers must keep the bytes, and too few did: {0}")]
@@ -44,6 +51,19 @@ pub(crate) struct Blobs {
     folder: Arc<Folder>,
     /// Held by whoever fetches a blob, by its digest: others who want it wait for that one.
     fetching: Mutex<BTreeMap<String, Weak<tokio::sync::Mutex<()>>>>,
+    /// Blobs that this controller lacks and couldn't copy at once.
+    missing: AtomicU64,
+    /// Whether the cluster stores blobs, or somebody has tried to.
+    is_in_use: AtomicBool,
+    /// Backups share this lock. No garbage is removed while they run.
+    garbage: Arc<RwLock<()>>,
+}
+
+/// A blob that a majority of the controllers has stored.
+#[derive(Debug)]
+pub(crate) struct Kept {
+    pub(crate) blob: Blob,
+    holders: BTreeSet<RaftId>,
 }
 
 /// Bytes as digits.
@@ -60,19 +80,47 @@ async fn blocking<T: Send + 'static>(
 
 impl Blobs {
     pub(crate) fn open(data: &Path) -> Self {
-        Self { folder: Arc::new(Folder::open(data)), fetching: Mutex::default() }
+        let (fetching, missing, is_in_use, garbage) = Default::default();
+        Self { folder: Arc::new(Folder::open(data)), fetching, missing, is_in_use, garbage }
     }
 
     /// Begins a new one.
     pub(crate) async fn begin(&self) -> Result<Incoming, BlobError> {
-        let folder = Arc::clone(&self.folder);
-        blocking(move || Ok(folder.begin()?)).await
+        self.is_in_use.store(true, Ordering::Relaxed);
+        self.in_folder(|folder| Ok(folder.begin()?)).await
     }
 
-    /// A part of one that is here; empty at its end.
-    async fn part(&self, digest: &str, offset: u64, most: usize) -> Result<Bytes, BlobError> {
+    /// How many blobs this controller lacks and couldn't copy at once.
+    pub(crate) fn missing(&self) -> u64 {
+        self.missing.load(Ordering::Relaxed)
+    }
+
+    /// How many damaged files this process has found.
+    pub(crate) fn damaged(&self) -> u64 {
+        self.folder.damaged.load(Ordering::Relaxed)
+    }
+
+    async fn in_folder<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Arc<Folder>) -> Result<T, BlobError> + Send + 'static,
+    ) -> Result<T, BlobError> {
+        let folder = Arc::clone(&self.folder);
+        blocking(move || work(&folder)).await
+    }
+
+    async fn is_intact(&self, digest: &str) -> Result<bool, BlobError> {
+        let digest = digest.to_owned();
+        self.in_folder(move |folder| folder.is_intact(&digest)).await
+    }
+
+    /// A range of a blob that is here. The file is opened when the first part is wanted.
+    fn parts(&self, digest: &str, range: Range<u64>) -> impl Stream<Item = Result<Bytes, BlobError>> + Send + use<> {
         let (folder, digest) = (Arc::clone(&self.folder), digest.to_owned());
-        blocking(move || Ok(folder.read(&digest, offset, most)?.into())).await
+        let next = |mut reader: folder::Reader| {
+            blocking(move || Ok(reader.next().transpose()?.map(|part| (Bytes::from(part), reader))))
+        };
+        let opened = stream::once(blocking(move || folder.read(&digest, range)));
+        opened.map_ok(move |reader| stream::try_unfold(reader, next)).try_flatten()
     }
 }
 
@@ -99,17 +147,30 @@ impl Incoming {
 }
 
 impl Core {
-    /// Makes a blob of what came, if it has the digest that is expected, and has a majority keep it. Unless the state names it soon,
-    /// it is removed again.
-    pub(crate) async fn keep_blob(&self, incoming: Incoming, expected: Option<String>) -> Result<Blob, BlobError> {
+    /// Makes a blob of what came, if it has the digest that is expected, and has a majority keep it. Unless the state refers to it soon,
+    /// it is removed again. Call [`Self::confirm_blob`] after the write that refers to it.
+    pub(crate) async fn keep_blob(&self, incoming: Incoming, expected: Option<String>) -> Result<Kept, BlobError> {
         let blob = blocking(move || incoming.finish(expected.as_deref())).await?;
-        peers::spread(self, &blob.digest).await?;
-        Ok(blob)
+        let mut kept = Kept { blob, holders: BTreeSet::from([self.me]) };
+        peers::spread(self, &mut kept).await?;
+        Ok(kept)
     }
 
-    /// A range of the bytes that blobs are, one after the other. Those that aren't here are fetched first.
+    /// Makes sure that a majority still holds a blob. A change of the membership doesn't wait for blobs to which the state doesn't refer
+    /// yet, so the voters may be others by the time that the write is committed. If they are the same, this costs nothing.
+    pub(crate) async fn confirm_blob(&self, mut kept: Kept) -> Result<(), BlobError> {
+        peers::spread(self, &mut kept).await
+    }
+
+    /// Whether the cluster stores blobs, and this controller's disk has no room for more.
+    pub(crate) fn has_no_room_for_blobs(&self) -> bool {
+        self.blobs.is_in_use.load(Ordering::Relaxed) && self.disk.free_bytes() < BLOB_ROOM_BYTES_MIN
+    }
+
+    /// A range of the bytes that blobs are, one after the other. Each blob is verified first, and fetched if it is missing or damaged.
+    /// Without room for a copy, its bytes are relayed from another controller.
     pub(crate) async fn read_blobs(
-        self: &Arc<Self>,
+        &self,
         blobs: &[Blob],
         range: Range<u64>,
     ) -> Result<impl Stream<Item = Result<Bytes, BlobError>> + Send + use<>, BlobError> {
@@ -118,24 +179,31 @@ impl Core {
             let within = range.start.saturating_sub(begin)..range.end.saturating_sub(begin).min(*size);
             begin = begin.saturating_add(*size);
             if !within.is_empty() {
-                peers::have(self, digest, None).await?;
-                wanted.push((digest.clone(), within));
+                wanted.push(self.read_blob(digest, within).await?);
             }
         }
-        let core = Arc::clone(self);
-        Ok(stream::iter(wanted).flat_map(move |(digest, within)| parts(Arc::clone(&core), digest, within)))
+        Ok(stream::iter(wanted).flatten())
+    }
+
+    async fn read_blob(&self, digest: &str, range: Range<u64>) -> Result<peers::Parts, BlobError> {
+        let had = peers::have(self, digest, &peers::others(self)).await;
+        if had.is_err() {
+            self.blobs.folder.needs_repair.notify_one();
+        }
+        match had {
+            Ok(()) => Ok(self.blobs.parts(digest, range).boxed()),
+            Err(BlobError::Full) => peers::relay(self, digest, range).await,
+            Err(error) => Err(error),
+        }
     }
 }
 
-/// A range of a blob that is here, or what it has of it.
-fn parts(core: Arc<Core>, digest: String, range: Range<u64>) -> impl Stream<Item = Result<Bytes, BlobError>> + Send {
-    stream::try_unfold((core, digest, range), |(core, digest, range)| async move {
-        let left = usize::try_from(range.end.saturating_sub(range.start)).unwrap_or(usize::MAX);
-        if left == 0 {
-            return Ok(None);
-        }
-        let part = core.blobs.part(&digest, range.start, left.min(BLOB_PART_BYTES)).await?;
-        let rest = range.start + part.len() as u64..range.end;
-        Ok((!part.is_empty()).then_some((part, (core, digest, rest))))
-    })
+/// What is wrong with a controller's blobs, as the ends of sentences that begin with its name.
+pub(crate) fn troubles(missing: u64, has_no_room: bool) -> impl Iterator<Item = String> {
+    let noun = if missing == 1 { "blob" } else { "blobs" };
+    let missing = (missing > 0).then(|| format!("is missing {missing} {noun} (contents of objects, or image layers)"));
+    let mib = BLOB_ROOM_BYTES_MIN / (1_024 * 1_024);
+    let full =
+        has_no_room.then(|| format!("has less than {mib} MiB of disk space, and stores no more objects or layers"));
+    missing.into_iter().chain(full)
 }

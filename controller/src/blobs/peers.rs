@@ -1,48 +1,69 @@
 //! Blobs among the controllers. Whoever has a new one asks the others to keep it, and whoever lacks one fetches it: on a connection of
 //! its own, so that it never delays raft's messages.
 
+use std::ops::Range;
 use std::sync::{Arc, PoisonError};
 
+use bytes::Bytes;
 use drydock_consensus::RaftId;
+use drydock_leader::copies;
 use drydock_proto::raft::blobs_client::BlobsClient;
 use drydock_proto::raft::blobs_server::Blobs;
-use drydock_proto::raft::{BlobKept, BlobPart, BlobRequest};
-use futures_util::stream::{BoxStream, FuturesUnordered};
+use drydock_proto::raft::{BlobKept, BlobPart, BlobRequest, ListMissingRequest, MissingBlobs};
+use futures_util::stream::{self, BoxStream, FuturesUnordered};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use tonic::transport::Channel;
-use tonic::{Code, Request, Response, Status};
+use tonic::{Code, Request, Response, Status, Streaming};
 
 use super::folder::Incoming;
-use super::{BlobError, blocking, parts};
+use super::{BlobError, Kept, audit, blocking};
 use crate::core::Core;
 use crate::forward::Forwarded;
-use crate::limits::{BLOB_KEEP_MAX, BLOB_PART_MAX, BLOB_TRIES_MAX, PEER_REDIAL_MAX};
+use crate::limits::{BLOB_DIGESTS_PER_MESSAGE, BLOB_KEEP_MAX, BLOB_PART_MAX, BLOB_TRIES_MAX, PEER_REDIAL_MAX};
+use crate::members::Members;
 use crate::peers::hex;
 use crate::peers::link::endpoint;
+
+/// The bytes of a blob, or of a range of it.
+pub(super) type Parts = BoxStream<'static, Result<Bytes, BlobError>>;
 
 fn request(core: &Core, digest: &str, offset: u64) -> BlobRequest {
     BlobRequest { fingerprint: hex(core.fingerprint), from: core.me, digest: digest.to_owned(), offset }
 }
 
-/// Has all others keep a blob that is here, and waits for a majority.
-pub(super) async fn spread(core: &Core, digest: &str) -> Result<(), BlobError> {
-    let members = core.directory.now();
-    let mut lacking = (members.voters() / 2 + 1).saturating_sub(usize::from(members.votes(core.me)));
+/// The ids of all other controllers.
+pub(super) fn others(core: &Core) -> Vec<RaftId> {
+    core.directory.now().by_id.keys().copied().filter(|id| *id != core.me).collect()
+}
+
+/// Has the others keep a blob that is here, and waits until a majority of the current voters holds it.
+pub(super) async fn spread(core: &Core, kept: &mut Kept) -> Result<(), BlobError> {
+    // The membership may change while a large blob is copied.
+    loop {
+        let members = core.directory.now();
+        if copies::is_stored(&members.voter_ids(), &kept.holders) {
+            return Ok(());
+        }
+        ask_all(core, &members, kept).await?;
+    }
+}
+
+async fn ask_all(core: &Core, members: &Members, kept: &mut Kept) -> Result<(), BlobError> {
     let mut asked = FuturesUnordered::new();
-    for member in members.by_id.values().filter(|member| member.id != core.me) {
+    for member in members.by_id.values().filter(|member| !kept.holders.contains(&member.id)) {
         let Some(channel) = core.links.channel(member.id) else { continue };
         // In a task of its own: those who are slower than the majority go on.
-        let kept = tokio::spawn(ask_to_keep(channel, request(core, digest, 0)));
+        let answer = tokio::spawn(ask_to_keep(channel, request(core, &kept.blob.digest, 0)));
         if member.votes {
-            asked.push(async move { (&member.name, kept.await) });
+            asked.push(async move { (member, answer.await) });
         }
     }
-    let mut reasons = Vec::new();
-    while lacking > 0 {
+    let (voters, mut reasons) = (members.voter_ids(), Vec::new());
+    while !copies::is_stored(&voters, &kept.holders) {
         match asked.next().await {
-            Some((_, Ok(Ok(())))) => lacking -= 1,
-            Some((name, Ok(Err(why)))) => reasons.push(format!("{name}: {why}")),
-            Some((name, Err(why))) => reasons.push(format!("{name}: {why}")),
+            Some((member, Ok(Ok(())))) => drop(kept.holders.insert(member.id)),
+            Some((member, Ok(Err(why)))) => reasons.push(format!("{}: {why}", member.name)),
+            Some((member, Err(why))) => reasons.push(format!("{}: {why}", member.name)),
             None => return Err(BlobError::TooFew(reasons.join("; "))),
         }
     }
@@ -64,8 +85,8 @@ async fn ask_to_keep(channel: Channel, request: BlobRequest) -> Result<(), Strin
     Err(why)
 }
 
-/// Sees to it that a blob is here. `first`: who is likely to have it.
-pub(super) async fn have(core: &Core, digest: &str, first: Option<RaftId>) -> Result<(), BlobError> {
+/// Sees to it that an intact copy of a blob is here. `sources` are asked for it in their order.
+pub(super) async fn have(core: &Core, digest: &str, sources: &[RaftId]) -> Result<(), BlobError> {
     let turn = {
         let mut all = core.blobs.fetching.lock().unwrap_or_else(PoisonError::into_inner);
         all.retain(|_, turn| turn.strong_count() > 0);
@@ -74,14 +95,11 @@ pub(super) async fn have(core: &Core, digest: &str, first: Option<RaftId>) -> Re
         turn
     };
     let _turn = turn.lock().await;
-    let (folder, wanted) = (Arc::clone(&core.blobs.folder), digest.to_owned());
-    if blocking(move || Ok(folder.has(&wanted))).await? {
+    if core.blobs.is_intact(digest).await? {
         return Ok(());
     }
     let members = core.directory.now();
-    let mut others: Vec<_> = members.by_id.values().filter(|member| member.id != core.me).collect();
-    others.sort_by_key(|member| Some(member.id) != first);
-    for member in others {
+    for member in sources.iter().filter_map(|id| members.by_id.get(id)) {
         match fetch(core, &member.peer_address, digest).await {
             Err(BlobError::Nowhere(_)) => {}
             Err(BlobError::Other(_)) => tracing::error!(peer = member.name, digest, "a peer's blob is damaged"),
@@ -114,11 +132,7 @@ async fn fetch_rest(
     address: &str,
     mut incoming: Incoming,
 ) -> Result<(Incoming, bool), BlobError> {
-    let opened = async {
-        let channel = endpoint(address).ok()?.keep_alive_timeout(BLOB_PART_MAX).connect().await.ok()?;
-        Some(BlobsClient::new(channel).fetch(request).await.ok()?.into_inner())
-    };
-    let Ok(Some(mut parts)) = tokio::time::timeout(BLOB_PART_MAX, opened).await else { return Ok((incoming, false)) };
+    let Some(mut parts) = open(address, request).await else { return Ok((incoming, false)) };
     loop {
         match tokio::time::timeout(BLOB_PART_MAX, parts.message()).await {
             Ok(Ok(Some(part))) => incoming = incoming.with(part.data).await?,
@@ -128,13 +142,66 @@ async fn fetch_rest(
     }
 }
 
+/// `None` if the peer can't be reached, or lacks the blob.
+async fn open(address: &str, request: BlobRequest) -> Option<Streaming<BlobPart>> {
+    let opened = async {
+        let channel = endpoint(address).ok()?.keep_alive_timeout(BLOB_PART_MAX).connect().await.ok()?;
+        Some(BlobsClient::new(channel).fetch(request).await.ok()?.into_inner())
+    };
+    tokio::time::timeout(BLOB_PART_MAX, opened).await.ok()?
+}
+
+/// A range of a blob from a peer that has it, without a copy here. The peer verifies its file.
+pub(super) async fn relay(core: &Core, digest: &str, range: Range<u64>) -> Result<Parts, BlobError> {
+    let (members, request) = (core.directory.now(), request(core, digest, range.start));
+    for member in members.by_id.values().filter(|member| member.id != core.me) {
+        // An object may have thousands of blobs, so this stream isn't kept open until the blob's turn comes.
+        if open(&member.peer_address, request.clone()).await.is_some() {
+            let relay = Relay { address: member.peer_address.clone(), request, end: range.end, parts: None };
+            return Ok(stream::try_unfold(relay, Relay::next).boxed());
+        }
+    }
+    Err(BlobError::Nowhere(digest.to_owned()))
+}
+
+struct Relay {
+    address: String,
+    /// Its offset is that of the next byte.
+    request: BlobRequest,
+    /// `u64::MAX` stands for the blob's end.
+    end: u64,
+    parts: Option<Streaming<BlobPart>>,
+}
+
+impl Relay {
+    async fn next(mut self) -> Result<Option<(Bytes, Self)>, BlobError> {
+        let left = usize::try_from(self.end.saturating_sub(self.request.offset)).unwrap_or(usize::MAX);
+        if left == 0 {
+            return Ok(None);
+        }
+        let gone = BlobError::Nowhere(self.request.digest.clone());
+        if self.parts.is_none() {
+            self.parts = open(&self.address, self.request.clone()).await;
+        }
+        let Some(parts) = &mut self.parts else { return Err(gone) };
+        let mut data = match tokio::time::timeout(BLOB_PART_MAX, parts.message()).await {
+            Ok(Ok(Some(part))) => part.data,
+            Ok(Ok(None)) if self.end == u64::MAX => return Ok(None),
+            _ => return Err(gone),
+        };
+        data.truncate(left);
+        self.request.offset += data.len() as u64;
+        Ok(Some((data, self)))
+    }
+}
+
 /// The service on the peers' port.
 pub(crate) struct BlobService(pub(crate) Forwarded);
 
 impl BlobService {
-    fn core(&self, request: &BlobRequest) -> Result<Arc<Core>, Status> {
+    fn core(&self, fingerprint: &str) -> Result<Arc<Core>, Status> {
         let core = self.0.core().ok_or_else(|| Status::unavailable("starting"))?;
-        if request.fingerprint != hex(core.fingerprint) {
+        if fingerprint != hex(core.fingerprint) {
             return Err(Status::permission_denied("this controller belongs to another cluster"));
         }
         Ok(Arc::clone(core))
@@ -144,13 +211,15 @@ impl BlobService {
 #[tonic::async_trait]
 impl Blobs for BlobService {
     async fn keep(&self, request: Request<BlobRequest>) -> Result<Response<BlobKept>, Status> {
-        let core = self.core(request.get_ref())?;
-        let BlobRequest { digest, from, .. } = request.into_inner();
+        let BlobRequest { fingerprint, digest, from, .. } = request.into_inner();
+        let core = self.core(&fingerprint)?;
         // In a task of its own, which one who asks again after a break finds at work.
         let kept = tokio::spawn(async move {
-            let (folder, wanted) = (Arc::clone(&core.blobs.folder), digest.clone());
-            let is_here = blocking(move || Ok(folder.renew(&wanted))).await?;
-            if is_here { Ok(()) } else { have(&core, &digest, Some(from)).await }
+            let wanted = digest.clone();
+            core.blobs.in_folder(move |folder| Ok(folder.renew(&wanted)?)).await?;
+            let mut sources = others(&core);
+            sources.sort_by_key(|id| *id != from);
+            have(&core, &digest, &sources).await
         });
         let kept = kept.await.map_err(|error| Status::internal(error.to_string()))?;
         kept.map(|()| Response::new(BlobKept {})).map_err(|error| Status::unavailable(error.to_string()))
@@ -159,9 +228,27 @@ impl Blobs for BlobService {
     type FetchStream = BoxStream<'static, Result<BlobPart, Status>>;
 
     async fn fetch(&self, request: Request<BlobRequest>) -> Result<Response<Self::FetchStream>, Status> {
-        let core = self.core(request.get_ref())?;
-        let BlobRequest { digest, offset, .. } = request.into_inner();
-        let parts = parts(core, digest, offset..u64::MAX).map_ok(|data| BlobPart { data });
-        Ok(Response::new(parts.map_err(|error| Status::not_found(error.to_string())).boxed()))
+        let BlobRequest { fingerprint, digest, offset, .. } = request.into_inner();
+        let core = self.core(&fingerprint)?;
+        let failed = |error: BlobError| Status::not_found(error.to_string());
+        if !core.blobs.is_intact(&digest).await.map_err(failed)? {
+            return Err(failed(BlobError::Nowhere(digest)));
+        }
+        let parts = core.blobs.parts(&digest, offset..u64::MAX);
+        Ok(Response::new(parts.map_ok(|data| BlobPart { data }).map_err(failed).boxed()))
+    }
+
+    type ListMissingStream = BoxStream<'static, Result<MissingBlobs, Status>>;
+
+    async fn list_missing(
+        &self,
+        request: Request<ListMissingRequest>,
+    ) -> Result<Response<Self::ListMissingStream>, Status> {
+        let ListMissingRequest { fingerprint, min_index } = request.into_inner();
+        let core = self.core(&fingerprint)?;
+        let missing = audit::missing_here(&core, min_index).await;
+        let missing = missing.ok_or_else(|| Status::unavailable("this controller hasn't caught up with the log"))?;
+        let messages = stream::iter(missing).chunks(BLOB_DIGESTS_PER_MESSAGE);
+        Ok(Response::new(messages.map(|digests| Ok(MissingBlobs { digests })).boxed()))
     }
 }

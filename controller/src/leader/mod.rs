@@ -147,6 +147,7 @@ impl Scope {
         begin(core, &leader, Merging);
         begin(core, &leader, Checkpoints::new(leader.now()));
         leader.spawn(with_this_release(Arc::clone(core), Arc::clone(&leader), given));
+        leader.spawn(crate::blobs::audit::promote_learners(Arc::clone(core)));
         functions::ask_open(core, &leader, &version.state);
         core.leader.store(Some(Arc::clone(&leader)));
         Self { leader }

@@ -23,6 +23,7 @@ pub(super) fn show(core: &Core, page: &mut Page) {
     page.add("drydock_build", "The running program, in its labels", None, build);
     raft(core, page);
     clocks(core, page);
+    blobs(core, page);
     leader(core, page);
     let version = core.view.now();
     tasks(version.state.census(), page);
@@ -95,6 +96,13 @@ fn raft(core: &Core, page: &mut Page) {
     for (name, help, value) in figures {
         page.gauges(name, help, None, one(value));
     }
+}
+
+fn blobs(core: &Core, page: &mut Page) {
+    let help = "Contents of objects and image layers that this controller lacks and couldn't copy at once";
+    page.gauges("drydock_blobs_missing", help, None, one(core.blobs.missing()));
+    let help = "Files of blobs that didn't match their digests and were set aside";
+    page.counters("drydock_blobs_damaged", help, one(core.blobs.damaged()));
 }
 
 /// 0 where too few controllers tell what their clocks say.

@@ -13,7 +13,7 @@ use sha2::{Digest as _, Sha256};
 use crate::is_installed;
 
 /// For S3, as far as anybody looks.
-const SIGNED: &str = "Authorization: AWS4-HMAC-SHA256 Credential=any/20261126/us-east-1/s3/aws4_request";
+pub(crate) const SIGNED: &str = "Authorization: AWS4-HMAC-SHA256 Credential=any/20261126/us-east-1/s3/aws4_request";
 
 /// A request to a controller's AWS port.
 pub(crate) async fn ask(member: &Member, first: &str, headers: &[&str], body: &[u8]) -> Result<Answer> {

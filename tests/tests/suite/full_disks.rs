@@ -16,13 +16,13 @@ use crate::{identities, says, web};
 const MIB: usize = 32;
 
 /// A file system in memory, until it is dropped.
-struct Mounted(PathBuf);
+pub(crate) struct Mounted(PathBuf);
 
 impl Mounted {
     /// `None` where this user may mount none.
-    fn at(folder: &Path) -> Result<Option<Self>> {
+    pub(crate) fn at(folder: &Path, mib: usize) -> Result<Option<Self>> {
         std::fs::create_dir_all(folder)?;
-        let size = format!("size={MIB}m");
+        let size = format!("size={mib}m");
         let ran = Command::new("mount").args(["-t", "tmpfs", "-o", &size, "drydock-tests"]).arg(folder).output();
         Ok(ran.is_ok_and(|ran| ran.status.success()).then(|| Self(folder.to_owned())))
     }
@@ -48,7 +48,7 @@ impl Drop for Mounted {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_new_tasks_come_to_a_full_disk_and_those_there_go_on() -> Result<()> {
     let mut cluster = Cluster::prepare(Options { controllers: 1, instances: 2, ..Options::default() }).await?;
-    let Some(disk) = Mounted::at(&cluster.agents[0].data_dir)? else {
+    let Some(disk) = Mounted::at(&cluster.agents[0].data_dir, MIB)? else {
         drydock_tests::skipped("a small file system needs the right to mount one");
         return Ok(());
     };

@@ -4,6 +4,7 @@
 
 mod auto_scaling;
 mod aws;
+mod blobs;
 mod breaker;
 mod browsers;
 mod buckets;

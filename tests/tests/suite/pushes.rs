@@ -15,7 +15,7 @@ use crate::buckets::{ask, run, s3, sha256};
 use crate::containers::{clean_up, engine};
 use crate::is_installed;
 
-async fn ecr(member: &Member, operation: &str, request: Value) -> Result<Value> {
+pub(crate) async fn ecr(member: &Member, operation: &str, request: Value) -> Result<Value> {
     let target = format!("X-Amz-Target: AmazonEC2ContainerRegistry_V20150921.{operation}");
     Ok(serde_json::from_slice(&ask(member, "POST /", &[&target], request.to_string().as_bytes()).await?.body)?)
 }

@@ -8,6 +8,13 @@
 //!   chunk  (kind 2) what the state machine yielded, at most SNAPSHOT_CHUNK_BYTES
 //!   footer (kind 3) number of chunks u64
 //! ```
+//!
+//! An archive with attachments begins with "DRYBACK2" instead, and goes on after the footer:
+//!
+//! ```text
+//!   attachment (kind 4)* opaque here, at most SNAPSHOT_CHUNK_BYTES
+//!   end        (kind 5)  number of attachments u64
+//! ```
 
 use std::io::{self, Read};
 
@@ -17,9 +24,13 @@ use crate::record::Reader;
 use crate::state_machine::{Halt, SnapshotSource};
 
 const MAGIC: &[u8; 8] = b"DRYBACK1";
+const MAGIC_WITH_ATTACHMENTS: &[u8; 8] = b"DRYBACK2";
+const KIND_ATTACHMENT: u8 = 4;
+const KIND_END: u8 = 5;
 
 /// The bytes of an archive, piece by piece as they are asked for: no more than one chunk is held.
 pub struct Packing {
+    magic: &'static [u8; 8],
     /// Not handed out yet.
     header: Option<Vec<u8>>,
     source: Box<dyn SnapshotSource>,
@@ -31,7 +42,31 @@ impl Packing {
     /// Packs a state behind a header.
     #[must_use]
     pub fn new(header: Vec<u8>, source: Box<dyn SnapshotSource>) -> Self {
-        Self { header: Some(header), source, chunks: 0, ended: false }
+        Self { magic: MAGIC, header: Some(header), source, chunks: 0, ended: false }
+    }
+
+    /// Announces attachments, whose bytes must follow those of the state. Call it before the first piece is taken.
+    pub const fn attach(&mut self) -> Attachments {
+        self.magic = MAGIC_WITH_ATTACHMENTS;
+        Attachments(0)
+    }
+}
+
+/// Makes the bytes that follow the state in an archive with attachments.
+#[derive(Debug)]
+pub struct Attachments(u64);
+
+impl Attachments {
+    /// The bytes of one attachment, which has at most [`SNAPSHOT_CHUNK_BYTES`].
+    pub fn pack(&mut self, attachment: &[u8]) -> Vec<u8> {
+        self.0 += 1;
+        frame(KIND_ATTACHMENT, attachment)
+    }
+
+    /// The last bytes of the archive.
+    #[must_use]
+    pub fn end(self) -> Vec<u8> {
+        frame(KIND_END, &self.0.to_le_bytes())
     }
 }
 
@@ -46,7 +81,7 @@ impl Iterator for Packing {
 
     fn next(&mut self) -> Option<Self::Item> {
         if let Some(header) = self.header.take() {
-            return Some(Ok([&MAGIC[..], &frame(KIND_HEADER, &header)].concat()));
+            return Some(Ok([&self.magic[..], &frame(KIND_HEADER, &header)].concat()));
         }
         if self.ended {
             return None;
@@ -95,6 +130,8 @@ pub struct Unpacking<R> {
     input: R,
     /// Bytes read.
     at: u64,
+    /// Attachments read; `None` if no more can follow.
+    attachments: Option<u64>,
     chunks: u64,
     ended: bool,
 }
@@ -105,16 +142,40 @@ impl<R: Read> Unpacking<R> {
     /// # Errors
     /// It is no archive, or its header is damaged.
     pub fn open(input: R) -> Result<(Vec<u8>, Self), ArchiveError> {
-        let mut archive = Self { input, at: 0, chunks: 0, ended: false };
+        let mut archive = Self { input, at: 0, attachments: None, chunks: 0, ended: false };
         let mut magic = [0; MAGIC.len()];
         match archive.fill(&mut magic) {
             Ok(()) if &magic == MAGIC => {}
+            Ok(()) if &magic == MAGIC_WITH_ATTACHMENTS => archive.attachments = Some(0),
             Ok(()) | Err(ArchiveError::Truncated) => return Err(ArchiveError::Foreign),
             Err(error) => return Err(error),
         }
         match archive.frame()? {
             (KIND_HEADER, header) => Ok((header, archive)),
             (kind, _) => Err(archive.damaged(format!("a frame of kind {kind} where the header belongs"))),
+        }
+    }
+
+    /// The next attachment, once all chunks have been read; `None` at the archive's end.
+    ///
+    /// # Errors
+    /// The archive is damaged or cut off.
+    pub fn attachment(&mut self) -> Result<Option<Vec<u8>>, ArchiveError> {
+        let Some(count) = self.attachments.take() else { return Ok(None) };
+        match self.frame()? {
+            (KIND_ATTACHMENT, attachment) => {
+                self.attachments = Some(count + 1);
+                Ok(Some(attachment))
+            }
+            (KIND_END, end) if Reader(&end).u64() == Ok(count) => self.end(),
+            (kind, _) => Err(self.damaged(format!("a frame of kind {kind} after {count} attachments"))),
+        }
+    }
+
+    fn end(&mut self) -> Result<Option<Vec<u8>>, ArchiveError> {
+        match self.input.read(&mut [0])? {
+            0 => Ok(None),
+            _ => Err(self.damaged("it goes on after its end".to_owned())),
         }
     }
 
@@ -156,10 +217,13 @@ impl<R: Read> Unpacking<R> {
                 self.chunks += 1;
                 Ok(Some(chunk))
             }
-            (KIND_FOOTER, footer) if Reader(&footer).u64() == Ok(self.chunks) => match self.input.read(&mut [0])? {
-                0 => Ok(None),
-                _ => Err(self.damaged("it goes on after its end".to_owned())),
-            },
+            (KIND_FOOTER, footer) if Reader(&footer).u64() == Ok(self.chunks) => {
+                if self.attachments.is_some() {
+                    Ok(None)
+                } else {
+                    self.end()
+                }
+            }
             (KIND_FOOTER, _) => Err(self.damaged(format!("{} chunks aren't all that were written", self.chunks))),
             (kind, _) => Err(self.damaged(format!("a frame of unknown kind {kind}"))),
         }
@@ -196,20 +260,36 @@ mod tests {
         (0..5_u8).map(|number| vec![number; usize::from(number) * 7]).collect()
     }
 
-    fn packed() -> Vec<u8> {
-        let packing = Packing::new(b"header".to_vec(), Box::new(Chunks(chunks().into_iter())));
-        packing.map(Result::unwrap).collect::<Vec<_>>().concat()
+    fn packed(attachments: &[Vec<u8>]) -> Vec<u8> {
+        let mut packing = Packing::new(b"header".to_vec(), Box::new(Chunks(chunks().into_iter())));
+        let attaching = (!attachments.is_empty()).then(|| packing.attach());
+        let mut pieces: Vec<_> = packing.map(Result::unwrap).collect();
+        if let Some(mut attaching) = attaching {
+            pieces.extend(attachments.iter().map(|attachment| attaching.pack(attachment)));
+            pieces.push(attaching.end());
+        }
+        pieces.concat()
     }
 
+    /// The header, followed by the chunks and then the attachments.
     fn read(bytes: &[u8]) -> Result<(Vec<u8>, Vec<Vec<u8>>), ArchiveError> {
-        let (header, archive) = Unpacking::open(bytes)?;
-        Ok((header, archive.collect::<Result<_, _>>()?))
+        let (header, mut archive) = Unpacking::open(bytes)?;
+        let mut pieces = archive.by_ref().collect::<Result<Vec<_>, _>>()?;
+        while let Some(attachment) = archive.attachment()? {
+            pieces.push(attachment);
+        }
+        Ok((header, pieces))
     }
 
     #[test]
     fn what_is_packed_is_unpacked_and_nothing_less() {
-        let packed = packed();
-        assert_eq!(read(&packed).unwrap(), (b"header".to_vec(), chunks()));
+        check(&[]);
+        check(&[b"one".to_vec(), b"two".to_vec()]);
+    }
+
+    fn check(attachments: &[Vec<u8>]) {
+        let packed = packed(attachments);
+        assert_eq!(read(&packed).unwrap(), (b"header".to_vec(), [&chunks(), attachments].concat()));
         for length in 0..packed.len() {
             let error = read(&packed[..length]).unwrap_err();
             let foreign = length < MAGIC.len();

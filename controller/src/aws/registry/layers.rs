@@ -143,5 +143,8 @@ async fn finish(asked: &RegistryRequest<'_>, incoming: Incoming, body: Body) -> 
         Refusal::new(StatusCode::BAD_REQUEST, "DIGEST_INVALID", "The parameter digest must be sha256: and 64 digits.")
     })?;
     let incoming = with_body(asked, incoming, body).await?;
-    keep(asked, asked.port.core.keep_blob(incoming, Some(digest)).await?).await
+    let kept = asked.port.core.keep_blob(incoming, Some(digest)).await?;
+    let created = keep(asked, kept.blob.clone()).await?;
+    asked.port.core.confirm_blob(kept).await?;
+    Ok(created)
 }

@@ -21,7 +21,7 @@ use super::services::{self, Service};
 use super::signature::{Payload, Received};
 use super::{Port, body_of, recorded, rendered, request_id, streams};
 use crate::api::errors::ApiError;
-use crate::blobs::BlobError;
+use crate::blobs::{BlobError, Kept};
 use crate::caller::Caller;
 use crate::metrics::{Face, UNKNOWN};
 
@@ -66,6 +66,8 @@ struct Call<'a> {
     /// In the controllers' own region, which has all buckets.
     caller: Caller,
     members: Value,
+    /// The blob that the request has uploaded.
+    kept: Option<Kept>,
 }
 
 /// What S3 answers.
@@ -123,7 +125,7 @@ async fn carry_out(
     }
     members["Region"] = json!(caller.scope.region);
     let caller = Caller { scope: core.scope.clone(), ..caller };
-    let mut call = Call { port, service, operation, head, caller, members };
+    let mut call = Call { port, service, operation, head, caller, members, kept: None };
     match (operation, upload) {
         (_, Some(upload)) => objects::take(&mut call, upload).await?,
         ("GetObject" | "HeadObject", _) => return objects::give(&call).await,
@@ -132,6 +134,9 @@ async fn carry_out(
         _ => {}
     }
     let answer = call.ask(operation, call.members.clone()).await?;
+    if let Some(kept) = call.kept.take() {
+        core.confirm_blob(kept).await?;
+    }
     Ok(rendered(core, call.written(&answer)?, Protocol::RestXml))
 }
 

@@ -52,7 +52,9 @@ async fn keep(
     let core = &call.port.core;
     let incoming = core.blobs.begin().await?.with_all(parts.map(|part| payload.take(part?))).await?;
     let (etag, checksum) = payload.end()?;
-    call.members["Blobs"] = json!([core.keep_blob(incoming, None).await?]);
+    let kept = core.keep_blob(incoming, None).await?;
+    call.members["Blobs"] = json!([kept.blob]);
+    call.kept = Some(kept);
     (call.members["ETag"], call.members["Checksum"]) = (json!(etag), json!(checksum));
     Ok(())
 }
