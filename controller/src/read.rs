@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use drydock_state::command::SCHEMA_CALLS;
+
 use crate::answer;
 use crate::api::context::Freshness;
 use crate::api::errors::ApiError;
@@ -33,8 +35,8 @@ impl Core {
             });
         }
         references::check(&request, &caller.scope)?;
-        if matches!(request, Request::Ec2(_)) && self.can_finish_upgrade() {
-            // The default VPC is new with this release.
+        if matches!(request, Request::Ec2(_)) && self.next_schema() < SCHEMA_CALLS && self.can_finish_upgrade() {
+            // The first release has no default VPC.
             self.finish_upgrade().await?;
         }
         let version = self.version(freshness).await?;

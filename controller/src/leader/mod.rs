@@ -19,6 +19,7 @@ use drydock_leader::checkpoints::Checkpoints;
 use drydock_leader::opening::{Given, Opening, Quotas};
 use drydock_leader::reconciler::Reconciler;
 use drydock_leader::{Fate, Moment, Proposal, Sight};
+use drydock_state::command::SCHEMA_CALLS;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -165,9 +166,9 @@ impl Scope {
 
 /// What has to wait for the end of an upgrade: the settings that the release before doesn't have, and what they turn on.
 async fn with_this_release(core: Arc<Core>, leader: Arc<Leader>, given: Given) {
-    if core.can_go_back() {
+    if core.next_schema() < SCHEMA_CALLS {
         // The sender lives as long as the core.
-        drop(core.view.subscribe().wait_for(|_| !core.can_go_back()).await);
+        drop(core.view.subscribe().wait_for(|_| core.next_schema() >= SCHEMA_CALLS).await);
         begin(&core, &leader, Opening::new(&core.view.now().state, given));
     }
     drains::watch(core, leader.term).await;

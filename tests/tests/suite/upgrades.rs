@@ -84,7 +84,7 @@ async fn upgrade_under_load(release: &Release) -> Result<()> {
         go_on(&mut cluster, &writers, WRITES_BETWEEN).await?;
         all_know_the_log_groups(&cluster).await?;
     }
-    wait::holds("what is new has begun", READY_MAX, async || {
+    wait::holds("certificates can be requested", READY_MAX, async || {
         let answer = request_certificate(&cluster.controllers[0].aws_address, "shop.example")?;
         ensure!(answer.status == 200, "{}: {}", answer.status, answer.body);
         Ok(())
@@ -120,8 +120,8 @@ fn has_other_services(release: &Release) -> bool {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn whatever_needs_this_release_ends_the_upgrade_and_nothing_else_does() -> Result<()> {
-    for release in releases::all()?.iter().filter(|release| !has_other_services(release)) {
-        end_the_upgrade(release).await.with_context(|| format!("from {}", release.name))?;
+    for release in releases::all()? {
+        end_the_upgrade(&release).await.with_context(|| format!("from {}", release.name))?;
     }
     Ok(())
 }
@@ -129,8 +129,9 @@ async fn whatever_needs_this_release_ends_the_upgrade_and_nothing_else_does() ->
 async fn end_the_upgrade(release: &Release) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let program = release.unpack(folder.path())?;
-    let uses: [fn(&Cluster) -> Result<()>; 3] = [
-        |cluster| cluster.command(&["controller", "finish-upgrade"])?.ok().map(drop),
+    type Use = fn(&Cluster) -> Result<()>;
+    let finish: Use = |cluster| cluster.command(&["controller", "finish-upgrade"])?.ok().map(drop);
+    let since_first_release: [Use; 2] = [
         |cluster| {
             let setting = json!({ "name": "defaultLogDriverMode", "value": "non-blocking" });
             done(&cluster.controllers[0].aws_address, "PutAccountSettingDefault", &setting).map(drop)
@@ -142,7 +143,8 @@ async fn end_the_upgrade(release: &Release) -> Result<()> {
             Ok(())
         },
     ];
-    for what_is_new in uses {
+    let (old, new) = since_first_release.split_at(if has_other_services(release) { 2 } else { 0 });
+    for what_is_new in new.iter().chain([&finish]) {
         let options = Options { controllers: 1, instances: 0, program: program.clone(), ..Options::default() };
         let mut cluster = Cluster::start(options).await?;
         replace(&mut cluster, 0, &drydock_tests::binary()).await?;
@@ -152,6 +154,7 @@ async fn end_the_upgrade(release: &Release) -> Result<()> {
         cluster.command(&["load-balancer", "list"])?.ok()?;
         let target = "AmazonEC2ContainerRegistry_V20150921.DescribeRepositories";
         ensure!(call_in(&cluster.controllers[0].aws_address, "us-east-1/ecr", target, &json!({}))?.status == 200);
+        old.iter().try_for_each(|known| known(&cluster))?;
         ensure!(cluster.command(&["service", "scale", "none", "1"])?.code != 0 && can_go_back(&cluster)?);
         what_is_new(&cluster)?;
         ensure!(!can_go_back(&cluster)?);

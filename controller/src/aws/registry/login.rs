@@ -7,6 +7,7 @@ use axum::http::{HeaderMap, StatusCode};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ctutils::CtEq as _;
+use drydock_state::command::SCHEMA_CALLS;
 use drydock_state::Millis;
 use drydock_state::services::recorded::stored::{self, KEEP_ADDRESS};
 use hmac::{Hmac, KeyInit as _, Mac as _};
@@ -77,7 +78,7 @@ pub(in super::super) async fn completed(
     {
         return Ok(document);
     }
-    if operation == "DescribeRepositories" && port.core.can_go_back() {
+    if operation == "DescribeRepositories" && port.core.next_schema() < SCHEMA_CALLS {
         // There is none yet, and to keep the address would end the upgrade.
         return Ok(document);
     }
