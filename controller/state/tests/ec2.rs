@@ -47,6 +47,50 @@ fn filters_have_wildcards() {
 }
 
 #[test]
+fn filters_are_bounded_as_in_ec2() {
+    let mut world = World::default();
+    let mut ask = |filters: usize, values: usize, value: &str| {
+        let filter = Filter { name: Some("description".into()), values: vec![value.into(); values] };
+        let request = DescribeSecurityGroupsRequest { filters: vec![filter; filters], ..Default::default() };
+        let found: Result<DescribeSecurityGroupsResult, _> =
+            world.call("/drydock.ec2.v1.Ec2/DescribeSecurityGroups", &request);
+        found.map(|found| found.security_groups.len())
+    };
+    assert_eq!(ask(50, 4, &"?".repeat(255)), Ok(0));
+    for (filters, values, length, limit) in [(51, 1, 1, "is 50"), (3, 67, 1, "is 200"), (1, 1, 256, "255 characters")] {
+        let refusal = ask(filters, values, &"*".repeat(length)).unwrap_err();
+        assert!(refusal.starts_with("FilterLimitExceeded") && refusal.ends_with(limit), "{refusal}");
+    }
+}
+
+#[test]
+fn long_patterns_match_to_their_last_character() {
+    let mut world = World::default();
+    let description = format!("{}b", "a".repeat(254));
+    let request = CreateSecurityGroupRequest {
+        group_name: Some("long".into()),
+        description: Some(description.clone()),
+        ..Default::default()
+    };
+    world.call::<CreateSecurityGroupResult>("/drydock.ec2.v1.Ec2/CreateSecurityGroup", &request).unwrap();
+    let (stars, marks) = ("*a".repeat(127), "?".repeat(200));
+    for (pattern, expected) in [
+        (description, 1),
+        ("a".repeat(255), 0),
+        (format!("{stars}b"), 1),
+        (format!("{stars}c"), 0),
+        (format!("{marks}*b"), 1),
+        (marks, 0),
+    ] {
+        let filters = vec![Filter { name: Some("description".into()), values: vec![pattern.clone()] }];
+        let request = DescribeSecurityGroupsRequest { filters, ..Default::default() };
+        let found: DescribeSecurityGroupsResult =
+            world.call("/drydock.ec2.v1.Ec2/DescribeSecurityGroups", &request).unwrap();
+        assert_eq!(found.security_groups.len(), expected, "{pattern}");
+    }
+}
+
+#[test]
 fn zones_have_aws_s_ids() {
     for (zone, id) in [("eu-west-1b", Some("euw1-az2")), ("rack-7", None), ("eu-west-1-lon-1a", None)] {
         assert_eq!(zones(&mut with_zones(&[zone]), zone)[0].zone_id.as_deref(), id, "{zone}");

@@ -1,10 +1,17 @@
 //! Filters, as all of EC2's Describe operations have them: each must hold, by any of its values, in which `*` stands for anything and
 //! `?` for one character.
 
+use std::collections::BTreeMap;
+
 use drydock_model::error::EcsError;
 use drydock_proto::ec2::{Filter, Tag};
 
-use super::invalid;
+use super::{invalid, refused};
+
+/// Filters of a request, values of all its filters together, and characters of a value. These are EC2's limits.
+const FILTERS_MAX: usize = 50;
+const VALUES_MAX: usize = 200;
+const VALUE_CHARS_MAX: usize = 255;
 
 /// The names of a filter, and the values of a thing that it looks at.
 pub(crate) type Field<T> = (&'static [&'static str], fn(&T) -> Vec<String>);
@@ -55,57 +62,83 @@ impl<'a, T> Look<'a, T> {
 /// Those things that all filters let through.
 ///
 /// # Errors
-/// `InvalidParameterValue`: there is no such filter.
+/// `InvalidParameterValue`: there is no such filter. `FilterLimitExceeded`: the filters are too many or too long.
 pub(crate) fn select<T>(
     all: Vec<T>,
     filters: &[Filter],
     fields: &[Field<T>],
     tags: fn(&T) -> &[Tag],
 ) -> Result<Vec<T>, EcsError> {
-    let found = filters.iter().map(|filter| Ok((filter, Look::of(filter.name(), fields)?)));
+    check_limits(filters)?;
+    let patterns = |filter: &Filter| filter.values.iter().map(|value| Pattern::of(value)).collect::<Vec<_>>();
+    let found = filters.iter().map(|filter| Ok((patterns(filter), Look::of(filter.name(), fields)?)));
     let found = found.collect::<Result<Vec<_>, EcsError>>()?;
     let holds = |thing: &T| {
-        found.iter().all(|(filter, look)| {
+        found.iter().all(|(patterns, look)| {
             let values = look.values(thing, tags(thing));
-            filter.values.iter().any(|pattern| values.iter().any(|value| fits(pattern, value)))
+            values.iter().any(|value| patterns.iter().any(|pattern| pattern.matches(value)))
         })
     };
     Ok(all.into_iter().filter(holds).collect())
 }
 
-/// Whether a text is as a pattern says; a `\` takes the meaning of the character after it.
-fn fits(pattern: &str, text: &str) -> bool {
-    let mut wanted: Vec<(char, bool)> = Vec::new();
-    let mut letters = pattern.chars();
-    while let Some(letter) = letters.next() {
-        match letter {
-            '\\' => wanted.push((letters.next().unwrap_or('\\'), false)),
-            letter => wanted.push((letter, matches!(letter, '*' | '?'))),
-        }
-    }
-    // After each character of the text: how much of the pattern may have been used up by then.
-    let mut reached = vec![false; wanted.len() + 1];
-    reached[0] = true;
-    let skip_stars = |reached: &mut Vec<bool>| {
-        for (at, wanted) in wanted.iter().enumerate() {
-            if reached[at] && *wanted == ('*', true) {
-                reached[at + 1] = true;
-            }
-        }
+fn check_limits(filters: &[Filter]) -> Result<(), EcsError> {
+    let mut values = filters.iter().flat_map(|filter| &filter.values);
+    let text = if filters.len() > FILTERS_MAX {
+        format!("The maximum number of filters specified on a single call is {FILTERS_MAX}")
+    } else if values.clone().count() > VALUES_MAX {
+        format!("The maximum number of filter values specified on a single call is {VALUES_MAX}")
+    } else if values.any(|value| value.chars().nth(VALUE_CHARS_MAX).is_some()) {
+        format!("The maximum length for a filter value is {VALUE_CHARS_MAX} characters")
+    } else {
+        return Ok(());
     };
-    skip_stars(&mut reached);
-    for letter in text.chars() {
-        let mut next = vec![false; wanted.len() + 1];
-        for (at, (wanted, is_wild)) in wanted.iter().enumerate() {
-            match (reached[at], is_wild, wanted) {
-                (true, true, '*') => next[at] = true,
-                (true, true, _) => next[at + 1] = true,
-                (true, false, wanted) if *wanted == letter => next[at + 1] = true,
-                _ => {}
+    Err(refused("FilterLimitExceeded", text))
+}
+
+/// A set of positions in a pattern, of which there is one more than it has characters.
+type Positions = [u128; 2];
+const _: () = assert!(VALUE_CHARS_MAX < 256);
+
+/// A filter's value. Matching follows all positions at once, as bits, so it takes one step for each character of the text.
+struct Pattern {
+    /// The positions that each literal character leads to.
+    literals: BTreeMap<char, Positions>,
+    /// The positions that a `?` leads to.
+    any: Positions,
+    /// The positions at which a `*` stands.
+    stars: Positions,
+    end: usize,
+}
+
+impl Pattern {
+    /// A `\` takes the special meaning from the character after it.
+    fn of(text: &str) -> Self {
+        let mut pattern = Self { literals: BTreeMap::new(), any: [0; 2], stars: [0; 2], end: 0 };
+        let mut letters = text.chars();
+        while let Some(letter) = letters.next() {
+            pattern.end += usize::from(letter != '*');
+            let positions = match letter {
+                '*' => &mut pattern.stars,
+                '?' => &mut pattern.any,
+                '\\' => pattern.literals.entry(letters.next().unwrap_or('\\')).or_default(),
+                letter => pattern.literals.entry(letter).or_default(),
+            };
+            positions[pattern.end / 128] |= 1 << (pattern.end % 128);
+        }
+        pattern
+    }
+
+    fn matches(&self, text: &str) -> bool {
+        let mut reached: Positions = [1, 0];
+        for letter in text.chars() {
+            let literal = self.literals.get(&letter).copied().unwrap_or_default();
+            let next = [reached[0] << 1, (reached[1] << 1) | (reached[0] >> 127)];
+            reached = [0, 1].map(|at| (next[at] & (literal[at] | self.any[at])) | (reached[at] & self.stars[at]));
+            if reached == [0; 2] {
+                return false;
             }
         }
-        skip_stars(&mut next);
-        reached = next;
+        (reached[self.end / 128] >> (self.end % 128)) & 1 == 1
     }
-    reached.last() == Some(&true)
 }

@@ -1,5 +1,7 @@
 //! What all Describe operations have in common: things are asked for by their ids or by filters, and come page by page.
 
+use std::collections::BTreeSet;
+
 use drydock_model::arn::Scope;
 use drydock_model::error::EcsError;
 use drydock_proto::ec2::{Filter, Tag};
@@ -100,9 +102,11 @@ pub(super) fn find<T: Listed>(
     ask: &Ask<'_>,
 ) -> Result<(Vec<T>, Option<String>), EcsError> {
     in_earnest(ask.dry_run)?;
-    all_there(T::UNKNOWN, ask.ids, |id| all.iter().any(|one| one.id() == id))?;
     if !ask.ids.is_empty() {
-        all.retain(|one| ask.ids.iter().any(|id| id == one.id()));
+        let known: BTreeSet<&str> = all.iter().map(T::id).collect();
+        all_there(T::UNKNOWN, ask.ids, |id| known.contains(id))?;
+        let asked: BTreeSet<&str> = ask.ids.iter().map(String::as_str).collect();
+        all.retain(|one| asked.contains(one.id()));
     }
     with_tags(query, &mut all);
     let found = select(all, ask.filters, T::FIELDS, T::tags)?;
