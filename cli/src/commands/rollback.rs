@@ -1,4 +1,4 @@
-//! `drydock service rollback`: back to the task definition that worked before, or to one that is named. Beside it: what the
+//! `drydock service rollback`: back to the last good service revision, or to a task definition that is named. Beside it: what the
 //! revisions of a service run, which tables of deployments name.
 
 use std::collections::BTreeMap;
@@ -8,7 +8,7 @@ use drydock_proto::ecs::{
     ServiceDeploymentStatus, ServiceRevision, StopServiceDeploymentRequest, StopServiceDeploymentStopType,
     UpdateServiceRequest, UpdateServiceResponse,
 };
-use drydock_words::rollback::before;
+use drydock_words::rollback::{before, restore};
 
 use super::service::{Wait, update, waited};
 use super::{Context, pages, service_deployment, task_definition, wait};
@@ -26,21 +26,16 @@ const REVISIONS_A_CALL: usize = 20;
 pub async fn run(context: &Context, service: String, to: Option<String>, wait: Wait) -> Result<(), Failure> {
     let (found, failures) = pages::services(&context.client, &context.cluster, std::slice::from_ref(&service)).await?;
     context.none_failed(&failures)?;
-    let present = found.first().and_then(|found| found.task_definition.clone()).unwrap_or_default();
-    let to = match to {
-        // A family alone is its latest revision.
-        Some(to) => {
-            task_definition::found(context, named(&to, &present)).await?.task_definition_arn.unwrap_or_default()
-        }
-        None => worked_before(context, &service, &present).await?,
-    };
+    let found = found.into_iter().next().unwrap_or_default();
+    let Some(to) = to else { return to_last_good(context, found, wait).await };
+    let present = found.task_definition().to_owned();
+    // A family alone is its latest revision.
+    let to = task_definition::found(context, named(&to, &present)).await?.task_definition_arn.unwrap_or_default();
     if to == present {
-        return runs_already(context, found.into_iter().next().unwrap_or_default(), wait).await;
+        return runs_already(context, found, wait).await;
     }
     context.screen.note(&format!("{service} goes from {} to {}", name_of(&present), name_of(&to)));
-    if let Some(found) = found.into_iter().next()
-        && let Some(arn) = begun_from(context, &found, &to).await?
-    {
+    if let Some(arn) = begun_from(context, &found, &to).await? {
         return stop(context, found, arn, wait).await;
     }
     let request = UpdateServiceRequest {
@@ -49,6 +44,51 @@ pub async fn run(context: &Context, service: String, to: Option<String>, wait: W
         task_definition: Some(to),
         ..Default::default()
     };
+    update(context, request, wait, "rolled back").await
+}
+
+/// Does what the circuit breaker would do to a deployment in progress. Otherwise, deploys the revision that succeeded before the present
+/// one.
+async fn to_last_good(context: &Context, service: Service, wait: Wait) -> Result<(), Failure> {
+    use ServiceDeploymentStatus::{InProgress, Pending, RollbackInProgress, RollbackRequested, RollbackSuccessful};
+    let name = service.service_name().to_owned();
+    let none = || {
+        let present = name_of(service.task_definition());
+        Failure::Partly(format!(
+            "no other revision of {name} has worked before {present}: name a task definition with --to"
+        ))
+    };
+    let arn = service.current_service_deployment.clone().ok_or_else(none)?;
+    let current =
+        service_deployment::describe(context, arn.clone()).await?.service_deployments.pop().ok_or_else(none)?;
+    let succeeded = succeeded(context, &name).await?;
+    let last_good = succeeded.first().ok_or_else(none)?;
+    let present = match current.status() {
+        Pending | InProgress | RollbackRequested => {
+            let to = name_of(last_good.task_definition());
+            context
+                .screen
+                .note(&format!("{name} stops its deployment, and returns to its last good revision, with {to}"));
+            return stop(context, service, arn, wait).await;
+        }
+        RollbackInProgress => {
+            context.screen.note(&format!("{name} is already rolling back to {}", name_of(last_good.task_definition())));
+            let service = if wait.wait { waited(context, &service, wait).await? } else { service };
+            return rolling_back(context, service, wait);
+        }
+        RollbackSuccessful => last_good.clone(),
+        _ => {
+            let target = current.target_service_revision.and_then(|target| target.arn);
+            revisions(context, target.into_iter().collect()).await?.into_values().next().ok_or_else(none)?
+        }
+    };
+    let to = before(&succeeded, &present).ok_or_else(none)?;
+    let request = restore(&present, to);
+    context.screen.note(&match (name_of(present.task_definition()), name_of(to.task_definition())) {
+        (from, to) if from == to => format!("{name} keeps {to}, and returns to its previous settings"),
+        (from, to) => format!("{name} goes from {from} to {to}"),
+    });
+    let request = UpdateServiceRequest { cluster: context.in_cluster(), service: Some(name), ..request };
     update(context, request, wait, "rolled back").await
 }
 
@@ -64,7 +104,7 @@ async fn begun_from(context: &Context, service: &Service, to: &str) -> Result<Op
     // Of several, a stop goes back to the last that succeeded: tasks of one before it may still be stopping.
     let is_that = all.values().any(is_source)
         && (all.values().all(is_source)
-            || succeeded(context, service.service_name()).await?.first().is_some_and(|last| last == to));
+            || succeeded(context, service.service_name()).await?.first().is_some_and(is_source));
     Ok(is_that.then_some(arn))
 }
 
@@ -73,13 +113,17 @@ async fn stop(context: &Context, service: Service, arn: String, wait: Wait) -> R
     let stop_type = Some(StopServiceDeploymentStopType::Rollback.into());
     let request = StopServiceDeploymentRequest { service_deployment_arn: Some(arn), stop_type };
     context.client.ask(Kind::Idempotent, request).await?;
-    let name = service.service_name().to_owned();
     let service = if wait.wait {
         let back = wait::replaced(context, service, wait.timeout).await?;
         waited(context, &back, wait).await?
     } else {
         service
     };
+    rolling_back(context, service, wait)
+}
+
+fn rolling_back(context: &Context, service: Service, wait: Wait) -> Result<(), Failure> {
+    let name = service.service_name().to_owned();
     let done = if wait.wait { "rolled back" } else { "rolling back" };
     let answer = UpdateServiceResponse { service: Some(service) };
     context.screen.answer_line(&answer, || format!("{done} service {name}"))
@@ -99,8 +143,8 @@ fn named(to: &str, present: &str) -> String {
     if to.bytes().all(|byte| byte.is_ascii_digit()) { format!("{family}:{to}") } else { to.to_owned() }
 }
 
-/// The task definitions of a service's deployments that succeeded, the newest first.
-async fn succeeded(context: &Context, service: &str) -> Result<Vec<String>, Failure> {
+/// The revisions of a service's deployments that succeeded, the newest first.
+async fn succeeded(context: &Context, service: &str) -> Result<Vec<ServiceRevision>, Failure> {
     let request = ListServiceDeploymentsRequest {
         cluster: context.in_cluster(),
         service: Some(service.to_owned()),
@@ -109,20 +153,7 @@ async fn succeeded(context: &Context, service: &str) -> Result<Vec<String>, Fail
     };
     let answer = context.client.ask(Kind::Read, request).await?;
     let revisions = revisions(context, targets(&answer.service_deployments)).await?;
-    let definition = |brief: &ServiceDeploymentBrief| {
-        revisions.get(brief.target_service_revision_arn.as_deref()?)?.task_definition.clone()
-    };
-    Ok(answer.service_deployments.iter().filter_map(definition).collect())
-}
-
-/// The task definition that worked before the present one.
-async fn worked_before(context: &Context, service: &str, present: &str) -> Result<String, Failure> {
-    before(&succeeded(context, service).await?, present).map(str::to_owned).ok_or_else(|| {
-        Failure::Partly(format!(
-            "no other task definition has worked for {service} before {}: name one by --to",
-            name_of(present)
-        ))
-    })
+    Ok(targets(&answer.service_deployments).iter().filter_map(|arn| revisions.get(arn).cloned()).collect())
 }
 
 /// The ARNs of the revisions that deployments go to.

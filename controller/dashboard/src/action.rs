@@ -9,6 +9,7 @@ use drydock_state::query::Arns;
 use crate::address::{Address, Screen, fields};
 use crate::gather::PageContext;
 use crate::page::Refusal;
+use crate::rollback;
 
 /// `stoppedReason` of a task that was stopped by its button.
 const STOPPED: &str = "Stopped in the dashboard";
@@ -50,7 +51,11 @@ pub fn write(sight: &PageContext<'_>, address: &Address, form: &[u8]) -> Result<
                 let request = StopServiceDeploymentRequest { service_deployment_arn: Some(arn), stop_type };
                 return Ok(Write::StopServiceDeployment(Box::new(request)));
             }
-            None => request.task_definition = Some(field("to").to_owned()),
+            None => {
+                let (cluster, service) = sight.service(address)?;
+                let restored = rollback::update(sight, cluster, service, field("to"));
+                request = UpdateServiceRequest { cluster: request.cluster, service: request.service, ..restored };
+            }
         },
         _ => return Err(Refusal::bad("This page has no such button.".to_owned())),
     }

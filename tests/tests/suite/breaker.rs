@@ -72,3 +72,34 @@ async fn an_image_that_cannot_be_pulled_is_rolled_back() -> Result<()> {
     says(&cluster, &["service-deployment", "describe", &rolled_back], &parts).await?;
     cluster.finish().await
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_rollback_restores_settings_and_keeps_a_task_definition_that_worked() -> Result<()> {
+    let cluster = Cluster::start(Options { controllers: 1, instances: 1, ..Options::default() }).await?;
+    let ecs = Ecs { apis: cluster.apis()? };
+    for image in ["nginx:1", "nginx:2"] {
+        let mut definition = web(SERVICE, image);
+        definition["networkMode"] = json!("awsvpc");
+        definition["containerDefinitions"][0]["portMappings"] = json!([]);
+        ecs.register(&definition).await?;
+    }
+    let run = |line: &str| cluster.command(&line.split(' ').collect::<Vec<_>>())?.ok();
+    run("service create web -t web:1 -n 1 --subnet subnet-1 --security-group sg-right --wait")?;
+    run("service deploy web -t web:2 --wait")?;
+    // The first deployment succeeds; the second can't place its task, and is still in progress.
+    for constraint in [json!([]), json!([{ "type": "memberOf", "expression": "attribute:absent exists" }])] {
+        let network = json!({ "awsvpcConfiguration": { "subnets": ["subnet-1"], "securityGroups": ["sg-wrong"] } });
+        let change = json!({ "networkConfiguration": network, "placementConstraints": constraint });
+        ecs.update_service(SERVICE, serde_json::from_value(change)?).await?;
+        if constraint == json!([]) {
+            ecs.stable(SERVICE).await?;
+        }
+        run("service rollback web --wait")?;
+        let service = ecs.stable(SERVICE).await?;
+        let network = service.network_configuration.clone().and_then(|network| network.awsvpc_configuration);
+        assert_eq!(network.unwrap_or_default().security_groups, ["sg-right"]);
+        assert!(service.task_definition().ends_with("/web:2"), "{}", service.task_definition());
+    }
+    cluster.finish().await
+}

@@ -244,7 +244,9 @@ impl<'a> Query<'a> {
             .collect()
     }
 
-    fn render_revision(&self, arns: Arns<'_>, service: &ServiceRow, row: &RevisionRow) -> ecs::ServiceRevision {
+    /// A revision as DescribeServiceRevisions returns it.
+    #[must_use]
+    pub fn render_revision(&self, arns: Arns<'_>, service: &ServiceRow, row: &RevisionRow) -> ecs::ServiceRevision {
         let definition = self.state.definition(&row.definition);
         let containers = definition.iter().flat_map(|row| row.document.container_definitions.iter());
         let images = containers.map(|container| ecs::ContainerImage {
