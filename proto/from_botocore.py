@@ -107,12 +107,13 @@ SERVICES = {
         "DeleteCertificate UpdateCertificateOptions AddTagsToCertificate RemoveTagsFromCertificate ListTagsForCertificate",
     }},
     "codedeploy": {"title": "CodeDeploy", "model": ("codedeploy", "2014-10-06"), "rpcs": "CodeDeploy", "operations": {
-        "application": "CreateApplication GetApplication ListApplications DeleteApplication "
+        "application": "CreateApplication GetApplication BatchGetApplications ListApplications DeleteApplication "
         "CreateDeploymentConfig GetDeploymentConfig ListDeploymentConfigs DeleteDeploymentConfig "
         "CreateDeploymentGroup GetDeploymentGroup UpdateDeploymentGroup ListDeploymentGroups DeleteDeploymentGroup "
-        "TagResource UntagResource ListTagsForResource",
+        "BatchGetDeploymentGroups TagResource UntagResource ListTagsForResource",
         "deployment": "CreateDeployment GetDeployment ListDeployments StopDeployment ContinueDeployment "
-        "GetDeploymentTarget ListDeploymentTargets PutLifecycleEventHookExecutionStatus",
+        "GetDeploymentTarget ListDeploymentTargets PutLifecycleEventHookExecutionStatus "
+        "BatchGetDeployments BatchGetDeploymentTargets",
     }},
     "resourcegroupstaggingapi": {
         "title": "the Resource Groups Tagging API", "model": ("resourcegroupstaggingapi", "2017-01-26"),
@@ -142,7 +143,7 @@ RECORDED = {
 }
 TABLES = os.path.join(HERE, "..", "controller", "state", "src", "services", "recorded")
 # What operations that change nothing begin with.
-READS = ("Describe", "Discover", "Filter", "Get", "List")
+READS = ("BatchGet", "Describe", "Discover", "Filter", "Get", "List")
 # These are carried out by the leader all the same, as writes are: what they read is with the agents, whose sessions it has.
 LEADERS_READS = {"logs": "DescribeLogGroups DescribeLogStreams FilterLogEvents GetLogEvents"}
 # These change nothing, whatever their names say.

@@ -467,3 +467,15 @@ fn a_group_says_only_what_is_obeyed() {
     }
     assert_eq!(done(&mut stage.world, "ListDeployments", json!({}))["deployments"], json!([id]));
 }
+
+/// ecspresso finds a service's deployment group in this way.
+#[test]
+fn a_batch_read_has_each_group_as_the_single_read_has_it() {
+    let world = &mut Stage::new(json!({})).world;
+    let one = done(world, "GetDeploymentGroup", json!({"applicationName": "app", "deploymentGroupName": "web"}));
+    let batch = |names: Value| json!({"applicationName": "app", "deploymentGroupNames": names});
+    let all = done(world, "BatchGetDeploymentGroups", batch(json!(["gone", "web"])));
+    assert_eq!(all["deploymentGroupsInfo"], json!([one["deploymentGroupInfo"]]));
+    let refusal = ask(world, "BatchGetDeploymentGroups", &batch(json!(vec!["web"; 101]))).unwrap_err();
+    assert!(refusal.starts_with("BatchLimitExceededException"), "{refusal}");
+}

@@ -4,6 +4,7 @@
 
 mod applications;
 mod appspec;
+mod batches;
 mod configurations;
 mod deployments;
 mod endings;
@@ -20,6 +21,7 @@ mod targets;
 
 use applications::*;
 pub(crate) use appspec::read_ahead;
+use batches::*;
 use configurations::*;
 use deployments::*;
 use functions::*;
