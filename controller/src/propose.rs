@@ -1,6 +1,7 @@
 //! From a command to its outcome: the envelope that it travels in, the bound on how much is under way, and one turn
 //! through consensus. Proposals are pipelined: whoever proposes waits for its own outcome only.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use drydock_consensus::ProposeError;
@@ -14,6 +15,7 @@ use crate::caller::Caller;
 use crate::core::Core;
 use crate::limits::{REQUEST_BYTES_IN_FLIGHT_MAX, REQUESTS_IN_FLIGHT_MAX};
 use crate::upgrade::UPGRADE_FIRST;
+use crate::view::Version;
 
 // An entry that the state writes is one that consensus takes.
 const _: () = assert!(ENVELOPE_BYTES_MAX == drydock_consensus::config::COMMAND_BYTES_MAX);
@@ -126,6 +128,16 @@ impl Core {
         caller: Caller,
         command: Command,
     ) -> Result<Proposed, ApiError> {
+        self.propose_with_state(stamp, caller, command).await.map(|(proposed, _)| proposed)
+    }
+
+    /// As [`Core::propose_for`], with the state that the command produced, before the reconcilers have acted on it.
+    pub(crate) async fn propose_with_state(
+        &self,
+        stamp: Stamp,
+        caller: Caller,
+        command: Command,
+    ) -> Result<(Proposed, Arc<Version>), ApiError> {
         if self.next_schema() < command.since() && self.can_finish_upgrade() {
             let by = if let Command::Call(call) = &command { &*call.operation } else { command.name() };
             self.finish_upgrade_here(by).await?;
@@ -148,13 +160,15 @@ impl Core {
             };
             let payload = codec::encode_invoked(&envelope, caller.invocation.number);
             let payload = payload.map_err(|error| EcsError::client(error.to_string()))?;
-            // A client that left in the meantime isn't told.
-            self.handle.propose(payload, move |result| drop(tell.send(result)));
+            // The callback runs before the next batch is applied, so it sees the state that this entry's batch produced. A client that
+            // left in the meantime isn't told.
+            let view = self.view.clone();
+            self.handle.propose(payload, move |result| drop(tell.send(result.map(|applied| (applied, view.now())))));
         }
-        let applied = told.await.unwrap_or(Err(ProposeError::Stopped))?;
+        let (applied, version) = told.await.unwrap_or(Err(ProposeError::Stopped))?;
         match applied.outcome {
             Outcome::Superseded => Err(ProposeError::Superseded.into()),
-            outcome => Ok(Proposed { index: applied.index, outcome }),
+            outcome => Ok((Proposed { index: applied.index, outcome }, version)),
         }
     }
 }

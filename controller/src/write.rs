@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use drydock_model::arn::Scope;
-use drydock_state::command::SCHEMA_CALLS;
+use drydock_state::command::{SCHEMA_CALLS, SCHEMA_STRICTER};
 use drydock_state::query::Query;
 use drydock_state::{CREATION_RACE_MS, Command, Outcome, State};
 use tokio::time::Instant;
@@ -107,14 +107,13 @@ impl Core {
                 self.finish_upgrade_here(request.operation()).await?;
                 continue;
             }
-            let proposed = self.propose_for(stamp, caller.clone(), command).await?;
+            let (proposed, version) = self.propose_with_state(stamp, caller.clone(), command).await?;
             match proposed.outcome {
                 // Others took the instances in the meantime: decide anew, on a state that has seen that.
                 Outcome::Rebind(_) => {}
                 Outcome::Refused(error) => return Err(error.into()),
                 outcome => {
                     self.outlast_race(request, &outcome).await;
-                    let version = self.view.now();
                     let response = answer::written(&version.state, &caller.scope, request, outcome)?;
                     return Ok(Answer { response, index: proposed.index });
                 }
@@ -123,10 +122,12 @@ impl Core {
         Err(ApiError::Overloaded("the instances chosen were taken by others again and again; retry".to_owned()))
     }
 
-    /// Lets the others see a race who create the same service at this moment: whoever asks for it later has seen it.
+    /// Until an upgrade from an earlier release has ended, a quick repetition of CreateService is refused as a race. The delay keeps a
+    /// single client from repeating that quickly.
     async fn outlast_race(&self, request: &Request, outcome: &Outcome) {
         if let (Request::CreateService(request), Outcome::Service(row)) = (request, outcome)
             && request.client_token().is_empty()
+            && self.next_schema() < SCHEMA_STRICTER
         {
             let until = row.created_at.saturating_add(CREATION_RACE_MS);
             let left = until.saturating_sub(self.clock.now_ms()).min(CREATION_RACE_MS);

@@ -248,27 +248,25 @@ async fn clients_are_answered_in_the_protocol_that_they_speak() {
     cluster.stop().await;
 }
 
-/// The same token with another request: ARNs of what the first one made go with the refusal, whoever leads.
 // rule: 2.2/text-not-idempotent
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn of_several_that_create_a_service_at_once_one_has_it() {
+async fn create_service_answers_from_its_own_write_and_can_be_repeated_at_once() {
     let cluster = Cluster::start(3).await;
     let member = &cluster.members[0];
     write(member, "CreateCluster", json!({})).await;
     let container = json!([{"name": "app", "image": "app:1", "memory": 8}]);
     write(member, "RegisterTaskDefinition", json!({"family": "web", "containerDefinitions": container})).await;
-    let service = json!({"serviceName": "web", "taskDefinition": "web", "desiredCount": 0});
+    let mut service = json!({"serviceName": "web", "taskDefinition": "web", "desiredCount": 2});
+    let created = call(member, "CreateService", &service).await;
+    assert!(created.status == 200 && !created.body.contains("unable to place"), "{}", created.body);
     let ask = || call(member, "CreateService", &service);
-    let answers = tokio::join!(ask(), ask(), ask(), ask());
-    let mut answers = [answers.0, answers.1, answers.2, answers.3];
-    answers.sort_by_key(|answer| answer.status);
-    // One that comes late, as on a machine that has much to do, repeats the first.
-    assert_eq!(answers[0].status, 200);
-    let refused = answers.iter().filter(|answer| answer.status != 200);
-    assert!(refused.into_iter().all(|answer| answer.body.contains("Creation of service was not idempotent.")));
-    assert_eq!(ask().await.status, 200, "it repeats itself");
+    let (one, other) = tokio::join!(ask(), ask());
+    assert_eq!((one.status, other.status), (200, 200));
+    service["desiredCount"] = json!(3);
+    assert!(call(member, "CreateService", &service).await.body.contains("Creation of service was not idempotent."));
 }
 
+/// The same token with another request: ARNs of what the first one made go with the refusal, whoever leads.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_conflict_names_what_it_is_about() {
     let cluster = Cluster::start(3).await;

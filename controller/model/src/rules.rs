@@ -6,8 +6,10 @@
 pub enum Rules {
     /// Those of the first release.
     First,
-    /// What requests do on real accounts: today's.
+    /// Those of release 0.2.0, in which most requests do what they do on real accounts.
     Accounts,
+    /// Today's, in which more requests do.
+    Stricter,
 }
 
 impl Rules {

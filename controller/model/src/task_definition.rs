@@ -67,7 +67,7 @@ struct Facts<'a> {
 pub fn validate_registration(request: &RegisterTaskDefinitionRequest) -> Result<TaskDefinition, EcsError> {
     check_given_empty(request)?;
     asked::check_fargate_size(request)?;
-    let definition = validate_registration_by(Rules::Accounts, request).map_err(|refused| {
+    let definition = validate_registration_by(Rules::Stricter, request).map_err(|refused| {
         // AWS has ended these, too.
         let ended = refused.name == ExceptionName::UnsupportedFeature && !request.inference_accelerators.is_empty();
         if ended { EcsError::client("Unsupported field 'inferenceAccelerators'.") } else { refused }
@@ -105,14 +105,20 @@ pub fn validate_registration_by(
     ports::check_names(&request.container_definitions, facts.network)?;
     containers::check_sums(&facts)?;
     dependencies::check(&request.container_definitions, facts.network)?;
-    volumes::check(request)?;
+    volumes::check(request, rules)?;
     logging::check_firelens(&request.container_definitions)?;
     check_secrets_role(request)?;
     check_proxy(&facts)?;
     check_ephemeral_storage(request)?;
     let compatibilities = compatibility::check(&facts)?;
     let requires_attributes = attributes::required(&facts);
-    Ok(defaults::complete(&facts, compatibilities, requires_attributes))
+    let mut definition = defaults::complete(&facts, compatibilities, requires_attributes);
+    if rules == Rules::Stricter {
+        // ECS drops a variable without a value, and keeps a variable whose value is empty.
+        let containers = definition.container_definitions.iter_mut();
+        containers.for_each(|container| container.environment.retain(|variable| variable.value.is_some()));
+    }
+    Ok(definition)
 }
 
 /// Whether a container asks for more open files than Fargate gives (rule 2.2).

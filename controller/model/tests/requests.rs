@@ -425,7 +425,9 @@ fn other_task_operations() {
         &json!({}),
         &[
             (r#"{"startedBy": "me"}"#, "ok"),
-            (r#"{"startedBy": "me", "family": "web"}"#, "invalid: startedBy must be the only filter…"),
+            (r#"{"startedBy": "me", "family": "web"}"#, "invalid: cannot specify startedBy with other arguments"),
+            (r#"{"startedBy": "me", "launchType": "EC2"}"#, "invalid: cannot specify startedBy with other arguments"),
+            (r#"{"family": "web:2"}"#, "invalid: family contains invalid characters."),
             (r#"{"maxResults": 0}"#, "invalid: Max results can not be lesser than 1"),
             (r#"{"nextToken": "nonsense"}"#, "invalid: Invalid token nonsense"),
         ],

@@ -37,6 +37,7 @@ mod secrets;
 mod services;
 mod snapshots;
 mod stored;
+mod stricter;
 mod tagging;
 mod tags;
 mod task_sets;

@@ -16,7 +16,11 @@ use crate::elb::{done, listener, load_balancer, rule, target_group, text};
 
 /// A world with an instance and a task definition whose container `app` has port 80.
 pub(crate) fn world() -> World {
-    let mut world = World::default();
+    world_of_schema(drydock_state::command::SCHEMA)
+}
+
+pub(crate) fn world_of_schema(schema: u32) -> World {
+    let mut world = World::of_schema(schema);
     world.cluster("default");
     let capacity = Available { cpu: 4_096, memory_mib: 8_192, ..Available::default() };
     world.join("i", capacity, "eu-west-1a");
@@ -101,13 +105,26 @@ fn what_a_load_balancer_can_t_lead_to_is_refused() {
         json!({ "loadBalancers": [one] })
     };
     for (more, expected) in [
-        (with(json!({"targetGroupArn": free})), format!("The target group with targetGroupArn {free} does not have an associated load balancer.")),
-        (with(json!({"targetGroupArn": format!("{free}0")})), "Unable to assume role and validate the specified targetGroupArn. Please verify that the ECS service role being passed has the proper permissions.".to_owned()),
+        (
+            with(json!({"targetGroupArn": free})),
+            format!("The target group with targetGroupArn {free} does not have an associated load balancer."),
+        ),
+        (with(json!({"targetGroupArn": format!("{free}0")})), format!("The target group {free}0 does not exist.")),
         (with(json!({"containerName": ""})), "Container Name can not be blank.".to_owned()),
         (with(json!({"containerName": "db"})), "The container db does not exist in the task definition.".to_owned()),
         (with(json!({"containerPort": 81})), "The container app did not have a container port 81 defined.".to_owned()),
-        (with(json!({"targetGroupArn": by_instance})), format!("The provided target group {by_instance} has target type instance, which is incompatible with the awsvpc network mode specified in the task definition.")),
-        (json!({"loadBalancers": [balancer(&used)], "taskDefinition": "old", "networkConfiguration": null}), format!("The provided target group {used} has target type ip, which is incompatible with the bridge network mode specified in the task definition.")),
+        (
+            with(json!({"targetGroupArn": by_instance})),
+            format!(
+                "The provided target group {by_instance} has target type instance, which is incompatible with the awsvpc network mode specified in the task definition."
+            ),
+        ),
+        (
+            json!({"loadBalancers": [balancer(&used)], "taskDefinition": "old", "networkConfiguration": null}),
+            format!(
+                "The provided target group {used} has target type ip, which is incompatible with the bridge network mode specified in the task definition."
+            ),
+        ),
     ] {
         assert_eq!(create(&mut world, "web", more), Err(format!("InvalidParameterException: {expected}")));
     }

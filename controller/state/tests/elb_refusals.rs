@@ -120,7 +120,7 @@ fn load_balancers() {
             ),
             (
                 with(json!({ "Tags": [{ "Key": "a" }, { "Key": "a" }] })),
-                "DuplicateTagKeysException: Tag key 'a' was specified more than once",
+                "DuplicateTagKeysException: Tag key 'a' has two values, but tag keys must have exactly one value",
             ),
         ],
     );
@@ -224,7 +224,7 @@ fn target_groups() {
             ),
             (
                 with(json!({ "HealthCheckTimeoutSeconds": 6, "HealthCheckIntervalSeconds": 5 })),
-                "ValidationError: Health check timeout '6' must be smaller than the interval '5'",
+                "ValidationError: Health check interval must be greater than the timeout.",
             ),
             (
                 with(json!({ "HealthCheckIntervalSeconds": 600 })),
@@ -269,7 +269,7 @@ fn target_groups() {
             ),
             (
                 json!({ "TargetGroupArn": "{tcp}", "Targets": [{ "Id": "i-1" }] }),
-                "InvalidTargetException: The following instances do not exist: 'i-1'",
+                "ValidationError: The following targets are not valid instances: 'i-1'",
             ),
         ],
     );
@@ -374,7 +374,7 @@ fn rules() {
             ),
             (
                 condition(json!({ "Field": "path-pattern", "Values": ["/1", "/2", "/3", "/4", "/5", "/6"] })),
-                "ValidationError: A rule can only have '5' condition values",
+                "ValidationError: A rule can only have '5' condition values and regex values",
             ),
             (
                 condition(json!({ "Field": "host-header", "Values": ["localhost"] })),
@@ -414,6 +414,86 @@ fn rules() {
         "SetRulePriorities",
         &[(priorities(json!([one, other])), "ValidationError: Priority '1' was provided multiple times")],
     );
+}
+
+#[test]
+fn refusals_have_the_words_of_real_accounts() {
+    let mut shop = Shop::open();
+    let pairs = |pairs: &[(&str, &str)]| {
+        json!(pairs.iter().map(|(key, value)| json!({ "Key": key, "Value": value })).collect::<Vec<_>>())
+    };
+    let sticky = pairs(&[("stickiness.enabled", "true"), ("load_balancing.algorithm.type", "weighted_random")]);
+    let redirect =
+        json!({ "Type": "redirect", "RedirectConfig": { "Protocol": "HTTP", "Port": "80", "StatusCode": "HTTP_301" } });
+    let forward = json!({ "Type": "forward", "TargetGroupArn": "{blue}" });
+    let header = json!({ "Field": "http-header", "HttpHeaderConfig": { "HttpHeaderName": "a", "Values": ["b"] } });
+    let gone = "arn:aws:elasticloadbalancing:eu-west-1:123456789012:targetgroup/gone/0123456789abcdef";
+    let actions = |actions: Value| json!({ "RuleArn": "{rule}", "Actions": actions });
+    for (operation, request, refusal) in [
+        (
+            "ModifyTargetGroupAttributes",
+            json!({ "TargetGroupArn": "{blue}", "Attributes": sticky }),
+            "InvalidConfigurationRequestException: You cannot have both stickiness and weighted random algorithm enabled on the \
+             same target group.",
+        ),
+        (
+            "CreateTargetGroup",
+            json!({ "Name": "x", "Protocol": "TCP", "Port": 80, "VpcId": "vpc-1", "ProtocolVersion": "HTTP1" }),
+            "InvalidConfigurationRequestException: You cannot specify the protocol version for a target group with the 'TCP' protocol",
+        ),
+        (
+            "ModifyRule",
+            actions(json!([redirect])),
+            "InvalidLoadBalancerActionException: The redirect configuration is not valid because it creates a loop.",
+        ),
+        (
+            "ModifyListener",
+            json!({ "ListenerArn": "{listener}", "DefaultActions": [redirect] }),
+            "InvalidLoadBalancerActionException: The redirect configuration is not valid because it creates a loop.",
+        ),
+        (
+            "ModifyRule",
+            actions(json!([redirect, forward])),
+            "InvalidLoadBalancerActionException: Action types 'redirect,forward' cannot be specified together",
+        ),
+        (
+            "ModifyRule",
+            actions(json!([forward, forward])),
+            "InvalidLoadBalancerActionException: You cannot specify multiple of the following action type: 'forward'",
+        ),
+        (
+            "ModifyRule",
+            json!({ "RuleArn": "{rule}", "Conditions": vec![header; 6] }),
+            "ValidationError: You can specify up to 5 conditions",
+        ),
+        (
+            "DescribeSSLPolicies",
+            json!({ "Names": ["x"] }),
+            "SSLPolicyNotFoundException: One or more SSL policies not found",
+        ),
+        (
+            "ModifyLoadBalancerAttributes",
+            json!({ "LoadBalancerArn": "{web}", "Attributes": pairs(&[("idle_timeout.timeout_seconds", "soon")]) }),
+            "ValidationError: The value of 'idle_timeout.timeout_seconds' must be a valid integer",
+        ),
+        (
+            "ModifyListenerAttributes",
+            json!({ "ListenerArn": "{listener}", "Attributes": pairs(&[("tcp.idle_timeout.seconds", "60")]) }),
+            "InvalidConfigurationRequestException: The provided listener attribute is not supported",
+        ),
+        (
+            "ModifyTargetGroup",
+            json!({ "TargetGroupArn": gone }),
+            &format!("TargetGroupNotFoundException: Target groups '{gone}' not found"),
+        ),
+        (
+            "SetSecurityGroups",
+            json!({ "LoadBalancerArn": "{web}", "SecurityGroups": [] }),
+            "ValidationError: A security group must be specified",
+        ),
+    ] {
+        shop.refuse(operation, &[(request, refusal)]);
+    }
 }
 
 #[test]

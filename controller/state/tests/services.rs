@@ -30,7 +30,7 @@ fn a_service_is_created_once() {
                 deployment web #2 INFO SERVICE_DEPLOYMENT_IN_PROGRESS
                 action web INFO SERVICE_DEPLOYMENT_IN_PROGRESS
             service web td=web desired=2
-                refused: InvalidParameterException: Creation of service was not idempotent.
+                service web ACTIVE
             at 1s
             service web td=web desired=2
                 service web ACTIVE
@@ -165,7 +165,7 @@ fn a_service_is_drained_and_its_name_used_again() {
             plan inactive web
                 applied 1
             delete web
-                refused: ServiceNotFoundException: 
+                service web INACTIVE
             service web td=web desired=1
                 service web ACTIVE
             show

@@ -51,7 +51,7 @@ pub fn run_task(request: &RunTaskRequest) -> Result<u32, EcsError> {
     }
     capacity::check_strategy(&request.capacity_provider_strategy)?;
     refusals::check(refusals::RUN_TASK, request)?;
-    check_started_by(Rules::Accounts, request.started_by.as_deref())?;
+    check_started_by(Rules::Stricter, request.started_by.as_deref())?;
     check_group(request.group.as_deref())?;
     check_client_token(request.client_token.as_deref(), CLIENT_TOKEN_CHARS_MAX)?;
     check_network(request.network_configuration.as_ref())?;
@@ -75,7 +75,7 @@ pub fn start_task(request: &StartTaskRequest) -> Result<(), EcsError> {
     listed("Container Instances", &request.container_instances, 1, START_MAX)?;
     identifiers::check_all(Kind::ContainerInstance, request.cluster.as_deref(), &request.container_instances)?;
     refusals::check(refusals::START_TASK, request)?;
-    check_started_by(Rules::Accounts, request.started_by.as_deref())?;
+    check_started_by(Rules::Stricter, request.started_by.as_deref())?;
     check_group(request.group.as_deref())?;
     check_network(request.network_configuration.as_ref())?;
     tags::check(&request.tags)?;
@@ -123,8 +123,11 @@ pub fn list_tasks(request: &ListTasksRequest) -> Result<Page, EcsError> {
     refusals::check(refusals::LIST_TASKS, request)?;
     names::at_most("startedBy", STARTED_BY_CHARS_MAX, request.started_by.as_deref())?;
     let others = [&request.container_instance, &request.family, &request.service_name];
-    if request.started_by.is_some() && others.into_iter().any(Option::is_some) {
-        return Err(EcsError::invalid_parameter("startedBy must be the only filter where it is used."));
+    if request.started_by.is_some() && (others.into_iter().any(Option::is_some) || request.launch_type.is_some()) {
+        return Err(EcsError::invalid_parameter("cannot specify startedBy with other arguments"));
+    }
+    if let Some(family) = request.family.as_deref().filter(|family| !family.is_empty()) {
+        names::check(crate::error::ExceptionName::InvalidParameter, "family", family)?;
     }
     if request.service_name.is_some() && request.family.is_some() {
         return Err(EcsError::invalid_parameter("cannot specify serviceName with other arguments"));
@@ -142,7 +145,7 @@ pub fn check_started_by(rules: Rules, started_by: Option<&str>) -> Result<(), Ec
     names::at_most("startedBy", STARTED_BY_CHARS_MAX, started_by)?;
     // AWS's page has no blank, and ECS takes it: a deployer that many use starts its tasks as "ECS Deploy".
     let is_allowed = |letter: u8| {
-        letter.is_ascii_alphanumeric() || b"-_/".contains(&letter) || (letter == b' ' && rules == Rules::Accounts)
+        letter.is_ascii_alphanumeric() || b"-_/".contains(&letter) || (letter == b' ' && rules != Rules::First)
     };
     match started_by {
         Some(text) if !text.bytes().all(is_allowed) => {

@@ -174,9 +174,9 @@ pub fn has_health_check(container: &ContainerDefinition) -> bool {
 fn check_health(container: &ContainerDefinition, rules: Rules) -> Result<(), EcsError> {
     let Some(health) = &container.health_check else { return Ok(()) };
     match health.command.len() {
-        1.. if rules == Rules::Accounts => {}
+        1.. if rules != Rules::First => {}
         2.. if has_health_check(container) => {}
-        0 if rules == Rules::Accounts => {
+        0 if rules != Rules::First => {
             return Err(setting(container, "'healthCheck.command' must be specified."));
         }
         _ => {

@@ -10,12 +10,13 @@ use drydock_proto::ecs::{
 use super::setting;
 use crate::error::{EcsError, ExceptionName};
 use crate::names;
+use crate::rules::Rules;
 
 /// Volumes that are configured when the task is launched (EBS).
 const CONFIGURED_AT_LAUNCH_MAX: usize = 1;
 
 /// Checks all volumes and mount points.
-pub(super) fn check(request: &RegisterTaskDefinitionRequest) -> Result<(), EcsError> {
+pub(super) fn check(request: &RegisterTaskDefinitionRequest, rules: Rules) -> Result<(), EcsError> {
     let mut seen = BTreeSet::new();
     for volume in &request.volumes {
         let name = volume.name.as_deref().unwrap_or_default();
@@ -23,7 +24,7 @@ pub(super) fn check(request: &RegisterTaskDefinitionRequest) -> Result<(), EcsEr
         if !seen.insert(name) {
             return Err(EcsError::client(format!("Duplicate volume name '{name}'.")));
         }
-        check_kind(volume)?;
+        check_kind(volume, rules)?;
     }
     let at_launch = request.volumes.iter().filter(|volume| volume.configured_at_launch == Some(true)).count();
     if at_launch > CONFIGURED_AT_LAUNCH_MAX {
@@ -43,7 +44,7 @@ pub(super) fn check(request: &RegisterTaskDefinitionRequest) -> Result<(), EcsEr
     Ok(())
 }
 
-fn check_kind(volume: &Volume) -> Result<(), EcsError> {
+fn check_kind(volume: &Volume, rules: Rules) -> Result<(), EcsError> {
     let path = volume.host.as_ref().and_then(|host| host.source_path.as_deref());
     if path == Some("") {
         return Err(EcsError::client("host.sourcePath should not be blank."));
@@ -61,7 +62,7 @@ fn check_kind(volume: &Volume) -> Result<(), EcsError> {
         return Err(EcsError::client(format!("The volume '{name}' has more than one configuration.")));
     }
     if let Some(docker) = &volume.docker_volume_configuration {
-        check_docker(docker)?;
+        check_docker(docker, rules)?;
     }
     if let Some(efs) = &volume.efs_volume_configuration {
         check_efs(efs)?;
@@ -86,8 +87,13 @@ fn check_port(what: &str, port: Option<i32>) -> Result<(), EcsError> {
     }
 }
 
-fn check_docker(docker: &DockerVolumeConfiguration) -> Result<(), EcsError> {
-    if docker.autoprovision.is_some() && docker.scope() != Scope::Shared {
+fn check_docker(docker: &DockerVolumeConfiguration, rules: Rules) -> Result<(), EcsError> {
+    let Some(autoprovision) = docker.autoprovision.filter(|_| docker.scope() != Scope::Shared) else { return Ok(()) };
+    if !autoprovision {
+        let text = "When 'scope' parameter is 'task', 'autoprovision' must either not be specified or set to 'True'.";
+        return Err(EcsError::client(text));
+    }
+    if rules != Rules::Stricter {
         return Err(EcsError::client(
             "dockerVolumeConfiguration.autoprovision can only be used with the scope shared.",
         ));

@@ -173,9 +173,10 @@ fn volumes() {
                 "s3filesVolumeConfiguration.transitEncryptionPort must be between 0 and 65535.",
             ),
             (
-                &volume(r#""dockerVolumeConfiguration": {"autoprovision": true}"#),
-                "dockerVolumeConfiguration.autoprovision can only…",
+                &volume(r#""dockerVolumeConfiguration": {"autoprovision": false}"#),
+                "When 'scope' parameter is 'task', 'autoprovision' must either…",
             ),
+            (&volume(r#""dockerVolumeConfiguration": {"autoprovision": true}"#), "ok"),
             (&volume(r#""dockerVolumeConfiguration": {"autoprovision": true, "scope": "shared"}"#), "ok"),
             (
                 r#"task {"volumes": [{"name": "a", "configuredAtLaunch": true}, {"name": "b", "configuredAtLaunch": true}]}"#,

@@ -16,7 +16,7 @@ use prost::Message as _;
 
 use super::{Answer, Apply};
 use crate::balancing;
-use crate::command::SCHEMA_CALLS;
+use crate::command::{SCHEMA_CALLS, SCHEMA_STRICTER};
 use crate::key::{Millis, ServiceKey, TaskKey};
 use crate::outcome::{Halt, Outcome};
 use crate::plan::PutServiceEvent;
@@ -57,11 +57,7 @@ impl Apply<'_> {
         let refused = |text: String| Err(EcsError::invalid_parameter(text));
         let (arn, name) = (balancer.target_group_arn(), balancer.container_name());
         let Some(group) = target_group(self.state, self.scope, arn) else {
-            return refused(
-                "Unable to assume role and validate the specified targetGroupArn. Please verify that the ECS service role \
-                 being passed has the proper permissions."
-                    .to_owned(),
-            );
+            return refused(format!("The target group {arn} does not exist."));
         };
         let alone = |arn: &str| {
             format!("The target group with targetGroupArn {arn} does not have an associated load balancer.")
@@ -91,6 +87,16 @@ impl Apply<'_> {
         let port = balancer.container_port();
         if container.port_mappings.iter().all(|mapping| mapping.container_port() != port) {
             return refused(format!("The container {name} did not have a container port {port} defined."));
+        }
+        let is_dynamic = |mapping: &ecs::PortMapping| mapping.container_port() == port && mapping.host_port() == 0;
+        let has_dynamic_port =
+            matches!(definition.network_mode(), ecs::NetworkMode::Bridge | ecs::NetworkMode::Unspecified)
+                && container.port_mappings.iter().any(is_dynamic);
+        if has_dynamic_port && group.health_check_port().parse::<u16>().is_ok() && self.schema >= SCHEMA_STRICTER {
+            return refused(format!(
+                "The task definition is configured to use a dynamic host port, but the target group with targetGroupArn {arn} has a \
+                 health check port specified."
+            ));
         }
         let by_address = definition.network_mode() == ecs::NetworkMode::Awsvpc;
         let kind = match group.target_type() {

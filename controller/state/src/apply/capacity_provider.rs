@@ -132,6 +132,14 @@ impl Apply<'_> {
         request: &ecs::PutClusterCapacityProvidersRequest,
     ) -> Answer {
         requests::put_cluster_capacity_providers(request)?;
+        let names = &request.capacity_providers;
+        let twice = names.iter().enumerate().find(|(at, name)| names[..*at].contains(name));
+        if let Some((_, name)) = twice.filter(|_| self.schema >= crate::command::SCHEMA_STRICTER) {
+            return Err(EcsError::invalid_parameter(format!(
+                "The capacity provider {name} is specified more than once."
+            ))
+            .into());
+        }
         let row = self.any_cluster(request.cluster.as_deref())?;
         if row.status != ClusterStatus::Active {
             return Err(EcsError::client("Cluster was not ACTIVE.").into());

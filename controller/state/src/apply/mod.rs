@@ -53,7 +53,7 @@ pub use task_set::TASK_SETS_MAX;
 
 use self::balancing::Registrations;
 use crate::codec;
-use crate::command::{Command, Envelope, SCHEMA_ACCOUNTS};
+use crate::command::{Command, Envelope, SCHEMA_ACCOUNTS, SCHEMA_STRICTER};
 use crate::event::{Event, EventKind};
 use crate::key::{ClusterId, Key, Millis, ScopeId};
 use crate::outcome::{Applied, Halt, Outcome};
@@ -243,7 +243,11 @@ impl Apply<'_> {
 
     /// What a request of this entry is held to.
     const fn rules(&self) -> Rules {
-        if self.schema < SCHEMA_ACCOUNTS { Rules::First } else { Rules::Accounts }
+        match self.schema {
+            ..SCHEMA_ACCOUNTS => Rules::First,
+            SCHEMA_ACCOUNTS..SCHEMA_STRICTER => Rules::Accounts,
+            SCHEMA_STRICTER.. => Rules::Stricter,
+        }
     }
 
     /// The number of the envelope's scope, given now where it has none. Changes the state: only after all checks.

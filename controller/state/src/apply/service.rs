@@ -15,7 +15,7 @@ use super::run_task::token_of;
 use super::service_config::{Config, launch_type_of};
 use super::{Answer, Apply};
 use crate::capacity::normalised;
-use crate::command::{SCHEMA_ACCOUNTS, SCHEMA_CORRECTED};
+use crate::command::{SCHEMA_ACCOUNTS, SCHEMA_CORRECTED, SCHEMA_STRICTER};
 use crate::event::{EventKind, Level};
 use crate::key::{Key, Millis, ServiceKey, TokenKind};
 use crate::outcome::{Halt, Outcome};
@@ -35,8 +35,8 @@ const DAEMON_WITH_STRATEGY: &str =
 const NEW_DAEMON_WITH_STRATEGY: &str = "Specifying a capacity provider strategy is not supported when you create a service \
      using the DAEMON scheduling strategy.";
 
-/// CreateService without a client token answers no sooner than so long after the creation, in milliseconds. Who asks for the same
-/// service before that can't have seen the answer: several clients create it at once, and one of them has it.
+/// In entries before [`SCHEMA_STRICTER`], a CreateService without a client token is refused if it repeats a creation that is less than
+/// this many milliseconds old.
 pub const CREATION_RACE_MS: Millis = 200;
 
 fn not_idempotent() -> EcsError {
@@ -65,7 +65,7 @@ impl Apply<'_> {
         let known = self.state.service_by_name(cluster.id, name).cloned();
         if let Some(row) = known.as_ref().filter(|row| row.status == ServiceStatus::Active) {
             let races = token.is_none() && self.now < row.created_at.saturating_add(CREATION_RACE_MS);
-            if races || !self.is_same(row, &made)? {
+            if (races && self.schema < SCHEMA_STRICTER) || !self.is_same(row, &made)? {
                 return Err(not_idempotent().into());
             }
             return Ok(Outcome::Service(Arc::clone(row)));
@@ -197,8 +197,11 @@ impl Apply<'_> {
         if request.service_registries.is_some() {
             self.check_registries(&config.document.service_registries, &config.definition.document)?;
         }
-        self.check_strategy(&config.document)?;
         let deploys = request.force_new_deployment() || config.differs(&row, &revision, self.schema);
+        // A rollback may have restored load balancers that don't suit the strategy. Such a service must still be able to scale.
+        if deploys || request.deployment_configuration.is_some() || self.schema < SCHEMA_STRICTER {
+            self.check_strategy(&config.document)?;
+        }
         let mut new = (*row).clone();
         new.version += 1;
         new.generation += 1;
@@ -254,8 +257,8 @@ impl Apply<'_> {
         let missing = || EcsError::new(ExceptionName::ServiceNotFound, "");
         let row = row.ok_or_else(missing)?;
         match row.status {
-            ServiceStatus::Inactive => return Err(missing().into()),
-            ServiceStatus::Draining => return Ok(Outcome::Service(row)),
+            ServiceStatus::Inactive if self.schema < SCHEMA_STRICTER => return Err(missing().into()),
+            ServiceStatus::Inactive | ServiceStatus::Draining => return Ok(Outcome::Service(row)),
             ServiceStatus::Active => {}
         }
         let replica = row.scheduling_strategy() == ecs::SchedulingStrategy::Replica;

@@ -131,6 +131,10 @@ pub(super) fn create_deployment_config(
     request: &CreateDeploymentConfigInput,
 ) -> Result<CreateDeploymentConfigOutput, EcsError> {
     let (scope, name) = (apply.scope, CONFIGURATION.name(request.deployment_config_name.as_deref())?);
+    if name.starts_with("CodeDeployDefault.") && apply.schema >= crate::command::SCHEMA_STRICTER {
+        let text = "The prefix CodeDeployDefault. is reserved for predefined configuration names";
+        return Err(refused("InvalidDeploymentConfigNameException", text));
+    }
     check_platform(request.compute_platform())?;
     if request.minimum_healthy_hosts.is_some() {
         let text = "Minimum healthy hosts should be null for ECS deployment configuration";

@@ -92,8 +92,8 @@ pub(super) fn check(state: &State, scope: &Scope, info: &DeploymentGroupInfo) ->
                     WITH_TRAFFIC_CONTROL.";
         return Err(refused("InvalidDeploymentStyleException", text));
     }
-    check_waits(info)?;
     check_load_balancers(info.load_balancer_info.as_ref())?;
+    check_waits(info)?;
     check_service(state, scope, info)
 }
 

@@ -17,7 +17,7 @@ use super::ranges::range;
 use super::subnets::subnet_of;
 use super::tags::{forget, keep_tags, new_tags, tags_of};
 use super::tokens::{made_before, note_made};
-use super::{check_room, in_earnest, missing, new_id, refuse_named, refused};
+use super::{check_room, in_earnest, new_id, refuse_named, refused};
 use crate::apply::Apply;
 use crate::document::Document;
 use crate::key::Millis;
@@ -85,7 +85,11 @@ fn address(
 ) -> Result<NatGatewayAddress, EcsError> {
     let is_public = request.connectivity_type() != ConnectivityType::Private;
     let elastic = match (is_public, request.allocation_id()) {
-        (true, "") => return Err(missing("AllocationId")),
+        (true, "") => {
+            let text = "AllocationId is required for a NAT Gateway with Connectivity Type public. Please provide the AllocationId \
+                        and retry the request.";
+            return Err(refused("MissingParameter", text));
+        }
         (true, id) => Some(one(addresses(apply.state, apply.scope), id, "AllocationId")?),
         (false, "") => None,
         (false, _) => {

@@ -100,7 +100,7 @@ pub(super) fn associate_route_table(
     let table = kept_table(apply.state, scope, id)?;
     let subnet = subnet_of(apply.state, scope, request.subnet_id())?;
     if table.vpc_id != subnet.vpc_id {
-        let text = format!("Route table {id} and subnet {} belong to different networks", subnet.subnet_id());
+        let text = format!("route table {id} and subnet {} belong to different networks", subnet.subnet_id());
         return Err(invalid(text));
     }
     let all = associations(apply.state, scope);

@@ -32,14 +32,16 @@ pub(super) fn new_range6(
         ))
     };
     let found = Range6::read(wanted).ok_or_else(unread)?;
-    let fits = PREFIXES.contains(&found.prefix()) && found.prefix() % 4 == 0;
-    if !fits || !ranges6_of(vpc).iter().any(|whole| whole.holds(found)) {
-        return Err(refused("InvalidSubnet.Range", format!("The CIDR '{wanted}' is invalid.")));
+    if !PREFIXES.contains(&found.prefix()) || found.prefix() % 4 != 0 {
+        return Err(invalid(format!("invalid value for parameter ipv6-cidr-block: {wanted}")));
+    }
+    if !ranges6_of(vpc).iter().any(|whole| whole.holds(found)) {
+        return Err(refused("InvalidSubnet.Range", format!("The IPv6 CIDR '{wanted}' is invalid.")));
     }
     let others = siblings.iter().flat_map(|one| &one.ipv6_cidr_block_association_set);
     let mut others = others.filter_map(|one| Range6::read(one.ipv6_cidr_block()));
     if others.any(|other| other.holds(found) || found.holds(other)) {
-        let text = format!("The CIDR '{wanted}' conflicts with another subnet");
+        let text = format!("The IPv6 CIDR '{wanted}' conflicts with another subnet");
         return Err(refused("InvalidSubnet.Conflict", text));
     }
     Ok(SubnetIpv6CidrBlockAssociation {

@@ -4,9 +4,9 @@
 use drydock_model::arn::Scope;
 use drydock_model::error::EcsError;
 use drydock_proto::elasticloadbalancingv2::{
-    Action, ActionTypeEnum, FixedResponseActionConfig, ForwardActionConfig, LoadBalancer, LoadBalancerTypeEnum,
-    ProtocolEnum, RedirectActionConfig, RedirectActionStatusCodeEnum, TargetGroup, TargetGroupStickinessConfig,
-    TargetGroupTuple,
+    Action, ActionTypeEnum, FixedResponseActionConfig, ForwardActionConfig, Listener, LoadBalancer,
+    LoadBalancerTypeEnum, ProtocolEnum, RedirectActionConfig, RedirectActionStatusCodeEnum, TargetGroup,
+    TargetGroupStickinessConfig, TargetGroupTuple,
 };
 use drydock_proto::json::WireEnum as _;
 
@@ -14,6 +14,7 @@ use super::associations::groups_of;
 use super::quotas::{GROUPS_OF_ACTION_MAX, GROUPS_OF_LOAD_BALANCER_MAX};
 use super::refusals::{check_range, constraint, invalid, not_one_of, refused};
 use super::target_group_attributes::is_sticky;
+use crate::command::SCHEMA_STRICTER;
 use crate::tables::State;
 
 /// Seconds for which clients may stay with a target group: a week.
@@ -29,7 +30,9 @@ pub(super) struct ActionContext<'a> {
     pub(super) state: &'a State,
     pub(super) scope: &'a Scope,
     pub(super) load_balancer: &'a LoadBalancer,
-    pub(super) protocol: ProtocolEnum,
+    pub(super) listener: &'a Listener,
+    /// That of the log entry.
+    pub(super) schema: u32,
 }
 
 fn wrong(text: impl Into<String>) -> EcsError {
@@ -46,8 +49,13 @@ impl ActionContext<'_> {
             [] => return Err(invalid("An action must be specified")),
             [one] => one,
             // What may stand before these would be authentication, of which there is none.
-            _ => {
-                return Err(wrong("You can specify only one action of type 'forward', 'redirect' or 'fixed-response'"));
+            [first, second, ..] => {
+                let [first, second] =
+                    [first, second].map(|one| ActionTypeEnum::spelling(one.r#type().into()).unwrap_or_default());
+                return Err(wrong(match first == second {
+                    true => format!("You cannot specify multiple of the following action type: '{first}'"),
+                    false => format!("Action types '{first},{second}' cannot be specified together"),
+                }));
             }
         };
         check_range(action.order, "actions.1.member.order", 1..=50_000)?;
@@ -124,8 +132,8 @@ impl ActionContext<'_> {
         Ok(ForwardActionConfig { target_groups: groups, target_group_stickiness_config: Some(sticky) })
     }
 
-    const fn protocol_is_http(&self) -> bool {
-        matches!(self.protocol, ProtocolEnum::Http | ProtocolEnum::Https)
+    fn protocol_is_http(&self) -> bool {
+        matches!(self.listener.protocol(), ProtocolEnum::Http | ProtocolEnum::Https)
     }
 
     /// The target groups of a forward.
@@ -161,7 +169,7 @@ impl ActionContext<'_> {
     fn check_protocol(&self, group: &TargetGroup) -> Result<(), EcsError> {
         use ProtocolEnum::{Http, Https, Tcp, TcpUdp, Tls, Udp};
         let spelled = |protocol: ProtocolEnum| ProtocolEnum::spelling(protocol.into()).unwrap_or_default();
-        let (ours, theirs) = (self.protocol, group.protocol());
+        let (ours, theirs) = (self.listener.protocol(), group.protocol());
         let fits = match ours {
             Http | Https => matches!(theirs, Http | Https),
             Tcp => matches!(theirs, Tcp | TcpUdp),
@@ -217,7 +225,14 @@ impl ActionContext<'_> {
                 "The redirect must modify at least one of the following components: protocol, port, hostname or path";
             return Err(wrong(text));
         }
-        if self.protocol == ProtocolEnum::Https && protocol == "HTTP" {
+        let own_protocol = ProtocolEnum::spelling(self.listener.protocol().into()).unwrap_or_default();
+        let is_own_port = port == "#{port}" || port.parse() == Ok(self.listener.port());
+        let is_own_place = ["#{protocol}", own_protocol].contains(&protocol.as_str()) && is_own_port;
+        let is_same_url = (host.as_str(), path.as_str()) == ("#{host}", "/#{path}");
+        if is_own_place && is_same_url && self.schema >= SCHEMA_STRICTER {
+            return Err(wrong("The redirect configuration is not valid because it creates a loop."));
+        }
+        if self.listener.protocol() == ProtocolEnum::Https && protocol == "HTTP" {
             return Err(wrong("You cannot redirect from HTTPS to HTTP"));
         }
         Ok(RedirectActionConfig {

@@ -132,8 +132,14 @@ impl<T> Owner<'_, T> {
             let Some((_, takes, default)) = found else {
                 return Err(invalid(format!("{noun} attribute key '{key}' is not recognized")));
             };
+            if default(self.of).is_none() && noun == "Listener" {
+                return Err(unfit("The provided listener attribute is not supported"));
+            }
             if default(self.of).is_none() {
                 return Err(unfit(format!("{noun} attribute key '{key}' is not supported on {}", self.kind)));
+            }
+            if matches!(takes, Takes::Number(..)) && value.parse::<i64>().is_err() {
+                return Err(invalid(format!("The value of '{key}' must be a valid integer")));
             }
             let Some(value) = takes.read(value) else {
                 let wish = takes.in_words();

@@ -224,7 +224,9 @@ pub(super) fn describe_ssl_policies(
     _: &Query<'_>,
     request: &DescribeSslPoliciesInput,
 ) -> Result<DescribeSslPoliciesOutput, EcsError> {
-    request.names.iter().try_for_each(|name| check_policy(name))?;
+    if request.names.iter().any(|name| check_policy(name).is_err()) {
+        return Err(refused("SSLPolicyNotFoundException", "One or more SSL policies not found"));
+    }
     let is_asked = |name: &str| request.names.is_empty() || request.names.iter().any(|asked| asked == name);
     let mut all: Vec<SslPolicy> = POLICIES.iter().map(|(name, protocols)| policy(name, protocols)).collect();
     all.retain(|one| is_asked(one.name()) && request.load_balancer_type() != LoadBalancerTypeEnum::Gateway);

@@ -29,6 +29,9 @@ pub(super) fn conditions(asked: &[RuleCondition]) -> Result<Vec<RuleCondition>, 
     if asked.is_empty() {
         return Err(invalid("A condition must be specified"));
     }
+    if asked.len() > CONDITION_VALUES_MAX {
+        return Err(invalid(format!("You can specify up to {CONDITION_VALUES_MAX} conditions")));
+    }
     let kept = asked.iter().map(condition).collect::<Result<Vec<_>, _>>()?;
     let is_twice = |field: &&&str| asked.iter().filter(|one| one.field() == **field).count() > 1;
     if let Some(field) = ONCE.iter().find(is_twice) {
@@ -36,7 +39,9 @@ pub(super) fn conditions(asked: &[RuleCondition]) -> Result<Vec<RuleCondition>, 
     }
     let values: Vec<String> = kept.iter().flat_map(values).collect();
     if values.len() > CONDITION_VALUES_MAX {
-        return Err(invalid(format!("A rule can only have '{CONDITION_VALUES_MAX}' condition values")));
+        return Err(invalid(format!(
+            "A rule can only have '{CONDITION_VALUES_MAX}' condition values and regex values"
+        )));
     }
     if values.iter().map(|value| wildcards(value)).sum::<usize>() > WILDCARDS_MAX {
         return Err(invalid(format!("A rule can only have '{WILDCARDS_MAX}' condition wildcards")));

@@ -90,8 +90,7 @@ impl Wish<'_> {
         let (timeout, interval) = (group.health_check_timeout_seconds(), group.health_check_interval_seconds());
         // Checks of a network load balancer may take all their time.
         if timeout >= interval && (is_application_s(group) || timeout > interval) {
-            let text = format!("Health check timeout '{timeout}' must be smaller than the interval '{interval}'");
-            return Err(invalid(text));
+            return Err(invalid("Health check interval must be greater than the timeout."));
         }
         if is_tcp { self.without_answer(group) } else { self.with_answer(group) }
     }

@@ -123,7 +123,13 @@ pub(super) fn create_listener(
         ..Listener::default()
     };
     check(apply.state, scope, &load_balancer, &mut made)?;
-    let place = ActionContext { state: apply.state, scope, load_balancer: &load_balancer, protocol: made.protocol() };
+    let place = ActionContext {
+        state: apply.state,
+        scope,
+        load_balancer: &load_balancer,
+        listener: &made,
+        schema: apply.schema,
+    };
     let actions = place.actions(&request.default_actions)?;
     let tags = tagged(Vec::new(), &request.tags)?;
     let all = listeners_of(apply.state, scope, owner);
@@ -178,8 +184,13 @@ pub(super) fn modify_listener(
     if let Some(other) = all.iter().find(|one| one.port == changed.port && one.listener_arn() != arn) {
         return Err(already_there(other));
     }
-    let place =
-        ActionContext { state: apply.state, scope, load_balancer: &load_balancer, protocol: changed.protocol() };
+    let place = ActionContext {
+        state: apply.state,
+        scope,
+        load_balancer: &load_balancer,
+        listener: &changed,
+        schema: apply.schema,
+    };
     // Those that stay must be right for the new protocol, too.
     let kept = all.into_iter().find(|one| one.listener_arn() == arn).map(|one| one.default_actions);
     let actions = match request.default_actions.as_slice() {

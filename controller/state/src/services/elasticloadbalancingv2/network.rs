@@ -190,7 +190,7 @@ pub(super) fn set_security_groups(
 ) -> Result<SetSecurityGroupsOutput, EcsError> {
     let mut found = load_balancer(apply.state, apply.scope, request.load_balancer_arn())?;
     if request.security_groups.is_empty() {
-        return Err(invalid("At least one security group must be specified"));
+        return Err(invalid("A security group must be specified"));
     }
     if found.security_groups.is_empty() {
         let text = "You cannot set security groups on a Network Load Balancer that was created without security groups";

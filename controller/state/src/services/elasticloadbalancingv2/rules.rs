@@ -122,8 +122,13 @@ pub(super) fn create_rule(apply: &mut Apply<'_>, request: &CreateRuleInput) -> R
     check_range(request.priority, "priority", PRIORITIES)?;
     check_transforms(&request.transforms)?;
     let conditions = conditions(&request.conditions)?;
-    let place =
-        ActionContext { state: apply.state, scope, load_balancer: &load_balancer, protocol: listener.protocol() };
+    let place = ActionContext {
+        state: apply.state,
+        scope,
+        load_balancer: &load_balancer,
+        listener: &listener,
+        schema: apply.schema,
+    };
     let actions = place.actions(&request.actions)?;
     let tags = tagged(Vec::new(), &request.tags)?;
     if rules_of(apply.state, scope, arn).iter().any(|rule| order(rule) == priority) {
@@ -163,8 +168,13 @@ pub(super) fn modify_rule(apply: &mut Apply<'_>, request: &ModifyRuleInput) -> R
         changed.conditions = conditions(&request.conditions)?;
     }
     if !request.actions.is_empty() {
-        let place =
-            ActionContext { state: apply.state, scope, load_balancer: &load_balancer, protocol: listener.protocol() };
+        let place = ActionContext {
+            state: apply.state,
+            scope,
+            load_balancer: &load_balancer,
+            listener: &listener,
+            schema: apply.schema,
+        };
         changed.actions = place.actions(&request.actions)?;
     }
     let owner = load_balancer.load_balancer_arn();
@@ -212,7 +222,7 @@ pub(super) fn set_rule_priorities(
         let others = rules_of(apply.state, scope, &listener_of(arn));
         let stays = |other: &Rule| !asked.iter().any(|pair| pair.rule_arn() == other.rule_arn());
         if others.iter().any(|other| order(other) == priority && stays(other)) {
-            return Err(in_use(priority));
+            return Err(refused("PriorityInUseException", "One or more priorities not found"));
         }
         rules.push(Rule { priority: Some(priority.to_string()), ..found });
     }

@@ -68,7 +68,10 @@ pub(super) fn tagged(mut tags: Vec<Tag>, more: &[Tag]) -> Result<Vec<Tag>, EcsEr
     for (at, tag) in more.iter().enumerate() {
         let (key, value) = (tag.key(), tag.value());
         if more[..at].iter().any(|other| other.key == tag.key) {
-            return Err(refused("DuplicateTagKeysException", format!("Tag key '{key}' was specified more than once")));
+            return Err(refused(
+                "DuplicateTagKeysException",
+                format!("Tag key '{key}' has two values, but tag keys must have exactly one value"),
+            ));
         }
         let is_one = (1..=KEY_CHARS_MAX).contains(&key.chars().count()) && value.chars().count() <= VALUE_CHARS_MAX;
         if !is_one || key.to_ascii_lowercase().starts_with("aws:") {

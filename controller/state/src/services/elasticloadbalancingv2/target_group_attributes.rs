@@ -14,6 +14,7 @@ use super::for_ecs::group_changed;
 use super::refusals::{invalid, unfit};
 use super::target_groups::target_group;
 use crate::apply::Apply;
+use crate::command::SCHEMA_STRICTER;
 use crate::document::Document;
 use crate::query::Query;
 use crate::tables::State;
@@ -119,7 +120,7 @@ pub(super) fn is_sticky(state: &State, scope: &Scope, of: &TargetGroup) -> bool 
 }
 
 /// Refuses values that don't go together.
-fn check(of: &TargetGroup, all: &[TargetGroupAttribute]) -> Result<(), EcsError> {
+fn check(of: &TargetGroup, all: &[TargetGroupAttribute], schema: u32) -> Result<(), EcsError> {
     let of_it = |key| value(all, key);
     let is_by_address = of_it(STICKY_BY) == "source_ip";
     if is_http(of) == is_by_address {
@@ -144,6 +145,11 @@ fn check(of: &TargetGroup, all: &[TargetGroupAttribute]) -> Result<(), EcsError>
     let algorithm = of_it(ALGORITHM).replace('_', " ");
     if slow_start > 0 && algorithm != "round robin" {
         return Err(unfit(format!("You cannot enable both slow start and {algorithm} algorithm on a target group")));
+    }
+    if of_it(STICKY) == "true" && algorithm == "weighted random" && schema >= SCHEMA_STRICTER {
+        return Err(unfit(
+            "You cannot have both stickiness and weighted random algorithm enabled on the same target group.",
+        ));
     }
     if of_it(MITIGATION) == "on" && algorithm != "weighted random" {
         return Err(unfit("You can enable anomaly mitigation only with the weighted random algorithm"));
@@ -171,7 +177,7 @@ pub(super) fn modify_target_group_attributes(
     let owner = owner(&of);
     let after = owner.with(set(apply.state, scope, arn), &request.attributes)?;
     let attributes = owner.all(&after);
-    check(&of, &attributes)?;
+    check(&of, &attributes, apply.schema)?;
     apply.put_document(scope, arn, &DescribeTargetGroupAttributesOutput { attributes: after });
     group_changed(apply);
     Ok(ModifyTargetGroupAttributesOutput { attributes })

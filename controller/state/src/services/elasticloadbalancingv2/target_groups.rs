@@ -67,6 +67,12 @@ fn check_kind(request: &CreateTargetGroupInput) -> Result<TargetGroup, EcsError>
     let version = match request.protocol_version() {
         "" => is_http.then(|| "HTTP1".to_owned()),
         version if is_http && VERSIONS.contains(&version) => Some(version.to_owned()),
+        _ if !is_http => {
+            let protocol = ProtocolEnum::spelling(request.protocol().into()).unwrap_or_default();
+            return Err(unfit(format!(
+                "You cannot specify the protocol version for a target group with the '{protocol}' protocol"
+            )));
+        }
         version => return Err(invalid(format!("Protocol version '{version}' is not supported for this target group"))),
     };
     if request.ip_address_type() == TargetGroupIpAddressTypeEnum::Ipv6 {
@@ -143,6 +149,9 @@ pub(super) fn modify_target_group(
     request: &ModifyTargetGroupInput,
 ) -> Result<ModifyTargetGroupOutput, EcsError> {
     let (scope, arn) = (apply.scope, request.target_group_arn());
+    if is_of(arn, "targetgroup") && apply.state.document::<TargetGroup>(scope, arn).is_none() {
+        return Err(refused("TargetGroupNotFoundException", format!("Target groups '{arn}' not found")));
+    }
     let mut changed = target_group(apply.state, scope, arn)?;
     Wish::from(request).carry_out(&mut changed)?;
     apply.put_document(scope, arn, &changed);

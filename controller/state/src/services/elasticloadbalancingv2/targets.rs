@@ -156,7 +156,7 @@ fn described(
         if !id.starts_with("i-") {
             return Err(invalid(format!("Instance ID '{id}' is not valid")));
         }
-        let missing = || refused("InvalidTargetException", format!("The following instances do not exist: '{id}'"));
+        let missing = || invalid(format!("The following targets are not valid instances: '{id}'"));
         match instance(state, scope, id) {
             Some(row) => row.availability_zone().map(ToString::to_string),
             None => Some(zone_of_instance(state, scope, id).ok_or_else(missing)?),
