@@ -21,7 +21,7 @@ use crate::recorded::{done, refused};
 
 const MINUTE: u64 = 60_000;
 
-fn template(user_data: &str) -> Value {
+fn template(user_data: impl AsRef<[u8]>) -> Value {
     let user_data = base64::engine::general_purpose::STANDARD.encode(user_data);
     json!({ "LaunchTemplateName": "ecs", "LaunchTemplateData": { "InstanceType": "c5.2xlarge", "UserData": user_data } })
 }
@@ -35,7 +35,11 @@ fn pool(more: &Value) -> Value {
 
 /// With a group of two machines, whose user data is this.
 fn world(user_data: &str) -> World {
-    let mut world = World::default();
+    world_of_schema(drydock_state::command::SCHEMA, user_data.as_bytes())
+}
+
+fn world_of_schema(schema: u32, user_data: &[u8]) -> World {
+    let mut world = World::of_schema(schema);
     world.apply(Command::NewEpoch);
     done(&mut world, "ec2:CreateLaunchTemplate", template(user_data));
     let group = json!({
@@ -194,4 +198,46 @@ fn what_no_group_can_be_is_refused() {
     }
     done(w, "autoscaling:UpdateAutoScalingGroup", pool(&json!({ "MaxSize": 1_000_000, "DesiredCapacity": 1_000_000 })));
     assert_eq!(states(w).len(), 64);
+}
+
+#[test]
+fn user_data_is_read_in_the_forms_that_cloud_init_accepts() {
+    let encoded = |bytes: &[u8]| base64::engine::general_purpose::STANDARD.encode(bytes);
+    let gzip = |bytes: &[u8]| {
+        let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::best());
+        std::io::Write::write_all(&mut encoder, bytes).unwrap();
+        encoder.finish().unwrap()
+    };
+    let script = b"#!/bin/bash\n# Joins the cluster of the shop.\necho ECS_CLUSTER=shop >> /etc/ecs/ecs.config\n";
+    let wrapped = encoded(script).as_bytes().chunks(76).collect::<Vec<_>>().join(&b"\r\n"[..]);
+    let mime = [b"--X\r\nContent-Transfer-Encoding: base64\r\n\r\n", &wrapped[..], b"\r\n--X--\r\n"].concat();
+    let file =
+        |content: String| format!("#cloud-config\nwrite_files:\n- path: /etc/ecs/ecs.config\n  content: {content}\n");
+    let forms = [
+        gzip(script),
+        gzip(&mime),
+        file(encoded(b"ECS_CLUSTER=shop\n")).into_bytes(),
+        file(encoded(&gzip(b"ECS_CLUSTER=shop\n"))).into_bytes(),
+        gzip(&[&script[..], &vec![b'\n'; 5_000_000]].concat()),
+    ];
+    for (at, user_data) in forms.iter().enumerate() {
+        for (schema, cluster) in [(5, ""), (6, "shop")] {
+            let mut world = world_of_schema(schema, user_data);
+            world.cluster("shop");
+            let joined = keep(&mut world).pop().unwrap_or_default().cluster;
+            assert_eq!(joined, cluster, "form {at}, schema {schema}");
+        }
+    }
+}
+
+#[test]
+fn deletion_protection_protects_a_group() {
+    let delete = pool(&json!({ "ForceDelete": true }));
+    for protection in ["prevent-all-deletion", "prevent-force-deletion"] {
+        let mut world = world("");
+        done(&mut world, "autoscaling:UpdateAutoScalingGroup", pool(&json!({ "DeletionProtection": protection })));
+        refused(&mut world, "autoscaling:DeleteAutoScalingGroup", delete.clone(), "ValidationError");
+        done(&mut world, "autoscaling:UpdateAutoScalingGroup", pool(&json!({ "DeletionProtection": "none" })));
+        done(&mut world, "autoscaling:DeleteAutoScalingGroup", delete.clone());
+    }
 }

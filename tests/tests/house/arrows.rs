@@ -40,6 +40,7 @@ const TABLE: &[Row] = &[
         others: Some(&[
             "base64",
             "crc32c",
+            "flate2",
             "imbl",
             "percent-encoding",
             "prost",

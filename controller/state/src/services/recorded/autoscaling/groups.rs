@@ -173,7 +173,14 @@ fn name_zones(records: &Records<'_>, group: &mut Members) -> Result<(), EcsError
 
 pub(super) fn delete(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
     let group = Group::named(records, given)?;
-    if !group.fleet.machines.is_empty() && given.get("ForceDelete") != Some(&json!(true)) {
+    let is_forced = given.get("ForceDelete") == Some(&json!(true));
+    let protection = text(&group.members, "DeletionProtection");
+    let is_protected = protection == "prevent-all-deletion" || (protection == "prevent-force-deletion" && is_forced);
+    if is_protected && records.state.schema() >= crate::command::SCHEMA_STRICTER {
+        let why = "The group can't be deleted in this way while its DeletionProtection is set. Set it to 'none' first.";
+        return Err(records.refused(("ValidationError", why), &[]));
+    }
+    if !group.fleet.machines.is_empty() && !is_forced {
         let text = "You cannot delete an AutoScalingGroup while there are instances or pending Spot instance request(s) \
                     still in the group.";
         return Err(records.refused(("ResourceInUseFault", text), &[]));

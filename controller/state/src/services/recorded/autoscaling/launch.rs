@@ -12,6 +12,8 @@ use serde_json::Value;
 use super::super::ec2::{is_optimized_for_ecs, version_of};
 use super::super::records::Records;
 use super::super::template::{Members, at, items, number, text};
+use super::user_data;
+use crate::command::SCHEMA_STRICTER;
 
 /// Of a template that names none, or only has requirements.
 const INSTANCE_TYPE: &str = "m5.large";
@@ -60,6 +62,9 @@ pub(super) fn next(records: &Records<'_>, group: &Members, missing: u64) -> Resu
     let (vcpus, memory_mib) = size(instance_type);
     let image = text(&version, "LaunchTemplateData.ImageId");
     let user_data = STANDARD.decode(text(&version, "LaunchTemplateData.UserData")).unwrap_or_default();
+    let is_unpacked = records.state.schema() >= SCHEMA_STRICTER;
+    let user_data =
+        if is_unpacked { user_data::text(&user_data) } else { String::from_utf8_lossy(&user_data).into_owned() };
     Ok(Launch {
         template_id: text(&version, "LaunchTemplateId").to_owned(),
         template_name: text(&version, "LaunchTemplateName").to_owned(),
@@ -71,7 +76,7 @@ pub(super) fn next(records: &Records<'_>, group: &Members, missing: u64) -> Resu
             "memory-mib" => Some(memory_mib.into()),
             _ => weight(choice),
         },
-        agent: agent(&String::from_utf8_lossy(&user_data), is_optimized_for_ecs(records.scope, image)),
+        agent: agent(&user_data, is_optimized_for_ecs(records.scope, image)),
     })
 }
 

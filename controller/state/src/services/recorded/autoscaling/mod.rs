@@ -5,6 +5,7 @@ pub(in crate::services) mod fleet;
 mod groups;
 pub(in crate::services) mod launch;
 mod refreshes;
+mod user_data;
 
 use drydock_model::arn::Scope;
 
