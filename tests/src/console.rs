@@ -21,7 +21,6 @@ pub const NOT_RUN: &[(&str, &str)] = &[
     ("cargo test", "it is what runs"),
     (".ci/run", "it is what runs"),
     ("aws logs tail", "it is in version 2 of AWS's command alone: the suite `logs` runs it where that is"),
-    ("sudo apt install ./drydock_", "changes the machine: cli/package/check installs the package in a root of its own"),
     ("cargo bench", "takes minutes, and a quiet machine"),
     (
         "pip install ./clients/python",
