@@ -66,7 +66,8 @@ impl Edge {
     fn choose(&self, path: &'static str, now: Time, random: Random) -> Option<String> {
         let (uri, headers) = (Uri::from_static(path), HeaderMap::new());
         let source = IpAddr::V4(Ipv4Addr::LOCALHOST);
-        let request = Request { method: &Method::GET, uri: &uri, headers: &headers, source, speaks: Speaks::Http1 };
+        let speaks = Speaks::Http1;
+        let request = Request { method: &Method::GET, uri: &uri, raw_path: None, headers: &headers, source, speaks };
         let random = RefCell::new(random);
         let chance = Chance { now: EPOCH_MS + now, zone: None, draw: &|| random.borrow_mut().draw() };
         let listener = self.routes.listeners.values().next()?;

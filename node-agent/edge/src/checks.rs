@@ -147,7 +147,8 @@ async fn check(settings: &Settings, address: &str) -> Checked {
 }
 
 async fn ask(stream: Stream, address: &str, path: &str) -> Option<u16> {
-    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.ok()?;
+    let mut builder = http1::Builder::new();
+    let (mut sender, connection) = builder.title_case_headers(true).handshake(TokioIo::new(stream)).await.ok()?;
     let _connection = AbortOnDropHandle::new(tokio::spawn(async move { drop(connection.await) }));
     let host = address.strip_suffix(":80").unwrap_or(address);
     let request = Request::get(path).header(HOST, host).header(USER_AGENT, AGENT).header(CONNECTION, "close");
@@ -157,10 +158,11 @@ async fn ask(stream: Stream, address: &str, path: &str) -> Option<u16> {
 
 /// Calls a method with an empty message, and gives the status that gRPC has for it.
 async fn ask_grpc(stream: Stream, address: &str, path: &str) -> Option<u16> {
+    let scheme = if matches!(stream, Stream::Tls(_)) { "https" } else { "http" };
     let builder = http2::Builder::new(TokioExecutor::new());
     let (mut sender, connection) = builder.handshake(TokioIo::new(stream)).await.ok()?;
     let _connection = AbortOnDropHandle::new(tokio::spawn(async move { drop(connection.await) }));
-    let request = Request::post(format!("http://{address}{path}")).header(USER_AGENT, AGENT);
+    let request = Request::post(format!("{scheme}://{address}{path}")).header(USER_AGENT, AGENT);
     let request = request.header(CONTENT_TYPE, "application/grpc").header(TE, "trailers");
     let empty = Message(Some(Bytes::from_static(&[0; 5])));
     let mut answer = sender.send_request(request.body(empty).ok()?).await.ok()?;

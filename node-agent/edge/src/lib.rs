@@ -9,6 +9,7 @@ mod checks;
 mod clock;
 pub mod config;
 mod edge;
+mod edited;
 mod http;
 mod kept;
 mod limits;

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use drydock_routing::limits::ANSWER_HEADERS_BYTES_MAX;
+
 /// Connections of clients at once, of all listeners. One more is closed at once, and counted as rejected.
 pub(crate) const CONNECTIONS_MAX: usize = 20_000;
 /// Bytes that a client's connection may hold of a request before they are read, and of an answer before it takes them. Then the other
@@ -14,6 +16,8 @@ pub(crate) const HEADER_LIST_BYTES_MAX: u32 = 128 * 1_024;
 pub(crate) const ANSWER_HEADER_LIST_BYTES_MAX: u32 = 32 * 1_024;
 /// Header lines of a request; more get 400. As many as hyper has on its stack: room for more costs each request a tenth more time.
 pub(crate) const HEADER_LINES_MAX: usize = 100;
+/// Header lines of an answer that is parsed a second time because it has more than 100. No more fit into AWS's limit on bytes.
+pub(crate) const ANSWER_HEADER_LINES_MAX: usize = ANSWER_HEADERS_BYTES_MAX / "a:\r\n".len();
 /// Bytes that every connection may hold of a head that isn't whole yet.
 pub(crate) const HEAD_BYTES_FREE: usize = 4 * 1_024;
 /// The same of a request that is under way.

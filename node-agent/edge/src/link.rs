@@ -153,7 +153,7 @@ impl Link {
     }
 
     async fn open(&self, live: &Live<Self>, way: Way) -> Result<Box<Wire>, Failed> {
-        let (wire, socket) = Wire::open(connect_by(live, way).await?).await.ok_or(Failed::Broken)?;
+        let (wire, socket) = Wire::open(connect_by(live, way).await?).ok_or(Failed::Broken)?;
         lock(&self.sockets).push(Arc::downgrade(&socket));
         Ok(Box::new(wire))
     }
@@ -291,5 +291,6 @@ fn repeated(request: &Request<Upward>) -> Option<Box<Request<Upward>>> {
     *again.method_mut() = request.method().clone();
     *again.uri_mut() = request.uri().clone();
     *again.headers_mut() = request.headers().clone();
+    *again.extensions_mut() = request.extensions().clone();
     Some(again)
 }

@@ -10,5 +10,6 @@ mod listeners;
 mod machines;
 mod streams;
 mod trouble;
+mod unchanged;
 mod watching;
 mod world;

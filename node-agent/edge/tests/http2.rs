@@ -15,6 +15,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use tokio::net::{TcpListener, TcpStream};
 
+use crate::watching::{logged, with_log};
 use crate::world::client::get;
 use crate::world::server::Target;
 use crate::world::tables::forwards;
@@ -55,7 +56,8 @@ async fn target() -> Result<SocketAddr> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let at = listener.local_addr()?;
     let answer = |request: Request<Incoming>| async move {
-        let text = format!("{} {} {}", request.method(), request.uri(), request.headers().len());
+        let te = request.headers().get("te").and_then(|te| te.to_str().ok());
+        let text = format!("{} {} {}", request.method(), request.uri(), te.unwrap_or("no TE"));
         Ok::<_, Infallible>(Response::new(Message::new(&text, Some("7"))))
     };
     tokio::spawn(async move {
@@ -98,12 +100,12 @@ async fn a_call_of_grpc_passes_with_its_trailers() -> Result<()> {
     let mut client = connect(at).await?;
     let calls = (0..20).map(|_| {
         let call = Request::post("http://example.com/pkg.Service/Method").header("content-type", "application/grpc");
-        client.send_request(call.body(Message::new("hi", None)).expect("a request"))
+        client.send_request(call.header("te", "trailers").body(Message::new("hi", None)).expect("a request"))
     });
     for answer in futures_util::future::join_all(calls.collect::<Vec<_>>()).await {
         let (status, body, grpc) = read(answer?).await?;
         assert_eq!((status, grpc.as_deref()), (200, Some("7")));
-        assert!(body.starts_with("POST http://example.com:8080/pkg.Service/Method"), "{body}");
+        assert_eq!(body, "POST http://example.com:8080/pkg.Service/Method trailers");
     }
     assert_eq!(get(at, "/").await?.status, 464, "HTTP/1 can't go there");
     Ok(())
@@ -120,6 +122,44 @@ async fn a_client_of_http2_reaches_targets_of_http1() -> Result<()> {
     let seen = target.requests()[0].to_lowercase();
     assert!(seen.starts_with("get /x?y http/1.1\r\n"), "{seen}");
     assert!(seen.contains("host: example.com:8080\r\n") && seen.contains("cookie: a=1; b=2\r\n"), "{seen}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_get_keeps_its_body_and_is_the_last_on_the_targets_connection() -> Result<()> {
+    let target = Target::named("hello").await?;
+    let world = world("HTTP1", &[target.at]).await?;
+    let mut client = connect(world.place().await?).await?;
+    for body in ["hi", ""] {
+        let request = Request::get("http://example.com/").header("te", "trailers").body(Message::new(body, None))?;
+        assert_eq!(read(client.send_request(request).await?).await?.0, 200);
+    }
+    let seen = target.requests();
+    assert!(seen[0].ends_with("\r\n\r\n2\r\nhi\r\n0\r\n\r\n"), "{seen:?}");
+    assert!(!seen[1].contains("chunked") && !seen[1].contains("trailers"), "{seen:?}");
+    assert_eq!(target.connections(), 2);
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_log_names_calls_of_grpc_and_counts_their_bodies() -> Result<()> {
+    let listener = TcpListener::bind("127.0.0.1:0").await?;
+    let mut table = forwards(address(), PORT, Http, &[listener.local_addr()?]);
+    table.target_groups[0].target_group.as_mut().context("there's one")?.protocol_version = Some("GRPC".to_owned());
+    tokio::spawn(async move {
+        let answer = |request: Request<Incoming>| async move {
+            read(Response::new(request.into_body())).await.map(|_| Response::new(Message::new("", Some("0"))))
+        };
+        let builder = hyper::server::conn::http2::Builder::new(TokioExecutor::new());
+        anyhow::Ok(builder.serve_connection(TokioIo::new(listener.accept().await?.0), service_fn(answer)).await?)
+    });
+    let world = with_log(table).await?;
+    let call = Request::post("http://example.com/a.B/C").header("content-type", "application/grpc");
+    let mut client = connect(world.place().await?).await?;
+    read(client.send_request(call.body(Message::new(&"x".repeat(5_000), None))?).await?).await?;
+    let fields = logged(&world, 0).await?;
+    assert_eq!(fields[0], "grpcs");
+    assert!((5_000..5_200).contains(&fields[10].parse::<u64>()?), "{fields:?}");
     Ok(())
 }
 

@@ -35,7 +35,8 @@ async fn a_websocket_stays_with_its_target() -> Result<()> {
         echo("HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\nfirst ").await?;
     let world = World::with(forwards(address(), PORT, Http, &[at])).await?;
     let mut client = Client::new(world.place().await?).await?;
-    client.send("GET /ws HTTP/1.1\r\nhost: a\r\nconnection: keep-alive, Upgrade\r\nupgrade: websocket\r\n\r\n").await?;
+    client.send("GET /ws HTTP/1.1\r\nhost: a\r\nconnection: keep-alive\r\n").await?;
+    client.send("connection: é, Upgrade\r\nupgrade: websocket\r\n\r\n").await?;
     let answer = client.answer().await?;
     assert_eq!((answer.status, answer.header("upgrade")), (101, Some("websocket")));
     assert_eq!(client.exactly(6).await?, "first ");

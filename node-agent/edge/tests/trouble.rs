@@ -148,8 +148,9 @@ async fn requests_above_the_limits_are_refused() -> Result<()> {
     }
     assert_eq!(refused(format!("GET /{} HTTP/1.1\r\nhost: a\r\n\r\n", long.repeat(4))).await?, 414);
     assert_eq!(refused("GET / HTTP/2.0\r\nhost: a\r\n\r\n".to_owned()).await?, 505);
-    assert_eq!(refused("GET /a b HTTP/1.1\r\nhost: a\r\n\r\n".to_owned()).await?, 400);
-    assert_eq!(refused("GET /a<b HTTP/1.1\r\nhost: a\r\n\r\n".to_owned()).await?, 400);
+    for url in ["/a\0b", "/a\rb", "/a ", " /a", "a b", "http://a<b/"] {
+        assert_eq!(refused(format!("GET {url} HTTP/1.1\r\nhost: a\r\n\r\n")).await?, 400, "{url:?}");
+    }
     assert_eq!(refused("POST / HTTP/1.0\r\ntransfer-encoding: chunked\r\n\r\n".to_owned()).await?, 400);
     assert_eq!(refused("\r\n".repeat(1_000)).await?, 400);
     assert_eq!(refused("GET / TEAPOT\r\nhost: a\r\n\r\n".to_owned()).await?, 400);
@@ -190,6 +191,26 @@ async fn idle_for(time: Duration) {
         assert!(begun.elapsed() < crate::world::WAIT_MAX, "time stands still");
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
+}
+
+#[tokio::test]
+async fn a_request_takes_a_new_connection_if_the_target_has_closed_the_idle_one() -> Result<()> {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    let target = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+    let world = World::with(forwards(address(), PORT, Http, &[target.local_addr()?])).await?;
+    let mut client = Client::new(world.place().await?).await?;
+    for path in ["/a", "/b", "/<c>"] {
+        client.send(&format!("POST {path} HTTP/1.1\r\nhost: a\r\n\r\n")).await?;
+        let (mut connection, _) = tokio::time::timeout(crate::world::WAIT_MAX, target.accept()).await??;
+        let mut request = Vec::new();
+        while !request.ends_with(b"\r\n\r\n") {
+            request.push(connection.read_u8().await?);
+        }
+        assert!(request.starts_with(format!("POST {path} ").as_bytes()));
+        connection.write_all(b"HTTP/1.1 204 No Content\r\n\r\n").await?;
+        assert_eq!(client.answer().await?.status, 204);
+    }
+    Ok(())
 }
 
 #[tokio::test]

@@ -4,8 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Result;
+use drydock_proto::edge::Table;
 use drydock_proto::elasticloadbalancingv2::ProtocolEnum::Http;
 use drydock_proto::elasticloadbalancingv2::TargetHealthStateEnum as State;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpListener;
 
 use crate::world::client::{Client, get};
 use crate::world::server::{Reply, Target, ok};
@@ -103,33 +106,87 @@ async fn figures_have_the_names_of_cloudwatch() -> Result<()> {
     Ok(())
 }
 
-#[tokio::test]
-async fn each_request_has_a_line_in_the_log() -> Result<()> {
-    let target = Target::named("hello").await?;
-    let mut world = World::without_edge(forwards(address(), PORT, Http, &[target.at])).await?;
-    let folder = world.folder().join("logs");
-    world.config.access_logs = Some(folder.clone());
+/// An edge that writes access logs.
+pub(crate) async fn with_log(table: Table) -> Result<World> {
+    let mut world = World::without_edge(table).await?;
+    world.config.access_logs = Some(world.folder().join("logs"));
     world.start();
     world.serves_newest().await?;
-    let mut client = Client::new(world.place().await?).await?;
-    client.get("/a?b", &["user-agent: my \"own\" one"]).await?;
+    Ok(world)
+}
+
+/// The fields of the line with this number, once the log has it.
+pub(crate) async fn logged(world: &World, number: usize) -> Result<Vec<String>> {
     let begun = std::time::Instant::now();
-    let line = loop {
-        let file = std::fs::read_dir(&folder)?.next().transpose()?;
+    loop {
+        let file = std::fs::read_dir(world.folder().join("logs"))?.next().transpose()?;
         let text = file.map(|file| std::fs::read_to_string(file.path())).transpose()?.unwrap_or_default();
-        if text.ends_with('\n') {
-            break text;
+        if let Some(line) = text.lines().nth(number).filter(|_| text.ends_with('\n')) {
+            let fields = split(line);
+            assert_eq!(fields.len(), 34, "{line}");
+            return Ok(fields);
         }
         assert!(begun.elapsed() < WAIT_MAX, "there's no line");
         tokio::time::sleep(std::time::Duration::from_millis(20)).await;
-    };
-    let fields = split(&line);
-    assert_eq!(fields.len(), 34, "{line}");
+    }
+}
+
+#[tokio::test]
+async fn each_request_has_a_line_in_the_log() -> Result<()> {
+    let target = Target::named("hello").await?;
+    let world = with_log(forwards(address(), PORT, Http, &[target.at])).await?;
+    let at = world.place().await?;
+    let mut client = Client::new(at).await?;
+    client.get("/a?b", &["user-agent: my \"own\" one"]).await?;
+    let fields = logged(&world, 0).await?;
     assert_eq!((&*fields[0], &*fields[2], &*fields[4]), ("http", "app/web/1", &*target.at.to_string()));
     assert_eq!((&*fields[8], &*fields[9]), ("200", "200"));
     assert_eq!(fields[12], "GET http://example.com:8080/a?b HTTP/1.1");
     assert_eq!((&*fields[13], &*fields[20], &*fields[22]), (r"my \x22own\x22 one", "0", "forward"));
-    assert!(fields[17].starts_with("Root=1-"), "{line}");
+    assert!(fields[17].starts_with("Root=1-"), "{fields:?}");
+
+    let odd = b"GET /a b?\"\xe9 HTTP/1.0\r\nuser-agent: \xc3\xa9 \xff\r\nx-amzn-trace-id: Root=1;a=\xe9\r\n\r\n";
+    client.stream.write_all(odd).await?;
+    let fields = logged(&world, 1).await?;
+    assert_eq!(fields[12], format!(r"GET http://{at}/a b?\x22\xe9 HTTP/1.0"));
+    assert_eq!((&*fields[13], &*fields[27], &*fields[28]), (r"é \xff", "Acceptable", "SpaceInUri"));
+    assert!(fields[17].ends_with(r";Root=1;a=\xe9"), "{fields:?}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_websocket_is_logged_when_it_closes_with_all_its_bytes() -> Result<()> {
+    let target = TcpListener::bind("127.0.0.1:0").await?;
+    let world = with_log(forwards(address(), PORT, Http, &[target.local_addr()?])).await?;
+    let mut client = Client::new(world.place().await?).await?;
+    client.send("GET / HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n").await?;
+    let (mut target, _) = target.accept().await?;
+    target.read_u8().await?;
+    target.write_all(b"HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n").await?;
+    assert_eq!(client.answer().await?.status, 101);
+    client.send(&"x".repeat(2_000)).await?;
+    client.stream.shutdown().await?;
+    target.read_to_end(&mut Vec::new()).await?;
+    target.write_all(&[b'y'; 4_000]).await?;
+    drop(target);
+    assert_eq!(client.rest().await?.len(), 4_000);
+    let fields = logged(&world, 0).await?;
+    assert_eq!((&*fields[0], &*fields[8]), ("ws", "101"));
+    let (received, sent): (u64, u64) = (fields[10].parse()?, fields[11].parse()?);
+    assert!((2_050..2_200).contains(&received) && (4_050..4_200).contains(&sent), "{fields:?}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_response_processing_time_ends_when_the_answer_begins() -> Result<()> {
+    let half = Target::start(|_, _| Reply::Keep(b"HTTP/1.1 200 OK\r\ncontent-length: 10\r\n\r\nabc".to_vec())).await?;
+    let mut table = forwards(address(), PORT, Http, &[half.at]);
+    // The body lasts until then.
+    crate::world::tables::set(&mut table, "idle_timeout.timeout_seconds", "2");
+    let world = with_log(table).await?;
+    assert!(get(world.place().await?, "/").await.is_err());
+    let fields = logged(&world, 0).await?;
+    assert!(fields[7].starts_with("0."), "{fields:?}");
     Ok(())
 }
 

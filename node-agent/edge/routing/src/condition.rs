@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use drydock_proto::elasticloadbalancingv2::RuleCondition;
 use http::{HeaderName, Method};
 
-use crate::request::Request;
+use crate::request::{Request, split_once};
 use crate::wildcard::{Case, Pattern};
 
 /// One condition.
@@ -62,8 +62,12 @@ impl<'a> Seen<'a> {
         Self { request, path: OnceCell::new() }
     }
 
-    fn path(&self) -> &str {
-        self.path.get_or_init(|| normalised(self.request.uri.path()))
+    fn path(&self) -> &[u8] {
+        let path = self.path.get_or_init(|| match self.request.raw_path {
+            None => normalised(self.request.uri.path()),
+            Some(_) => normalised(&String::from_utf8_lossy(self.request.path_and_query().0)).into_owned().into(),
+        });
+        path.as_bytes()
     }
 }
 
@@ -132,14 +136,14 @@ impl Condition {
                 patterns.iter().any(|pattern| pattern.matches(path))
             }
             Self::Header(name, patterns) => {
-                let mut values = request.headers.get_all(name).iter().filter_map(|value| value.to_str().ok());
-                values.any(|value| patterns.iter().any(|pattern| pattern.matches(value)))
+                let mut values = request.headers.get_all(name).iter();
+                values.any(|value| patterns.iter().any(|pattern| pattern.matches(value.as_bytes())))
             }
             Self::Query(pairs) => {
-                let query = request.uri.query().unwrap_or_default();
-                let mut given = query.split('&').filter(|pair| !pair.is_empty());
+                let query = request.path_and_query().1.unwrap_or_default();
+                let mut given = query.split(|byte| *byte == b'&').filter(|pair| !pair.is_empty());
                 given.any(|pair| {
-                    let (key, value) = pair.split_once('=').unwrap_or((pair, ""));
+                    let (key, value) = split_once(pair, b'=').unwrap_or((pair, &[]));
                     let is_it = |(own, pattern): &(Option<Pattern>, Pattern)| {
                         own.as_ref().is_none_or(|own| own.matches(key)) && pattern.matches(value)
                     };

@@ -9,6 +9,7 @@ use http::{HeaderMap, HeaderValue, header};
 use sha2::{Digest as _, Sha256};
 
 use crate::limits::COOKIE_KEPT_S;
+use crate::request::split_once;
 use crate::{Millis, date};
 
 /// Bytes of a signature that are kept: enough that nobody guesses one.
@@ -72,7 +73,7 @@ impl Seal {
         STANDARD_NO_PAD.encode(bytes)
     }
 
-    fn open(&self, kind: Kind, value: &str, lasts: Millis, now: Millis) -> Option<u64> {
+    fn open(&self, kind: Kind, value: &[u8], lasts: Millis, now: Millis) -> Option<u64> {
         let bytes = STANDARD_NO_PAD.decode(value).ok()?;
         let (payload, signature) = bytes.split_at_checked(PAYLOAD_BYTES)?;
         if signature.len() != SIGNATURE_BYTES {
@@ -87,8 +88,9 @@ impl Seal {
     /// Whom a request's cookie leads to, if it is ours and still counts.
     pub(crate) fn read(&self, kind: Kind, headers: &HeaderMap, lasts: Millis, now: Millis) -> Option<u64> {
         let (name, twin) = kind.names();
-        let own = find(headers, name).and_then(|value| self.open(kind, value, lasts, now));
-        own.or_else(|| self.open(kind, find(headers, twin?)?, lasts, now))
+        // A browser may hold several cookies of one name, for different domains or paths.
+        let valid = |name: &str| find(headers, name).find_map(|value| self.open(kind, value, lasts, now));
+        valid(name).or_else(|| valid(twin?))
     }
 
     /// Gives the client a new one.
@@ -107,17 +109,18 @@ impl Seal {
     }
 }
 
-/// The value of a request's cookie.
-pub(crate) fn find<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
-    let lines = headers.get_all(header::COOKIE).iter().filter_map(|line| line.to_str().ok());
-    let mut pairs = lines.flat_map(|line| line.split(';')).filter_map(|pair| pair.trim().split_once('='));
-    pairs.find(|(found, _)| *found == name).map(|(_, value)| value)
+/// The values of a request's cookies of this name. Cookies may contain bytes that aren't ASCII.
+pub(crate) fn find<'a>(headers: &'a HeaderMap, name: &str) -> impl Iterator<Item = &'a [u8]> {
+    let lines = headers.get_all(header::COOKIE).into_iter();
+    let pairs = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    let pairs = pairs.filter_map(|pair| split_once(pair.trim_ascii(), b'='));
+    pairs.filter(move |(found, _)| *found == name.as_bytes()).map(|(_, value)| value)
 }
 
 /// Whether an answer sets a cookie of this name.
 pub(crate) fn sets(answer: &HeaderMap, name: &str) -> bool {
-    let mut lines = answer.get_all(header::SET_COOKIE).iter().filter_map(|line| line.to_str().ok());
-    lines.any(|line| line.split_once('=').is_some_and(|(found, _)| found.trim() == name))
+    let mut pairs = answer.get_all(header::SET_COOKIE).iter().filter_map(|line| split_once(line.as_bytes(), b'='));
+    pairs.any(|(found, _)| found.trim_ascii() == name.as_bytes())
 }
 
 /// What stands for a thing in cookies.

@@ -1,7 +1,7 @@
 //! Requests that two servers might read differently: where one ends and the next begins. AWS sorts them into classes, and a mode says
 //! which are refused. What shows only in a head's own bytes is found by the edge, which reads them.
 
-use http::{HeaderMap, Method, Uri, header};
+use http::{HeaderMap, Method, header};
 
 /// What is done about them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,9 +39,9 @@ pub enum Verdict {
 }
 
 impl Class {
-    /// Sorts a request.
+    /// Sorts a request. `raw_path` is [that of the request](crate::Request::raw_path).
     #[must_use]
-    pub fn of(method: &Method, uri: &Uri, headers: &HeaderMap) -> Self {
+    pub fn of(method: &Method, raw_path: Option<&[u8]>, headers: &HeaderMap) -> Self {
         if codings(headers).filter(|coding| coding.eq_ignore_ascii_case(b"chunked")).count() > 1 {
             return Self::Severe("MultipleTransferEncodingChunked");
         }
@@ -49,6 +49,10 @@ impl Class {
         let is_disguised = headers.keys().any(is_disguise);
         if is_disguised && [header::CONTENT_LENGTH, header::TRANSFER_ENCODING].into_iter().any(has_framing) {
             return Self::Severe("SuspiciousTeClPresent");
+        }
+        let raw_path = raw_path.unwrap_or_default();
+        if raw_path.iter().any(u8::is_ascii_control) {
+            return Self::Ambiguous("AmbiguousUri");
         }
         let is_bodiless = matches!(*method, Method::GET | Method::HEAD);
         if is_bodiless && headers.contains_key(header::TRANSFER_ENCODING) {
@@ -63,8 +67,8 @@ impl Class {
         if is_disguised {
             return Self::Ambiguous("SuspiciousHeader");
         }
-        if uri.path().bytes().any(|byte| !byte.is_ascii_graphic()) {
-            return Self::Acceptable("NonCompliantUri");
+        if raw_path.contains(&b' ') {
+            return Self::Acceptable("SpaceInUri");
         }
         Self::Compliant
     }
@@ -83,11 +87,7 @@ impl Class {
 
 /// What Transfer-Encoding lists, in all its lines.
 pub(crate) fn codings(headers: &HeaderMap) -> impl Iterator<Item = &[u8]> {
-    let lines = headers.get_all(header::TRANSFER_ENCODING).into_iter();
-    lines
-        .flat_map(|line| line.as_bytes().split(|byte| *byte == b','))
-        .map(<[u8]>::trim_ascii)
-        .filter(|coding| !coding.is_empty())
+    crate::headers::list(headers, header::TRANSFER_ENCODING)
 }
 
 /// A name that some servers take for one of the two that say how long a body is.

@@ -298,7 +298,7 @@ impl<L> Group<L> {
             Stickiness::Off | Stickiness::Source => return None,
             Stickiness::Balancer(lasts) => seal.read(Kind::Target, request.headers, *lasts, now)?,
             Stickiness::Application(name, lasts) => {
-                find(request.headers, name)?;
+                find(request.headers, name).next()?;
                 seal.read(Kind::Application, request.headers, *lasts, now)?
             }
         };

@@ -125,20 +125,32 @@ pub fn to_target(headers: &mut HeaderMap, authority: Option<&str>, passage: &Pas
     Ok(())
 }
 
+/// The items of a header that is a list separated by commas, in all of its lines.
+pub fn list(headers: &HeaderMap, name: HeaderName) -> impl Iterator<Item = &[u8]> {
+    let items = headers.get_all(name).into_iter().flat_map(|line| line.as_bytes().split(|byte| *byte == b','));
+    items.map(<[u8]>::trim_ascii).filter(|item| !item.is_empty())
+}
+
 /// Removes what holds for one connection alone.
 pub fn drop_hop_by_hop(headers: &mut HeaderMap) {
     // Most requests have none of them: to look at each name once costs less than to look for each of these.
     while let Some(name) = headers.keys().find(|name| is_hop_by_hop(name)).cloned() {
-        let Some(value) = headers.remove(&name).filter(|_| name == CONNECTION) else { continue };
-        // Those that it names are between the client and us, too. Most often it is `close` or `keep-alive`.
-        for name in value.to_str().unwrap_or_default().split(',').map(str::trim) {
-            let is_ours = ["close", "keep-alive", "upgrade", ""].iter().any(|own| own.eq_ignore_ascii_case(name));
-            if let Some(name) = Some(name).filter(|_| !is_ours).and_then(|name| HeaderName::try_from(name).ok())
-                && ![HOST, CONTENT_LENGTH].contains(&name)
-            {
-                headers.remove(name);
-            }
+        if name == CONNECTION {
+            drop_named_by_connection(headers);
         }
+        headers.remove(name);
+    }
+}
+
+/// The headers that Connection names are hop-by-hop too. Usually it says only `close` or `keep-alive`.
+fn drop_named_by_connection(headers: &mut HeaderMap) {
+    let is_usual = |item: &[u8]| {
+        ["close", "keep-alive", "upgrade"].iter().any(|usual| usual.as_bytes().eq_ignore_ascii_case(item))
+    };
+    let items = list(headers, CONNECTION).filter(|item| !is_usual(item));
+    let named: Vec<HeaderName> = items.filter_map(|item| HeaderName::from_bytes(item).ok()).collect();
+    for name in named.into_iter().filter(|name| ![HOST, CONTENT_LENGTH].contains(name)) {
+        headers.remove(name);
     }
 }
 
@@ -157,23 +169,21 @@ fn drop_invalid(headers: &mut HeaderMap) {
 }
 
 fn host(headers: &mut HeaderMap, authority: Option<&str>, passage: &Passage<'_>) {
-    let mut lines = headers.get_all(HOST).iter().filter_map(|host| host.to_str().ok());
+    let mut lines = headers.get_all(HOST).iter().map(HeaderValue::as_bytes);
     // Of several the first counts, for rules as for the target.
     let (first, is_alone) = (lines.next(), lines.next().is_none());
     let Port { is_usual, value: port } = passage.port;
-    let wanted = match authority.or(first).filter(|host| !host.is_empty()) {
+    let wanted = match authority.map(str::as_bytes).or(first).filter(|host| !host.is_empty()) {
         // HTTP/1.0 needs none.
-        None => Some(passage.balancer.dns_name.clone()),
+        None => Some(passage.balancer.dns_name.clone().into_bytes()),
         Some(named) => {
             let is_there = authority.is_none() && is_alone;
             let plain = || named.to_ascii_lowercase();
             match split_port(named) {
                 _ if passage.balancer.preserves_host => Some(named.to_owned()).filter(|_| !is_there),
-                (host, Some("80" | "443")) if *is_usual => Some(host.to_ascii_lowercase()),
-                (host, None) if !is_usual => {
-                    Some([&*host.to_ascii_lowercase(), port.to_str().unwrap_or_default()].join(":"))
-                }
-                _ if !is_there || named.bytes().any(|byte| byte.is_ascii_uppercase()) => Some(plain()),
+                (host, Some(b"80" | b"443")) if *is_usual => Some(host.to_ascii_lowercase()),
+                (host, None) if !is_usual => Some([&*host.to_ascii_lowercase(), port.as_bytes()].join(&b':')),
+                _ if !is_there || named.iter().any(u8::is_ascii_uppercase) => Some(plain()),
                 _ => None,
             }
         }
@@ -235,15 +245,15 @@ fn write_hex(to: &mut [u8], mut number: u64) {
 /// A new id, or a part of our own before that of whoever sent the request.
 fn trace(headers: &mut HeaderMap, passage: &Passage<'_>) {
     let id = new_id(passage);
-    let given = headers.get(&TRACE_ID).and_then(|given| given.to_str().ok()).unwrap_or_default();
-    let mut fields = given.split(';').map(str::trim).filter(|field| !field.is_empty());
+    let given = headers.get(&TRACE_ID).map(HeaderValue::as_bytes).unwrap_or_default();
+    let mut fields = given.split(|byte| *byte == b';').map(<[u8]>::trim_ascii).filter(|field| !field.is_empty());
     let mut wanted = Vec::with_capacity(5 + ID_BYTES + given.len());
-    if fields.clone().any(|field| field.starts_with("Root=")) {
+    if fields.clone().any(|field| field.starts_with(b"Root=")) {
         wanted.extend(b"Self=");
         wanted.extend(id);
-        for field in fields.by_ref().filter(|field| !field.starts_with("Self=")) {
+        for field in fields.by_ref().filter(|field| !field.starts_with(b"Self=")) {
             wanted.push(b';');
-            wanted.extend(field.as_bytes());
+            wanted.extend(field);
         }
     } else {
         wanted.extend(b"Root=");

@@ -116,10 +116,12 @@ impl<L> Listener<L> {
     fn act<'r>(&'r self, action: &'r Action<L>, request: &Request<'_>, chance: &Chance<'_>) -> Outcome<'r, L> {
         match action {
             Action::Fixed(answer) => Outcome::Fixed(answer),
-            Action::Redirect(redirect) => match redirect.location(request, self.scheme(), self.port) {
-                Ok((status, location)) => Outcome::Redirect(status, location),
-                Err(refusal) => Outcome::Refused(refusal, None),
-            },
+            Action::Redirect(redirect) => {
+                match redirect.location(request, self.scheme(), &self.balancer.dns_name, self.port) {
+                    Ok((status, location)) => Outcome::Redirect(status, location),
+                    Err(refusal) => Outcome::Refused(refusal, None),
+                }
+            }
             Action::Forward(forward) => self.forward(forward, request, chance),
         }
     }

@@ -1,6 +1,7 @@
 //! A listener's rules: conditions, and the one action that ends them.
 
 use std::collections::BTreeMap;
+use std::fmt::Write as _;
 use std::sync::Arc;
 
 use drydock_proto::elasticloadbalancingv2::{
@@ -14,7 +15,7 @@ use crate::cookie::{Kind, Seal};
 use crate::group::Group;
 use crate::limits::LOCATION_BYTES_MAX;
 use crate::refusal::Refusal;
-use crate::request::{Chance, Request, split_port};
+use crate::request::{Chance, Request};
 
 /// A rule.
 #[derive(Debug)]
@@ -173,11 +174,14 @@ impl Redirect {
         &self,
         request: &Request<'_>,
         scheme: &str,
+        dns_name: &str,
         port: u16,
     ) -> Result<(StatusCode, String), Refusal> {
-        let (host, _) = split_port(request.authority());
+        let host = escaped(request.host_or(dns_name));
         let port = port.to_string();
-        let (path, query) = (request.uri.path().trim_start_matches('/'), request.uri.query().unwrap_or_default());
+        let (path, query) = request.path_and_query();
+        let (path, query) = (escaped(path), escaped(query.unwrap_or_default()));
+        let path = path.trim_start_matches('/');
         let fill = |template: &str| {
             // One that a client put into its path stays as it is.
             let mut out = String::new();
@@ -185,7 +189,7 @@ impl Redirect {
             while let Some((before, after)) = rest.split_once("#{") {
                 out.push_str(before);
                 let known =
-                    [("protocol}", scheme), ("host}", host), ("port}", &port), ("path}", path), ("query}", query)];
+                    [("protocol}", scheme), ("host}", &host), ("port}", &port), ("path}", path), ("query}", &query)];
                 match known.iter().find(|(word, _)| after.starts_with(word)) {
                     Some((word, value)) => {
                         out.push_str(value);
@@ -208,6 +212,24 @@ impl Redirect {
         }
         Ok((self.status, location))
     }
+}
+
+/// A part of a request for a Location. Spaces, control characters and bytes that aren't UTF-8 are percent-encoded.
+fn escaped(part: &[u8]) -> String {
+    let mut out = String::with_capacity(part.len());
+    for chunk in part.utf8_chunks() {
+        for letter in chunk.valid().chars() {
+            if letter == ' ' || letter.is_ascii_control() {
+                let _ = write!(out, "%{:02X}", u32::from(letter));
+            } else {
+                out.push(letter);
+            }
+        }
+        for byte in chunk.invalid() {
+            let _ = write!(out, "%{byte:02X}");
+        }
+    }
+    out
 }
 
 /// Always the same answer.

@@ -43,8 +43,7 @@ impl Pattern {
         Self { parts, ignores_case }
     }
 
-    pub(crate) fn matches(&self, text: &str) -> bool {
-        let text = text.as_bytes();
+    pub(crate) fn matches(&self, text: &[u8]) -> bool {
         let (mut at, mut part) = (0, 0);
         // Where the last `*` was, and up to where it takes the text so far.
         let mut star: Option<(usize, usize)> = None;

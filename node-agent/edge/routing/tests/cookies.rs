@@ -21,7 +21,7 @@ fn visit(world: &World, ask: &Ask, answer: &[&str]) -> (String, Vec<String>) {
         let Outcome::Forward(chosen) = decided.outcome else { panic!("{decided:?}") };
         let mut headers = HeaderMap::new();
         for cookie in answer {
-            headers.append(header::SET_COOKIE, HeaderValue::from_str(cookie).unwrap());
+            headers.append(header::SET_COOKIE, HeaderValue::from_bytes(cookie.as_bytes()).unwrap());
         }
         world.listener().set_cookies(&chosen, &mut headers, world.now);
         let cookies = headers.get_all(header::SET_COOKIE).iter().skip(answer.len());
@@ -58,6 +58,16 @@ fn a_client_stays_with_its_target() {
 }
 
 #[test]
+fn other_cookies_do_not_hide_that_of_the_load_balancer() {
+    let world = World::new(&three(&BY_BALANCER, Healthy));
+    let (first, cookies) = visit(&world, &Ask::new("GET /", &[]), &[]);
+    for other in ["who=Zoë", "AWSALB=outdated"] {
+        let ask = back(&[other.to_owned(), cookies[0].clone()]);
+        assert_eq!(world.shares(&ask, 9), [(first.clone(), 9)], "{other}");
+    }
+}
+
+#[test]
 fn a_cookie_of_somebody_elses_making_leads_nowhere() {
     let world = World::new(&three(&BY_BALANCER, Healthy));
     let (_, cookies) = visit(&world, &Ask::new("GET /", &[]), &[]);
@@ -81,10 +91,10 @@ fn the_targets_own_cookie_begins_a_session() {
         ["stickiness.enabled=true", "stickiness.type=app_cookie", "stickiness.app_cookie.cookie_name=JSESSIONID"];
     let world = World::new(&three(&attributes, Healthy));
     assert_eq!(visit(&world, &Ask::new("GET /", &[]), &["theme=dark"]).1, Vec::<String>::new());
-    let (target, cookies) = visit(&world, &Ask::new("GET /", &[]), &["JSESSIONID=7; Path=/"]);
+    let (target, cookies) = visit(&world, &Ask::new("GET /", &[]), &["JSESSIONID=é7; Path=/"]);
     assert!(cookies[0].starts_with("AWSALBAPP-0="), "{cookies:?}");
     assert_eq!(world.shares(&back(&cookies), 9).len(), 3, "both must come back");
-    let both = [cookies[0].clone(), "JSESSIONID=7".to_owned()];
+    let both = [cookies[0].clone(), "JSESSIONID=é7".to_owned()];
     assert_eq!(world.shares(&back(&both), 9), [(target, 9)]);
 }
 

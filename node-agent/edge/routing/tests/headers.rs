@@ -27,7 +27,7 @@ fn passed_by(attributes: &[&str], port: u16, authority: Option<&str>, headers: &
     };
     to_target(&mut map, authority, &passage).map_err(|refusal| refusal.status.as_u16())?;
     let mut found: Vec<String> =
-        map.iter().map(|(name, value)| format!("{name}: {}", value.to_str().unwrap())).collect();
+        map.iter().map(|(name, value)| format!("{name}: {}", str::from_utf8(value.as_bytes()).unwrap())).collect();
     found.sort();
     Ok(found)
 }
@@ -97,6 +97,7 @@ fn host_has_the_listeners_port_unless_it_is_the_usual_one() {
         (&[], 8080, "Example.com", "example.com:8080"),
         (&[], 8080, "example.com:8080", "example.com:8080"),
         (&[], 8080, "[fd00::1]", "[fd00::1]:8080"),
+        (&[], 8080, "Zoë.example", "zoë.example:8080"),
         (&keep, 8080, "Example.com", "Example.com"),
     ] {
         assert_eq!(one(attributes, port, &[&format!("host: {host}")], "host"), expected, "{port} {host}");
@@ -114,6 +115,7 @@ fn the_trace_id_of_the_first_stays() {
     for (given, expected) in [
         ("Root=1-a-b", format!("Self={id};Root=1-a-b")),
         ("Self=1-x-y;Root=1-a-b;CalledFrom=app", format!("Self={id};Root=1-a-b;CalledFrom=app")),
+        ("Root=1-a-b;Who=Zoë", format!("Self={id};Root=1-a-b;Who=Zoë")),
         ("nonsense", format!("Root={id}")),
     ] {
         assert_eq!(one(&[], 80, &[&format!("x-amzn-trace-id: {given}")], "x-amzn-trace-id"), expected);
@@ -154,6 +156,14 @@ fn what_a_connection_header_names_cannot_hide_how_long_a_body_is() {
 }
 
 #[test]
+fn every_connection_line_names_headers_to_drop() {
+    let lines = ["connection: é, x-a", "connection: x-b", "x-a: 1", "x-b: 2", "x-c: 3"];
+    let mut headers = Ask::new("GET /", &lines).headers;
+    drop_hop_by_hop(&mut headers);
+    assert_eq!(headers.keys().collect::<Vec<_>>(), ["x-c"]);
+}
+
+#[test]
 fn headers_have_bounds() {
     let sized = |one: usize, count: usize| {
         let lines: Vec<String> = (0..count).map(|at| format!("x-{at}: {}", "v".repeat(one))).collect();
@@ -174,13 +184,16 @@ fn ambiguous_requests_are_told_from_others() {
         ("POST /", &["content-length: 5", "transfer_encoding: chunked"], Class::Severe("SuspiciousTeClPresent")),
         ("POST /", &["content-length: 5", "my_name: x"], Class::Compliant),
     ] {
-        let (method, uri) = line.split_once(' ').unwrap();
+        let (method, _) = line.split_once(' ').unwrap();
         let ask = Ask::new(line, headers);
-        assert_eq!(
-            Class::of(&method.parse().unwrap(), &uri.parse().unwrap(), &ask.headers),
-            expected,
-            "{line} {headers:?}"
-        );
+        assert_eq!(Class::of(&method.parse().unwrap(), None, &ask.headers), expected, "{line} {headers:?}");
+    }
+    for (path, expected) in [
+        (&b"/<a>?b=\"`\xe9"[..], Class::Compliant),
+        (b"/?a b", Class::Acceptable("SpaceInUri")),
+        (b"/a b\tc", Class::Ambiguous("AmbiguousUri")),
+    ] {
+        assert_eq!(Class::of(&http::Method::GET, Some(path), &HeaderMap::new()), expected, "{path:?}");
     }
     let ambiguous = Class::Ambiguous("x");
     let verdicts = [Mode::Monitor, Mode::Defensive, Mode::Strictest].map(|mode| mode.judge(ambiguous));

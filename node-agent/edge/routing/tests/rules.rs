@@ -89,6 +89,14 @@ fn conditions_hold_as_on_aws() {
         (&["source-ip 0.0.0.0/0"], get("/"), true),
         (&["source-ip fd00::/8 10.9.0.0/16"], get("/").from("fd12::1"), true),
         (&["source-ip 10.1.0.0/16"], get("/").from("::ffff:10.1.2.3"), true),
+        // Bytes that aren't ASCII don't hide a header, in whichever line they are.
+        (&["http-header X-Who *bot*"], Ask::new("GET /", &["x-who: é bot"]), true),
+        (&["http-header X-Who *bot*"], Ask::new("GET /", &["x-who: a", "x-who: é BOT"]), true),
+        (&["host-header *.example.com"], Ask::new("GET /", &["host: zoë.example.com:80"]), true),
+        // Rules see what the client sent, and not the placeholders.
+        (&[r#"query-string f={"a":*}"#], get("/?f={_a_:1}").raw(br#"/?f={"a":1}"#), true),
+        (&["path-pattern /a?b"], get("/x/../a_b?c").raw(b"/x/../a b?c"), true),
+        (&["path-pattern /a_b"], get("/a_b").raw(b"/a<b"), false),
         // All of them must hold.
         (&["path-pattern /a", "http-request-method POST"], get("/a"), false),
         (&["path-pattern /a", "http-request-method POST"], Ask::new("POST /a", &[]), true),
@@ -169,6 +177,9 @@ fn redirects_are_made_of_the_request() {
     assert_eq!(to_https.goes(&ask("/x/y?z=1")), "301 https://a.org:443/x/y?z=1");
     assert_eq!(to_https.goes(&ask("/")), "301 https://a.org:443/");
     assert_eq!(elsewhere.goes(&ask("/x?z=1")), "302 http://new.a.org:80/v2/x?z=1&from=80");
+    assert_eq!(to_https.goes(&Ask::new("GET /x", &[])), "301 https://127.31.4.2:443/x", "HTTP/1.0 needs no Host");
+    assert_eq!(to_https.goes(&Ask::new("GET /x", &["host: zoë.org"])), "301 https://zoë.org:443/x");
+    assert_eq!(to_https.goes(&ask("/").raw(b"/a b\x01?c=\"\xe9\"")), "301 https://a.org:443/a%20b%01?c=\"%E9\"");
     // What a client writes is no template.
     assert_eq!(to_https.goes(&ask("/?q=%23{host}")), "301 https://a.org:443/?q=%23{host}");
     assert_eq!(to_https.goes(&ask(&format!("/{}", "x".repeat(8_200)))), "refused 507");

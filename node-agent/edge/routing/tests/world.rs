@@ -183,6 +183,7 @@ impl World {
 pub(crate) struct Ask {
     method: Method,
     uri: Uri,
+    raw_path: Option<&'static [u8]>,
     pub(crate) headers: HeaderMap,
     source: IpAddr,
     pub(crate) speaks: Speaks,
@@ -196,11 +197,12 @@ impl Ask {
         for header in headers {
             let (name, value) = header.split_once(": ").expect("name: value");
             let name = HeaderName::from_bytes(name.as_bytes()).expect("a name");
-            map.append(name, HeaderValue::from_str(value).expect("a value"));
+            map.append(name, HeaderValue::from_bytes(value.as_bytes()).expect("a value"));
         }
         Self {
             method: method.parse().expect("a method"),
             uri: uri.parse().expect("a URI"),
+            raw_path: None,
             headers: map,
             source: "10.1.2.3".parse().expect("an address"),
             speaks: Speaks::Http1,
@@ -211,12 +213,17 @@ impl Ask {
         Self { source: source.parse().expect("an address"), ..self }
     }
 
+    /// With a path and query that a `Uri` can't hold.
+    pub(crate) fn raw(self, path: &'static [u8]) -> Self {
+        Self { raw_path: Some(path), ..self }
+    }
+
     pub(crate) fn by(self, speaks: Speaks) -> Self {
         Self { speaks, ..self }
     }
 
     fn request(&self) -> Request<'_> {
-        let Self { method, uri, headers, source, speaks } = self;
-        Request { method, uri, headers, source: *source, speaks: *speaks }
+        let Self { method, uri, raw_path, headers, source, speaks } = self;
+        Request { method, uri, raw_path: *raw_path, headers, source: *source, speaks: *speaks }
     }
 }

@@ -30,9 +30,9 @@ pub(crate) fn too_late<L>(listener: &Listener<L>) -> String {
     let status = StatusCode::REQUEST_TIMEOUT;
     listener.balancer.figures.answered(status);
     let (title, page) = (refusal::title(status), refusal::page(status));
-    let server = if listener.says_server { format!("server: {SERVER_TEXT}\r\n") } else { String::new() };
+    let server = if listener.says_server { format!("Server: {SERVER_TEXT}\r\n") } else { String::new() };
     format!(
-        "HTTP/1.1 {title}\r\n{server}content-type: text/html\r\ncontent-length: {}\r\nconnection: close\r\n\r\n{page}",
+        "HTTP/1.1 {title}\r\n{server}Content-Type: text/html\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{page}",
         page.len()
     )
 }
@@ -45,7 +45,7 @@ pub(crate) fn redirect<L>(
     record: Option<Record>,
 ) -> Response<Downward> {
     let mut answer = own(listener, status, HTML, refusal::page(status).into(), record);
-    // What of a path can't be in a header can't be in a request, either.
+    // Bytes of the request that a header can't hold have been percent-encoded.
     if let Ok(to) = HeaderValue::try_from(to) {
         answer.headers_mut().insert(LOCATION, to);
     }

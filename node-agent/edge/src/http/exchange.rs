@@ -11,14 +11,15 @@ use drydock_routing::headers::{self, Passage, TRACE_ID};
 use drydock_routing::limits::{ANSWER_HEADERS_BYTES_MAX, URI_BYTES_MAX};
 use drydock_routing::listener::{Chosen, Listener, Outcome};
 use drydock_routing::{Chance, Refusal, Speaks};
-use http::header::{CONNECTION, CONTENT_TYPE, COOKIE, HOST};
+use http::header::{CONNECTION, CONTENT_LENGTH, CONTENT_TYPE, COOKIE, HOST, TE, TRANSFER_ENCODING, USER_AGENT};
 use http::request::Parts;
 use http::uri::{Authority, PathAndQuery, Scheme};
-use http::{HeaderValue, Request, Response, StatusCode, Uri};
-use hyper::body::Incoming;
+use http::{HeaderValue, Method, Request, Response, StatusCode, Uri};
+use hyper::body::{Body as _, Incoming};
 
 use super::body::{Answer, Downward, Upward, What};
-use super::framing::Flaw;
+use super::framing::{Flaw, Note};
+use super::raw_path::RawPath;
 use super::record::{self, Record};
 use super::upgrade::{self, Wish};
 use super::{Busy, Client, answer};
@@ -29,11 +30,9 @@ use crate::patience::Patience;
 /// Answers a request. Whatever goes wrong has an answer, too.
 pub(crate) async fn answer(client: Arc<Client>, request: Request<Incoming>) -> Result<Response<Downward>, Infallible> {
     let mut busy = Busy::begin(&client);
-    let flaw = match (client.flaws.next(), busy.has_room(request.headers())) {
-        (flaw, true) => flaw,
-        (_, false) => Some(Flaw::Refused(503, Class::Compliant)),
-    };
-    let mut answer = respond(&client, request, flaw).await;
+    let Note { flaw, raw_path } = client.notes.next();
+    let flaw = if busy.has_room(request.headers()) { flaw } else { Some(Flaw::Refused(503, Class::Compliant)) };
+    let mut answer = respond(&client, request, flaw, raw_path).await;
     let is_last = client.is_old() || matches!(flaw, Some(Flaw::Upgrading(_)));
     busy.is_answered = true;
     client.port.listener.load().set_headers(answer.headers_mut());
@@ -47,21 +46,29 @@ pub(crate) async fn answer(client: Arc<Client>, request: Request<Incoming>) -> R
     Ok(answer)
 }
 
-async fn respond(client: &Arc<Client>, request: Request<Incoming>, flaw: Option<Flaw>) -> Response<Downward> {
+async fn respond(
+    client: &Arc<Client>,
+    mut request: Request<Incoming>,
+    flaw: Option<Flaw>,
+    raw_path: Option<RawPath>,
+) -> Response<Downward> {
     let listener = client.port.listener.load_full();
-    let mut record = client.edge.log.as_ref().map(|log| {
-        let what = describe(client, &listener, &request);
-        Record::new(log, &client.watch, what)
-    });
-    let verdict = match judge(&listener, &request, flaw, &mut record) {
+    let seen = drydock_routing::Request {
+        method: request.method(),
+        uri: request.uri(),
+        raw_path: raw_path.as_ref().map(|raw| &*raw.0),
+        headers: request.headers(),
+        source: client.address.ip(),
+        speaks: speaks(client, &request),
+    };
+    let log = client.edge.log.as_ref();
+    let mut record = log.map(|log| Record::new(log, describe(client, &listener, &seen, request.version())));
+    let verdict = match judge(&listener, &request, seen.raw_path, flaw, &mut record) {
         Ok(verdict) => verdict,
         Err(refusal) => return answer::refuse(&listener, refusal, record),
     };
-    let speaks = speaks(client, &request);
     let decided = {
         let chance = Chance { now: clock::now(), zone: client.edge.zone.as_deref(), draw: &clock::draw };
-        let (method, uri, headers) = (request.method(), request.uri(), request.headers());
-        let seen = drydock_routing::Request { method, uri, headers, source: client.address.ip(), speaks };
         listener.decide(&seen, &chance)
     };
     listener.balancer.figures.rule_evaluations.add(decided.evaluated);
@@ -96,6 +103,9 @@ async fn respond(client: &Arc<Client>, request: Request<Incoming>, flaw: Option<
             answer::refuse(&listener, refusal, record)
         }
         Outcome::Forward(chosen) => {
+            if let Some(raw_path) = raw_path {
+                request.extensions_mut().insert(raw_path);
+            }
             let closes = verdict == Verdict::PassAndClose;
             forward(client, &listener, &chosen, request, record, closes).await
         }
@@ -106,6 +116,7 @@ async fn respond(client: &Arc<Client>, request: Request<Incoming>, flaw: Option<
 fn judge(
     listener: &Listener<Link>,
     request: &Request<Incoming>,
+    raw_path: Option<&[u8]>,
     flaw: Option<Flaw>,
     record: &mut Option<Record>,
 ) -> Result<Verdict, Refusal> {
@@ -113,7 +124,7 @@ fn judge(
         Some(Flaw::Refused(status, class)) => (class, Some(status)),
         _ => {
             check(request)?;
-            match (Class::of(request.method(), request.uri(), request.headers()), flaw) {
+            match (Class::of(request.method(), raw_path, request.headers()), flaw) {
                 (
                     Class::Compliant | Class::Acceptable(_),
                     Some(Flaw::Doubtful(class) | Flaw::Upgrading(Some(class))),
@@ -129,7 +140,7 @@ fn judge(
         what.class = class.words();
         if status.is_some() {
             // It was refused unread: the request here may be a stand-in.
-            "- - -".clone_into(&mut what.request);
+            what.request = b"- - -".to_vec();
         }
     }
     match (status, listener.balancer.desync.judge(class)) {
@@ -158,21 +169,24 @@ fn speaks(client: &Client, request: &Request<Incoming>) -> Speaks {
     if content_type.starts_with(b"application/grpc") { Speaks::Grpc } else { Speaks::Http2 }
 }
 
-fn describe(client: &Client, listener: &Listener<Link>, request: &Request<Incoming>) -> record::What {
-    let authority = request.uri().authority().map(Authority::as_str);
-    let host = authority.or_else(|| request.headers().get(HOST)?.to_str().ok()).unwrap_or_default();
-    let (method, uri, version) = (request.method(), request.uri(), request.version());
-    let line = record::line(method, listener.scheme(), host, listener.port, uri, version);
+fn describe(
+    client: &Client,
+    listener: &Listener<Link>,
+    request: &drydock_routing::Request<'_>,
+    version: http::Version,
+) -> record::What {
+    let line = record::line(listener, request, version);
     record::What {
         kind: match &client.encrypted {
+            _ if request.speaks == Speaks::Grpc => "grpcs",
             _ if client.is_http2 => "h2",
             Some(_) => "https",
             None => "http",
         },
         balancer: listener.balancer.name.clone(),
         client: client.address.to_string(),
-        user_agent: record::user_agent(request.headers()),
-        head_bytes: line.len() as u64 + record::bytes(request.headers()),
+        user_agent: record::value(request.headers, &USER_AGENT),
+        head_bytes: line.len() as u64 + record::bytes(request.headers),
         request: line,
         class: ("-", "-"),
         encryption: client.encrypted.as_ref().map(|encrypted| encrypted.by),
@@ -198,21 +212,21 @@ async fn forward(
     } else {
         Patience::of_connection(Arc::clone(&client.watch))
     };
+    let way = Way { version: group.version, is_encrypted: group.wants_tls, resends: client.edge.resends };
     let (mut head, body) = request.into_parts();
-    if let Err(refusal) = make_ready(&mut head, client, listener, group.version, wish.as_ref()) {
+    if let Err(refusal) = make_ready(&mut head, client, listener, way, wish.as_ref()) {
         return answer::refuse(listener, refusal, record);
     }
+    let has_unusual_body = way.version == Version::Http1 && announce_unusual_body(&mut head, &body);
     if let Some(record) = &mut record {
-        let trace_id = head.headers.get(&TRACE_ID).and_then(|id| id.to_str().ok()).unwrap_or_default();
         let what = record.what();
-        (what.group, what.target, what.trace_id) =
-            (group.arn.clone(), target.live.address.clone(), trace_id.to_owned());
-        record.sends();
+        (what.group, what.target) = (group.arn.clone(), target.live.address.clone());
+        what.trace_id = record::value(&head.headers, &TRACE_ID);
+        record.sends(&patience.watch);
     }
     let upward = Upward { inner: Some(body), watch: Arc::clone(&patience.watch) };
     let began = Instant::now();
     let under_way = target.live.begin();
-    let way = Way { version: group.version, is_encrypted: group.wants_tls, resends: client.edge.resends };
     let sent = link::send(under_way, way, Request::from_parts(head, upward), &mut patience).await;
     let (mut answer, mut lease) = match sent {
         Ok(sent) => sent,
@@ -224,31 +238,37 @@ async fn forward(
             return answer::refuse(listener, refusal_of(failed, &patience), record);
         }
     };
-    let micros = u64::try_from(began.elapsed().as_micros()).unwrap_or(u64::MAX);
+    let answered = Instant::now();
+    let micros = u64::try_from(answered.duration_since(began).as_micros()).unwrap_or(u64::MAX);
     group.kept.figures.answered(answer.status(), micros);
     target.live.answered(answer.status().is_server_error());
     headers::drop_hop_by_hop(answer.headers_mut());
     if record::bytes(answer.headers()) > ANSWER_HEADERS_BYTES_MAX as u64 {
         return answer::refuse(listener, Refusal::new(502), record);
     }
-    if answer.status() == StatusCode::SWITCHING_PROTOCOLS {
-        let (Some(wish), Some(wire)) = (wish, lease.wire.take()) else {
+    let upgraded = match (answer.status(), wish) {
+        (StatusCode::SWITCHING_PROTOCOLS, wish) => match wish.zip(lease.wire.take()) {
             // Nobody had asked for it.
-            return answer::refuse(listener, Refusal::and_close(502), record);
-        };
-        upgrade::begin(client, wish, &mut answer, *wire, target.live.begin());
-    }
+            None => return answer::refuse(listener, Refusal::and_close(502), record),
+            upgraded => upgraded,
+        },
+        _ => None,
+    };
     listener.set_cookies(chosen, answer.headers_mut(), clock::now());
-    if closes {
-        answer.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
-        lease.is_last = true;
-    }
     if let Some(record) = &mut record {
-        record.answered();
+        record.answered(answered);
         record.passes(record::bytes(answer.headers()));
         let status = answer.status().as_u16();
         (record.what().elb_status, record.what().target_status) = (status, status);
     }
+    if let Some((wish, wire)) = upgraded {
+        upgrade::begin(client, wish, &mut answer, *wire, target.live.begin(), record.take());
+    }
+    if closes {
+        answer.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+    }
+    // A target that ignores an unusual body would read it as the next request.
+    lease.is_last = closes || has_unusual_body;
     *answer.version_mut() = http::Version::HTTP_11;
     answer.map(|inner| {
         let answer = Answer { inner, lease: Some(lease), patience, is_whole: false };
@@ -276,7 +296,7 @@ fn make_ready(
     head: &mut Parts,
     client: &Client,
     listener: &Listener<Link>,
-    version: Version,
+    way: Way,
     wish: Option<&Wish>,
 ) -> Result<(), Refusal> {
     let passage = Passage {
@@ -289,15 +309,16 @@ fn make_ready(
         drawn: [clock::draw(), clock::draw()],
     };
     let authority = head.uri.authority().cloned();
+    // TE is hop-by-hop, but gRPC requires it, and some servers reset a stream without it. HTTP/2 allows only `trailers`.
+    let takes_trailers = way.version != Version::Http1 && head.headers.contains_key(TE);
     headers::to_target(&mut head.headers, authority.as_ref().map(Authority::as_str), &passage)?;
-    head.extensions.clear();
     if let Some(wish) = wish {
         wish.pass(&mut head.headers);
     }
     if client.is_http2 {
         join_cookies(head);
     }
-    if version == Version::Http1 {
+    if way.version == Version::Http1 {
         head.version = http::Version::HTTP_11;
         if authority.is_some() {
             let path = head.uri.path_and_query().cloned().unwrap_or_else(|| PathAndQuery::from_static("/"));
@@ -306,11 +327,26 @@ fn make_ready(
         return Ok(());
     }
     head.version = http::Version::HTTP_2;
+    if takes_trailers {
+        head.headers.insert(TE, HeaderValue::from_static("trailers"));
+    }
     let mut uri = std::mem::take(&mut head.uri).into_parts();
     let host = head.headers.remove(HOST).and_then(|host| Authority::try_from(host.as_bytes()).ok());
-    (uri.scheme, uri.authority) = (Some(Scheme::HTTP), host);
+    // Some servers refuse a scheme that isn't that of their connection.
+    (uri.scheme, uri.authority) = (Some(if way.is_encrypted { Scheme::HTTPS } else { Scheme::HTTP }), host);
     head.uri = Uri::from_parts(uri).map_err(|_| Refusal::new(400))?;
     Ok(())
+}
+
+/// With these methods, hyper sends a body of unknown length only if the head asks for chunks. Says whether it does now.
+fn announce_unusual_body(head: &mut Parts, body: &Incoming) -> bool {
+    let is_unusual = !body.is_end_stream()
+        && matches!(head.method, Method::GET | Method::HEAD | Method::CONNECT)
+        && !head.headers.contains_key(CONTENT_LENGTH);
+    if is_unusual {
+        head.headers.insert(TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
+    }
+    is_unusual
 }
 
 /// HTTP/2 may send each cookie on its own; HTTP/1 has one header for all.

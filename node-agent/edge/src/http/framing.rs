@@ -8,6 +8,7 @@ use drydock_routing::desync::Class;
 use drydock_routing::limits::{HEADERS_BYTES_MAX, URI_BYTES_MAX};
 use httparse::{Header, Status};
 
+use super::raw_path::{Masked, RawPath};
 use crate::limits::HEADER_LINES_MAX;
 
 /// A head that is longer is above one of AWS's limits, whatever its method is.
@@ -25,6 +26,19 @@ pub(crate) enum Flaw {
     Upgrading(Option<Class>),
     /// It gets this status in every mode, and is the last.
     Refused(u16, Class),
+}
+
+/// What only the bytes of a head show. It is empty for most requests.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Note {
+    pub(crate) flaw: Option<Flaw>,
+    pub(crate) raw_path: Option<RawPath>,
+}
+
+impl From<Flaw> for Note {
+    fn from(flaw: Flaw) -> Self {
+        Self { flaw: Some(flaw), raw_path: None }
+    }
 }
 
 /// What comes next.
@@ -47,34 +61,33 @@ pub(crate) enum Framing {
 
 impl Framing {
     /// How many of these bytes may go on: all but a head that isn't whole yet, or is refused. `judged` hears of each other head, and of
-    /// a refused one.
-    pub(crate) fn pass(&mut self, bytes: &[u8], mut judged: impl FnMut(Option<Flaw>)) -> usize {
-        let mut rest = bytes;
-        while let Some(first) = rest.first() {
-            let counted = |left: u64| usize::try_from(left).map_or(rest.len(), |left| left.min(rest.len()));
+    /// a refused one. A [path that hyper can't parse](super::raw_path) is masked in place.
+    pub(crate) fn pass(&mut self, bytes: &mut [u8], mut judged: impl FnMut(Note)) -> usize {
+        let mut passed = 0;
+        while let Some(&first) = bytes.get(passed) {
+            let rest = bytes.len() - passed;
+            let counted = |left: u64| usize::try_from(left).map_or(rest, |left| left.min(rest));
             let (taken, next) = match (*self, first) {
                 (Self::Head(blank @ ..BLANK_BYTES_MAX), b'\r' | b'\n') => (1, Self::Head(blank + 1)),
                 (Self::Head(_), b'\r' | b'\n') => {
-                    judged(Some(Flaw::Refused(400, Class::Compliant)));
+                    judged(Flaw::Refused(400, Class::Compliant).into());
                     break;
                 }
-                (Self::Head(_), _) => match head(rest) {
-                    Ok(Some((length, next, doubt))) => {
-                        judged(if next == Self::Unknown {
-                            Some(Flaw::Upgrading(doubt))
-                        } else {
-                            doubt.map(Flaw::Doubtful)
-                        });
+                (Self::Head(_), _) => match head(&mut bytes[passed..]) {
+                    Ok(Some(Head { length, next, doubt, raw_path })) => {
+                        let may_change = next == Self::Unknown;
+                        let flaw = if may_change { Some(Flaw::Upgrading(doubt)) } else { doubt.map(Flaw::Doubtful) };
+                        judged(Note { flaw, raw_path });
                         (length, next)
                     }
                     Ok(None) => break,
                     Err(flaw) => {
-                        judged(Some(flaw));
+                        judged(flaw.into());
                         break;
                     }
                 },
                 (Self::Body(left), _) => (counted(left), Self::body(left - counted(left) as u64)),
-                (Self::ChunkSize(size), _) => match char::from(*first).to_digit(16) {
+                (Self::ChunkSize(size), _) => match char::from(first).to_digit(16) {
                     Some(digit) => (1, Self::ChunkSize(size.saturating_mul(16).saturating_add(digit.into()))),
                     None => (0, Self::ChunkExtension(size)),
                 },
@@ -87,11 +100,11 @@ impl Framing {
                 (Self::Trailers(false), b'\n') => (1, Self::Head(0)),
                 (same @ Self::ChunkExtension(_), _) | (same @ Self::Trailers(_), b'\r') => (1, same),
                 (Self::Trailers(_), _) => (1, Self::Trailers(true)),
-                (Self::Unknown, _) => (rest.len(), Self::Unknown),
+                (Self::Unknown, _) => (rest, Self::Unknown),
             };
-            (*self, rest) = (next, &rest[taken..]);
+            (*self, passed) = (next, passed + taken);
         }
-        bytes.len() - rest.len()
+        passed
     }
 
     const fn body(left: u64) -> Self {
@@ -99,8 +112,35 @@ impl Framing {
     }
 }
 
-/// The length of the head that these bytes begin with, what follows it, and what is doubtful about it; `None` while it isn't whole.
-fn head(bytes: &[u8]) -> Result<Option<(usize, Framing, Option<Class>)>, Flaw> {
+/// A whole head.
+struct Head {
+    length: usize,
+    next: Framing,
+    doubt: Option<Class>,
+    raw_path: Option<RawPath>,
+}
+
+/// The head that these bytes begin with; `None` while it isn't whole.
+fn head(bytes: &mut [u8]) -> Result<Option<Head>, Flaw> {
+    // To the parser, what follows a space in the path is a bad version.
+    let refusal = match parse(bytes) {
+        Err(refusal @ Flaw::Refused(_, Class::Severe("BadUri" | "BadVersion"))) => refusal,
+        parsed => return parsed,
+    };
+    let Some(line_end) = bytes.iter().take(HEAD_BYTES_MAX).position(|byte| *byte == b'\n') else {
+        return if bytes.len() < HEAD_BYTES_MAX { Ok(None) } else { Err(refusal) };
+    };
+    let masked = Masked::apply(&mut bytes[..line_end]).ok_or(refusal)?;
+    let Some(head) = parse(bytes)? else {
+        // These bytes are parsed again when the rest has come.
+        masked.undo(bytes);
+        return Ok(None);
+    };
+    Ok(Some(Head { raw_path: Some(masked.into_raw_path()), ..head }))
+}
+
+/// The same, as hyper would read it.
+fn parse(bytes: &[u8]) -> Result<Option<Head>, Flaw> {
     let within = &bytes[..bytes.len().min(HEAD_BYTES_MAX)];
     let first_line = || within.split(|byte| *byte == b'\n').next().unwrap_or_default().trim_ascii_end();
     let too_large = || Flaw::Refused(if first_line().len() > URI_BYTES_MAX { 414 } else { 400 }, Class::Compliant);
@@ -137,7 +177,7 @@ fn head(bytes: &[u8]) -> Result<Option<(usize, Framing, Option<Class>)>, Flaw> {
         return severe(400, "BadTransferEncoding");
     }
     let may_change = values(request.headers, "upgrade").next().is_some_and(|protocol| protocol != b"h2c");
-    Ok(Some((length, if may_change { Framing::Unknown } else { next }, doubt)))
+    Ok(Some(Head { length, next: if may_change { Framing::Unknown } else { next }, doubt, raw_path: None }))
 }
 
 fn values<'a>(headers: &'a [Header<'a>], name: &'a str) -> impl Iterator<Item = &'a [u8]> {

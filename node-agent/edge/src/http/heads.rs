@@ -10,41 +10,43 @@ use std::task::{Poll, ready};
 use drydock_routing::desync::Class;
 use tokio::io::ReadBuf;
 
-use super::framing::{Flaw, Framing, HEAD_BYTES_MAX};
+use super::framing::{Flaw, Framing, HEAD_BYTES_MAX, Note};
 use crate::limits::{HEAD_BYTES_FREE, HEADS_BYTES_MAX};
 
 const STAND_IN: &[u8] = b"GET / HTTP/1.1\r\n\r\n";
 
-/// The flaws of one connection's requests, from when they are read until they are answered.
+/// The notes on one connection's requests, from when they are read until they are answered.
 #[derive(Debug, Default)]
-pub(crate) struct Flaws(Mutex<NumberedFlaws>);
+pub(crate) struct Notes(Mutex<NumberedNotes>);
 
 #[derive(Debug, Default)]
-struct NumberedFlaws {
+struct NumberedNotes {
     read: u64,
     taken: u64,
-    waiting: VecDeque<(u64, Flaw)>,
+    waiting: VecDeque<(u64, Note)>,
 }
 
-impl Flaws {
-    fn lock(&self) -> MutexGuard<'_, NumberedFlaws> {
+impl Notes {
+    fn lock(&self) -> MutexGuard<'_, NumberedNotes> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn add(&self, flaw: Option<Flaw>) {
+    fn add(&self, note: Note) {
         let mut all = self.lock();
         all.read += 1;
-        let number = all.read;
-        all.waiting.extend(flaw.map(|flaw| (number, flaw)));
+        if note != Note::default() {
+            let number = all.read;
+            all.waiting.push_back((number, note));
+        }
     }
 
     /// That of the next request.
-    pub(crate) fn next(&self) -> Option<Flaw> {
+    pub(crate) fn next(&self) -> Note {
         let mut all = self.lock();
         all.taken += 1;
-        let (_, flaw) = all.waiting.front().copied().filter(|(number, _)| *number == all.taken)?;
-        all.waiting.pop_front();
-        Some(flaw)
+        let is_next = all.waiting.front().is_some_and(|(number, _)| *number == all.taken);
+        let numbered = if is_next { all.waiting.pop_front() } else { None };
+        numbered.map(|(_, note)| note).unwrap_or_default()
     }
 }
 
@@ -78,7 +80,7 @@ impl Drop for Share {
 #[derive(Debug)]
 pub(crate) struct Heads {
     framing: Framing,
-    flaws: Arc<Flaws>,
+    notes: Arc<Notes>,
     /// Read, and not yet handed on; so many at its beginning may be.
     held: Vec<u8>,
     cleared: usize,
@@ -88,10 +90,10 @@ pub(crate) struct Heads {
 }
 
 impl Heads {
-    pub(crate) fn new(flaws: Arc<Flaws>, all: Arc<AtomicUsize>) -> Self {
+    pub(crate) fn new(notes: Arc<Notes>, all: Arc<AtomicUsize>) -> Self {
         Self {
             framing: Framing::Head(0),
-            flaws,
+            notes,
             held: Vec::new(),
             cleared: 0,
             has_ended: false,
@@ -113,7 +115,7 @@ impl Heads {
         let before = buffer.filled().len();
         while self.cleared == 0 {
             ready!(read(buffer))?;
-            let new = &buffer.filled()[before..];
+            let new = &mut buffer.filled_mut()[before..];
             if new.is_empty() {
                 // hyper wouldn't answer a client that has closed its half. The refusal ends the connection.
                 return if self.has_ended { Poll::Pending } else { Poll::Ready(Ok(())) };
@@ -133,14 +135,14 @@ impl Heads {
     }
 
     /// How many of these bytes go on at once; it keeps the others.
-    fn take(&mut self, new: &[u8]) -> usize {
+    fn take(&mut self, new: &mut [u8]) -> usize {
         if self.has_ended {
             return 0;
         }
-        let Self { framing, flaws, held, cleared, has_ended, .. } = self;
-        let judged = |flaw| {
-            *has_ended = matches!(flaw, Some(Flaw::Refused(..)));
-            flaws.add(flaw);
+        let Self { framing, notes, held, cleared, has_ended, .. } = self;
+        let judged = |note: Note| {
+            *has_ended = matches!(note.flaw, Some(Flaw::Refused(..)));
+            notes.add(note);
         };
         let passed = if held.is_empty() {
             let passed = framing.pass(new, judged);
@@ -152,7 +154,7 @@ impl Heads {
         } else {
             // Parsed again only at its end: a head that trickles costs no more than one that doesn't.
             let unseen = held.len().saturating_sub(2);
-            held.extend(new);
+            held.extend_from_slice(new);
             let unseen = &held[unseen..];
             let ends = unseen.windows(2).any(|two| two == b"\n\n") || unseen.windows(3).any(|three| three == b"\n\r\n");
             if ends || held.len() >= HEAD_BYTES_MAX {
@@ -162,7 +164,7 @@ impl Heads {
         };
         if !self.has_ended && !self.account() && self.held.len() - self.cleared > HEAD_BYTES_FREE {
             self.has_ended = true;
-            self.flaws.add(Some(Flaw::Refused(503, Class::Compliant)));
+            self.notes.add(Flaw::Refused(503, Class::Compliant).into());
         }
         if self.has_ended {
             self.held = [&self.held[..self.cleared], STAND_IN].concat();
@@ -182,8 +184,8 @@ impl Heads {
 mod tests {
     use super::*;
 
-    /// What hyper gets of a text that comes in pieces of a size, and the flaws of its first requests.
-    fn handed_on(heads: &mut Heads, text: &[u8], piece: usize) -> (Vec<u8>, Vec<Option<Flaw>>) {
+    /// What hyper gets of a text that comes in pieces of a size, and the notes on its first requests.
+    fn handed_on(heads: &mut Heads, text: &[u8], piece: usize) -> (Vec<u8>, Vec<Note>) {
         let (mut pieces, mut all) = (text.chunks(piece), Vec::new());
         let mut room = vec![0; piece.max(5)];
         loop {
@@ -196,8 +198,8 @@ mod tests {
                 None => Poll::Pending,
             });
             if read.is_pending() {
-                let read = heads.flaws.lock().read;
-                return (all, (0..read).map(|_| heads.flaws.next()).collect());
+                let read = heads.notes.lock().read;
+                return (all, (0..read).map(|_| heads.notes.next()).collect());
             }
             all.extend(buffer.filled());
         }
@@ -212,10 +214,36 @@ mod tests {
         );
         let text = format!("{good}GET /d HTTP/3.0\r\n\r\nGET /e HTTP/1.1\r\n\r\n");
         for piece in 1..=text.len() {
-            let (bytes, flaws) = handed_on(&mut Heads::new(Arc::default(), Arc::default()), text.as_bytes(), piece);
+            let (bytes, notes) = handed_on(&mut Heads::new(Arc::default(), Arc::default()), text.as_bytes(), piece);
+            let flaws: Vec<_> = notes.iter().map(|note| note.flaw).collect();
             assert_eq!(bytes, [good.as_bytes(), STAND_IN].concat(), "in pieces of {piece}");
             assert_eq!(flaws[..3], [None, None, Some(Flaw::Doubtful(Class::Ambiguous("DuplicateContentLength")))]);
             assert!(matches!(flaws[3..], [Some(Flaw::Refused(505, _))]), "in pieces of {piece}: {flaws:?}");
+        }
+    }
+
+    #[test]
+    fn paths_are_masked_however_their_bytes_come() {
+        let text: [&[u8]; 4] = [
+            b"POST /a b?c=\"<\xe9>\" HTTP/1.1\r\nx: \"a b\"\r\ncontent-length: 3\r\n\r\n< >",
+            b"GET /plain HTTP/1.1\r\n\r\n",
+            b"GET http://a?\t`#x y HTTP/1.0\n\n",
+            b"GET /a \rb HTTP/1.1\r\n\r\n",
+        ];
+        let masked: [&[u8]; 4] = [
+            b"POST /a_b?c=_____ HTTP/1.1\r\nx: \"a b\"\r\ncontent-length: 3\r\n\r\n< >",
+            text[1],
+            b"GET http://a?__#x_y HTTP/1.0\n\n",
+            STAND_IN,
+        ];
+        let text = text.concat();
+        for piece in 1..=text.len() {
+            let (bytes, notes) = handed_on(&mut Heads::new(Arc::default(), Arc::default()), &text, piece);
+            assert_eq!(bytes, masked.concat(), "in pieces of {piece}");
+            let paths: Vec<_> = notes.iter().map(|note| note.raw_path.as_ref().map(|raw| &*raw.0)).collect();
+            let expected: [Option<&[u8]>; 4] = [Some(b"/a b?c=\"<\xe9>\""), None, Some(b"/?\t`"), None];
+            assert_eq!(paths, expected, "in pieces of {piece}");
+            assert!(matches!(notes[3].flaw, Some(Flaw::Refused(400, _))), "in pieces of {piece}");
         }
     }
 
@@ -224,8 +252,8 @@ mod tests {
         let all = Arc::new(AtomicUsize::new(0));
         let large = format!("GET / HTTP/1.1\r\nx: {}", "x".repeat(60_000));
         let mut crowd: Vec<Heads> = (0..1_500).map(|_| Heads::new(Arc::default(), Arc::clone(&all))).collect();
-        let flaws: Vec<_> = crowd.iter_mut().map(|heads| handed_on(heads, large.as_bytes(), 65_536).1).collect();
-        assert!(flaws[0].is_empty() && flaws[1_499] == [Some(Flaw::Refused(503, Class::Compliant))]);
+        let notes: Vec<_> = crowd.iter_mut().map(|heads| handed_on(heads, large.as_bytes(), 65_536).1).collect();
+        assert!(notes[0].is_empty() && notes[1_499] == [Note::from(Flaw::Refused(503, Class::Compliant))]);
         assert!(all.load(Ordering::Relaxed) <= HEADS_BYTES_MAX);
         let small = b"GET / HTTP/1.1\r\nhost: a\r\n\r\n";
         assert_eq!(handed_on(&mut Heads::new(Arc::default(), Arc::clone(&all)), small, 3).0, small);

@@ -5,6 +5,7 @@ pub(crate) mod body;
 pub(crate) mod exchange;
 mod framing;
 pub(crate) mod heads;
+pub(crate) mod raw_path;
 pub(crate) mod record;
 pub(crate) mod upgrade;
 
@@ -28,7 +29,7 @@ use crate::metered::Metered;
 use crate::patience::Watch;
 use crate::ports::Port;
 use crate::tls;
-use heads::{Flaws, Heads, Share};
+use heads::{Heads, Notes, Share};
 
 /// With which clients begin that speak HTTP/2 without having asked.
 const HTTP2_BEGINS: &[u8] = b"PRI ";
@@ -56,7 +57,7 @@ pub(crate) struct Client {
     pub(crate) is_http2: bool,
     pub(crate) encrypted: Option<Encrypted>,
     /// Of its heads of HTTP/1, as they were sent.
-    flaws: Arc<Flaws>,
+    notes: Arc<Notes>,
     /// Requests under way.
     pub(crate) busy: AtomicU32,
     /// It is counted until the last who knows it is gone, such as a WebSocket.
@@ -136,8 +137,8 @@ async fn hold<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
 ) {
     let listener = port.listener.load_full();
     let watch = Watch::new();
-    let flaws = Arc::<Flaws>::default();
-    let heads = (!is_http2).then(|| Heads::new(Arc::clone(&flaws), Arc::clone(&admitted.edge.head_bytes)));
+    let notes = Arc::<Notes>::default();
+    let heads = (!is_http2).then(|| Heads::new(Arc::clone(&notes), Arc::clone(&admitted.edge.head_bytes)));
     let metered = Metered { inner: stream, watch: Arc::clone(&watch), is_blocked: false, heads };
     let client = Client {
         edge: Arc::clone(&admitted.edge),
@@ -147,7 +148,7 @@ async fn hold<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         watch: Arc::clone(&watch),
         is_http2,
         encrypted,
-        flaws,
+        notes,
         busy: AtomicU32::new(0),
         _admitted: admitted,
     };
@@ -182,6 +183,8 @@ async fn serve_http1<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(client:
     let mut builder = http1::Builder::new();
     // Silence is watched below, for all that a connection does.
     builder.header_read_timeout(None).max_buf_size(CLIENT_BUFFER_BYTES);
+    // Header names keep their case, and those that the edge adds are written as AWS writes them.
+    builder.preserve_header_case(true).title_case_headers(true);
     let mut connection = builder.serve_connection(TokioIo::new(stream), service).with_upgrades();
     let (watch, closing) = (&client.watch, &client.port.closing);
     let (mut is_last, mut unanswered) = (false, None);

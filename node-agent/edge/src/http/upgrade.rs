@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use drydock_routing::group::UnderWay;
+use drydock_routing::headers;
 use http::header::{CONNECTION, UPGRADE};
 use http::{HeaderMap, HeaderValue, Request, Response};
 use hyper::body::Incoming;
@@ -12,6 +13,7 @@ use hyper_util::rt::TokioIo;
 use tokio::io::AsyncWriteExt as _;
 
 use super::Client;
+use super::record::Record;
 use crate::link::Link;
 use crate::relay;
 use crate::wire::Wire;
@@ -28,8 +30,7 @@ impl Wish {
     /// That of a request. HTTP/2 isn't spoken this way.
     pub(crate) fn of(request: &mut Request<Incoming>) -> Option<Self> {
         let protocol = request.headers().get(UPGRADE).filter(|protocol| *protocol != "h2c").cloned()?;
-        let words = request.headers().get(CONNECTION)?.to_str().ok()?;
-        let is_meant = words.split(',').any(|word| word.trim().eq_ignore_ascii_case("upgrade"));
+        let is_meant = headers::list(request.headers(), CONNECTION).any(|word| word.eq_ignore_ascii_case(b"upgrade"));
         is_meant.then(|| Self { protocol, client: hyper::upgrade::on(request) })
     }
 
@@ -40,14 +41,18 @@ impl Wish {
     }
 }
 
-/// The target agreed: copies from now on.
+/// The target agreed: copies from now on. The record is written when the copying ends.
 pub(crate) fn begin(
     client: &Arc<Client>,
     wish: Wish,
     answer: &mut Response<Incoming>,
     wire: Wire,
     under_way: UnderWay<Link>,
+    mut record: Option<Record>,
 ) {
+    if let Some(record) = &mut record {
+        record.upgrades(&client.watch);
+    }
     let protocol = answer.headers().get(UPGRADE).cloned().unwrap_or(wish.protocol);
     answer.headers_mut().insert(UPGRADE, protocol);
     answer.headers_mut().insert(CONNECTION, UPGRADES);
@@ -55,8 +60,8 @@ pub(crate) fn begin(
     let balancer = Arc::clone(&client.port.listener.load().balancer);
     let link = Arc::clone(&under_way.0);
     let task = tokio::spawn(async move {
-        let _under_way = under_way;
-        let (first, target) = wire.upgraded().await;
+        let _until_closed = (under_way, record);
+        let Some((first, target)) = wire.upgraded().await else { return };
         // It fails where the client went away before.
         let Ok(client) = wish.client.await else { return };
         let mut client = TokioIo::new(client);
