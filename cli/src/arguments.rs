@@ -1,4 +1,4 @@
-//! The command line: every noun, verb and option. No behaviour.
+//! The command line: every noun, verb and option, and what each command is about. No behaviour.
 
 use std::any::TypeId;
 use std::path::PathBuf;
@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Arg, Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
+use crate::commands::locate::Subject;
 use crate::commands::{
     account_setting, attribute, capacity_provider, cluster, container_instance, controller, edge, events, exec,
     listener, load_balancer, logs, names, parameter, secret, service, service_deployment, target_group, task,
@@ -176,7 +177,7 @@ pub enum Command {
         #[command(flatten)]
         arguments: Box<ci::Arguments>,
     },
-    /// Shows what runs, on which instances, and the controllers; on a terminal, --cluster narrows it.
+    /// Shows what runs in all regions, what is wrong, and the controllers; --region narrows it, and on a terminal --cluster.
     Status,
     /// Clusters.
     #[command(subcommand)]
@@ -277,6 +278,32 @@ pub enum Command {
     /// The web server of the built-in example image.
     #[command(hide = true)]
     ServeHello(hello::Arguments),
+}
+
+impl Command {
+    /// The service or cluster that it is about, which may be in another cluster or region; `None` if it needs no cluster.
+    #[must_use]
+    pub fn subject(&self) -> Option<Subject<'_>> {
+        match self {
+            Self::Cluster(verb) => verb.subject(),
+            Self::Service(verb) => Some(verb.subject()),
+            Self::ServiceDeployment(verb) => Some(verb.subject()),
+            Self::TaskSet(verb) => Some(verb.subject()),
+            Self::Task(task::Verb::List { service, .. }) => Some(Subject::service(service.as_ref())),
+            Self::Events(arguments) => arguments.subject(),
+            Self::Logs(arguments) => Some(arguments.subject()),
+            Self::Exec(arguments) => Some(arguments.subject()),
+            Self::Attribute(attribute::Verb::Delete { .. })
+            | Self::ContainerInstance(container_instance::Verb::Deregister { .. })
+            | Self::Ci { verb: Some(container_instance::Verb::Deregister { .. }), .. } => {
+                Some(Subject::CLUSTER.deleted())
+            }
+            Self::Task(_) | Self::Attribute(_) | Self::ContainerInstance(_) | Self::Ci { .. } | Self::Simulate(_) => {
+                Some(Subject::CLUSTER)
+            }
+            _ => None,
+        }
+    }
 }
 
 #[cfg(test)]

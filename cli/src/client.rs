@@ -127,6 +127,12 @@ impl Client {
         Self { stale: true, ..self.clone() }
     }
 
+    /// Whether its reads may lag behind.
+    #[must_use]
+    pub const fn is_stale(&self) -> bool {
+        self.stale
+    }
+
     /// The same client, for another region than that of the controllers, where one is given.
     ///
     /// # Errors

@@ -55,6 +55,14 @@ pub enum Failure {
         /// Its name, and the cluster's.
         name: String,
     },
+    /// A command was refused because what it names is in another cluster or region.
+    #[error("{failure}")]
+    Elsewhere {
+        /// How it was refused.
+        failure: Box<Failure>,
+        /// Where the thing is.
+        hint: String,
+    },
     /// The command line is wrong.
     #[error("{0}")]
     Usage(String),
@@ -120,6 +128,28 @@ impl Failure {
         }
     }
 
+    /// The same with a hint that says where the command's subject is, if a controller refused the command.
+    #[must_use]
+    pub fn elsewhere(self, hint: Option<String>) -> Self {
+        match hint {
+            Some(hint) if self.exit_code() == EXIT_REFUSED && !self.is_silent() => {
+                Failure::Elsewhere { failure: Box::new(self), hint }
+            }
+            _ => self,
+        }
+    }
+
+    /// An empty answer in place of the refusal of a controller whose release doesn't know the request.
+    ///
+    /// # Errors
+    /// Any other failure.
+    pub fn unless_unimplemented<T: Default>(self) -> Result<T, Self> {
+        match self {
+            Failure::Refused { code: Code::Unimplemented, .. } => Ok(T::default()),
+            other => Err(other),
+        }
+    }
+
     /// An error of the operating system while `doing` something.
     pub fn system(doing: impl Into<String>) -> impl FnOnce(std::io::Error) -> Failure {
         let doing = doing.into();
@@ -142,6 +172,7 @@ impl Failure {
             | Failure::Refused { .. }
             | Failure::Partly(_)
             | Failure::Missing { .. }
+            | Failure::Elsewhere { .. }
             | Failure::System { .. }
             | Failure::Other(_) => EXIT_REFUSED,
         }
@@ -158,6 +189,7 @@ impl Failure {
     pub fn hint(&self) -> Option<String> {
         let text = match self {
             Failure::Ecs { exception, message } => return advice(exception, message).map(str::to_owned),
+            Failure::Elsewhere { hint, .. } => hint.as_str(),
             Failure::Missing { noun, .. } => {
                 let stopped = if noun == "task" { ", with --desired-status STOPPED those that ended" } else { "" };
                 let elsewhere = if noun == "cluster" { "" } else { "; --cluster names another cluster" };

@@ -24,6 +24,7 @@ use std::process::ExitCode;
 use arguments::{Cli, Command, Options};
 use client::Client;
 use commands::Context;
+use commands::locate::{Located, locate};
 use failure::Failure;
 use output::Screen;
 
@@ -83,6 +84,11 @@ async fn ask(options: &Options, command: Command) -> Result<(), Failure> {
         cluster_is_named: options.cluster.is_some(),
     };
     commands::controller::check_region(&context).await?;
+    let Located { context, hint } = locate(context, command.subject()).await?;
+    carry_out(context, command).await.map_err(|failure| failure.elsewhere(hint))
+}
+
+async fn carry_out(context: Context, command: Command) -> Result<(), Failure> {
     match command {
         Command::Status => commands::status::run(&context).await,
         Command::Simulate(arguments) => simulate::run_from_cluster(&arguments, &context).await,

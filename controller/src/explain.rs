@@ -15,7 +15,7 @@ use drydock_proto::ecs::LaunchType;
 use drydock_proto::elasticloadbalancingv2::TargetHealthStateEnum;
 use drydock_reconcile::place::Unplaced;
 use drydock_reconcile::{Cause, Decider, Dependency, Ending, Leaver, Shortage, TaskFailure, TaskWait, Wait};
-use drydock_state::query::{Arns, Query, health, rollout_state, timestamp};
+use drydock_state::query::{Arns, Query, Survey, health, rollout_state, timestamp};
 use drydock_state::row::{ClusterRow, DeploymentRow, ServiceRow};
 use drydock_state::{InstanceKey, Millis, ServiceKey, State};
 
@@ -36,6 +36,15 @@ impl<'a> Explainer<'a> {
     /// For the moment `now`, which is no earlier than the state's own time.
     pub(crate) const fn new(version: &'a Version, scope: &'a Scope, now: Millis) -> Self {
         Self { state: &version.state, index: version.index, scope, now }
+    }
+
+    /// The same version and moment, for another region.
+    pub(crate) const fn within<'b>(&'b self, scope: &'b Scope) -> Explainer<'b> {
+        Explainer { state: self.state, index: self.index, scope, now: self.now }
+    }
+
+    fn survey(&self) -> Survey<'a> {
+        Survey::new(self.state, self.scope)
     }
 
     fn query(&self) -> Query<'a> {
@@ -62,6 +71,7 @@ impl<'a> Explainer<'a> {
         service.events = Vec::new();
         let waits = Waits { state: self.state, scope: self.scope, cluster };
         let arns = Arns::new(self.scope, &cluster.name);
+        let survey = self.survey();
         Ok(control::ExplainServiceResponse {
             applied_index: self.index,
             now: Some(timestamp(self.now)),
@@ -74,6 +84,8 @@ impl<'a> Explainer<'a> {
             dependencies: found.dependencies.iter().map(|of| dependency(of, arns)).collect(),
             last_failure: found.failure.as_ref().and_then(|failure| self.failure(failure)),
             unwell_targets: unwell_targets(self.state, row.key),
+            recorded_dependencies: survey.recorded_dependencies(row),
+            missing_rules: survey.missing_rules(row),
         })
     }
 
@@ -100,7 +112,9 @@ impl<'a> Explainer<'a> {
         let target = row.targets.iter().find(|target| target.is_unhealthy());
         let target_health = target.map(|target| target.health.description().to_owned()).unwrap_or_default();
         let container = of.container.and_then(|at| task.containers.get(at)?.name.clone()).unwrap_or_default();
-        Some(control::TaskFailure { task: Some(task), container, at: Some(timestamp(of.at)), target_health })
+        let missing_rules = target.map(|_| self.survey().missing_rules_of_task(row)).unwrap_or_default();
+        let at = Some(timestamp(of.at));
+        Some(control::TaskFailure { task: Some(task), container, at, target_health, missing_rules })
     }
 
     /// ExplainTask.
@@ -123,6 +137,7 @@ impl<'a> Explainer<'a> {
             agent_connected: instance.is_some_and(|row| row.agent_connected),
             waits: found.waits.iter().map(|wait| waits.of_task(wait)).collect(),
             ending: found.ending.as_ref().map(ending),
+            missing_rules: self.survey().missing_rules_of_task(row),
             dependencies: found.dependencies.iter().map(|of| dependency(of, arns)).collect(),
         })
     }

@@ -7,6 +7,7 @@ use drydock_proto::ecs::{
     ListClustersResponse, PutClusterCapacityProvidersRequest, Tag,
 };
 
+use super::locate::Subject;
 use super::{Context, cost, flags, pages};
 use crate::client::Kind;
 use crate::failure::Failure;
@@ -50,6 +51,23 @@ pub enum Verb {
         /// Name or ARN.
         name: String,
     },
+}
+
+impl Verb {
+    /// The cluster that it is about, unless it creates one or is about several.
+    #[must_use]
+    pub fn subject(&self) -> Option<Subject<'_>> {
+        match self {
+            Self::Create { .. } | Self::List => None,
+            Self::PutCapacityProviders { name, .. } => Some(Subject::cluster(name)),
+            Self::Delete { name } => Some(Subject::cluster(name).deleted()),
+            Self::Describe { names } => match names.as_slice() {
+                [] => Some(Subject::CLUSTER),
+                [name] => Some(Subject::cluster(name)),
+                _ => None,
+            },
+        }
+    }
 }
 
 /// Runs the verb.

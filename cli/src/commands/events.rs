@@ -13,6 +13,7 @@ use serde::Serialize;
 use tonic::Streaming;
 
 use super::controller::status;
+use super::locate::Subject;
 use super::{Context, ids, logs, pages};
 use crate::client::{Client, ControlApi, Kind, ecs_failure};
 use crate::failure::Failure;
@@ -69,6 +70,12 @@ pub struct Arguments {
 }
 
 impl Arguments {
+    /// What the events are about; `None` for those of all clusters.
+    #[must_use]
+    pub fn subject(&self) -> Option<Subject<'_>> {
+        (!self.all_clusters).then(|| Subject::service(self.service.as_ref()))
+    }
+
     fn wants(&self, placed: &Placed) -> bool {
         let is_late = |since: &Timestamp| placed.event.time.is_some_and(|time| time.seconds >= since.seconds);
         // In the words for programs or in those for people, which have the exit code.

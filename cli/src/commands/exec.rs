@@ -18,6 +18,7 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 
+use super::locate::Subject;
 use super::{Context, ids, pages};
 use crate::client::{ControlApi, Kind, refused};
 use crate::failure::Failure;
@@ -50,6 +51,14 @@ pub struct Arguments {
     /// Program and arguments [/bin/sh, with -it on a terminal].
     #[arg(last = true, value_name = "COMMAND")]
     command: Vec<String>,
+}
+
+impl Arguments {
+    /// The service in which it runs the command, or the task's cluster.
+    #[must_use]
+    pub fn subject(&self) -> Subject<'_> {
+        Subject::task_or_service(&self.task)
+    }
 }
 
 /// What is said to the command.

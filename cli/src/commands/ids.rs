@@ -11,7 +11,8 @@ const ID_CHARS: usize = 32;
 /// Fewer characters are no prefix: whoever types them most likely means something else.
 const PREFIX_CHARS_MIN: usize = 3;
 
-fn is_prefix(id: &str) -> bool {
+/// Whether it can be the start of an id.
+pub(super) fn is_prefix(id: &str) -> bool {
     (PREFIX_CHARS_MIN..ID_CHARS).contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 

@@ -18,6 +18,7 @@ pub mod ids;
 pub mod interrupt;
 pub mod listener;
 pub mod load_balancer;
+pub mod locate;
 pub mod logs;
 pub mod names;
 pub mod open;
@@ -35,6 +36,7 @@ pub mod service_revisions;
 pub mod service_traffic;
 pub mod status;
 pub mod status_overview;
+pub mod status_problems;
 pub mod target_group;
 pub mod task;
 pub mod task_definition;
@@ -42,6 +44,7 @@ pub mod task_set;
 pub mod timeline;
 pub mod wait;
 
+use drydock_proto::control::Location;
 use drydock_proto::ecs::Failure as EcsFailure;
 use drydock_words::typed::{in_cluster, in_region};
 use serde::Serialize;
@@ -84,6 +87,15 @@ impl Context {
             Some(region) if said.region.as_deref() != Some(region) => in_region(&text, region),
             _ => text,
         }
+    }
+
+    /// The same for the cluster and the region of a place. `home` is the region of the controllers.
+    ///
+    /// # Errors
+    /// The place's region can't be one.
+    pub fn at(&self, place: &Location, home: &str) -> Result<Self, Failure> {
+        let client = self.client.in_region(Some(place.region.as_str()).filter(|region| *region != home))?;
+        Ok(Self { client, screen: self.screen, cluster: place.cluster.clone(), cluster_is_named: true })
     }
 
     /// The cluster for a request out of a file, which may name one itself.

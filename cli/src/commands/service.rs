@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use drydock_model::requests::services as rules;
+use drydock_proto::control::LocateRequest;
 use drydock_proto::ecs::{
     CreateServiceRequest, DeleteServiceRequest, DeploymentRolloutState, DescribeServicesResponse, ListServicesRequest,
     ListServicesResponse, Service, ServiceEvent, UpdateServiceRequest, UpdateServiceResponse,
@@ -12,6 +13,7 @@ use drydock_proto::ecs::{
 use drydock_words::fit;
 use drydock_words::service::goes_on;
 
+use super::locate::{self, Subject};
 use super::service_flags::{CreateFlags, UpdateFlags};
 use super::task_definition::DefinitionFile;
 use super::{
@@ -155,6 +157,30 @@ pub enum Verb {
     /// The same as `drydock logs`.
     #[command(hide = true)]
     Logs(Box<logs::Arguments>),
+}
+
+impl Verb {
+    /// What it is about.
+    #[must_use]
+    pub fn subject(&self) -> Subject<'_> {
+        match self {
+            // A file may name a cluster, which the command must not leave.
+            Self::Create { .. } | Self::Update { file: Some(_), .. } | Self::List { .. } => Subject::CLUSTER,
+            Self::Update { service, .. } => Subject::service(service.as_ref()),
+            Self::Describe { services } => Subject::service(services.first().filter(|_| services.len() == 1)),
+            Self::Delete { service, .. } => Subject::service(service).deleted(),
+            Self::Deploy { service, .. }
+            | Self::Rollback { service, .. }
+            | Self::Open { service }
+            | Self::Scale { service, .. }
+            | Self::Explain { service }
+            | Self::Events { service, .. }
+            | Self::Revisions { service }
+            | Self::Traffic { service } => Subject::service(service),
+            Self::Timeline(arguments) => arguments.subject(),
+            Self::Logs(arguments) => arguments.subject(),
+        }
+    }
 }
 
 /// Whether and how to wait for a deployment.
@@ -353,6 +379,12 @@ async fn deploy(
 async fn list(context: &Context, text: &str) -> Result<(), Failure> {
     let request = ListServicesRequest { cluster: context.in_cluster(), ..Default::default() };
     let mut arns = pages::service_arns(&context.client, request).await?;
+    if arns.is_empty() && context.screen.is_for_people() {
+        let found = locate::ask(context, LocateRequest::default()).await?;
+        if !found.services.is_empty() {
+            context.screen.note("note: other clusters or regions have services; `drydock status` shows them");
+        }
+    }
     arns.retain(|arn| name_of(arn).contains(text));
     let services = match context.screen.format {
         Format::Table => pages::services(&context.client, &context.cluster, &arns).await?.0,

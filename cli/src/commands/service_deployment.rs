@@ -11,6 +11,7 @@ use drydock_proto::ecs::{
     StopServiceDeploymentStopType,
 };
 
+use super::locate::Subject;
 use super::{Context, explain, pages, rollback};
 use crate::client::Kind;
 use crate::failure::Failure;
@@ -50,6 +51,19 @@ pub enum Verb {
         #[arg(long, value_enum, default_value_t = Action::Continue)]
         action: Action,
     },
+}
+
+impl Verb {
+    /// The service that it is about.
+    #[must_use]
+    pub fn subject(&self) -> Subject<'_> {
+        match self {
+            Self::List { service } => Subject::service(service),
+            Self::Describe { deployment } | Self::Stop { deployment, .. } | Self::Continue { deployment, .. } => {
+                Subject::deployment(deployment)
+            }
+        }
+    }
 }
 
 /// How a deployment is stopped.

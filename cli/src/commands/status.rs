@@ -1,11 +1,12 @@
-//! `drydock status`: the control plane, its instances and its tasks on one screen.
+//! `drydock status`: the control plane, and the instances and tasks of all regions on one screen.
 
 use std::collections::BTreeMap;
 
-use drydock_proto::control::StatusResponse;
+use drydock_proto::control::{Location, RecordedSummary, StatusResponse};
 use drydock_proto::ecs::{Cluster, ContainerInstance, DesiredStatus, ListTasksRequest};
 use serde::Serialize;
 
+use super::status_problems::{self, Problem};
 use super::{Context, container_instance, controller, pages, status_overview};
 use crate::client::Client;
 use crate::failure::Failure;
@@ -23,8 +24,12 @@ pub(super) const INSTANCES_SHOWN_MAX: usize = 50;
 pub struct Overview {
     /// The control plane.
     pub control_plane: StatusResponse,
-    /// Every cluster.
+    /// Every cluster, of all regions unless `--region` names one.
     pub clusters: Vec<ClusterOverview>,
+    /// What is wrong with their services.
+    pub problems: Vec<Problem>,
+    /// The resources of these regions that are only recorded.
+    pub recorded_resources: Vec<RecordedSummary>,
 }
 
 /// One cluster.
@@ -45,43 +50,74 @@ pub struct ClusterOverview {
 /// Those of the calls. The control plane's own part is printed even where the clusters can't be read.
 pub async fn run(context: &Context) -> Result<(), Failure> {
     let mut control_plane = controller::status(context).await?;
+    let regions = match context.client.region() {
+        Some(region) => vec![region.to_owned()],
+        None => [&control_plane.region].into_iter().chain(&control_plane.other_regions).cloned().collect(),
+    };
     control_plane.other_regions.retain(|region| context.client.region() != Some(region));
     let well = health(&control_plane);
-    match show_all(context, control_plane).await {
+    match show_all(context, control_plane, &regions).await {
         // Who reads only the beginning looks at the exit code all the same.
         Ok(()) | Err(Failure::OutputClosed) if well.is_err() => well,
         shown => shown,
     }
 }
 
-async fn show_all(context: &Context, control_plane: StatusResponse) -> Result<(), Failure> {
+async fn show_all(context: &Context, control_plane: StatusResponse, regions: &[String]) -> Result<(), Failure> {
+    // Without a leader nobody can say what holds now; what a controller knew last is better than nothing.
+    let client = if control_plane.leader_id == 0 { context.client.stale() } else { context.client.clone() };
+    let context = &Context { client, ..context.clone() };
     if context.screen.is_for_people() {
-        let client = if control_plane.leader_id == 0 { context.client.stale() } else { context.client.clone() };
-        return status_overview::show(context, &client, &control_plane).await;
+        return status_overview::show(context, &control_plane, regions).await;
     }
-    if context.screen.format == Format::Table {
+    let is_table = context.screen.format == Format::Table;
+    if is_table {
         context.screen.table(&controller::table(&control_plane.controllers))?;
         context.screen.line(&summary(&control_plane))?;
         notes(&control_plane).iter().try_for_each(|line| context.screen.line(line))?;
     }
-    // Without a leader nobody can say what holds now; what a controller knew last is better than nothing.
-    let client = if control_plane.leader_id == 0 { context.client.stale() } else { context.client.clone() };
-    let arns = pages::cluster_arns(&client).await?;
-    let mut clusters = Vec::new();
-    for cluster in pages::clusters(&client, &arns).await?.0 {
-        clusters.push(overview(&client, cluster).await?);
+    let found = clusters(context, &control_plane.region, regions).await?;
+    let survey = status_problems::survey(context, regions, !is_table).await?;
+    if is_table && control_plane.leader_id == 0 {
+        context.screen.line("nothing can be decided; what follows is as one controller knew it last")?;
     }
-    if context.screen.format == Format::Table {
-        if control_plane.leader_id == 0 {
-            context.screen.line("nothing can be decided; what follows is as one controller knew it last")?;
+    let (mut clusters, mut problems) = (Vec::new(), Vec::new());
+    for (place, cluster) in found {
+        let context = context.at(&place, &control_plane.region)?;
+        let cluster = overview(&context.client, cluster).await?;
+        if is_table {
+            show(&context, &cluster)?;
         }
-        for cluster in &clusters {
-            show(context, cluster)?;
-            status_overview::note_troubles(context, &client, cluster).await;
-        }
+        let (services, _) = status_problems::first_services(&context).await.unwrap_or_default();
+        let found = status_problems::of_cluster(&context, &place, &services, &survey).await;
+        // The table that programs read has no place for them.
+        found.iter().filter(|_| is_table).for_each(|problem| context.screen.note(&problem.message));
+        problems.extend(found);
+        clusters.push(cluster);
+    }
+    if is_table {
         return Ok(());
     }
-    context.screen.document(&Overview { control_plane, clusters })
+    let recorded_resources = survey.recorded_resources;
+    context.screen.document(&Overview { control_plane, clusters, problems, recorded_resources })
+}
+
+/// The clusters of these regions. `home` is the region of the controllers.
+pub(super) async fn clusters(
+    context: &Context,
+    home: &str,
+    regions: &[String],
+) -> Result<Vec<(Location, Cluster)>, Failure> {
+    let mut all = Vec::new();
+    for region in regions {
+        let place = Location { region: region.clone(), ..Location::default() };
+        let client = context.at(&place, home)?.client;
+        let arns = pages::cluster_arns(&client).await?;
+        for cluster in pages::clusters(&client, &arns).await?.0 {
+            all.push((Location { cluster: cluster.cluster_name().to_owned(), ..place.clone() }, cluster));
+        }
+    }
+    Ok(all)
 }
 
 /// Whether the control plane is well, for scripts that look at the exit code.
@@ -130,7 +166,7 @@ fn summary(status: &StatusResponse) -> String {
 
 /// What there is beside the clusters that are shown, a line each.
 pub(super) fn notes(status: &StatusResponse) -> Vec<String> {
-    let other = |region: &String| format!("{region} has clusters: see them with `drydock status --region {region}`");
+    let other = |region: &String| format!("{region} has clusters; `drydock status --region {region}` shows only those");
     let upgrade = status.can_go_back.then(|| {
         "the way back to the release before is open: `drydock controller finish-upgrade`, or a new feature, closes it".to_owned()
     });
@@ -144,7 +180,7 @@ fn recorded(status: &StatusResponse) -> Option<String> {
         1 => (1, "resource is"),
         more => (more, "resources are"),
     };
-    Some(format!("{count} {noun} only recorded, without any effect: see docs/recorded.md"))
+    Some(format!("{count} {noun} only recorded, without any effect: see `drydock status --wide`"))
 }
 
 /// How wrong the times of new things are, where that is more than a minute.
@@ -184,7 +220,8 @@ fn show(context: &Context, overview: &ClusterOverview) -> Result<(), Failure> {
     let tasks = if tasks.is_empty() { "no tasks".to_owned() } else { format!("tasks: {}", tasks.join(", ")) };
     let name = cluster.cluster_name.as_deref().unwrap_or_default();
     let status = cluster.status.as_deref().unwrap_or_default();
-    context.screen.line(&format!("\ncluster {name}  {status}  {services} services, {tasks}"))?;
+    let region = context.client.region().map(|region| format!("  in {region}")).unwrap_or_default();
+    context.screen.line(&format!("\ncluster {name}  {status}  {services} services, {tasks}{region}"))?;
     let shown = overview.container_instances.len().min(INSTANCES_SHOWN_MAX);
     context.screen.rows(&container_instance::table(&overview.container_instances[..shown]))?;
     match overview.container_instances.len() - shown {

@@ -2,85 +2,67 @@
 
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_proto::control::StatusResponse;
-use drydock_proto::ecs::{ContainerInstance, ListServicesRequest, Service};
+use drydock_proto::ecs::{ContainerInstance, Service};
 use drydock_words::fit::{middle, wrapped};
 use drydock_words::short::name_of;
-use drydock_words::trouble;
+use drydock_words::warnings;
 
-use super::status::{ClusterOverview, INSTANCES_SHOWN_MAX, notes, overview, stamped};
-use super::{Context, container_instance, controller, explain, pages, service};
-use crate::client::Client;
+use super::status::{ClusterOverview, INSTANCES_SHOWN_MAX, clusters, notes, overview, stamped};
+use super::{Context, container_instance, controller, service, status_problems};
 use crate::failure::Failure;
 use crate::output::{Room, Table, print};
 
-/// Services of a cluster that are listed; the others are counted.
-const SERVICES_SHOWN_MAX: usize = 50;
 /// Characters that the leader's name keeps at least.
 const NAME_MIN: usize = 8;
 
-/// Prints all of it.
+/// Prints all of it, for these regions.
 ///
 /// # Errors
 /// Those of the calls.
-pub async fn show(context: &Context, client: &Client, control_plane: &StatusResponse) -> Result<(), Failure> {
+pub async fn show(context: &Context, control_plane: &StatusResponse, regions: &[String]) -> Result<(), Failure> {
     let (room, colour) = (context.screen.room(), context.screen.has_colour());
-    let mut arns = pages::cluster_arns(client).await?;
+    let mut all = clusters(context, &control_plane.region, regions).await?;
     let named = name_of(&context.cluster);
-    if named != DEFAULT_CLUSTER && arns.iter().any(|arn| name_of(arn) == named) {
-        arns.retain(|arn| name_of(arn) == named);
+    if named != DEFAULT_CLUSTER && all.iter().any(|(place, _)| place.cluster == named) {
+        all.retain(|(place, _)| place.cluster == named);
     }
-    for cluster in pages::clusters(client, &arns).await?.0 {
-        let found = overview(client, cluster).await?;
-        let context = within(context, client, &found);
-        let (services, all) = first_services(&context).await?;
-        print(&of_cluster(&found, &services, all, room, colour))?;
-        print(&troubles(&context, &services).await)?;
+    let survey = status_problems::survey(context, regions, room == Room::Wide).await?;
+    for (place, cluster) in all {
+        let context = context.at(&place, &control_plane.region)?;
+        let found = overview(&context.client, cluster).await?;
+        let (services, all) = status_problems::first_services(&context).await?;
+        print(&of_cluster(&found, context.client.region(), (&services, all), room, colour))?;
+        let problems = status_problems::of_cluster(&context, &place, &services, &survey).await;
+        print(&paragraph(problems.into_iter().map(|problem| problem.message), room))?;
+    }
+    if room == Room::Wide {
+        let recorded = survey.recorded_resources.iter().map(|resource| warnings::recorded(resource) + ".");
+        print(&paragraph(recorded, room))?;
     }
     print(&of_controllers(control_plane, room, colour))
 }
 
-/// Says on stderr which services of a cluster aren't well: what programs read has no place for that.
-pub(super) async fn note_troubles(context: &Context, client: &Client, cluster: &ClusterOverview) {
-    let context = within(context, client, cluster);
-    let Ok((services, _)) = first_services(&context).await else { return };
-    troubles(&context, &services)
-        .await
-        .lines()
-        .filter(|line| !line.is_empty())
-        .for_each(|line| context.screen.note(line));
-}
-
-fn within(context: &Context, client: &Client, found: &ClusterOverview) -> Context {
-    Context { client: client.clone(), cluster: found.cluster.cluster_name().to_owned(), ..context.clone() }
-}
-
-/// The services that are shown, and how many there are.
-async fn first_services(context: &Context) -> Result<(Vec<Service>, usize), Failure> {
-    let request = ListServicesRequest { cluster: Some(context.cluster.clone()), ..Default::default() };
-    let arns = pages::service_arns(&context.client, request).await?;
-    let shown = arns.get(..SERVICES_SHOWN_MAX).unwrap_or(&arns);
-    Ok((pages::services(&context.client, &context.cluster, shown).await?.0, arns.len()))
-}
-
-/// Why services aren't well, a sentence each.
-async fn troubles(context: &Context, services: &[Service]) -> String {
-    let columns = if let Room::Columns(columns) = context.screen.room() { columns } else { usize::MAX };
-    let mut lines = Vec::new();
-    for name in services.iter().map(Service::service_name) {
-        // Its row has been shown: what can't be had is left out.
-        let why = explain::ask(context, name).await.ok().and_then(|answer| trouble::of(&answer));
-        lines.extend(why.into_iter().flat_map(|why| wrapped(&format!("{name} {why}."), columns)));
-    }
+/// Sentences, each beginning a line, and an empty line below them.
+fn paragraph(sentences: impl Iterator<Item = String>, room: Room) -> String {
+    let columns = if let Room::Columns(columns) = room { columns } else { usize::MAX };
+    let lines: Vec<String> = sentences.flat_map(|sentence| wrapped(&sentence, columns)).collect();
     if lines.is_empty() { String::new() } else { lines.join("\n") + "\n\n" }
 }
 
-/// A cluster: its services, of which there are so many, and its instances.
+/// A cluster, with its region unless that is the controllers': its services, of which there are so many, and its instances.
 #[must_use]
-pub fn of_cluster(found: &ClusterOverview, services: &[Service], all: usize, room: Room, colour: bool) -> String {
+pub fn of_cluster(
+    found: &ClusterOverview,
+    region: Option<&str>,
+    (services, all): (&[Service], usize),
+    room: Room,
+    colour: bool,
+) -> String {
     let tasks: Vec<String> = found.tasks_by_status.iter().map(|(status, count)| format!("{count} {status}")).collect();
     let tasks = if tasks.is_empty() { "no tasks".to_owned() } else { format!("tasks: {}", tasks.join(", ")) };
     let name = found.cluster.cluster_name.as_deref().unwrap_or_default();
-    let mut out = format!("cluster {name}: {tasks}\n");
+    let region = region.map(|region| format!(" in {region}")).unwrap_or_default();
+    let mut out = format!("cluster {name}{region}: {tasks}\n");
     let shown = |table: Table| if table.is_empty() { String::new() } else { table.fitted(room).render(colour) };
     out.push_str(&shown(service::table(services)));
     out.push_str(&more(all - services.len().min(all), "services (drydock service list)"));

@@ -12,6 +12,7 @@ use drydock_proto::ecs::{
     UpdateServicePrimaryTaskSetRequest, UpdateTaskSetRequest, UpdateTaskSetResponse,
 };
 
+use super::locate::Subject;
 use super::service_flags::{LaunchTypeFlag, NetworkFlags};
 use super::wait::POLL;
 use super::{Context, flags, interrupt};
@@ -83,6 +84,21 @@ pub enum Verb {
         /// Id (ecs-svc/NUMBER, or the number alone) or ARN.
         task_set: String,
     },
+}
+
+impl Verb {
+    /// What it is about.
+    #[must_use]
+    pub fn subject(&self) -> Subject<'_> {
+        match self {
+            // A file may name a cluster, which the command must not leave.
+            Self::Create { service, file, .. } => Subject::service(service.as_ref().filter(|_| file.is_none())),
+            Self::Delete { service, .. } => Subject::service(service).deleted(),
+            Self::Update { service, .. } | Self::Describe { service, .. } | Self::SetPrimary { service, .. } => {
+                Subject::service(service)
+            }
+        }
+    }
 }
 
 /// Flags of `task-set create`.

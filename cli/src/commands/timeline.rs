@@ -14,6 +14,7 @@ use prost_types::Timestamp;
 use serde::Serialize;
 use serde_json::json;
 
+use super::locate::Subject;
 use super::{Context, explain, ids, logs, pages, rollback, service_deployment};
 use crate::failure::Failure;
 use crate::output::words::{clock, duration, instant, millis, name_of, now, short_id};
@@ -33,6 +34,12 @@ pub struct Arguments {
     /// Only lines with this text.
     #[arg(long, value_name = "TEXT")]
     filter: Option<String>,
+}
+
+impl Arguments {
+    pub(super) fn subject(&self) -> Subject<'_> {
+        Subject::service(self.service.as_ref().filter(|_| !self.all_clusters))
+    }
 }
 
 /// Something that happened to a service.

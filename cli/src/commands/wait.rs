@@ -16,6 +16,7 @@ use drydock_words::failure::{failure_line, of_task, task_failure_lines};
 use drydock_words::fit::middle;
 use drydock_words::service::{given_up, is_held_up, wait_lines, what_failed};
 use drydock_words::task::task_text;
+use drydock_words::warnings;
 
 use super::service::{Wait, event_for_people, event_line};
 use super::{Context, explain, pages, service_deployment};
@@ -105,6 +106,7 @@ async fn with_cause(context: &Context, service: &Service, text: String) -> Strin
     if !answer.steady {
         lines.extend(wait_lines(&answer));
     }
+    lines.extend(warnings::lines(&answer));
     lines.extend(given_up(&answer));
     lines.extend(what_failed(&answer, &log));
     context.typed(&lines.join("\n"))
@@ -216,6 +218,7 @@ async fn tell_hold_up(context: &Context, name: &str, deployment: &str, start: In
     if lines.is_empty() {
         lines.extend(answer.last_failure.as_ref().and_then(|failure| failure_line(failure, None)));
     }
+    lines.extend(warnings::lines(&answer));
     context.screen.note(&format!("service {name} is held up:\n{}", lines.join("\n")));
     true
 }

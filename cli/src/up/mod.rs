@@ -16,6 +16,7 @@ pub mod replacing;
 pub mod stopping;
 pub mod supervise;
 pub mod vpc;
+pub mod warnings;
 
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -26,15 +27,14 @@ use clap::Args;
 use drydock_model::cidr::Cidr;
 use drydock_node_agent::leftovers;
 use drydock_node_agent::runtime::docker::forwards;
-use drydock_proto::control::Names;
-use drydock_proto::ecs::ListServicesRequest;
+use drydock_proto::control::{LocateRequest, Names};
 use tokio::sync::mpsc;
 
 use crate::client::Client;
-use crate::commands::{Context, flags, names, pages};
+use crate::commands::{Context, flags, locate, names};
 use crate::failure::Failure;
 use crate::output::Screen;
-use crate::output::words::{name_of, times};
+use crate::output::words::times;
 use crate::processes::{AwsFlags, public_name, stop_signal};
 use children::{Capacity, Children};
 use console::Console;
@@ -46,6 +46,7 @@ use machines::Machines;
 use next_steps::{Subject, next_steps};
 use replacing::{Replacing, When};
 use supervise::Notice;
+use warnings::Warnings;
 
 /// How often is looked whether a controller is lost, and which machines Auto Scaling groups want.
 const LOOK: Duration = Duration::from_millis(500);
@@ -392,27 +393,31 @@ async fn work(
     console.text(&next_steps(&layout, &subject(&context, arguments.example, address).await));
     let (mut machines, mut look) = (Machines::of(children), tokio::time::interval(LOOK));
     look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let mut detours = Detours::default();
+    let (mut detours, mut warnings) = (Detours::default(), Warnings::default());
     loop {
         look.tick().await;
         replacing.look(children, &client, console, When::Running).await;
         machines.look(children, &client, docker, console).await;
         detours.look(&client, console).await;
+        warnings.look(&client, console).await;
     }
 }
 
-/// What there is to try things with: the example, or a service of an earlier run.
+/// What there is to try things with: the example, or a service of an earlier run in any cluster and region.
 async fn subject(context: &Context, example: Option<Example>, address: Option<String>) -> Subject {
     match example {
         Some(Example::Job) => return Subject::Job,
-        Some(example) => return Subject::Service { name: example.name().to_owned(), address },
+        Some(example) => return Subject::Service { name: example.name().to_owned(), options: String::new(), address },
         None => {}
     }
-    let request = ListServicesRequest { cluster: context.in_cluster(), ..Default::default() };
     // Only a suggestion: where it can't be had there is another.
-    let found = pages::service_arns(&context.client, request).await.unwrap_or_default();
-    match found.first() {
-        Some(arn) => Subject::Service { name: name_of(arn).to_owned(), address: None },
-        None => Subject::Nothing,
+    let found = locate::ask(context, LocateRequest::default()).await.unwrap_or_default();
+    let Some(place) = found.services.first() else { return Subject::Nothing };
+    let cluster = (place.cluster != ready::CLUSTER).then(|| format!(" --cluster {}", place.cluster));
+    let region = (place.region != found.region).then(|| format!(" --region {}", place.region));
+    Subject::Service {
+        name: place.service.clone(),
+        options: cluster.into_iter().chain(region).collect(),
+        address: None,
     }
 }

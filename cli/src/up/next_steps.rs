@@ -19,6 +19,8 @@ pub enum Subject {
     Service {
         /// Its name.
         name: String,
+        /// The options that select its cluster and region, each after a space; empty for the usual ones.
+        options: String,
         /// Such as `http://127.31.0.1`.
         address: Option<String>,
     },
@@ -36,13 +38,13 @@ pub fn next_steps(layout: &Layout, subject: &Subject) -> String {
     line("drydock status");
     match subject {
         Subject::Job => line("drydock task list --desired-status STOPPED"),
-        Subject::Service { name, address } => {
+        Subject::Service { name, options, address } => {
             if let Some(address) = address {
                 line(&format!("curl {address}"));
             }
-            line(&format!("drydock service describe {name}"));
-            line(&format!("drydock service scale {name} 5 --wait"));
-            line(&format!("drydock service deploy {name} --wait"));
+            line(&format!("drydock service describe {name}{options}"));
+            line(&format!("drydock service scale {name} 5 --wait{options}"));
+            line(&format!("drydock service deploy {name} --wait{options}"));
         }
         Subject::Nothing => {
             let file = if Path::new(DEFINITION).exists() { DEFINITION } else { "FILE" };

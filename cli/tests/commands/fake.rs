@@ -49,6 +49,16 @@ impl Fake {
         std::mem::take(&mut self.0.lock().unwrap().asked)
     }
 
+    /// For what many commands ask on the side: it is written down only if the test has given an answer.
+    fn answer_aside<Q: Serialize, A: DeserializeOwned + Default>(
+        &self,
+        operation: &'static str,
+        request: &Request<Q>,
+    ) -> Result<Response<A>, Status> {
+        let is_scripted = self.0.lock().unwrap().answers.contains_key(operation);
+        if is_scripted { self.answer(operation, request) } else { Ok(Response::new(A::default())) }
+    }
+
     fn answer<Q: Serialize, A: DeserializeOwned>(
         &self,
         operation: &'static str,
@@ -62,7 +72,9 @@ impl Fake {
             assert_eq!(token.as_str().unwrap().len(), 32);
             *token = "TOKEN".into();
         }
-        script.asked.push(format!("{operation}{} {asked}", if strong { " (strong)" } else { "" }));
+        let region = request.metadata().get("drydock-region").map(|region| format!(" in {}", region.to_str().unwrap()));
+        let (strong, region) = (if strong { " (strong)" } else { "" }, region.unwrap_or_default());
+        script.asked.push(format!("{operation}{strong}{region} {asked}"));
         let answers = script.answers.entry(operation).or_default();
         let answer = if answers.len() > 1 { answers.pop_front() } else { answers.front().cloned() };
         match answer.unwrap_or(Answer::Ok(serde_json::json!({}))) {
@@ -209,6 +221,20 @@ impl Control for Fake {
         request: Request<control::DescribeEdgesRequest>,
     ) -> Result<Response<control::DescribeEdgesResponse>, Status> {
         self.answer("describe_edges", &request)
+    }
+
+    async fn locate(
+        &self,
+        request: Request<control::LocateRequest>,
+    ) -> Result<Response<control::LocateResponse>, Status> {
+        self.answer_aside("locate", &request)
+    }
+
+    async fn survey(
+        &self,
+        request: Request<control::SurveyRequest>,
+    ) -> Result<Response<control::SurveyResponse>, Status> {
+        self.answer_aside("survey", &request)
     }
 
     async fn put_names(

@@ -9,6 +9,7 @@ mod loader;
 mod outages;
 mod pace;
 mod pictures;
+mod regions;
 mod rehearsals;
 mod requests;
 mod settings;

@@ -122,7 +122,7 @@ fn status_begins_with_what_runs() {
         .unwrap();
     let services = [a_service(NAME), a_service(OTHER)];
     let room = Room::Columns(COLUMNS);
-    let picture = status_overview::of_cluster(&found, &services, 2, room, false)
+    let picture = status_overview::of_cluster(&found, None, (&services, 2), room, false)
         + &status_overview::of_controllers(&status, room, false);
     is(
         &picture,

@@ -53,7 +53,7 @@ impl Screen {
 pub struct Address {
     /// Which kind.
     pub screen: Screen,
-    /// Empty: that of the controllers.
+    /// Empty: that of the controllers for one service or task, else all regions.
     pub region: String,
     /// A cluster's name. Empty: `default` for one service or task, else all clusters.
     pub cluster: String,
@@ -178,6 +178,11 @@ fn said(cluster: &str) -> String {
 /// The cluster in the ARN of a task or a service.
 pub(crate) fn cluster_in(arn: &str) -> &str {
     arn.split('/').nth(1).unwrap_or(DEFAULT_CLUSTER)
+}
+
+/// The region in an ARN; empty if it has none.
+pub(crate) fn region_in(arn: &str) -> &str {
+    arn.strip_prefix("arn:").and_then(|rest| rest.split(':').nth(2)).unwrap_or_default()
 }
 
 /// Names and values of a query or a form.

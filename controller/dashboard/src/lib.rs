@@ -18,6 +18,7 @@ pub mod logs;
 mod page;
 mod parts;
 pub mod patch;
+mod rollback;
 pub mod screens;
 mod trouble;
 

@@ -9,7 +9,7 @@ use drydock_words::failure::{LOG_LINES, has_log, to_blame};
 use drydock_words::fit;
 use drydock_words::short::instant;
 
-use crate::address::cluster_in;
+use crate::address::{cluster_in, region_in};
 use crate::limits::{LOG_LINE_CHARS_MAX, LOG_LINES_MAX, LOG_LINES_SEARCHED_MAX};
 
 /// Seconds before the newest line from which on a log is read again: the containers of a task don't write in step.
@@ -77,6 +77,12 @@ pub struct Reading {
 }
 
 impl Reading {
+    /// The region in which to ask.
+    #[must_use]
+    pub fn region(&self) -> &str {
+        region_in(&self.wish.task)
+    }
+
     /// What to ask.
     #[must_use]
     pub fn request(&self) -> GetLogsRequest {

@@ -146,13 +146,6 @@ impl Page {
             @if beside.is_leaderless && address.screen != Screen::Now {
                 p #leaderless .notice role="alert" { (now::LEADERLESS) "." }
             }
-            @if beside.regions.len() > 1 && address.screen == Screen::Now {
-                nav #regions .tabs aria-label="Regions" { @for (at, region) in beside.regions.iter().enumerate() {
-                    @let is_here = *region == address.region || (at == 0 && address.region.is_empty());
-                    @let there = Address { region: region.clone(), ..Address::default() };
-                    a href=(there.href()) aria-current=[is_here.then_some("page")] { (region) }
-                } }
-            }
             (main)
         };
         Self::framed(200, title, address, &main)

@@ -7,7 +7,7 @@ use drydock_words::short::{clock, short_id, since};
 use maud::{Markup, html};
 use prost_types::Timestamp;
 
-use crate::address::{Address, Screen};
+use crate::address::{Address, Screen, cluster_in, region_in};
 use crate::limits::{COMMANDS_MAX, EXCERPT_CHARS_MAX};
 use crate::logs::{Log, moment};
 
@@ -91,12 +91,64 @@ pub(crate) fn service_name(cluster: &str, name: &str) -> String {
     if cluster == DEFAULT_CLUSTER { name.to_owned() } else { format!("{cluster}/{name}") }
 }
 
-pub(crate) fn service_link(cluster: &str, name: &str) -> Markup {
-    html! { a href=(Address::of_service(Screen::Service, cluster, name).href()) { (service_name(cluster, name)) } }
+/// A task of the page's own region.
+pub(crate) fn task_link(arn: &str) -> Markup {
+    Place::default().task_link(arn)
 }
 
-pub(crate) fn task_link(arn: &str) -> Markup {
-    html! { a .id href=(Address::of_task(arn).href()) { (short_id(arn)) } }
+/// A cluster, on a page that can show several regions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct Place<'a> {
+    /// Empty for the page's own.
+    pub(crate) region: &'a str,
+    pub(crate) cluster: &'a str,
+}
+
+impl<'a> Place<'a> {
+    /// That of a service or a task, on a page whose own region is `own`.
+    pub(crate) fn of(arn: &'a str, own: &str) -> Self {
+        let region = Some(region_in(arn)).filter(|region| *region != own);
+        Self { region: region.unwrap_or_default(), cluster: cluster_in(arn) }
+    }
+
+    /// Tells it from the others in an element's id.
+    pub(crate) fn id(self) -> String {
+        if self.region.is_empty() { self.cluster.to_owned() } else { format!("{}/{}", self.region, self.cluster) }
+    }
+
+    pub(crate) fn service_name(self, name: &str) -> String {
+        let name = service_name(self.cluster, name);
+        if self.region.is_empty() { name } else { format!("{name} in {}", self.region) }
+    }
+
+    pub(crate) fn service_page(self, name: &str) -> Address {
+        Address { region: self.region.to_owned(), ..Address::of_service(Screen::Service, self.cluster, name) }
+    }
+
+    pub(crate) fn service_link(self, name: &str) -> Markup {
+        html! { a href=(self.service_page(name).href()) { (self.service_name(name)) } }
+    }
+
+    pub(crate) fn task_link(self, arn: &str) -> Markup {
+        let page = Address { region: self.region.to_owned(), ..Address::of_task(arn) };
+        html! { a .id href=(page.href()) { (short_id(arn)) } }
+    }
+
+    /// A command of `drydock` there.
+    pub(crate) fn typed(self, words: &str) -> String {
+        match self.region {
+            "" => typed(words, self.cluster),
+            region => typed(&format!("--region={} {words}", shell_word(region)), self.cluster),
+        }
+    }
+
+    pub(crate) fn explain_service(self, name: &str) -> String {
+        self.typed(&format!("service explain {}", shell_word(name)))
+    }
+
+    pub(crate) fn explain_task(self, arn: &str) -> String {
+        self.typed(&format!("task explain {}", short_id(arn)))
+    }
 }
 
 /// Leads to the pages of one service.

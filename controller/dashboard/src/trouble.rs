@@ -3,9 +3,14 @@
 use drydock_proto::control::ExplainServiceResponse;
 use drydock_proto::ecs::DeploymentRolloutState;
 use drydock_words::service::waited_for;
-pub(crate) use drydock_words::trouble::of;
+use drydock_words::{trouble, warnings};
 
 use crate::logs::Wish;
+
+/// What is wrong with it: a failure, or else its first warning. The text follows its name, and has no full stop.
+pub(crate) fn of(answer: &ExplainServiceResponse) -> Option<String> {
+    trouble::of(answer).or_else(|| warnings::of_explained(answer).into_iter().next())
+}
 
 /// The log that tells more: of the container that failed last, or that others wait for in vain.
 pub(crate) fn log(answer: &ExplainServiceResponse) -> Option<Wish> {

@@ -157,3 +157,29 @@ fn every_command_of_a_page_is_for_its_region() {
         assert!(!commands.is_empty() && commands.iter().all(|rest| rest.starts_with("--region=eu-west-1 ")), "{html}");
     }
 }
+
+#[test]
+fn a_service_of_another_region_that_depends_on_a_recorded_resource_is_not_well() {
+    let queue = json!({ "kind": "SQS queue", "name": "jobs", "consequence": "it is idle" });
+    let service =
+        json!({ "serviceArn": "arn:aws:ecs:eu-west-1:1:service/shop/web", "serviceName": "web", "status": "ACTIVE" });
+    let answer = explained("web", json!({ "service": service, "recordedDependencies": [{ "resource": queue }] }));
+    let beside = Beside { regions: vec!["us-east-1".to_owned(), "eu-west-1".to_owned()], ..Beside::default() };
+    let page = |address: &Address, explained| {
+        let (region, troubled_regions) = ("us-east-1".to_owned(), ["eu-west-1".to_owned()].into());
+        let now = Now { region, troubled_regions, explained, ..Now::default() };
+        Page::of(address, &View::Now(Box::new(now)), &beside).changing
+    };
+    let all = page(&Address::default(), vec![answer]);
+    assert_eq!(
+        inside(&all, "verdict"),
+        "shop/web in eu-west-1 depends on SQS queue jobs, which is only recorded: it is idle."
+    );
+    assert!(all.contains(r#"href="/_drydock/service?region=eu-west-1&amp;cluster=shop&amp;service=web""#), "{all}");
+    assert!(all.contains("drydock --region=eu-west-1 service explain web --cluster=shop"), "{all}");
+
+    let one = page(&Address { region: "us-east-1".to_owned(), ..Address::default() }, Vec::new());
+    assert!(inside(&one, "verdict").starts_with("All is well in us-east-1: "), "{one}");
+    assert!(one.contains(r#"<a href="/?region=">All regions</a>"#), "{one}");
+    assert!(one.contains(r#"eu-west-1 <span class="bad">(not well)</span>"#), "{one}");
+}

@@ -68,9 +68,10 @@ fn now(text: &str) -> Now {
     let (cluster, definition) = ("default".to_owned(), format!("{text}:2"));
     Now {
         now: timestamp(NOW),
+        region: "us-east-1".to_owned(),
         clusters: vec![cluster.clone(), text.to_owned()],
         explained: vec![failing(text)],
-        services: vec![Brief { cluster, name: text.to_owned(), definition, desired: 3, tasks, is_steady: false }],
+        services: vec![Brief { cluster, name: text.to_owned(), definition, desired: 3, tasks, ..Brief::default() }],
         matching: 4,
         all_services: 4,
         failures: vec![(failing(text).last_failure.unwrap(), 2)],
@@ -126,13 +127,14 @@ fn events(text: &str) -> Events {
     Events {
         now: NOW,
         lanes: vec![Lane {
+            region: String::new(),
             cluster: cluster.clone(),
             service: service.clone(),
             bars,
             marks: vec![NOW - 10_000],
             failures: vec![NOW - 5_000],
         }],
-        events: vec![Event { id: 1, at: NOW - 10_000, cluster, service, message: text.to_owned() }],
+        events: vec![Event { id: 1, at: NOW - 10_000, cluster, service, message: text.to_owned(), ..Event::default() }],
         ..Events::default()
     }
 }

@@ -10,12 +10,13 @@ use drydock_proto::control::{
     DescribeScalingRequest, DescribeScalingResponse, ExecOutput, ExecRequest, ExplainRunTaskRequest,
     ExplainRunTaskResponse, ExplainServiceRequest, ExplainServiceResponse, ExplainTaskRequest, ExplainTaskResponse,
     FinishUpgradeRequest, FinishUpgradeResponse, GetCostsRequest, GetCostsResponse, GetLogsRequest, GetNamesRequest,
-    GetNamesResponse, InterruptTaskRequest, InterruptTaskResponse, LogLine, PutNamesRequest, PutNamesResponse,
-    RemoveControllerRequest, RemoveControllerResponse, StatusRequest, StatusResponse, TransferLeadershipRequest,
-    TransferLeadershipResponse, WatchEventsRequest, WatchEventsResponse,
+    GetNamesResponse, InterruptTaskRequest, InterruptTaskResponse, LocateRequest, LocateResponse, LogLine,
+    PutNamesRequest, PutNamesResponse, RemoveControllerRequest, RemoveControllerResponse, StatusRequest,
+    StatusResponse, SurveyRequest, SurveyResponse, TransferLeadershipRequest, TransferLeadershipResponse,
+    WatchEventsRequest, WatchEventsResponse,
 };
 use drydock_state::Millis;
-use drydock_state::query::{Arns, Query};
+use drydock_state::query::{Arns, Query, Survey};
 use futures_util::stream::{BoxStream, StreamExt as _};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -207,6 +208,21 @@ impl Control for ControlApi {
         let explainer = Explainer::new(&version, &scope, now);
         let answer = explainer.run_task(request.into_inner(), seed).map_err(ApiError::from)?;
         Ok(with_index(answer, version.index))
+    }
+
+    async fn locate(&self, request: Request<LocateRequest>) -> Result<Response<LocateResponse>, Status> {
+        let (version, _) = self.moment(request.metadata()).await?;
+        let answer = Survey::new(&version.state, &self.core.scope).locate(request.get_ref());
+        Ok(with_index(answer, version.index))
+    }
+
+    async fn survey(&self, request: Request<SurveyRequest>) -> Result<Response<SurveyResponse>, Status> {
+        let (version, _) = self.moment(request.metadata()).await?;
+        let (scope, index) = (self.core.scope.clone(), version.index);
+        // It reads every service, which can take longer than other requests may wait for a worker.
+        let survey = move || Survey::new(&version.state, &scope).survey(request.get_ref());
+        let answer = tokio::task::spawn_blocking(survey).await.map_err(|error| Status::internal(error.to_string()))?;
+        Ok(with_index(answer, index))
     }
 
     async fn put_names(&self, request: Request<PutNamesRequest>) -> Result<Response<PutNamesResponse>, Status> {

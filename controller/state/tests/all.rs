@@ -38,6 +38,7 @@ mod services;
 mod snapshots;
 mod stored;
 mod stricter;
+mod survey;
 mod tagging;
 mod tags;
 mod task_sets;

@@ -5,6 +5,7 @@ use drydock_proto::ecs::{Container, HealthStatus, Task};
 use prost_types::Timestamp;
 
 use crate::short::{name_of, quoted, sentence, short_id, since};
+use crate::warnings;
 
 /// Exit codes of what was told to stop, by SIGKILL and SIGTERM: such a container ended since another one had.
 const TOLD_TO_STOP: [i32; 2] = [137, 143];
@@ -62,6 +63,7 @@ fn why_lines(failure: &TaskFailure, log: &[LogLine]) -> Vec<String> {
     if !failure.target_health.is_empty() {
         lines.push(format!("  The target group's health check: {}", sentence(&failure.target_health)));
     }
+    lines.extend(failure.missing_rules.iter().map(|rule| format!("  It {}.", warnings::blocked("", rule))));
     lines.extend(to_blame(failure).map(|container| format!("  {}", container_line(task, container))));
     lines.extend(log_lines("its log", log).iter().map(|line| format!("  {line}")));
     lines
@@ -233,7 +235,12 @@ pub fn failure_line(failure: &TaskFailure, now: Option<&Timestamp>) -> Option<St
 pub fn cause(failure: &TaskFailure) -> Option<String> {
     let task = failure.task.as_ref()?;
     let why = in_short(if runs_ill(failure) { FAILED_CHECKS } else { task.stopped_reason() }, &task.containers);
-    Some(if failure.target_health.is_empty() { why } else { format!("{why}: {}", failure.target_health) })
+    Some(match failure.missing_rules.first() {
+        // All that the health check has found then is a timeout.
+        Some(rule) => format!("{why}: {}", warnings::missing(rule)),
+        None if failure.target_health.is_empty() => why,
+        None => format!("{why}: {}", failure.target_health),
+    })
 }
 
 /// Whether the task fails its health checks, and hasn't been told to stop yet.

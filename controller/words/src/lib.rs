@@ -17,6 +17,7 @@ pub mod task;
 pub mod trouble;
 pub mod typed;
 pub mod waits;
+pub mod warnings;
 
 /// Lines as one text, each ended.
 #[must_use]

@@ -11,6 +11,7 @@ use crate::failure::{self, failure_lines, log_lines};
 use crate::placement::placement_lines;
 use crate::short::{name_of, number, sentence, short_id, spelling, tasks, text, until};
 use crate::waits::{dependency_lines, wait_line};
+use crate::warnings;
 
 /// How a service stands: what it waits for, what went wrong last, and what one can type. `log`: the last lines of the container
 /// that failed, where somebody has fetched them.
@@ -27,14 +28,17 @@ pub fn service_text(answer: &ExplainServiceResponse, log: &[LogLine]) -> String 
     if !about.is_empty() {
         lines.push(format!("The leader {} now.", about.join(" and ")));
     }
+    let warnings = warnings::lines(answer);
     if answer.steady {
-        lines.push("It is in steady state: nothing is to be done.".to_owned());
+        let rest = if warnings.is_empty() { ": nothing is to be done" } else { ", but may not work" };
+        lines.push(format!("It is in steady state{rest}."));
     }
     let waits = wait_lines(answer);
     if !waits.is_empty() {
         lines.push(if answer.steady { "Worth knowing:" } else { "It waits:" }.to_owned());
     }
     lines.extend(waits);
+    lines.extend(warnings);
     lines.extend(given_up(answer));
     lines.extend(what_failed(answer, log));
     ended(&lines)
@@ -68,10 +72,13 @@ pub fn wait_lines(answer: &ExplainServiceResponse) -> Vec<String> {
     lines
 }
 
-fn target_lines(targets: &UnwellTargets) -> [String; 2] {
+pub(crate) fn group_name(targets: &UnwellTargets) -> &str {
     // targetgroup/NAME/ID
-    let group = targets.target_group_arn.split('/').nth(1).unwrap_or_default();
-    let what = format!("- {}: {} in the target group {group}.", tasks(targets.tasks), targets.state);
+    targets.target_group_arn.split('/').nth(1).unwrap_or_default()
+}
+
+fn target_lines(targets: &UnwellTargets) -> [String; 2] {
+    let what = format!("- {}: {} in the target group {}.", tasks(targets.tasks), targets.state, group_name(targets));
     [what, format!("  {}", sentence(&targets.description))]
 }
 

@@ -7,7 +7,7 @@ use prost_types::Timestamp;
 use crate::failure::cause;
 use crate::fit;
 use crate::placement::placement_lines;
-use crate::service::{given_up, waited_for};
+use crate::service::{given_up, group_name, waited_for};
 use crate::short::{quoted, tasks};
 use crate::waits::{dependency_lines, wait_line};
 
@@ -28,12 +28,18 @@ pub fn of(answer: &ExplainServiceResponse) -> Option<String> {
         failure.filter(|failure| stuck.is_some_and(is_of_failures) || failure.at.as_ref().is_some_and(is_recent));
     let ill = waited_for(answer).filter(|other| other.health_status() == HealthStatus::Unhealthy);
     let unplaced = answer.waits.iter().find_map(|wait| Some((wait.tasks(), wait.placement.as_ref()?)));
+    let unhealthy = answer.unwell_targets.iter().find(|targets| targets.state == "unhealthy");
     let (what, why) = if let Some((count, placement)) = unplaced {
         (format!("has no place for {}", tasks(count)), placement_lines(placement).into_iter().next()?)
     } else if let Some(ill) = ill {
         ("can't start its tasks".to_owned(), dependency_lines(ill, None, now).into_iter().nth(1)?)
     } else if let Some(failure) = failure {
         (failing(answer, service).to_owned(), cause(failure)?)
+    } else if let Some(targets) = unhealthy {
+        // Within the grace period no task has been stopped yet.
+        let what =
+            format!("has {} failing the health check of target group {}", tasks(targets.tasks), group_name(targets));
+        (what, targets.description.clone())
     } else {
         ("isn't well".to_owned(), wait_line(stuck?, now))
     };
@@ -55,7 +61,7 @@ fn failing(answer: &ExplainServiceResponse, service: &Service) -> &'static str {
 /// Whether a wait is none that a service which is well goes through.
 fn is_bad(wait: &Wait) -> bool {
     match wait.kind() {
-        WaitKind::Placement | WaitKind::Disconnected => true,
+        WaitKind::Placement | WaitKind::Disconnected | WaitKind::Grace => true,
         WaitKind::Bounds => wait.bounds.is_some_and(|bounds| bounds.deadlock),
         _ => is_of_failures(wait),
     }

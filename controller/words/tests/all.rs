@@ -4,3 +4,4 @@
 mod events;
 mod failures;
 mod room;
+mod warnings;

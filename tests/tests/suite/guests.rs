@@ -4,9 +4,12 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context as _, Result, ensure};
+use drydock_cli::client::{Client, Kind};
+use drydock_proto::recorded::WriteResourceRequest;
 use drydock_tests::aws_port::done;
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::ecs_client::SETTLE_MAX;
+use drydock_tests::http::Connection;
 use drydock_tests::wait;
 use serde_json::{Value, json};
 
@@ -74,6 +77,12 @@ async fn a_cluster_without_agents_runs_on_fargate() -> Result<()> {
     cluster.finish().await
 }
 
+/// The dashboard's first page, without filters.
+async fn first_page(address: &str) -> Result<String> {
+    let request = format!("GET / HTTP/1.1\r\nHost: {address}\r\nAccept: text/html\r\n\r\n");
+    Ok(String::from_utf8(Connection::dial(address).await?.call(request.as_bytes()).await?.body)?)
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn another_region_has_fargate_with_its_own_zones_and_secrets() -> Result<()> {
     let cluster = Cluster::start(Options::default()).await?;
@@ -109,6 +118,29 @@ async fn another_region_has_fargate_with_its_own_zones_and_secrets() -> Result<(
         (page("/_drydock/service?region=eu-west-1&service=web")?, page("/_drydock/service?service=web")?);
     ensure!(shown.body.contains(r#"href="/_drydock/logs?region=eu-west-1&amp;service=web""#), "{}", shown.body);
     assert_eq!((shown.status, at_home.status), (200, 404));
+
+    // Nobody has to know the region to see the service, or that it depends on something that is only recorded.
+    ensure!(status.contains("1 services, tasks: 3 RUNNING  in eu-west-1"), "{status}");
+    let address = &cluster.controllers[0].aws_address;
+    let (now, fleet) = (first_page(address).await?, page("/_drydock/fleet?region=eu-west-1")?.body);
+    ensure!(now.contains("All is well: 1 service, 3 tasks") && now.contains(">web in eu-west-1<"), "{now}");
+    ensure!(fleet.contains("Fleet: 3 machines"), "{fleet}");
+    let request = json!({ "QueueName": "jobs" }).to_string();
+    let queue = WriteResourceRequest { service: "sqs".to_owned(), operation: "CreateQueue".to_owned(), request };
+    Client::new(&cluster.controllers[0].api_address, false)?.ask(Kind::Once, queue).await?;
+    let mut definition = definition;
+    definition["containerDefinitions"][0]["environment"] =
+        json!([{ "name": "JOBS", "value": "arn:aws:sqs:us-east-1:000000000000:jobs" }]);
+    cluster.command(&["service", "deploy", "web", "--file", &file("next.json", &definition.to_string())?])?.ok()?;
+    let (explained, status) = (cluster.command(&["service", "explain", "web"])?.ok()?, cluster.command(&["status"])?);
+    let warning = "depends on SQS queue jobs (see the variable JOBS), which is only recorded";
+    ensure!(explained.contains(warning) && status.stderr.contains(warning), "{explained}{}", status.stderr);
+    wait::holds("the dashboard warns", SETTLE_MAX, async || {
+        let now = first_page(address).await?;
+        ensure!(now.contains(&format!("web in eu-west-1 {warning}")) && !now.contains("All is well"), "{now}");
+        Ok(())
+    })
+    .await?;
     there("service scale web 0 --wait")?;
     cluster.finish().await
 }

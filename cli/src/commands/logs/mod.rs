@@ -11,6 +11,7 @@ use drydock_proto::control::{GetLogsRequest, LogLine};
 use prost_types::Timestamp;
 use tonic::Code;
 
+use super::locate::Subject;
 use super::{Context, flags, ids, pages};
 use crate::failure::Failure;
 use crate::output::words::{name_of, now};
@@ -67,6 +68,15 @@ pub(super) fn since(text: &str) -> Result<Timestamp, String> {
 }
 
 impl Arguments {
+    /// The service whose logs are shown, or the tasks' cluster.
+    #[must_use]
+    pub fn subject(&self) -> Subject<'_> {
+        match &self.task {
+            Some(text) if self.others.is_empty() => Subject::task_or_service(text),
+            _ => Subject::service(self.service.as_ref()),
+        }
+    }
+
     /// The same, where what is named is a service.
     #[must_use]
     pub fn of_service(self) -> Self {

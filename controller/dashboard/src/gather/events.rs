@@ -46,6 +46,7 @@ pub(super) fn events(sight: &PageContext<'_>, address: &Address) -> Result<Event
             let marks = own.iter().map(|event| event.created_at).collect();
             let failures = failed.iter().map(|(_, at, _)| *at).collect();
             lanes.push(Lane {
+                region: sight.other_region(cluster),
                 cluster: cluster.name.to_string(),
                 service: row.name.to_string(),
                 bars,
@@ -60,20 +61,23 @@ pub(super) fn events(sight: &PageContext<'_>, address: &Address) -> Result<Event
     let (all_lanes, all_events) = (lanes.len(), events.len());
     lanes.sort_by_key(|lane| Reverse(lane.marks.first().copied().max(lane.bars.first().map(|bar| bar.from))));
     lanes.truncate(LANES_MAX);
-    lanes.sort_by(|one, other| (&one.cluster, &one.service).cmp(&(&other.cluster, &other.service)));
+    lanes.sort_by(|one, other| {
+        (&one.region, &one.cluster, &one.service).cmp(&(&other.region, &other.cluster, &other.service))
+    });
     events.sort_by_key(|(_, _, (_, at, _))| Reverse(*at));
     let events = events.into_iter().take(EVENTS_MAX).map(|(cluster, row, (id, at, message))| Event {
         id,
         at,
+        region: sight.other_region(cluster),
         cluster: cluster.name.to_string(),
         service: row.name.to_string(),
         message: message.into_owned(),
     });
-    let clusters = sight.cluster_names();
+    let clusters = sight.cluster_names(address);
     Ok(Events { now: sight.now, since, clusters, lanes, all_lanes, events: events.collect(), all_events })
 }
 
 fn failure(sight: &PageContext<'_>, task: &TaskRow) -> String {
-    let task = sight.query().render_task(task);
+    let task = sight.within(task.key.cluster).query().render_task(task);
     format!("task {} failed: {}", short_id(task.task_arn()), in_short(task.stopped_reason(), &task.containers))
 }

@@ -1,13 +1,14 @@
 //! What *Fleet* shows.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use drydock_model::resources::Available;
 use drydock_model::status::InstanceStatus;
+use drydock_proto::ecs::LaunchType;
 use drydock_state::row::{ClusterRow, InstanceRow};
 
-use super::PageContext;
+use super::{Concerns, PageContext};
 use crate::address::Address;
 use crate::limits::{MACHINES_MAX, UNPLACED_MAX, ZONES_MAX};
 use crate::page::Refusal;
@@ -19,7 +20,9 @@ type Instance<'a> = (&'a Arc<ClusterRow>, &'a Arc<InstanceRow>);
 pub(super) fn fleet(sight: &PageContext<'_>, address: &Address) -> Result<Fleet, Refusal> {
     let (state, clusters) = (sight.state, sight.clusters(address)?);
     let mut zones: BTreeMap<&str, Vec<Instance<'_>>> = BTreeMap::new();
-    for cluster in &clusters {
+    let hosts = clusters.iter().filter_map(|cluster| state.cluster(state.hosting(cluster.id, LaunchType::Fargate)));
+    let owners: BTreeMap<_, _> = clusters.iter().copied().chain(hosts).map(|cluster| (cluster.id, cluster)).collect();
+    for cluster in owners.values() {
         for row in state.instances(cluster.id).filter(|row| row.status != InstanceStatus::Inactive) {
             zones.entry(row.availability_zone().map_or("", |zone| zone)).or_default().push((*cluster, row));
         }
@@ -29,15 +32,17 @@ pub(super) fn fleet(sight: &PageContext<'_>, address: &Address) -> Result<Fleet,
     let machines = zones.values().map(Vec::len).sum();
     let each = MACHINES_MAX / zones.len().clamp(1, ZONES_MAX);
     let waiting = clusters.iter().flat_map(|cluster| state.waiting_tasks(cluster.id).map(move |task| (cluster, task)));
-    let waiting = waiting
-        .take(UNPLACED_MAX)
-        .filter_map(|(cluster, task)| sight.explains.of_task(&cluster.name, &format!("{:032x}", task.key.id)).ok());
+    let waiting = waiting.take(UNPLACED_MAX).filter_map(|(cluster, task)| {
+        sight.explains.of_task(sight.within(cluster.id).scope, &cluster.name, &format!("{:032x}", task.key.id)).ok()
+    });
     Ok(Fleet {
-        clusters: sight.cluster_names(),
+        region: sight.scope.region.clone(),
+        has_shared_hosts: owners.len() > clusters.len(),
+        clusters: sight.cluster_names(address),
         zone_names,
         zones: zones.into_iter().take(ZONES_MAX).map(|(name, rows)| zone(sight, name, rows, each)).collect(),
         machines,
-        services: sight.explained(&sight.services(&clusters), &BTreeSet::new()).0,
+        services: sight.explained(&sight.services(&clusters), &Concerns::default()).0,
         waiting: waiting.collect(),
     })
 }

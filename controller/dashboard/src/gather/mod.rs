@@ -12,11 +12,11 @@ use std::sync::Arc;
 
 use drydock_model::arn::Scope;
 use drydock_model::error::EcsError;
-use drydock_model::status::{ClusterStatus, ServiceStatus, StopCode};
+use drydock_model::status::{ServiceStatus, StopCode};
 use drydock_proto::control::{ExplainServiceResponse, ExplainTaskResponse};
-use drydock_state::query::Query;
+use drydock_state::query::{Query, Survey};
 use drydock_state::row::{ClusterRow, ServiceRow, TaskRow};
-use drydock_state::{Millis, ServiceKey, State};
+use drydock_state::{ClusterId, Millis, ServiceKey, State};
 use drydock_words::failure::failed_checks;
 use drydock_words::short::ID_CHARS;
 
@@ -31,13 +31,13 @@ pub trait Explains {
     ///
     /// # Errors
     /// There is no such service.
-    fn of_service(&self, cluster: &str, service: &str) -> Result<ExplainServiceResponse, EcsError>;
+    fn of_service(&self, scope: &Scope, cluster: &str, service: &str) -> Result<ExplainServiceResponse, EcsError>;
 
     /// ExplainTask.
     ///
     /// # Errors
     /// There is no such task.
-    fn of_task(&self, cluster: &str, task: &str) -> Result<ExplainTaskResponse, EcsError>;
+    fn of_task(&self, scope: &Scope, cluster: &str, task: &str) -> Result<ExplainTaskResponse, EcsError>;
 }
 
 /// What there is to see.
@@ -45,7 +45,7 @@ pub trait Explains {
 pub struct PageContext<'a> {
     /// A version of the state.
     pub state: &'a State,
-    /// The region and account that are looked at.
+    /// The account, and the page's own region: the one that its address names, or that of the controllers.
     pub scope: &'a Scope,
     /// The moment, no earlier than the state's own.
     pub now: Millis,
@@ -83,7 +83,7 @@ fn task(sight: &PageContext<'_>, address: &Address) -> Result<Task, Refusal> {
         sight.query().task(cluster, &address.task).or_else(|error| by_beginning().ok_or(error)).map_err(missing)?;
     let service = row.service.and_then(|owner| sight.state.service(owner.service));
     Ok(Task {
-        explained: sight.explains.of_task(&cluster.name, &row.key.to_string()).map_err(missing)?,
+        explained: sight.explains.of_task(sight.scope, &cluster.name, &row.key.to_string()).map_err(missing)?,
         service: service.map(|service| service.name.to_string()),
         has_failed: has_failed(row),
         tags: row.tags.to_vec(),
@@ -111,8 +111,17 @@ fn has_failed(task: &TaskRow) -> bool {
 
 type Service<'a> = (&'a Arc<ClusterRow>, &'a Arc<ServiceRow>);
 
+/// Services that deserve a look, even if they are steady.
+#[derive(Debug, Default)]
+struct Concerns {
+    /// A task has just failed, or its agent isn't connected.
+    failing: BTreeSet<ServiceKey>,
+    /// They depend on a recorded resource, or a security group rule is missing.
+    warned: BTreeSet<ServiceKey>,
+}
+
 impl<'a> PageContext<'a> {
-    const fn query(&self) -> Query<'a> {
+    pub(crate) const fn query(&self) -> Query<'a> {
         Query::new(self.state, self.scope)
     }
 
@@ -120,18 +129,42 @@ impl<'a> PageContext<'a> {
         self.query().cluster(Some(name)).map_err(|_| Refusal::missing(format!("There is no cluster {name}.")))
     }
 
-    fn all_clusters(&self) -> Vec<&'a Arc<ClusterRow>> {
-        let all = self.state.scope_id(self.scope).into_iter().flat_map(|scope| self.state.clusters(scope, None));
-        all.filter(|cluster| cluster.status == ClusterStatus::Active).collect()
+    /// The same in the region of a cluster.
+    fn within(&self, cluster: ClusterId) -> Self {
+        let scope = self.state.cluster(cluster).and_then(|cluster| self.state.scope(cluster.scope));
+        Self { scope: scope.map_or(self.scope, |scope| &**scope), ..*self }
     }
 
-    fn cluster_names(&self) -> Vec<String> {
-        self.all_clusters().iter().map(|cluster| cluster.name.to_string()).collect()
+    /// The region of a cluster; empty if it is the page's own.
+    fn other_region(&self, cluster: &ClusterRow) -> String {
+        Some(self.state.region_of(cluster.id))
+            .filter(|region| *region != self.scope.region)
+            .unwrap_or_default()
+            .to_owned()
     }
 
-    /// The cluster that an address names, or all.
+    /// The clusters of all regions, unless the address names a region, or the cluster of one service.
+    fn all_clusters(&self, address: &Address) -> Vec<&'a Arc<ClusterRow>> {
+        let is_everywhere = address.region.is_empty() && (address.service.is_empty() || address.cluster.is_empty());
+        let mut all = Survey::new(self.state, self.scope).clusters();
+        all.retain(|cluster| is_everywhere || self.state.region_of(cluster.id) == self.scope.region);
+        all
+    }
+
+    fn cluster_names(&self, address: &Address) -> Vec<String> {
+        let names: BTreeSet<&str> = self.all_clusters(address).into_iter().map(|cluster| &*cluster.name).collect();
+        names.into_iter().map(str::to_owned).collect()
+    }
+
+    /// The clusters that the filters of an address leave.
     fn clusters(&self, address: &Address) -> Result<Vec<&'a Arc<ClusterRow>>, Refusal> {
-        if address.cluster.is_empty() { Ok(self.all_clusters()) } else { Ok(vec![self.cluster(&address.cluster)?]) }
+        let mut all = self.all_clusters(address);
+        if address.cluster.is_empty() {
+            return Ok(all);
+        }
+        all.retain(|cluster| *cluster.name == address.cluster);
+        // It may be an ARN.
+        if all.is_empty() { Ok(vec![self.cluster(&address.cluster)?]) } else { Ok(all) }
     }
 
     /// The service that an address names.
@@ -147,9 +180,11 @@ impl<'a> PageContext<'a> {
     }
 
     /// How much a service is worth asking about: 0 where it is steady and whole.
-    fn urgency(&self, row: &ServiceRow, failing: &BTreeSet<ServiceKey>) -> u8 {
+    fn urgency(&self, row: &ServiceRow, concerns: &Concerns) -> u8 {
         let counts = self.state.service_counts(row.key);
-        if failing.contains(&row.key) || row.progress.start_failures > 0 {
+        if concerns.failing.contains(&row.key) || row.progress.start_failures > 0 {
+            4
+        } else if concerns.warned.contains(&row.key) {
             3
         } else if counts.running + counts.pending < row.desired_count {
             2
@@ -159,18 +194,16 @@ impl<'a> PageContext<'a> {
     }
 
     /// The explanations of the most urgent services, by cluster and name, and how many others aren't steady.
-    fn explained(
-        &self,
-        services: &[Service<'a>],
-        failing: &BTreeSet<ServiceKey>,
-    ) -> (Vec<ExplainServiceResponse>, usize) {
-        let urgent = services.iter().enumerate().map(|(at, (_, row))| (Reverse(self.urgency(row, failing)), at));
+    fn explained(&self, services: &[Service<'a>], concerns: &Concerns) -> (Vec<ExplainServiceResponse>, usize) {
+        let urgent = services.iter().enumerate().map(|(at, (_, row))| (Reverse(self.urgency(row, concerns)), at));
         let mut urgent: Vec<_> = urgent.filter(|(urgency, _)| urgency.0 > 0).collect();
         urgent.sort_unstable();
         let others = urgent.len().saturating_sub(EXPLAINED_MAX);
         urgent.truncate(EXPLAINED_MAX);
         urgent.sort_unstable_by_key(|(_, at)| *at);
-        let explain = |(cluster, row): Service<'a>| self.explains.of_service(&cluster.name, &row.name).ok();
+        let explain = |(cluster, row): Service<'a>| {
+            self.explains.of_service(self.within(cluster.id).scope, &cluster.name, &row.name).ok()
+        };
         (urgent.iter().filter_map(|(_, at)| explain(services[*at])).collect(), others)
     }
 

@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use drydock_model::status::InstanceStatus;
 use drydock_proto::control::TaskFailure;
-use drydock_state::query::timestamp;
+use drydock_state::query::{Survey, timestamp};
 use drydock_state::row::{ClusterRow, TaskRow};
 use drydock_state::{ClusterId, ServiceKey};
 use drydock_words::failure::of_task;
 
-use super::{PageContext, ended_at, has_failed};
+use super::{Concerns, PageContext, ended_at, has_failed};
 use crate::address::Address;
 use crate::limits::{FAILURE_COUNTS_MS, FAILURES_MAX, SERVICES_MAX};
 use crate::page::Refusal;
@@ -19,6 +19,17 @@ use crate::parts::count;
 use crate::screens::now::{Brief, Now};
 
 pub(super) fn now(sight: &PageContext<'_>, address: &Address) -> Result<Now, Refusal> {
+    let mut now = filtered(sight, address)?;
+    let is_filtered = !address.region.is_empty() || !address.cluster.is_empty();
+    // A filter must not hide that another region is in trouble.
+    now.troubled_regions = match is_filtered && !sight.state.other_regions(sight.scope).is_empty() {
+        true => filtered(sight, &Address::default())?.regions_in_trouble(),
+        false => now.regions_in_trouble(),
+    };
+    Ok(now)
+}
+
+fn filtered(sight: &PageContext<'_>, address: &Address) -> Result<Now, Refusal> {
     let (state, clusters) = (sight.state, sight.clusters(address)?);
     let failures = failures(sight, &clusters);
     let recent = failures.iter().filter(|(task, _)| sight.now.saturating_sub(ended_at(task)) < FAILURE_COUNTS_MS);
@@ -31,21 +42,28 @@ pub(super) fn now(sight: &PageContext<'_>, address: &Address) -> Result<Now, Ref
         silent.iter().flat_map(|row| state.live_tasks_on(row.key)).filter_map(|task| Some(task.service?.service)),
     );
     let mut services = sight.services(&clusters);
-    let (explained, unexplained) = sight.explained(&services, &failing);
+    let survey = Survey::new(state, sight.scope);
+    let warned = services.iter().filter(|(_, row)| survey.has_warnings(row)).map(|(_, row)| row.key).collect();
+    let concerns = Concerns { failing, warned };
+    let (explained, unexplained) = sight.explained(&services, &concerns);
     let all_services = count(services.len());
     services.retain(|(_, row)| row.name.contains(&address.text));
-    services.sort_by_cached_key(|(_, row)| Reverse(sight.urgency(row, &failing).min(1)));
+    services.sort_by_cached_key(|(_, row)| Reverse(sight.urgency(row, &concerns).min(1)));
     let briefs = services.iter().take(SERVICES_MAX).map(|(cluster, row)| Brief {
+        region: sight.other_region(cluster),
         cluster: cluster.name.to_string(),
         name: row.name.to_string(),
         definition: sight.definition(row.key, row.target_revision),
         desired: row.desired_count,
         tasks: state.service_counts(row.key),
         is_steady: row.progress.steady,
+        has_warnings: concerns.warned.contains(&row.key),
     });
     Ok(Now {
         now: timestamp(sight.now),
-        clusters: sight.cluster_names(),
+        region: sight.scope.region.clone(),
+        troubled_regions: BTreeSet::new(),
+        clusters: sight.cluster_names(address),
         explained,
         unexplained: count(unexplained),
         services: briefs.collect(),
@@ -76,11 +94,12 @@ fn failures<'a>(sight: &PageContext<'a>, clusters: &[&Arc<ClusterRow>]) -> Vec<(
 
 fn failure(sight: &PageContext<'_>, task: &TaskRow) -> TaskFailure {
     let target = task.targets.iter().find(|target| target.is_unhealthy());
-    let mut failure = of_task(&sight.query().render_task(task));
+    let mut failure = of_task(&sight.within(task.key.cluster).query().render_task(task));
     failure.at = Some(timestamp(ended_at(task)));
     if let Some(target) = target {
         failure.container = target.container.to_string();
         target.health.description().clone_into(&mut failure.target_health);
+        failure.missing_rules = Survey::new(sight.state, sight.scope).missing_rules_of_task(task);
     }
     failure
 }

@@ -4,13 +4,12 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use drydock_model::status::{HealthStatus, ServiceDeploymentStatus};
+use drydock_model::status::HealthStatus;
 use drydock_proto::ecs::{ServiceEvent, ServiceRevision};
 use drydock_reconcile::service::rolling::{lower_bound, upper_bound};
 use drydock_state::query::{Arns, timestamp};
 use drydock_state::row::{ClusterRow, RevisionRow, ServiceRow, TargetRow, TaskRow};
 use drydock_words::difference::{between, made_from};
-use drydock_words::rollback::before;
 use serde_json::{Value, json};
 
 use super::{PageContext, no_service, traffic};
@@ -18,13 +17,15 @@ use crate::address::Address;
 use crate::limits::{LOG_TASKS_MAX, REVISIONS_MAX, SERVICE_EVENTS_MAX, SQUARES_MAX, TASKS_MAX};
 use crate::page::Refusal;
 use crate::parts::count;
+use crate::rollback;
 use crate::screens::logs::Stream;
 use crate::screens::service::{Revision, Service};
 use crate::screens::{Phase, Square, Squares};
 
 pub(super) fn service(sight: &PageContext<'_>, address: &Address) -> Result<Service, Refusal> {
     let (state, (cluster, row)) = (sight.state, sight.service(address)?);
-    let explained = sight.explains.of_service(&cluster.name, &row.name).map_err(|_| no_service(address))?;
+    let explained =
+        sight.explains.of_service(sight.scope, &cluster.name, &row.name).map_err(|_| no_service(address))?;
     let tasks = state.live_tasks_of(row.key).rev().take(TASKS_MAX);
     let tasks = tasks.chain(state.stopped_tasks_of(row.key).rev().take(TASKS_MAX));
     let counts = state.service_counts(row.key);
@@ -33,9 +34,6 @@ pub(super) fn service(sight: &PageContext<'_>, address: &Address) -> Result<Serv
         created_at: Some(timestamp(event.created_at)),
         message: Some(event.message.to_string()),
     });
-    let succeeded = state.deployments(row.key).rev().filter(|one| one.status == ServiceDeploymentStatus::Successful);
-    let succeeded: Vec<String> = succeeded.map(|one| sight.definition(row.key, one.target_revision)).collect();
-    let worked_before = before(&succeeded, &sight.definition(row.key, row.target_revision));
     Ok(Service {
         squares: squares(sight, cluster, row),
         routes: explained.service.as_ref().map(|service| traffic::routes(sight, service)).unwrap_or_default(),
@@ -44,7 +42,7 @@ pub(super) fn service(sight: &PageContext<'_>, address: &Address) -> Result<Serv
             .unwrap_or_default(),
         events: events.collect(),
         revisions: revisions(sight, row),
-        worked_before: worked_before.filter(|to| !to.is_empty()).map(str::to_owned),
+        worked_before: rollback::offered(sight, cluster, row),
         tags: row.document.tags.clone(),
         explained,
     })

@@ -10,7 +10,8 @@ use drydock_words::{fit, steps};
 use maud::{Markup, html};
 
 use crate::address::{Address, Screen};
-use crate::parts::{self, WIDTH, extent, head, more, service_link, shell_word, when};
+use crate::limits::COMMANDS_MAX;
+use crate::parts::{self, Place, WIDTH, extent, head, more, shell_word, when};
 
 /// How far it goes back where the address doesn't say.
 pub(crate) const MINUTES: u64 = 60;
@@ -39,6 +40,8 @@ pub struct Events {
 /// A service on the line of time.
 #[derive(Debug, Clone, Default)]
 pub struct Lane {
+    /// Its region; empty for the page's own.
+    pub region: String,
     /// Its cluster's name.
     pub cluster: String,
     /// Its name.
@@ -71,12 +74,20 @@ pub struct Event {
     pub id: u128,
     /// When.
     pub at: Millis,
+    /// Its service's region; empty for the page's own.
+    pub region: String,
     /// Its service's cluster.
     pub cluster: String,
     /// Its service.
     pub service: String,
     /// In ECS's words.
     pub message: String,
+}
+
+impl Event {
+    fn place(&self) -> Place<'_> {
+        Place { region: &self.region, cluster: &self.cluster }
+    }
 }
 
 impl Events {
@@ -86,13 +97,16 @@ impl Events {
         let all = if address.cluster.is_empty() && self.clusters != [DEFAULT_CLUSTER] { " --all-clusters" } else { "" };
         let (minutes, filter) = (address.minutes.unwrap_or(MINUTES), parts::filter_option(&address.text));
         let words = format!("service timeline{whose}{all} --since={minutes}m{filter}");
+        let regions: BTreeSet<&str> = self.lanes.iter().map(|lane| lane.region.as_str()).chain([""]).collect();
+        let typed = |region| Place { region, cluster: &address.cluster }.typed(&words);
+        let commands: Vec<String> = regions.into_iter().take(COMMANDS_MAX).map(typed).collect();
         let title =
             if address.service.is_empty() { "Events".to_owned() } else { format!("Events of {}", address.service) };
         let now = timestamp(self.now);
         let main = html! {
             @if !address.service.is_empty() { (parts::service_tabs(address.one_cluster(), &address.service, Screen::Events)) }
             h1 { (title) }
-            (parts::command(&words, &address.cluster))
+            (parts::commands(&commands))
             (self.filter(address))
             @if self.lanes.is_empty() { p .soft { "Nothing of the kind happened in that time." } } @else {
                 (self.line_of_time())
@@ -102,7 +116,7 @@ impl Events {
                         tbody { @for event in &self.events {
                             tr id=(format!("event-{:x}", event.id >> 64)) {
                                 td .time { (when(Some(&timestamp(event.at)), Some(&now))) }
-                                td .name { (service_link(&event.cluster, &event.service)) }
+                                td .name { (event.place().service_link(&event.service)) }
                                 td .wide { (fit::event(&event.message)) }
                             }
                         } }
@@ -177,9 +191,10 @@ impl Events {
         };
         let label: Vec<String> = lane.bars.iter().map(|bar| told(bar).1).collect();
         let label = if label.is_empty() { "no deployment".to_owned() } else { label.join(", ") };
+        let whose = Place { region: &lane.region, cluster: &lane.cluster };
         html! {
-            li id={ "lane-" (lane.cluster) "/" (lane.service) } {
-                (service_link(&lane.cluster, &lane.service))
+            li id={ "lane-" (whose.id()) "/" (lane.service) } {
+                (whose.service_link(&lane.service))
                 svg viewBox={ "0 0 " (WIDTH) " 24" } preserveAspectRatio="none" role="img" aria-label=(label) {
                     @for bar in &lane.bars {
                         @let (x, width) = place(bar.from, bar.to.unwrap_or(self.now));

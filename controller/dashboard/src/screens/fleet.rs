@@ -4,18 +4,22 @@ use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_proto::agent::{Usage, Usages};
 use drydock_proto::control::{ExplainServiceResponse, ExplainTaskResponse, Placement};
 use drydock_words::placement::placement_lines;
-use drydock_words::short::{name_of, short_id, tasks, times};
+use drydock_words::short::{short_id, tasks, times};
 use drydock_words::waits::wait_line;
 use maud::{Markup, html};
 
-use super::now::whose;
+use super::now::placed;
 use crate::address::{Address, Screen};
 use crate::limits::COMMANDS_MAX;
-use crate::parts::{self, bars, count, more};
+use crate::parts::{self, Place, bars, count, more};
 
 /// What it shows.
 #[derive(Debug, Clone, Default)]
 pub struct Fleet {
+    /// The page's own region.
+    pub region: String,
+    /// Some of the machines belong to a cluster that the filters leave out, and run Fargate tasks of those that are shown.
+    pub has_shared_hosts: bool,
     /// Names of all clusters.
     pub clusters: Vec<String>,
     /// Names of all zones.
@@ -99,7 +103,7 @@ impl Fleet {
                 li { i .square .new {} "used by containers, where they are real" }
                 li { i .square .old {} "reserved by tasks" }
             }
-            @if self.machines == 0 { p .soft { "Tasks on Fargate also run on the machines of other clusters and regions." } }
+            @if self.has_shared_hosts { p .soft { "This includes the machines of other clusters that run its Fargate tasks." } }
             @for zone in &self.zones { (zone.render(usages)) }
             (more(self.machines, self.zones.iter().map(|zone| zone.all_machines).sum(), "machines in other zones"))
         };
@@ -109,12 +113,10 @@ impl Fleet {
     /// The commands that say why tasks have no place.
     fn explanations(&self) -> impl Iterator<Item = String> {
         let services = self.services.iter().filter(|answer| answer.waits.iter().any(|wait| wait.placement.is_some()));
-        let services = services
-            .map(whose)
-            .map(|(cluster, name)| parts::typed(&format!("service explain {}", parts::shell_word(name)), cluster));
-        let tasks = self.waiting.iter().filter_map(|answer| answer.task.as_ref()).map(|task| {
-            parts::typed(&format!("task explain {}", short_id(task.task_arn())), name_of(task.cluster_arn()))
-        });
+        let services =
+            services.map(|answer| placed(answer, &self.region)).map(|(place, name)| place.explain_service(name));
+        let tasks = self.waiting.iter().filter_map(|answer| answer.task.as_ref());
+        let tasks = tasks.map(|task| Place::of(task.task_arn(), &self.region).explain_task(task.task_arn()));
         services.chain(tasks)
     }
 
@@ -123,14 +125,15 @@ impl Fleet {
         let cards = html! {
             @for answer in &self.services { @for wait in &answer.waits { @if let Some(placement) = &wait.placement {
                 div .card .bad {
-                    h3 { (parts::service_link(whose(answer).0, whose(answer).1)) }
+                    @let (place, name) = placed(answer, &self.region);
+                    h3 { (place.service_link(name)) }
                     p { (wait_line(wait, answer.now.as_ref())) }
                     (why(placement))
                 }
             } } }
             @for answer in &self.waiting { @if let Some(task) = &answer.task {
                 div .card .bad {
-                    h3 { "Task " (parts::task_link(task.task_arn())) " waits for a machine" }
+                    h3 { "Task " (Place::of(task.task_arn(), &self.region).task_link(task.task_arn())) " waits for a machine" }
                     @for placement in answer.waits.iter().filter_map(|wait| wait.placement.as_ref()) { (why(placement)) }
                 }
             } }

@@ -1,18 +1,21 @@
 //! *Now*: whether all is well, what is deploying, what failed last, the services and the controllers.
 
+use std::collections::BTreeSet;
+
 use drydock_proto::control::{Controller, ControllerRole, ExplainServiceResponse, StatusResponse, TaskFailure};
 use drydock_state::TaskCounts;
 use drydock_words::failure::{cause, to_blame};
 use drydock_words::service::wait_lines;
-use drydock_words::short::{name_of, number, short_id, spelling, tasks, times};
+use drydock_words::short::{name_of, number, spelling, tasks, times};
+use drydock_words::warnings;
 use maud::{Markup, html};
 use prost_types::Timestamp;
 
-use crate::address::{Address, Screen, cluster_in};
+use crate::address::{Address, Screen, cluster_in, region_in};
 use crate::limits::COMMANDS_MAX;
 use crate::logs::Wish;
 use crate::page::Beside;
-use crate::parts::{self, ago, bars, count, excerpt, head, more, printable, sentences, service_link, service_name};
+use crate::parts::{self, Place, ago, bars, count, excerpt, head, more, printable, sentences};
 use crate::trouble;
 
 /// Said on every page while it is so.
@@ -24,9 +27,13 @@ pub(crate) const LEADERLESS: &str =
 pub struct Now {
     /// The moment.
     pub now: Timestamp,
+    /// The page's own region.
+    pub region: String,
+    /// The regions in which a service isn't well, whatever the filters leave.
+    pub troubled_regions: BTreeSet<String>,
     /// Names of all clusters.
     pub clusters: Vec<String>,
-    /// Services that aren't steady, or of which a task has just failed.
+    /// Services that aren't steady, have a warning, or of which a task has just failed.
     pub explained: Vec<ExplainServiceResponse>,
     /// Services that aren't steady either, beyond those that were asked why.
     pub unexplained: u32,
@@ -51,6 +58,8 @@ pub struct Now {
 /// A service in a table.
 #[derive(Debug, Clone, Default)]
 pub struct Brief {
+    /// Its region; empty for the page's own.
+    pub region: String,
     /// Its cluster's name.
     pub cluster: String,
     /// Its name.
@@ -63,6 +72,8 @@ pub struct Brief {
     pub tasks: TaskCounts,
     /// It is in steady state.
     pub is_steady: bool,
+    /// It depends on a recorded resource, or a security group rule is missing.
+    pub has_warnings: bool,
 }
 
 /// Something that is wrong.
@@ -79,7 +90,35 @@ pub(crate) fn whose(answer: &ExplainServiceResponse) -> (&str, &str) {
     answer.service.as_ref().map_or(("", ""), |service| (cluster_in(service.service_arn()), service.service_name()))
 }
 
+/// The same on a page that can show several regions, and whose own region is `own`.
+pub(crate) fn placed<'a>(answer: &'a ExplainServiceResponse, own: &str) -> (Place<'a>, &'a str) {
+    let of = |service: &'a drydock_proto::ecs::Service| (Place::of(service.service_arn(), own), service.service_name());
+    answer.service.as_ref().map(of).unwrap_or_default()
+}
+
 impl Now {
+    /// The regions of the services that it shows as not well.
+    pub(crate) fn regions_in_trouble(&self) -> BTreeSet<String> {
+        let wrong = self.explained.iter().filter(|answer| trouble::of(answer).is_some());
+        wrong.filter_map(|answer| answer.service.as_ref()).map(|one| region_in(one.service_arn()).to_owned()).collect()
+    }
+
+    /// Leads to the page of all regions, and to that of each. The first of `regions` is that of the controllers.
+    fn tabs(&self, address: &Address, regions: &[String]) -> Markup {
+        html! {
+            nav #regions .tabs aria-label="Regions" {
+                // A link without `region` would be kept in the page's region.
+                a href="/?region=" aria-current=[address.region.is_empty().then_some("page")] { "All regions" }
+                @for region in regions {
+                    @let there = Address { region: region.clone(), ..Address::default() };
+                    a href=(there.href()) aria-current=[(*region == address.region).then_some("page")] {
+                        (region) @if self.troubled_regions.contains(region) { " " span .bad { "(not well)" } }
+                    }
+                }
+            }
+        }
+    }
+
     pub(crate) fn wishes(&self) -> Vec<Wish> {
         let wrong = self.explained.iter().filter(|answer| trouble::of(answer).is_some());
         let failures = self.failures.iter().filter_map(|(failure, _)| Wish::of_failure(failure));
@@ -89,17 +128,19 @@ impl Now {
     pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Markup) {
         let wrong = self.wrong(beside);
         let deploying: Vec<_> = self.explained.iter().filter(|answer| trouble::is_deploying(answer)).collect();
-        let title = if wrong.is_empty() { "All is well".to_owned() } else { format!("{} wrong", things(wrong.len())) };
+        let well = all_is_well(address);
+        let title = if wrong.is_empty() { well.clone() } else { format!("{} wrong", things(wrong.len())) };
         let main = html! {
+            @if beside.regions.len() > 1 { (self.tabs(address, &beside.regions)) }
             h1 #verdict .verdict .good[wrong.is_empty()] .bad[!wrong.is_empty()] aria-live="polite" {
-                (self.verdict(&wrong, &deploying))
+                (self.verdict(&well, &wrong, &deploying))
             }
             (self.commands(address, &wrong, &deploying))
             @if wrong.iter().any(|one| one.page.is_some()) || wrong.len() > 1 {
-                section #wrong { h2 { "What is wrong" } @for one in &wrong { (card(one, beside)) } }
+                section #wrong { h2 { "What is wrong" } @for one in &wrong { (self.card(one, beside)) } }
             }
             @if !deploying.is_empty() {
-                section #deploying { h2 { "Deploying" } @for answer in &deploying { (deployment(answer)) } }
+                section #deploying { h2 { "Deploying" } @for answer in &deploying { (deployment(answer, &self.region)) } }
             }
             @if !self.failures.is_empty() { (self.last_failures(beside)) }
             (self.table(address))
@@ -109,18 +150,17 @@ impl Now {
     }
 
     fn commands(&self, address: &Address, wrong: &[Wrong<'_>], deploying: &[&ExplainServiceResponse]) -> Markup {
-        let of_service =
-            |(cluster, name)| parts::typed(&format!("service explain {}", parts::shell_word(name)), cluster);
         let services = wrong.iter().filter_map(|one| one.service).chain(deploying.iter().copied());
         let failed = self.failures.iter().filter_map(|(failure, _)| failure.task.as_ref()).map(|task| {
-            let cluster = cluster_in(task.task_arn());
+            let place = Place::of(task.task_arn(), &self.region);
             match task.group().strip_prefix("service:") {
-                Some(name) => of_service((cluster, name)),
-                None => parts::typed(&format!("task explain {}", short_id(task.task_arn())), cluster),
+                Some(name) => place.explain_service(name),
+                None => place.explain_task(task.task_arn()),
             }
         });
         let mut commands = vec![parts::typed("status", &address.cluster)];
-        for command in services.map(whose).map(of_service).chain(failed) {
+        let services = services.map(|answer| placed(answer, &self.region));
+        for command in services.map(|(place, name)| place.explain_service(name)).chain(failed) {
             if commands.len() <= COMMANDS_MAX && !commands.contains(&command) {
                 commands.push(command);
             }
@@ -137,13 +177,15 @@ impl Now {
         let mut wrong: Vec<Wrong<'_>> = Vec::new();
         wrong.extend(beside.is_leaderless.then(|| plain(LEADERLESS.to_owned())));
         for answer in &self.explained {
-            let (cluster, name) = whose(answer);
+            let (place, name) = placed(answer, &self.region);
             wrong.extend(trouble::of(answer).map(|why| Wrong {
-                what: format!("{} {why}", service_name(cluster, name)),
+                what: format!("{} {why}", place.service_name(name)),
                 service: Some(answer),
-                page: Some(Address::of_service(Screen::Service, cluster, name)),
+                page: Some(place.service_page(name)),
             }));
         }
+        // A failure comes before a warning, and no leader before both.
+        wrong.sort_by_cached_key(|one| one.service.is_some_and(|answer| drydock_words::trouble::of(answer).is_none()));
         let of_fleet = |what: String| Wrong { page: Some(Address::of(Screen::Fleet)), ..plain(what) };
         let silent = format!("No agent is connected on {}", times(self.disconnected, "machine"));
         wrong.extend((self.disconnected > 0).then(|| of_fleet(silent)));
@@ -158,7 +200,7 @@ impl Now {
         wrong
     }
 
-    fn verdict(&self, wrong: &[Wrong<'_>], deploying: &[&ExplainServiceResponse]) -> String {
+    fn verdict(&self, well: &str, wrong: &[Wrong<'_>], deploying: &[&ExplainServiceResponse]) -> String {
         if let [first, others @ ..] = wrong {
             let others = match others.len() {
                 0 => String::new(),
@@ -179,7 +221,7 @@ impl Now {
         // Its hosts are another cluster's.
         let machines =
             if self.machines == 0 && self.running > 0 { "Fargate".to_owned() } else { times(self.machines, "machine") };
-        format!("All is well: {services}, {} running on {machines}{moving}.", tasks(self.running))
+        format!("{well}: {services}, {} running on {machines}{moving}.", tasks(self.running))
     }
 
     fn last_failures(&self, beside: &Beside) -> Markup {
@@ -190,14 +232,15 @@ impl Now {
                     (head(&["When", "Of", "Task", "Exit code", "Why, and its last log line"]))
                     tbody { @for (failure, all) in &self.failures { @if let Some(task) = &failure.task {
                         @let service = task.group().strip_prefix("service:");
-                        tr id={ "failure-" (cluster_in(task.task_arn())) "-" (task.group()) } {
+                        @let place = Place::of(task.task_arn(), &self.region);
+                        tr id={ "failure-" (place.id()) "-" (task.group()) } {
                             td .time { (ago(failure.at.as_ref(), Some(&self.now))) }
                             td .name {
-                                @if let Some(name) = service { (service_link(cluster_in(task.task_arn()), name)) }
+                                @if let Some(name) = service { (place.service_link(name)) }
                                 @else { (name_of(task.task_definition_arn())) }
                                 @if *all > 1 { " " span .soft { (all) " times" } }
                             }
-                            td { (parts::task_link(task.task_arn())) }
+                            td { (place.task_link(task.task_arn())) }
                             td data-head="exit code" { (number(to_blame(failure).and_then(|container| container.exit_code))) }
                             td .wide {
                                 (excerpt(&cause(failure).unwrap_or_default()))
@@ -237,21 +280,49 @@ impl Now {
     }
 
     fn row(&self, service: &Brief) -> Markup {
-        let answer = self.explained.iter().find(|answer| whose(answer) == (&*service.cluster, &*service.name));
+        let place = Place { region: &service.region, cluster: &service.cluster };
+        let answer = self.explained.iter().find(|answer| placed(answer, &self.region) == (place, &*service.name));
         let (class, state) = match answer {
             Some(answer) if trouble::of(answer).is_some() => ("bad", "not well"),
+            _ if service.has_warnings => ("bad", "not well"),
             Some(answer) if trouble::is_deploying(answer) => ("moving", "deploying"),
             _ if service.is_steady => ("good", "steady"),
             _ => ("moving", "changing"),
         };
         html! {
-            tr id={ "service-" (service.cluster) "/" (service.name) } {
-                td .name { (service_link(&service.cluster, &service.name)) }
+            tr id={ "service-" (place.id()) "/" (service.name) } {
+                td .name { (place.service_link(&service.name)) }
                 td class={ "state " (class) } { (state) }
                 td .time data-head="running" { (service.tasks.running) " of " (service.desired) }
                 td { (service.definition) }
             }
         }
+    }
+
+    fn card(&self, wrong: &Wrong<'_>, beside: &Beside) -> Markup {
+        let whose = wrong.service.map(|answer| placed(answer, &self.region));
+        html! {
+            div .card .bad id=[whose.map(|(place, name)| format!("wrong-{}/{name}", place.id()))] {
+                h3 { @if let Some(page) = &wrong.page { a href=(page.href()) { (wrong.what) } } @else { (wrong.what) } }
+                @if let Some(answer) = wrong.service {
+                    (last_line(beside, trouble::log(answer).as_ref()))
+                    (sentences(wait_lines(answer).iter().map(String::as_str)))
+                    @for warning in warnings::of_explained(answer).iter().filter(|one| !wrong.what.ends_with(one.as_str())) {
+                        p .item { "It " (warning) "." }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// A page that is filtered speaks only for what it shows.
+fn all_is_well(address: &Address) -> String {
+    match (address.cluster.as_str(), address.region.as_str()) {
+        ("", "") => "All is well".to_owned(),
+        ("", region) => format!("All is well in {region}"),
+        (cluster, "") => format!("All is well in cluster {cluster}"),
+        (cluster, region) => format!("All is well in cluster {cluster} of {region}"),
     }
 }
 
@@ -263,20 +334,8 @@ fn last_line(beside: &Beside, wish: Option<&Wish>) -> Markup {
     html! { @if let Some(line) = beside.logs.last_line(wish) { samp .last { (printable(&excerpt(line))) } } }
 }
 
-fn card(wrong: &Wrong<'_>, beside: &Beside) -> Markup {
-    html! {
-        div .card .bad id=[wrong.service.map(|answer| format!("wrong-{}/{}", whose(answer).0, whose(answer).1))] {
-            h3 { @if let Some(page) = &wrong.page { a href=(page.href()) { (wrong.what) } } @else { (wrong.what) } }
-            @if let Some(answer) = wrong.service {
-                (last_line(beside, trouble::log(answer).as_ref()))
-                (sentences(wait_lines(answer).iter().map(String::as_str)))
-            }
-        }
-    }
-}
-
-fn deployment(answer: &ExplainServiceResponse) -> Markup {
-    let (cluster, name) = whose(answer);
+fn deployment(answer: &ExplainServiceResponse, own_region: &str) -> Markup {
+    let (place, name) = placed(answer, own_region);
     let all = answer.service.iter().flat_map(|service| &service.deployments);
     let running = |primary: bool| -> u64 {
         let these = all.clone().filter(|one| (one.status() == "PRIMARY") == primary);
@@ -285,9 +344,9 @@ fn deployment(answer: &ExplainServiceResponse) -> Markup {
     let desired = answer.service.as_ref().map_or(0, |service| u64::from(service.desired_count().unsigned_abs()));
     let (new, old) = (running(true), running(false));
     html! {
-        div .card id={ "deploying-" (cluster) "/" (name) } {
+        div .card id={ "deploying-" (place.id()) "/" (name) } {
             h3 {
-                (service_link(cluster, name))
+                (place.service_link(name))
                 @if let Some(deployment) = &answer.deployment { " goes to " (deployment.task_definition) }
             }
             p { (new) @if new <= desired { " of " (desired) } " new tasks run" @if old > 0 { ", and " (old) " of the old ones" } "." }

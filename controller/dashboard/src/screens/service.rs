@@ -104,6 +104,9 @@ impl Service {
             h1 #verdict class={ "verdict " (class) } aria-live="polite" { (title) " " (sentence(&verdict)) }
             (self.commands(cluster, name))
             @if service.status() == "ACTIVE" { (self.buttons(address, &service)) }
+            @if let [_, warnings @ ..] = drydock_words::warnings::lines(&self.explained).as_slice() {
+                section #warnings { h2 { "Warnings" } (sentences(warnings.iter().map(String::as_str))) }
+            }
             (self.deployment())
             (self.failure(cluster, beside))
             @if !self.routes.is_empty() {

@@ -34,12 +34,12 @@ pub(super) struct Look {
 }
 
 impl Explains for Explainer<'_> {
-    fn of_service(&self, cluster: &str, service: &str) -> Result<ExplainServiceResponse, EcsError> {
-        self.service(&ExplainServiceRequest { cluster: cluster.to_owned(), service: service.to_owned() })
+    fn of_service(&self, scope: &Scope, cluster: &str, service: &str) -> Result<ExplainServiceResponse, EcsError> {
+        self.within(scope).service(&ExplainServiceRequest { cluster: cluster.to_owned(), service: service.to_owned() })
     }
 
-    fn of_task(&self, cluster: &str, task: &str) -> Result<ExplainTaskResponse, EcsError> {
-        self.task(&ExplainTaskRequest { cluster: cluster.to_owned(), task: task.to_owned() })
+    fn of_task(&self, scope: &Scope, cluster: &str, task: &str) -> Result<ExplainTaskResponse, EcsError> {
+        self.within(scope).task(&ExplainTaskRequest { cluster: cluster.to_owned(), task: task.to_owned() })
     }
 }
 
@@ -93,9 +93,9 @@ impl Viewer {
         let is_leaderless = core.leaderships.now().leader.is_none();
         let readings = self.beside.logs.readings(view.wishes(&self.address));
         let cost = DASHBOARD_LOG_COST.saturating_mul(u32::try_from(readings.len()).unwrap_or(u32::MAX));
-        let (scope, wanted) = (scope_of(core, &self.address), UsagesWanted { ids: view.machines() });
+        let wanted = UsagesWanted { ids: view.machines() };
         let (readings, status, edges, usages) = tokio::join!(
-            join_all(readings.into_iter().map(|reading| read(core, &scope, reading, is_leaderless))),
+            join_all(readings.into_iter().map(|reading| read(core, reading, is_leaderless))),
             async { if view.shows_controllers() { core.status().await } else { Default::default() } },
             async { if view.shows_listeners() { edges::of_all(core).await } else { Vec::new() } },
             async { if wanted.ids.is_empty() || is_leaderless { None } else { usages(core, &wanted).await } },
@@ -114,12 +114,13 @@ async fn usages(core: &Arc<Core>, wanted: &UsagesWanted) -> Option<Usages> {
     tokio::time::timeout(DASHBOARD_LOG_MAX, Box::pin(core.membership("Usages", wanted))).await.ok()?.ok()
 }
 
-async fn read(core: &Arc<Core>, scope: &Scope, mut reading: Reading, is_leaderless: bool) -> Reading {
+async fn read(core: &Arc<Core>, mut reading: Reading, is_leaderless: bool) -> Reading {
     let all = async {
         if is_leaderless {
             return Err(Status::unavailable("no controller leads"));
         }
-        let mut lines = logs::get_logs(core, scope.clone(), reading.request()).await?;
+        let scope = Scope { region: reading.region().to_owned(), account: core.scope.account.clone() };
+        let mut lines = logs::get_logs(core, scope, reading.request()).await?;
         while let Some(line) = lines.next().await {
             reading.push(line?);
         }

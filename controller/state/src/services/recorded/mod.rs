@@ -7,6 +7,7 @@
 
 mod application_autoscaling;
 pub(super) mod autoscaling;
+pub(crate) mod catalog;
 mod changes;
 mod cloudwatch;
 mod declaration;

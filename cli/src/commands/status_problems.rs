@@ -1,0 +1,82 @@
+//! What `drydock status` says is wrong with services: failures, missing security group rules and recorded dependencies.
+
+use drydock_proto::control::{Location, SurveyRequest, SurveyResponse, SurveyedService};
+use drydock_proto::ecs::{ListServicesRequest, Service};
+use drydock_words::{trouble, warnings};
+use serde::Serialize;
+
+use super::{Context, explain, pages};
+use crate::client::Kind;
+use crate::failure::Failure;
+
+/// Services of a cluster that are listed, and asked how they are. Of the others, as many again are asked if they aren't steady.
+const SERVICES_SHOWN_MAX: usize = 50;
+
+/// Something that is wrong with a service.
+#[derive(Debug, Serialize)]
+pub struct Problem {
+    /// The service's region.
+    pub region: String,
+    /// The name of its cluster.
+    pub cluster: String,
+    /// Its name.
+    pub service: String,
+    /// A sentence that begins with its name.
+    pub message: String,
+}
+
+/// Survey, with the recorded resources of these regions. Controllers of an earlier release find nothing.
+pub(super) async fn survey(
+    context: &Context,
+    regions: &[String],
+    all_recorded: bool,
+) -> Result<SurveyResponse, Failure> {
+    let answer = context.client.ask(Kind::Read, SurveyRequest { all_recorded }).await;
+    let mut survey = answer.or_else(Failure::unless_unimplemented)?;
+    if context.client.region().is_some() {
+        survey.recorded_resources.retain(|resource| regions.contains(&resource.region));
+    }
+    Ok(survey)
+}
+
+/// The services that are shown, and how many there are.
+pub(super) async fn first_services(context: &Context) -> Result<(Vec<Service>, usize), Failure> {
+    let request = ListServicesRequest { cluster: Some(context.cluster.clone()), ..Default::default() };
+    let arns = pages::service_arns(&context.client, request).await?;
+    let shown = arns.get(..SERVICES_SHOWN_MAX).unwrap_or(&arns);
+    Ok((pages::services(&context.client, &context.cluster, shown).await?.0, arns.len()))
+}
+
+/// The problems of the cluster at `place`, by service: of those that are shown, and of those that the survey has found.
+pub(super) async fn of_cluster(
+    context: &Context,
+    place: &Location,
+    shown: &[Service],
+    survey: &SurveyResponse,
+) -> Vec<Problem> {
+    let surveyed = survey.services.iter().filter_map(|service| {
+        let own = service.location.as_ref().filter(|own| own.region == place.region && own.cluster == place.cluster)?;
+        Some((own.service.as_str(), service))
+    });
+    let surveyed: Vec<(&str, &SurveyedService)> = surveyed.collect();
+    let shown: Vec<&str> = shown.iter().map(Service::service_name).collect();
+    let hidden = surveyed.iter().filter(|(name, service)| !service.steady && !shown.contains(name));
+    let mut found: Vec<(&str, String)> = Vec::new();
+    for name in shown.iter().copied().chain(hidden.map(|(name, _)| *name).take(SERVICES_SHOWN_MAX)) {
+        // It may have been deleted since it was listed.
+        let why = explain::ask(context, name).await.ok().and_then(|answer| trouble::of(&answer));
+        found.extend(why.map(|why| (name, why)));
+    }
+    for (name, service) in &surveyed {
+        let all = warnings::of(name, &service.missing_rules, &service.recorded_dependencies);
+        found.extend(all.into_iter().map(|warning| (*name, warning)));
+    }
+    found.sort_by_key(|(name, _)| *name);
+    let problem = |(name, why): (&str, String)| Problem {
+        region: place.region.clone(),
+        cluster: place.cluster.clone(),
+        service: name.to_owned(),
+        message: format!("{name} {why}."),
+    };
+    found.into_iter().map(problem).collect()
+}

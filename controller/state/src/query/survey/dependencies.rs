@@ -1,0 +1,90 @@
+//! The recorded resources that a service depends on, as far as its configuration shows.
+
+use drydock_model::security_group::{Protocol, Source};
+use drydock_proto::control::RecordedDependency;
+
+use super::mentions::{Mention, mentions};
+use super::rules::{Interface, opens};
+use super::{Survey, WARNINGS_MAX};
+use crate::row::{RevisionRow, ServiceRow};
+use crate::services::recorded::catalog::{Entry, Reference};
+
+impl Survey<'_> {
+    /// Each recorded resource that a service depends on, with the first sign of that.
+    #[must_use]
+    pub fn recorded_dependencies(&self, service: &ServiceRow) -> Vec<RecordedDependency> {
+        let (catalog, revisions) = (self.catalog(), self.revisions(service));
+        if catalog.entries.is_empty() || revisions.is_empty() {
+            return Vec::new();
+        }
+        let location = self.location(service);
+        let find = |reference: &Reference| catalog.find(&location.region, reference);
+        let mut found: Vec<(&Entry, String)> = Vec::new();
+        for revision in revisions {
+            let definition = self.state.definition(&revision.definition);
+            for mention in definition.into_iter().flat_map(|row| mentions(&row.document)) {
+                let entry = references(&mention, &self.home.account).iter().find_map(find);
+                found.extend(entry.map(|entry| (entry, mention.source())));
+            }
+            for (reference, source) in configured(revision) {
+                found.extend(find(&reference).map(|entry| (entry, source.to_owned())));
+            }
+            let databases = self.databases_open_to(revision);
+            found.extend(databases.into_iter().map(|entry| (entry, "a rule of its security group".to_owned())));
+        }
+        let scaled = find(&Reference::Scaled(format!("service/{}/{}", location.cluster, location.service)));
+        found.extend(scaled.map(|entry| (entry, String::new())));
+        let mut dependencies: Vec<RecordedDependency> = Vec::new();
+        for (entry, source) in found {
+            let is_new = dependencies.iter().all(|known| known.resource.as_ref() != Some(&entry.summary));
+            if is_new && dependencies.len() < WARNINGS_MAX {
+                dependencies.push(RecordedDependency { resource: Some(entry.summary.clone()), source });
+            }
+        }
+        dependencies
+    }
+
+    /// The databases whose security group admits a group of the revision. A database's address is often in a secret, and then this
+    /// is the only sign.
+    fn databases_open_to(&self, revision: &RevisionRow) -> Vec<&Entry> {
+        let Some(interface) = Interface::of(self.state, revision) else { return Vec::new() };
+        let is_open = |entry: &&Entry| {
+            let Some((port, groups)) = &entry.listens else { return false };
+            let known = &self.state.names().ingress;
+            let mut rules = groups.iter().filter_map(|group| known.get(self.state.group_name(group))).flatten();
+            // A rule for all ports, such as that of a default group, says nothing about who uses the database.
+            rules.any(|rule| {
+                let is_own = matches!(&rule.source, Source::Group(group) if interface.is_in(group));
+                is_own && rule.ports.0 > 0 && opens(rule, Protocol::Tcp, *port)
+            })
+        };
+        self.catalog().entries.iter().filter(is_open).collect()
+    }
+}
+
+/// What a word may refer to.
+fn references(mention: &Mention<'_>, account: &str) -> Vec<Reference> {
+    if mention.word.starts_with("arn:") {
+        return vec![Reference::Arn(mention.word.to_owned())];
+    }
+    let queue = match mention.word.rsplit_once('/') {
+        // A queue's URL, whichever host it has.
+        Some((before, name)) => before.ends_with(account).then_some(name),
+        // A bare name is a queue's only if the variable says so: a database or a bucket often has the same one.
+        None => mention.variable.to_ascii_uppercase().contains("QUEUE").then_some(mention.word),
+    };
+    let queue = queue.map(|name| Reference::Queue(name.to_owned()));
+    queue.into_iter().chain([Reference::Host(mention.endpoint().0)]).collect()
+}
+
+/// What a revision names outside its task definition, and in which field.
+fn configured(revision: &RevisionRow) -> Vec<(Reference, &'static str)> {
+    let registries = revision.document.service_registries.iter();
+    let registries = registries.map(|one| (Reference::Arn(one.registry_arn().to_owned()), "serviceRegistries"));
+    let connect = revision.document.service_connect_configuration.as_ref().filter(|connect| connect.enabled());
+    let namespace = connect.map(|connect| match connect.namespace() {
+        arn if arn.starts_with("arn:") => Reference::Arn(arn.to_owned()),
+        name => Reference::Namespace(name.to_owned()),
+    });
+    registries.chain(namespace.map(|namespace| (namespace, "serviceConnectConfiguration"))).collect()
+}

@@ -1,0 +1,145 @@
+//! Reads across all regions of an account: where a name is, and what keeps a service from working although its tasks run. That is a
+//! resource that is only recorded ([`dependencies`]), or a security group that lacks a rule ([`rules`]).
+
+mod dependencies;
+mod mentions;
+mod rules;
+
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use drydock_model::arn::Scope;
+use drydock_model::status::{ClusterStatus, ServiceStatus};
+use drydock_proto::control::{
+    LocateRequest, LocateResponse, Location, MissingRule, SurveyRequest, SurveyResponse, SurveyedService,
+};
+
+use crate::key::ServiceKey;
+use crate::row::{ClusterRow, RevisionRow, ServiceRow};
+use crate::services::recorded::catalog::{self, Catalog};
+use crate::tables::State;
+
+/// Clusters, and services, that Locate lists if it is given no name. The others are left out.
+const UNNAMED_MAX: usize = 100;
+/// Services in a survey. The others are left out.
+const SURVEYED_MAX: usize = 1_000;
+/// Dependencies, and missing rules, of one service. The others are left out.
+const WARNINGS_MAX: usize = 50;
+
+/// Reads of one account. It keeps what it has worked out, so ask one of them about many services.
+#[derive(Debug)]
+pub struct Survey<'a> {
+    state: &'a State,
+    /// The account, and the region that comes first.
+    home: &'a Scope,
+    catalog: OnceCell<Catalog>,
+    /// Calls between services that no rule allows, under both the caller and the callee.
+    blocked_calls: OnceCell<BTreeMap<ServiceKey, Vec<MissingRule>>>,
+}
+
+impl<'a> Survey<'a> {
+    /// Reads the account of `home`, whose region comes first in lists.
+    #[must_use]
+    pub const fn new(state: &'a State, home: &'a Scope) -> Self {
+        Self { state, home, catalog: OnceCell::new(), blocked_calls: OnceCell::new() }
+    }
+
+    /// The ACTIVE clusters of all regions, by region and name.
+    #[must_use]
+    pub fn clusters(&self) -> Vec<&'a Arc<ClusterRow>> {
+        let state = self.state;
+        let mut scopes: Vec<_> = state.scopes.iter().filter(|(_, scope)| scope.account == self.home.account).collect();
+        scopes.sort_by_key(|&(_, scope)| (scope.region != self.home.region, &scope.region));
+        let all = scopes.into_iter().flat_map(|(id, _)| state.clusters(*id, None));
+        all.filter(|cluster| cluster.status == ClusterStatus::Active).collect()
+    }
+
+    /// The ACTIVE services of these clusters.
+    fn services(&self) -> impl Iterator<Item = &'a Arc<ServiceRow>> + use<'a> {
+        let state = self.state;
+        let all = self.clusters().into_iter().flat_map(move |cluster| state.services(cluster.id, None));
+        all.filter(|row| row.status == ServiceStatus::Active)
+    }
+
+    fn location(&self, service: &ServiceRow) -> Location {
+        let cluster = self.state.cluster(service.key.cluster);
+        Location {
+            region: self.state.region_of(service.key.cluster).to_owned(),
+            cluster: cluster.map(|cluster| cluster.name.to_string()).unwrap_or_default(),
+            service: service.name.to_string(),
+            deleted: service.status != ServiceStatus::Active,
+        }
+    }
+
+    /// Locate.
+    #[must_use]
+    pub fn locate(&self, request: &LocateRequest) -> LocateResponse {
+        let all = self.clusters();
+        let of_cluster = |cluster: &&Arc<ClusterRow>| Location {
+            region: self.state.region_of(cluster.id).to_owned(),
+            cluster: cluster.name.to_string(),
+            ..Location::default()
+        };
+        let clusters = match request.cluster.as_str() {
+            "" => all.iter().take(UNNAMED_MAX).map(of_cluster).collect(),
+            name => all.iter().filter(|cluster| *cluster.name == *name).map(of_cluster).collect(),
+        };
+        let services: Vec<_> = match request.service.as_str() {
+            "" => self.services().take(UNNAMED_MAX).collect(),
+            name => all.iter().filter_map(|cluster| self.state.service_by_name(cluster.id, name)).collect(),
+        };
+        let services = services.into_iter().map(|row| self.location(row)).collect();
+        LocateResponse { region: self.home.region.clone(), clusters, services }
+    }
+
+    /// Survey.
+    #[must_use]
+    pub fn survey(&self, request: &SurveyRequest) -> SurveyResponse {
+        let (mut warned, mut unsteady) = (Vec::new(), Vec::new());
+        for row in self.services() {
+            let (recorded_dependencies, missing_rules) = (self.recorded_dependencies(row), self.missing_rules(row));
+            let steady = row.progress.steady;
+            let list = match recorded_dependencies.is_empty() && missing_rules.is_empty() {
+                false => &mut warned,
+                true if steady => continue,
+                true => &mut unsteady,
+            };
+            if list.len() < SURVEYED_MAX {
+                let location = Some(self.location(row));
+                list.push(SurveyedService { location, steady, recorded_dependencies, missing_rules });
+            }
+        }
+        SurveyResponse {
+            services: warned.into_iter().chain(unsteady).take(SURVEYED_MAX).collect(),
+            recorded_resources: catalog::listed(self.state, &self.home.account, request.all_recorded),
+        }
+    }
+
+    /// Whether a service has a recorded dependency or a missing rule.
+    #[must_use]
+    pub fn has_warnings(&self, service: &ServiceRow) -> bool {
+        !self.recorded_dependencies(service).is_empty() || !self.missing_rules(service).is_empty()
+    }
+
+    fn catalog(&self) -> &Catalog {
+        self.catalog.get_or_init(|| Catalog::of(self.state, &self.home.account))
+    }
+
+    /// The revisions that a service is meant to run: its target, or those of its task sets. None once it is deleted.
+    fn revisions(&self, service: &ServiceRow) -> Vec<&'a RevisionRow> {
+        let numbers: Vec<u64> = match service.status {
+            ServiceStatus::Active if service.has_task_sets() => {
+                self.state.task_sets(service.key).filter(|set| !set.draining).map(|set| set.revision).collect()
+            }
+            ServiceStatus::Active => vec![service.target_revision],
+            _ => Vec::new(),
+        };
+        let state = self.state;
+        numbers
+            .into_iter()
+            .filter_map(|number| state.revision(service.key.revision(number)))
+            .map(|row| &**row)
+            .collect()
+    }
+}

@@ -1,0 +1,64 @@
+//! What keeps a service from working although its tasks run: security groups that lack a rule, and resources that are only recorded.
+
+use drydock_proto::control::{ExplainServiceResponse, MissingRule, NamedGroup, RecordedDependency, RecordedSummary};
+
+/// All warnings about a service. Each follows the service's name, and has no full stop.
+#[must_use]
+pub fn of(service: &str, rules: &[MissingRule], dependencies: &[RecordedDependency]) -> Vec<String> {
+    let blocked = rules.iter().map(|rule| blocked(service, rule));
+    blocked.chain(dependencies.iter().filter_map(depends)).collect()
+}
+
+/// The same for a service that is explained.
+#[must_use]
+pub fn of_explained(answer: &ExplainServiceResponse) -> Vec<String> {
+    let name = answer.service.as_ref().map_or("", |service| service.service_name());
+    of(name, &answer.missing_rules, &answer.recorded_dependencies)
+}
+
+/// The same as a list below a heading; nothing if there are none.
+#[must_use]
+pub fn lines(answer: &ExplainServiceResponse) -> Vec<String> {
+    let items: Vec<String> = of_explained(answer).iter().map(|warning| format!("- It {warning}.")).collect();
+    let heading = (!items.is_empty()).then(|| "Warnings:".to_owned());
+    heading.into_iter().chain(items).collect()
+}
+
+/// `SQS queue jobs in eu-west-1 is only recorded: messages can't be sent or received`.
+#[must_use]
+pub fn recorded(resource: &RecordedSummary) -> String {
+    let RecordedSummary { region, kind, name, consequence } = resource;
+    format!("{kind} {name} in {region} is only recorded: {consequence}")
+}
+
+fn depends(dependency: &RecordedDependency) -> Option<String> {
+    let RecordedSummary { kind, name, consequence, .. } = dependency.resource.as_ref()?;
+    let source = if dependency.source.is_empty() { String::new() } else { format!(" (see {})", dependency.source) };
+    Some(format!("depends on {kind} {name}{source}, which is only recorded: {consequence}"))
+}
+
+/// What a missing rule means for one of the services that it affects, and which rule it is.
+pub(crate) fn blocked(service: &str, rule: &MissingRule) -> String {
+    let effect = match (rule.load_balancer.as_str(), rule.caller.as_str()) {
+        ("", "") => "can't be reached".to_owned(),
+        ("", caller) if caller == service => format!("can't reach service {}", rule.callee),
+        ("", caller) => format!("can't be reached by service {caller}"),
+        (balancer, _) => format!("can't be reached by load balancer {balancer}"),
+    };
+    format!("{effect}: {}", missing(rule))
+}
+
+/// `security group api (sg-1) has no rule for TCP port 80 from alb (sg-2)`.
+pub(crate) fn missing(rule: &MissingRule) -> String {
+    let groups: Vec<String> = rule.groups.iter().map(group).collect();
+    let (noun, verb) = if groups.len() == 1 { ("group", "has") } else { ("groups", "have") };
+    let address = Some(rule.source_address.clone()).filter(|address| !address.is_empty());
+    let sources: Vec<String> = rule.source_groups.iter().map(group).chain(address).collect();
+    let from = if sources.is_empty() { String::new() } else { format!(" from {}", sources.join(" or ")) };
+    let protocol = rule.protocol.to_uppercase();
+    format!("security {noun} {} {verb} no rule for {protocol} port {}{from}", groups.join(" and "), rule.port)
+}
+
+fn group(group: &NamedGroup) -> String {
+    if group.name.is_empty() { group.id.clone() } else { format!("{} ({})", group.name, group.id) }
+}

@@ -1,0 +1,68 @@
+//! Services that don't work although their tasks run.
+
+use drydock_proto::control::ExplainServiceResponse;
+use drydock_words::service::service_text;
+use drydock_words::trouble;
+use expect_test::expect;
+use serde_json::{Value, json};
+
+fn api(mut answer: Value) -> ExplainServiceResponse {
+    answer["now"] = json!(100);
+    answer["service"] =
+        json!({ "serviceName": "api", "status": "ACTIVE", "desiredCount": 2, "runningCount": 2, "pendingCount": 0 });
+    serde_json::from_value(answer).unwrap()
+}
+
+fn rule(mut rule: Value) -> Value {
+    rule["groups"] = json!([{ "id": "sg-1", "name": "shop-api" }]);
+    rule["protocol"] = json!("tcp");
+    rule["port"] = json!(80);
+    rule
+}
+
+fn from_balancer() -> Value {
+    let groups = json!([{ "id": "sg-2", "name": "shop-alb" }]);
+    rule(json!({ "loadBalancer": "shop", "sourceAddress": "10.0.0.1", "sourceGroups": groups }))
+}
+
+#[test]
+fn a_steady_service_is_told_each_missing_rule_and_recorded_dependency() {
+    let call = |caller, callee| rule(json!({ "caller": caller, "callee": callee, "sourceGroups": [{ "id": "sg-3" }] }));
+    let database =
+        json!({ "kind": "RDS database instance", "name": "shop", "consequence": "no database answers at db" });
+    let answer = api(json!({ "steady": true,
+        "missingRules": [from_balancer(), call("front", "api"), call("api", "cache"), rule(json!({}))],
+        "recordedDependencies": [{ "resource": database, "source": "the variable DB" }] }));
+    expect![[r#"
+        service api: ACTIVE, 2 desired, 2 running, 0 pending
+        It is in steady state, but may not work.
+        Warnings:
+        - It can't be reached by load balancer shop: security group shop-api (sg-1) has no rule for TCP port 80 from shop-alb (sg-2) or 10.0.0.1.
+        - It can't be reached by service front: security group shop-api (sg-1) has no rule for TCP port 80 from sg-3.
+        - It can't reach service cache: security group shop-api (sg-1) has no rule for TCP port 80 from sg-3.
+        - It can't be reached: security group shop-api (sg-1) has no rule for TCP port 80.
+        - It depends on RDS database instance shop (see the variable DB), which is only recorded: no database answers at db.
+    "#]]
+    .assert_eq(&service_text(&answer, &[]));
+}
+
+#[test]
+fn failing_health_checks_are_trouble_from_the_start_and_name_the_rule() {
+    let grace = json!([{ "kind": "GRACE", "tasks": 2, "until": 130 }]);
+    let targets = json!([{ "tasks": 2, "targetGroupArn": "targetgroup/api/1", "state": "unhealthy",
+        "description": "Request timed out" }]);
+    let task = json!({ "stoppedReason": "Task failed ELB health checks in (target-group targetgroup/api/1)" });
+    let failure =
+        json!({ "task": task, "at": 99, "targetHealth": "Request timed out", "missingRules": [from_balancer()] });
+    let cases = [
+        json!({ "waits": grace, "unwellTargets": targets }),
+        json!({ "waits": grace }),
+        json!({ "lastFailure": failure }),
+    ];
+    expect![[r#"
+        has 2 tasks failing the health check of target group api: Request timed out
+        isn't well: 2 tasks failing health checks within the grace period, which ends in 30 s
+        is failing: failed the health check of target group api: security group shop-api (sg-1) has no rule for TCP port 80 from shop-alb (sg-2) or 10.0.0.1
+    "#]]
+    .assert_eq(&cases.map(|case| trouble::of(&api(case)).unwrap_or_default() + "\n").concat());
+}
