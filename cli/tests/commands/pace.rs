@@ -5,7 +5,10 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpListener;
 use std::path::PathBuf;
 
-use serde_json::{Value, json};
+use drydock_simulator::rehearsal::pace::{Memory, learn};
+use drydock_simulator::rehearsal::scenario::Scenario;
+use drydock_simulator::rehearsal::{self, Materials};
+use serde_json::{Value, from_value, json};
 use tempfile::TempDir;
 
 use crate::fake::{Ran, Server, command};
@@ -337,4 +340,54 @@ fn many_seeds_tell_their_futures_and_how_often_an_expectation_holds() {
     let (future, odds) = (format!(" 20 s ({count}"), format!("(holds in {} of 8; with --seed {seed}, ", 8 - count));
     has(&rehearse(3, rest, &flags), 1, &[&future, &odds, "at the end (in all 8)"]);
     has(&rehearse(3, rest, &["--scale", "web=4", "--seed", &seed]), 1, &["web: steady after 20 s"]);
+}
+
+/// Rehearses a second task of a service behind a load balancer, and returns the seconds until the service is steady. The first task
+/// took 1 s to get its network and 4 s to start, and its health changed so many seconds after that.
+fn seconds_behind_a_load_balancer(has_own_check: bool, target_group: &Value, changes: &[u32]) -> u64 {
+    let mut definition = definition("1");
+    definition["networkMode"] = json!("awsvpc");
+    definition["containerDefinitions"][0]["portMappings"] = json!([{ "containerPort": 80 }]);
+    if !has_own_check {
+        definition["containerDefinitions"][0]["healthCheck"] = Value::Null;
+    }
+    let mut task = task("a", 1, 0);
+    task["connectivityAt"] = json!(at(0));
+    let mut memory = Memory::default();
+    memory.tasks.push(from_value(task).unwrap());
+    memory.definitions.insert(DEFINITION.to_owned(), from_value(definition.clone()).unwrap());
+    for second in [0].iter().chain(changes) {
+        let event = json!({ "taskArn": "a", "lastStatus": "RUNNING", "desiredStatus": "RUNNING", "startedAt": at(0),
+            "updatedAt": at(*second).replace('Z', ".040Z") });
+        memory.hear(from_value(event).unwrap());
+    }
+    let request = json!({ "loadBalancers": [{ "targetGroupArn": "group", "containerName": "web", "containerPort": 80 }],
+        "networkConfiguration": { "awsvpcConfiguration": { "subnets": ["subnet-1"] } }, "healthCheckGracePeriodSeconds": 300 });
+    let scenario = json!({ "until": "5m", "target_groups": { "group": target_group },
+        "instances": [{ "zone": "a", "type": "m5.large" }, { "zone": "b", "type": "m5.large" }],
+        "services": [{ "name": "web", "task_definition": DEFINITION, "desired_count": 1, "request": request }],
+        "events": [{ "at": "0s", "scale": { "service": "web", "desired_count": 2 } }] });
+    let mut scenario: Scenario = from_value(scenario).unwrap();
+    let mut materials = Materials { definitions: memory.definitions.clone(), ..Materials::default() };
+    learn(&memory, &mut scenario, &mut materials);
+    let record = rehearsal::rehearse(&scenario, &materials, 1, &mut |_| {}).unwrap();
+    record.unsteady[0].until.unwrap().0 / 1_000
+}
+
+/// A new target is checked every second, whatever its group's interval: when it passed is when the application was ready.
+#[test]
+fn a_rehearsal_includes_the_start_of_an_application_behind_a_load_balancer() {
+    let quick = json!({ "interval_seconds": 10, "healthy_threshold": 3, "unhealthy_threshold": 2 });
+    for (has_own_check, target_group, changes) in [
+        (false, &json!({}), &[6][..]),
+        (false, &json!({}), &[0]),
+        // Unhealthy after 10 s, first answer at 30 s, and the third at 50 s.
+        (false, &quick, &[10, 50]),
+        // The target passes first, and the container at its first or second check.
+        (true, &json!({}), &[3, 10]),
+        (true, &json!({}), &[14, 20]),
+    ] {
+        let healthy = u64::from(*changes.last().unwrap());
+        assert_eq!(seconds_behind_a_load_balancer(has_own_check, target_group, changes), 5 + healthy, "{changes:?}");
+    }
 }

@@ -6,6 +6,7 @@
 
 mod failing;
 mod memory;
+mod ready;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,12 +18,11 @@ use drydock_state::row::{FAST_DIVISOR, Settings};
 
 pub use self::memory::Memory;
 use self::memory::{Life, range};
+use self::ready::{TargetCheck, ready_after};
 use super::scenario::{Image, Scenario};
 use super::units::{Span, SpanRange};
 use super::{Materials, request_of};
 
-/// Seconds between the checks of a target group where it says nothing else, as in ELB.
-const TARGET_INTERVAL: i32 = 30;
 /// So long after a check that failed a container is taken to be ready that passed the next, in milliseconds: more than checks are late.
 pub(super) const AFTER_CHECK_MS: u64 = 1_000;
 /// The time after which tasks without checks count as healthy is seen a little late, and cut to a multiple of so many milliseconds.
@@ -91,8 +91,8 @@ struct Play<'a> {
     /// Its containers with ECS's defaults, as the cluster would tell them.
     registered: Vec<ContainerDefinition>,
     main: &'a ContainerDefinition,
-    /// Milliseconds between the checks of its slowest target group, where it has any.
-    target_interval: Option<u64>,
+    /// The health check of its slowest target group, if it has any.
+    target: Option<TargetCheck>,
     /// Whether an entry for its main container is for no other definition.
     alone: bool,
 }
@@ -110,26 +110,23 @@ impl Play<'_> {
 
 /// Those of the services, then those that are deployed.
 fn played<'a>(scenario: &Scenario, materials: &'a Materials) -> Vec<Play<'a>> {
-    let mut intervals = BTreeMap::new();
+    let mut targets = BTreeMap::new();
     let mut named = Vec::new();
     for service in &scenario.services {
         let request = request_of(service, materials);
-        let said = |arn: &str| scenario.target_groups.get(arn).and_then(|group| group.interval_seconds);
-        let seconds = request.load_balancers.iter().map(|one| said(one.target_group_arn()).unwrap_or(TARGET_INTERVAL));
-        let interval = seconds.max().map(ms);
-        intervals.insert(request.service_name.unwrap_or_default(), interval);
-        named.push((&service.task_definition, interval));
+        let check = |arn: &str| TargetCheck::of(&scenario.target_groups.get(arn).copied().unwrap_or_default());
+        let target = request.load_balancers.iter().map(|one| check(one.target_group_arn())).max();
+        targets.insert(request.service_name.unwrap_or_default(), target);
+        named.push((&service.task_definition, target));
     }
     for deploy in scenario.events.iter().filter_map(|event| event.deploy.as_ref()) {
-        named.extend(
-            deploy.task_definition.iter().map(|name| (name, intervals.get(&deploy.service).copied().flatten())),
-        );
+        named.extend(deploy.task_definition.iter().map(|name| (name, targets.get(&deploy.service).copied().flatten())));
     }
-    let play = |(name, target_interval): (&String, Option<u64>)| {
+    let play = |(name, target): (&String, Option<TargetCheck>)| {
         let definition = materials.definitions.get(name)?;
         let registered = validate_registration(definition).map(|whole| whole.container_definitions);
         let registered = registered.unwrap_or_else(|_| definition.container_definitions.clone());
-        Some(Play { definition, registered, main: main(definition)?, target_interval, alone: true })
+        Some(Play { definition, registered, main: main(definition)?, target, alone: true })
     };
     named.into_iter().filter_map(play).collect()
 }
@@ -243,7 +240,7 @@ impl<'a> Lesson<'a> {
         if awaited.is_empty() {
             let pull = self.stage(|life| life.first_pull);
             self.main.pull = self.tell(pull, "is pulled in", "how long a pull takes (no time is assumed)");
-            let start = self.stage(|life| life.start_alone(lives));
+            let start = self.stage(|life| Some(life.provisioning() + life.start_alone(lives)?));
             self.main.start = self.tell(start, "starts in", unknown);
             return;
         }
@@ -260,8 +257,10 @@ impl<'a> Lesson<'a> {
     }
 
     fn health(&mut self) {
-        let (own, target) = (interval(self.play.main), self.play.target_interval);
-        let Some(longest) = own.max(target) else { return };
+        let (own, target) = (interval(self.play.main), self.play.target);
+        if own.is_none() && target.is_none() {
+            return;
+        }
         let unknown = "when it is healthy (at its first check is assumed)";
         let same_check = |life: &Life<'_>| {
             life.healthy(false).filter(|_| interval(life.main) == own).map(|time| in_time(life.main, time))
@@ -270,11 +269,9 @@ impl<'a> Lesson<'a> {
             self.main.healthy_after = self.tell(Some(time), "is healthy after", unknown);
             return;
         }
-        // Other checks than those that were seen, or two kinds: it got ready between the one that passed and the one before.
-        let ready = self.stage(|life| {
-            let between = target.map(|_| longest).or(interval(life.main))?;
-            Some((life.healthy(target.is_some())? + AFTER_CHECK_MS).saturating_sub(between))
-        });
+        // The checks differ from those that were seen, or a load balancer checks it too.
+        let ready =
+            self.stage(|life| ready_after(life.healthy(false).zip(life.healthy(true))?, interval(life.main), target));
         self.main.ready_after = self.tell(ready, "is ready, as far as its checks show, after", unknown);
     }
 

@@ -6,7 +6,8 @@ use drydock_engine::millis;
 use drydock_model::task_definition::has_health_check;
 use drydock_proto::control::TaskStateChange;
 use drydock_proto::ecs::{
-    ContainerDefinition, HealthStatus, RegisterTaskDefinitionRequest as Definition, Service, Task, TaskStopCode,
+    ContainerDefinition, HealthStatus, NetworkMode, RegisterTaskDefinitionRequest as Definition, Service, Task,
+    TaskStopCode,
 };
 
 use crate::rehearsal::units::{Span, SpanRange};
@@ -143,6 +144,13 @@ impl Life<'_> {
     /// From the beginning of its first pull until it ran.
     pub(super) fn start(&self) -> Option<u64> {
         between(millis(self.task.pull_started_at.as_ref()), self.started())
+    }
+
+    /// How long it took to set up the task's own network, which comes before the first pull.
+    pub(super) fn provisioning(&self) -> u64 {
+        let placed = millis(self.task.connectivity_at.as_ref());
+        let has_network = self.definition.network_mode() == NetworkMode::Awsvpc;
+        between(placed, millis(self.task.pull_started_at.as_ref())).filter(|_| has_network).unwrap_or_default()
     }
 
     /// From the end of its pull until it ran, had no other started beside it: a rehearsal adds those by itself.
