@@ -1,10 +1,11 @@
 //! `drydock ci`: a deployment tested in one command. A cluster of its own, the user's task definitions and services, perhaps a new
 //! image, and a verdict with its reason; then nothing is left.
 
-pub mod account;
+mod adapt;
 pub mod cluster;
 pub mod deploy;
 pub mod expected;
+mod github;
 pub mod junit;
 pub mod plan;
 pub mod report;
@@ -25,6 +26,7 @@ use crate::up::Runtime;
 use crate::up::console::Console;
 use cluster::Cluster;
 use expected::Expected;
+use github::CommandsStopped;
 use plan::Plan;
 use report::Report;
 
@@ -67,6 +69,12 @@ pub struct Arguments {
     /// Adds the checks to a file as Markdown [$GITHUB_STEP_SUMMARY, where that is set].
     #[arg(long, value_name = "FILE")]
     summary: Option<PathBuf>,
+    /// For the pytest plugin: prints one file, adapted to the running cluster at DRYDOCK_ENDPOINT, and deploys nothing.
+    #[arg(long, hide = true)]
+    adapt: bool,
+    /// With --adapt: that cluster was started with --s3-folder.
+    #[arg(long, hide = true, requires = "adapt")]
+    has_s3_folder: bool,
 }
 
 fn image(text: &str) -> Result<(String, String), String> {
@@ -79,6 +87,10 @@ fn image(text: &str) -> Result<(String, String), String> {
 /// Something that is expected doesn't hold, which is told by then; the files or the command line are wrong; or the cluster can't be
 /// had. Nothing is left running.
 pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
+    if arguments.adapt {
+        return Box::pin(adapt::run(&arguments)).await;
+    }
+    let _stopped = CommandsStopped::in_runner()?;
     let start = Instant::now();
     let console = Console::new(&screen);
     if arguments.service.is_empty() {

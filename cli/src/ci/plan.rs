@@ -4,20 +4,19 @@
 use std::path::Path;
 
 use drydock_model::requests::services as rules;
-use drydock_model::task_definition::validate_registration;
 use drydock_proto::ecs::{
-    ContainerDefinition, CreateServiceRequest, DeploymentCircuitBreaker, DeploymentConfiguration,
+    ContainerDefinition, CpuArchitecture, CreateServiceRequest, DeploymentCircuitBreaker, DeploymentConfiguration,
     DeploymentControllerType, DeploymentStrategy, NetworkMode, RegisterTaskDefinitionRequest, ThresholdConfiguration,
     ThresholdType,
 };
-use serde::de::DeserializeOwned;
 
+use super::Arguments;
 use super::expected::Expected;
-use super::{Arguments, account};
 use crate::commands::service_flags::CreateFlags;
 use crate::failure::Failure;
+use crate::load::account::{self, Change, Resource};
 use crate::load::request::{SERVICE, TASK_DEFINITION};
-use crate::load::{LoadError, Loaded, Rules, Source, load};
+use crate::load::{LoadError, Loaded, Source, load};
 use crate::output::words::name_of;
 
 /// ECS's quota of target groups a service: each answer that is expected has one.
@@ -74,37 +73,28 @@ impl Planned {
 pub fn read(arguments: &Arguments) -> Result<Plan, Failure> {
     let answers = &arguments.get;
     let mut plan = Plan { definitions: Vec::new(), services: Vec::new(), notes: Vec::new() };
-    let of = |file: &Path, notes: Vec<String>| -> Vec<String> {
-        notes.iter().map(|note| format!("{}: {note}", file.display())).collect()
-    };
     for file in &arguments.task_definition {
-        let Loaded { request, notes, source } = load(file, TASK_DEFINITION)?;
-        plan.notes.extend(notes);
-        // Before the rules are asked: the file may have a placeholder, which is no name of an image.
-        let mut request = with_images(&request, &arguments.start_image).unwrap_or(request);
-        check(file, &request, &source, |request| validate_registration(request).err().map(|error| error.message))?;
-        // As `task-definition register` has it.
-        request.given_empty.retain(|list| list != "tags[]");
+        let (loaded, mut request) = definition(file, &arguments.start_image)?;
+        plan.notes.extend(loaded.notes);
         fit_to_one_machine(&mut request);
-        plan.notes.extend(of(file, account::fit_definition(&mut request, &arguments.env)));
+        let changes = account::adapt_definition(&mut request, &arguments.env, &mut |one| is_on_this_machine(&one));
+        plan.notes.extend(changes.iter().map(|change| note(file, change)));
         plan.definitions.push(Definition { changed: with_images(&request, &arguments.image), request });
     }
-    for (option, images) in [("--image", &arguments.image), ("--start-image", &arguments.start_image)] {
-        let containers = || plan.definitions.iter().flat_map(|one| &one.request.container_definitions);
-        if let Some((name, _)) = images.iter().find(|(name, _)| !containers().any(|own| own.name() == name)) {
-            let all = containers().map(ContainerDefinition::name).collect::<Vec<_>>().join(", ");
-            return Err(Failure::Usage(format!("{option}: no task definition has a container {name}, only: {all}")));
-        }
-    }
+    let definitions: Vec<_> = plan.definitions.iter().map(|definition| &definition.request).collect();
+    check_containers("--image", &arguments.image, &definitions)?;
+    check_containers("--start-image", &arguments.start_image, &definitions)?;
     for file in &arguments.service {
         let Loaded { request, notes, source } = load(file, SERVICE)?;
         plan.notes.extend(notes);
-        check(file, &request, &source, |request| {
-            rules::create_service(&completed(request).0).err().map(|error| error.message)
-        })?;
-        let (mut request, changes) = completed(&request);
+        check_service(&request, &source)?;
+        let (mut request, mut changes) = completed(&request);
+        // The target groups of --get have no alternates to which traffic could shift.
+        if answers.iter().any(|answer| answer.service == request.service_name()) {
+            changes.extend(account::make_rolling(&mut request));
+        }
         add_breaker(&mut request, arguments.service.len() == 1);
-        plan.notes.extend(of(file, changes));
+        plan.notes.extend(changes.iter().map(|change| note(file, change)));
         let planned = planned(file, request, &plan.definitions, answers)?;
         if plan.services.iter().any(|other| other.name == planned.name) {
             return Err(Failure::Usage(format!(
@@ -121,18 +111,54 @@ pub fn read(arguments: &Arguments) -> Result<Plan, Failure> {
     }
 }
 
+/// Reads and checks a task definition. Returns the file as it is, and its request with these images.
+pub(super) fn definition(
+    file: &Path,
+    images: &[(String, String)],
+) -> Result<(Loaded<RegisterTaskDefinitionRequest>, RegisterTaskDefinitionRequest), Failure> {
+    let loaded = load::<RegisterTaskDefinitionRequest>(file, TASK_DEFINITION)?;
+    // The images come first, because the file may have a placeholder that isn't a valid name.
+    let request = with_images(&loaded.request, images).unwrap_or_else(|| loaded.request.clone());
+    account::check_definition(&request, &loaded.source)?;
+    Ok((loaded, request))
+}
+
+/// Refuses an `option` whose images are for a container that no task definition has.
+pub(super) fn check_containers(
+    option: &str,
+    images: &[(String, String)],
+    definitions: &[&RegisterTaskDefinitionRequest],
+) -> Result<(), Failure> {
+    let names: Vec<&str> =
+        definitions.iter().flat_map(|one| &one.container_definitions).map(ContainerDefinition::name).collect();
+    let Some((name, _)) = images.iter().find(|(name, _)| !names.contains(&name.as_str())) else { return Ok(()) };
+    Err(Failure::Usage(format!("{option}: no task definition has a container {name}, only: {}", names.join(", "))))
+}
+
+/// Whether a new cluster on this machine has the resource. It has nothing but the machine's processor.
+pub(super) fn is_on_this_machine(resource: &Resource) -> bool {
+    let own = if cfg!(target_arch = "aarch64") { CpuArchitecture::Arm64 } else { CpuArchitecture::X8664 };
+    *resource == Resource::Architecture(own)
+}
+
+fn note(file: &Path, change: &Change) -> String {
+    let remedy = change.remedy.as_ref().map(|remedy| format!("; {remedy}")).unwrap_or_default();
+    format!("{}: {}{remedy}", file.display(), change.text)
+}
+
 /// Asks ECS's rules, which the controllers would ask later.
-fn check<T: DeserializeOwned>(file: &Path, request: &T, source: &Source, rules: Rules<T>) -> Result<(), Failure> {
-    let Some(text) = rules(request) else { return Ok(()) };
-    let placed = source.blame("it breaks a rule of ECS", &text, rules);
-    Err(LoadError::Wrong(placed.unwrap_or_else(|| format!("{}: {text}", file.display()))).into())
+fn check_service(request: &CreateServiceRequest, source: &Source) -> Result<(), LoadError> {
+    let Err(error) = rules::create_service(&completed(request).0) else { return Ok(()) };
+    let refusal = |request: &_| rules::create_service(&completed(request).0).err().map(|error| error.message);
+    let placed = source.blame(error.name.as_str(), &error.message, refusal);
+    Err(LoadError::Wrong(placed.unwrap_or_else(|| format!("{}: {error}", source.name()))))
 }
 
 /// As `service create` sends it where no flag is given, with a desiredCount, and without what isn't here; with what was left out.
-fn completed(request: &CreateServiceRequest) -> (CreateServiceRequest, Vec<String>) {
+fn completed(request: &CreateServiceRequest) -> (CreateServiceRequest, Vec<Change>) {
     let mut whole = request.clone();
     CreateFlags::default().merge(None, &mut whole);
-    let changes = account::fit_service(&mut whole);
+    let changes = account::adapt_service(&mut whole, &mut |one| is_on_this_machine(&one));
     (whole, changes)
 }
 

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use super::blame::Source;
 use super::complaint::{Complaint, LoadError, render};
 use super::tree::{Member, Node, Position, Value};
-use super::{FILE_BYTES_MAX, deserialize, json, yaml};
+use super::{FILE_BYTES_MAX, deserialize, invisible, json, yaml};
 
 /// What a file of one kind may hold beside the request itself.
 #[derive(Debug, Clone, Copy)]
@@ -55,8 +55,12 @@ pub const SERVICE: Shape = Shape {
         "platformFamily",
         "currentServiceDeployment",
         "currentServiceRevisions",
+        "resourceManagementType",
     ],
 };
+
+/// The members of the output of DescribeServices.
+const DESCRIBED: [&str; 3] = ["services", "failures", "ResponseMetadata"];
 
 /// Names of an account that isn't here, or what `drydock names show -o json` printed of them.
 pub const NAMES: Shape = Shape { wrapper: "names", read_only: &[] };
@@ -135,14 +139,18 @@ fn read(file: &Path, name: &str) -> Result<Vec<u8>, LoadError> {
 /// # Errors
 /// As [`load`].
 pub fn from_text<T: DeserializeOwned>(name: &str, text: &str, shape: Shape) -> Result<Loaded<T>, LoadError> {
-    let wrong = |complaints: &[Complaint]| LoadError::Wrong(render(name, text, complaints));
-    let parsed = if is_json(name, text) { json::parse(text) } else { yaml::parse(text) };
-    let mut root = parsed.map_err(|complaint| wrong(&[complaint]))?;
-    let mut notes = Vec::new();
-    prepare(&mut root, shape, name, &mut notes).map_err(|complaint| wrong(&[complaint]))?;
-    let request = deserialize::read(&root).map_err(|complaints| wrong(&complaints))?;
-    let source = Source { name: name.to_owned(), text: text.to_owned(), root };
-    Ok(Loaded { request, notes, source })
+    let parse = if is_json(name, text) { json::parse } else { yaml::parse };
+    let read = |text: &str| -> Result<Loaded<T>, Vec<Complaint>> {
+        let mut root = parse(text).map_err(|complaint| vec![complaint])?;
+        let mut notes = Vec::new();
+        prepare(&mut root, shape, name, &mut notes).map_err(|complaint| vec![complaint])?;
+        let request = deserialize::read(&root)?;
+        Ok(Loaded { request, notes, source: Source { name: name.to_owned(), text: text.to_owned(), root } })
+    };
+    read(text).map_err(|complaints| {
+        let culprit = invisible::culprit(text, |text| read(text).err().unwrap_or_default());
+        LoadError::Wrong(render(name, text, &culprit.map_or(complaints, |culprit| vec![culprit])))
+    })
 }
 
 fn is_json(name: &str, text: &str) -> bool {
@@ -167,14 +175,35 @@ fn prepare(root: &mut Node, shape: Shape, name: &str, notes: &mut Vec<String>) -
     if let Some(complaint) = of_another_kind(members, shape) {
         return Err(complaint);
     }
+    let is_daemon = is_described_daemon(members);
+    let is_derived = |name: &str| name == "desiredCount" && is_daemon;
     let dropped: Vec<String> = members
-        .extract_if(.., |member| shape.read_only.contains(&member.name.as_str()))
+        .extract_if(.., |member| shape.read_only.contains(&member.name.as_str()) || is_derived(&member.name))
         .filter(|member| member.node.value != Value::Null)
         .map(|member| member.name)
         .collect();
     if !dropped.is_empty() {
         notes.push(format!("{name}: left out what only answers have: {}", dropped.join(", ")));
     }
+    Ok(())
+}
+
+/// A description has the desiredCount of a DAEMON service, which follows from its instances and is refused in a request.
+fn is_described_daemon(members: &[Member]) -> bool {
+    let find = |name: &str| members.iter().find(|member| member.name == name).map(|member| &member.node.value);
+    find("serviceArn").is_some() && matches!(find("schedulingStrategy"), Some(Value::Text(text)) if text == "DAEMON")
+}
+
+/// Turns the output of DescribeServices, `{"services": [{…}], "failures": []}`, into `{"service": {…}, "failures": []}`.
+fn single_service(members: &mut [Member]) -> Result<(), Complaint> {
+    let Some(member) = members.iter_mut().find(|member| member.name == "services") else { return Ok(()) };
+    let Value::List(services) = &member.node.value else { return Ok(()) };
+    let [only] = &services[..] else {
+        let complaint = Complaint::at(member.at, format!("expected one service, found {}", services.len()));
+        return Err(complaint.hint("describe each service into a file of its own"));
+    };
+    member.node = only.clone();
+    SERVICE.wrapper.clone_into(&mut member.name);
     Ok(())
 }
 
@@ -201,6 +230,9 @@ fn unwrap(root: &mut Node, shape: Shape) -> Result<(), Complaint> {
         return Err(Complaint::at(Position { line: 1, column: 1 }, "there is nothing in this file"));
     }
     let Value::Object(members) = &mut root.value else { return Ok(()) };
+    if shape.wrapper == SERVICE.wrapper && members.iter().all(|member| DESCRIBED.contains(&member.name.as_str())) {
+        single_service(members)?;
+    }
     let wrapped = |member: &Member| member.name == shape.wrapper && matches!(member.node.value, Value::Object(_));
     let Some(place) = members.iter().position(wrapped) else { return Ok(()) };
     let mut inner = members.swap_remove(place).node;

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::actions::{self, Actions, Next};
 use super::live::{self, Live};
-use super::{images, materials, memory};
+use super::{adapt, images, materials, memory};
 use crate::commands::Context;
 use crate::failure::Failure;
 use crate::load::request::SCENARIO;
@@ -35,6 +35,8 @@ pub(super) struct Draft {
     pub(super) expect: Vec<Value>,
     /// Nobody says how long it lasts.
     pub(super) open_ended: bool,
+    /// The services are those of a live cluster, so the file has no place for their faults.
+    is_live: bool,
 }
 
 /// A deployment that the command line asks for: its words there, the service, and what that is to run.
@@ -117,6 +119,8 @@ impl Draft {
             self.materials.definitions.extend(name.clone().zip(definition));
             self.events.push((words, actions::deployment(&service, name.as_deref())));
         }
+        self.is_live = live.is_some();
+        adapt::adapt(&mut self.scenario, &mut self.materials, live.is_some_and(|live| !live.named.is_empty()));
         for (service, count) in &actions.scale {
             let what = json!({ "service": service, "desired_count": count });
             self.events.push((format!("--scale {service}={count}"), actions::event("scale", &what)));
@@ -142,6 +146,12 @@ impl Draft {
         if faults.is_empty() { Ok(self) } else { Err(self.wrong(&faults)) }
     }
 
+    /// The name of the live cluster's service that a fault's path is about.
+    fn live_service_at(&self, path: &str) -> Option<&str> {
+        let (number, _) = path.strip_prefix("services[").filter(|_| self.is_live)?.split_once(']')?;
+        self.scenario.services.get(number.parse::<usize>().ok()?)?.name.as_deref()
+    }
+
     /// Faults with their places: in the file, or on the command line.
     pub(super) fn wrong(&self, faults: &[Fault]) -> Failure {
         let of_file = self.scenario.events.len() - self.events.len();
@@ -152,6 +162,11 @@ impl Draft {
         let (mut lines, mut placed) = (Vec::new(), Vec::new());
         for fault in faults {
             let Fault { path, message } = fault;
+            if let Some(service) = self.live_service_at(path) {
+                let prefix = format!("service {service}: ");
+                lines.push(format!("{prefix}{}", message.strip_prefix(&prefix).unwrap_or(message)));
+                continue;
+            }
             match (words(fault), &self.source) {
                 (Some(words), _) => lines.push(format!("{words}: {message}")),
                 (None, Some(_)) => placed.push((path.as_str(), message.as_str())),

@@ -25,6 +25,8 @@ const REFUSAL: Span = Span(20);
 const CANNOT_PULL: &str = "CannotPullContainerError: ";
 /// Containers of the cluster that are looked for in this machine's Docker.
 const LOOKS_MAX: usize = 20;
+/// The length of a simulated container's id. Docker's are twice as long.
+const SIMULATED_ID_CHARS: usize = 32;
 
 /// What is found out.
 enum Answer {
@@ -51,9 +53,7 @@ pub(super) async fn ask(live: &Live, tasks: &[Task], scenario: &Scenario, materi
     if new.is_empty() {
         return;
     }
-    let mut engines =
-        live.named.values().map(|one| one.version_info.as_ref().and_then(|info| info.docker_version.as_ref()));
-    let docker = if engines.any(|version| version.is_some()) || live.named.is_empty() {
+    let docker = if may_use_docker(live, tasks) {
         engine().await.map_err(|why| format!("this machine has no Docker to ask ({why})"))
     } else {
         Err("the cluster's containers are simulated, and need none".to_owned())
@@ -79,6 +79,16 @@ pub(super) async fn ask(live: &Live, tasks: &[Task], scenario: &Scenario, materi
             }
         });
     }
+}
+
+/// Instances say whether they have Docker. A cluster on Fargate has none, and only the ids of its containers show it.
+fn may_use_docker(live: &Live, tasks: &[Task]) -> bool {
+    if live.named.is_empty() {
+        let mut ids =
+            tasks.iter().flat_map(|task| &task.containers).filter_map(|one| one.runtime_id.as_ref()).peekable();
+        return ids.peek().is_none() || ids.any(|id| id.len() != SIMULATED_ID_CHARS);
+    }
+    live.named.values().any(|one| one.version_info.as_ref().is_some_and(|info| info.docker_version.is_some()))
 }
 
 /// Whether this Docker runs tasks of the cluster: then what it has and can get is what they have and can get.

@@ -3,13 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use drydock_model::capacity::is_fargate;
 use drydock_proto::ecs::{
-    ContainerInstance, ContainerInstanceStatus, CreateServiceRequest, LaunchType, ListServicesRequest, LoadBalancer,
+    ContainerInstance, ContainerInstanceStatus, CreateServiceRequest, ListServicesRequest, LoadBalancer,
     RegisterTaskDefinitionRequest, SchedulingStrategy, Service,
 };
 use drydock_proto::elasticloadbalancingv2::DescribeTargetGroupAttributesInput;
 use drydock_simulator::rehearsal::scenario::{self, Begin, InstanceGroup, Scenario, Serves, TargetGroup};
-use drydock_simulator::rehearsal::{DEREGISTRATION_DELAY, Materials};
+use drydock_simulator::rehearsal::{ARCHITECTURE, ARM64, DEREGISTRATION_DELAY, Materials};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -17,11 +18,9 @@ use crate::client::Kind;
 use crate::commands::{Context, balancers, names, pages, task_definition};
 use crate::failure::Failure;
 use crate::load::Shape;
+use crate::load::account::is_on_fargate;
 use crate::load::request::{SERVICE, TASK_DEFINITION, from_text};
 use crate::output::{Format, document};
-
-/// Capacity providers that a rehearsal has.
-const PROVIDERS: [&str; 2] = ["FARGATE", "FARGATE_SPOT"];
 
 /// What a cluster holds.
 #[derive(Debug, Default)]
@@ -50,7 +49,7 @@ pub(super) async fn read(context: &Context) -> Result<Live, Failure> {
     let mut live = Live::default();
     let (found, _) = pages::clusters(client, &[cluster.to_owned()]).await?;
     let providers = found.into_iter().flat_map(|cluster| cluster.capacity_providers);
-    live.capacity_providers = providers.filter(|name| PROVIDERS.contains(&name.as_str())).collect();
+    live.capacity_providers = providers.filter(|name| is_fargate(name)).collect();
     let active = Some(ContainerInstanceStatus::Active);
     let arns = pages::instance_arns(client, cluster, active, None).await?;
     let (instances, _) = pages::instances(client, cluster, &arns).await?;
@@ -71,11 +70,6 @@ pub(super) async fn read(context: &Context) -> Result<Live, Failure> {
         let name = service.service_name.clone().unwrap_or_default();
         let mut request: CreateServiceRequest = again(&name, &service, SERVICE)?;
         request.cluster = None;
-        if request.capacity_provider_strategy.iter().any(|item| !PROVIDERS.contains(&item.capacity_provider())) {
-            // The cluster's own: the instances that it has now are there without it.
-            request.capacity_provider_strategy.clear();
-            request.launch_type = Some(LaunchType::Ec2.into());
-        }
         live.services.push(request);
     }
     live.services.sort_by(|a, b| a.service_name.cmp(&b.service_name));
@@ -112,10 +106,12 @@ async fn target_groups(
         let attributes = context.client.ask(Kind::Read, request).await?.attributes;
         let delay = attributes.iter().find(|attribute| attribute.key() == DEREGISTRATION_DELAY);
         let group = balancers::target_groups(context, Some(&arn)).await?.pop().unwrap_or_default();
+        // A rehearsal's groups check by HTTP, whose timeout must be shorter than the interval. That of TCP need not be.
+        let longest_timeout = group.health_check_interval_seconds.map_or(i32::MAX, |interval| interval - 1);
         let like = TargetGroup {
             deregistration_delay_seconds: delay.and_then(|delay| delay.value().parse().ok()),
             interval_seconds: group.health_check_interval_seconds,
-            timeout_seconds: group.health_check_timeout_seconds,
+            timeout_seconds: group.health_check_timeout_seconds.map(|timeout| timeout.min(longest_timeout)),
             healthy_threshold: group.healthy_threshold_count,
             unhealthy_threshold: group.unhealthy_threshold_count,
         };
@@ -163,7 +159,8 @@ fn groups<'a>(
         let zone = attribute("ecs.availability-zone").unwrap_or_default();
         // Those that begin so are the agent's own, and every pretended agent has them.
         let is_agents = |name: &str| name.starts_with("ecs.") || name.starts_with("com.amazonaws.ecs.capability.");
-        let own = instance.attributes.iter().filter(|attribute| !is_agents(attribute.name()));
+        let is_arm = |name: &str, value: &str| (name, value) == (ARCHITECTURE, ARM64);
+        let own = instance.attributes.iter().filter(|one| !is_agents(one.name()) || is_arm(one.name(), one.value()));
         let own: BTreeMap<String, String> =
             own.map(|attribute| (attribute.name().to_owned(), attribute.value().to_owned())).collect();
         let key = (zone, attribute("ecs.instance-type"), resource(instance, "CPU"), resource(instance, "MEMORY"), own);
@@ -194,7 +191,7 @@ impl Live {
     /// Takes the place of a scenario's fleet and services. Hosts of Fargate's stay beside it: no call tells of them.
     ///
     /// # Errors
-    /// The scenario has others of its own, or the cluster has none.
+    /// The scenario has others of its own, the cluster has no services, or none of them has anywhere to run.
     pub(super) fn put_into(&self, scenario: &mut Scenario, materials: &mut Materials) -> Result<(), String> {
         let hosts = std::mem::take(&mut scenario.instances);
         if hosts.iter().any(|group| group.serves != Some(Serves::Fargate)) || !scenario.services.is_empty() {
@@ -210,11 +207,11 @@ impl Live {
             instances.iter_mut().for_each(|group| group.serves = Some(Serves::Ec2));
         }
         instances.extend(hosts);
-        if instances.is_empty() || self.services.is_empty() {
-            let what = if instances.is_empty() {
-                "ACTIVE container instances whose agents are connected"
-            } else {
+        if self.services.is_empty() || instances.is_empty() && !self.services.iter().any(is_on_fargate) {
+            let what = if self.services.is_empty() {
                 "ACTIVE services with a task definition"
+            } else {
+                "ACTIVE container instances whose agents are connected"
             };
             return Err(format!("the cluster has no {what}: there is nothing to rehearse"));
         }

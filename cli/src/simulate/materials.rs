@@ -4,14 +4,13 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use drydock_model::task_definition::validate_registration;
 use drydock_proto::ecs::RegisterTaskDefinitionRequest;
 use drydock_simulator::rehearsal::Materials;
 use drydock_simulator::rehearsal::check::labels;
 use drydock_simulator::rehearsal::scenario::Scenario;
 
 use crate::load::request::{SERVICE, TASK_DEFINITION};
-use crate::load::{LoadError, Loaded, Source, load};
+use crate::load::{LoadError, Loaded, Source, account, load};
 
 /// Reads all of them, those of later deployments, too.
 ///
@@ -50,9 +49,7 @@ fn definitions(scenario: &Scenario) -> impl Iterator<Item = (String, &String)> {
 
 /// A task definition that RegisterTaskDefinition takes, and whose `drydock.sim/…` labels can be read.
 pub(super) fn definition(file: &Path) -> Result<RegisterTaskDefinitionRequest, LoadError> {
-    let Loaded { mut request, source, .. } = load::<RegisterTaskDefinitionRequest>(file, TASK_DEFINITION)?;
-    // As `task-definition register` does.
-    request.given_empty.retain(|list| list != "tags[]");
+    let Loaded { request, source, .. } = load::<RegisterTaskDefinitionRequest>(file, TASK_DEFINITION)?;
     check_definition(&request, &source).map(|()| request)
 }
 
@@ -61,11 +58,7 @@ pub(super) fn definition(file: &Path) -> Result<RegisterTaskDefinitionRequest, L
 /// # Errors
 /// What is wrong, with its place.
 pub(crate) fn check_definition(request: &RegisterTaskDefinitionRequest, source: &Source) -> Result<(), LoadError> {
-    if let Err(error) = validate_registration(request) {
-        let rules = |request: &_| validate_registration(request).err().map(|error| error.message);
-        let placed = source.blame(error.name.as_str(), &error.message, rules);
-        return Err(LoadError::Wrong(placed.unwrap_or_else(|| format!("{}: {error}", source.name()))));
-    }
+    account::check_definition(request, source)?;
     for (at, container) in request.container_definitions.iter().enumerate() {
         if let Err(wrong) = labels(container) {
             return Err(source.wrong([(format!("containerDefinitions[{at}].dockerLabels").as_str(), wrong.as_str())]));

@@ -2,6 +2,7 @@
 //! cluster; writes the report and the scenario. The rehearsal itself ([`drydock_simulator::rehearsal`]) touches nothing.
 
 mod actions;
+mod adapt;
 mod draft;
 mod images;
 mod live;

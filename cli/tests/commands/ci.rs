@@ -1,6 +1,13 @@
-//! `drydock ci` as far as nothing starts: what is wrong with its command line and files, and the verbs that its name once had.
+//! `drydock ci` as far as nothing starts: what is wrong with its command line and files, how it adapts files, and the verbs that
+//! its name once had.
 
 use std::path::Path;
+
+use drydock_cli::load::account::{Resource, adapt_definition, adapt_service};
+use drydock_model::requests::services::create_service;
+use drydock_model::task_definition::validate_registration;
+use drydock_proto::ecs::{CreateServiceRequest, RegisterTaskDefinitionRequest};
+use serde_json::{Value, from_value, json};
 
 use crate::fake::{Ran, Server, command};
 
@@ -56,4 +63,92 @@ fn scripts_that_know_the_name_as_that_of_container_instances_still_work() {
     assert!(server.fake.take_asked()[0].starts_with("list_container_instances"));
     let help = server.run(&["ci", "--help"]).out;
     assert!(help.contains("--task-definition <FILE>") && !help.contains("deregister"), "{help}");
+}
+
+#[test]
+fn githubs_runner_ignores_commands_until_the_run_ends_however_it_ends() {
+    let run = |in_runner: &str| {
+        let mut command = command(&["ci", "--service", "none.json"]);
+        Ran::of(command.env("GITHUB_ACTIONS", in_runner).output().unwrap()).out
+    };
+    let out = run("true");
+    let token = out.lines().next().and_then(|line| line.strip_prefix("::stop-commands::")).expect(&out);
+    assert_eq!((token.len(), &out), (32, &format!("::stop-commands::{token}\n::{token}::\n")));
+    assert_ne!(run("true"), out, "a container could print a token that stays the same");
+    assert_eq!(run(""), "");
+}
+
+/// The first container of a definition, adapted to a cluster that has only the secret `/here`, with `KEY=k`.
+fn adapted_container(container: Value) -> Value {
+    let mut app = json!({ "name": "app", "image": "shop:1", "memory": 64 });
+    app.as_object_mut().unwrap().extend(container.as_object().unwrap().clone());
+    let mut containers = vec![app];
+    if container["logConfiguration"]["logDriver"] == "awsfirelens" {
+        let router =
+            json!({ "name": "router", "image": "r", "memory": 64, "firelensConfiguration": { "type": "fluentbit" } });
+        containers.push(router);
+    }
+    let definition = json!({ "family": "web", "executionRoleArn": "run", "containerDefinitions": containers });
+    let mut request: RegisterTaskDefinitionRequest = from_value(definition).unwrap();
+    let variables = [("KEY".to_owned(), "k".to_owned())];
+    adapt_definition(&mut request, &variables, &mut |resource| resource == Resource::Secret("/here".to_owned()));
+    validate_registration(&request).unwrap();
+    json!(request)["containerDefinitions"][0].take()
+}
+
+#[test]
+fn a_container_does_without_what_does_not_exist() {
+    let variable = |name: &str, value: &str| json!({ "name": name, "value": value });
+    let secret = |name: &str, from: &str| json!({ "name": name, "valueFrom": from });
+    let secrets = [secret("TOKEN", "/away"), secret("KEY", "/here"), secret("OWN", "/here")];
+    let log = |driver: &str, options: Value, secrets: &[Value]| json!({ "logConfiguration": { "logDriver": driver, "options": options, "secretOptions": secrets } });
+    let group = json!({ "awslogs-group": "/ecs/web", "awslogs-region": "eu-west-1" });
+    for (container, pointer, expected) in [
+        (json!({ "environment": [] }), "/environment", json!([variable("KEY", "k")])),
+        (json!({ "environment": [variable("KEY", "old")] }), "/environment", json!([variable("KEY", "k")])),
+        (json!({ "secrets": secrets }), "/environment", json!([variable("TOKEN", "made-up"), variable("KEY", "k")])),
+        (json!({ "secrets": secrets }), "/secrets", json!([secret("OWN", "/here")])),
+        (json!({ "mountPoints": [] }), "/mountPoints", json!([])),
+        (log("awslogs", group, &[]), "/logConfiguration/options/awslogs-create-group", json!("true")),
+        (log("awsfirelens", json!({}), &secrets[..1]), "/logConfiguration/options", json!({ "TOKEN": "made-up" })),
+        (log("splunk", json!({ "splunk-url": "u" }), &secrets[..1]), "/logConfiguration", Value::Null),
+    ] {
+        let adapted = adapted_container(container.clone());
+        assert_eq!(adapted.pointer(pointer).unwrap_or(&Value::Null), &expected, "{container}");
+    }
+}
+
+#[test]
+fn a_service_does_without_what_does_not_exist() {
+    let balancers = json!([{ "targetGroupArn": "arn:group", "containerName": "app", "containerPort": 80 }]);
+    let canary =
+        json!({ "strategy": "CANARY", "bakeTimeInMinutes": 10, "canaryConfiguration": { "canaryPercent": 5 } });
+    let hook = json!({ "hookTargetArn": "arn:aws:lambda:eu-west-1:123456789012:function:f", "lifecycleStages": ["PRE_SCALE_UP"] });
+    let public = json!({ "awsvpcConfiguration": { "subnets": ["subnet-1"], "assignPublicIp": "ENABLED" } });
+    for (given, expected) in [
+        (
+            json!({ "loadBalancers": balancers, "deploymentConfiguration": canary }),
+            json!({ "deploymentConfiguration": { "strategy": "ROLLING" } }),
+        ),
+        (json!({ "loadBalancers": balancers, "deploymentController": { "type": "CODE_DEPLOY" } }), json!({})),
+        (
+            json!({ "deploymentConfiguration": { "strategy": "BLUE_GREEN", "lifecycleHooks": [hook] } }),
+            json!({ "deploymentConfiguration": { "strategy": "BLUE_GREEN", "lifecycleHooks": [] } }),
+        ),
+        (json!({ "networkConfiguration": public }), json!({ "networkConfiguration": public, "launchType": "FARGATE" })),
+        (json!({ "capacityProviderStrategy": [{ "capacityProvider": "own" }] }), json!({ "launchType": "EC2" })),
+        (json!({ "serviceRegistries": [{ "registryArn": "arn:registry" }] }), json!({})),
+    ] {
+        let whole = |fields: &Value| CreateServiceRequest {
+            service_name: Some("web".to_owned()),
+            task_definition: Some("web".to_owned()),
+            desired_count: Some(1),
+            ..from_value(fields.clone()).unwrap()
+        };
+        let mut request = whole(&given);
+        assert_eq!((adapt_service(&mut request, &mut |_| true), &request), (Vec::new(), &whole(&given)));
+        assert!(!adapt_service(&mut request, &mut |_| false).is_empty(), "{given}");
+        assert_eq!(request, whole(&expected));
+        create_service(&request).unwrap();
+    }
 }

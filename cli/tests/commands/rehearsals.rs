@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 use tonic::Code;
 
-use crate::fake::{Answer, Ran, Server};
+use crate::fake::{Answer, Ran, Server, command};
 
 const DEFINITION: &str = "arn:aws:ecs:us-east-1:000000000000:task-definition/web:7";
 
@@ -126,4 +126,59 @@ fn where_nothing_can_be_taken_it_says_so_and_no_expectation_is_broken() {
     let ran = rehearse(&server, "until: 1m");
     assert_eq!((ran.code, ran.out.as_str()), (2, ""), "{ran:?}");
     assert!(ran.err.contains("ClusterNotFoundException") && ran.err.contains("Cluster not found."), "{ran:?}");
+}
+
+/// What `aws ecs describe-…` wrote of an application on Fargate, with Cloud Map, alarms and ARM processors.
+const DESCRIBED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/described");
+
+fn described(file: &str) -> Value {
+    serde_json::from_slice(&std::fs::read(format!("{DESCRIBED}/{file}")).unwrap()).unwrap()
+}
+
+#[test]
+fn a_fargate_cluster_without_instances_is_rehearsed_in_the_zones_of_its_subnets() {
+    let server = cluster(&[], 1);
+    let mut services = described("service.json");
+    // The fake has no load balancers.
+    services["services"][0]["loadBalancers"] = json!([]);
+    server.fake.ok("describe_services", services);
+    server.fake.ok("describe_task_definition", described("task-definition.json"));
+    let subnet =
+        |last: u8, zone: &str| json!({ "id": format!("subnet-0123456789abcdef{last}"), "availabilityZone": zone });
+    server.fake.ok("get_names", json!({ "names": { "subnets": [subnet(0, "eu-west-1a"), subnet(1, "eu-west-1c")] } }));
+    let folder = tempfile::tempdir().unwrap();
+    let written = folder.path().join("next.yaml").display().to_string();
+    let ran = server.run(&["simulate", "--deploy", "api", "--write", &written]);
+    assert_eq!((ran.code, ran.out.matches("\nheld ").count()), (0, 3), "{ran:?}");
+    for note in ["service api: left out serviceRegistries", "room for all tasks in eu-west-1a, eu-west-1c\n"] {
+        assert!(ran.out.contains(note), "{note}: {ran:?}");
+    }
+    assert!(!ran.out.contains("cpuArchitecture"), "ARM has other prices, so it must stay: {ran:?}");
+    let again = Ran::of(command(&["simulate", &written]).output().unwrap());
+    assert_eq!((again.code, again.out.matches("\nheld ").count()), (0, 3), "{again:?}");
+    let ran = server.run(&["simulate", "--lose", "eu-west-1c"]);
+    assert!(ran.code == 0 && ran.out.contains("fargate-arm64-eu-west-1c-1 loses power"), "{ran:?}");
+}
+
+#[test]
+fn a_scenario_takes_the_files_of_an_account() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("scenario.yaml");
+    let service = format!("{{ task_definition: {DESCRIBED}/task-definition.json, file: {DESCRIBED}/service.json }}");
+    // Without instances, and with one x86 host in a single zone.
+    for instances in ["[]", "[{ zone: a, type: m5.xlarge, serves: FARGATE }]"] {
+        std::fs::write(&file, format!("until: 10m\ninstances: {instances}\nservices: [{service}]\n")).unwrap();
+        let ran = Ran::of(command(&["simulate", file.to_str().unwrap(), "--deploy", "api"]).output().unwrap());
+        assert_eq!((ran.code, ran.out.matches("\nheld ").count()), (0, 3), "{instances}: {ran:?}");
+    }
+}
+
+#[test]
+fn a_live_service_that_is_refused_is_named_and_not_looked_for_in_the_scenario() {
+    let server = cluster(&[instance("a", &[])], 1);
+    let mut service = service();
+    service["desiredCount"] = json!(-1);
+    server.fake.ok("describe_services", json!({ "services": [service] }));
+    let ran = rehearse(&server, "until: 1m");
+    assert!(ran.code == 2 && ran.err.starts_with("error: service web: CreateService is refused"), "{ran:?}");
 }

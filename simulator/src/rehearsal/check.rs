@@ -12,7 +12,10 @@ use super::estimate::{Estimate, MEMORY_MIB_MAX, estimate};
 use super::fleet::{group_name, room};
 use super::scenario::{Event, Expectation, InstanceGroup, Scenario, Serves, Which};
 use super::units::Span;
-use super::{ALL_TASKS_MAX, INSTANCES_MAX, Materials, REQUESTS_MAX, TASKS_MAX, UNTIL_MAX_MS, request_of, request_path};
+use super::{
+    ALL_TASKS_MAX, ARCHITECTURE, INSTANCES_MAX, Materials, REQUESTS_MAX, TASKS_MAX, UNTIL_MAX_MS, request_of,
+    request_path,
+};
 
 /// Something wrong.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -133,10 +136,10 @@ impl<'a> Check<'a> {
         if group.count == Some(0) {
             self.fault(format!("{path}.count"), "there must be one at least");
         }
-        if let Some(name) = group.attributes.keys().find(|name| name.starts_with("ecs.")) {
+        if let Some(name) = group.attributes.keys().find(|name| name.starts_with("ecs.") && *name != ARCHITECTURE) {
             self.fault(
                 format!("{path}.attributes.{name}"),
-                "attributes that begin with ecs. follow from zone and type",
+                "attributes that begin with ecs. follow from zone and type, except for ecs.cpu-architecture",
             );
         }
         if group.spot && group.serves == Some(Serves::Fargate) {

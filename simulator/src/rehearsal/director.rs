@@ -220,9 +220,14 @@ impl<'a> Director<'a> {
         described.map(drop).map_err(|why| Fault::at("subnets", why))
     }
 
-    /// Those of the fleet, also of instances that join later.
+    /// The zones of load balancers: those of the fleet, also of instances that join later.
     fn zones(&self) -> BTreeSet<String> {
-        self.scenario.groups().map(|group| group.zone.clone()).collect()
+        let mut zones: BTreeSet<String> = self.scenario.groups().map(|group| group.zone.clone()).collect();
+        // An Application Load Balancer needs two.
+        if zones.len() == 1 {
+            zones.extend(zones.first().map(|only| format!("{only}-spare")));
+        }
+        zones
     }
 
     fn begin(&mut self) {

@@ -62,6 +62,10 @@ pub const SAMPLES_MAX: u64 = 600;
 pub const CLUSTER: &str = "default";
 /// The attribute of a target group that says how long its targets drain.
 pub const DEREGISTRATION_DELAY: &str = "deregistration_delay.timeout_seconds";
+/// The attribute that names an instance's processor. An instance without it is x86.
+pub const ARCHITECTURE: &str = "ecs.cpu-architecture";
+/// Its value on ARM.
+pub const ARM64: &str = "arm64";
 
 /// What a scenario's files hold, by the names that it gives them.
 #[derive(Debug, Clone, Default)]

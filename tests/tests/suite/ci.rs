@@ -122,6 +122,19 @@ async fn what_needs_an_account_is_replaced_or_left_out() -> Result<()> {
     holds(&project.read("reports/new/page.md")?, &["passed: 1 of 1 checks hold"])
 }
 
+/// What `aws ecs describe-…` wrote of an application in another region and cluster.
+#[tokio::test(flavor = "multi_thread")]
+async fn the_described_files_of_an_application_are_deployed() -> Result<()> {
+    let _stage = Stage::share(false).await?;
+    let project = Project::new(&json!({}))?;
+    let described = workspace::root().join("tests/described");
+    std::fs::copy(described.join("task-definition.json"), project.file("web.json"))?;
+    std::fs::copy(described.join("service.json"), project.file("service.json"))?;
+    let ran = Run::of(&mut project.ci(&["--env", "A=b", "--image", "api=shop:2", "--get", "api:8080/health"]))?;
+    ensure!(ran.code == 0, "{ran:?}");
+    holds(&ran.stdout, &["api creates its log group /ecs/shop", "left out serviceRegistries", "passed: 3 of 3 checks"])
+}
+
 /// More tasks than a run has instances.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full"]
@@ -152,8 +165,11 @@ async fn a_broken_deployment_fails_with_its_reason() -> Result<()> {
     let _stage = Stage::share(false).await?;
     let project = Project::new(&json!({ "drydock.sim/http-status": "404", "drydock.sim/log-every-ms": "100" }))?;
     let get = ["--image", "app=shop:2", "--get", "shop_web:8080/health=200", "--summary", "own.md"];
-    let ran = Run::of(&mut project.ci(&get))?;
+    let ran = Run::of(project.ci(&get).env("GITHUB_ACTIONS", "true"))?;
     ensure!(ran.code == FAILED, "{ran:?}");
+    let token = ran.stdout.lines().next().and_then(|line| line.strip_prefix("::stop-commands::"));
+    let is_guarded = token.is_some_and(|token| ran.stdout.ends_with(&format!("\n::{token}::\n")));
+    ensure!(is_guarded, "GitHub's runner would obey the container's log: {ran:?}");
     let why = ["Health checks failed with these codes: [404]", "The last lines of its log:", "app: line"];
     holds(
         &ran.stdout,
