@@ -23,6 +23,12 @@ def web() -> Path:
     return ROOT / "examples" / "web"
 
 
+@pytest.fixture(scope="session")
+def described() -> Path:
+    """The folder with what `aws ecs describe-…` wrote of an application in another account, region and cluster."""
+    return ROOT / "tests" / "described"
+
+
 def wait_until(holds: Callable[[], bool], what: str) -> None:
     deadline = time.monotonic() + WAIT_MAX_SECONDS
     while not holds():

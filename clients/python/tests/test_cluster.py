@@ -79,7 +79,7 @@ def test_wrong_files_are_refused(drydock: Cluster, web: Path, tmp_path: Path):
 def test_a_service_is_deployed_into_the_cluster_that_it_names(drydock: Cluster, web: Path):
     service = {"cluster": "shop", "serviceName": "web", "launchType": "EC2", "desiredCount": 0}
     with pytest.raises(DeploymentError, match="ClusterNotFoundException"):
-        drydock.deploy(service, web / "task-definition.json")
+        drydock.deploy(service, web / "task-definition.json", adapt=False)
     drydock.client("ecs").create_cluster(clusterName="shop")
     created = drydock.deploy(service, web / "task-definition.json")
     assert created["clusterArn"].endswith("cluster/shop")

@@ -6,7 +6,7 @@ import http.client
 import json
 import os
 import subprocess
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeAlias, cast
 from urllib.parse import urlsplit
@@ -27,6 +27,10 @@ YAML_ENDINGS = (".yaml", ".yml")
 """All other files are JSON."""
 CREATE_ONLY = frozenset({"clientToken", "launchType", "role", "schedulingStrategy", "serviceName", "tags"})
 """Members of CreateService that UpdateService doesn't have."""
+UPDATE_ONLY = frozenset({"forceNewDeployment", "service"})
+"""Members of UpdateService that CreateService doesn't have."""
+CANNOT_ADAPT = "unexpected argument '--adapt'"
+"""What a release of `drydock` says that is too old to adapt files."""
 
 Document: TypeAlias = "str | os.PathLike[str] | Mapping[str, Any]"
 """The path of a JSON or YAML file, or what such a file holds."""
@@ -39,10 +43,11 @@ class DeploymentError(Exception):
 class Cluster:
     """A cluster, and what tests do with it."""
 
-    def __init__(self, program: str, environment: Mapping[str, str]) -> None:
-        """Take the path of `drydock`, and the environment by which clients reach the cluster."""
+    def __init__(self, program: str, environment: Mapping[str, str], up_options: Sequence[str] = ()) -> None:
+        """Take the path of `drydock`, the environment by which clients reach the cluster, and the options of `up`."""
         self.program = program
         self.environment = dict(environment)
+        self._has_s3_folder = any(option.startswith("--s3-folder") for option in up_options)
 
     @property
     def endpoint_url(self) -> str:
@@ -75,7 +80,14 @@ class Cluster:
             raise RuntimeError(f"the reset failed with HTTP {answer.status}: {text}")
 
     def deploy(
-        self, service: Document, task_definition: Document | None = None, *, timeout: float = STEADY_MAX_SECONDS
+        self,
+        service: Document,
+        task_definition: Document | None = None,
+        *,
+        timeout: float = STEADY_MAX_SECONDS,
+        env: Mapping[str, str] | None = None,
+        images: Mapping[str, str] | None = None,
+        adapt: bool = True,
     ) -> dict[str, Any]:
         """Create or update a service, and wait until it is steady.
 
@@ -83,18 +95,33 @@ class Cluster:
         the service's file, is registered first, and the service gets that revision. Without either it gets the one that
         it names.
 
+        Whatever the two refer to and the cluster doesn't have (secrets, log groups, target groups and so on) is
+        replaced or left out as `drydock ci` does it, and each change is printed. `env` sets variables in every
+        container, and `images` gives containers other images, by their names. With `adapt=False`, nothing is changed.
+
         Returns the service as DescribeServices does. Raises `DeploymentError` with the reasons if something is refused,
         the deployment fails, or the service isn't steady after `timeout` seconds.
         """
         __tracebackhide__ = True
         wanted = read(service)
-        if task_definition is None and not isinstance(service, Mapping):
-            task_definition = definition_beside(Path(service), wanted)
+        path = None if isinstance(service, Mapping) else Path(service)
+        if adapt:
+            service, wanted = self._adapted_service(service, wanted)
+        if task_definition is None and path is not None:
+            task_definition = definition_beside(path, wanted)
             if task_definition is None:
-                self._need_registered(Path(service), wanted)
+                self._need_registered(path, wanted)
+        changes = [f"--env={name}={value}" for name, value in (env or {}).items()]
+        changes += [f"--start-image={name}={image}" for name, image in (images or {}).items()]
+        if changes and (task_definition is None or not adapt):
+            raise DeploymentError(
+                "env and images change the task definition: they need one to register, and adapt=True"
+            )
         options = ["--wait", "--timeout", f"{round(timeout * 1000)}ms"]
         if task_definition is not None:
-            registered = self._drydock(["task-definition", "register"], task_definition)
+            if adapt:
+                task_definition = self._adapted_definition(task_definition, changes)
+            registered = self._drydock(["task-definition", "register", "--file"], task_definition)
             options += ["--task-definition", registered["taskDefinition"]["taskDefinitionArn"]]
         place = {"cluster": wanted["cluster"]} if "cluster" in wanted else {}
         ecs, name = self.client("ecs"), wanted.get("serviceName")
@@ -105,11 +132,48 @@ class Cluster:
             known = []
         if any(found["status"] == "ACTIVE" for found in known):
             changed = {key: value for key, value in wanted.items() if key not in CREATE_ONLY} | {"service": name}
-            answer = self._drydock(["service", "update", *options], changed, timeout)
+            answer = self._drydock(["service", "update", *options, "--file"], changed, timeout)
         else:
-            answer = self._drydock(["service", "create", *options], service, timeout)
+            answer = self._drydock(["service", "create", *options, "--file"], service, timeout)
         steady = ecs.describe_services(services=[answer["service"]["serviceArn"]], **place)
         return cast("dict[str, Any]", steady["services"][0])
+
+    def _adapted_service(self, service: Document, written: dict[str, Any]) -> tuple[Document, dict[str, Any]]:
+        """Return the document to send and the request in it. An unchanged file stays, so that errors point into it."""
+        __tracebackhide__ = True
+        of_update = {key: value for key, value in written.items() if key in UPDATE_ONLY}
+        rest = {key: value for key, value in written.items() if key not in UPDATE_ONLY}
+        # An object under "service" is the answer of CreateService, which the program unwraps.
+        if not of_update or isinstance(written.get("service"), dict):
+            adapted, of_update = self._adapt(["--service"], service), {}
+        else:
+            adapted = self._adapt(["--service"], rest)
+        if adapted is None:
+            return service, written
+        request = adapted["request"] | of_update
+        return request if adapted["changed"] else service, request
+
+    def _adapted_definition(self, definition: Document, changes: list[str]) -> Document:
+        """Return the task definition to register. `changes` are options of `drydock ci`."""
+        __tracebackhide__ = True
+        adapted = self._adapt([*changes, "--task-definition"], definition)
+        if adapted is None and changes:
+            raise DeploymentError(f"{self.program} is too old for env and images")
+        return adapted["request"] if adapted is not None and adapted["changed"] else definition
+
+    def _adapt(self, options: list[str], file: Document) -> dict[str, Any] | None:
+        """Have the program adapt a file to this cluster, and print the changes. Returns None if it is too old."""
+        __tracebackhide__ = True
+        folder = ["--has-s3-folder"] if self._has_s3_folder else []
+        try:
+            adapted: dict[str, Any] = self._drydock(["ci", "--adapt", *folder, *options], file)
+        except DeploymentError as error:
+            if str(error).startswith(CANNOT_ADAPT):
+                return None
+            raise
+        for note in adapted["notes"]:
+            print(f"drydock: {note}")
+        return adapted
 
     def _need_registered(self, path: Path, service: Mapping[str, Any]) -> None:
         """Refuse a service's file whose task definition isn't registered, and say which file would have had it."""
@@ -128,13 +192,13 @@ class Cluster:
                 ) from None
 
     def _drydock(self, command: list[str], file: Document, timeout: float = 0) -> Any:  # noqa: ANN401
-        """Run a command of `drydock` that reads a file. Returns its answer."""
+        """Run a command of `drydock` that ends with an option for a file. Returns its answer."""
         __tracebackhide__ = True
         path, text = ("-", json.dumps(file, indent=2)) if isinstance(file, Mapping) else (os.fspath(file), "")
         # What the user's shell says of other clusters isn't meant here.
         environment = {name: value for name, value in os.environ.items() if not name.startswith("DRYDOCK_")}
         run = subprocess.run(
-            [self.program, *command, "--file", path, "--output", "json"],
+            [self.program, *command, path, "--output", "json"],
             input=text,
             env=environment | self.environment,
             capture_output=True,
@@ -173,7 +237,10 @@ def definition_beside(path: Path, service: Mapping[str, Any]) -> Path | None:
     beside = path.with_stem(DEFINITION_NAME)
     if not beside.exists():
         return None
-    family = read(beside).get("family")
+    definition = read(beside)
+    # The output of DescribeTaskDefinition has it one level down.
+    described = definition.get("taskDefinition")
+    family = (described if isinstance(described, dict) else definition).get("family")
     # As WEB, WEB:3 or arn:aws:ecs:…:task-definition/WEB:3.
     named = str(service.get("taskDefinition", family)).rpartition("/")[2].partition(":")[0]
     if named != family:

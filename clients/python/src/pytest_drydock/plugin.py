@@ -12,6 +12,9 @@ from pytest_drydock.cluster import Cluster
 
 RUNTIMES = ("simulated", "docker")
 
+ROOM = {"--instance-cpu": 256 * 1024, "--instance-memory": 2048 * 1024}
+"""What each instance offers unless the options say otherwise, as in `drydock ci`: tasks are sized for production."""
+
 ELSEWHERE = (
     "AWS_PROFILE",
     "AWS_DEFAULT_PROFILE",
@@ -44,10 +47,12 @@ def drydock_cluster(
     if runtime not in RUNTIMES:
         pytest.fail(f"drydock_runtime is {runtime!r}; it can be {' or '.join(RUNTIMES)}", pytrace=False)
     folder = tmp_path_factory.mktemp("drydock")
+    given = {option.partition("=")[0] for option in drydock_up_options}
+    room = [f"{option}={amount}" for option, amount in ROOM.items() if option not in given]
     try:
         found = program.find()
-        with program.up(found, ["--runtime", runtime, *drydock_up_options], folder) as environment:
-            yield Cluster(found, environment)
+        with program.up(found, ["--runtime", runtime, *room, *drydock_up_options], folder) as environment:
+            yield Cluster(found, environment, drydock_up_options)
     except program.ProgramError as error:
         pytest.fail(str(error), pytrace=False)
 
