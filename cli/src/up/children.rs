@@ -405,7 +405,11 @@ impl Children {
     }
 
     fn start_agent(&self, name: &str, zone: &str) -> Result<Supervised, Failure> {
-        self.start_agent_with(name, &self.agent_config(name, zone))
+        let mut config = self.agent_config(name, zone);
+        // Tools read this id from every EC2 container instance. It follows from the agent's number, so it stays across restarts.
+        let number: u64 = name.rsplit('-').next().and_then(|number| number.parse().ok()).unwrap_or_default();
+        config["ec2_instance_id"] = json!(format!("i-{number:017x}"));
+        self.start_agent_with(name, &config)
     }
 
     pub(super) fn start_agent_with(&self, name: &str, config: &serde_json::Value) -> Result<Supervised, Failure> {
