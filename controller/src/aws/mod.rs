@@ -121,8 +121,13 @@ async fn no_stale(State(core): State<Arc<Core>>, request: Request, next: Next) -
     let mut response = if request.method().is_safe() {
         next.run(request).await
     } else {
-        forget(request.into_body()).await;
-        with_id(Failure::from(refusal).into_response(), &request_id(&core))
+        let (head, body) = request.into_parts();
+        forget(body).await;
+        let (failure, id) = (Failure::from(refusal), request_id(&core));
+        // A client can retry only if it can parse the refusal.
+        let address = Address::of(&head.method, &head.uri, &head.headers);
+        let is_s3 = scope::service(&head.headers) == Some("s3");
+        with_id(if is_s3 { failure.told_by_s3(&id) } else { failure.told(address.protocol, address.model(), &id) }, &id)
     };
     response.headers_mut().entry(header::CONNECTION).or_insert(HeaderValue::from_static("close"));
     response

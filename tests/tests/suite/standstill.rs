@@ -27,6 +27,7 @@ async fn a_leader_that_stood_still_undoes_no_newer_write() -> Result<()> {
     let leader = cluster.leader().await?;
     let frozen = cluster.controllers[leader].aws_address.clone();
     let mut open = http::Connection::dial(&frozen).await?;
+    let mut open_for_ec2 = http::Connection::dial(&frozen).await?;
     // All but the last byte of a request is there before it stands still, and of another one meanwhile.
     let slow = http::aws_request("UpdateService", &json!({ "service": "web", "desiredCount": 9 }).to_string());
     let (begin, end) = slow.split_at(slow.len() - 1);
@@ -80,6 +81,10 @@ async fn a_leader_that_stood_still_undoes_no_newer_write() -> Result<()> {
     let resent = json!({ "service": "web", "desiredCount": 8 }).to_string();
     let answer = open.call(&http::aws_request("UpdateService", &resent)).await?;
     assert_eq!((answer.status, answer.header("connection")), (503, Some("close")));
+    let signed = "Authorization: AWS4-HMAC-SHA256 Credential=any/20261126/us-east-1/ec2/aws4_request";
+    let form = format!("POST / HTTP/1.1\r\nHost: {frozen}\r\n{signed}\r\nContent-Length: 16\r\n\r\nAction=CreateVpc");
+    let refusal = String::from_utf8(open_for_ec2.call(form.as_bytes()).await?.body)?;
+    assert!(refusal.contains("<Code>") && refusal.contains("stood still"), "EC2's clients read only XML: {refusal}");
     for mut connection in begun {
         let mut status = [0; 12];
         connection.write_all(end)?;
