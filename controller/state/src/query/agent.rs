@@ -115,17 +115,24 @@ fn assigned(state: &State, arns: Arns<'_>, row: &TaskRow) -> agent::AssignedTask
         gpus: gpus(row, definition.map(|row| &**row)),
         blocks_on_logs: blocks_on_logs(state, row),
         targets: balancing::targets(state, row),
-        access_point_roots: access_point_roots(state, row),
+        access_point_roots: access_points(state, row).map(|(volume, (root, _))| (volume, root)).collect(),
+        access_point_creations: access_points(state, row)
+            .filter_map(|(volume, (_, how))| Some((volume, how?)))
+            .collect(),
     }
 }
 
-fn access_point_roots(state: &State, row: &TaskRow) -> BTreeMap<String, String> {
+/// Each volume that has an access point, with the access point's root directory.
+fn access_points(
+    state: &State,
+    row: &TaskRow,
+) -> impl Iterator<Item = (String, (String, Option<drydock_proto::agent::RootCreation>))> {
     let volumes = state.definition(&row.definition).into_iter().flat_map(|row| &row.document.volumes);
-    let root = |volume: &ecs::Volume| {
+    let root = move |volume: &ecs::Volume| {
         let id = volume.efs_volume_configuration.as_ref()?.authorization_config.as_ref()?.access_point_id.as_ref()?;
         Some((volume.name().to_owned(), root_of_access_point(state, state.scope(row.definition.scope)?, id)?))
     };
-    volumes.filter_map(root).collect()
+    volumes.filter_map(root)
 }
 
 /// Whether the account wants its containers to wait for their log drivers.

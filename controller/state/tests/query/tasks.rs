@@ -227,6 +227,7 @@ fn what_an_agent_is_told() {
             blocks_on_logs: false,
             targets: [],
             access_point_roots: {},
+            access_point_creations: {},
         }"#]]
     .assert_eq(&text);
     let digest = agent::manifest_digest(&world.state, instance);

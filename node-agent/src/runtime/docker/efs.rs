@@ -5,7 +5,8 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Component, Path, PathBuf};
 
 use drydock_engine::{RuntimeError, TaskSpec};
-use drydock_proto::ecs::{EfsVolumeConfiguration, Volume};
+use drydock_proto::agent::RootCreation;
+use drydock_proto::ecs::{ContainerDefinition, EfsVolumeConfiguration, Volume};
 
 use super::failed;
 
@@ -29,11 +30,29 @@ pub(super) fn folder(
             .get(volume.name())
             .ok_or_else(|| refused(&format!("there is no access point {id}")))?,
     };
-    made(all, efs.file_system_id(), root).map_err(|error| refused(&error.to_string()))
+    let creation = task.assigned.access_point_creations.get(volume.name());
+    let creation = creation.map(|creation| usable(*creation, volume.name(), &task.containers));
+    made(all, efs.file_system_id(), root, creation).map_err(|error| refused(&error.to_string()))
+}
+
+/// On EFS, every container acts as the access point's user. Here each acts as itself, so the permissions are applied only if all
+/// containers that mount the volume are known to run as its owner.
+fn usable(creation: RootCreation, volume: &str, containers: &[ContainerDefinition]) -> RootCreation {
+    let mounts =
+        |container: &&ContainerDefinition| container.mount_points.iter().any(|mount| mount.source_volume() == volume);
+    let is_owner =
+        |container: &ContainerDefinition| container.user().split(':').next() == Some(&creation.uid.to_string());
+    if containers.iter().filter(mounts).all(is_owner) { creation } else { RootCreation { mode: MODE, ..creation } }
+}
+
+/// Only root may give a directory away. An agent without that right leaves the directory writable by everybody.
+fn set_owner(folder: &Path, creation: Option<RootCreation>) -> std::io::Result<()> {
+    let owned = creation.filter(|owner| std::os::unix::fs::lchown(folder, Some(owner.uid), Some(owner.gid)).is_ok());
+    std::fs::set_permissions(folder, Permissions::from_mode(owned.map_or(MODE, |owner| owner.mode)))
 }
 
 /// Step by step, and never by a link: containers can put any into a file system.
-fn made(all: &Path, file_system: &str, root: &str) -> std::io::Result<PathBuf> {
+fn made(all: &Path, file_system: &str, root: &str, creation: Option<RootCreation>) -> std::io::Result<PathBuf> {
     let outside =
         || std::io::Error::other(format!("{root:?} isn't a directory within the file system {file_system:?}"));
     if file_system.is_empty() || file_system.contains('/') {
@@ -41,13 +60,18 @@ fn made(all: &Path, file_system: &str, root: &str) -> std::io::Result<PathBuf> {
     }
     std::fs::create_dir_all(all)?;
     let mut folder = std::path::absolute(all)?;
-    for step in Path::new(file_system).components().chain(Path::new(root.trim_start_matches('/')).components()) {
+    let mut steps = Path::new(file_system)
+        .components()
+        .chain(Path::new(root.trim_start_matches('/')).components())
+        .enumerate()
+        .peekable();
+    while let Some((depth, step)) = steps.next() {
         match step {
             Component::Normal(name) => folder.push(name),
             _ => return Err(outside()),
         }
         match std::fs::create_dir(&folder) {
-            Ok(()) => std::fs::set_permissions(&folder, Permissions::from_mode(MODE))?,
+            Ok(()) => set_owner(&folder, creation.filter(|_| depth > 0 && steps.peek().is_none()))?,
             Err(error) if error.kind() != std::io::ErrorKind::AlreadyExists => return Err(error),
             Err(_) if !folder.symlink_metadata()?.is_dir() => return Err(outside()),
             Err(_) => {}
@@ -59,18 +83,35 @@ fn made(all: &Path, file_system: &str, root: &str) -> std::io::Result<PathBuf> {
 #[cfg(test)]
 #[allow(clippy::unwrap_used, reason = "tests")]
 mod tests {
-    use super::made;
+    use std::os::unix::fs::MetadataExt as _;
+
+    use super::*;
+
+    #[test]
+    fn a_new_root_directory_gets_the_owner_and_permissions_of_its_access_point() {
+        let all = tempfile::tempdir().unwrap();
+        let own = all.path().metadata().unwrap();
+        let uid = if own.uid() == 0 { 1_001 } else { own.uid() };
+        let creation = RootCreation { uid, gid: own.gid(), mode: 0o750 };
+        for (root, user, mode) in [("/a/db", format!("{uid}:0"), 0o750), ("/a/other", String::new(), 0o777)] {
+            let container = serde_json::json!({ "user": user, "mountPoints": [{ "sourceVolume": "data" }] });
+            let creation = usable(creation, "data", &[serde_json::from_value(container).unwrap()]);
+            let found = made(all.path(), "fs-1", root, Some(creation)).unwrap().metadata().unwrap();
+            assert_eq!((found.uid(), found.mode() & 0o777), (uid, mode), "{root}");
+        }
+        assert_eq!(all.path().join("fs-1/a").metadata().unwrap().mode() & 0o777, 0o777);
+    }
 
     #[test]
     fn a_root_directory_is_within_its_file_system() {
         let all = tempfile::tempdir().unwrap();
-        assert_eq!(made(all.path(), "fs-1", "/a/b").unwrap(), all.path().join("fs-1/a/b"));
-        assert_eq!(made(all.path(), "fs-1", "").unwrap(), all.path().join("fs-1"));
+        assert_eq!(made(all.path(), "fs-1", "/a/b", None).unwrap(), all.path().join("fs-1/a/b"));
+        assert_eq!(made(all.path(), "fs-1", "", None).unwrap(), all.path().join("fs-1"));
         std::os::unix::fs::symlink(all.path(), all.path().join("fs-1/link")).unwrap();
         for (file_system, root) in
             [("fs-1", "/../fs-2"), ("..", "/"), ("", "/fs-2"), ("fs-1/a", ""), ("fs-1", "/link/fs-2")]
         {
-            assert!(made(all.path(), file_system, root).is_err(), "{file_system} {root}");
+            assert!(made(all.path(), file_system, root, None).is_err(), "{file_system} {root}");
         }
         assert!(!all.path().join("fs-2").exists());
     }

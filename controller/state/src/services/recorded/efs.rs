@@ -2,11 +2,12 @@
 
 use drydock_model::arn::Scope;
 use drydock_model::error::{EcsError, ExceptionName};
+use drydock_proto::agent::RootCreation;
 use serde_json::{Value, json};
 
 use super::declaration::{By, Does, Kind, Operation, Pages, Service, Tagging, WHOLE};
 use super::records::Records;
-use super::template::{Members, text};
+use super::template::{Members, at, text};
 use crate::tables::State;
 
 const FILE_SYSTEM: &str = "file system";
@@ -118,11 +119,15 @@ const LIFECYCLE: &str = r#"{ "LifecyclePolicies": "{LifecyclePolicies}" }"#;
 const BACKUP: &str = r#"{ "BackupPolicy": "{BackupPolicy}" }"#;
 const GROUPS: &str = r#"{ "SecurityGroups": "{SecurityGroups}" }"#;
 
-/// The directory of its file system that an access point shows.
-pub(crate) fn root_of_access_point(state: &State, scope: &Scope, id: &str) -> Option<String> {
+/// The directory of its file system that an access point shows, and how that directory is created.
+pub(crate) fn root_of_access_point(state: &State, scope: &Scope, id: &str) -> Option<(String, Option<RootCreation>)> {
     let records = Records { service: &SERVICE, state, scope, now: state.now(), bits: 0 };
-    let found = records.get(&(records.prefix(records.kind(ACCESS_POINT)) + &last(id)))?;
-    Some(text(&found.members, "RootDirectory.Path").to_owned())
+    let found = records.get(&(records.prefix(records.kind(ACCESS_POINT)) + &last(id)))?.members;
+    let id = |name: &str| u32::try_from(at(&found, &format!("RootDirectory.CreationInfo.{name}"))?.as_u64()?).ok();
+    let mode = u32::from_str_radix(text(&found, "RootDirectory.CreationInfo.Permissions"), 8).ok();
+    let creation =
+        id("OwnerUid").zip(id("OwnerGid")).zip(mode).map(|((uid, gid), mode)| RootCreation { uid, gid, mode });
+    Some((text(&found, "RootDirectory.Path").to_owned(), creation))
 }
 
 /// What an ARN ends with.
