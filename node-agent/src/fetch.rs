@@ -240,6 +240,11 @@ impl Fetcher {
 
     fn environment_file(&self, arn: &str, values: &Values) -> Result<BTreeMap<String, String>, RuntimeError> {
         let text = self.object(arn, values).map_err(|why| failed(format!("{NO_ENVIRONMENT_FILE}: {arn}: {why}")))?;
+        // ECS's agent would pass these bytes on, and the container would fail to start without a word about the file.
+        if text.contains('\0') {
+            let advice = "it has NUL bytes, as UTF-16 does: save it as UTF-8 without a byte-order mark";
+            return Err(failed(format!("{NO_ENVIRONMENT_FILE}: {arn}: {advice}")));
+        }
         Ok(variables(&text))
     }
 
@@ -472,9 +477,13 @@ mod tests {
         let LogConfiguration { options, secret_options, .. } = filled.log_configuration.unwrap();
         assert_eq!((options["splunk-token"].as_str(), secret_options.len()), ("s3cret", 0));
 
-        for (key, part) in
-            [("bucket/c.env", "NoSuchKey"), ("bucket/../../c.env", "isn't the key"), ("/etc/c.env", "isn't the key")]
-        {
+        std::fs::write(folder.path().join("bucket/utf16.env"), b"\xff\xfeA\0=\x001\0").unwrap();
+        for (key, part) in [
+            ("bucket/utf16.env", "utf16.env: it has NUL bytes"),
+            ("bucket/c.env", "NoSuchKey"),
+            ("bucket/../../c.env", "isn't the key"),
+            ("/etc/c.env", "isn't the key"),
+        ] {
             let error = fetcher.fill(&container(&json!({ "environmentFiles": [file(key)] })), &values).unwrap_err();
             assert!(
                 error.message.starts_with("failed to download env files") && error.message.contains(part),
