@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 use drydock_proto::acm::*;
+use drydock_state::command::SCHEMA_CALLS;
 use serde_json::json;
 
 use crate::common::World;
@@ -71,7 +72,7 @@ fn what_no_certificate_can_have_is_refused() {
         (asks("a.example", &["-b.example"]), "Value '-b.example' at 'subjectAlternativeNames'"),
         (
             RequestCertificateRequest { key_algorithm: Some(KeyAlgorithm::Rsa4096.into()), ..asks("a.example", &[]) },
-            "No keys of RSA_4096",
+            "RSA_4096 is for imported certificates only",
         ),
         (
             RequestCertificateRequest {
@@ -112,4 +113,26 @@ fn a_certificate_of_a_listener_stays() {
     world.call::<DeleteCertificateResponse>(&path("DeleteCertificate"), &delete).unwrap();
     let refused = describe(&mut world, &arn).unwrap_err();
     assert!(refused.contains("Could not find certificate"), "{refused}");
+}
+
+#[test]
+fn a_certificate_reports_the_requested_algorithm_and_lists_default_to_rsa() {
+    let mut world = World::default();
+    let of = |algorithm: Option<KeyAlgorithm>| RequestCertificateRequest {
+        key_algorithm: algorithm.map(i32::from),
+        ..asks("shop.example", &[])
+    };
+    for asked in [None, Some(KeyAlgorithm::Rsa2048), Some(KeyAlgorithm::EcPrime256v1), Some(KeyAlgorithm::EcSecp384r1)]
+    {
+        let arn = request(&mut world, &of(asked)).unwrap();
+        assert_eq!(describe(&mut world, &arn).unwrap().key_algorithm(), asked.unwrap_or(KeyAlgorithm::Rsa2048));
+        let was_accepted = matches!(asked, None | Some(KeyAlgorithm::EcPrime256v1));
+        assert_eq!(request(&mut World::of_schema(SCHEMA_CALLS), &of(asked)).is_ok(), was_accepted, "{asked:?}");
+    }
+    for (key_types, count) in [(Vec::new(), 2), (vec![KeyAlgorithm::EcSecp384r1.into()], 1)] {
+        let includes = Some(Filters { key_types, ..Default::default() });
+        let asked = ListCertificatesRequest { includes, ..Default::default() };
+        let listed: ListCertificatesResponse = world.call(&path("ListCertificates"), &asked).unwrap();
+        assert_eq!(listed.certificate_summary_list.len(), count);
+    }
 }

@@ -10,7 +10,8 @@ use crate::common::World;
 /// Asks an operation, as `ecr:CreateRepository`.
 pub(crate) fn ask(world: &mut World, operation: &str, request: &Value) -> Result<Value, String> {
     let (service, operation) = operation.split_once(':').unwrap();
-    let is_write = operations(service).find(|(name, _)| *name == operation).unwrap().1;
+    // The writes that only controllers make aren't listed.
+    let is_write = operations(service).all(|known| known != (operation, false));
     let (service, operation, request) = (service.to_owned(), operation.to_owned(), request.to_string());
     let path = "/drydock.recorded.v1.Recorded/";
     let answer: Answer = if is_write {

@@ -1,8 +1,8 @@
 //! Images, objects and items as the state has them: what is refused, what expires, and which bytes are still wanted.
 #![allow(clippy::unwrap_used)]
 
-use drydock_proto::recorded::{Answer, WriteResourceRequest};
-use drydock_state::services::recorded::stored::{self, EXPIRE, KEEP_LAYER};
+use drydock_state::command::{SCHEMA_CALLS, SCHEMA_STRICTER};
+use drydock_state::services::recorded::stored::{self, EXPIRE, KEEP_LAYER, TAG_BUCKET, UNTAG_BUCKET};
 use serde_json::{Value, json};
 
 use crate::common::{World, scope};
@@ -13,9 +13,7 @@ const HOUR_MS: u64 = 3_600_000;
 /// A write that only controllers make, in the repository `web`.
 fn own(world: &mut World, operation: &str, mut request: Value) {
     request["repositoryName"] = json!("web");
-    let request =
-        WriteResourceRequest { service: "ecr".into(), operation: operation.into(), request: request.to_string() };
-    let _: Answer = world.call("/drydock.recorded.v1.Recorded/WriteResource", &request).unwrap();
+    ask(world, &format!("ecr:{operation}"), &request).unwrap();
 }
 
 fn ecr(world: &mut World, operation: &str, mut request: Value) -> Result<Value, String> {
@@ -145,17 +143,20 @@ fn a_lock_is_taken_once_and_goes_with_its_table() {
     });
     ask(w, "dynamodb:CreateTable", &table).unwrap();
     let put = |w: &mut World, condition: &str| {
-        let request = json!({
+        let mut request = json!({
             "TableName": "locks", "Item": { "LockID": { "S": "a" }, "Info": { "S": "ann" } }, "ConditionExpression": condition,
-            "ExpressionAttributeNames": { "#i": "Info" }, "ExpressionAttributeValues": { ":ann": { "S": "ann" } },
         });
+        if condition.contains("#i") {
+            request["ExpressionAttributeNames"] = json!({ "#i": "Info" });
+            request["ExpressionAttributeValues"] = json!({ ":ann": { "S": "ann" } });
+        }
         ask(w, "dynamodb:PutItem", &request)
     };
     put(w, "attribute_not_exists(LockID)").unwrap();
     is_refused(put(w, "attribute_not_exists(LockID)"), "ConditionalCheckFailedException");
-    put(w, "attribute_not_exists(LockID) OR (#i=:ann and not Other = :ann)").unwrap();
+    put(w, "attribute_not_exists(LockID) OR (#i=:ann and not Absent = :ann)").unwrap();
     is_refused(put(w, "#i <> :ann"), "ConditionalCheckFailedException");
-    for wrong in ["#i > :ann", "#i = :bob", "(#i = :ann", "", &"(".repeat(1_000)] {
+    for wrong in ["#i > :ann", "#i = :bob OR #i = :ann", "(#i = :ann", "", &"(".repeat(1_000)] {
         is_refused(put(w, wrong), "ValidationException");
     }
     let key = json!({ "TableName": "locks", "Key": { "LockID": { "S": "a" } }, "ProjectionExpression": "Info" });
@@ -163,4 +164,217 @@ fn a_lock_is_taken_once_and_goes_with_its_table() {
     ask(w, "dynamodb:DeleteTable", &table).unwrap();
     ask(w, "dynamodb:CreateTable", &table).unwrap();
     assert_eq!(ask(w, "dynamodb:GetItem", &key).unwrap(), json!({}));
+}
+
+/// A world whose entries have this schema, with the bucket `shop` and its object `a`, the repository `web`, and a table `locks` and
+/// a database `db` that are both protected from deletion.
+fn furnished(schema: u32) -> World {
+    let mut world = World::of_schema(schema);
+    let table = json!({
+        "TableName": "locks", "KeySchema": [{ "AttributeName": "Id", "KeyType": "HASH" }],
+        "AttributeDefinitions": [{ "AttributeName": "Id", "AttributeType": "S" }], "DeletionProtectionEnabled": true,
+    });
+    let database = json!({
+        "DBInstanceIdentifier": "db", "Engine": "postgres", "DeletionProtection": true,
+        "PreferredMaintenanceWindow": "Sun:03:00-Sun:04:00",
+    });
+    for (operation, request) in [
+        ("s3:CreateBucket", json!({ "Bucket": "shop" })),
+        ("s3:PutObject", json!({ "Bucket": "shop", "Key": "a", "Blobs": [blob(1)] })),
+        ("ecr:CreateRepository", json!({ "repositoryName": "web" })),
+        ("dynamodb:CreateTable", table),
+        ("rds:CreateDBInstance", database),
+    ] {
+        ask(&mut world, operation, &request).unwrap();
+    }
+    world
+}
+
+fn with(mut request: Value, more: &Value) -> Value {
+    request.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+    request
+}
+
+/// Whether a snapshot has these bytes.
+fn has_row(world: &World, json: &str) -> bool {
+    world.state.export().any(|chunk| chunk.windows(json.len()).any(|bytes| bytes == json.as_bytes()))
+}
+
+fn tag(key: &str, value: &str) -> Value {
+    json!({ "Key": key, "Value": value })
+}
+
+#[test]
+fn what_aws_refuses_is_refused_except_in_entries_of_schema_5() {
+    let object = |more: Value| with(json!({ "Bucket": "shop", "Key": "a", "Blobs": [blob(1)] }), &more);
+    let tagged = |tags: Value| object(json!({ "Tagging": { "TagSet": tags } }));
+    let item = |value: Value| json!({ "TableName": "locks", "Item": { "Id": { "S": "a" }, "v": value } });
+    let key = |more: Value| with(json!({ "TableName": "locks", "Key": { "Id": { "S": "a" } } }), &more);
+    let policy = |action: Value| {
+        let selection = json!({ "tagStatus": "any", "countType": "imageCountMoreThan", "countNumber": 5 });
+        let rules = json!({ "rules": [{ "rulePriority": 1, "selection": selection, "action": action }] });
+        json!({ "repositoryName": "web", "lifecyclePolicyText": rules.to_string() })
+    };
+    let elsewhere = |name: &str| json!({ "repositoryName": name, "registryId": "111111111111" });
+    let many: Vec<Value> = (0..51).map(|at| tag(&at.to_string(), "")).collect();
+    for (operation, request, part) in [
+        ("dynamodb:DeleteTable", json!({ "TableName": "locks" }), "ValidationException: Resource cannot be deleted"),
+        ("rds:DeleteDBInstance", json!({ "DBInstanceIdentifier": "DB" }), "InvalidParameterCombination: Cannot delete"),
+        ("ecr:DeleteRepository", elsewhere("web"), "AccessDeniedException"),
+        ("ecr:CreateRepository", elsewhere("new"), "AccessDeniedException"),
+        (
+            "ecr:PutLifecyclePolicy",
+            policy(json!({ "type": "expire", "targetStorageClass": null })),
+            "failure: rules[0].action.targetStorageClass is null",
+        ),
+        ("ecr:PutLifecyclePolicy", policy(json!({ "type": "expire", "when": 1 })), "rules[0].action.when is not"),
+        ("s3:CopyObject", object(json!({ "Source": { "Bucket": "shop", "Key": "a" } })), "copy an object to itself"),
+        ("s3:PutObject", object(json!({ "Tagging": "a=1&a=2" })), "InvalidTag: Cannot provide multiple"),
+        ("s3:PutObjectTagging", tagged(json!([tag(&"k".repeat(129), "")])), "InvalidTag: The TagKey"),
+        ("s3:PutObjectTagging", tagged(json!([tag("k", &"v".repeat(257))])), "InvalidTag: The TagValue"),
+        ("s3:PutBucketTagging", tagged(json!(many)), "InvalidTag: Bucket tag count"),
+        ("s3:CreateMultipartUpload", object(json!({ "Tagging": "=1" })), "InvalidTag: The TagKey"),
+        (
+            "s3:CreateMultipartUpload",
+            object(json!({ "ChecksumAlgorithm": "SHA1", "ChecksumType": "FULL_OBJECT" })),
+            "InvalidRequest",
+        ),
+        ("dynamodb:PutItem", item(json!({ "N": "abc" })), "numeric value: abc"),
+        ("dynamodb:PutItem", item(json!({ "N": "10e125" })), "magnitude"),
+        ("dynamodb:PutItem", item(json!({ "N": "1".repeat(39) })), "38 significant digits"),
+        ("dynamodb:PutItem", item(json!({ "L": [{ "M": { "a": { "SS": [] } } }] })), "may not be empty"),
+        ("dynamodb:PutItem", item(json!({ "NS": ["1.50", "15e-1"] })), "duplicates"),
+        ("dynamodb:PutItem", item(json!({ "S": "a", "N": "1" })), "exactly one"),
+        ("dynamodb:DeleteItem", key(json!({ "ConditionExpression": "attribute_not_exists(name)" })), "keyword: name"),
+        ("dynamodb:DeleteItem", key(json!({ "ExpressionAttributeValues": { ":a": { "S": "a" } } })), "keys: {:a}"),
+    ] {
+        let refused = ask(&mut furnished(SCHEMA_STRICTER), operation, &request).expect_err(operation);
+        assert!(refused.contains(part), "{operation}: {refused}");
+        assert_eq!(ask(&mut furnished(SCHEMA_CALLS), operation, &request).err(), None, "{operation} {request}");
+    }
+    let w = &mut furnished(SCHEMA_STRICTER);
+    for (operation, request) in [
+        (
+            "dynamodb:PutItem",
+            item(json!({ "NS": ["-0.0", ".5", "-.5", "+9.9E125", "1e-130", format!("1{}", "0".repeat(50))] })),
+        ),
+        ("dynamodb:PutItem", item(json!({ "L": [{ "L": [] }, { "M": {} }, { "S": "" }, { "NULL": true }] }))),
+        ("dynamodb:UpdateTable", json!({ "TableName": "locks", "DeletionProtectionEnabled": false })),
+        ("dynamodb:DeleteTable", json!({ "TableName": "locks" })),
+        ("rds:ModifyDBInstance", json!({ "DBInstanceIdentifier": "db", "DeletionProtection": false })),
+        ("rds:DeleteDBInstance", json!({ "DBInstanceIdentifier": "db" })),
+        ("ecr:PutLifecyclePolicy", policy(json!({ "type": "expire" }))),
+        ("ecr:DeleteRepository", json!({ "repositoryName": "web", "registryId": "123456789012" })),
+        (
+            "s3:CopyObject",
+            object(json!({ "Source": { "Bucket": "shop", "Key": "a" }, "MetadataDirective": "REPLACE" })),
+        ),
+    ] {
+        assert_eq!(ask(w, operation, &request).err(), None, "{operation} {request}");
+    }
+    is_refused(ask(w, "s3:PutObjectTagging", &tagged(json!(many[..11]))), "InvalidTag");
+    let encrypted = ask(w, "s3:PutObject", &object(json!({ "ServerSideEncryption": "aws:kms" }))).unwrap();
+    assert_eq!(encrypted["ServerSideEncryption"], "aws:kms");
+}
+
+#[test]
+fn a_maintenance_window_is_stored_in_lower_case_from_schema_6_on() {
+    for (schema, window) in [(SCHEMA_CALLS, "Sun:03:00-Sun:04:00"), (SCHEMA_STRICTER, "sun:03:00-sun:04:00")] {
+        let found = ask(&mut furnished(schema), "rds:DescribeDBInstances", &json!({})).unwrap();
+        assert_eq!(found["DBInstances"][0]["PreferredMaintenanceWindow"], window);
+    }
+}
+
+#[test]
+fn single_tags_of_a_bucket_are_added_and_removed_from_schema_6_on() {
+    let change = |w: &mut World, operation: &str, more: Value| {
+        ask(w, &format!("s3:{operation}"), &with(json!({ "Bucket": "shop" }), &more))?;
+        ask(w, "s3:GetBucketTagging", &json!({ "Bucket": "shop" })).map(|mut found| found["TagSet"].take())
+    };
+    let w = &mut furnished(SCHEMA_STRICTER);
+    change(w, TAG_BUCKET, json!({ "Tags": [tag("a", "1"), tag("b", "2")] })).unwrap();
+    assert_eq!(change(w, TAG_BUCKET, json!({ "Tags": [tag("a", "3")] })), Ok(json!([tag("b", "2"), tag("a", "3")])));
+    assert_eq!(change(w, UNTAG_BUCKET, json!({ "TagKeys": ["b", "c"] })), Ok(json!([tag("a", "3")])));
+    let many: Vec<Value> = (0..50).map(|at| tag(&at.to_string(), "")).collect();
+    is_refused(change(w, TAG_BUCKET, json!({ "Tags": many })), "InvalidTag");
+    is_refused(change(w, UNTAG_BUCKET, json!({ "TagKeys": ["a"] })), "NoSuchTagSet");
+    for operation in [TAG_BUCKET, UNTAG_BUCKET] {
+        is_refused(change(&mut furnished(SCHEMA_CALLS), operation, json!({})), "UnknownOperationException");
+    }
+}
+
+#[test]
+fn an_upload_keeps_its_checksum_and_can_be_completed_again_from_schema_6_on() {
+    let uploaded = |schema: u32| {
+        let mut world = furnished(schema);
+        let named = json!({ "Bucket": "shop", "Key": "b", "ChecksumAlgorithm": "CRC32" });
+        let begun = ask(&mut world, "s3:CreateMultipartUpload", &named).unwrap();
+        let named = with(named, &json!({ "UploadId": begun["UploadId"], "ETag": "e" }));
+        ask(&mut world, "s3:UploadPart", &with(named.clone(), &json!({ "PartNumber": 1, "Blobs": [blob(2)] })))
+            .unwrap();
+        let parts = json!({ "Parts": [{ "PartNumber": 1, "ETag": "e" }] });
+        let complete = with(named, &json!({ "MultipartUpload": parts, "Checksum": { "ChecksumCRC32": "c-1" } }));
+        (world, begun, complete)
+    };
+    let (mut world, begun, complete) = uploaded(SCHEMA_STRICTER);
+    assert_eq!((&begun["ChecksumAlgorithm"], &begun["ChecksumType"]), (&json!("CRC32"), &json!("COMPOSITE")));
+    let first = ask(&mut world, "s3:CompleteMultipartUpload", &complete).unwrap();
+    assert_eq!(first["ChecksumCRC32"], "c-1");
+    assert_eq!(ask(&mut world, "s3:CompleteMultipartUpload", &complete), Ok(first));
+    let other = with(complete.clone(), &json!({ "ETag": "of other parts" }));
+    is_refused(ask(&mut world, "s3:CompleteMultipartUpload", &other), "NoSuchUpload");
+    ask(&mut world, "s3:DeleteObject", &complete).unwrap();
+    is_refused(ask(&mut world, "s3:CompleteMultipartUpload", &complete), "NoSuchUpload");
+
+    // The rows are those of release 0.2.0, byte for byte.
+    let (mut world, _, complete) = uploaded(SCHEMA_CALLS);
+    let properties = r#""properties":{"acl":null,"headers":{"ContentType":"binary/octet-stream"},"tags":[]}}"#;
+    let now = world.now;
+    assert!(has_row(&world, &format!(r#"{{"begun":{now},"key":"b",{properties}"#)));
+    ask(&mut world, "s3:CompleteMultipartUpload", &complete).unwrap();
+    let blobs = json!([blob(2)]);
+    assert!(has_row(&world, &format!(r#"{{"blobs":{blobs},"checksum":{{}},"etag":"e","modified":{now},{properties}"#)));
+    is_refused(ask(&mut world, "s3:CompleteMultipartUpload", &complete), "NoSuchUpload");
+}
+
+#[test]
+fn pages_of_uploads_have_each_upload_and_prefix_once() {
+    let w = &mut furnished(SCHEMA_STRICTER);
+    for key in ["p/a", "p/a", "p/b/1", "p/b/2", "p/c", "q"] {
+        ask(w, "s3:CreateMultipartUpload", &json!({ "Bucket": "shop", "Key": key })).unwrap();
+    }
+    let mut request = json!({ "Bucket": "shop", "Prefix": "p/", "Delimiter": "/", "MaxUploads": 1 });
+    for (expected, is_truncated) in [("p/a", true), ("p/a", true), ("p/b/", true), ("p/c", false)] {
+        let page = ask(w, "s3:ListMultipartUploads", &request).unwrap();
+        let one = page["Uploads"][0]["Key"].as_str().or(page["CommonPrefixes"][0]["Prefix"].as_str());
+        assert_eq!((one, page["IsTruncated"].as_bool()), (Some(expected), Some(is_truncated)));
+        request["KeyMarker"] = page["NextKeyMarker"].clone();
+        request["UploadIdMarker"] = page["NextUploadIdMarker"].clone();
+    }
+}
+
+#[test]
+fn ecr_refuses_in_the_words_of_real_accounts() {
+    let w = &mut World::default();
+    ecr(w, "CreateRepository", json!({ "imageTagMutability": "IMMUTABLE" })).unwrap();
+    let digests = [push(w, 1, Some("v1")).unwrap(), push(w, 2, Some("v2")).unwrap()];
+    let ids = json!([{ "imageTag": "v1", "imageDigest": digests[1] }, { "imageTag": "v3" }, {}]);
+    let failures = ecr(w, "BatchGetImage", json!({ "imageIds": ids })).unwrap()["failures"].take();
+    let codes = [0, 1, 2].map(|at| failures[at]["failureCode"].as_str().unwrap());
+    assert_eq!(codes, ["ImageTagDoesNotMatchDigest", "ImageNotFound", "MissingDigestAndTag"]);
+    for (operation, member) in [("ListImages", "imageIds"), ("DescribeImages", "imageDetails")] {
+        let token = ecr(w, operation, json!({ "maxResults": 1 })).unwrap()["nextToken"].take();
+        assert_eq!(ecr(w, operation, json!({ "nextToken": token })).unwrap()[member].as_array().unwrap().len(), 1);
+        is_refused(ecr(w, operation, json!({ "nextToken": "zzz" })), "InvalidParameterException");
+        is_refused(ecr(w, operation, json!({ "registryId": "111111111111" })), "AccessDeniedException");
+    }
+    for (refused, part) in [
+        (push(w, 3, Some("v1")), "The image tag 'v1' already exists in the 'web' repository and cannot be overwritten"),
+        (ecr(w, "DeleteRepository", json!({})), "'web' in registry with id '123456789012' cannot be deleted"),
+        (ecr(w, "DescribeImages", json!({ "imageIds": [ids[1]] })), "imageId {imageDigest:'null', imageTag:'v3'} does"),
+        (ecr(w, "PutLifecyclePolicy", json!({ "lifecyclePolicyText": "{" })), "Could not map policyString into"),
+        (ask(w, "ecr:DescribeRepositories", &json!({ "repositoryNames": ["Web"] })), "must satisfy regular expression"),
+    ] {
+        assert!(refused.as_ref().is_err_and(|refused| refused.contains(part)), "{part}: {refused:?}");
+    }
 }

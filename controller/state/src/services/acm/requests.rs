@@ -13,6 +13,7 @@ use super::refusals::{constraint, invalid, refused};
 use super::rows::{named, new_arn};
 use super::tags::tagged;
 use crate::apply::Apply;
+use crate::command::SCHEMA_STRICTER;
 
 /// Names of a certificate beyond the first.
 const NAMES_MAX: usize = 100;
@@ -24,7 +25,7 @@ fn check_domain(name: &str, member: &str) -> Result<(), EcsError> {
     if is_domain(name) { Ok(()) } else { Err(constraint(Some(name), member, &wish)) }
 }
 
-fn check(request: &RequestCertificateRequest) -> Result<(), EcsError> {
+fn check(request: &RequestCertificateRequest, schema: u32) -> Result<(), EcsError> {
     let domain = request.domain_name.as_deref().ok_or_else(|| constraint(None, "domainName", "not be null"))?;
     check_domain(domain, "domainName")?;
     request.subject_alternative_names.iter().try_for_each(|name| check_domain(name, "subjectAlternativeNames"))?;
@@ -44,11 +45,18 @@ fn check(request: &RequestCertificateRequest) -> Result<(), EcsError> {
             "All certificates here are for servers: leave CertificateUsage and RootHierarchyType out.",
         ));
     }
-    let algorithm = request.key_algorithm();
-    if !matches!(algorithm, KeyAlgorithm::Unspecified | KeyAlgorithm::EcPrime256v1) {
-        let asked = KeyAlgorithm::spelling(algorithm.into()).unwrap_or_default();
-        let text = format!("No keys of {asked} are made here: leave KeyAlgorithm out, or import a certificate.");
-        return Err(invalid(text));
+    match request.key_algorithm() {
+        KeyAlgorithm::Unspecified | KeyAlgorithm::EcPrime256v1 => {}
+        KeyAlgorithm::Rsa2048 | KeyAlgorithm::EcSecp384r1 if schema >= SCHEMA_STRICTER => {}
+        KeyAlgorithm::Rsa2048 | KeyAlgorithm::EcSecp384r1 => {
+            return Err(invalid("This KeyAlgorithm is available once all controllers have this release."));
+        }
+        other => {
+            let asked = KeyAlgorithm::spelling(other.into()).unwrap_or_default();
+            return Err(invalid(format!(
+                "{asked} is for imported certificates only: request RSA_2048, EC_prime256v1 or EC_secp384r1."
+            )));
+        }
     }
     check_export(request.options.as_ref().and_then(|options| options.export))?;
     for option in &request.domain_validation_options {
@@ -75,7 +83,7 @@ pub(super) fn request_certificate(
     apply: &mut Apply<'_>,
     request: &RequestCertificateRequest,
 ) -> Result<RequestCertificateResponse, EcsError> {
-    check(request)?;
+    check(request, apply.schema)?;
     if request.idempotency_token.as_deref() == Some("") {
         return Err(constraint(Some(""), "idempotencyToken", "have length greater than or equal to 1"));
     }

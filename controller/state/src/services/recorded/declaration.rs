@@ -2,6 +2,7 @@
 //!
 //! Texts in the tables are templates ([`super::template`]): `{Name}` is a member, and a few other words have a meaning there. What a
 //! table says is what `apply` does: once it was released, it changes behind a schema of the log alone, or replicas would differ.
+//! [`Operation::in_schema`] picks what an operation does in an entry of a given schema.
 
 use drydock_model::error::EcsError;
 use serde_json::Value;
@@ -9,6 +10,7 @@ use serde_json::Value;
 use super::changes::Decided;
 use super::records::Records;
 use super::template::Members;
+use crate::command::SCHEMA_STRICTER;
 
 /// A service, with the kinds of its resources and what its operations do with them.
 pub(crate) struct Service {
@@ -144,7 +146,16 @@ pub(crate) struct Operation {
     pub(crate) by: &'static [By],
     /// The member of its request that names entries, and the member of the answer that has no others then.
     pub(crate) only: Option<(&'static str, &'static str)>,
+    /// Refuses or normalizes the request before anything else sees it. Entries before [`SCHEMA_STRICTER`] skip this step.
+    pub(crate) prepare: Prepare,
+    /// What it does in entries before [`SCHEMA_STRICTER`]; `None` if the operation didn't exist then.
+    formerly: Option<Does>,
 }
+
+/// Checks the members of a request, and may change them.
+pub(crate) type Prepare = fn(&Records<'_>, &mut Members) -> Result<(), EcsError>;
+
+const AS_GIVEN: Prepare = |_, _| Ok(());
 
 /// What an operation does.
 #[derive(Clone, Copy)]
@@ -206,7 +217,36 @@ pub(crate) enum By {
 impl Operation {
     /// One that does this with resources of a kind.
     pub(crate) const fn new(name: &'static str, does: Does, kind: &'static str, answer: &'static str) -> Self {
-        Self { name, does, kind, answer, sets: "{}", forgets: &[], within: "", each: None, by: &[], only: None }
+        Self {
+            name,
+            does,
+            kind,
+            answer,
+            sets: "{}",
+            forgets: &[],
+            within: "",
+            each: None,
+            by: &[],
+            only: None,
+            prepare: AS_GIVEN,
+            formerly: Some(does),
+        }
+    }
+
+    /// The operation as a log entry of this schema has it; `None` if that schema doesn't have the operation.
+    pub(crate) fn in_schema(&self, schema: u32) -> Option<Self> {
+        if schema >= SCHEMA_STRICTER {
+            return Some(*self);
+        }
+        self.formerly.map(|does| Self { does, prepare: AS_GIVEN, ..*self })
+    }
+
+    pub(crate) const fn prepared(self, prepare: Prepare) -> Self {
+        Self { prepare, ..self }
+    }
+
+    pub(crate) const fn formerly(self, formerly: Option<Does>) -> Self {
+        Self { formerly, ..self }
     }
 
     pub(crate) const fn sets(self, sets: &'static str) -> Self {

@@ -2,6 +2,8 @@
 
 mod expression;
 mod items;
+mod reserved;
+mod validation;
 
 use drydock_model::error::EcsError;
 use serde_json::{Value, json};
@@ -57,7 +59,7 @@ pub(super) const SERVICE: Service = Service {
         Operation::new("CreateTable", Does::Create, TABLE, DESCRIPTION),
         Operation::new("DescribeTable", Does::Get, TABLE, r#"{ "Table": "{*}" }"#),
         Operation::new("UpdateTable", Does::Change, TABLE, DESCRIPTION),
-        Operation::new("DeleteTable", Does::Delete, TABLE, DESCRIPTION),
+        Operation::new("DeleteTable", Does::Delete, TABLE, DESCRIPTION).prepared(check_unprotected),
         Operation::new("ListTables", Does::List, TABLE, r#"{ "TableNames": ["{TableName}"] }"#),
         Operation::new("DescribeContinuousBackups", Does::Get, TABLE, BACKUPS),
         Operation::new("UpdateContinuousBackups", Does::Change, TABLE, BACKUPS),
@@ -73,9 +75,9 @@ pub(super) const SERVICE: Service = Service {
             TABLE,
             r#"{ "TimeToLiveSpecification": "{TimeToLiveSpecification}" }"#,
         ),
-        Operation::new("PutItem", Does::Decide(items::put), ITEM, "{}"),
-        Operation::new("GetItem", Does::Answer(items::get), ITEM, "{}"),
-        Operation::new("DeleteItem", Does::Decide(items::delete), ITEM, "{}"),
+        Operation::new("PutItem", Does::Decide(items::put), ITEM, "{}").prepared(validation::check),
+        Operation::new("GetItem", Does::Answer(items::get), ITEM, "{}").prepared(validation::check),
+        Operation::new("DeleteItem", Does::Decide(items::delete), ITEM, "{}").prepared(validation::check),
         Operation::new("ListTagsOfResource", Does::ListTags, "", r#"{ "Tags": "{tags}" }"#),
         Operation::new("TagResource", Does::Tag, "", "{}"),
         Operation::new("UntagResource", Does::Untag, "", "{}"),
@@ -97,6 +99,16 @@ const BACKUPS: &str = r#"{
         "ContinuousBackupsStatus": "ENABLED", "PointInTimeRecoveryDescription": "{PointInTimeRecoveryDescription}"
     }
 }"#;
+
+fn check_unprotected(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+    let (_, table) = records.named(records.kind(TABLE), given)?;
+    if table.members.get("DeletionProtectionEnabled") == Some(&Value::Bool(true)) {
+        return Err(records.invalid(
+            "Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first.",
+        ));
+    }
+    Ok(())
+}
 
 /// What DynamoDB calls otherwise in its answers.
 fn described(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {

@@ -8,9 +8,9 @@ use drydock_model::error::EcsError;
 
 use super::declaration::{By, Does, Kind, Operation, Pages, Service, Tagging};
 use super::records::Records;
-use super::rows::text;
+use super::rows::{refused, text};
 use super::stored::{EXPIRE, FORGET_LAYER, KEEP_ADDRESS, KEEP_LAYER};
-use super::template::Members;
+use super::template::{Members, texts};
 
 const REPOSITORY: &str = "repository";
 const IMAGE: &str = "image";
@@ -35,7 +35,7 @@ pub(super) const SERVICE: Service = Service {
                 "imageScanningConfiguration": { "scanOnPush": false },
                 "encryptionConfiguration": { "encryptionType": "AES256" }
             }"#,
-            completed: check_name,
+            completed: |records, members| check_name(records, text(members, "repositoryName")),
             arn: "repositoryArn",
             missing: (
                 "RepositoryNotFoundException",
@@ -78,26 +78,26 @@ pub(super) const SERVICE: Service = Service {
         },
     ],
     operations: &[
-        Operation::new("CreateRepository", Does::Create, REPOSITORY, r#"{ "repository": "{*}" }"#),
-        Operation::new("DescribeRepositories", Does::List, REPOSITORY, r#"{ "repositories": ["{*}"] }"#)
+        in_registry("CreateRepository", Does::Create, REPOSITORY, r#"{ "repository": "{*}" }"#),
+        in_registry("DescribeRepositories", Does::List, REPOSITORY, r#"{ "repositories": ["{*}"] }"#)
             .by(&[By::Named("repositoryNames", "repositoryName")]),
-        Operation::new("DeleteRepository", Does::Decide(images::delete_repository), REPOSITORY, "{}"),
-        Operation::new("PutImageTagMutability", Does::Change, REPOSITORY, CHANGED),
-        Operation::new("PutImageScanningConfiguration", Does::Change, REPOSITORY, CHANGED),
+        in_registry("DeleteRepository", Does::Decide(images::delete_repository), REPOSITORY, "{}"),
+        in_registry("PutImageTagMutability", Does::Change, REPOSITORY, CHANGED),
+        in_registry("PutImageScanningConfiguration", Does::Change, REPOSITORY, CHANGED),
         // The controller that is asked has the keys, and knows by which name it was asked.
         Operation::new("GetAuthorizationToken", Does::Answer(|_, _| Ok(Members::new())), REPOSITORY, "{}"),
-        Operation::new("PutImage", Does::Decide(images::put), IMAGE, "{}"),
-        Operation::new("BatchGetImage", Does::Answer(images::get), IMAGE, "{}"),
-        Operation::new("BatchDeleteImage", Does::Decide(images::delete), IMAGE, "{}"),
-        Operation::new("BatchCheckLayerAvailability", Does::Answer(images::check_layers), IMAGE, "{}"),
-        Operation::new("DescribeImages", Does::Answer(images::describe), IMAGE, "{}"),
-        Operation::new("ListImages", Does::Answer(images::list), IMAGE, "{}"),
-        Operation::new("PutLifecyclePolicy", Does::Decide(images::put_policy), LIFECYCLE, "{}"),
-        Operation::new("GetLifecyclePolicy", Does::Get, LIFECYCLE, POLICY_TEXT),
-        Operation::new("DeleteLifecyclePolicy", Does::Delete, LIFECYCLE, POLICY_TEXT),
-        Operation::new("SetRepositoryPolicy", Does::Put, POLICY, POLICY_TEXT),
-        Operation::new("GetRepositoryPolicy", Does::Get, POLICY, POLICY_TEXT),
-        Operation::new("DeleteRepositoryPolicy", Does::Delete, POLICY, POLICY_TEXT),
+        in_registry("PutImage", Does::Decide(images::put), IMAGE, "{}"),
+        in_registry("BatchGetImage", Does::Answer(images::get), IMAGE, "{}"),
+        in_registry("BatchDeleteImage", Does::Decide(images::delete), IMAGE, "{}"),
+        in_registry("BatchCheckLayerAvailability", Does::Answer(images::check_layers), IMAGE, "{}"),
+        in_registry("DescribeImages", Does::Answer(images::describe), IMAGE, "{}"),
+        in_registry("ListImages", Does::Answer(images::list), IMAGE, "{}"),
+        Operation::new("PutLifecyclePolicy", Does::Decide(images::put_policy), LIFECYCLE, "{}").prepared(check_policy),
+        in_registry("GetLifecyclePolicy", Does::Get, LIFECYCLE, POLICY_TEXT),
+        in_registry("DeleteLifecyclePolicy", Does::Delete, LIFECYCLE, POLICY_TEXT),
+        in_registry("SetRepositoryPolicy", Does::Put, POLICY, POLICY_TEXT),
+        in_registry("GetRepositoryPolicy", Does::Get, POLICY, POLICY_TEXT),
+        in_registry("DeleteRepositoryPolicy", Does::Delete, POLICY, POLICY_TEXT),
         Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "tags": "{tags}" }"#),
         Operation::new("TagResource", Does::Tag, "", "{}"),
         Operation::new("UntagResource", Does::Untag, "", "{}"),
@@ -121,20 +121,47 @@ pub(super) const OWN: &[Operation] = &[
     Operation::new(KEEP_ADDRESS, Does::Decide(images::keep_address), IMAGE, "{}"),
 ];
 
+/// An operation whose request names a registry and repositories in it.
+const fn in_registry(name: &'static str, does: Does, kind: &'static str, answer: &'static str) -> Operation {
+    Operation::new(name, does, kind, answer).prepared(check_request)
+}
+
+/// Refuses a request for another account's registry, or for a name that no repository can have.
+fn check_request(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+    let mut names = ["repositoryName", "repositoryNames"].into_iter().flat_map(|member| texts(given.get(member)));
+    names.try_for_each(|name| check_name(records, name))?;
+    let (asked, own) = (text(given, "registryId"), &records.scope.account);
+    if asked.is_empty() || asked == own {
+        return Ok(());
+    }
+    let why = format!("The account {own} is not authorized to use the registry with id '{asked}'.");
+    Err(refused("AccessDeniedException", why))
+}
+
+fn check_policy(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+    check_request(records, given)?;
+    images::repository(records, text(given, "repositoryName"))?;
+    lifecycle::check_members(text(given, "lifecyclePolicyText")).map_err(|why| invalid_policy(records, &why))
+}
+
+fn invalid_policy(records: &Records<'_>, why: &str) -> EcsError {
+    records.invalid(format!("Invalid parameter at 'LifecyclePolicyText' failed to satisfy constraint: '{why}'"))
+}
+
 /// Only what Docker takes for a name.
-fn check_name(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+fn check_name(records: &Records<'_>, name: &str) -> Result<(), EcsError> {
     let is_plain = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit();
     let is_joint = |joint: &str| matches!(joint, "." | "_" | "__") || joint.bytes().all(|byte| byte == b'-');
     let is_part =
         |part: &str| part.starts_with(is_plain) && part.ends_with(is_plain) && part.split(is_plain).all(is_joint);
-    let name = text(members, "repositoryName");
-    if (2..=256).contains(&name.len()) && name.split('/').all(is_part) {
+    let constraint = if !name.split('/').all(is_part) {
+        r"must satisfy regular expression '[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*(/[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*)*'"
+    } else if !(2..=256).contains(&name.len()) {
+        "must have 2 to 256 characters"
+    } else {
         return Ok(());
-    }
-    Err(records.invalid(
-        "Invalid parameter at 'repositoryName' failed to satisfy constraint: 'must have 2 to 256 small letters and digits, \
-         with ., _, - or / between them'",
-    ))
+    };
+    Err(records.invalid(format!("Invalid parameter at 'repositoryName' failed to satisfy constraint: '{constraint}'")))
 }
 
 /// What changing one answers.

@@ -99,10 +99,15 @@ fn answered(members: Members) -> Answer {
 
 fn write_resource(apply: &mut Apply<'_>, request: &WriteResourceRequest) -> Result<Answer, EcsError> {
     let (service, operation) = find(&request.service, &request.operation, true)?;
-    let given = members(&request.request)?;
+    let operation = operation.in_schema(apply.schema).ok_or_else(|| {
+        let text = "This operation is available once all controllers have this release: upgrade the others.";
+        EcsError::new(ExceptionName::Own("UnknownOperationException"), text)
+    })?;
+    let mut given = members(&request.request)?;
     let (bits, scope) = (apply.ids.bits(), apply.scope);
     let records = Records { service, state: apply.state, scope, now: apply.now, bits };
-    let (changes, answer) = changes::decide(records, operation, &given)?;
+    (operation.prepare)(&records, &mut given)?;
+    let (changes, answer) = changes::decide(records, &operation, &given)?;
     make(apply, changes);
     Ok(answered(answer))
 }
@@ -121,7 +126,9 @@ pub(super) fn make(apply: &mut Apply<'_>, changes: Vec<Change>) {
 fn read_resource(query: &Query<'_>, request: &ReadResourceRequest) -> Result<Answer, EcsError> {
     let (service, operation) = find(&request.service, &request.operation, false)?;
     let records = Records { service, state: query.state, scope: query.scope, now: query.now, bits: 0 };
-    reads::answer(&records, operation, &members(&request.request)?).map(answered)
+    let mut given = members(&request.request)?;
+    (operation.prepare)(&records, &mut given)?;
+    reads::answer(&records, operation, &given).map(answered)
 }
 
 /// A write as it enters the log: without what isn't kept, such as passwords.

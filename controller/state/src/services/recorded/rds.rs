@@ -86,15 +86,19 @@ pub(super) const SERVICE: Service = Service {
             .by(&[By::Named("DBSubnetGroupName", "DBSubnetGroupName")]),
         Operation::new("ModifyDBSubnetGroup", Does::Change, GROUP, ONE_GROUP),
         Operation::new("DeleteDBSubnetGroup", Does::Delete, GROUP, "{}"),
-        Operation::new("CreateDBInstance", Does::Create, INSTANCE, ONE_INSTANCE).forgets(FORGOTTEN),
+        Operation::new("CreateDBInstance", Does::Create, INSTANCE, ONE_INSTANCE)
+            .forgets(FORGOTTEN)
+            .prepared(lower_window),
         Operation::new("DescribeDBInstances", Does::List, INSTANCE, r#"{ "DBInstances": ["{*}"] }"#).by(&[
             By::Named("DBInstanceIdentifier", "DBInstanceIdentifier"),
             By::Filter("db-instance-id", "DBInstanceIdentifier"),
             By::Filter("dbi-resource-id", "DbiResourceId"),
             By::Filter("engine", "Engine"),
         ]),
-        Operation::new("ModifyDBInstance", Does::Change, INSTANCE, ONE_INSTANCE).forgets(FORGOTTEN),
-        Operation::new("DeleteDBInstance", Does::Delete, INSTANCE, ONE_INSTANCE),
+        Operation::new("ModifyDBInstance", Does::Change, INSTANCE, ONE_INSTANCE)
+            .forgets(FORGOTTEN)
+            .prepared(lower_window),
+        Operation::new("DeleteDBInstance", Does::Delete, INSTANCE, ONE_INSTANCE).prepared(check_unprotected),
         Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "TagList": "{tags}" }"#),
         Operation::new("AddTagsToResource", Does::Tag, "", "{}"),
         Operation::new("RemoveTagsFromResource", Does::Untag, "", "{}"),
@@ -141,6 +145,21 @@ fn lowered(members: &mut Members, name: &str) {
     if let Some(Value::String(text)) = members.get_mut(name) {
         *text = text.to_lowercase();
     }
+}
+
+/// RDS accepts the days of a maintenance window in any case, and returns them in lower case.
+fn lower_window(_: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+    lowered(given, "PreferredMaintenanceWindow");
+    Ok(())
+}
+
+fn check_unprotected(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+    let (_, instance) = records.named(records.kind(INSTANCE), given)?;
+    if instance.members.get("DeletionProtection") == Some(&Value::Bool(true)) {
+        let text = "Cannot delete protected DB Instance, please disable deletion protection and try again.";
+        return Err(EcsError::new(ExceptionName::Own("InvalidParameterCombination"), text));
+    }
+    Ok(())
 }
 
 /// What follows from an instance's engine, groups and subnets.

@@ -24,6 +24,11 @@ pub const EXPIRE: &str = "Expire";
 /// The registry is known by a host and port: `address`.
 pub const KEEP_ADDRESS: &str = "KeepAddress";
 
+/// S3 Control's TagResource adds tags to a bucket: `Bucket`, `Tags`.
+pub const TAG_BUCKET: &str = "TagResource";
+/// S3 Control's UntagResource removes tags from a bucket: `Bucket`, `TagKeys`.
+pub const UNTAG_BUCKET: &str = "UntagResource";
+
 /// Bytes of a manifest.
 pub const MANIFEST_BYTES_MAX: usize = 128 * 1_024;
 /// Bytes of an object, and of a layer.
@@ -38,9 +43,13 @@ pub struct Blob {
     pub size: u64,
 }
 
-/// A service's operations that no client of AWS's knows.
+/// The operations that controllers make, and that aren't in AWS's model of the service.
 pub(super) fn own_operations(service: &Service) -> &'static [Operation] {
-    if service.name == ecr::SERVICE.name { ecr::OWN } else { &[] }
+    match service.name {
+        "ecr" => ecr::OWN,
+        "s3" => s3::OWN,
+        _ => &[],
+    }
 }
 
 fn of_ecr<'a>(state: &'a State, scope: &'a Scope, now: Millis) -> Records<'a> {

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::super::template::Members;
 
 /// Bytes of an expression: AWS's quota.
-const BYTES_MAX: usize = 4_096;
+pub(super) const BYTES_MAX: usize = 4_096;
 /// Parentheses and `NOT`s inside each other.
 const DEPTH_MAX: usize = 32;
 

@@ -13,9 +13,9 @@ use super::super::records::Records;
 use super::super::rows::{Row, items, refused, set, text, typed};
 use super::super::stored::Blob;
 use super::super::template::{Members, seconds};
-use super::lifecycle::{Policy, is_like};
+use super::lifecycle::{INVALID, Policy, is_like};
 use super::manifest::Manifest;
-use super::{LIFECYCLE, POLICY_TEXT, REPOSITORY};
+use super::{LIFECYCLE, POLICY_TEXT, REPOSITORY, invalid_policy};
 use crate::key::Millis;
 
 /// Images of a repository.
@@ -128,6 +128,19 @@ impl<'a> Repository<'a> {
         })
     }
 
+    /// Why an id names no image, as an item of `failures`.
+    fn not_found(&self, id: &Value) -> Value {
+        match (id["imageTag"].as_str(), id["imageDigest"].as_str()) {
+            (None, None) => {
+                failure(id, "MissingDigestAndTag", "Invalid request parameters: both tag and digest cannot be null")
+            }
+            (Some(tag), Some(_)) if self.images.iter().any(|image| image.tags.contains(tag)) => {
+                failure(id, "ImageTagDoesNotMatchDigest", "The specified image tag does not match the specified digest")
+            }
+            _ => failure(id, "ImageNotFound", "Requested image not found"),
+        }
+    }
+
     fn ids<'b>(&self, given: &'b Members) -> Result<&'b [Value], EcsError> {
         let ids = items(given, "imageIds");
         let many = || self.records.invalid(format!("imageIds can name at most {BATCH_MAX} images."));
@@ -217,16 +230,22 @@ fn failure(id: &Value, code: &str, reason: &str) -> Value {
     json!({ "imageId": id, "failureCode": code, "failureReason": reason })
 }
 
-fn not_found(id: &Value) -> Value {
-    failure(id, "ImageNotFound", "Requested image not found")
+fn is_digest(text: &str) -> bool {
+    let digits = text.strip_prefix("sha256:");
+    digits.is_some_and(|digits| digits.len() == 64 && digits.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }
 
-/// A page of items that are in the order of their keys, under a member.
-fn page(given: &Members, member: &str, all: impl Iterator<Item = (String, Value)>) -> Members {
+/// A page of items that are in the order of their keys, under a member. A key is a digest, which a colon and a tag may follow.
+fn page(records: &Records<'_>, given: &Members, member: &str, all: impl Iterator<Item = (String, Value)>) -> Answered {
+    let token = text(given, "nextToken");
+    let is_key = is_digest(token) || token.rsplit_once(':').is_some_and(|(digest, _)| is_digest(digest));
+    if !token.is_empty() && !is_key {
+        return Err(records.invalid("Invalid parameter at 'nextToken' failed to satisfy constraint: 'Invalid token'"));
+    }
     let size = typed::<usize>(given, "maxResults").unwrap_or(BATCH_MAX).clamp(1, IMAGES_MAX);
-    let mut rest = all.skip_while(|(key, _)| key.as_str() < text(given, "nextToken"));
+    let mut rest = all.skip_while(|(key, _)| key.as_str() < token);
     let found: Vec<Value> = rest.by_ref().take(size).map(|(_, item)| item).collect();
-    set(json!({ member: found, "nextToken": rest.next().map(|(key, _)| key) }))
+    Ok(set(json!({ member: found, "nextToken": rest.next().map(|(key, _)| key) })))
 }
 
 fn is_tag(tag: &str) -> bool {
@@ -256,7 +275,9 @@ pub(super) fn put(records: &Records<'_>, given: &Members) -> Result<Decided, Ecs
     }
     if let Some(tag) = tag.filter(|tag| holder.is_some() && repository.is_immutable(tag)) {
         let text = format!(
-            "The image tag '{tag}' already exists in {place} and cannot be overwritten because the tag is immutable."
+            "The image tag '{tag}' already exists in the '{}' repository and cannot be overwritten because the tag is \
+             immutable.",
+            repository.name
         );
         return Err(refused("ImageTagAlreadyExistsException", text));
     }
@@ -292,7 +313,7 @@ pub(super) fn get(records: &Records<'_>, given: &Members) -> Answered {
     for id in repository.ids(given)? {
         match repository.find(id) {
             Some(at) => images.push(repository.shown(&repository.images[at], id["imageTag"].as_str())),
-            None => failures.push(not_found(id)),
+            None => failures.push(repository.not_found(id)),
         }
     }
     Ok(set(json!({ "images": images, "failures": failures })))
@@ -304,7 +325,7 @@ pub(super) fn delete(records: &Records<'_>, given: &Members) -> Result<Decided, 
     let (mut changes, mut gone, mut failures) = (Vec::new(), Vec::new(), Vec::new());
     for asked in repository.ids(given)? {
         let Some(at) = repository.find(asked) else {
-            failures.push(not_found(asked));
+            failures.push(repository.not_found(asked));
             continue;
         };
         let (image, tag) = (&repository.images[at], asked["imageTag"].as_str());
@@ -336,7 +357,7 @@ fn ids_of(image: &Image) -> impl Iterator<Item = (String, Value)> {
 
 pub(super) fn list(records: &Records<'_>, given: &Members) -> Answered {
     let repository = Repository::of(records, given)?;
-    Ok(page(given, "imageIds", repository.filtered(given).flat_map(ids_of)))
+    page(records, given, "imageIds", repository.filtered(given).flat_map(ids_of))
 }
 
 pub(super) fn describe(records: &Records<'_>, given: &Members) -> Answered {
@@ -344,6 +365,8 @@ pub(super) fn describe(records: &Records<'_>, given: &Members) -> Answered {
     let mut asked = BTreeSet::new();
     for id in repository.ids(given)? {
         let missing = || {
+            let [digest, tag] = ["imageDigest", "imageTag"].map(|name| id[name].as_str().unwrap_or("null"));
+            let id = format!("{{imageDigest:'{digest}', imageTag:'{tag}'}}");
             let text = format!("The image with imageId {id} does not exist within {}", repository.place());
             refused("ImageNotFoundException", text)
         };
@@ -363,7 +386,7 @@ pub(super) fn describe(records: &Records<'_>, given: &Members) -> Answered {
         (digest.clone(), Value::Object(detail))
     };
     let found = repository.filtered(given).filter(|image| asked.is_empty() || asked.contains(&image.manifest.digest));
-    Ok(page(given, "imageDetails", found.map(detail)))
+    page(records, given, "imageDetails", found.map(detail))
 }
 
 pub(super) fn check_layers(records: &Records<'_>, given: &Members) -> Answered {
@@ -417,12 +440,8 @@ pub(in super::super) fn due(records: &Records<'_>) -> Vec<String> {
 
 pub(super) fn put_policy(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
     let mut repository = Repository::of(records, given)?;
-    let policy = Policy::read(text(given, "lifecyclePolicyText")).map_err(|why| {
-        records.invalid(format!(
-            "Invalid parameter at 'LifecyclePolicyText' failed to satisfy constraint: 'Lifecycle policy validation \
-             failure: {why}'"
-        ))
-    })?;
+    let policy = Policy::read(text(given, "lifecyclePolicyText"));
+    let policy = policy.map_err(|why| invalid_policy(records, &format!("{INVALID}: {why}")))?;
     let put = Operation::new("PutLifecyclePolicy", Does::Put, LIFECYCLE, POLICY_TEXT);
     let (mut changes, answer) = changes::decide(*records, &put, given)?;
     repository.obey(Some(&policy), &mut changes);
@@ -432,8 +451,11 @@ pub(super) fn put_policy(records: &Records<'_>, given: &Members) -> Result<Decid
 pub(super) fn delete_repository(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
     let repository = Repository::of(records, given)?;
     if !repository.images.is_empty() && typed(given, "force") != Some(true) {
-        let text = format!("{} cannot be deleted because it still contains images", repository.place());
-        return Err(refused("RepositoryNotEmptyException", text.replacen('t', "T", 1)));
+        let text = format!(
+            "The repository with name '{}' in registry with id '{}' cannot be deleted because it still contains images",
+            repository.name, records.scope.account
+        );
+        return Err(refused("RepositoryNotEmptyException", text));
     }
     let delete = Operation::new("DeleteRepository", Does::Delete, REPOSITORY, r#"{ "repository": "{*}" }"#);
     let (mut changes, answer) = changes::decide(*records, &delete, given)?;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde::Deserialize;
+use serde_json::Value;
 
 use super::images::{Image, PUSH_MS};
 use crate::key::Millis;
@@ -57,6 +58,37 @@ enum CountType {
 #[derive(Deserialize)]
 struct Action {
     r#type: String,
+}
+
+/// How ECR's text begins for a policy that breaks a rule.
+pub(super) const INVALID: &str = "Lifecycle policy validation failure";
+
+/// Checks what [`Policy::read`] overlooks, since that must go on reading stored policies: ECR's schema allows neither `null` nor
+/// unknown members.
+///
+/// # Errors
+/// ECR's text for what is wrong.
+pub(super) fn check_members(text: &str) -> Result<(), String> {
+    let unreadable = "Lifecycle policy parsing failure: Could not map policyString into LifecyclePolicy.";
+    let policy: Value = serde_json::from_str(text).map_err(|_| unreadable.to_owned())?;
+    for (at, rule) in policy["rules"].as_array().into_iter().flatten().enumerate() {
+        let parts: [(&str, &Value, Option<&[&str]>); 3] = [
+            ("", rule, Some(&["rulePriority", "description", "selection", "action"])),
+            ("selection.", &rule["selection"], None),
+            ("action.", &rule["action"], Some(&["type", "targetStorageClass"])),
+        ];
+        for (path, part, known) in parts {
+            for (name, value) in part.as_object().into_iter().flatten() {
+                if value.is_null() {
+                    return Err(format!("{INVALID}: rules[{at}].{path}{name} is null; leave the member out instead"));
+                }
+                if known.is_some_and(|known| !known.contains(&name.as_str())) {
+                    return Err(format!("{INVALID}: rules[{at}].{path}{name} is not a member of the schema"));
+                }
+            }
+        }
+    }
+    Ok(())
 }
 
 impl Policy {

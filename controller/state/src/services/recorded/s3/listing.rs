@@ -29,12 +29,12 @@ struct Page {
 }
 
 /// A key, or a part of one, as the request wants it.
-fn shown(given: &Members, key: &str) -> String {
+pub(super) fn shown(given: &Members, key: &str) -> String {
     if given.contains_key("EncodingType") { utf8_percent_encode(key, ENCODED).to_string() } else { key.to_owned() }
 }
 
 /// A member of the request, as its answer repeats it.
-fn repeated(given: &Members, name: &str) -> Option<String> {
+pub(super) fn repeated(given: &Members, name: &str) -> Option<String> {
     Some(shown(given, given.get(name)?.as_str()?))
 }
 

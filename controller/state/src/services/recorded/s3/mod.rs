@@ -4,6 +4,7 @@ mod buckets;
 mod listing;
 mod objects;
 mod settings;
+mod tags;
 mod uploads;
 
 use drydock_model::error::EcsError;
@@ -11,7 +12,7 @@ use drydock_model::error::EcsError;
 use super::declaration::{Does, Kind, Operation, Pages, Service, Tagging};
 use super::records::Records;
 use super::rows::{Row, refused};
-use super::stored::Blob;
+use super::stored::{Blob, TAG_BUCKET, UNTAG_BUCKET};
 
 const BUCKET: &str = "bucket";
 const OBJECT: &str = "object";
@@ -49,13 +50,13 @@ pub(super) const SERVICE: Service = Service {
         Kind { name: GRANTS, promises: "nobody is let in or kept out", ..Kind::PLAIN },
     ],
     operations: &[
-        Operation::new("CreateBucket", Does::Decide(buckets::create), BUCKET, "{}"),
+        Operation::new("CreateBucket", Does::Decide(buckets::create), BUCKET, "{}").prepared(tags::check_of_bucket),
         Operation::new("HeadBucket", Does::Answer(buckets::head), BUCKET, "{}"),
         Operation::new("GetBucketLocation", Does::Answer(buckets::location), BUCKET, "{}"),
         Operation::new("ListBuckets", Does::Answer(buckets::list), BUCKET, "{}"),
         Operation::new("DeleteBucket", Does::Decide(buckets::delete), BUCKET, "{}"),
-        Operation::new("PutObject", Does::Decide(objects::put), OBJECT, "{}"),
-        Operation::new("CopyObject", Does::Decide(objects::copy), OBJECT, "{}"),
+        Operation::new("PutObject", Does::Decide(objects::put), OBJECT, "{}").prepared(tags::check_of_object),
+        Operation::new("CopyObject", Does::Decide(objects::copy), OBJECT, "{}").prepared(objects::check_copy),
         Operation::new("GetObject", Does::Answer(objects::get), OBJECT, "{}"),
         Operation::new("HeadObject", Does::Answer(objects::get), OBJECT, "{}"),
         Operation::new("DeleteObject", Does::Decide(objects::delete), OBJECT, "{}"),
@@ -63,13 +64,17 @@ pub(super) const SERVICE: Service = Service {
         Operation::new("ListObjects", Does::Answer(listing::by_markers), OBJECT, "{}"),
         Operation::new("ListObjectsV2", Does::Answer(listing::by_tokens), OBJECT, "{}"),
         Operation::new("ListObjectVersions", Does::Answer(listing::versions), OBJECT, "{}"),
-        Operation::new("PutObjectTagging", Does::Decide(objects::put_tags), OBJECT, "{}"),
+        Operation::new("PutObjectTagging", Does::Decide(objects::put_tags), OBJECT, "{}")
+            .prepared(tags::check_of_object),
         Operation::new("GetObjectTagging", Does::Answer(objects::tags), OBJECT, "{}"),
         Operation::new("DeleteObjectTagging", Does::Decide(objects::put_tags), OBJECT, "{}"),
-        Operation::new("CreateMultipartUpload", Does::Decide(uploads::create), OBJECT, "{}"),
+        Operation::new("CreateMultipartUpload", Does::Decide(uploads::create), OBJECT, "{}")
+            .prepared(tags::check_of_object)
+            .formerly(Some(Does::Decide(uploads::create_without_checksum))),
         Operation::new("UploadPart", Does::Decide(uploads::put_part), OBJECT, "{}"),
         Operation::new("UploadPartCopy", Does::Decide(uploads::put_part), OBJECT, "{}"),
-        Operation::new("CompleteMultipartUpload", Does::Decide(uploads::complete), OBJECT, "{}"),
+        Operation::new("CompleteMultipartUpload", Does::Decide(uploads::complete), OBJECT, "{}")
+            .formerly(Some(Does::Decide(uploads::complete_without_checksum))),
         Operation::new("AbortMultipartUpload", Does::Decide(uploads::abort), OBJECT, "{}"),
         Operation::new("ListParts", Does::Answer(uploads::parts), OBJECT, "{}"),
         Operation::new("ListMultipartUploads", Does::Answer(uploads::list), OBJECT, "{}"),
@@ -115,7 +120,7 @@ pub(super) const SERVICE: Service = Service {
         Operation::new("DeleteBucketReplication", delete!(REPLICATION), SETTING, "{}"),
         Operation::new("PutBucketRequestPayment", put!(PAYMENT), SETTING, "{}"),
         Operation::new("GetBucketRequestPayment", get!(PAYMENT), SETTING, "{}"),
-        Operation::new("PutBucketTagging", put!(TAGGING), SETTING, "{}"),
+        Operation::new("PutBucketTagging", put!(TAGGING), SETTING, "{}").prepared(tags::check_of_bucket),
         Operation::new("GetBucketTagging", get!(TAGGING), SETTING, "{}"),
         Operation::new("DeleteBucketTagging", delete!(TAGGING), SETTING, "{}"),
         Operation::new("PutBucketVersioning", put!(VERSIONING), SETTING, "{}"),
@@ -134,6 +139,14 @@ pub(super) const SERVICE: Service = Service {
     invalid: "InvalidArgument",
     limit: "InvalidArgument",
 };
+
+/// The writes of S3 Control, which has another model.
+pub(super) const OWN: &[Operation] = &[
+    Operation::new(TAG_BUCKET, Does::Decide(tags::change_of_bucket), SETTING, "{}")
+        .prepared(tags::check_of_bucket)
+        .formerly(None),
+    Operation::new(UNTAG_BUCKET, Does::Decide(tags::change_of_bucket), SETTING, "{}").formerly(None),
+];
 
 fn unsupported(what: &str) -> EcsError {
     refused("NotImplemented", format!("{what} isn't supported: Drydock has a part of S3 only."))

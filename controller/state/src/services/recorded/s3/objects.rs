@@ -2,7 +2,6 @@
 //! and `Checksum` to a request, and `Source` with the bucket and the key of a copy; it finds them in the answers of reads.
 
 use drydock_model::error::EcsError;
-use percent_encoding::percent_decode_str;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -13,7 +12,7 @@ use super::super::rows::{Row, refused, set, some, text, typed};
 use super::super::stored::Blob;
 use super::super::template::{Members, at, seconds};
 use super::buckets::Bucket;
-use super::{settings, unsupported};
+use super::{settings, tags, unsupported};
 use crate::key::Millis;
 
 /// Objects of a bucket.
@@ -53,6 +52,9 @@ pub(super) struct Object {
     pub(super) checksum: Members,
     pub(super) modified: Millis,
     pub(super) properties: Properties,
+    /// The id of the multipart upload that made it, by which a repeated CompleteMultipartUpload is recognized.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) upload: Option<String>,
 }
 
 impl Row for Object {
@@ -71,16 +73,17 @@ impl Properties {
         let mut headers = some(given, &[OF_CONTENT.as_slice(), &OF_STORAGE].concat());
         headers.retain(|_, value| value != "");
         headers.entry("ContentType").or_insert_with(|| json!("binary/octet-stream"));
-        let decoded = |text: &str| percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into_owned();
-        let pairs = text(given, "Tagging").split('&').filter(|pair| !pair.is_empty());
-        let pairs = pairs.map(|pair| pair.split_once('=').unwrap_or((pair, "")));
-        let tags = pairs.map(|(key, value)| json!({ "Key": decoded(key), "Value": decoded(value) })).collect();
-        Self { headers, tags, acl: settings::acl(records, given)? }.checked()
+        Self { headers, tags: tags::of_header(given), acl: settings::acl(records, given)? }.checked()
+    }
+
+    /// The members about encryption, which the answers of writes repeat.
+    pub(super) fn encryption(&self) -> Members {
+        some(&self.headers, &["BucketKeyEnabled", "SSEKMSKeyId", "ServerSideEncryption"])
     }
 
     fn checked(self) -> Result<Self, EcsError> {
         if self.tags.len() > TAGS_MAX {
-            return Err(refused("BadRequest", format!("Object tags cannot be greater than {TAGS_MAX}")));
+            return Err(refused("InvalidTag", format!("Object tags cannot be greater than {TAGS_MAX}")));
         }
         if json!(self).to_string().len() > PROPERTIES_BYTES_MAX {
             let text = format!("Headers, tags and grants of an object can have {PROPERTIES_BYTES_MAX} bytes here.");
@@ -152,10 +155,26 @@ pub(super) fn put(records: &Records<'_>, given: &Members) -> Result<Decided, Ecs
         checksum: typed(given, "Checksum").unwrap_or_default(),
         modified: records.now,
         properties: Properties::of(records, given)?,
+        upload: None,
     };
     let mut answer = object.checksum.clone();
     answer.insert("ETag".to_owned(), json!(object.etag));
+    answer.extend(object.properties.encryption());
     Ok((object.keep(records, given)?, answer))
+}
+
+/// Refuses a copy onto its own source that changes nothing, and invalid tags.
+pub(super) fn check_copy(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+    let source: Members = typed(given, "Source").unwrap_or_default();
+    let is_onto_itself = ["Bucket", "Key"].iter().all(|name| source.get(*name) == given.get(*name));
+    let changes = text(given, "MetadataDirective") == "REPLACE"
+        || OF_STORAGE.iter().chain(&["ChecksumAlgorithm"]).any(|name| given.contains_key(*name));
+    if is_onto_itself && !changes {
+        let why = "This copy request is illegal because it is trying to copy an object to itself without changing the \
+                   object's metadata, storage class, website redirect location or encryption attributes.";
+        return Err(refused("InvalidRequest", why));
+    }
+    if text(given, "TaggingDirective") == "REPLACE" { tags::check_of_object(records, given) } else { Ok(()) }
 }
 
 pub(super) fn copy(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
@@ -170,9 +189,11 @@ pub(super) fn copy(records: &Records<'_>, given: &Members) -> Result<Decided, Ec
     if text(given, "TaggingDirective") != "REPLACE" {
         properties.tags = known.properties.tags;
     }
-    let object = Object { modified: records.now, properties, ..known };
-    let answer = json!({ "CopyObjectResult": { "ETag": object.etag, "LastModified": seconds(object.modified) } });
-    Ok((object.keep(records, given)?, set(answer)))
+    let object = Object { modified: records.now, properties, upload: None, ..known };
+    let mut answer = object.properties.encryption();
+    let result = json!({ "ETag": object.etag, "LastModified": seconds(object.modified) });
+    answer.insert("CopyObjectResult".to_owned(), result);
+    Ok((object.keep(records, given)?, answer))
 }
 
 /// Conditions, ranges and the bytes are the controller's affair.
