@@ -88,7 +88,10 @@ impl Connection {
         };
         let head = String::from_utf8(self.buffer[..end].to_vec())?;
         let status = head.split(' ').nth(1).and_then(|code| code.parse().ok()).context("a status")?;
-        let length: usize = header(&head, "content-length").context("a content-length")?.parse()?;
+        let length: usize = match status {
+            204 => 0,
+            _ => header(&head, "content-length").context("a content-length")?.parse()?,
+        };
         let (from, to) = (end + 4, end + 4 + length);
         while self.buffer.len() < to {
             self.more().await.with_context(|| format!("the body after {head}"))?;

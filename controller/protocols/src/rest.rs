@@ -39,7 +39,11 @@ pub(crate) fn read(model: &Model<'_>, operation: &str, sent: &Sent<'_>, is_xml: 
             MemberLocation::Query(name) => in_query(members, member, name, &parameters)?,
             MemberLocation::Header(name) => {
                 let header = sent.headers.iter().find(|(given, _)| given.eq_ignore_ascii_case(name));
-                header.map(|(_, text)| in_header(&member.of, text, name)).transpose()?
+                match header.map(|(_, text)| in_header(&member.of, text, name)).transpose() {
+                    // RFC 9110, 13.1.3 and 13.1.4: a condition whose date is invalid is ignored.
+                    Err(_) if name.to_ascii_lowercase().ends_with("modified-since") => None,
+                    value => value?,
+                }
             }
             MemberLocation::Headers(prefix) => prefixed(prefix, sent.headers),
             MemberLocation::Payload(_) => payload(model, member, sent.body, is_xml)?,
@@ -412,6 +416,32 @@ LoadAnswer Kind=s@header:x-kind Owner=Owner@payload:TheOwner";
             let refused = read(protocol, "Put", target, body).unwrap_err();
             assert!(refused.exception == exception && refused.message.contains(part), "{target} {body}: {refused:?}");
         }
+    }
+
+    #[test]
+    fn only_a_condition_may_have_an_invalid_date() {
+        let read = |name: &str| {
+            let table = TABLE.replace("If-Since", name);
+            let sent = Sent { path: "/files/a", headers: &[(name, "yesterday")], ..Sent::default() };
+            let read = Protocol::RestXml.read(&Model::read(&table).unwrap(), "Put", &sent).ok()?;
+            serde_json::from_slice::<Value>(&read).ok()
+        };
+        for name in ["If-Modified-Since", "If-Unmodified-Since", "x-amz-copy-source-if-modified-since"] {
+            assert_eq!(read(name), Some(json!({ "Id": "a" })), "{name}");
+        }
+        assert_eq!(read("x-amz-object-lock-retain-until-date"), None);
+    }
+
+    #[test]
+    fn only_s3_writes_control_characters_as_references() {
+        let written = |table: &str| {
+            let document = json!({ "Owner": { "Name": "k\u{1}z" } }).to_string().into_bytes();
+            let answer = Protocol::RestXml.answer(&Model::read(table).unwrap(), "Load", document, "id").unwrap();
+            String::from_utf8(answer.body).unwrap()
+        };
+        assert!(written(TABLE).contains("<name>k z</name>"));
+        let of_s3 = TABLE.replace("https://files.example/doc/", "http://s3.amazonaws.com/doc/2006-03-01/");
+        assert!(written(&of_s3).contains("<name>k&#x1;z</name>"));
     }
 
     #[test]

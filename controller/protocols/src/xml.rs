@@ -6,6 +6,9 @@ use serde_json::Value;
 use crate::Unwritable;
 use crate::model::{MemberLocation, Model, Type};
 
+/// S3 writes a character that XML 1.0 can't hold as a reference, because a key with a blank in its place would name another object.
+const S3_NAMESPACE: &str = "http://s3.amazonaws.com/doc/2006-03-01/";
+
 /// An answer to an operation.
 pub(crate) fn answer(
     model: &Model<'_>,
@@ -90,7 +93,8 @@ impl Writer<'_> {
     }
 
     fn text(&mut self, name: &str, text: &str) {
-        self.out.push_str(&format!("<{name}>{}</{name}>", escaped(text)));
+        let text = escaped_with(text, self.model.namespace == S3_NAMESPACE);
+        self.out.push_str(&format!("<{name}>{text}</{name}>"));
     }
 
     /// Those of an element, with a blank before each.
@@ -172,6 +176,11 @@ fn iso(seconds: f64) -> Option<String> {
 
 /// As XML's text. What XML 1.0 can't hold becomes a blank.
 fn escaped(text: &str) -> String {
+    escaped_with(text, false)
+}
+
+/// With `references`, such a character becomes a reference instead.
+fn escaped_with(text: &str, references: bool) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
         match c {
@@ -182,6 +191,7 @@ fn escaped(text: &str) -> String {
             // A reader would take it for the end of a line.
             '\r' => out.push_str("&#13;"),
             '\n' | '\t' => out.push(c),
+            '\0'..='\u{1f}' | '\u{fffe}' | '\u{ffff}' if references => out.push_str(&format!("&#x{:x};", u32::from(c))),
             '\0'..='\u{1f}' | '\u{fffe}' | '\u{ffff}' => out.push(' '),
             c => out.push(c),
         }

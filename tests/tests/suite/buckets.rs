@@ -71,11 +71,96 @@ async fn what_isn_t_as_announced_changes_nothing() -> Result<()> {
         ("PUT /shop?versioning", &[], "<a><Status>Enabled</Status></a>", 200, ""),
         ("GET /shop?versioning", &[], "", 200, "<Status>Enabled</Status></VersioningConfiguration>"),
     ] {
-        let answer = s3(&cluster.controllers[0], first, headers, body.as_bytes()).await?;
-        let said = String::from_utf8_lossy(&answer.body);
-        assert!(answer.status == status && said.contains(part), "{first} {headers:?}: {} {said}", answer.status);
+        expect(&cluster.controllers[0], (first, headers, body), status, part).await?;
     }
+    presigned_urls_and_unusual_headers_work(&cluster.controllers[0]).await?;
+    s3_control_changes_the_tags_of_a_bucket(&cluster.controllers[0]).await?;
+    checksums_of_multipart_uploads_are_verified(&cluster.controllers[0]).await?;
     cluster.finish().await
+}
+
+/// Sends a signed request. The answer must have this status, and this part in its head or its body. Returns both as one text.
+async fn expect(member: &Member, request: (&str, &[&str], &str), status: u16, part: &str) -> Result<String> {
+    let answer = s3(member, request.0, request.1, request.2.as_bytes()).await?;
+    let said = format!("{}\n{}", answer.head, String::from_utf8_lossy(&answer.body));
+    ensure!(answer.status == status && said.contains(part), "{request:?}: {said}");
+    Ok(said)
+}
+
+async fn presigned_urls_and_unusual_headers_work(member: &Member) -> Result<()> {
+    let url = "/shop/p?AWSAccessKeyId=any&Signature=x&Expires=1";
+    let form = "Content-Type: multipart/form-data; boundary=a";
+    for (first, headers, status, part) in [
+        (
+            &*format!("PUT {url}&content-type=text%2Fplain&x-amz-meta-a=b%20c"),
+            &["X-Amz-Meta-Who: Zo\u{eb}"][..],
+            200,
+            "",
+        ),
+        (&format!("GET {url}&v=3&fresh"), &[], 200, "x-amz-meta-who: Zo\u{eb}"),
+        (&format!("GET {url}"), &["If-Modified-Since: yesterday"], 200, "x-amz-meta-a: b c"),
+        (&format!("GET {url}&attributes"), &[], 400, "NotImplemented"),
+        (&format!("DELETE {url}&invented"), &[], 400, "NotImplemented"),
+        ("POST /shop", &[form], 400, "<Message>Uploads through a form"),
+    ] {
+        let answer = ask(member, first, headers, b"").await?;
+        let said = format!("{}\n{}", answer.head, String::from_utf8_lossy(&answer.body));
+        ensure!(answer.status == status && said.contains(part), "{first} {headers:?}: {said}");
+    }
+    let whole = expect(member, ("GET /shop/sum?partNumber=1", &[], ""), 206, "123456789").await?;
+    ensure!(!whole.contains("x-amz-mp-parts-count"), "{whole}");
+    Ok(())
+}
+
+async fn s3_control_changes_the_tags_of_a_bucket(member: &Member) -> Result<()> {
+    let own = ["Host: 000000000000.localhost:1", "X-Amz-Account-Id: 000000000000"];
+    let path = "/v20180820/tags/arn%3Aaws%3As3%3A%3A%3Ashop";
+    let [a, b] = ["a", "b"].map(|key| format!("<Tag><Key>{key}</Key><Value>1</Value></Tag>"));
+    for (first, headers, body, status, part) in [
+        (&*format!("GET {path}"), &own[..], "", 200, "<Tags></Tags>"),
+        (
+            &format!("POST {path}"),
+            &own,
+            &format!("<TagResourceRequest><Tags>{a}{b}</Tags></TagResourceRequest>"),
+            204,
+            "",
+        ),
+        (&format!("DELETE {path}?tagKeys=a&tagKeys=c"), &own, "", 204, ""),
+        (&format!("GET {path}"), &own, "", 200, &format!("<Tags>{b}</Tags>")),
+        ("GET /shop?tagging", &[], "", 200, &format!("<TagSet>{b}</TagSet>")),
+        (&format!("GET {path}-2"), &own, "", 404, "<Code>NoSuchBucket</Code>"),
+        (&format!("GET {path}"), &["X-Amz-Account-Id: 111111111111"], "", 403, "AccessDenied"),
+        ("GET /v20180820/tags/shop", &own, "", 400, "InvalidRequest"),
+        ("GET /v20180820/jobs", &own, "", 400, "NotImplemented"),
+    ] {
+        expect(member, (first, headers, body), status, part).await?;
+    }
+    Ok(())
+}
+
+async fn checksums_of_multipart_uploads_are_verified(member: &Member) -> Result<()> {
+    // The CRC32 of "hello", and the CRC32 of that.
+    for (kind, whole) in [("FULL_OBJECT", "NhCmhg=="), ("COMPOSITE", "FKTmaw==-1")] {
+        let method = ["X-Amz-Checksum-Algorithm: CRC32", &format!("X-Amz-Checksum-Type: {kind}")];
+        let begun = expect(member, ("POST /shop/m?uploads", &method, ""), 200, "checksum-algorithm: CRC32").await?;
+        let id = begun.split("<UploadId>").nth(1).and_then(|rest| rest.split('<').next()).context("an id")?;
+        let part = format!("PUT /shop/m?uploadId={id}&partNumber=1");
+        expect(member, (&part, &[], "hello"), 200, "x-amz-checksum-crc32: NhCmhg==").await?;
+        let complete = format!("POST /shop/m?uploadId={id}");
+        let parts = |sum: &str| {
+            let etag = "<ETag>5d41402abc4b2a76b9719d911017c592</ETag>";
+            format!("<a><Part><PartNumber>1</PartNumber>{etag}<ChecksumCRC32>{sum}</ChecksumCRC32></Part></a>")
+        };
+        let (right, said) = (parts("NhCmhg=="), format!("X-Amz-Checksum-Crc32: {whole}"));
+        expect(member, (&complete, &[], &parts("AAAAAA==")), 400, "InvalidPart").await?;
+        expect(member, (&complete, &["X-Amz-Checksum-Crc32: AAAAAA=="], &right), 400, "BadDigest").await?;
+        for _ in 0..2 {
+            expect(member, (&complete, &[&said], &right), 200, &format!("<ChecksumCRC32>{whole}<")).await?;
+        }
+        expect(member, ("GET /shop/m", &["X-Amz-Checksum-Mode: ENABLED"], ""), 200, &format!("crc32: {whole}")).await?;
+        expect(member, ("GET /shop/m?partNumber=1", &[], ""), 206, "x-amz-mp-parts-count: 1").await?;
+    }
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,6 +1,10 @@
 //! S3 on the AWS port. Its operations are those of a table in the state, like others; what is done here is what that can't do: the
 //! bytes of objects are taken ([`payload`]) and given ([`objects`]), and buckets are found in the names of hosts ([`route`]).
+//! S3 Control shares its signing name, so its requests arrive here too ([`control`]).
 
+mod checksum;
+mod control;
+mod multipart;
 mod objects;
 mod payload;
 mod route;
@@ -11,7 +15,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderValue, header};
 use axum::response::Response;
 use drydock_model::error::{EcsError, ExceptionName};
-use drydock_protocols::{Answer, Protocol, Sent};
+use drydock_protocols::{Answer, Model, Protocol, Sent};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
@@ -24,6 +28,7 @@ use crate::api::errors::ApiError;
 use crate::blobs::{BlobError, Kept};
 use crate::caller::Caller;
 use crate::metrics::{Face, UNKNOWN};
+pub(super) use route::is_form;
 
 const S3: &str = "s3";
 /// Where a request says what of its body is signed.
@@ -73,13 +78,19 @@ struct Call<'a> {
 /// What S3 answers.
 pub(super) async fn answer(port: &Port, request: Request) -> Response {
     let (head, body) = request.into_parts();
-    let (id, begun) = (request_id(&port.core), Instant::now());
     let upload = Upload::of(body, streams::header(&head.headers, SIGNED));
+    if control::is_asked(&head) {
+        return control::answer(port, &head, upload).await;
+    }
+    let (id, begun) = (request_id(&port.core), Instant::now());
     let path = route::path(&head, &port.core.public_names);
     let found =
         services::signed(S3).and_then(|service| Some((service, route::operation(service.model(), &head, &path)?)));
     let answered = match found {
         Some((service, operation)) => carry_out(port, (service, operation), &head, &path, upload).await,
+        None if is_form(&head.method, &head.headers) => {
+            Err(refused("NotImplemented", "Uploads through a form (presigned POST) aren't supported: presign a PUT."))
+        }
         None => Err(refused("NotImplemented", "This operation isn't supported: Drydock has a part of S3 only.")),
     };
     let counted = found.and_then(|(service, operation)| service.name_of(operation)).unwrap_or(UNKNOWN);
@@ -95,13 +106,8 @@ pub(super) async fn answer(port: &Port, request: Request) -> Response {
     with_id(response, &id)
 }
 
-async fn carry_out(
-    port: &Port,
-    (service, operation): (&'static Service, &'static str),
-    head: &Parts,
-    path: &str,
-    upload: Upload,
-) -> Result<Response, Failure> {
+/// Who sent a request, if it is let in.
+fn caller(port: &Port, head: &Parts, upload: &Upload) -> Result<Caller, Failure> {
     let (core, Parts { method, uri, headers, .. }) = (&port.core, head);
     let payload = Payload::Declared(streams::header(headers, SIGNED).unwrap_or("UNSIGNED-PAYLOAD"));
     let received = Received { method: method.as_str(), uri, headers, payload };
@@ -109,17 +115,32 @@ async fn carry_out(
     if upload.is_missing() {
         return Err(Interrupted::NotAsSigned.into());
     }
+    Ok(caller)
+}
+
+/// The members of a request.
+fn members(model: &Model<'_>, operation: &str, head: &Parts, path: &str, body: &[u8]) -> Result<Value, Failure> {
+    let headers = route::headers(head);
+    let headers: Vec<(&str, &str)> = headers.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
+    let sent = Sent { path, query: head.uri.query().unwrap_or_default(), headers: &headers, body };
+    let document = Protocol::RestXml.read(model, operation, &sent)?;
+    model.held(operation, &document).map_err(|misfit| Failure::misfit(misfit, ExceptionName::Own("InvalidArgument")))
+}
+
+async fn carry_out(
+    port: &Port,
+    (service, operation): (&'static Service, &'static str),
+    head: &Parts,
+    path: &str,
+    upload: Upload,
+) -> Result<Response, Failure> {
+    let (core, caller) = (&port.core, caller(port, head, &upload)?);
     let mut share = core.held.share();
     let (body, upload) = match operation {
         "PutObject" | "UploadPart" => (Vec::new(), Some(upload)),
         _ => (body_of(Body::new(upload), core, &mut share).await?, None),
     };
-    let headers: Vec<(&str, &str)> =
-        headers.iter().filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?))).collect();
-    let sent = Sent { path, query: uri.query().unwrap_or_default(), headers: &headers, body: &body };
-    let document = Protocol::RestXml.read(service.model(), operation, &sent)?;
-    let members = service.model().held(operation, &document);
-    let mut members = members.map_err(|misfit| Failure::misfit(misfit, ExceptionName::Own("InvalidArgument")))?;
+    let mut members = members(service.model(), operation, head, path, &body)?;
     if members.get("ExpectedBucketOwner").is_some_and(|owner| *owner != *core.scope.account) {
         return Err(refused("AccessDenied", "Access Denied"));
     }
@@ -130,7 +151,7 @@ async fn carry_out(
         (_, Some(upload)) => objects::take(&mut call, upload).await?,
         ("GetObject" | "HeadObject", _) => return objects::give(&call).await,
         ("CopyObject" | "UploadPartCopy", _) => objects::copy(&mut call).await?,
-        ("CompleteMultipartUpload", _) => objects::join(&mut call),
+        ("CompleteMultipartUpload", _) => multipart::complete(&mut call).await?,
         _ => {}
     }
     let answer = call.ask(operation, call.members.clone()).await?;

@@ -15,8 +15,8 @@ use serde_json::{Value, json};
 use super::super::failure::Failure;
 use super::super::passage::{Interrupted, Upload};
 use super::super::streams::{self, content_range, header, parameter};
-use super::payload::{Payload, etag_of_parts};
-use super::{Call, refused};
+use super::payload::Payload;
+use super::{Call, multipart, refused};
 use crate::blobs::BlobError;
 
 /// The headers of an answer that its request can set, by `ResponseContentType` and so on.
@@ -31,7 +31,6 @@ pub(super) async fn take(call: &mut Call<'_>, upload: Upload) -> Result<(), Fail
         return Err(BlobError::TooLarge.into());
     }
     let payload = Payload::of(headers)?;
-    call.ask("HeadBucket", json!({ "Bucket": call.members["Bucket"] })).await?;
     let parts = Body::new(upload).into_data_stream().map_err(|error| {
         Failure::from(error.into_inner().downcast::<Interrupted>().map_or(Interrupted::CutOff, |why| *why))
     });
@@ -49,6 +48,12 @@ async fn keep(
     mut payload: Payload,
     parts: impl Stream<Item = Result<Bytes, Failure>>,
 ) -> Result<(), Failure> {
+    // Both reads also refuse a request that has nowhere to go, before its bytes are stored.
+    if call.operation == "PutObject" {
+        call.ask("HeadBucket", json!({ "Bucket": call.members["Bucket"] })).await?;
+    } else if let Some(algorithm) = multipart::algorithm(call).await? {
+        payload.compute(&algorithm);
+    }
     let core = &call.port.core;
     let incoming = core.blobs.begin().await?.with_all(parts.map(|part| payload.take(part?))).await?;
     let (etag, checksum) = payload.end()?;
@@ -88,12 +93,6 @@ pub(super) async fn copy(call: &mut Call<'_>) -> Result<(), Failure> {
     keep(call, Payload::default(), parts.map_err(Failure::from)).await
 }
 
-/// Gives an object that came in parts its ETag. The state sees to it that the parts have those that the request says.
-pub(super) fn join(call: &mut Call<'_>) {
-    let parts = call.members["MultipartUpload"]["Parts"].as_array().into_iter().flatten();
-    call.members["ETag"] = json!(etag_of_parts(parts.filter_map(|part| part["ETag"].as_str())));
-}
-
 /// Answers with an object, a range of it, or its headers alone.
 pub(super) async fn give(call: &Call<'_>) -> Result<Response, Failure> {
     let mut object = call.ask(call.operation, call.members.clone()).await?;
@@ -114,7 +113,8 @@ pub(super) async fn give(call: &Call<'_>) -> Result<Response, Failure> {
         }
         None => {}
     }
-    if call.members.get("PartNumber").is_some() {
+    // Only the ETag of an object that came in parts ends with their number.
+    if call.members.get("PartNumber").is_some() && object["ETag"].as_str().is_some_and(|etag| etag.contains('-')) {
         object["PartsCount"] = json!(blobs.len());
     }
     let status = match range {

@@ -7,13 +7,13 @@ use axum::http::HeaderMap;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use crc::{CRC_64_NVME, Crc};
 use md5::Md5;
 use serde_json::{Map, Value, json};
-use sha2::{Digest as _, Sha256};
+use sha2::Digest as _;
 
 use super::super::failure::Failure;
 use super::super::streams::header;
+use super::checksum::Sum;
 use super::{SIGNED, refused};
 use crate::blobs::hex;
 
@@ -21,51 +21,6 @@ use crate::blobs::hex;
 const CHECKSUM: &str = "x-amz-checksum-";
 /// Bytes of the line before a chunk, and of all trailers.
 const LINES_BYTES_MAX: usize = 4 * 1_024;
-
-static CRC64: Crc<u64> = Crc::<u64>::new(&CRC_64_NVME);
-
-/// A checksum so far.
-enum Sum {
-    Crc32(crc32fast::Hasher),
-    Crc32c(u32),
-    Crc64(crc::Digest<'static, u64>),
-    Sha1(sha1_smol::Sha1),
-    Sha256(Sha256),
-}
-
-impl Sum {
-    fn called(name: &str) -> Option<Self> {
-        Some(match name {
-            "crc32" => Self::Crc32(crc32fast::Hasher::new()),
-            "crc32c" => Self::Crc32c(0),
-            "crc64nvme" => Self::Crc64(CRC64.digest()),
-            "sha1" => Self::Sha1(sha1_smol::Sha1::new()),
-            "sha256" => Self::Sha256(Sha256::new()),
-            _ => return None,
-        })
-    }
-
-    fn add(&mut self, bytes: &[u8]) {
-        match self {
-            Self::Crc32(sum) => sum.update(bytes),
-            Self::Crc32c(sum) => *sum = crc32c::crc32c_append(*sum, bytes),
-            Self::Crc64(sum) => sum.update(bytes),
-            Self::Sha1(sum) => sum.update(bytes),
-            Self::Sha256(sum) => sum.update(bytes),
-        }
-    }
-
-    /// As S3 writes it.
-    fn text(self) -> String {
-        match self {
-            Self::Crc32(sum) => STANDARD.encode(sum.finalize().to_be_bytes()),
-            Self::Crc32c(sum) => STANDARD.encode(sum.to_be_bytes()),
-            Self::Crc64(sum) => STANDARD.encode(sum.finalize().to_be_bytes()),
-            Self::Sha1(sum) => STANDARD.encode(sum.digest().bytes()),
-            Self::Sha256(sum) => STANDARD.encode(sum.finalize()),
-        }
-    }
-}
 
 /// Where a body in `aws-chunked` is: each chunk has a line with its length before it, the last has none, and trailers follow.
 #[derive(Default)]
@@ -118,6 +73,8 @@ pub(super) struct Payload {
     said_md5: Option<String>,
     /// By their names, each with what a header says of it.
     sums: BTreeMap<String, (Sum, Option<String>)>,
+    /// The checksum that a part needs for its upload, by its name in upper case, if the request doesn't bring it.
+    unannounced: Option<(String, Sum)>,
 }
 
 fn incomplete() -> Failure {
@@ -139,7 +96,15 @@ impl Payload {
         }
         let chunks =
             header(headers, SIGNED).filter(|signed| signed.starts_with("STREAMING-")).map(|_| Chunks::default());
-        Ok(Self { chunks, md5: Md5::new(), said_md5: header(headers, "content-md5").map(str::to_owned), sums })
+        let said_md5 = header(headers, "content-md5").map(str::to_owned);
+        Ok(Self { chunks, md5: Md5::new(), said_md5, sums, unannounced: None })
+    }
+
+    /// Also computes the checksum of this algorithm, whether the request announces it or not.
+    pub(super) fn compute(&mut self, algorithm: &str) {
+        let name = algorithm.to_ascii_lowercase();
+        let sum = Sum::called(&name).filter(|_| !self.sums.contains_key(&name));
+        self.unannounced = sum.map(|sum| (name.to_ascii_uppercase(), sum));
     }
 
     /// What of the next part of the body is the object's.
@@ -150,6 +115,7 @@ impl Payload {
         };
         self.md5.update(&data);
         self.sums.values_mut().for_each(|(sum, _)| sum.add(&data));
+        self.unannounced.iter_mut().for_each(|(_, sum)| sum.add(&data));
         Ok(data)
     }
 
@@ -165,6 +131,7 @@ impl Payload {
             return Err(wrong("Content-MD5"));
         }
         let mut members = Map::new();
+        members.extend(self.unannounced.map(|(name, sum)| (format!("Checksum{name}"), json!(sum.text()))));
         for (name, (sum, said)) in self.sums {
             let mut lines = trailers.lines().filter_map(|line| line.split_once(':'));
             let trailing = lines.find(|(given, _)| given.trim().eq_ignore_ascii_case(&format!("{CHECKSUM}{name}")));

@@ -2,8 +2,10 @@
 //! and a bucket may be in the host's name.
 
 use axum::http::request::Parts;
+use axum::http::{HeaderMap, Method};
 use drydock_model::browsers::PublicNames;
 use drydock_protocols::Model;
+use percent_encoding::percent_decode_str;
 
 use super::super::streams::{header, parameter};
 
@@ -24,22 +26,12 @@ const PLAIN: [&str; 14] = [
     "UploadPart",
     "UploadPartCopy",
 ];
-/// The parameters that these have, in small letters, beside those that begin with `x-` or `response-`.
-const PARAMETERS: [&str; 13] = [
-    "awsaccesskeyid",
-    "delimiter",
-    "encoding-type",
-    "expires",
-    "marker",
-    "max-keys",
-    "max-parts",
-    "part-number-marker",
-    "partnumber",
-    "prefix",
-    "signature",
-    "uploadid",
-    "versionid",
-];
+/// The parameters that name an operation, whether Drydock has it or not. S3 ignores other parameters that it doesn't know.
+const SUBRESOURCES: &str = "abac accelerate acl analytics annotation attributes cors default-storage-class delete encryption \
+    intelligent-tiering inventory legal-hold lifecycle location logging metadataAnnotationTable metadataConfiguration \
+    metadataInventoryTable metadataJournalTable metadataTable metrics notification object-lock ownershipControls part policy \
+    policyStatus publicAccessBlock renameObject replication requestPayment restore retention select session tagging torrent \
+    uploads versioning versions website";
 
 /// The path of a request, with the bucket in front where that is in its host.
 pub(super) fn path(head: &Parts, names: &PublicNames) -> String {
@@ -60,17 +52,17 @@ pub(super) fn operation(model: &Model<'static>, head: &Parts, path: &str) -> Opt
     if !PLAIN.contains(&found) {
         return Some(found);
     }
-    let is_known = |pair: &str| {
-        let name = pair.split('=').next().unwrap_or_default().to_ascii_lowercase();
-        name.is_empty()
-            || name.starts_with("x-")
-            || name.starts_with("response-")
-            || PARAMETERS.contains(&name.as_str())
+    let is_subresource = |pair: &str| {
+        let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
+        // A subresource that is newer than this list has no value either, and must not overwrite or delete anything.
+        let may_be_new = !head.method.is_safe() && value.is_empty() && !name.is_empty() && !is_amz(name);
+        may_be_new || SUBRESOURCES.split(' ').any(|known| known.eq_ignore_ascii_case(name))
     };
-    if !query.split('&').all(is_known) {
+    if query.split('&').any(is_subresource) {
         return None;
     }
-    let (of_upload, copies) = (parameter(query, "uploadId").is_some(), head.headers.contains_key("x-amz-copy-source"));
+    let of_upload = parameter(query, "uploadId").is_some();
+    let copies = headers(head).iter().any(|(name, _)| name == "x-amz-copy-source");
     Some(match (head.method.as_str(), of_upload, copies) {
         _ if found.ends_with("Bucket") || found == "ListObjects" => found,
         ("GET", true, _) => "ListParts",
@@ -83,4 +75,29 @@ pub(super) fn operation(model: &Model<'static>, head: &Parts, path: &str) -> Opt
         ("PUT", false, false) => "PutObject",
         _ => found,
     })
+}
+
+fn is_amz(name: &str) -> bool {
+    name.get(..6).is_some_and(|prefix| prefix.eq_ignore_ascii_case("x-amz-"))
+}
+
+/// The headers of a request as text, followed by the `x-amz-` headers that a presigned URL carries in its query. A value that isn't
+/// UTF-8 is read as ISO 8859-1.
+pub(super) fn headers(head: &Parts) -> Vec<(String, String)> {
+    let text = |bytes: &[u8]| match std::str::from_utf8(bytes) {
+        Ok(text) => text.to_owned(),
+        Err(_) => bytes.iter().copied().map(char::from).collect(),
+    };
+    let sent = head.headers.iter().map(|(name, value)| (name.to_string(), text(value.as_bytes())));
+    let pairs = head.uri.query().unwrap_or_default().split('&').filter_map(|pair| pair.split_once('='));
+    let hoisted = pairs
+        .filter(|(name, _)| is_amz(name) && !head.headers.contains_key(*name))
+        .map(|(name, value)| (name.to_ascii_lowercase(), percent_decode_str(value).decode_utf8_lossy().into_owned()));
+    sent.chain(hoisted).collect()
+}
+
+/// Whether a request is an upload through a form, which is how a presigned POST is sent. Only its body says that it is for S3.
+pub(in super::super) fn is_form(method: &Method, headers: &HeaderMap) -> bool {
+    method == Method::POST
+        && header(headers, "content-type").is_some_and(|kind| kind.starts_with("multipart/form-data"))
 }
