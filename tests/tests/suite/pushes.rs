@@ -10,6 +10,7 @@ use drydock_tests::docker::{Engine, busybox};
 use drydock_tests::ecs_client::Ecs;
 use drydock_tests::process::Run;
 use serde_json::{Value, json};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use crate::buckets::{ask, run, s3, sha256};
 use crate::containers::{clean_up, engine};
@@ -61,7 +62,27 @@ async fn layers_are_uploaded_mounted_and_deleted() -> Result<()> {
         let said = format!("{}\n{}", answer.head, String::from_utf8_lossy(&answer.body));
         assert!(answer.status == status && said.contains(part), "{first}: {said}");
     }
+    an_upload_is_resumed_after_a_broken_request(one).await?;
     cluster.finish().await
+}
+
+async fn an_upload_is_resumed_after_a_broken_request(member: &Member) -> Result<()> {
+    let begun = ask(member, "POST /v2/aa/blobs/uploads/", &[], b"").await?;
+    let (upload, layer) = (begun.header("location").context("a location")?, b"a whole layer");
+    assert_eq!(ask(member, &format!("PATCH {upload}"), &[], &layer[..5]).await?.status, 202);
+    let mut broken = tokio::net::TcpStream::connect(&*member.aws_address).await?;
+    let head =
+        format!("PATCH {upload} HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\nContent-Length: 8\r\n\r\n");
+    broken.write_all(head.as_bytes()).await?;
+    // The answer 100 says that the registry reads this body now.
+    broken.read_exact(&mut [0; 25]).await?;
+    broken.write_all(&layer[5..8]).await?;
+    drop(broken);
+    let status = ask(member, &format!("GET {upload}"), &[], b"").await?;
+    assert_eq!((status.status, status.header("range")), (204, Some("0-7")));
+    let finish = format!("PUT {upload}?digest=sha256:{}", sha256(layer));
+    assert_eq!(ask(member, &finish, &["Content-Range: 8-12"], &layer[8..]).await?.status, 201);
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -2,14 +2,16 @@
 //! affair until it is whole, and ends with its process.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::future::ready;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use axum::body::Body;
 use axum::http::{Method, StatusCode};
 use axum::response::Response;
 use drydock_state::services::recorded::stored::{BLOB_BYTES_MAX, Blob, FORGET_LAYER, KEEP_LAYER};
-use futures_util::TryStreamExt as _;
+use futures_util::{StreamExt as _, TryStreamExt as _};
 use serde_json::json;
+use tokio::sync::OwnedMutexGuard;
 use tokio::time::Instant;
 
 use super::super::request_id;
@@ -20,35 +22,45 @@ use crate::blobs::folder::{Incoming, digits};
 use crate::images::Repository;
 use crate::limits::{LAYER_UPLOAD_IDLE_MAX, LAYER_UPLOADS_MAX};
 
-/// The uploads that wait for their next request, by their locations, each with the time of its last.
+/// An upload with the time of its last request; `None` once it has ended. A request holds the lock while it runs, so that the next one
+/// waits and then learns how many bytes arrived.
+type Slot = Option<(Instant, Incoming)>;
+
+/// The uploads that are under way, by their locations.
 #[derive(Debug, Default)]
-pub(crate) struct Uploads(Mutex<BTreeMap<String, (Instant, Incoming)>>);
+pub(crate) struct Uploads(Mutex<BTreeMap<String, Arc<tokio::sync::Mutex<Slot>>>>);
 
 impl Uploads {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, (Instant, Incoming)>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Arc<tokio::sync::Mutex<Slot>>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Gives up those whose clients did.
     pub(crate) fn forget_idle(&self) {
-        self.lock().retain(|_, (since, _)| since.elapsed() < LAYER_UPLOAD_IDLE_MAX);
+        let is_alive = |slot: &Slot| slot.as_ref().is_some_and(|(since, _)| since.elapsed() < LAYER_UPLOAD_IDLE_MAX);
+        self.lock().retain(|_, slot| slot.try_lock().ok().is_none_or(|slot| is_alive(&slot)));
     }
 
-    /// Lets one wait, and tells the client how far it is.
-    fn wait(&self, status: StatusCode, location: String, incoming: Incoming) -> Response {
-        let headers = [
-            ("range", format!("0-{}", incoming.size().saturating_sub(1))),
-            ("docker-upload-uuid", location.rsplit('/').next().unwrap_or_default().to_owned()),
-            ("location", location.clone()),
-        ];
+    /// Adds one. If there are too many, one that has ended or else the one that has been idle the longest makes room.
+    fn add(&self, location: String, incoming: Incoming) {
         let mut all = self.lock();
-        let oldest = all.iter().min_by_key(|(_, (since, _))| *since).map(|(location, _)| location.clone());
+        let idle = all.iter().filter_map(|(at, slot)| Some((slot.try_lock().ok()?.as_ref().map(|one| one.0), at)));
+        let oldest = idle.min().map(|(_, at)| at.clone());
         if let Some(oldest) = oldest.filter(|_| all.len() >= LAYER_UPLOADS_MAX) {
             all.remove(&oldest);
         }
-        all.insert(location, (Instant::now(), incoming));
-        answered(status, headers, Body::empty())
+        all.insert(location, Arc::new(tokio::sync::Mutex::new(Some((Instant::now(), incoming)))));
     }
+}
+
+/// Tells the client how many bytes an upload has.
+fn progress(status: StatusCode, location: &str, size: u64) -> Response {
+    let headers = [
+        ("range", format!("0-{}", size.saturating_sub(1))),
+        ("docker-upload-uuid", location.rsplit('/').next().unwrap_or_default().to_owned()),
+        ("location", location.to_owned()),
+    ];
+    answered(status, headers, Body::empty())
 }
 
 async fn find(asked: &RegistryRequest<'_>, digest: &str) -> Result<Blob, Refusal> {
@@ -106,43 +118,89 @@ pub(super) async fn begin(asked: &RegistryRequest<'_>, body: Body) -> Result<Res
     let core = &asked.port.core;
     let incoming = core.blobs.begin().await?;
     if asked.parameter("digest").is_some() {
-        return finish(asked, incoming, body).await;
+        let digest = expected_digest(asked)?;
+        check_length(asked, 0)?;
+        return finish(
+            asked,
+            incoming.with_all(body.into_data_stream().map_err(|error| broken(&error))).await?,
+            digest,
+        )
+        .await;
     }
     let location = format!("/v2/{}/blobs/uploads/{}", asked.path, request_id(core));
-    Ok(core.uploads.wait(StatusCode::ACCEPTED, location, incoming))
+    core.uploads.add(location.clone(), incoming);
+    Ok(progress(StatusCode::ACCEPTED, &location, 0))
 }
 
 /// Any later request of an upload.
 pub(super) async fn go_on(asked: &RegistryRequest<'_>, id: &str, body: Body) -> Result<Response, Refusal> {
-    let (uploads, location) = (&asked.port.core.uploads, format!("/v2/{}/blobs/uploads/{id}", asked.path));
-    let unknown = || Refusal::new(StatusCode::NOT_FOUND, "BLOB_UPLOAD_UNKNOWN", "This controller has no such upload.");
-    let (_, incoming) = uploads.lock().remove(&location).ok_or_else(unknown)?;
+    let location = format!("/v2/{}/blobs/uploads/{id}", asked.path);
+    let slot = asked.port.core.uploads.lock().get(&location).cloned().ok_or_else(unknown_upload)?;
+    let mut slot = slot.lock_owned().await;
+    let (since, incoming) = slot.as_mut().ok_or_else(unknown_upload)?;
+    *since = Instant::now();
+    let size = incoming.size();
     let begins = header(&asked.head.headers, "content-range").map(|range| range.split('-').next()?.parse::<u64>().ok());
     match asked.head.method.as_str() {
-        "GET" => Ok(uploads.wait(StatusCode::NO_CONTENT, location, incoming)),
-        "DELETE" => Ok(answered(StatusCode::NO_CONTENT, [], Body::empty())),
-        _ if begins.is_some_and(|begins| begins != Some(incoming.size())) => {
-            Ok(uploads.wait(StatusCode::RANGE_NOT_SATISFIABLE, location, incoming))
+        "GET" => Ok(progress(StatusCode::NO_CONTENT, &location, size)),
+        "DELETE" => {
+            *slot = None;
+            Ok(answered(StatusCode::NO_CONTENT, [], Body::empty()))
         }
-        "PATCH" => Ok(uploads.wait(StatusCode::ACCEPTED, location, with_body(asked, incoming, body).await?)),
-        _ => finish(asked, incoming, body).await,
+        _ if begins.is_some_and(|begins| begins != Some(size)) => {
+            Ok(progress(StatusCode::RANGE_NOT_SATISFIABLE, &location, size))
+        }
+        method => {
+            let digest = (method == "PUT").then(|| expected_digest(asked)).transpose()?;
+            check_length(asked, size)?;
+            // In a task of its own, because this future is dropped when the client's connection breaks.
+            let mut slot = tokio::spawn(append(slot, body)).await.map_err(|error| broken(&error))??;
+            let Some(digest) = digest else {
+                let size = slot.as_ref().map_or(0, |(_, incoming)| incoming.size());
+                return Ok(progress(StatusCode::ACCEPTED, &location, size));
+            };
+            let (_, incoming) = slot.take().ok_or_else(unknown_upload)?;
+            finish(asked, incoming, digest).await
+        }
     }
 }
 
-async fn with_body(asked: &RegistryRequest<'_>, incoming: Incoming, body: Body) -> Result<Incoming, Refusal> {
+/// Adds a body to an upload. If the body breaks off, the upload keeps all that arrived; only an error of the disk ends it.
+async fn append(mut slot: OwnedMutexGuard<Slot>, body: Body) -> Result<OwnedMutexGuard<Slot>, Refusal> {
+    let (_, incoming) = slot.take().ok_or_else(unknown_upload)?;
+    let mut ended = Ok(());
+    let parts = body
+        .into_data_stream()
+        .scan((), |_, part| ready(part.map_err(|error| ended = Err(broken(&error))).ok().map(Ok::<_, Refusal>)));
+    let incoming = incoming.with_all(parts).await?;
+    *slot = Some((Instant::now(), incoming));
+    ended.map(|()| slot)
+}
+
+fn unknown_upload() -> Refusal {
+    Refusal::new(StatusCode::NOT_FOUND, "BLOB_UPLOAD_UNKNOWN", "This controller has no such upload.")
+}
+
+fn broken(error: &impl ToString) -> Refusal {
+    Refusal::new(StatusCode::BAD_REQUEST, "BLOB_UPLOAD_INVALID", error.to_string())
+}
+
+/// Refuses a body that would make a layer too large, which has `size` bytes so far.
+fn check_length(asked: &RegistryRequest<'_>, size: u64) -> Result<(), Refusal> {
     let length = header(&asked.head.headers, "content-length").and_then(|length| length.parse::<u64>().ok());
-    if length.is_some_and(|length| length.saturating_add(incoming.size()) > BLOB_BYTES_MAX) {
+    if length.is_some_and(|length| length.saturating_add(size) > BLOB_BYTES_MAX) {
         return Err(BlobError::TooLarge.into());
     }
-    let broken = |error: axum::Error| Refusal::new(StatusCode::BAD_REQUEST, "BLOB_UPLOAD_INVALID", error.to_string());
-    incoming.with_all(body.into_data_stream().map_err(broken)).await
+    Ok(())
 }
 
-async fn finish(asked: &RegistryRequest<'_>, incoming: Incoming, body: Body) -> Result<Response, Refusal> {
-    let digest = asked.parameter("digest").filter(|digest| digits(digest).is_some()).ok_or_else(|| {
+fn expected_digest(asked: &RegistryRequest<'_>) -> Result<String, Refusal> {
+    asked.parameter("digest").filter(|digest| digits(digest).is_some()).ok_or_else(|| {
         Refusal::new(StatusCode::BAD_REQUEST, "DIGEST_INVALID", "The parameter digest must be sha256: and 64 digits.")
-    })?;
-    let incoming = with_body(asked, incoming, body).await?;
+    })
+}
+
+async fn finish(asked: &RegistryRequest<'_>, incoming: Incoming, digest: String) -> Result<Response, Refusal> {
     let kept = asked.port.core.keep_blob(incoming, Some(digest)).await?;
     let created = keep(asked, kept.blob.clone()).await?;
     asked.port.core.confirm_blob(kept).await?;
