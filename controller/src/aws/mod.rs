@@ -105,9 +105,9 @@ pub(crate) async fn serve(
         .fallback(any)
         .with_state(port.clone())
         .layer(from_fn_with_state(port.clone(), streams::first))
-        .layer(from_fn_with_state(port, elsewhere::first))
+        .layer(from_fn_with_state(port.clone(), elsewhere::first))
         .layer(from_fn_with_state(Arc::clone(&core), no_stale))
-        .layer(from_fn_with_state(Arc::clone(&core), no_pages));
+        .layer(from_fn_with_state(port, no_pages));
     let taken = |client| core.standstill.connected(&core.clock, client);
     connections::serve(router, listener, bounds, held, stop, taken).await;
 }
@@ -134,7 +134,11 @@ async fn no_stale(State(core): State<Arc<Core>>, request: Request, next: Next) -
 }
 
 /// Before any route: health and figures are nobody else's either, and a page may open a WebSocket anywhere.
-async fn no_pages(State(core): State<Arc<Core>>, request: Request, next: Next) -> Response {
+async fn no_pages(State(Port { core, beyond, .. }): State<Port>, mut request: Request, next: Next) -> Response {
+    // Only the host name of such a link is checked. Another cloud's objects have no sandbox, so they are no exception.
+    if beyond.is_none() && s3::is_link(&request) {
+        request.headers_mut().remove("sec-fetch-site");
+    }
     let Err(refusal) = browsers::check(&core.public_names, request.uri(), request.headers()) else {
         return next.run(request).await;
     };

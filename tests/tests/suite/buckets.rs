@@ -76,6 +76,7 @@ async fn what_isn_t_as_announced_changes_nothing() -> Result<()> {
     presigned_urls_and_unusual_headers_work(&cluster.controllers[0]).await?;
     s3_control_changes_the_tags_of_a_bucket(&cluster.controllers[0]).await?;
     checksums_of_multipart_uploads_are_verified(&cluster.controllers[0]).await?;
+    other_pages_may_only_link_to_presigned_urls(&cluster.controllers[0]).await?;
     cluster.finish().await
 }
 
@@ -109,6 +110,24 @@ async fn presigned_urls_and_unusual_headers_work(member: &Member) -> Result<()> 
     }
     let whole = expect(member, ("GET /shop/sum?partNumber=1", &[], ""), 206, "123456789").await?;
     ensure!(!whole.contains("x-amz-mp-parts-count"), "{whole}");
+    Ok(())
+}
+
+async fn other_pages_may_only_link_to_presigned_urls(member: &Member) -> Result<()> {
+    let url = "/shop/p?AWSAccessKeyId=any&Signature=x&Expires=1";
+    let link = ["Sec-Fetch-Site: cross-site", "Sec-Fetch-Dest: document"];
+    for (first, headers, status, part) in [
+        (&*format!("GET {url}"), &["Sec-Fetch-Site: same-site", "Sec-Fetch-Dest: image"][..], 200, "sandbox"),
+        (&format!("GET {url}"), &link, 200, "sandbox"),
+        (&format!("GET {url}"), &["Sec-Fetch-Site: cross-site", "Sec-Fetch-Dest: script"], 403, "another origin"),
+        (&format!("GET {url}"), &[link[0], link[1], "Host: example.org"], 421, "--public-name"),
+        (&format!("DELETE {url}"), &link, 403, "another origin"),
+        ("GET /metrics", &link, 403, "another origin"),
+    ] {
+        let answer = ask(member, first, headers, b"").await?;
+        let said = format!("{}\n{}", answer.head, String::from_utf8_lossy(&answer.body));
+        ensure!(answer.status == status && said.contains(part), "{first} {headers:?}: {said}");
+    }
     Ok(())
 }
 

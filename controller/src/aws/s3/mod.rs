@@ -28,7 +28,7 @@ use crate::api::errors::ApiError;
 use crate::blobs::{BlobError, Kept};
 use crate::caller::Caller;
 use crate::metrics::{Face, UNKNOWN};
-pub(super) use route::is_form;
+pub(super) use route::{is_form, is_link};
 
 const S3: &str = "s3";
 /// Where a request says what of its body is signed.

@@ -1,12 +1,14 @@
 //! Which operation of S3's a request asks for, and in which bucket. Its model doesn't say all of that: several operations have one path,
 //! and a bucket may be in the host's name.
 
+use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method};
 use drydock_model::browsers::PublicNames;
 use drydock_protocols::Model;
 use percent_encoding::percent_decode_str;
 
+use super::super::destination::Destination;
 use super::super::streams::{header, parameter};
 
 /// The operations that no parameter names, and that a request for an unknown one would be taken for.
@@ -100,4 +102,16 @@ pub(super) fn headers(head: &Parts) -> Vec<(String, String)> {
 pub(in super::super) fn is_form(method: &Method, headers: &HeaderMap) -> bool {
     method == Method::POST
         && header(headers, "content-type").is_some_and(|kind| kind.starts_with("multipart/form-data"))
+}
+
+/// Whether a browser reads a presigned URL because a page links to it, or because a page of the same site embeds it. A request whose
+/// answer a script could read has an `Origin`. Signatures aren't checked, so other sites must not embed objects.
+pub(in super::super) fn is_link(request: &Request) -> bool {
+    let (uri, headers) = (request.uri(), request.headers());
+    let is_presigned = |name: &&str| parameter(uri.query().unwrap_or_default(), name).is_some();
+    (header(headers, "sec-fetch-site") == Some("same-site") || header(headers, "sec-fetch-dest") == Some("document"))
+        && !headers.contains_key("origin")
+        && matches!(request.method().as_str(), "GET" | "HEAD")
+        && ["Signature", "X-Amz-Signature"].iter().any(is_presigned)
+        && matches!(Destination::of(uri, headers, true), Destination::Elsewhere(service) if service == super::S3)
 }
