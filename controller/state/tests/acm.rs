@@ -116,7 +116,7 @@ fn a_certificate_of_a_listener_stays() {
 }
 
 #[test]
-fn a_certificate_reports_the_requested_algorithm_and_lists_default_to_rsa() {
+fn a_certificate_reports_the_requested_algorithm_or_that_of_its_key() {
     let mut world = World::default();
     let of = |algorithm: Option<KeyAlgorithm>| RequestCertificateRequest {
         key_algorithm: algorithm.map(i32::from),
@@ -125,11 +125,11 @@ fn a_certificate_reports_the_requested_algorithm_and_lists_default_to_rsa() {
     for asked in [None, Some(KeyAlgorithm::Rsa2048), Some(KeyAlgorithm::EcPrime256v1), Some(KeyAlgorithm::EcSecp384r1)]
     {
         let arn = request(&mut world, &of(asked)).unwrap();
-        assert_eq!(describe(&mut world, &arn).unwrap().key_algorithm(), asked.unwrap_or(KeyAlgorithm::Rsa2048));
+        assert_eq!(describe(&mut world, &arn).unwrap().key_algorithm(), asked.unwrap_or(KeyAlgorithm::EcPrime256v1));
         let was_accepted = matches!(asked, None | Some(KeyAlgorithm::EcPrime256v1));
         assert_eq!(request(&mut World::of_schema(SCHEMA_CALLS), &of(asked)).is_ok(), was_accepted, "{asked:?}");
     }
-    for (key_types, count) in [(Vec::new(), 2), (vec![KeyAlgorithm::EcSecp384r1.into()], 1)] {
+    for (key_types, count) in [(Vec::new(), 4), (vec![KeyAlgorithm::EcSecp384r1.into()], 1)] {
         let includes = Some(Filters { key_types, ..Default::default() });
         let asked = ListCertificatesRequest { includes, ..Default::default() };
         let listed: ListCertificatesResponse = world.call(&path("ListCertificates"), &asked).unwrap();

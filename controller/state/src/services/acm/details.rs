@@ -88,8 +88,8 @@ fn of_requested(scope: &Scope, row: &CertificateRow, request: &RequestCertificat
         issued_at: Some(timestamp(row.created_at)),
         not_before: Some(timestamp(row.created_at)),
         not_after: Some(timestamp(row.created_at.saturating_add(NOT_AFTER_MS))),
-        // The requested algorithm, or AWS's default, which tools compare and filter by. The authority's keys are always P-256.
-        key_algorithm: request.key_algorithm.or(Some(KeyAlgorithm::Rsa2048.into())),
+        // A requested algorithm is stored only, for the tools that compare it. The authority's keys are always P-256.
+        key_algorithm: request.key_algorithm.or(Some(KeyAlgorithm::EcPrime256v1.into())),
         signature_algorithm: Some("SHA256WITHECDSA".to_owned()),
         key_usages: usages.into(),
         extended_key_usages: vec![for_servers],

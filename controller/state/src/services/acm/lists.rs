@@ -4,8 +4,8 @@ use drydock_model::error::EcsError;
 use drydock_model::pagination::Page;
 use drydock_proto::acm::{
     CertificateDetail, CertificateExport, CertificateSummary, DescribeCertificateRequest, DescribeCertificateResponse,
-    GetCertificateRequest, GetCertificateResponse, KeyAlgorithm, ListCertificatesRequest, ListCertificatesResponse,
-    SortBy, SortOrder,
+    GetCertificateRequest, GetCertificateResponse, ListCertificatesRequest, ListCertificatesResponse, SortBy,
+    SortOrder,
 };
 use drydock_proto::state::CertificateRow;
 
@@ -85,10 +85,7 @@ fn key(one: &CertificateDetail, request: &ListCertificatesRequest) -> String {
 
 fn fits(one: &CertificateDetail, request: &ListCertificatesRequest) -> bool {
     let among = |wanted: &[i32], has: Option<i32>| wanted.is_empty() || has.is_some_and(|has| wanted.contains(&has));
-    let mut includes = request.includes.clone().unwrap_or_default();
-    if includes.key_types.is_empty() {
-        includes.key_types = vec![KeyAlgorithm::Rsa1024.into(), KeyAlgorithm::Rsa2048.into()];
-    }
+    let includes = request.includes.clone().unwrap_or_default();
     let usages: Vec<i32> = one.key_usages.iter().filter_map(|usage| usage.name).collect();
     let extended: Vec<i32> = one.extended_key_usages.iter().filter_map(|usage| usage.name).collect();
     among(&request.certificate_statuses, one.status)
