@@ -30,6 +30,16 @@ impl Missing {
         self.0.get(&learner).is_some_and(|missing| !missing.iter().any(|digest| self.exists(digest)))
     }
 
+    /// The copies that must be verified before `leaving` is removed: those of blobs that it holds and that one of the voters `left` lacks.
+    /// A report only says that a file exists.
+    #[must_use]
+    pub fn to_verify(&self, leaving: u64, left: &BTreeSet<u64>) -> Vec<(u64, String)> {
+        let lacked: BTreeSet<&String> = left.iter().filter_map(|id| self.0.get(id)).flatten().collect();
+        let scarce = lacked.into_iter().filter(|digest| self.holds(leaving, digest));
+        let copies = scarce.flat_map(|digest| left.iter().map(move |id| (*id, digest.clone())));
+        copies.filter(|(id, digest)| self.holds(*id, digest)).collect()
+    }
+
     /// How many of the `referenced` blobs would be at risk if only the voters `left` remained. A blob needs one copy more than the number
     /// of voters whose loss the log survives.
     #[must_use]

@@ -8,16 +8,18 @@ use drydock_consensus::membership::MemberChange;
 use drydock_leader::copies::Missing;
 use drydock_proto::raft::ListMissingRequest;
 use drydock_proto::raft::blobs_client::BlobsClient;
+use drydock_state::command::SCHEMA_STRICTER;
 use drydock_state::services::recorded::stored;
 use futures_util::future::join_all;
+use futures_util::{StreamExt as _, stream};
 use tokio::sync::oneshot;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 use tonic::Code;
 
-use super::blocking;
+use super::{blocking, peers};
 use crate::api::errors::ApiError;
 use crate::core::Core;
-use crate::limits::{BLOB_AUDIT_MAX, BLOB_AUDIT_PAUSE_MIN, BLOBS_LATE};
+use crate::limits::{BLOB_AUDIT_MAX, BLOB_AUDIT_PAUSE_MIN, BLOB_FETCHES_MAX, BLOBS_LATE};
 use crate::members::{MemberInfo, Members};
 use crate::peers::hex;
 
@@ -90,6 +92,29 @@ impl Audit {
         };
         Missing(join_all(ids.into_iter().map(ask)).await.into_iter().flatten().collect())
     }
+
+    /// As [`Self::ask`], but a voter that is up must answer: the blobs that only it holds would otherwise seem to be lost.
+    async fn ask_voters(&self, core: &Core, ids: BTreeSet<RaftId>) -> Result<Missing, ApiError> {
+        let missing = self.ask(core, ids.clone()).await;
+        let silent = ids.into_iter().filter(|id| !missing.0.contains_key(id));
+        if join_all(silent.map(|id| core.answers(id))).await.contains(&true) {
+            return Err(ApiError::Unavailable("a controller hasn't reported its blobs in time; retry".to_owned()));
+        }
+        Ok(missing)
+    }
+}
+
+/// Has controllers verify some of their copies. Each copy that isn't confirmed in time counts as missing.
+async fn verify(core: &Core, missing: &mut Missing, copies: Vec<(RaftId, String)>) {
+    let until = Instant::now() + BLOB_AUDIT_MAX;
+    let check = |(id, digest): (RaftId, String)| async move {
+        let is_intact = Instant::now() < until && timeout_at(until, peers::keeps(core, id, &digest)).await == Ok(true);
+        (id, digest, is_intact)
+    };
+    let checked: Vec<_> = stream::iter(copies).map(check).buffer_unordered(BLOB_FETCHES_MAX).collect().await;
+    for (id, digest, _) in checked.into_iter().filter(|(.., is_intact)| !is_intact) {
+        missing.0.entry(id).or_default().insert(digest);
+    }
 }
 
 /// Checks that the other voters have enough copies of every blob to do without a member.
@@ -102,7 +127,10 @@ pub(crate) async fn check_removal(core: &Core, leaving: &MemberInfo) -> Result<(
     if !left.remove(&leaving.id) || audit.referenced.is_empty() {
         return Ok(());
     }
-    match audit.ask(core, audit.members.voter_ids()).await.at_risk(&audit.referenced, &left) {
+    let mut missing = audit.ask_voters(core, audit.members.voter_ids()).await?;
+    let scarce = missing.to_verify(leaving.id, &left);
+    verify(core, &mut missing, scarce).await;
+    match missing.at_risk(&audit.referenced, &left) {
         0 if !audit.is_current(core) => Err(ApiError::Unavailable("the membership has changed; retry".to_owned())),
         0 => Ok(()),
         at_risk => Err(ApiError::Refused {
@@ -138,7 +166,10 @@ async fn promote_next(core: &Core) -> Result<(), ApiError> {
         let begun = Instant::now();
         let mut missing = audit.ask(core, learners.clone()).await;
         if missing.0.values().any(|digests| !digests.is_empty()) {
-            missing.0.extend(audit.ask(core, audit.members.voter_ids()).await.0);
+            // A voter of an earlier release would seem to hold even the blobs that are lost everywhere.
+            let mut voters = audit.members.voter_ids();
+            voters.retain(|id| !core.links.is_before(*id, SCHEMA_STRICTER));
+            missing.0.extend(audit.ask_voters(core, voters).await?.0);
         }
         if let Some(&id) = learners.iter().find(|id| missing.may_promote(**id) && audit.is_current(core)) {
             tracing::info!(id, "promoting a learner that has caught up");

@@ -70,6 +70,15 @@ async fn ask_all(core: &Core, members: &Members, kept: &mut Kept) -> Result<(), 
     Ok(())
 }
 
+/// Whether a controller has an intact copy of a blob. It replaces a damaged copy first, if it can.
+pub(super) async fn keeps(core: &Core, id: RaftId, digest: &str) -> bool {
+    if id == core.me {
+        return have(core, digest, &others(core)).await.is_ok();
+    }
+    let Some(channel) = core.links.channel(id) else { return false };
+    ask_to_keep(channel, request(core, digest, 0)).await.is_ok()
+}
+
 /// Connections between controllers are given up quickly, for the sake of elections: a break says little.
 async fn ask_to_keep(channel: Channel, request: BlobRequest) -> Result<(), String> {
     let (mut client, mut why) = (BlobsClient::new(channel), String::new());
@@ -156,7 +165,9 @@ pub(super) async fn relay(core: &Core, digest: &str, range: Range<u64>) -> Resul
     let (members, request) = (core.directory.now(), request(core, digest, range.start));
     for member in members.by_id.values().filter(|member| member.id != core.me) {
         // An object may have thousands of blobs, so this stream isn't kept open until the blob's turn comes.
-        if open(&member.peer_address, request.clone()).await.is_some() {
+        let Some(mut parts) = open(&member.peer_address, request.clone()).await else { continue };
+        // An earlier release reports a missing blob only in place of the first part.
+        if matches!(tokio::time::timeout(BLOB_PART_MAX, parts.message()).await, Ok(Ok(_))) {
             let relay = Relay { address: member.peer_address.clone(), request, end: range.end, parts: None };
             return Ok(stream::try_unfold(relay, Relay::next).boxed());
         }
@@ -231,7 +242,9 @@ impl Blobs for BlobService {
         let BlobRequest { fingerprint, digest, offset, .. } = request.into_inner();
         let core = self.core(&fingerprint)?;
         let failed = |error: BlobError| Status::not_found(error.to_string());
-        if !core.blobs.is_intact(&digest).await.map_err(failed)? {
+        let checked = tokio::time::timeout(BLOB_PART_MAX / 2, core.blobs.is_intact(&digest)).await;
+        // The peer wouldn't wait until a very large file is hashed. Sent from its beginning, the file is verified on the way.
+        if !checked.unwrap_or(Ok(offset == 0)).map_err(failed)? {
             return Err(failed(BlobError::Nowhere(digest)));
         }
         let parts = core.blobs.parts(&digest, offset..u64::MAX);

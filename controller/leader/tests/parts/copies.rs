@@ -163,3 +163,10 @@ fn a_blob_that_is_lost_everywhere_delays_no_change() {
     assert!(!missing.may_promote(3), "a learner that doesn't answer");
     assert_eq!(missing.at_risk(&lost, &BTreeSet::from([0, 1])), 0);
 }
+
+#[test]
+fn the_last_copies_are_verified_before_their_other_holder_leaves() {
+    let lacks = |digests: &[&str]| digests.iter().map(|digest| (*digest).to_owned()).collect();
+    let missing = Missing([(0, lacks(&["b"])), (1, lacks(&[])), (2, lacks(&["a", "b"]))].into());
+    assert_eq!(missing.to_verify(0, &BTreeSet::from([1, 2])), [(1, "a".to_owned())]);
+}
