@@ -78,7 +78,9 @@ async fn to_last_good(context: &Context, service: Service, wait: Wait) -> Result
         }
         RollbackSuccessful => last_good.clone(),
         _ => {
-            let target = current.target_service_revision.and_then(|target| target.arn);
+            // After a rollback that failed, the service is at the revision that the rollback went to.
+            let target = current.rollback.and_then(|rollback| rollback.service_revision_arn);
+            let target = target.or(current.target_service_revision.and_then(|target| target.arn));
             revisions(context, target.into_iter().collect()).await?.into_values().next().ok_or_else(none)?
         }
     };

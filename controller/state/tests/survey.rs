@@ -229,3 +229,20 @@ fn names_are_found_in_other_regions_of_the_same_account() {
     assert_eq!(locate(&scope().account, "we"), ["eu-west-1/default/"]);
     assert_eq!(locate("000000000000", "web"), [""; 0]);
 }
+
+#[test]
+fn a_deleted_cluster_is_found_by_its_name_alone() {
+    let mut world = World::default();
+    world.cluster("shop");
+    world.apply(drydock_state::Command::DeleteCluster(serde_json::from_str(r#"{"cluster":"shop"}"#).unwrap()));
+    let deleted = |cluster: &str| {
+        let request = LocateRequest { cluster: cluster.into(), service: String::new() };
+        Survey::new(&world.state, &scope())
+            .locate(&request)
+            .clusters
+            .iter()
+            .map(|place| place.deleted)
+            .collect::<Vec<_>>()
+    };
+    assert_eq!((deleted("shop"), deleted("")), (vec![true], Vec::new()));
+}

@@ -48,11 +48,15 @@ impl<'a> Survey<'a> {
     /// The ACTIVE clusters of all regions, by region and name.
     #[must_use]
     pub fn clusters(&self) -> Vec<&'a Arc<ClusterRow>> {
+        self.all_clusters().filter(|cluster| cluster.status == ClusterStatus::Active).collect()
+    }
+
+    /// The same with the clusters that were deleted recently.
+    fn all_clusters(&self) -> impl Iterator<Item = &'a Arc<ClusterRow>> + use<'a> {
         let state = self.state;
         let mut scopes: Vec<_> = state.scopes.iter().filter(|(_, scope)| scope.account == self.home.account).collect();
         scopes.sort_by_key(|&(_, scope)| (scope.region != self.home.region, &scope.region));
-        let all = scopes.into_iter().flat_map(|(id, _)| state.clusters(*id, None));
-        all.filter(|cluster| cluster.status == ClusterStatus::Active).collect()
+        scopes.into_iter().flat_map(move |(id, _)| state.clusters(*id, None))
     }
 
     /// The ACTIVE services of these clusters.
@@ -75,14 +79,16 @@ impl<'a> Survey<'a> {
     /// Locate.
     #[must_use]
     pub fn locate(&self, request: &LocateRequest) -> LocateResponse {
-        let all = self.clusters();
+        // Whoever names a cluster that was just deleted doesn't mean its namesake in another region.
+        let all: Vec<_> = self.all_clusters().collect();
         let of_cluster = |cluster: &&Arc<ClusterRow>| Location {
             region: self.state.region_of(cluster.id).to_owned(),
             cluster: cluster.name.to_string(),
+            deleted: cluster.status != ClusterStatus::Active,
             ..Location::default()
         };
         let clusters = match request.cluster.as_str() {
-            "" => all.iter().take(UNNAMED_MAX).map(of_cluster).collect(),
+            "" => self.clusters().iter().take(UNNAMED_MAX).map(of_cluster).collect(),
             name => all.iter().filter(|cluster| *cluster.name == *name).map(of_cluster).collect(),
         };
         let services: Vec<_> = match request.service.as_str() {
