@@ -57,7 +57,13 @@ impl Apply<'_> {
         let refused = |text: String| Err(EcsError::invalid_parameter(text));
         let (arn, name) = (balancer.target_group_arn(), balancer.container_name());
         let Some(group) = target_group(self.state, self.scope, arn) else {
-            return refused(format!("The target group {arn} does not exist."));
+            // CodeDeploy stores the refusal of a task set, so older entries keep the older text.
+            return refused(match self.schema {
+                SCHEMA_STRICTER.. => format!("The target group {arn} does not exist."),
+                _ => "Unable to assume role and validate the specified targetGroupArn. Please verify that the ECS service role \
+                      being passed has the proper permissions."
+                    .to_owned(),
+            });
         };
         let alone = |arn: &str| {
             format!("The target group with targetGroupArn {arn} does not have an associated load balancer.")
