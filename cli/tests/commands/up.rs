@@ -255,7 +255,8 @@ fn a_deregistered_instance_is_not_started_again() {
     let mut up = Up::start(&folder, &["--api-port", "0", "--controllers", "1", "--instances", "2"]);
     up.says("Ctrl-C stops everything");
     let list = drydock(&folder, &["container-instance", "list", "--output", "json"]).out;
-    assert!(["i-00000000000000001", "i-00000000000000002"].iter().all(|id| list.contains(id)), "ec2InstanceId: {list}");
+    let status = drydock(&folder, &["status", "--output", "json"]).out;
+    assert!(["i-00000000000000001", "i-00000000000000002"].iter().all(|id| status.contains(id)), "{status}");
     let arn = list.lines().find_map(|line| line.split('"').find(|part| part.contains(":container-instance/"))).unwrap();
     let ran = drydock(&folder, &["container-instance", "deregister", arn.rsplit('/').next().unwrap()]);
     assert_eq!(ran.code, 0, "{ran:?}");
