@@ -73,7 +73,6 @@ pub fn all() -> Vec<Row> {
 
 const NO_MANAGED_INSTANCES: &str = "there are no ECS Managed Instances";
 const NO_EBS: &str = "there are no EBS volumes";
-const NO_LAUNCH_TYPE: &str = "only EC2 and FARGATE are launch types here";
 const NO_CLASSIC: &str = "there are no Classic Load Balancers";
 const NO_CONNECT: &str = "there is no Service Connect yet";
 const NO_LATTICE: &str = "there is no VPC Lattice";
@@ -181,7 +180,7 @@ pub const REGISTER_TASK_DEFINITION: &[Refusal<RegisterTaskDefinitionRequest>] = 
     },
     Refusal {
         field: "requiresCompatibilities: MANAGED_INSTANCES",
-        reason: NO_LAUNCH_TYPE,
+        reason: NO_MANAGED_INSTANCES,
         given: |request| request.requires_compatibilities().any(|given| given == Compatibility::ManagedInstances),
     },
     Refusal {
@@ -227,9 +226,9 @@ pub const CREATE_SERVICE: &[Refusal<CreateServiceRequest>] = &[
         given: |request| request.deployment_configuration.as_ref().is_some_and(has_alarms),
     },
     Refusal {
-        field: "launchType other than EC2 or FARGATE",
-        reason: NO_LAUNCH_TYPE,
-        given: |request| is_other_launch_type(request.launch_type()),
+        field: "launchType: MANAGED_INSTANCES",
+        reason: NO_MANAGED_INSTANCES,
+        given: |request| request.launch_type() == LaunchType::ManagedInstances,
     },
     Refusal {
         field: "loadBalancers: loadBalancerName",
@@ -321,18 +320,18 @@ pub const CREATE_TASK_SET: &[Refusal<CreateTaskSetRequest>] = &[
         given: |request| !request.service_registries.is_empty(),
     },
     Refusal {
-        field: "launchType other than EC2 or FARGATE",
-        reason: NO_LAUNCH_TYPE,
-        given: |request| is_other_launch_type(request.launch_type()),
+        field: "launchType: MANAGED_INSTANCES",
+        reason: NO_MANAGED_INSTANCES,
+        given: |request| request.launch_type() == LaunchType::ManagedInstances,
     },
 ];
 
 /// RunTask.
 pub const RUN_TASK: &[Refusal<RunTaskRequest>] = &[
     Refusal {
-        field: "launchType other than EC2 or FARGATE",
-        reason: NO_LAUNCH_TYPE,
-        given: |request| is_other_launch_type(request.launch_type()),
+        field: "launchType: MANAGED_INSTANCES",
+        reason: NO_MANAGED_INSTANCES,
+        given: |request| request.launch_type() == LaunchType::ManagedInstances,
     },
     Refusal {
         field: "volumeConfigurations",
@@ -454,8 +453,4 @@ fn is_classic(balancers: &[LoadBalancer]) -> bool {
 
 fn has_alarms(configuration: &DeploymentConfiguration) -> bool {
     configuration.alarms.as_ref().is_some_and(|alarms| alarms.enable == Some(true))
-}
-
-fn is_other_launch_type(launch_type: LaunchType) -> bool {
-    matches!(launch_type, LaunchType::External | LaunchType::ManagedInstances)
 }

@@ -151,6 +151,9 @@ pub fn check_network_mode(
     if launch_type == LaunchType::Fargate && !definition.compatibilities().any(|c| c == Compatibility::Fargate) {
         return Err(EcsError::invalid_parameter("Task definition does not support launch_type FARGATE."));
     }
+    if launch_type == LaunchType::External && !definition.compatibilities().any(|c| c == Compatibility::External) {
+        return Err(EcsError::invalid_parameter("Task definition does not support launch_type EXTERNAL."));
+    }
     match (definition.network_mode() == NetworkMode::Awsvpc, network.is_some()) {
         (true, false) => Err(EcsError::invalid_parameter(
             "Network Configuration must be provided when networkMode 'awsvpc' is specified.",

@@ -123,14 +123,13 @@ fn each_member_has_its_bounds() {
     assert_eq!(answer(check_given(&hooks(21))), "lifecycleHooks cannot have more than 20 elements.");
 }
 
-// rule: 2.3/breaker-rolling-only, 2.3/strategies, 2.3/early-success
+// rule: 2.3/breaker-ecs-only, 2.3/strategies, 2.3/early-success
 #[test]
 fn members_belong_to_strategies_and_services() {
     let replica = Deployed { daemon: false, by_ecs: true };
     let daemon = Deployed { daemon: true, by_ecs: true };
     let external = Deployed { daemon: false, by_ecs: false };
-    let breaker = "The deployment circuit breaker can only be used with the ROLLING deployment strategy and the ECS \
-                   deployment controller.";
+    let breaker = "The deployment circuit breaker can only be used with the ECS deployment controller.";
     let hooks = r#"{"lifecycleHooks": [{"targetType": "PAUSE", "lifecycleStages": ["PRE_SCALE_UP"]}]}"#;
     let early = |percent: i32, minimum: i32| {
         format!(
@@ -156,7 +155,7 @@ fn members_belong_to_strategies_and_services() {
         (
             r#"{"strategy": "BLUE_GREEN", "deploymentCircuitBreaker": {"enable": true, "rollback": true}}"#.to_owned(),
             replica,
-            breaker,
+            "ok",
         ),
         (
             r#"{"linearConfiguration": {}}"#.to_owned(),

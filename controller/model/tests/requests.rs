@@ -171,7 +171,7 @@ fn what_create_service_cannot_do_yet() {
             r#"{"deploymentConfiguration": {"alarms": {"enable": true, "alarmNames": ["a"], "rollback": false}}}"#,
             "deploymentConfiguration.alarms.enable: true",
         ),
-        (r#"{"launchType": "EXTERNAL"}"#, "launchType other than EC2 or FARGATE"),
+        (r#"{"launchType": "MANAGED_INSTANCES"}"#, "launchType: MANAGED_INSTANCES"),
         // rule: 2.6/action-error-health-unknown
         (r#"{"loadBalancers": [{"loadBalancerName": "x"}]}"#, "loadBalancers: loadBalancerName"),
         // rule: 2.3/deploys-volumes, 2.1/volume-ebs-launch

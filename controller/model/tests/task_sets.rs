@@ -184,7 +184,7 @@ fn creation_of_a_task_set() {
         (r#"{"loadBalancers": [{"loadBalancerName": "c"}]}"#, "loadBalancers: loadBalancerName"),
         // rule: 2.6/registries-refused
         (r#"{"serviceRegistries": [{"registryArn": "a"}]}"#, "serviceRegistries"),
-        (r#"{"launchType": "EXTERNAL"}"#, "launchType other than EC2 or FARGATE"),
+        (r#"{"launchType": "MANAGED_INSTANCES"}"#, "launchType: MANAGED_INSTANCES"),
     ] {
         let base = json!({"service": "web", "taskDefinition": "web"});
         check(task_sets::create_task_set, &base, &[(patch, &format!("unsupported: {field} isn't supported: …"))]);

@@ -113,3 +113,91 @@ fn attempts_that_were_given_up_keep_no_more_tasks_than_the_service_wants() {
         "#]],
     );
 }
+
+#[test]
+fn the_circuit_breaker_rolls_back_a_green_side_that_never_starts() {
+    check(
+        "
+        instance 1@a
+        service desired=1 strategy=BLUE_GREEN bake=1 breaker=rollback threshold=COUNT:2
+        all RUNNING
+        wait 40
+        deploy
+        fail b
+        wait 5
+        fail c
+        wait 60
+        ",
+        expect![[r#"
+            instance 1@a
+            service desired=1 strategy=BLUE_GREEN bake=1 breaker=rollback threshold=COUNT:2
+                a d1 @1 PENDING
+                ACTIVE d1 IN_PROGRESS SCALE_UP breaker=0/2 MONITORING
+                “has started 1 tasks: (task a).”
+            all RUNNING
+                a d1 @1 RUNNING
+            wait 40
+                ACTIVE d1 COMPLETED CLEAN_UP breaker=0/2 MONITORING_COMPLETE test=all production=all
+                “(deployment d1) deployment completed.”
+                “has reached a steady state.”
+            deploy
+                b d2 @1 PENDING
+                ACTIVE d2 IN_PROGRESS SCALE_UP breaker=0/2 MONITORING
+                “has started 1 tasks: (task b).”
+            fail b
+                b d2 @1 STOPPED→STOPPED TaskFailedToStart
+                ACTIVE d2 IN_PROGRESS SCALE_UP failed=1 breaker=1/2 MONITORING
+            wait 5
+                c d2 @1 PENDING
+                “has started 1 tasks: (task c).”
+            fail c
+                c d2 @1 STOPPED→STOPPED TaskFailedToStart
+                ACTIVE d1 COMPLETED CLEAN_UP breaker=0/2 MONITORING_COMPLETE d2 ROLLBACK_SUCCESSFUL
+                “(deployment d2) deployment failed: tasks failed to start.”
+                “could not launch 1 tasks for deployment d2.”
+                “rolling back to deployment d1.”
+                “(deployment d1) deployment completed.”
+                “has reached a steady state.”
+            wait 60
+        "#]],
+    );
+}
+
+#[test]
+fn the_circuit_breaker_without_rollback_leaves_the_traffic_with_blue() {
+    check(
+        "
+        instance 1@a
+        service desired=1 strategy=BLUE_GREEN bake=1 breaker=on threshold=COUNT:1
+        all RUNNING
+        wait 40
+        deploy
+        fail b
+        wait 3600
+        ",
+        expect![[r#"
+            instance 1@a
+            service desired=1 strategy=BLUE_GREEN bake=1 breaker=on threshold=COUNT:1
+                a d1 @1 PENDING
+                ACTIVE d1 IN_PROGRESS SCALE_UP breaker=0/1 MONITORING
+                “has started 1 tasks: (task a).”
+            all RUNNING
+                a d1 @1 RUNNING
+            wait 40
+                ACTIVE d1 COMPLETED CLEAN_UP breaker=0/1 MONITORING_COMPLETE test=all production=all
+                “(deployment d1) deployment completed.”
+                “has reached a steady state.”
+            deploy
+                b d2 @1 PENDING
+                ACTIVE d2 IN_PROGRESS SCALE_UP breaker=0/1 MONITORING
+                “has started 1 tasks: (task b).”
+            fail b
+                b d2 @1 STOPPED→STOPPED TaskFailedToStart
+                ACTIVE d2 FAILED SCALE_UP failed=1 breaker=1/1 TRIGGERED d2 STOPPED
+                “(deployment d2) deployment failed: tasks failed to start.”
+                “could not launch 1 tasks for deployment d2.”
+                “(deployment d2) is stopped. No tasks of it are started until there is a new deployment.”
+            wait 3600
+        "#]],
+    );
+}

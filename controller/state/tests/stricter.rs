@@ -138,3 +138,35 @@ fn a_variable_without_a_value_is_dropped_and_a_task_s_volume_may_be_provisioned(
         );
     }
 }
+
+#[test]
+fn the_circuit_breaker_can_watch_a_blue_green_deployment() {
+    let breaker = json!({ "enable": true, "rollback": true });
+    let both = json!({ "deploymentConfiguration": { "strategy": "BLUE_GREEN", "deploymentCircuitBreaker": breaker } });
+    assert_eq!(accepted(|world| create(world, "web", both.clone()).is_ok()), [false, true]);
+    let switch = |world: &mut World| {
+        create(world, "web", json!({ "deploymentConfiguration": { "deploymentCircuitBreaker": breaker } })).unwrap();
+        update(world, json!({ "service": "web", "deploymentConfiguration": { "strategy": "BLUE_GREEN" } }))
+    };
+    assert_eq!(accepted(switch), [false, true]);
+}
+
+#[test]
+fn the_launch_type_external_is_for_definitions_that_support_it() {
+    let bridged = json!({ "launchType": "EXTERNAL", "taskDefinition": "old", "networkConfiguration": null });
+    assert_eq!(accepted(|world| create(world, "web", bridged.clone()).is_ok()), [false, true]);
+    assert_eq!(accepted(|world| create(world, "web", json!({ "launchType": "EXTERNAL" })).is_ok()), [false, false]);
+    let run = |world: &mut World| {
+        let request = from_value(json!({ "launchType": "EXTERNAL", "taskDefinition": "old" })).unwrap();
+        let instance = world.instance("i").id;
+        matches!(world.run(request, &[instance]), Outcome::Tasks(tasks, _) if tasks.len() == 1)
+    };
+    assert_eq!(accepted(run), [false, true]);
+    let task_set = |world: &mut World| {
+        let outside = json!({ "serviceName": "web", "deploymentController": { "type": "EXTERNAL" } });
+        assert!(applies(world, Command::CreateService(Box::new(from_value(outside).unwrap()))));
+        let set = json!({ "service": "web", "taskDefinition": "old", "launchType": "EXTERNAL" });
+        applies(world, Command::CreateTaskSet(Box::new(from_value(set).unwrap())))
+    };
+    assert_eq!(accepted(task_set), [false, true]);
+}

@@ -84,10 +84,8 @@ pub fn check_whole(whole: &DeploymentConfiguration, service: Deployed) -> Result
     if !rolling && service.daemon {
         return refuse(format!("The {name} deployment strategy is not supported for services of type DAEMON."));
     }
-    if whole.deployment_circuit_breaker.as_ref().is_some_and(enabled) && !(rolling && service.by_ecs) {
-        return refuse(
-            "The deployment circuit breaker can only be used with the ROLLING deployment strategy and the ECS deployment controller.",
-        );
+    if whole.deployment_circuit_breaker.as_ref().is_some_and(enabled) && !service.by_ecs {
+        return refuse("The deployment circuit breaker can only be used with the ECS deployment controller.");
     }
     if whole.linear_configuration.is_some() && strategy != DeploymentStrategy::Linear {
         return refuse("linearConfiguration is only valid when the deployment strategy is LINEAR.");

@@ -1,5 +1,5 @@
 //! The deployment circuit breaker (rule 2.3): what counts as a failure of a deployment, what sets the count
-//! back, and when it trips. Only rolling deployments have one that looks.
+//! back, and when it trips.
 
 use drydock_model::deployment::{resets_on_healthy_task, threshold};
 use drydock_state::Millis;

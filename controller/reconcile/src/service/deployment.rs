@@ -245,6 +245,7 @@ fn trip(rows: Rows<'_>, facts: Facts, set: &mut SetDeployment) -> Turn {
     } else {
         set.status = Some(ServiceDeploymentStatus::Stopped);
         set.status_reason = Some(BREAKER_STOPPED.to_owned());
+        drop_hooks(rows.primary, set);
         fail(rows.primary, set, TASKS_FAILED, Then::Stopped)
     };
     set.rollout_state_reason = Some(BREAKER_TRIPPED.to_owned());

@@ -158,7 +158,7 @@ fn active<'a>(desk: &mut Desk<'a>, service: &'a ServiceRow) -> bool {
         whole: true,
     };
     let mut set = SetDeployment::new(primary.key, primary.version);
-    let way = advance_sides(desk, &case, &mut set);
+    let way = advance_sides(desk, &case, tripped, &mut set);
     let (mut moves, mut starts) =
         if case.seats.is_some() { seat(desk, &mut case) } else { roll(desk, &mut case, &set, way) };
     case.late = case.launches.late(&moves, starts.len());
@@ -188,12 +188,12 @@ fn active<'a>(desk: &mut Desk<'a>, service: &'a ServiceRow) -> bool {
 }
 
 /// Moves the stages of another strategy than ROLLING on; `None` where the service rolls.
-fn advance_sides(desk: &mut Desk<'_>, case: &Case<'_>, set: &mut SetDeployment) -> Option<Way> {
+fn advance_sides(desk: &mut Desk<'_>, case: &Case<'_>, tripped: bool, set: &mut SetDeployment) -> Option<Way> {
     let (primary, current) = (case.primary, case.rows.current);
     if primary.key != current.key || !strategy::has_sides(primary) {
         return None;
     }
-    if !deployment::goes(primary) {
+    if tripped || !deployment::goes(primary) {
         return Some(Way::Goes);
     }
     let sides = case.sides();

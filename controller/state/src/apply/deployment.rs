@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use drydock_model::deployment::{strategy, threshold};
+use drydock_model::deployment::threshold;
 use drydock_model::status::ServiceDeploymentStatus;
 use drydock_proto::ecs;
 
@@ -51,11 +51,9 @@ fn in_progress(started_by: &str) -> Arc<str> {
     format!("ECS deployment {started_by} in progress.").into()
 }
 
-/// What the circuit breaker of a deployment does at its start: it looks at rolling deployments only.
+/// What the circuit breaker of a deployment does at its start.
 pub(super) fn is_monitored(configuration: &ecs::DeploymentConfiguration) -> MonitorStatus {
-    let breaker = configuration.deployment_circuit_breaker.as_ref();
-    let rolling = strategy(configuration) == ecs::DeploymentStrategy::Rolling;
-    if rolling && breaker.is_some_and(|breaker| breaker.enable == Some(true)) {
+    if configuration.deployment_circuit_breaker.is_some_and(|breaker| breaker.enable == Some(true)) {
         MonitorStatus::Monitoring
     } else {
         MonitorStatus::Disabled

@@ -44,6 +44,7 @@ use drydock_model::arn::Scope;
 use drydock_model::error::EcsError;
 use drydock_model::ids::Ids;
 use drydock_model::rules::Rules;
+use drydock_proto::ecs::LaunchType;
 pub use log::{LOG_GROUPS_MAX, LOG_STREAMS_MAX};
 pub use parameter::{PARAMETER_VERSIONS_MAX, PARAMETERS_MAX};
 pub(crate) use secret::marked_for_deletion;
@@ -239,6 +240,14 @@ impl Apply<'_> {
             Command::SetClock(to) => Ok(self.set_clock(*to)),
             Command::NewEpoch => Ok(self.new_epoch()),
         }
+    }
+
+    /// Refuses a launch type that earlier releases refuse, as long as they may apply this entry.
+    fn check_launch_type(&self, launch_type: LaunchType) -> Result<(), EcsError> {
+        if launch_type == LaunchType::External && self.schema < SCHEMA_STRICTER {
+            return Err(EcsError::unsupported("The launch type EXTERNAL needs this release on all controllers."));
+        }
+        Ok(())
     }
 
     /// What a request of this entry is held to.

@@ -58,6 +58,7 @@ impl Apply<'_> {
     pub(super) fn run_task(&mut self, run: &RunTask) -> Answer {
         let request = &run.request;
         let count = requests::run_task(request)?;
+        self.check_launch_type(request.launch_type())?;
         requests::check_started_by(self.rules(), request.started_by.as_deref())?;
         let cluster = self.active_cluster(request.cluster.as_deref())?;
         let token = request.client_token.as_deref().map(|token| token_of(cluster.id, TokenKind::RunTask, token));

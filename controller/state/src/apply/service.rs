@@ -91,6 +91,7 @@ impl Apply<'_> {
     }
 
     fn blueprint(&self, cluster: &ClusterRow, request: &ecs::CreateServiceRequest) -> Result<Blueprint, EcsError> {
+        self.check_launch_type(request.launch_type())?;
         if is_external(request.deployment_controller.as_ref()) {
             return Ok(Blueprint::External(Box::new(External::of_create(request))));
         }

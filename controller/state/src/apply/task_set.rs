@@ -51,6 +51,7 @@ impl Apply<'_> {
     /// The same token and request again give the task set that is there.
     pub(super) fn create_task_set(&mut self, request: &ecs::CreateTaskSetRequest) -> Answer {
         requests::create_task_set(request)?;
+        self.check_launch_type(request.launch_type())?;
         let cluster = self.active_cluster(request.cluster.as_deref())?;
         let token = request.client_token.as_deref().map(|text| token_of(cluster.id, TokenKind::CreateTaskSet, text));
         let digest = digest_of_create(request);

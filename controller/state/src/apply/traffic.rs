@@ -11,10 +11,12 @@ use drydock_model::status::{ServiceDeploymentStatus, ServiceStatus};
 use drydock_proto::ecs;
 
 use super::Apply;
+use super::deployment::is_monitored;
 use super::service_config::Config;
+use crate::command::SCHEMA_STRICTER;
 use crate::key::{ClusterId, Key};
 use crate::plan::PutServiceEvent;
-use crate::row::{DeploymentRow, LifecycleStage, RevisionRow, RolloutState, ServiceRow};
+use crate::row::{DeploymentRow, LifecycleStage, MonitorStatus, RevisionRow, RolloutState, ServiceRow};
 use crate::services::elasticloadbalancingv2::shares::{is_same_rule, share_rule, shares};
 
 /// `statusReason` of a deployment whose rule somebody else has changed.
@@ -38,6 +40,12 @@ impl Apply<'_> {
         use ecs::DeploymentStrategy::{Canary, Linear};
         let configuration = service.deployment_configuration.as_ref();
         let strategy = configuration.map_or(ecs::DeploymentStrategy::Rolling, strategy);
+        let has_breaker = configuration.is_some_and(|given| is_monitored(given) == MonitorStatus::Monitoring);
+        if has_breaker && strategy != ecs::DeploymentStrategy::Rolling && self.schema < SCHEMA_STRICTER {
+            let text =
+                "The deployment circuit breaker needs the ROLLING strategy until all controllers have this release.";
+            return Err(EcsError::invalid_parameter(text));
+        }
         if service.load_balancers.is_empty() && matches!(strategy, Linear | Canary) {
             return Err(EcsError::unsupported(
                 "deploymentConfiguration.strategy: LINEAR or CANARY isn't supported: these strategies shift traffic between \
