@@ -20,6 +20,7 @@
 
 mod answer;
 mod api;
+mod appspecs;
 mod aws;
 mod blobs;
 mod browsers;

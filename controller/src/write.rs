@@ -89,12 +89,13 @@ impl Core {
         if caller.invocation.is_retry {
             // After it, all that an earlier leader got into the log is applied here.
             let version = self.read_strong().await?;
-            if let Some(Proposed { index, outcome }) = self.invocations.find(caller.invocation.number) {
-                let response = answer::written(&version.state, &caller.scope, request, outcome)?;
-                return Ok(Answer { response, index });
+            if let Some(answer) = self.earlier_attempt(&version.state, request, caller)? {
+                return Ok(answer);
             }
         }
         self.prepare_authority(request, caller, term).await?;
+        let completed = Box::pin(self.with_appspec(request)).await?;
+        let request = completed.as_ref().unwrap_or(request);
         for _ in 0..REBIND_MAX {
             let stamp = self.stamp(term);
             let decided = self.command(&self.view.now().state, request, caller, stamp.seed);
@@ -111,7 +112,10 @@ impl Core {
             match proposed.outcome {
                 // Others took the instances in the meantime: decide anew, on a state that has seen that.
                 Outcome::Rebind(_) => {}
-                Outcome::Refused(error) => return Err(error.into()),
+                // An earlier attempt that was still under way may be the very reason, as with a lock.
+                Outcome::Refused(error) => {
+                    return self.earlier_attempt(&version.state, request, caller)?.ok_or_else(|| error.into());
+                }
                 outcome => {
                     self.outlast_race(request, &outcome).await;
                     let response = answer::written(&version.state, &caller.scope, request, outcome)?;
@@ -120,6 +124,13 @@ impl Core {
             }
         }
         Err(ApiError::Overloaded("the instances chosen were taken by others again and again; retry".to_owned()))
+    }
+
+    /// The answer to a retry of which an earlier attempt was carried out.
+    fn earlier_attempt(&self, state: &State, request: &Request, caller: &Caller) -> Result<Option<Answer>, ApiError> {
+        let earlier = caller.invocation.is_retry.then(|| self.invocations.find(caller.invocation.number)).flatten();
+        let Some(Proposed { index, outcome }) = earlier else { return Ok(None) };
+        Ok(Some(Answer { response: answer::written(state, &caller.scope, request, outcome)?, index }))
     }
 
     /// Until an upgrade from an earlier release has ended, a quick repetition of CreateService is refused as a race. The delay keeps a

@@ -382,7 +382,8 @@ fn an_appspec_says_only_what_is_obeyed() {
     let repeating = revision("")["appSpecContent"]["content"].as_str().unwrap().replace("TaskDefinition:", &network);
     let repeating = json!({"revisionType": "String", "string": {"content": repeating}});
     for (revision, expected) in [
-        (json!({"revisionType": "S3", "s3Location": {"bucket": "b"}}), "neither from S3"),
+        (json!({"revisionType": "GitHub"}), "aren't read from GitHub"),
+        (json!({"revisionType": "String", "string": {"content": "\nversion:\u{a0}0.0\nResources: []"}}), "Line 2"),
         (json!({"revisionType": "String", "string": {"content": "a: ["}}), "neither JSON nor YAML"),
         (json!({"revisionType": "String", "string": {"content": "{}", "sha256": "00"}}), "SHA256"),
         (spec(json!({"TaskDefinition": null}), json!({})), "Properties has no TaskDefinition"),

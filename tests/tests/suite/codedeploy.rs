@@ -5,6 +5,7 @@ use std::process::Command;
 use anyhow::{Context as _, Result, ensure};
 use drydock_proto::ecs;
 use drydock_tests::aws_clients::client;
+use drydock_tests::aws_port::call_in;
 use drydock_tests::balancer::{Balancer, Load, answers, start_edge};
 use drydock_tests::client::{Api, anywhere};
 use drydock_tests::cluster::{CLUSTER, Cluster, Options, STOP_MAX};
@@ -14,6 +15,9 @@ use serde_json::{Value, json};
 
 use super::is_installed;
 
+const APPSPEC: &str = "version: 0.0\nResources:\n  - TargetService:\n      Type: AWS::ECS::Service\n      Properties:\n        \
+                       TaskDefinition: <TASK_DEFINITION>\n        LoadBalancerInfo:\n          ContainerName: web\n          \
+                       ContainerPort: 80\n";
 const CLIENTS: usize = 8;
 /// Answers before and after the deployment.
 const ANSWERS_EACH: u64 = 200;
@@ -76,6 +80,25 @@ fn prepare(cluster: &Cluster, balancer: &Balancer) -> Result<()> {
     aws(cluster, &["deploy", "create-deployment-group", "--cli-input-json", &request.to_string()]).map(drop)
 }
 
+/// Begins a deployment whose AppSpec is an object of S3.
+fn deploy_from_s3(cluster: &Cluster, definition: &str) -> Result<()> {
+    let (address, application) = (&cluster.controllers[1].aws_address, format!("AppECS-{CLUSTER}-web"));
+    let deploy = |operation: &str, request: &Value| {
+        call_in(address, "us-east-1/codedeploy", &format!("CodeDeploy_20141006.{operation}"), request)?.json()
+    };
+    let revision =
+        json!({"revisionType": "S3", "s3Location": {"bucket": "revisions", "key": "spec", "bundleType": "YAML"}});
+    let request = json!({"applicationName": application, "deploymentGroupName": format!("DgpECS-{CLUSTER}-web"), "revision": revision});
+    assert_eq!(deploy("CreateDeployment", &request)?["__type"], "InvalidRevisionException");
+    std::fs::write(cluster.folder().join("spec"), APPSPEC.replace("<TASK_DEFINITION>", definition))?;
+    aws(cluster, &["s3", "mb", "s3://revisions"])?;
+    aws(cluster, &["s3", "cp", "spec", "s3://revisions/spec"])?;
+    let created = deploy("CreateDeployment", &request)?;
+    ensure!(created["deploymentId"].is_string(), "{created}");
+    assert_eq!(deploy("GetDeployment", &created)?["deploymentInfo"]["revision"], revision);
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn aws_ecs_deploy_moves_traffic_without_a_failure() -> Result<()> {
     if !is_installed("aws") {
@@ -98,10 +121,7 @@ async fn aws_ecs_deploy_moves_traffic_without_a_failure() -> Result<()> {
         Ok(path.to_string_lossy().into_owned())
     };
     let definition = file("definition.json", definition("green").to_string())?;
-    let spec = "version: 0.0\nResources:\n  - TargetService:\n      Type: AWS::ECS::Service\n      Properties:\n        \
-                TaskDefinition: <TASK_DEFINITION>\n        LoadBalancerInfo:\n          ContainerName: web\n          \
-                ContainerPort: 80\n";
-    let spec = file("appspec.yaml", spec.to_owned())?;
+    let spec = file("appspec.yaml", APPSPEC.to_owned())?;
     let named = ["--cluster", CLUSTER, "--service", "web"];
     let files = ["--task-definition", &definition, "--codedeploy-appspec", &spec];
     let deployed = tokio::task::block_in_place(|| aws(&cluster, &[&["ecs", "deploy"][..], &named, &files].concat()))?;
@@ -117,6 +137,7 @@ async fn aws_ecs_deploy_moves_traffic_without_a_failure() -> Result<()> {
     assert_eq!(seen.texts.keys().collect::<Vec<_>>(), ["green"]);
     let service = ecs.service("web").await?;
     assert!(service.task_definition().ends_with(":2"), "{service:?}");
+    deploy_from_s3(&cluster, service.task_definition())?;
     edge.terminate(STOP_MAX).await?;
     cluster.finish().await
 }

@@ -5,6 +5,7 @@ use drydock_tests::aws_port::attempt_iam;
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::ecs_client::SETTLE_MAX;
 use drydock_tests::wait;
+use tokio::runtime::Handle;
 
 fn create_role(name: &str) -> String {
     let trust =
@@ -38,6 +39,16 @@ async fn a_retry_gets_the_answer_that_was_lost_with_the_leader() -> Result<()> {
     assert_eq!(attempt(&first, "another", 2, "web").await?, "EntityAlreadyExists");
     let other = attempt(&first, "one", 2, "worker").await?;
     ensure!(other.starts_with("AROA") && other != made, "another request with the same id: {other}");
+    // Two attempts that are under way together both get the role, whichever of them creates it.
+    for round in 0..20 {
+        let name = format!("racer-{round}");
+        let race = |address: &String| {
+            let (address, name) = (address.clone(), name.clone());
+            tokio::task::spawn_blocking(move || Handle::current().block_on(attempt(&address, &name, 2, &name)))
+        };
+        let (one, other) = (race(&first), race(&second));
+        assert_eq!(one.await??, other.await??);
+    }
     cluster.controllers[leader].start()?;
     cluster.ready().await?;
     cluster.finish().await

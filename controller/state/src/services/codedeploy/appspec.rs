@@ -34,11 +34,21 @@ pub(crate) fn read_ahead(request: &CreateDeploymentInput) -> Result<CodeDeployCr
     let mut request = request.clone();
     let missing = || refused("RevisionRequiredException", "Revision is missing");
     let text = content(request.revision.as_mut().ok_or_else(missing)?)?;
-    let (replacement, hooks) = read(&text)?;
+    let (replacement, hooks) = read(&text).map_err(|error| with_invisible(error, &text))?;
     if replacement.encoded_len() > CONTENT_BYTES_MAX {
         return Err(invalid("The aliases of the AppSpec repeat too much"));
     }
     Ok(CodeDeployCreation { request: Some(request), replacement: Some(replacement), hooks })
+}
+
+/// Points at the first unusual space of an unreadable AppSpec. Text that was copied from a web page often has one.
+fn with_invisible(error: EcsError, text: &str) -> EcsError {
+    let is_unusual = |letter: &char| letter.is_whitespace() && !letter.is_ascii();
+    let found =
+        (1..).zip(text.lines()).find_map(|(number, line): (u32, _)| Some((number, line.chars().find(is_unusual)?)));
+    let Some((number, letter)) = found else { return error };
+    let name = if letter == '\u{a0}' { "a no-break space" } else { "an unusual space" };
+    invalid(format!("Line {number} of the AppSpec has {name} (U+{:04X}). {}", u32::from(letter), error.message))
 }
 
 /// The text of a revision, which then has its digest.
@@ -46,6 +56,7 @@ pub(crate) fn read_ahead(request: &CreateDeploymentInput) -> Result<CodeDeployCr
 /// # Errors
 /// It is somewhere else, or isn't what its digest says.
 fn content(revision: &mut RevisionLocation) -> Result<String, EcsError> {
+    let mut unkept = None;
     let (text, sha256) = match revision.revision_type() {
         RevisionLocationType::AppSpecContent => {
             let given = revision.app_spec_content.get_or_insert_default();
@@ -55,11 +66,10 @@ fn content(revision: &mut RevisionLocation) -> Result<String, EcsError> {
             let given = revision.string.get_or_insert_default();
             (given.content.clone(), &mut given.sha256)
         }
-        RevisionLocationType::S3 | RevisionLocationType::GitHub => {
-            return Err(invalid(
-                "Revisions are read neither from S3 nor from GitHub here: give the AppSpec itself, with the \
-                 revisionType AppSpecContent.",
-            ));
+        // The controller has read the object, and hands its text over in this field.
+        RevisionLocationType::S3 => (revision.app_spec_content.take().and_then(|read| read.content), &mut unkept),
+        RevisionLocationType::GitHub => {
+            return Err(invalid("Revisions aren't read from GitHub here: give the AppSpec itself, or put it in S3."));
         }
         RevisionLocationType::Unspecified => return Err(refused("RevisionRequiredException", "Revision is missing")),
     };
@@ -84,8 +94,14 @@ fn read(text: &str) -> Result<(ecs::CreateTaskSetRequest, Vec<CodeDeployHook>), 
         with_snippet: false,
         budget: serde_saphyr::budget! { max_depth: DEPTH_MAX, max_nodes: NODES_MAX },
     };
-    let whole: Value = serde_saphyr::from_str_with_options(text, options)
-        .map_err(|error| invalid(format!("The AppSpec is neither JSON nor YAML: {}", error.without_snippet())))?;
+    let whole: Value = serde_saphyr::from_str_with_options(text, options).map_err(|error| {
+        match error.without_snippet().to_string() {
+            why if why.contains("budget breached") => invalid(format!(
+                "The AppSpec is too large: with its aliases, it can have {NODES_MAX} values in {DEPTH_MAX} levels"
+            )),
+            why => invalid(format!("The AppSpec is neither JSON nor YAML: {why}")),
+        }
+    })?;
     let [_, resources, hooks] = members(&whole, "the AppSpec", ["version", "Resources", "Hooks"])?;
     let [resource] = list(resources, "Resources")? else {
         return Err(invalid("Resources of the AppSpec must have exactly one TargetService"));
