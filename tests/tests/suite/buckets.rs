@@ -102,6 +102,7 @@ async fn presigned_urls_and_unusual_headers_work(member: &Member) -> Result<()> 
         (&format!("GET {url}"), &["If-Modified-Since: yesterday"], 200, "x-amz-meta-a: b c"),
         (&format!("GET {url}&attributes"), &[], 400, "NotImplemented"),
         (&format!("DELETE {url}&invented"), &[], 400, "NotImplemented"),
+        (&format!("PUT {url}"), &["Expect: 100-continue"], 200, "connection: close"),
         ("POST /shop", &[form], 400, "<Message>Uploads through a form"),
     ] {
         let answer = ask(member, first, headers, b"").await?;

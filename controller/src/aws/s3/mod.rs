@@ -97,6 +97,10 @@ pub(super) async fn answer(port: &Port, request: Request) -> Response {
     let exception = answered.as_ref().err().map(Failure::exception);
     port.core.metrics.requests.answered(Face::Aws, counted, exception, begun.elapsed());
     let mut response = answered.unwrap_or_else(|failure| failure.with_fault("InternalError").told_by_s3(&id));
+    // An empty body gets no 100 Continue, and botocore then misreads the next response on the connection.
+    if head.headers.contains_key(header::EXPECT) && streams::header(&head.headers, "content-length") == Some("0") {
+        response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
+    }
     if found.is_some_and(|(service, operation)| service.only_remembers(operation)) {
         response.headers_mut().insert(recorded::HEADER, HeaderValue::from_static("true"));
     }

@@ -10,6 +10,8 @@ use super::checksum::{composite, full_object};
 use super::payload::etag_of_parts;
 use super::{Call, refused};
 
+/// Parts of the largest object, if all have the least size that S3 allows, and the last is empty.
+const PARTS_MAX: usize = 1_025;
 const COMPOSITE: &str = "COMPOSITE";
 const FULL_OBJECT: &str = "FULL_OBJECT";
 
@@ -42,6 +44,10 @@ async fn listed(call: &Call<'_>) -> Result<(Value, BTreeMap<u64, Value>), Failur
 /// Prepares the request for the state.
 pub(super) async fn complete(call: &mut Call<'_>) -> Result<(), Failure> {
     let asked = call.members["MultipartUpload"]["Parts"].as_array().cloned().unwrap_or_default();
+    if asked.len() > PARTS_MAX {
+        let why = format!("An object can have at most 5 GiB here, and therefore at most {PARTS_MAX} parts.");
+        return Err(refused("EntityTooLarge", why));
+    }
     call.members["ETag"] = json!(etag_of_parts(asked.iter().filter_map(|part| part["ETag"].as_str())));
     let (upload, stored) = match listed(call).await {
         // The state knows whether this request repeats the one that completed the upload.
