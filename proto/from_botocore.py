@@ -140,6 +140,9 @@ RECORDED = {
     "route53": {"title": "Route 53", "model": ("route53", "2013-04-01")},
     "efs": {"title": "EFS", "model": ("efs", "2015-02-01")},
     "scheduler": {"title": "EventBridge Scheduler", "model": ("scheduler", "2021-06-30")},
+    "wafv2": {"title": "WAF", "model": ("wafv2", "2019-07-29")},
+    "cloudfront": {"title": "CloudFront", "model": ("cloudfront", "2020-05-31")},
+    "codestar-connections": {"title": "CodeStar Connections", "model": ("codestar-connections", "2019-12-01")},
 }
 TABLES = os.path.join(HERE, "..", "controller", "state", "src", "services", "recorded")
 # What operations that change nothing begin with.
@@ -453,7 +456,7 @@ def declared(package):
     """The operations in a service's table: a file, or a folder of them."""
     table = os.path.join(TABLES, package.replace("-", "_"))
     paths = glob.glob(table + ".rs") + glob.glob(os.path.join(table, "*.rs"))
-    return [name for path in paths for name in re.findall(r'Operation::new\(\s*"(\w+)"', open(path).read())]
+    return [name for path in paths for name in re.findall(r'(?:Operation::new|Operation::added|in_registry)\(\s*"(\w+)"', open(path).read())]
 
 
 def files():
@@ -465,9 +468,10 @@ def files():
         if len(service["operations"]) > 1:
             yield os.path.join(writer.out, "api.proto"), writer.api()
         model = read_model(*service["model"])
-        if model["metadata"]["protocols"] != ["json"]:
+        is_json = model["metadata"]["protocols"] == ["json"]
+        if not is_json or declared(package):
             head = "# Written by proto/from_botocore.py from AWS's model of %s.\n" % service["title"]
-            operations = " ".join(service["operations"].values()).split()
+            operations = [] if is_json else " ".join(service["operations"].values()).split()
             yield os.path.join(writer.out, "wire.txt"), head + wire.table(model, operations, declared(package)) + "\n"
     for package, service in RECORDED.items():
         head = "# Written by proto/from_botocore.py from AWS's model of %s.\n" % service["title"]

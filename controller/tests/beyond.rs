@@ -188,15 +188,14 @@ async fn without_another_cloud_its_services_are_refused_by_name() {
     let form = "Content-Type: application/x-www-form-urlencoded; charset=utf-8";
     for (first, headers, content, code, service) in [
         ("PUT /a", &[signed("s3express")][..], "application/xml", "<Error><Code>NotImplemented</Code>", "s3express"),
-        ("GET /2020-05-31/function", &[signed("cloudfront")], "text/xml", "<Code>InvalidAction</Code>", "cloudfront"),
         ("POST /", &[signed("ses"), form.to_owned()], "text/xml", "<Code>InvalidAction</Code>", "ses"),
         ("GET /2015-03-31/functions", &[signed("lambda")], "application/json", "{\"message\":", "lambda"),
         (
             "POST /",
-            &[signed("wafv2"), "X-Amz-Target: AWSWAF_20190729.ListWebACLs".to_owned()],
+            &[signed("codebuild"), "X-Amz-Target: CodeBuild_20161006.ListProjects".to_owned()],
             "application/x-amz-json-1.1",
             "\"UnknownOperationException\"",
-            "wafv2",
+            "codebuild",
         ),
         (
             "POST /service/Kinesis_20131202/operation/ListStreams",

@@ -94,7 +94,26 @@ def others():
     assert names.get_operation(OperationId=operation)["Operation"]["Status"] == "SUCCESS"
 
 
+def fronts():
+    """Services whose clients address them in an unusual way, or share them between regions."""
+    connections = Service("codestar-connections")
+    arn = connections.create_connection(ConnectionName="code", ProviderType="GitHub")["ConnectionArn"]
+    assert connections.get_connection(ConnectionArn=arn)["Connection"]["ConnectionStatus"] == "PENDING"
+    connections.delete_connection(ConnectionArn=arn)
+    waf = Service("wafv2")
+    made = waf.create_ip_set(Name="office", Scope="REGIONAL", IPAddressVersion="IPV4", Addresses=["192.0.2.0/24"])["Summary"]
+    waf.delete_ip_set(Name="office", Scope="REGIONAL", Id=made["Id"], LockToken=made["LockToken"])
+    refused("NoSuchDistribution", Service("cloudfront").get_distribution, Id="E1")
+    iam = Service("iam")
+    iam.create_user(UserName="ci")
+    elsewhere = boto3.client("iam", endpoint_url=next(ENDPOINTS), region_name="eu-west-1")
+    elsewhere.delete_user(UserName="ci")
+    assert "x-drydock-recorded" not in elsewhere.list_roles()["ResponseMetadata"]["HTTPHeaders"]
+    refused("NoSuchEntity", iam.get_user, UserName="ci")
+
+
 queues()
+fronts()
 alarms()
 topics()
 others()

@@ -42,6 +42,8 @@ impl Address {
         let content = header(header::CONTENT_TYPE).unwrap_or_default();
         if let Some(target) = headers.get("x-amz-target") {
             let target = target.to_str().unwrap_or_default();
+            // Unlike other SDKs, botocore sends this service's namespace.
+            let target = target.trim_start_matches("com.amazonaws.codestar.connections.");
             let json = [Protocol::Json10, Protocol::Json11];
             let [older, newer] =
                 json.map(|protocol| services::find(target, protocol).map(|service| (protocol, service)));

@@ -12,6 +12,9 @@ const NAME_CHARS_MAX: usize = 64;
 /// Services of which something acts here, and another cloud has more.
 const IN_PART: [&str; 2] = ["dynamodb", "s3"];
 
+/// Recorded services that are never handed on, because their resources name Drydock's subnets and security groups.
+const IN_SUBNETS: [&str; 1] = ["rds"];
+
 /// Who answers a request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Destination {
@@ -28,6 +31,7 @@ impl Destination {
     /// those whose resources are only recorded, or that are here in part.
     fn of_service(service: Option<&Service>, name: &str, has_cloud: bool) -> Self {
         match service {
+            Some(service) if IN_SUBNETS.contains(&service.signing) => Self::Here,
             Some(service) if !(has_cloud && (service.is_recorded() || IN_PART.contains(&service.signing))) => {
                 Self::Here
             }
@@ -110,6 +114,9 @@ mod tests {
             ("/service/GraniteServiceVersion20100801/operation/PutMetricData", &[], &other("monitoring")),
             ("/", &[form], &here),
             ("/", &[form, &for_sqs], &other("sqs")),
+            ("/", &[form, &signed("eu-west-1/rds")], &here),
+            ("/", &[form, &signed("us-east-1/iam")], &here),
+            ("/", &["x-amz-target: Logs_20140328.PutMetricFilter"], &here),
             ("/", &[form, "host: ec2.us-east-1.amazonaws.com"], &here),
             ("/", &[form, "host: sns.us-east-1.amazonaws.com:4566"], &other("sns")),
             ("/", &[form, "host: localhost:4566"], &here),

@@ -50,7 +50,7 @@ pub(super) struct Service {
 const REPEATED_CHARS_MAX: usize = 128;
 
 /// ECS first: what has no target is counted and answered as if it were for it.
-static SERVICES: [Service; 28] = [
+static SERVICES: [Service; 31] = [
     Service {
         title: "ECS",
         package: "ecs",
@@ -253,6 +253,15 @@ static SERVICES: [Service; 28] = [
         "scheduler",
         &[Protocol::RestJson],
         ("scheduler", ""),
+        "ValidationException",
+    ),
+    Service::recorded("WAF", "wafv2", &[Protocol::Json11], ("wafv2", "AWSWAF_20190729."), "ValidationException"),
+    Service::recorded("CloudFront", "cloudfront", &[Protocol::RestXml], ("cloudfront", ""), "InvalidArgument"),
+    Service::recorded(
+        "CodeStar Connections",
+        "codestar-connections",
+        &[Protocol::Json10],
+        ("codestar-connections", "CodeStar_connections_20191201."),
         "ValidationException",
     ),
 ];

@@ -31,6 +31,8 @@ mod protection;
 mod query;
 mod quotas;
 mod recorded;
+mod recorded_front;
+mod recorded_iam;
 mod registries;
 mod rules;
 mod secrets;

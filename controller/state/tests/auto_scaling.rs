@@ -241,3 +241,39 @@ fn deletion_protection_protects_a_group() {
         done(&mut world, "autoscaling:DeleteAutoScalingGroup", delete.clone());
     }
 }
+
+#[test]
+fn a_group_launches_from_a_launch_configuration() {
+    let w = &mut world("");
+    let user_data = base64::engine::general_purpose::STANDARD.encode("echo ECS_CLUSTER=shop >> /etc/ecs/ecs.config");
+    let named = json!({ "LaunchConfigurationName": "old" });
+    let whole = json!({ "LaunchConfigurationName": "old", "ImageId": "ami-1", "InstanceType": "t3.small", "UserData": user_data });
+    done(w, "autoscaling:CreateLaunchConfiguration", whole);
+    done(
+        w,
+        "autoscaling:UpdateAutoScalingGroup",
+        pool(&json!({ "LaunchConfigurationName": "old", "DesiredCapacity": 3 })),
+    );
+    let group = done(w, "autoscaling:DescribeAutoScalingGroups", json!({}))["AutoScalingGroups"][0].take();
+    assert_eq!((group.get("LaunchTemplate"), &group["Instances"][2]["LaunchConfigurationName"]), (None, &json!("old")));
+    assert_eq!(list(w).machines.iter().map(|machine| machine.memory_mib).collect::<Vec<_>>(), [2_048]);
+    refused(w, "autoscaling:DeleteLaunchConfiguration", named.clone(), "ResourceInUseFault");
+    done(w, "autoscaling:UpdateAutoScalingGroup", pool(&json!({ "LaunchTemplate": { "LaunchTemplateName": "ecs" } })));
+    done(w, "autoscaling:DeleteLaunchConfiguration", named);
+}
+
+#[test]
+fn ec2_describes_the_machines_of_a_group() {
+    let w = &mut world("ECS_CLUSTER=shop");
+    let tag = |key: &str, inherited: bool| json!({ "ResourceId": "pool", "Key": key, "PropagateAtLaunch": inherited });
+    done(w, "autoscaling:CreateOrUpdateTags", json!({ "Tags": [tag("team", true), tag("own", false)] }));
+    let machine = list(w).machines.remove(0);
+    let found = done(w, "ec2:DescribeInstances", json!({ "InstanceIds": [machine.instance_id] }));
+    let instance = &found["Reservations"][0]["Instances"][0];
+    assert_eq!(instance["Placement"]["AvailabilityZone"], machine.availability_zone, "{found}");
+    assert_eq!((&instance["InstanceType"], &instance["PrivateIpAddress"]), (&json!("c5.2xlarge"), &json!("127.0.0.1")));
+    let tags = json!([{ "Key": "team", "Value": "" }, { "Key": "aws:autoscaling:groupName", "Value": "pool" }]);
+    assert_eq!(instance["Tags"], tags);
+    let filter = json!({ "Filters": [{ "Name": "tag:aws:autoscaling:groupName", "Values": ["pool"] }] });
+    assert_eq!(done(w, "ec2:DescribeInstances", filter)["Reservations"].as_array().unwrap().len(), 2);
+}

@@ -109,6 +109,34 @@ fn images_expire_by_the_first_rule_that_selects_them_and_their_layers_later() {
 }
 
 #[test]
+fn a_signature_is_listed_with_its_subject_and_expires_only_after_it() {
+    let w = &mut World::default();
+    ecr(w, "CreateRepository", json!({})).unwrap();
+    let subject = push(w, 1, Some("v1")).unwrap();
+    for kind in ["sbom", "signature"] {
+        let manifest = json!({
+            "schemaVersion": 2, "config": blob(1), "artifactType": kind, "subject": { "digest": subject },
+            "annotations": { "by": "ann" },
+        });
+        ecr(w, "PutImage", json!({ "imageManifest": manifest.to_string() })).unwrap();
+    }
+    let asked = json!({ "subjectId": { "imageDigest": subject }, "filter": { "artifactTypes": ["sbom"] } });
+    let found = ecr(w, "ListImageReferrers", asked).unwrap()["referrers"].take();
+    assert_eq!((found.as_array().unwrap().len(), &found[0]["annotations"]["by"]), (1, &json!("ann")), "{found}");
+    let nothing = ecr(w, "ListImageReferrers", json!({ "subjectId": { "imageDigest": blob(7)["digest"] } }));
+    assert_eq!(nothing.unwrap(), json!({ "referrers": [] }));
+
+    w.now += 25 * HOUR_MS;
+    let untagged =
+        json!({ "tagStatus": "untagged", "countType": "sinceImagePushed", "countUnit": "days", "countNumber": 1 });
+    policy(w, &[untagged]).unwrap();
+    assert_eq!(tags(w), "- - v1");
+    ecr(w, "BatchDeleteImage", json!({ "imageIds": [{ "imageTag": "v1" }] })).unwrap();
+    own(w, EXPIRE, json!({}));
+    assert_eq!(tags(w), "");
+}
+
+#[test]
 fn pages_of_keys_have_each_key_and_prefix_once() {
     let w = &mut World::default();
     for bucket in ["shop", "shop-2"] {

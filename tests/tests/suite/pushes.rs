@@ -34,6 +34,11 @@ async fn layers_are_uploaded_mounted_and_deleted() -> Result<()> {
     let [layer, other] = [b"layer", b"other"].map(|bytes| format!("sha256:{}", sha256(bytes)));
     let manifest = json!({ "schemaVersion": 2, "config": { "digest": layer, "size": 5 } }).to_string();
     let digest = format!("sha256:{}", sha256(manifest.as_bytes()));
+    let signature = json!({
+        "schemaVersion": 2, "config": { "digest": layer, "size": 5 }, "artifactType": "signature", "subject": { "digest": digest },
+    })
+    .to_string();
+    let attached = format!("sha256:{}", sha256(signature.as_bytes()));
     for (first, headers, body, status, part) in [
         ("POST /v2/none/blobs/uploads/", &[][..], "", 404, "NAME_UNKNOWN"),
         (&format!("PATCH {upload}"), &["Content-Range: 0-2"], "lay", 202, "range: 0-2"),
@@ -52,6 +57,10 @@ async fn layers_are_uploaded_mounted_and_deleted() -> Result<()> {
         ("PUT /v2/b/blobs/manifests/2", &[], &manifest, 201, &digest),
         ("GET /v2/us-east-1/b/blobs/manifests/2", &[], "", 200, &manifest),
         ("GET /v2/b/blobs/tags/list?n=1&last=1", &[], "", 200, r#"["2"]"#),
+        (&format!("PUT /v2/b/blobs/manifests/{attached}"), &[], &signature, 201, &format!("oci-subject: {digest}")),
+        (&format!("GET /v2/b/blobs/referrers/{digest}"), &[], "", 200, &attached),
+        (&format!("GET /v2/b/blobs/referrers/{digest}?artifactType=sbom"), &[], "", 200, r#""manifests":[]"#),
+        (&format!("DELETE /v2/b/blobs/manifests/{attached}"), &[], "", 202, ""),
         (&format!("DELETE /v2/b/blobs/blobs/{layer}"), &[], "", 403, "DENIED"),
         (&format!("DELETE /v2/b/blobs/manifests/{digest}"), &[], "", 202, ""),
         ("GET /v2/b/blobs/manifests/1", &[], "", 404, "MANIFEST_UNKNOWN"),

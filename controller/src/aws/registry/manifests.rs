@@ -14,6 +14,8 @@ use super::{DIGEST, Refusal, RegistryRequest, answered, login};
 use crate::blobs::hex;
 use crate::images::image_id;
 
+const INDEX: &str = "application/vnd.oci.image.index.v1+json";
+
 fn unknown() -> Refusal {
     Refusal::new(StatusCode::NOT_FOUND, "MANIFEST_UNKNOWN", "Requested image not found")
 }
@@ -39,8 +41,32 @@ pub(super) async fn put(asked: &RegistryRequest<'_>, reference: &str, body: Body
     login::address(&asked.port.core, &asked.head.headers).await?;
     match asked.repository.ask("PutImage", members).await {
         Err(error) if error.exception() != "ImageAlreadyExistsException" => Err(error.into()),
-        _ => Ok(asked.created("manifests", &format!("sha256:{}", hex(&Sha256::digest(&bytes))))),
+        _ => {
+            let mut response = asked.created("manifests", &format!("sha256:{}", hex(&Sha256::digest(&bytes))));
+            // Without this header, clients keep a list of the subject's referrers under a tag.
+            let whole: Value = serde_json::from_str(text).unwrap_or_default();
+            if let Some(subject) = whole["subject"]["digest"].as_str().and_then(|digest| digest.parse().ok()) {
+                response.headers_mut().insert("oci-subject", subject);
+            }
+            Ok(response)
+        }
     }
+}
+
+/// The manifests that are attached to an image, as one index.
+pub(super) async fn referrers(asked: &RegistryRequest<'_>, digest: &str) -> Result<Response, Refusal> {
+    let wanted = asked.parameter("artifactType");
+    let filter = json!({ "artifactTypes": wanted.as_slice() });
+    // One page has room for all images of a repository.
+    let request = json!({ "subjectId": { "imageDigest": digest }, "filter": filter, "maxResults": 1_000 });
+    let mut manifests = asked.repository.ask("ListImageReferrers", request).await?["referrers"].take();
+    for referrer in manifests.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut) {
+        referrer.remove("artifactStatus");
+    }
+    let index = json!({ "schemaVersion": 2, "mediaType": INDEX, "manifests": manifests });
+    let applied = wanted.map(|_| ("oci-filters-applied", "artifactType".to_owned()));
+    let headers = [("content-type", INDEX.to_owned())].into_iter().chain(applied);
+    Ok(answered(StatusCode::OK, headers, index.to_string().into()))
 }
 
 pub(super) async fn delete(asked: &RegistryRequest<'_>, reference: &str) -> Result<Response, Refusal> {

@@ -49,13 +49,15 @@ async fn carry_out(port: &Port, head: &Parts, body: Body) -> Result<Response, Re
     // From the end: a repository's name has slashes, and may have any of these words.
     let (rest, last) = path.rsplit_once('/').ok_or_else(Refusal::no_such_path)?;
     let (rest, last) = if last == "uploads" && rest.ends_with("/blobs") { (path, "") } else { (rest, last) };
-    let noun = ["/blobs/uploads", "/blobs", "/manifests", "/tags"].into_iter().find(|noun| rest.ends_with(noun));
+    let noun =
+        ["/blobs/uploads", "/blobs", "/manifests", "/referrers", "/tags"].into_iter().find(|noun| rest.ends_with(noun));
     let (name, noun) =
         noun.and_then(|noun| Some((rest.strip_suffix(noun)?, noun))).ok_or_else(Refusal::no_such_path)?;
     let last = &*percent_encoding::percent_decode_str(last).decode_utf8_lossy();
     let asked = RegistryRequest { port, head, path: name, repository: Repository::at(core, &caller, name).await? };
     match (method, noun, last) {
         ("GET", "/tags", "list") => manifests::tags(&asked).await,
+        ("GET", "/referrers", _) => manifests::referrers(&asked, last).await,
         ("GET" | "HEAD", "/manifests", _) => manifests::get(&asked, last).await,
         ("PUT", "/manifests", _) => manifests::put(&asked, last, body).await,
         ("DELETE", "/manifests", _) => manifests::delete(&asked, last).await,

@@ -32,7 +32,6 @@ impl Refusal {
         Self { status, code, message: message.into() }
     }
 
-    /// Clients of the referrers' API take this for a registry without one, and use tags.
     pub(super) fn no_such_path() -> Self {
         Self::new(StatusCode::NOT_FOUND, "UNSUPPORTED", "The registry has nothing at this path.")
     }

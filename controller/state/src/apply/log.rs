@@ -15,6 +15,7 @@ use crate::command::LogChange;
 use crate::key::{InstanceKey, LogGroupKey, LogStreamKey};
 use crate::outcome::Outcome;
 use crate::row::{ContainerRow, LogGroupRow, LogStreamRow, TaskRow};
+use crate::services::recorded::remove_log_filters;
 
 /// Log groups of one region and account.
 pub const LOG_GROUPS_MAX: usize = 10_000;
@@ -41,16 +42,7 @@ impl Apply<'_> {
                 self.put_log_group(key, protected, request.tags.clone());
             }
             LogChange::DeleteGroup(request) => {
-                let row = self.log_group(requests::group_name(request.log_group_name.as_ref())?)?;
-                if row.is_protected {
-                    let text = "The log group can't be deleted: its deletion protection is enabled.";
-                    return Err(EcsError::validation(text).into());
-                }
-                let streams: Vec<_> = self.state.log_streams(&row.key, "").map(|stream| stream.key.clone()).collect();
-                for key in streams {
-                    self.state.log_streams.remove(&key);
-                }
-                self.state.log_groups.remove(&row.key);
+                self.delete_log_group(requests::group_name(request.log_group_name.as_ref())?)?;
             }
             LogChange::PutRetention(request) => {
                 let row = self.log_group(requests::group_name(request.log_group_name.as_ref())?)?;
@@ -103,6 +95,21 @@ impl Apply<'_> {
             }
         }
         Ok(Outcome::Done)
+    }
+
+    fn delete_log_group(&mut self, name: &str) -> Result<(), EcsError> {
+        let row = self.log_group(name)?;
+        if row.is_protected {
+            let text = "The log group can't be deleted: its deletion protection is enabled.";
+            return Err(EcsError::validation(text));
+        }
+        let streams: Vec<_> = self.state.log_streams(&row.key, "").map(|stream| stream.key.clone()).collect();
+        for key in streams {
+            self.state.log_streams.remove(&key);
+        }
+        self.state.log_groups.remove(&row.key);
+        remove_log_filters(self, &row.key.name);
+        Ok(())
     }
 
     fn log_group(&self, name: &str) -> Result<Arc<LogGroupRow>, EcsError> {

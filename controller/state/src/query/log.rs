@@ -17,6 +17,7 @@ use drydock_proto::logs::{
 use super::Query;
 use crate::key::{InstanceKey, LogGroupKey, LogStreamKey, ScopeId};
 use crate::row::{LogGroupRow, LogStreamRow};
+use crate::services::recorded::metric_filter_count;
 use crate::tables::State;
 
 /// Groups and streams in one answer.
@@ -105,7 +106,7 @@ impl Query<'_> {
             log_group_name: Some(row.key.name.to_string()),
             creation_time: i64::try_from(row.created_at).ok(),
             retention_in_days: row.retention_days.and_then(|days| i32::try_from(days).ok()),
-            metric_filter_count: Some(0),
+            metric_filter_count: i32::try_from(metric_filter_count(self.state, self.scope, &row.key.name)).ok(),
             arn: Some(format!("{arn}:*")),
             log_group_class: Some(LogGroupClass::Standard.into()),
             log_group_arn: Some(arn),

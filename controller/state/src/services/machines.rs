@@ -84,7 +84,7 @@ fn report_machines(apply: &mut Apply<'_>, request: &ReportMachinesRequest) -> Re
             changes.push(group.put(&records)?);
         }
     }
-    make(apply, changes);
+    make(apply, apply.scope, changes);
     Ok(ReportMachinesResponse {})
 }
 

@@ -172,10 +172,16 @@ fn check(values: &[String], field: &str, is_one: fn(&str) -> bool) -> Result<(),
     }
     match values.iter().find(|value| value.is_empty() || value.chars().count() > VALUE_CHARS_MAX || !is_one(value)) {
         Some(value) => {
+            let value = repeated(value);
             Err(invalid(format!("Condition value '{value}' is not valid for a condition of type '{field}'")))
         }
         None => Ok(()),
     }
+}
+
+/// As much of a wrong value as an error repeats.
+fn repeated(value: &str) -> String {
+    value.chars().take(2 * VALUE_CHARS_MAX).collect()
 }
 
 /// A name with a dot at least, and letters behind the last one: `*.example.com`.
@@ -233,8 +239,8 @@ fn check_query(config: &QueryStringConditionConfig) -> Result<(), EcsError> {
     match config.values.iter().find(|pair| !is_pair(pair)) {
         Some(pair) => Err(invalid(format!(
             "Condition value '{}={}' is not valid for a condition of type 'query-string'",
-            pair.key(),
-            pair.value()
+            repeated(pair.key()),
+            repeated(pair.value())
         ))),
         None => Ok(()),
     }

@@ -68,7 +68,7 @@ pub(super) fn check_trust(document: &str) -> Result<(), EcsError> {
 }
 
 /// Checks a policy of permissions.
-pub(super) fn check_permissions(document: &str) -> Result<(), EcsError> {
+pub(in crate::services) fn check_permissions(document: &str) -> Result<(), EcsError> {
     let read: Value = serde_json::from_str(document).map_err(|_| malformed("Syntax errors in policy."))?;
     if !read.is_object() {
         return Err(malformed("Syntax errors in policy."));
@@ -101,6 +101,6 @@ pub(super) fn size(document: &str) -> usize {
 }
 
 /// A policy as answers have it.
-pub(super) fn written(policy: &str) -> String {
+pub(in crate::services) fn written(policy: &str) -> String {
     utf8_percent_encode(policy, IN_ANSWERS).to_string()
 }

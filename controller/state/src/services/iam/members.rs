@@ -44,6 +44,7 @@ const RULES: &[Rule] = &[
     ("roleName", 1, 64, Form::Name),
     ("tagKeys", 0, 50, Form::Any),
     ("tags", 0, 50, Form::Any),
+    ("userName", 1, 64, Form::Name),
     ("versionId", 0, usize::MAX, Form::Pattern("v[1-9][0-9]*(\\.[A-Za-z0-9-]*)?", is_version)),
 ];
 
@@ -54,7 +55,7 @@ const RANGES: &[(&str, i64, i64)] = &[("maxItems", 1, 1_000), ("maxSessionDurati
 ///
 /// # Errors
 /// `ValidationError`, with all that is wrong.
-pub(super) fn check<T: Serialize>(request: &T, required: &[&str]) -> Result<(), EcsError> {
+pub(in crate::services) fn check<T: Serialize>(request: &T, required: &[&str]) -> Result<(), EcsError> {
     let Ok(Value::Object(members)) = serde_json::to_value(request) else { return Ok(()) };
     let members: Vec<(String, &Value)> = members.iter().map(|(name, value)| (in_texts(name), value)).collect();
     for (member, value) in &members {

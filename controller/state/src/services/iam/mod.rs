@@ -10,8 +10,12 @@ mod role_policies;
 mod roles;
 mod service_linked_role;
 
+pub(super) use documents::{check_permissions, written};
 use drydock_model::arn::Scope;
 use instance_profiles::*;
+pub(super) use members::check;
+pub(super) use names::path;
+pub(super) use policies::attachable;
 use policies::*;
 use role_policies::*;
 pub(crate) use roles::is_role;

@@ -8,7 +8,7 @@ use super::refused;
 const PAGE: usize = 100;
 
 /// Checks a path; `/` where none is given.
-pub(super) fn path(path: Option<&str>) -> Result<&str, EcsError> {
+pub(in crate::services) fn path(path: Option<&str>) -> Result<&str, EcsError> {
     let path = path.unwrap_or("/");
     if path.starts_with('/') && path.ends_with('/') && path.bytes().all(|letter| letter.is_ascii_graphic()) {
         return Ok(path);

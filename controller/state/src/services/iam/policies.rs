@@ -23,6 +23,7 @@ use super::{everywhere, refused};
 use crate::apply::Apply;
 use crate::document::Document;
 use crate::query::{Query, timestamp};
+use crate::services::recorded::iam::{user_attachments, users_with};
 use crate::tables::State;
 
 /// Versions of a policy: AWS's quota.
@@ -65,19 +66,32 @@ fn check_policy(document: &str) -> Result<(), EcsError> {
     Ok(())
 }
 
-/// A policy that is there, with how many roles have it.
+/// The name of a policy that can be attached. All of AWS's own policies count as present, because none is enforced.
+pub(in crate::services) fn attachable<'a>(state: &State, scope: &Scope, arn: &'a str) -> Result<&'a str, EcsError> {
+    let is_there = is_aws_s(arn) || policy(state, scope, arn).is_ok();
+    let name = arn.rsplit('/').next().filter(|name| is_there && !name.is_empty());
+    name.ok_or_else(|| refused("NoSuchEntityException", format!("Policy {arn} does not exist or is not attachable.")))
+}
+
+/// The attachments of all roles and users.
+fn attachments(state: &State, scope: &Scope) -> Vec<AttachedPolicy> {
+    let mut all: Vec<AttachedPolicy> = state.documents(&everywhere(scope), "");
+    all.extend(user_attachments(state, scope).into_iter().map(|(_, policy)| policy));
+    all
+}
+
+/// A policy that is there, with how many roles and users have it.
 ///
 /// # Errors
 /// It isn't.
 pub(super) fn policy(state: &State, scope: &Scope, arn: &str) -> Result<Policy, EcsError> {
     check_arn(arn)?;
-    let scope = everywhere(scope);
-    let found: Option<Policy> = state.document(&scope, arn);
+    let found: Option<Policy> = state.document(&everywhere(scope), arn);
     let found = found.ok_or_else(|| refused("NoSuchEntityException", format!("Policy {arn} was not found.")))?;
-    Ok(counted(found, &state.documents(&scope, "")))
+    Ok(counted(found, &attachments(state, scope)))
 }
 
-/// With how many roles have it, of all that are attached to any.
+/// With how many roles and users have it, of all that are attached to any.
 fn counted(policy: Policy, attached: &[AttachedPolicy]) -> Policy {
     let count = attached.iter().filter(|one| one.policy_arn == policy.arn).count();
     Policy { attachment_count: i32::try_from(count).ok(), ..policy }
@@ -265,7 +279,7 @@ pub(super) fn list_policies(
 ) -> Result<ListPoliciesResponse, EcsError> {
     check(request, &[])?;
     let scope = everywhere(query.scope);
-    let attached: Vec<AttachedPolicy> = query.state.documents(&scope, "");
+    let attached = attachments(query.state, query.scope);
     let mut found: Vec<Policy> = query.state.documents(&scope, "");
     found.retain(|_| request.scope() != PolicyScopeType::Aws);
     found.extend(
@@ -304,7 +318,7 @@ pub(super) fn untag_policy(
     Ok(UntagPolicyResponse::default())
 }
 
-/// Only roles have policies here.
+/// The users all come with the first page.
 pub(super) fn list_entities_for_policy(
     query: &Query<'_>,
     request: &ListEntitiesForPolicyRequest,
@@ -314,18 +328,23 @@ pub(super) fn list_entities_for_policy(
     if !is_aws_s(arn) {
         policy(query.state, query.scope, arn)?;
     }
-    let are_asked = matches!(request.entity_filter(), EntityType::Unspecified | EntityType::Role)
-        && request.policy_usage_filter() != PolicyUsageType::PermissionsBoundary;
+    let is_asked = |entity: EntityType| {
+        [EntityType::Unspecified, entity].contains(&request.entity_filter())
+            && request.policy_usage_filter() != PolicyUsageType::PermissionsBoundary
+    };
+    let mut policy_users = users_with(query.state, query.scope, arn, request.path_prefix());
+    policy_users.retain(|_| is_asked(EntityType::User) && request.marker.is_none());
     let mut roles: Vec<Role> = query.state.documents(&scope, "");
     roles.retain(|role| {
         let has_it = || query.state.document::<AttachedPolicy>(&scope, &of(role.role_name(), arn)).is_some();
-        are_asked && role.path().starts_with(request.path_prefix()) && has_it()
+        is_asked(EntityType::Role) && role.path().starts_with(request.path_prefix()) && has_it()
     });
     let (roles, marker) = page(roles, request.marker.as_deref(), request.max_items, Role::role_name);
     let policy_roles =
         roles.into_iter().map(|role| PolicyRole { role_name: role.role_name, role_id: role.role_id }).collect();
     Ok(ListEntitiesForPolicyResponse {
         policy_roles,
+        policy_users,
         is_truncated: Some(marker.is_some()),
         marker,
         ..Default::default()

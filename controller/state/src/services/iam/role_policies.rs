@@ -11,7 +11,7 @@ use drydock_proto::iam::{
 use super::documents::{check_permissions, size, written};
 use super::members::check;
 use super::names::page;
-use super::policies::{check_arn, is_arn, policy};
+use super::policies::{attachable, check_arn, is_arn};
 use super::roles::role;
 use super::{everywhere, refused};
 use crate::apply::Apply;
@@ -112,13 +112,7 @@ pub(super) fn attach_role_policy(
         return Err(refused("ValidationError", format!("ARN {arn} is not valid.")));
     }
     role(apply.state, apply.scope, name)?;
-    // All of AWS's own are there: nothing is decided by them.
-    let is_there = super::managed::is_aws_s(arn) || policy(apply.state, apply.scope, arn).is_ok();
-    let policy = arn.rsplit('/').next().filter(|policy| is_there && !policy.is_empty());
-    let Some(policy) = policy else {
-        let text = format!("Policy {arn} does not exist or is not attachable.");
-        return Err(refused("NoSuchEntityException", text));
-    };
+    let policy = attachable(apply.state, apply.scope, arn)?;
     let attached = apply.state.documents::<AttachedPolicy>(&scope, &of(name, ""));
     if attached.len() >= ATTACHED_MAX && attached.iter().all(|one| one.policy_arn() != arn) {
         let text = format!("Cannot exceed quota for PoliciesPerRole: {ATTACHED_MAX}");

@@ -11,7 +11,10 @@ use serde_json::Value;
 use super::declaration::{Kind, Service};
 use super::records::Records;
 use super::template::{Members, at, items, text};
-use super::{SERVICES, application_autoscaling, events, kms, rds, route53, scheduler, servicediscovery, sns, sqs};
+use super::{
+    SERVICES, application_autoscaling, cloudfront, events, kms, rds, route53, scheduler, servicediscovery, sns, sqs,
+    wafv2,
+};
 use crate::tables::State;
 
 /// Resources in a list. The others are only counted, by [`super::count`].
@@ -62,7 +65,7 @@ struct Described {
     describe: fn(&Records<'_>, &Members) -> Entry,
 }
 
-const DESCRIBED: [Described; 10] = [
+const DESCRIBED: [Described; 12] = [
     Described { service: &rds::SERVICE, kind: "database instance", is_notable: true, describe: database },
     Described { service: &servicediscovery::SERVICE, kind: "service", is_notable: true, describe: registry },
     Described { service: &servicediscovery::SERVICE, kind: "namespace", is_notable: false, describe: namespace },
@@ -78,6 +81,8 @@ const DESCRIBED: [Described; 10] = [
     },
     Described { service: &scheduler::SERVICE, kind: "schedule", is_notable: true, describe: trigger },
     Described { service: &events::SERVICE, kind: "rule", is_notable: true, describe: trigger },
+    Described { service: &cloudfront::SERVICE, kind: "distribution", is_notable: true, describe: distribution },
+    Described { service: &wafv2::SERVICE, kind: "web ACL association", is_notable: true, describe: firewall },
 ];
 
 fn database(_: &Records<'_>, members: &Members) -> Entry {
@@ -135,6 +140,16 @@ fn scalable_target(_: &Records<'_>, members: &Members) -> Entry {
 
 fn trigger(_: &Records<'_>, members: &Members) -> Entry {
     Entry::new(text(members, "Name"), "it will never run its targets", Vec::new())
+}
+
+fn distribution(_: &Records<'_>, members: &Members) -> Entry {
+    let host = text(members, "DomainName");
+    Entry::new(text(members, "Id"), format!("nothing answers at {host}"), vec![Reference::Host(host.to_owned())])
+}
+
+fn firewall(_: &Records<'_>, members: &Members) -> Entry {
+    let name = text(members, "WebACLArn").rsplit('/').nth(1).unwrap_or_default();
+    Entry::new(name, "no request is inspected or blocked", Vec::new())
 }
 
 fn arn(members: &Members, path: &str) -> Reference {

@@ -233,6 +233,11 @@ impl Operation {
         }
     }
 
+    /// Like [`Self::new`], for a write that entries before [`SCHEMA_STRICTER`] don't have.
+    pub(crate) const fn added(name: &'static str, does: Does, kind: &'static str, answer: &'static str) -> Self {
+        Self::new(name, does, kind, answer).formerly(None)
+    }
+
     /// The operation as a log entry of this schema has it; `None` if that schema doesn't have the operation.
     pub(crate) fn in_schema(&self, schema: u32) -> Option<Self> {
         if schema >= SCHEMA_STRICTER {

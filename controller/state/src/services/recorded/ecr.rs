@@ -92,6 +92,7 @@ pub(super) const SERVICE: Service = Service {
         in_registry("BatchCheckLayerAvailability", Does::Answer(images::check_layers), IMAGE, "{}"),
         in_registry("DescribeImages", Does::Answer(images::describe), IMAGE, "{}"),
         in_registry("ListImages", Does::Answer(images::list), IMAGE, "{}"),
+        in_registry("ListImageReferrers", Does::Answer(images::list_referrers), IMAGE, "{}"),
         Operation::new("PutLifecyclePolicy", Does::Decide(images::put_policy), LIFECYCLE, "{}").prepared(check_policy),
         in_registry("GetLifecyclePolicy", Does::Get, LIFECYCLE, POLICY_TEXT),
         in_registry("DeleteLifecyclePolicy", Does::Delete, LIFECYCLE, POLICY_TEXT),

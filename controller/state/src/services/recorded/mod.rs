@@ -9,7 +9,9 @@ mod application_autoscaling;
 pub(super) mod autoscaling;
 pub(crate) mod catalog;
 mod changes;
+mod cloudfront;
 mod cloudwatch;
+mod codestar_connections;
 mod declaration;
 mod dynamodb;
 pub(crate) mod ec2;
@@ -17,7 +19,9 @@ mod ecr;
 mod efs;
 mod elasticache;
 mod events;
+pub(super) mod iam;
 mod kms;
+mod logs;
 mod rds;
 mod reads;
 mod records;
@@ -31,15 +35,17 @@ mod sns;
 mod sqs;
 pub mod stored;
 mod template;
+mod wafv2;
 
 use changes::Change;
 use declaration::{Operation, Service};
-use drydock_model::arn::Scope;
+use drydock_model::arn::{Scope, partition};
 use drydock_model::error::{EcsError, ExceptionName};
 use drydock_proto::recorded::{Answer, ReadResourceRequest, WriteResourceRequest};
 use drydock_proto::state::RecordedResource;
 pub use ec2::public_parameter;
 pub(crate) use efs::root_of_access_point;
+pub(crate) use logs::{metric_filter_count, remove_log_filters};
 pub(super) use records::Records;
 use serde_json::Value;
 use template::Members;
@@ -51,7 +57,7 @@ use crate::tables::State;
 drydock_proto::recorded_operations! { answers! }
 
 /// All of them.
-const SERVICES: [&Service; 18] = [
+const SERVICES: [&Service; 23] = [
     &ec2::SERVICE,
     &autoscaling::SERVICE,
     &elasticache::SERVICE,
@@ -70,7 +76,23 @@ const SERVICES: [&Service; 18] = [
     &route53::SERVICE,
     &efs::SERVICE,
     &scheduler::SERVICE,
+    &wafv2::SERVICE,
+    &cloudfront::SERVICE,
+    &codestar_connections::SERVICE,
+    &iam::SERVICE,
+    &logs::SERVICE,
 ];
+
+/// Services whose other operations have generated types.
+const PARTLY_TYPED: [&str; 2] = ["iam", "logs"];
+/// Services whose resources are the same in all regions.
+const GLOBAL: [&str; 2] = ["cloudfront", "iam"];
+
+/// The region in which a service keeps the resources that are requested from `scope`.
+fn home(service: &Service, scope: &Scope) -> Scope {
+    let is_global = GLOBAL.contains(&service.name) && partition(&scope.region) == "aws";
+    Scope { region: if is_global { "us-east-1".to_owned() } else { scope.region.clone() }, ..scope.clone() }
+}
 
 fn service(name: &str) -> Option<&'static Service> {
     SERVICES.into_iter().find(|service| service.name == name)
@@ -104,20 +126,20 @@ fn write_resource(apply: &mut Apply<'_>, request: &WriteResourceRequest) -> Resu
         EcsError::new(ExceptionName::Own("UnknownOperationException"), text)
     })?;
     let mut given = members(&request.request)?;
-    let (bits, scope) = (apply.ids.bits(), apply.scope);
+    let (bits, scope) = (apply.ids.bits(), &home(service, apply.scope));
     let records = Records { service, state: apply.state, scope, now: apply.now, bits };
     (operation.prepare)(&records, &mut given)?;
     let (changes, answer) = changes::decide(records, &operation, &given)?;
-    make(apply, changes);
+    make(apply, scope, changes);
     Ok(answered(answer))
 }
 
 /// Carries out what is decided.
-pub(super) fn make(apply: &mut Apply<'_>, changes: Vec<Change>) {
+pub(super) fn make(apply: &mut Apply<'_>, scope: &Scope, changes: Vec<Change>) {
     for change in changes {
         match change {
-            Change::Put(name, row) => apply.put_document(apply.scope, &name, &row),
-            Change::Remove(name) => apply.remove_document::<RecordedResource>(apply.scope, &name),
+            Change::Put(name, row) => apply.put_document(scope, &name, &row),
+            Change::Remove(name) => apply.remove_document::<RecordedResource>(scope, &name),
             Change::Ec2Tags(id, tags) => super::ec2::tags::keep_tags(apply, &id, &tags),
         }
     }
@@ -125,8 +147,10 @@ pub(super) fn make(apply: &mut Apply<'_>, changes: Vec<Change>) {
 
 fn read_resource(query: &Query<'_>, request: &ReadResourceRequest) -> Result<Answer, EcsError> {
     let (service, operation) = find(&request.service, &request.operation, false)?;
-    let records = Records { service, state: query.state, scope: query.scope, now: query.now, bits: 0 };
+    let scope = &home(service, query.scope);
+    let records = Records { service, state: query.state, scope, now: query.now, bits: 0 };
     let mut given = members(&request.request)?;
+    reads::check_size(&records, &given)?;
     (operation.prepare)(&records, &mut given)?;
     reads::answer(&records, operation, &given).map(answered)
 }
@@ -150,7 +174,8 @@ pub fn only_remembers(service_name: &str, name: &str) -> bool {
 /// Whether all resources of a service are only remembered.
 #[must_use]
 pub fn has_no_effect(service_name: &str) -> bool {
-    service(service_name).is_some_and(|service| service.kinds.iter().all(|kind| !kind.acts))
+    !PARTLY_TYPED.contains(&service_name)
+        && service(service_name).is_some_and(|service| service.kinds.iter().all(|kind| !kind.acts))
 }
 
 /// The operations of a service: AWS's names, each with whether it changes something. None where nothing of the service is recorded.

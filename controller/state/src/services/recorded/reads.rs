@@ -13,6 +13,24 @@ use super::template::{Members, at, texts};
 /// Resources of a page where nothing is said, and at most.
 const PAGE_MAX: usize = 100;
 
+/// Items in all lists of one read. Each may be compared with every resource of a kind.
+const ITEMS_MAX: usize = 1_000;
+
+/// Refuses a read whose lists are too long.
+pub(super) fn check_size(records: &Records<'_>, given: &Members) -> Result<(), EcsError> {
+    fn items(value: &Value) -> usize {
+        match value {
+            Value::Array(all) => all.len() + all.iter().map(items).sum::<usize>(),
+            Value::Object(members) => members.values().map(items).sum(),
+            _ => 0,
+        }
+    }
+    if given.values().map(items).sum::<usize>() > ITEMS_MAX {
+        return Err(records.invalid(format!("The lists of a request can have at most {ITEMS_MAX} items in all.")));
+    }
+    Ok(())
+}
+
 /// The answer to a read.
 ///
 /// # Errors
@@ -62,7 +80,9 @@ fn list(records: &Records<'_>, kind: &Kind, operation: &Operation, given: &Membe
     let mut answer: Members = filled.collect();
     if let Some(next) = next {
         answer.insert(records.service.pages.next.to_owned(), json!(next));
-        answer.entry("Truncated").and_modify(|truncated| *truncated = json!(true));
+        for name in ["Truncated", "IsTruncated"] {
+            answer.entry(name).and_modify(|truncated| *truncated = json!(true));
+        }
     }
     Ok(answer)
 }

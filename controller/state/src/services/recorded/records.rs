@@ -105,6 +105,15 @@ impl<'a> Records<'a> {
         Ok(self.prefix(kind) + &parts.join(&BETWEEN.to_string()))
     }
 
+    /// The names in the state of those whose key begins with this part.
+    pub(crate) fn names_under(&self, kind: &Kind, first: &str) -> Vec<String> {
+        let prefix = format!("{}{first}{BETWEEN}", self.prefix(kind));
+        self.state
+            .documents_from::<RecordedResource>(self.scope, &prefix, "")
+            .map(|(name, _)| name.to_owned())
+            .collect()
+    }
+
     /// One by its name in the state.
     pub(crate) fn get(&self, name: &str) -> Option<Record> {
         self.state.document(self.scope, name).map(Record::read)

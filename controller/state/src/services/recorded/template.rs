@@ -66,6 +66,7 @@ impl Filling<'_> {
         let text = match name {
             "*" => return self.members.first().map(|members| Value::Object((*members).clone())),
             "now" => return seconds(self.now),
+            "millis" => return Some(Value::from(self.now)),
             "seconds" => (self.now / 1_000).to_string(),
             "region" => self.scope.region.clone(),
             "account" => self.scope.account.clone(),

@@ -20,6 +20,8 @@ use crate::key::Millis;
 const UNSTARTED_MS: Millis = 60_000;
 /// AWS's quota.
 const TAGS_MAX: usize = 50;
+const ONE_WAY: &str =
+    "Valid requests must contain either LaunchTemplate, LaunchConfigurationName or MixedInstancesPolicy, and only one.";
 /// What is meant where a request names none.
 const PROCESSES: [&str; 9] = [
     "Launch",
@@ -83,25 +85,29 @@ pub(super) fn update(records: &Records<'_>, given: &Members) -> Result<Decided, 
 
 /// Takes over what is given, and checks the whole.
 pub(super) fn change(records: &Records<'_>, group: &mut Group, given: &Members) -> Result<(), EcsError> {
-    let lacking = ["LaunchConfigurationName", "InstanceId", "LoadBalancerNames", "AvailabilityZoneIds"];
+    let lacking = ["InstanceId", "LoadBalancerNames", "AvailabilityZoneIds"];
     if let Some(name) = lacking.into_iter().find(|name| !texts(given.get(*name)).concat().is_empty()) {
         return Err(records
             .invalid(format!("Drydock doesn't support {name}: use a launch template, subnets and target groups.")));
     }
-    let ways = ["LaunchTemplate", "MixedInstancesPolicy"];
-    if ways.iter().all(|way| given.contains_key(*way)) {
-        return Err(
-            records.invalid("Valid requests must contain either LaunchTemplate or MixedInstancesPolicy, not both.")
-        );
+    let templates = ["LaunchTemplate", "MixedInstancesPolicy"];
+    let has_configuration = |members: &Members| !text(members, "LaunchConfigurationName").is_empty();
+    let ways = templates.iter().filter(|way| given.contains_key(**way)).count() + usize::from(has_configuration(given));
+    if ways > 1 {
+        return Err(records.invalid(ONE_WAY));
     }
-    if ways.iter().any(|way| given.contains_key(*way)) {
-        group.members.retain(|name, _| !ways.contains(&name.as_str()));
+    if ways == 1 {
+        group.members.retain(|name, _| !templates.contains(&name.as_str()));
+        if has_configuration(&group.members) {
+            group.members.remove("LaunchConfigurationName");
+        }
     }
     group.members.extend(given.clone());
     if group.members.get("DefaultInstanceWarmup") == Some(&json!(-1)) {
         group.members.remove("DefaultInstanceWarmup");
     }
-    if launch::specification(&group.members).is_none() || ways.iter().any(|way| given.contains_key(*way)) {
+    let needs_names = ways == 1 || launch::specification(&group.members).is_none();
+    if launch::configuration(records, &group.members)?.is_none() && needs_names {
         name_template(records, &mut group.members)?;
     }
     if given.contains_key("VPCZoneIdentifier") {
@@ -130,7 +136,7 @@ pub(super) fn change(records: &Records<'_>, group: &mut Group, given: &Members) 
 /// Gives its launch template both id and name, as answers have them.
 fn name_template(records: &Records<'_>, group: &mut Members) -> Result<(), EcsError> {
     let Some(mut named) = launch::specification(group).cloned() else {
-        return Err(records.invalid("Valid requests must contain either LaunchTemplate or MixedInstancesPolicy."));
+        return Err(records.invalid(ONE_WAY));
     };
     let invalid = |error: EcsError| {
         records.invalid(format!("You must use a valid fully-formed launch template. {}", error.message))
@@ -195,14 +201,17 @@ fn instance(group: &Group, machine: &Machine) -> Value {
         Phase::InService => "InService",
         Phase::Draining => "Terminating:Wait",
     };
+    let template = (!launch.template_id.is_empty()).then(|| {
+        json!({
+            "LaunchTemplateId": launch.template_id, "LaunchTemplateName": launch.template_name,
+            "Version": launch.version.to_string(),
+        })
+    });
     without_nulls(json!({
         "InstanceId": machine.id, "AutoScalingGroupName": group.name(), "InstanceType": launch.instance_type,
         "AvailabilityZone": machine.zone, "LifecycleState": state, "HealthStatus": "Healthy", "ImageId": launch.image,
         "ProtectedFromScaleIn": machine.is_protected, "WeightedCapacity": launch.weight.map(|weight| weight.to_string()),
-        "LaunchTemplate": {
-            "LaunchTemplateId": launch.template_id, "LaunchTemplateName": launch.template_name,
-            "Version": launch.version.to_string(),
-        },
+        "LaunchConfigurationName": template.is_none().then_some(&launch.template_name), "LaunchTemplate": template,
     }))
 }
 

@@ -7,12 +7,14 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use drydock_model::error::EcsError;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::super::ec2::{is_optimized_for_ecs, version_of};
 use super::super::records::Records;
+use super::super::rows::set;
 use super::super::template::{Members, at, items, number, text};
-use super::user_data;
+use super::fleet::Group;
+use super::{CONFIGURATION, user_data};
 use crate::command::SCHEMA_STRICTER;
 
 /// Of a template that names none, or only has requirements.
@@ -21,6 +23,7 @@ const INSTANCE_TYPE: &str = "m5.large";
 /// What a machine was launched as.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::services) struct Launch {
+    /// Empty for a launch configuration, whose name is then in `template_name`.
     pub(super) template_id: String,
     pub(super) template_name: String,
     pub(super) version: u64,
@@ -45,6 +48,30 @@ pub(super) fn specification(group: &Members) -> Option<&Members> {
     group.get("LaunchTemplate").or_else(mixed)?.as_object()
 }
 
+/// A group's launch configuration, in the form of a launch template's version; `None` if the group has a template.
+///
+/// # Errors
+/// The launch configuration doesn't exist.
+pub(super) fn configuration(records: &Records<'_>, group: &Members) -> Result<Option<Members>, EcsError> {
+    let name = text(group, "LaunchConfigurationName");
+    if name.is_empty() {
+        return Ok(None);
+    }
+    let (_, found) = records.named(records.kind(CONFIGURATION), group)?;
+    Ok(Some(set(json!({ "LaunchTemplateName": name, "LaunchTemplateData": found.members }))))
+}
+
+/// Refuses the deletion of a launch configuration that a group has.
+pub(super) fn check_unused(records: &Records<'_>, given: &Members) -> Result<(), EcsError> {
+    let (name, groups) = (text(given, "LaunchConfigurationName"), Group::all(records));
+    let Some(group) = groups.iter().find(|group| text(&group.members, "LaunchConfigurationName") == name) else {
+        return Ok(());
+    };
+    let text = "Cannot delete launch configuration {LaunchConfigurationName} because it is attached to AutoScalingGroup \
+                {AutoScalingGroupName}";
+    Err(records.refused(("ResourceInUseFault", text), &[&group.members]))
+}
+
 /// What a group launches where so much capacity is missing: of several instance types the first that isn't too much.
 ///
 /// # Errors
@@ -56,7 +83,8 @@ pub(super) fn next(records: &Records<'_>, group: &Members, missing: u64) -> Resu
     let fits = items(mixed, "Overrides").find(|choice| weight(choice).unwrap_or(1) <= missing);
     let choice = fits.or_else(|| items(mixed, "Overrides").next()).unwrap_or(&nothing);
     let own = choice.get("LaunchTemplateSpecification").and_then(Value::as_object);
-    let version = version_of(records, own.or_else(|| specification(group)).unwrap_or(&nothing))?;
+    let of_template = || version_of(records, own.or_else(|| specification(group)).unwrap_or(&nothing));
+    let version = configuration(records, group)?.map_or_else(of_template, Ok)?;
     let named = [text(choice, "InstanceType"), text(&version, "LaunchTemplateData.InstanceType")];
     let instance_type = named.into_iter().find(|name| !name.is_empty()).unwrap_or(INSTANCE_TYPE);
     let (vcpus, memory_mib) = size(instance_type);

@@ -3,6 +3,7 @@
 
 pub(in crate::services) mod fleet;
 mod groups;
+pub(super) mod instances;
 pub(in crate::services) mod launch;
 mod refreshes;
 mod user_data;
@@ -19,6 +20,7 @@ const POLICY: &str = "scaling policy";
 const ACTION: &str = "scheduled action";
 const HOOK: &str = "lifecycle hook";
 const WARM_POOL: &str = "warm pool";
+const CONFIGURATION: &str = "launch configuration";
 
 /// Its exception for nearly everything.
 const INVALID: &str = "ValidationError";
@@ -95,6 +97,28 @@ pub(super) const SERVICE: Service = Service {
             promises: "it has no machines",
             ..Kind::PLAIN
         },
+        Kind {
+            name: CONFIGURATION,
+            key: &["LaunchConfigurationName"],
+            made: r#"{
+                "LaunchConfigurationARN": "arn:{partition}:autoscaling:{region}:{account}:launchConfiguration:{uuid}:launchConfigurationName/{LaunchConfigurationName}",
+                "CreatedTime": "{now}"
+            }"#,
+            defaults: r#"{
+                "KeyName": "", "UserData": "", "SecurityGroups": [], "BlockDeviceMappings": [], "EbsOptimized": false,
+                "InstanceMonitoring": { "Enabled": true }
+            }"#,
+            needs: &["ImageId", "InstanceType"],
+            missing: (INVALID, "Launch configuration name not found - Launch configuration {key} not found"),
+            exists: (
+                "AlreadyExistsFault",
+                "Launch Configuration by this name already exists - A launch configuration already exists with the name \
+                 {LaunchConfigurationName}",
+            ),
+            acts: true,
+            promises: "image, instance type and user data count; the rest is recorded",
+            ..Kind::PLAIN
+        },
     ],
     operations: &[
         Operation::new("CreateAutoScalingGroup", Does::Decide(groups::create), GROUP, ""),
@@ -139,6 +163,16 @@ pub(super) const SERVICE: Service = Service {
         Operation::new("PutWarmPool", Does::Put, WARM_POOL, "{}"),
         Operation::new("DescribeWarmPool", Does::Answer(groups::describe_warm_pool), WARM_POOL, ""),
         Operation::new("DeleteWarmPool", Does::Delete, WARM_POOL, "{}"),
+        Operation::added("CreateLaunchConfiguration", Does::Create, CONFIGURATION, "{}"),
+        Operation::new(
+            "DescribeLaunchConfigurations",
+            Does::List,
+            CONFIGURATION,
+            r#"{ "LaunchConfigurations": ["{*}"] }"#,
+        )
+        .by(&[By::Is("LaunchConfigurationNames", "LaunchConfigurationName")]),
+        Operation::added("DeleteLaunchConfiguration", Does::Delete, CONFIGURATION, "{}")
+            .prepared(|records, given| launch::check_unused(records, given)),
     ],
     tagging: Tagging { arn: "", pair: None, keys: "", missing: (INVALID, "") },
     pages: Pages { size: "MaxRecords", from: "NextToken", next: "NextToken" },

@@ -13,6 +13,7 @@ use drydock_proto::ec2::{ResourceType, Subnet, TagSpecification};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::super::autoscaling;
 use super::super::changes::{Change, Decided, RESOURCES_MAX};
 use super::super::declaration::{Answered, Kind};
 use super::super::records::Records;
@@ -305,12 +306,14 @@ pub(super) fn describe_instances(records: &Records<'_>, given: &Members) -> Answ
     let mut all = listed(records, &INSTANCE);
     let terminated = Terminated::under(records, "").filter(|(_, one)| one.at + TERMINATED_KEPT > records.now);
     all.extend(terminated.map(|(id, one)| Thing { id, members: one.members, tags: Vec::new() }));
+    let machines = autoscaling::instances::instances(records).into_iter();
+    all.extend(machines.map(|(members, tags)| Thing { id: text(&members, "InstanceId").to_owned(), members, tags }));
     let mut found = describe(records, all, &LISTING, given)?;
     let shown = |instance: &Members| {
         // Its interface has what is changed through the instance.
         let mut instance = instance.clone();
-        let shared =
-            [("Groups", instance["SecurityGroups"].clone()), ("SourceDestCheck", instance["SourceDestCheck"].clone())];
+        let field = |name: &str| instance.get(name).cloned().unwrap_or_default();
+        let shared = [("Groups", field("SecurityGroups")), ("SourceDestCheck", field("SourceDestCheck"))];
         if let Some(Value::Object(interface)) = instance.get_mut("NetworkInterfaces").and_then(|all| all.get_mut(0)) {
             interface.extend(shared.map(|(name, value)| (name.to_owned(), value)));
         }

@@ -12,10 +12,11 @@ use super::super::declaration::{Answered, Does, Operation};
 use super::super::records::Records;
 use super::super::rows::{Row, items, refused, set, text, typed};
 use super::super::stored::Blob;
-use super::super::template::{Members, seconds};
+use super::super::template::{Members, at, seconds, texts};
 use super::lifecycle::{INVALID, Policy, is_like};
 use super::manifest::Manifest;
 use super::{LIFECYCLE, POLICY_TEXT, REPOSITORY, invalid_policy};
+use crate::command::SCHEMA_STRICTER;
 use crate::key::Millis;
 
 /// Images of a repository.
@@ -186,7 +187,13 @@ impl<'a> Repository<'a> {
     }
 
     fn obey(&mut self, policy: Option<&Policy>, changes: &mut Vec<Change>) {
-        for digest in policy.map(|policy| policy.expired(&self.images, self.records.now)).unwrap_or_default() {
+        let Some(policy) = policy else { return };
+        // A signature or another attachment stays for as long as its subject.
+        let is_attached = |image: &Image| {
+            let subject = image.manifest.attachment().filter(|_| self.records.state.schema() >= SCHEMA_STRICTER);
+            subject.is_some_and(|(subject, _)| self.images.iter().any(|other| other.manifest.digest == subject))
+        };
+        for digest in policy.expired(&self.images, is_attached, self.records.now) {
             if let Some(at) = self.find(&json!({ "imageDigest": digest })) {
                 self.remove(at, changes);
             }
@@ -358,6 +365,26 @@ fn ids_of(image: &Image) -> impl Iterator<Item = (String, Value)> {
 pub(super) fn list(records: &Records<'_>, given: &Members) -> Answered {
     let repository = Repository::of(records, given)?;
     page(records, given, "imageIds", repository.filtered(given).flat_map(ids_of))
+}
+
+pub(super) fn list_referrers(records: &Records<'_>, given: &Members) -> Answered {
+    let repository = Repository::of(records, given)?;
+    let field = |path: &str| at(given, path).and_then(Value::as_str);
+    let subject = field("subjectId.imageDigest").filter(|digest| is_digest(digest));
+    let subject = subject.ok_or_else(|| records.invalid("Invalid parameter at 'subjectId.imageDigest'."))?;
+    let types = texts(at(given, "filter.artifactTypes"));
+    let is_active = matches!(field("filter.artifactStatus"), None | Some("ACTIVE" | "ANY"));
+    let referrers = repository.images.iter().filter(|_| is_active).filter_map(|image| {
+        let Manifest { text, digest, media_type, artifact_type, .. } = &image.manifest;
+        let (_, annotations) = image.manifest.attachment().filter(|(to, _)| to == subject)?;
+        let is_asked = types.is_empty() || artifact_type.as_deref().is_some_and(|own| types.contains(&own));
+        let referrer = set(json!({
+            "digest": digest, "mediaType": media_type, "artifactType": artifact_type, "size": text.len(),
+            "annotations": annotations, "artifactStatus": "ACTIVE",
+        }));
+        is_asked.then(|| (digest.clone(), referrer.into()))
+    });
+    page(records, given, "referrers", referrers)
 }
 
 pub(super) fn describe(records: &Records<'_>, given: &Members) -> Answered {

@@ -112,8 +112,9 @@ impl Policy {
     }
 
     /// The digests of the images that go. What a rule selects no later one removes, though it counts there.
-    pub(super) fn expired(&self, images: &[Image], now: Millis) -> Vec<String> {
-        let mut youngest_first: Vec<&Image> = images.iter().collect();
+    /// Exempt images neither count nor expire.
+    pub(super) fn expired(&self, images: &[Image], is_exempt: impl Fn(&Image) -> bool, now: Millis) -> Vec<String> {
+        let mut youngest_first: Vec<&Image> = images.iter().filter(|image| !is_exempt(image)).collect();
         youngest_first.sort_by_key(|image| std::cmp::Reverse(image.number));
         let (mut selected, mut expired) = (BTreeSet::new(), BTreeSet::new());
         for Rule { selection, .. } in &self.rules {

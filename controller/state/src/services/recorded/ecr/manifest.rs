@@ -1,6 +1,7 @@
 //! Manifests of images, in OCI's form and in Docker's second: what one is made of. Pure.
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use super::super::stored::{Blob, MANIFEST_BYTES_MAX};
@@ -45,6 +46,14 @@ struct Descriptor {
 }
 
 impl Manifest {
+    /// The digest of the image that this manifest is attached to, as a signature is, and the manifest's annotations.
+    pub(super) fn attachment(&self) -> Option<(String, Value)> {
+        // Most manifests have no subject, and aren't parsed again.
+        let mut whole: Value = self.text.contains("subject").then(|| serde_json::from_str(&self.text).ok())??;
+        let subject = whole["subject"]["digest"].as_str()?.to_owned();
+        Some((subject, whole.get_mut("annotations").map(Value::take).unwrap_or_default()))
+    }
+
     /// `said`: its media type as the client says it, which counts where the text has none.
     ///
     /// # Errors
