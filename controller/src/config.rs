@@ -207,6 +207,17 @@ fn default_account() -> String {
 }
 
 impl Config {
+    /// A warning for an operator who requires signatures, but leaves the API port open to other machines.
+    pub(crate) fn unguarded_api(&self) -> Option<String> {
+        let (aws, api) = (self.aws.as_ref()?, self.api.listen);
+        (aws.require_signature.is_some() && !api.ip().is_loopback()).then(|| {
+            format!(
+                "signatures guard only the AWS port: whoever reaches the API port {api} can read secrets and change \
+                 anything, so restrict that port with a firewall"
+            )
+        })
+    }
+
     /// Checks what a type can't: names, lists, addresses.
     ///
     /// # Errors
@@ -354,7 +365,7 @@ pub fn check_address(what: &str, address: &str) -> Result<(), ConfigError> {
 
 #[cfg(test)]
 mod tests {
-    use super::{BootstrapSettings, Clocks, Config, Endpoint, InitialController, LogStoreKind};
+    use super::{AwsPort, BootstrapSettings, Clocks, Config, Endpoint, InitialController, LogStoreKind};
 
     fn config() -> Config {
         let initial = |name: &str, port: u16| InitialController {
@@ -379,6 +390,19 @@ mod tests {
             settings: BootstrapSettings::default(),
             clocks: Clocks::default(),
         }
+    }
+
+    #[test]
+    fn signatures_beside_an_open_api_port_get_a_warning() {
+        let warns = |address: [u8; 4], keys: Option<&str>| {
+            let mut config = config();
+            config.api.listen = (address, 7400).into();
+            let require_signature = keys.map(Into::into);
+            config.aws = Some(AwsPort { require_signature, ..AwsPort::at((address, 4566).into()) });
+            config.unguarded_api().is_some()
+        };
+        assert!(warns([0, 0, 0, 0], Some("keys")));
+        assert!(!warns([127, 0, 0, 1], Some("keys")) && !warns([0, 0, 0, 0], None));
     }
 
     #[test]

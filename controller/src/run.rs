@@ -155,6 +155,9 @@ fn served<'a>(config: Config, listeners: Listeners, mut shutdown: Shutdown<'a>) 
     Box::pin(async move {
         config.check()?;
         files::raise();
+        if let Some(warning) = config.unguarded_api() {
+            tracing::warn!("{warning}");
+        }
         let (mut config, mut listeners) = (config, listeners);
         let address = config.api.listen;
         listeners.settle(&mut config).map_err(|source| RunError::Listen { port: "API", address, source })?;

@@ -25,6 +25,8 @@ pub struct Route {
 #[serde(rename_all = "camelCase")]
 struct Share {
     address: String,
+    /// The rule's priority, or `default`. Of the rules that match a request, the one with the lowest number wins.
+    priority: String,
     target_group_arn: String,
     /// Of the rule's requests, by the weights.
     percent: u64,
@@ -49,6 +51,7 @@ pub async fn run(context: &Context, service: &str) -> Result<(), Failure> {
             let targets = Targets::of(&target_group::health(context, arn).await?.target_health_descriptions);
             shares.push(Share {
                 address: address.clone(),
+                priority: rule.priority().to_owned(),
                 target_group_arn: arn.to_owned(),
                 percent: share(weight, whole),
                 targets: targets.all,
@@ -61,10 +64,12 @@ pub async fn run(context: &Context, service: &str) -> Result<(), Failure> {
 }
 
 fn table(shares: &[Share]) -> Table {
-    let mut table = Table::new(&["ADDRESS", "TARGET GROUP", "SHARE", "HEALTHY", "WHY"]);
+    let mut table =
+        Table::new(&["ADDRESS", "PRIORITY", "TARGET GROUP", "SHARE", "HEALTHY", "WHY"]).added(&["PRIORITY"]);
     for share in shares {
         table.row([
             share.address.clone(),
+            share.priority.clone(),
             name_in(&share.target_group_arn).to_owned(),
             format!("{} %", share.percent),
             format!("{} of {}", share.healthy_targets, share.targets),

@@ -129,7 +129,8 @@ pub fn given_up(answer: &ExplainServiceResponse) -> Option<String> {
     let is_other = failed.started_by.as_ref().is_some_and(|id| *id != present.id);
     let stays = present.rollout_state() == DeploymentRolloutState::Completed;
     let of = name_of(failed.task_definition_arn());
-    (is_other && stays).then(|| format!("The deployment of {of} was given up; {} runs.", present.task_definition))
+    (is_other && stays)
+        .then(|| format!("The deployment of {of} was given up; the service is back at {}.", present.task_definition))
 }
 
 /// What becomes of a change that nobody waits for any longer, and what shows or ends it.

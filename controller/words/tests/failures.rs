@@ -117,7 +117,10 @@ fn a_service_that_runs_what_was_there_before_says_so() {
         let answer = json!({"steady": true, "deployment": deployment, "lastFailure": failed});
         given_up(&serde_json::from_value::<ExplainServiceResponse>(answer).unwrap())
     };
-    assert_eq!(answer("ecs-svc/1").as_deref(), Some("The deployment of web:3 was given up; web:2 runs."));
+    assert_eq!(
+        answer("ecs-svc/1").as_deref(),
+        Some("The deployment of web:3 was given up; the service is back at web:2.")
+    );
     assert_eq!(answer("ecs-svc/2"), None);
 }
 
