@@ -6,6 +6,9 @@ plugin_packages=(boto3 flit-core==4.2.0 mypy==2.5.0 pytest==9.2.0 pytest-xdist==
 # Tools that deploy to ECS. The tests find them on the path.
 deploy_tools=target/deploy-tools
 deploy_packages=(ansible-core==2.19.15 boto3 ecs-deploy==1.17.0)
+# OpenTofu, and the newer major version of the AWS provider.
+opentofu=target/opentofu
+opentofu_packages=(opentofu=1.11 terraform-provider-aws=6.46)
 # The Debian package is installed here. It has this machine's release, whose glibc the program was linked with.
 debian_root=target/debian-root
 
@@ -69,12 +72,21 @@ install_debian_root() {
     touch "$debian_root.complete"
 }
 
+install_opentofu() {
+    ! is_installed "$opentofu" "${opentofu_packages[@]}" || return 0
+    rm -rf --one-file-system "$opentofu"
+    micromamba create --quiet --yes --prefix "$PWD/$opentofu" --override-channels --channel conda-forge "${opentofu_packages[@]}"
+    # OpenTofu looks for providers under the name of its own registry.
+    mv "$opentofu/plugins/registry.terraform.io" "$opentofu/plugins/registry.opentofu.org"
+    echo "${opentofu_packages[*]}" >"$opentofu/complete"
+}
+
 install_chromium() { need_package chromium chromium; }
 
 # Tries each installation, even after another one has failed.
 install_clients() {
     local installs=(install_plugin_tools) install status=0
-    if $full; then installs+=(install_chromium install_deploy_tools install_debian_root); fi
+    if $full; then installs+=(install_chromium install_deploy_tools install_debian_root install_opentofu); fi
     mkdir -p target
     for install in "${installs[@]}"; do
         "$install" &

@@ -32,30 +32,74 @@ pub fn provider_mirror() -> Option<PathBuf> {
     above.into_iter().map(|above| Path::new(above).join("tf-plugins")).find(|folder| folder.is_dir())
 }
 
-/// A folder for Terraform, all of whose requests go to one AWS port.
+/// A program that applies stacks, with its mirror of providers.
+#[derive(Debug, Clone)]
+pub struct Tool {
+    program: String,
+    mirror: PathBuf,
+    /// The major version of the mirror's AWS provider.
+    pub provider: u8,
+}
+
+impl Tool {
+    /// Terraform with version 5 of the AWS provider.
+    ///
+    /// # Errors
+    /// There is no mirror.
+    pub fn terraform() -> Result<Self> {
+        Ok(Self { program: "terraform".to_owned(), mirror: provider_mirror().context("no mirror")?, provider: 5 })
+    }
+
+    /// OpenTofu with version 6 of the AWS provider, if `DRYDOCK_TEST_OPENTOFU` names their conda environment.
+    #[must_use]
+    pub fn opentofu() -> Option<Self> {
+        let folder = PathBuf::from(std::env::var_os("DRYDOCK_TEST_OPENTOFU")?);
+        Some(Self {
+            program: folder.join("bin/tofu").to_str()?.to_owned(),
+            mirror: folder.join("plugins"),
+            provider: 6,
+        })
+    }
+}
+
+/// A folder for Terraform or OpenTofu, all of whose requests go to one AWS port.
 #[derive(Debug)]
 pub struct Stack {
     /// The folder.
     pub home: PathBuf,
     address: String,
+    tool: Tool,
 }
 
 impl Stack {
-    /// Installs its providers from the mirror.
+    /// Installs its providers from Terraform's mirror.
     ///
     /// # Errors
     /// There is none, or Terraform fails.
     pub fn init(home: PathBuf, address: &str) -> Result<Self> {
-        let stack = Self { home, address: address.to_owned() };
-        stack.run(&["init", &format!("-plugin-dir={}", provider_mirror().context("no mirror")?.display())])?;
+        Self::init_with(Tool::terraform()?, home, address)
+    }
+
+    /// Installs its providers from a tool's mirror.
+    ///
+    /// # Errors
+    /// The tool fails.
+    pub fn init_with(tool: Tool, home: PathBuf, address: &str) -> Result<Self> {
+        let stack = Self { home, address: address.to_owned(), tool };
+        stack.run(&["init", &format!("-plugin-dir={}", stack.tool.mirror.display())])?;
         Ok(stack)
     }
 
-    /// Terraform with these arguments.
+    /// The tool with these arguments.
     #[must_use]
     pub fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = client("terraform", &self.home);
-        command.env("AWS_ENDPOINT_URL", format!("http://{}", self.address)).env("CHECKPOINT_DISABLE", "1");
+        let (mut command, url) = (client(&self.tool.program, &self.home), format!("http://{}", self.address));
+        if self.tool.provider >= 6 {
+            // As docs/s3.md says for machines that don't resolve names under `localhost`.
+            command.env("AWS_ENDPOINT_URL_S3_CONTROL", url.replace("127.0.0.1", "localhost")).env("HTTP_PROXY", &url);
+            command.env_remove("NO_PROXY").env_remove("no_proxy");
+        }
+        command.env("AWS_ENDPOINT_URL", url).env("CHECKPOINT_DISABLE", "1");
         command.env_remove("TF_CLI_CONFIG_FILE").env("TF_CLI_ARGS", "-no-color").args(arguments);
         command
     }

@@ -1,12 +1,15 @@
-//! Resources that are only recorded: by boto3 through all controllers, over a restart of all of them, and in `drydock status`.
+//! Resources that are only recorded: by boto3 through all controllers, over a restart of all of them, and in `drydock status`; and by
+//! Terraform and OpenTofu.
 
 use std::process::Command;
 
 use anyhow::{Result, ensure};
-use drydock_tests::aws_clients::client;
+use drydock_tests::aws_clients::{Stack, Tool, client};
 use drydock_tests::cluster::{Cluster, Member, Options};
 use drydock_tests::process::Run;
 use drydock_tests::workspace;
+
+use crate::stacks::{opentofu, terraform};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn boto3_reads_back_what_is_recorded() -> Result<()> {
@@ -32,5 +35,34 @@ async fn boto3_reads_back_what_is_recorded() -> Result<()> {
     cluster.leader().await?;
     let status = cluster.command(&["status"])?;
     ensure!(status.stdout.contains("2 resources are only recorded"), "{}{}", status.stdout, status.stderr);
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn terraform_applies_changes_and_destroys_recorded_resources() -> Result<()> {
+    come_and_go(terraform()).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn opentofu_and_provider_6_do_so_too() -> Result<()> {
+    come_and_go(opentofu()).await
+}
+
+async fn come_and_go(tool: Option<Tool>) -> Result<()> {
+    let Some(tool) = tool else { return Ok(()) };
+    let cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
+    let home = cluster.folder().join("stack");
+    std::fs::create_dir(&home)?;
+    std::fs::copy(workspace::root().join("tests/clients/recorded/main.tf"), home.join("main.tf"))?;
+    let stack = Stack::init_with(tool, home, &cluster.controllers[0].aws_address)?;
+    for edition in ["-var=edition=first", "-var=edition=second"] {
+        stack.run(&["apply", "-auto-approve", edition])?;
+        stack.run(&["plan", "-detailed-exitcode", edition])?;
+    }
+    stack.run(&["destroy", "-auto-approve"])?;
+    let status = cluster.command(&["status"])?;
+    ensure!(!status.stdout.contains("only recorded"), "{}", status.stdout);
     cluster.finish().await
 }

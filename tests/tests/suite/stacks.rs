@@ -7,7 +7,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use drydock_tests::aws_clients::{Stack, last_lines};
+use drydock_tests::aws_clients::{Stack, Tool, last_lines};
 use drydock_tests::aws_port::{call_in, done};
 use drydock_tests::process::{Process, Run};
 use drydock_tests::stage::{self, Stage};
@@ -66,22 +66,40 @@ async fn one_stack_is_applied_changed_and_destroyed() -> Result<()> {
     let at = CASES.iter().position(|case| case.0 == wanted).or_else(by_commit);
     let at =
         at.with_context(|| format!("DRYDOCK_TEST_STACK is {wanted:?}, which is neither a stack nor a commit's id"))?;
-    check(&CASES[at..=at]).await
+    check(&CASES[at..=at], terraform()).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full"]
 async fn all_stacks_are_applied_changed_and_destroyed_together() -> Result<()> {
-    check(CASES).await
+    check(CASES, terraform()).await
 }
 
-async fn check(cases: &[Case]) -> Result<()> {
-    let Some(source) = std::env::var_os("DRYDOCK_TEST_STACKS").map(PathBuf::from).filter(|_| has_terraform()) else {
-        drydock_tests::skipped("DRYDOCK_TEST_STACKS names no folder of stacks");
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn all_stacks_work_with_opentofu_and_provider_6() -> Result<()> {
+    check(CASES, opentofu()).await
+}
+
+pub(super) fn terraform() -> Option<Tool> {
+    Tool::terraform().ok().filter(|_| has_terraform())
+}
+
+pub(super) fn opentofu() -> Option<Tool> {
+    let found = Tool::opentofu();
+    if found.is_none() {
+        drydock_tests::skipped("DRYDOCK_TEST_OPENTOFU names no environment with OpenTofu");
+    }
+    found
+}
+
+async fn check(cases: &[Case], tool: Option<Tool>) -> Result<()> {
+    let Some((source, tool)) = std::env::var_os("DRYDOCK_TEST_STACKS").map(PathBuf::from).zip(tool) else {
+        drydock_tests::skipped("it needs Terraform or OpenTofu, and a folder of stacks in DRYDOCK_TEST_STACKS");
         return Ok(());
     };
     let names: Vec<&str> = cases.iter().map(|case| case.0).collect();
-    let failures = come_and_go_together(&source, cases).await.with_context(|| names.join(", "))?;
+    let failures = come_and_go_together(&source, &tool, cases).await.with_context(|| names.join(", "))?;
     ensure!(failures.is_empty(), "{}", failures.join("\n\n"));
     Ok(())
 }
@@ -223,10 +241,10 @@ async fn apply(stack: &Stack, meeting: Meeting) -> Result<()> {
     Ok(())
 }
 
-async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Case, meeting: Meeting) -> Result<()> {
+async fn come_and_go(up: Up, source: PathBuf, tool: Tool, (name, image, asks): Case, meeting: Meeting) -> Result<()> {
     let home = up.folder.with_file_name(name);
-    copy(&source.join(name), &home, ("", ""))?;
-    let stack = Stack::init(home.clone(), &up.aws)?;
+    copy(&source.join(name), &home, ("~> 5.0", &format!("~> {}.0", tool.provider)))?;
+    let stack = Stack::init_with(tool, home.clone(), &up.aws)?;
     apply(&stack, meeting).await?;
     stack.run(&["plan", "-detailed-exitcode"])?;
     let state = state_of(&home)?;
@@ -255,7 +273,7 @@ async fn come_and_go(up: Up, source: PathBuf, (name, image, asks): Case, meeting
 }
 
 /// Returns a message for each of these stacks that failed.
-async fn come_and_go_together(source: &Path, cases: &[Case]) -> Result<Vec<String>> {
+async fn come_and_go_together(source: &Path, tool: &Tool, cases: &[Case]) -> Result<Vec<String>> {
     let runtime = if is_on_docker() { "docker" } else { "simulated" };
     let _stage = if cases.len() > 1 { Stage::take().await? } else { Stage::share(is_on_docker()).await? };
     let _images = is_on_docker().then(|| StandIns::make(cases.iter().map(|case| case.1))).transpose()?;
@@ -265,8 +283,8 @@ async fn come_and_go_together(source: &Path, cases: &[Case]) -> Result<Vec<Strin
             .await?;
     let ((awaited, mut arrivals), (go_on, goes_on)) = (mpsc::channel(1), watch::channel(false));
     let begin = |(case, meeting): (&Case, Meeting)| {
-        let (up, source, case) = (up.clone(), source.to_owned(), *case);
-        tokio::task::spawn_blocking(move || Handle::current().block_on(come_and_go(up, source, case, meeting)))
+        let (up, source, tool, case) = (up.clone(), source.to_owned(), tool.clone(), *case);
+        tokio::task::spawn_blocking(move || Handle::current().block_on(come_and_go(up, source, tool, case, meeting)))
     };
     let begun: Vec<_> = cases.iter().zip(vec![Meeting { awaited, goes_on }; cases.len()]).map(begin).collect();
     arrivals.recv().await;
