@@ -39,6 +39,7 @@
         tags: { team: shop }
 
     - name: task
-      community.aws.ecs_task: { operation: run, task_definition: "web:1", count: 1, started_by: ansible }
+      # The module passes this name to ListTasks as a family, where ECS refuses a revision.
+      community.aws.ecs_task: { operation: run, task_definition: web, count: 1, started_by: ansible }
       # It never finds the one that runs, on AWS neither.
       changed_when: false

@@ -67,7 +67,7 @@ def run(recorder, service, outside, task, own):
     refused("UpdateTaskSet", "ServiceNotFoundException", cluster="default", service="nowhere", taskSet="ecs-svc/1",
             scale={"value": 1, "unit": "PERCENT"})
     refused("DescribeServices", "ClusterNotFoundException", cluster="nowhere", services=["a"])
-    refused("CreateService", "InvalidParameterException", "targetGroupArn", serviceName="no", taskDefinition="web:2", desiredCount=1,
+    refused("CreateService", "InvalidParameterException", "does not exist", serviceName="no", taskDefinition="web:2", desiredCount=1,
             loadBalancers=[{"targetGroupArn": "arn:aws:elasticloadbalancing:us-east-1:000000000000:targetgroup/a/b",
                             "containerName": "app", "containerPort": 80}])
     for strategy, more in [
