@@ -43,7 +43,7 @@ await() {
 
 await_first_test() { read -r _ <&9; }
 
-# Passes cargo's output on, and records the time of each test program and the sum of their results.
+# Passes cargo's output on, and records the time of each test program, the output of failed tests and the sum of the results.
 record_tests() {
     awk -v scratch="$scratch" '
         { print; fflush() }
@@ -54,6 +54,9 @@ record_tests() {
             sub(/.*\//, "", program)
         }
         /skips what it can.t do here/ { print >(scratch "/incomplete") }
+        /^---- .* stdout ----$/ { lines_left = 25 }
+        /^failures:$/ { lines_left = 0 }
+        lines_left && NF { lines_left--; print substr($0, 1, 400) >(scratch "/failures") }
         /^test result: / {
             passed += $4; failed += $6; skipped += $8
             printf "%6.0f s  %s\n", $NF, program >(scratch "/programs")
@@ -69,6 +72,10 @@ report() {
     if [ -e "$scratch/programs" ]; then
         printf '\nThe slowest test programs:\n'
         sort -rn "$scratch/programs" | sed -n 1,8p
+    fi
+    if [ -e "$scratch/failures" ]; then
+        printf '\nThe failed tests began their output with:\n'
+        sed -n 1,100p "$scratch/failures"
     fi
     printf '\n%8s %10s  %s\n' elapsed processor step
     awk -v elapsed="$SECONDS" -v budget="$budget_minutes" -v full="$full" '

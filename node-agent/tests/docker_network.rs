@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bollard::Docker;
-use drydock_engine::{Containers, FailureKind, ObservedState, ProvidedNetwork, TaskSpec};
+use drydock_engine::{Containers, FailureKind, ObservedState, ProvidedNetwork, RuntimeError, TaskSpec};
 use drydock_node_agent::config::DockerConfig;
 use drydock_node_agent::runtime::ContainerRuntime;
 use drydock_node_agent::runtime::docker::DockerRuntime;
@@ -114,9 +114,21 @@ fn letting_in(task: &TaskSpec, rules: &[IngressRule]) -> Arc<TaskSpec> {
     Arc::new(task)
 }
 
+/// Sets up a task's network, and retries a passing failure as the agent does. Such failures happen here because an agent of another
+/// test removes all empty VPC networks when it leaves.
+async fn provide(agent: &DockerRuntime, task: &Arc<TaskSpec>) -> Result<ProvidedNetwork, RuntimeError> {
+    let deadline = tokio::time::Instant::now() + WAIT;
+    loop {
+        match agent.provide_network(task).await {
+            Err(error) if error.kind == FailureKind::Unavailable && tokio::time::Instant::now() < deadline => {}
+            provided => return provided,
+        }
+    }
+}
+
 /// Sets up its network and starts its container. Returns the container's id.
 async fn start(agent: &DockerRuntime, task: &Arc<TaskSpec>) -> String {
-    agent.provide_network(task).await.unwrap();
+    provide(agent, task).await.unwrap();
     let container = task.container(0);
     agent.pull(&container).await.unwrap();
     let created = agent.create(&container).await.unwrap();
@@ -164,7 +176,7 @@ async fn tasks_of_all_agents_and_subnets_have_the_addresses_that_they_were_given
     let server = Arc::new(stage.task("1.4", &[], SERVER));
     let address = format!("{}.1.4", stage.vpc);
     let asks = Arc::new(stage.task("2.4", &[], &client(&address, 80)));
-    let (provided, _) = tokio::join!(one.provide_network(&server), two.provide_network(&asks));
+    let (provided, _) = tokio::join!(provide(&one, &server), provide(&two, &asks));
     let mut provided = provided.unwrap();
     // Whoever provides again finds its container.
     assert!(std::mem::take(&mut provided.pause.as_mut().unwrap().is_new));
@@ -200,7 +212,7 @@ async fn security_groups_let_in_what_their_rules_say_while_the_task_runs_too() {
     let address = format!("{}.1.4", stage.vpc);
     let server = stage.task("1.4", &["sg-db"], SERVER);
     let app_alone = letting_in(&server, &[rule("tcp", 80, "sg-app")]);
-    if let Err(error) = one.provide_network(&app_alone).await {
+    if let Err(error) = provide(&one, &app_alone).await {
         assert!(error.message.contains("can't be enforced"), "{error}");
         crate::busybox::skipped(&format!("{error}"));
         stage.sweep(&[&one], &[&app_alone]).await;
@@ -283,7 +295,7 @@ async fn a_task_that_asks_for_a_public_address_answers_there() {
     let tasks = ["1.4", "1.5"].map(|address| asking(&stage, address, port, AssignPublicIp::Enabled));
     let mut addresses = Vec::new();
     for (task, end) in tasks.iter().zip(["1.4", "1.5"]) {
-        let provided = agent.provide_network(task).await.unwrap();
+        let provided = provide(&agent, task).await.unwrap();
         let address = public(&provided).unwrap();
         assert_eq!(address, format!("{}.{end}", range.trim_end_matches(".0.0/16")));
         start(&agent, task).await;

@@ -5,9 +5,9 @@ use std::process::Command;
 
 use anyhow::{Result, ensure};
 use drydock_tests::aws_clients::{Stack, Tool, client};
-use drydock_tests::cluster::{Cluster, Member, Options};
+use drydock_tests::cluster::{Cluster, Member, Options, READY_MAX};
 use drydock_tests::process::Run;
-use drydock_tests::workspace;
+use drydock_tests::{wait, workspace};
 
 use crate::stacks::{opentofu, terraform};
 
@@ -32,9 +32,13 @@ async fn boto3_reads_back_what_is_recorded() -> Result<()> {
     // The script leaves a key and a namespace.
     cluster.controllers.iter_mut().try_for_each(Member::kill)?;
     cluster.start_all()?;
-    cluster.leader().await?;
-    let status = cluster.command(&["status"])?;
-    ensure!(status.stdout.contains("2 resources are only recorded"), "{}{}", status.stdout, status.stderr);
+    // A controller reports its own state, and may know the leader before it has applied the whole log.
+    wait::holds("the resources are back", READY_MAX, async || {
+        let status = cluster.command(&["status"])?;
+        ensure!(status.stdout.contains("2 resources are only recorded"), "{}{}", status.stdout, status.stderr);
+        Ok(())
+    })
+    .await?;
     cluster.finish().await
 }
 
