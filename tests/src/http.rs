@@ -70,14 +70,14 @@ impl Connection {
     pub async fn call(&mut self, request: &[u8]) -> Result<Answer> {
         // One who refuses may close before all was sent, and its answer is there nevertheless.
         let sent = self.stream.write_all(request).await;
-        let answer = self.answer().await;
+        let answer = self.answer(request.starts_with(b"HEAD ")).await;
         if answer.is_err() {
             sent.context("send")?;
         }
         answer
     }
 
-    async fn answer(&mut self) -> Result<Answer> {
+    async fn answer(&mut self, is_head: bool) -> Result<Answer> {
         self.buffer.clear();
         let end = loop {
             if let Some(at) = self.buffer.windows(4).position(|found| found == b"\r\n\r\n") {
@@ -88,9 +88,9 @@ impl Connection {
         };
         let head = String::from_utf8(self.buffer[..end].to_vec())?;
         let status = head.split(' ').nth(1).and_then(|code| code.parse().ok()).context("a status")?;
-        let length: usize = match status {
-            204 => 0,
-            _ => header(&head, "content-length").context("a content-length")?.parse()?,
+        let length: usize = match is_head || status == 204 {
+            true => 0,
+            false => header(&head, "content-length").context("a content-length")?.parse()?,
         };
         let (from, to) = (end + 4, end + 4 + length);
         while self.buffer.len() < to {

@@ -16,6 +16,7 @@ use rustix::io::Errno;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::Notify;
 
+use super::sums::{Summing, Sums};
 use super::{BlobError, hex};
 use crate::limits::{BLOB_ALWAYS_VERIFIED_BYTES_MAX, BLOB_PART_BYTES, BLOB_ROOM_BYTES_MIN};
 
@@ -39,9 +40,9 @@ fn stamp(file: &Metadata) -> Stamp {
 #[derive(Debug)]
 pub(crate) struct Folder {
     path: PathBuf,
-    /// The stamps that large files had when they were last verified. The lock is also held while a file is renewed, replaced or removed,
-    /// so that no file goes that somebody was just promised.
-    verified: Mutex<BTreeMap<String, Stamp>>,
+    /// The stamps that large files had when they were last verified, and the checksums of their parts. The lock is also held while a file
+    /// is renewed, replaced or removed, so that no file goes that somebody was just promised.
+    verified: Mutex<BTreeMap<String, (Stamp, Sums)>>,
     next: AtomicU64,
     /// Files that this process has found damaged.
     pub(super) damaged: AtomicU64,
@@ -67,7 +68,7 @@ impl Folder {
         Self { path, verified: Mutex::default(), next, damaged, needs_repair: Notify::new() }
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Stamp>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, (Stamp, Sums)>> {
         self.verified.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -82,7 +83,7 @@ impl Folder {
     /// Whether a blob is here and matches its digest. A large file is hashed again only if it has changed since it was last verified.
     pub(super) fn is_intact(self: &Arc<Self>, digest: &str) -> Result<bool, BlobError> {
         let verified = self.read(digest, 0..u64::MAX).and_then(|mut reader| {
-            let is_known = self.lock().get(digest) == Some(&reader.stamp);
+            let is_known = self.lock().get(digest).is_some_and(|(stamp, _)| *stamp == reader.stamp);
             if is_known { Ok(()) } else { reader.try_for_each(|part| part.map(drop)) }
         });
         match verified {
@@ -103,10 +104,14 @@ impl Folder {
 
     /// Opens a range of a blob. The range may reach past the blob's end.
     pub(super) fn read(self: &Arc<Self>, digest: &str, range: Range<u64>) -> Result<Reader, BlobError> {
+        // Before the file is opened: a damaged file loses its checksums when it is set aside.
+        let verified = self.lock();
+        let sums = verified.get(digest).map(|(_, sums)| sums.clone());
         let file = match self.file(digest).and_then(File::open) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(BlobError::Nowhere(digest.to_owned())),
             file => file?,
         };
+        drop(verified);
         let metadata = file.metadata()?;
         let size = metadata.len();
         Ok(Reader {
@@ -114,7 +119,9 @@ impl Folder {
             digest: digest.to_owned(),
             file,
             stamp: stamp(&metadata),
-            hash: (range.start == 0 && range.end >= size).then(Sha256::new),
+            size,
+            sums,
+            hash: (range.start == 0 && range.end >= size).then(Default::default),
             left: Some(range.start.min(size)..range.end.min(size)),
         })
     }
@@ -163,7 +170,8 @@ impl Folder {
             File::open(self.path.parent().unwrap_or(&self.path))?.sync_all()?;
         }
         let path = incoming.join(self.next.fetch_add(1, Ordering::Relaxed).to_string());
-        Ok(Incoming { folder: Arc::clone(self), file: File::create(&path)?, path, hash: Sha256::new(), size: 0 })
+        let (hash, summing) = Default::default();
+        Ok(Incoming { folder: Arc::clone(self), file: File::create(&path)?, path, hash, summing, size: 0 })
     }
 }
 
@@ -177,40 +185,49 @@ fn digest_of(hash: Sha256) -> String {
     format!("{ALGORITHM}{}", hex(&hash.finalize()))
 }
 
-/// The parts of a range of a blob. If the range is the whole blob, its digest is checked before the last part is returned, so nobody
-/// receives all the bytes of a damaged file.
+/// The parts of a range of a blob. Each part of a large blob is compared with its checksum. If the range is the whole blob, its digest is
+/// checked too, before the last part is returned.
 #[derive(Debug)]
 pub(super) struct Reader {
     folder: Arc<Folder>,
     digest: String,
     file: File,
     stamp: Stamp,
-    hash: Option<Sha256>,
+    size: u64,
+    sums: Option<Sums>,
+    hash: Option<(Sha256, Summing)>,
     /// `None` after the last part, or after an error.
     left: Option<Range<u64>>,
 }
 
 impl Reader {
     fn part(&mut self, left: Range<u64>) -> Result<Vec<u8>, BlobError> {
-        let length = usize::try_from(left.end.saturating_sub(left.start)).unwrap_or(usize::MAX).min(BLOB_PART_BYTES);
-        let mut part = vec![0; length];
-        if let Err(error) = self.file.read_exact_at(&mut part, left.start) {
+        let begin = left.start - left.start % BLOB_PART_BYTES as u64;
+        let within = |end: u64| usize::try_from(end.saturating_sub(begin)).unwrap_or(usize::MAX).min(BLOB_PART_BYTES);
+        let mut part = vec![0; within(self.size)];
+        if let Err(error) = self.file.read_exact_at(&mut part, begin) {
             let is_damage =
                 error.kind() == io::ErrorKind::UnexpectedEof || Errno::from_io_error(&error) == Some(Errno::IO);
             return Err(if is_damage { self.damaged() } else { error.into() });
         }
-        if let Some(hash) = &mut self.hash {
-            hash.update(&part);
+        if !part.is_empty() && self.sums.as_ref().is_some_and(|sums| !sums.matches(begin, &part)) {
+            return Err(self.damaged());
         }
-        self.left = Some(left.start + length as u64..left.end).filter(|rest| !rest.is_empty());
-        if let Some(hash) = self.hash.take_if(|_| self.left.is_none()) {
+        if let Some((hash, summing)) = &mut self.hash {
+            hash.update(&part);
+            summing.update(&part);
+        }
+        self.left = Some(begin + part.len() as u64..left.end).filter(|rest| !rest.is_empty());
+        if let Some((hash, summing)) = self.hash.take_if(|_| self.left.is_none()) {
             if digest_of(hash) != self.digest {
                 return Err(self.damaged());
             }
-            if left.end > BLOB_ALWAYS_VERIFIED_BYTES_MAX {
-                self.folder.lock().insert(self.digest.clone(), self.stamp);
+            if self.size > BLOB_ALWAYS_VERIFIED_BYTES_MAX {
+                self.folder.lock().insert(self.digest.clone(), (self.stamp, summing.sums()));
             }
         }
+        part.truncate(within(left.end));
+        part.drain(..within(left.start).min(part.len()));
         Ok(part)
     }
 
@@ -238,6 +255,7 @@ pub(crate) struct Incoming {
     path: PathBuf,
     file: File,
     hash: Sha256,
+    summing: Summing,
     size: u64,
 }
 
@@ -257,6 +275,7 @@ impl Incoming {
             return Err(BlobError::Full);
         }
         self.hash.update(bytes);
+        self.summing.update(bytes);
         Ok(self.file.write_all(bytes)?)
     }
 
@@ -271,7 +290,7 @@ impl Incoming {
         let mut verified = self.folder.lock();
         std::fs::rename(&self.path, self.folder.file(&digest)?)?;
         if self.size > BLOB_ALWAYS_VERIFIED_BYTES_MAX {
-            verified.insert(digest.clone(), stamp(&self.file.metadata()?));
+            verified.insert(digest.clone(), (stamp(&self.file.metadata()?), self.summing.sums()));
         }
         drop(verified);
         File::open(&self.folder.path)?.sync_all()?;
@@ -315,6 +334,43 @@ mod tests {
         }
         assert_eq!(folder.damaged.load(Ordering::Relaxed), 3);
         assert_eq!(folder.path.metadata().unwrap().mode() & 0o777, 0o700);
+    }
+
+    #[test]
+    fn a_range_of_a_large_blob_never_has_bytes_that_rotted_after_its_verification() {
+        let data = tempfile::tempdir().unwrap();
+        let part = BLOB_PART_BYTES as u64;
+        let bytes: Vec<u8> = (0..5 * part + 9).map(|at| (at % 251) as u8).collect();
+        let uploaded = Arc::new(Folder::open(data.path()));
+        // The checksums come from the upload or, after a restart, from the first verification.
+        for folder in [Arc::clone(&uploaded), Arc::new(Folder::open(data.path()))] {
+            let (digest, file) = stored(&uploaded, &bytes);
+            assert!(folder.is_intact(&digest).unwrap());
+            let read =
+                |range| folder.read(&digest, range).unwrap().collect::<Result<Vec<_>, _>>().map(|all| all.concat());
+            for range in [0..1, 7..7, part - 1..2 * part + 1, 5 * part..5 * part + 9, 5 * part + 9..5 * part + 9] {
+                let expected = &bytes[usize::try_from(range.start).unwrap()..usize::try_from(range.end).unwrap()];
+                assert!(read(range.clone()).unwrap() == expected, "{range:?}");
+            }
+            File::options().write(true).open(file).unwrap().write_all_at(&[255], 3 * part + 5).unwrap();
+            assert!(read(0..9).is_ok() && matches!(read(3 * part + 1..3 * part + 9), Err(BlobError::Damaged(_))));
+            assert!(folder.digests().is_empty());
+        }
+    }
+
+    #[test]
+    fn garbage_stays_for_a_grace_period_from_its_last_reference() {
+        let data = tempfile::tempdir().unwrap();
+        let (folder, grace) = (Arc::new(Folder::open(data.path())), Duration::from_secs(600));
+        for is_renewed in [true, false] {
+            let (digest, file) = stored(&folder, b"state");
+            File::open(&file).unwrap().set_modified(SystemTime::now() - 6 * grace).unwrap();
+            if is_renewed {
+                folder.renew(&digest).unwrap();
+            }
+            folder.remove_if_older(&digest, grace).unwrap();
+            assert_eq!(file.exists(), is_renewed);
+        }
     }
 
     #[test]

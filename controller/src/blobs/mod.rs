@@ -5,7 +5,10 @@
 pub(crate) mod audit;
 pub(crate) mod backup;
 pub(crate) mod folder;
+#[cfg(test)]
+mod model;
 pub(crate) mod peers;
+mod sums;
 pub(crate) mod upkeep;
 
 use std::collections::{BTreeMap, BTreeSet};

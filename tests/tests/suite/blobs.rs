@@ -3,13 +3,15 @@
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
+use std::process::Command;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context as _, Result, ensure};
 use drydock_tests::cluster::{Cluster, Member, Options, READY_MAX};
 use drydock_tests::http::Connection;
-use drydock_tests::wait;
+use drydock_tests::process::Run;
+use drydock_tests::{releases, wait};
 use serde_json::json;
 
 use crate::buckets::{SIGNED, ask, s3, sha256};
@@ -112,6 +114,7 @@ async fn nothing_acknowledged_is_lost(objects: usize, layers: u8) -> Result<()> 
     let said = cluster.command(&["controller", "backup", &backup])?.ok()?;
     assert!(said.contains("blobs (contents of objects, or image layers)"), "{said}");
     for member in &mut cluster.controllers {
+        assert_eq!(member.data_dir.metadata()?.permissions().mode() & 0o777, 0o700);
         member.kill()?;
         std::fs::remove_dir_all(&member.data_dir)?;
     }
@@ -178,6 +181,11 @@ async fn damaged_files_are_repaired_or_reported_and_never_served() -> Result<()>
         Ok(())
     })
     .await?;
+    let listed = cluster.command(&["controller", "list", "--wide"])?.stdout;
+    assert!(
+        listed.contains("MISSING BLOBS") && listed.lines().filter(|row| row.ends_with(" 1")).count() == 3,
+        "{listed}"
+    );
     let metrics = String::from_utf8(ask(&cluster.controllers[0], "GET /metrics", &[], b"").await?.body)?;
     assert!(metrics.contains("drydock_blobs_missing 1\n") && metrics.contains("drydock_blobs_damaged_total 1\n"));
     let [backup, folder] = ["backup", "restored"].map(|name| cluster.folder().join(name).display().to_string());
@@ -185,10 +193,54 @@ async fn damaged_files_are_repaired_or_reported_and_never_served() -> Result<()>
     assert!(made.code == 1 && made.stderr.contains("the backup lacks 1 blob"), "{made:?}");
     let restored = cluster.command(&["controller", "restore", "--data-dir", &folder, &backup])?;
     assert!(restored.code == 0 && restored.stderr.contains("lacks 1 blob"), "{restored:?}");
+    let recovered = cluster.command(&["controller", "recover", "--data-dir", &folder])?;
+    assert!(recovered.stderr.contains("lacks 1 blob"), "{recovered:?}");
 
     assert_eq!(s3(&cluster.controllers[0], "PUT /shop/state", &[], state).await?.status, 200);
     healthy(&cluster).await?;
     cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_damaged_layer_is_reported_as_missing_and_a_push_heals_it() -> Result<()> {
+    let cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
+    let (member, bytes) = (&cluster.controllers[0], layer(0));
+    ecr(member, "CreateRepository", json!({ "repositoryName": "web" })).await?;
+    let push = format!("POST /v2/web/blobs/uploads/?digest=sha256:{}", sha256(&bytes));
+    assert_eq!(ask(member, &push, &[], &bytes).await?.status, 201);
+    std::fs::write(file(member, &bytes), layer(1))?;
+    let head = ask(member, &format!("HEAD /v2/web/blobs/sha256:{}", sha256(&bytes)), &[], b"").await?;
+    assert_eq!(head.status, 404, "a client pushes only the layers that HEAD doesn't find");
+    assert_eq!(ask(member, &push, &[], &bytes).await?.status, 201);
+    read_back(member, &[], 1).await?;
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_of_each_earlier_release_restores() -> Result<()> {
+    for release in releases::all()? {
+        let folder = tempfile::tempdir()?;
+        let program = release.unpack(folder.path())?;
+        let options = Options { controllers: 1, instances: 0, program: program.clone(), ..Options::default() };
+        let mut cluster = Cluster::start(options).await?;
+        cluster.command(&["cluster", "create", "shop"])?.ok()?;
+        let [backup, data] = [folder.path().join("backup"), cluster.controllers[0].data_dir.clone()];
+        let endpoint = &cluster.controllers[0].api_address;
+        let made = Run::of(Command::new(program).args(["--endpoint", endpoint, "controller", "backup"]).arg(&backup))?;
+        // The first release has no backups.
+        if !made.stderr.contains("unrecognized subcommand") {
+            made.ok()?;
+            cluster.controllers[0].kill()?;
+            std::fs::remove_dir_all(&data)?;
+            Run::of(cluster.client(&["controller", "restore", "--data-dir"]).args([data, backup]))?.ok()?;
+            cluster.controllers[0].program = drydock_tests::binary();
+            cluster.controllers[0].start()?;
+            crate::says(&cluster, &["cluster", "list"], &["shop"]).await?;
+        }
+        cluster.finish().await?;
+    }
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread")]
