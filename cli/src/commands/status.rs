@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use drydock_proto::control::{Location, RecordedSummary, StatusResponse};
+use drydock_proto::control::{DescribeEdgesRequest, Location, RecordedSummary, StatusResponse};
 use drydock_proto::ecs::{Cluster, ContainerInstance, DesiredStatus, ListTasksRequest};
+use drydock_words::warnings;
 use serde::Serialize;
 
 use super::status_problems::{self, Problem};
 use super::{Context, container_instance, controller, pages, status_overview};
-use crate::client::Client;
+use crate::client::{Client, Kind};
 use crate::failure::Failure;
 use crate::output::Format;
 use crate::output::words::{age, instant};
@@ -55,7 +56,10 @@ pub async fn run(context: &Context) -> Result<(), Failure> {
         None => [&control_plane.region].into_iter().chain(&control_plane.other_regions).cloned().collect(),
     };
     control_plane.other_regions.retain(|region| context.client.region() != Some(region));
-    let well = health(&control_plane);
+    let well = match health(&control_plane) {
+        Ok(()) => edges(context).await,
+        unwell => unwell,
+    };
     match show_all(context, control_plane, &regions).await {
         // Who reads only the beginning looks at the exit code all the same.
         Ok(()) | Err(Failure::OutputClosed) if well.is_err() => well,
@@ -151,6 +155,13 @@ fn health(status: &StatusResponse) -> Result<(), Failure> {
         return Err(Failure::Partly(format!("can't reach {names}: if one more controller is lost, nobody leads")));
     }
     Ok(())
+}
+
+/// Whether every machine with targets has its edge. If the controllers can't say, nothing is known to be wrong.
+async fn edges(context: &Context) -> Result<(), Failure> {
+    let answer = context.client.ask(Kind::Read, DescribeEdgesRequest { own: false }).await.unwrap_or_default();
+    let gaps: Vec<String> = answer.machines_without_edge.iter().map(|machine| warnings::no_edge(machine)).collect();
+    if gaps.is_empty() { Ok(()) } else { Err(Failure::Partly(gaps.join("; "))) }
 }
 
 fn summary(status: &StatusResponse) -> String {

@@ -95,10 +95,10 @@ impl View {
         view.zones.iter().flat_map(|zone| &zone.machines).map(|machine| machine.id.clone()).collect()
     }
 
-    /// Whether it shows [`Beside::places`].
+    /// Whether it shows [`Beside::places`] or [`Beside::machines_without_edge`].
     #[must_use]
-    pub fn shows_listeners(&self) -> bool {
-        matches!(self, Self::Service(view) if !view.routes.is_empty())
+    pub fn shows_edges(&self) -> bool {
+        self.shows_controllers() || matches!(self, Self::Service(view) if !view.routes.is_empty())
     }
 }
 
@@ -111,6 +111,8 @@ pub struct Beside {
     pub status: StatusResponse,
     /// Where listeners answer.
     pub places: Vec<ListenerPlace>,
+    /// Machines that have targets of load balancers but no edge.
+    pub machines_without_edge: Vec<String>,
     /// What the containers of machines use.
     pub usages: Usages,
     /// The regions that have clusters, that of the controllers first.

@@ -156,12 +156,12 @@ impl Control for ControlApi {
         &self,
         request: Request<DescribeEdgesRequest>,
     ) -> Result<Response<DescribeEdgesResponse>, Status> {
-        let edges = match request.get_ref().own {
-            true => self.core.edges.all(),
-            false => edges::of_all(&self.core).await,
+        let (edges, machines_without_edge) = match request.get_ref().own {
+            true => (self.core.edges.all(), Vec::new()),
+            false => edges::with_gaps(&self.core).await,
         };
         let root_certificate = self.core.root_certificate()?.unwrap_or_default();
-        Ok(Response::new(DescribeEdgesResponse { edges, root_certificate }))
+        Ok(Response::new(DescribeEdgesResponse { edges, root_certificate, machines_without_edge }))
     }
 
     type GetLogsStream = BoxStream<'static, Result<LogLine, Status>>;

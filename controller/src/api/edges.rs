@@ -1,5 +1,6 @@
 //! Where edges come: each gets the table of load balancers, and a new one whenever that differs.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,6 +9,7 @@ use drydock_proto::control::{DescribeEdgesRequest, Edge};
 use drydock_proto::edge::edge_control_server::EdgeControl;
 use drydock_proto::edge::edge_message::Message;
 use drydock_proto::edge::{EdgeMessage, Table};
+use drydock_proto::elasticloadbalancingv2::TargetHealthStateEnum as State;
 use futures_util::future::join_all;
 use futures_util::stream::{BoxStream, StreamExt as _};
 use tokio::sync::mpsc;
@@ -79,16 +81,19 @@ async fn hold(
     }
 }
 
+/// The table of this controller's newest state.
+fn table(core: &Core) -> Arc<Table> {
+    let version = core.view.now();
+    core.edges.table(&version, core.fingerprint, |table| core.certificates.complete(&core.vault, &version.state, table))
+}
+
 /// Sends each table that differs from the one before.
 async fn send_tables(core: &Core, to: &mpsc::Sender<Result<Table, Status>>) {
     let mut newest = core.view.subscribe();
     let mut sent: Option<Arc<Table>> = None;
     loop {
         newest.mark_unchanged();
-        let version = core.view.now();
-        let table = core.edges.table(&version, core.fingerprint, |table| {
-            core.certificates.complete(&core.vault, &version.state, table);
-        });
+        let table = table(core);
         if sent.as_ref().is_none_or(|sent| !Arc::ptr_eq(sent, &table)) {
             if to.send(Ok(Table::clone(&table))).await.is_err() {
                 return;
@@ -121,9 +126,23 @@ async fn leaderless(core: &Core) {
     }
 }
 
-/// The edges of all controllers; those of one that doesn't answer are left out.
-pub(crate) async fn of_all(core: &Core) -> Vec<Edge> {
-    of_each(core).await.into_iter().flatten().flatten().collect()
+/// The edges of all controllers, and the machines whose targets these edges can't reach because they have none. No machine is named
+/// while a controller doesn't answer, because the machine's edge may be connected to that controller.
+pub(crate) async fn with_gaps(core: &Core) -> (Vec<Edge>, Vec<String>) {
+    let told = of_each(core).await;
+    let all_answer = told.iter().all(Option::is_some);
+    let edges: Vec<Edge> = told.into_iter().flatten().flatten().collect();
+    if !all_answer || edges.is_empty() {
+        return (edges, Vec::new());
+    }
+    let table = table(core);
+    let targets = table.target_groups.iter().flat_map(|group| &group.targets);
+    let placed = targets.filter(|target| !target.address.is_empty() && !target.machine.is_empty());
+    let wanted = placed.filter(|target| !matches!(target.state(), State::Draining | State::Unused));
+    let with_edge: BTreeSet<&String> = edges.iter().map(|edge| &edge.machine).collect();
+    let machines: BTreeSet<&String> = wanted.map(|target| &target.machine).collect();
+    let gaps = machines.difference(&with_edge).map(|machine| (*machine).clone()).collect();
+    (edges, gaps)
 }
 
 /// Those of each controller; `None` for one that doesn't answer.

@@ -62,3 +62,9 @@ pub(crate) fn missing(rule: &MissingRule) -> String {
 fn group(group: &NamedGroup) -> String {
     if group.name.is_empty() { group.id.clone() } else { format!("{} ({})", group.name, group.id) }
 }
+
+/// The consequence for a machine that has targets of load balancers but no edge.
+#[must_use]
+pub fn no_edge(machine: &str) -> String {
+    format!("{machine} runs no edge, so load balancers on other machines can't reach its targets")
+}

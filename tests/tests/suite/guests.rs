@@ -46,7 +46,8 @@ async fn a_cluster_without_agents_runs_on_fargate() -> Result<()> {
     let network = json!({ "awsvpcConfiguration": { "subnets": ["subnet-1", "subnet-2", "subnet-3"] } });
     let service = json!({ "cluster": "app", "serviceName": "web", "taskDefinition": "web", "desiredCount": 3,
         "launchType": "FARGATE", "networkConfiguration": network });
-    done(&address, "CreateService", &service)?;
+    let created = done(&address, "CreateService", &service)?["service"].take();
+    assert_eq!((&created["runningCount"], &created["pendingCount"]), (&json!(0), &json!(0)));
     let before = running(&address, 3).await?;
     let instances = done(&address, "ListContainerInstances", &json!({ "cluster": "app" }))?;
     assert_eq!(instances["containerInstanceArns"], json!([]), "nobody is told of the hosts");
@@ -78,7 +79,7 @@ async fn a_cluster_without_agents_runs_on_fargate() -> Result<()> {
 }
 
 /// The dashboard's first page, without filters.
-async fn first_page(address: &str) -> Result<String> {
+pub(crate) async fn first_page(address: &str) -> Result<String> {
     let request = format!("GET / HTTP/1.1\r\nHost: {address}\r\nAccept: text/html\r\n\r\n");
     Ok(String::from_utf8(Connection::dial(address).await?.call(request.as_bytes()).await?.body)?)
 }

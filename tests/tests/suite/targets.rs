@@ -9,6 +9,7 @@ use drydock_tests::client::{Api, anywhere};
 use drydock_tests::cluster::{Cluster, Options, STOP_MAX};
 use drydock_tests::docker::{self, IMAGE};
 use drydock_tests::ecs_client::{Ecs, SETTLE_MAX};
+use drydock_tests::process::Process;
 use drydock_tests::wait;
 use serde_json::{Value, json};
 
@@ -177,6 +178,34 @@ async fn no_request_reaches_the_next_owner_of_a_dynamic_port() -> Result<()> {
     ensure!(seen.texts.keys().eq(["web"]), "{:?}", seen.texts);
     clean_up(&engine, &stop_all(&ecs).await?)?;
     edge.terminate(STOP_MAX).await?;
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn status_names_a_machine_whose_edge_has_stopped() -> Result<()> {
+    let agent = json!({ "machine": "127.0.0.2" });
+    let cluster = Cluster::start(Options { instances: 1, agent, ..Options::default() }).await?;
+    let ecs = Ecs { apis: cluster.apis()? };
+    let balancer = Balancer::make(&ecs.apis, 0).await?;
+    register(&ecs, "web", "awsvpc", json!({})).await?;
+    create(&ecs, &balancer, json!({ "desiredCount": 1, "networkConfiguration": network("sg-web") })).await?;
+    let (here, folder) = (start_edge(&cluster)?, cluster.folder().join("far"));
+    let warning = "127.0.0.2 runs no edge";
+    crate::says(&cluster, &["status"], &[warning]).await?;
+    let mut command = cluster.client(&["edge", "--machine", "127.0.0.2", "--data-dir"]);
+    command.arg(&folder);
+    let far = Process::start("far edge", command, &folder.with_extension("log"))?;
+    wait::until("both edges run", SETTLE_MAX, async || cluster.command(&["status"])?.ok()).await?;
+
+    far.terminate(STOP_MAX).await?;
+    crate::says(&cluster, &["status"], &[warning]).await?;
+    assert_eq!(cluster.command(&["status"])?.code, 1);
+    let page = crate::guests::first_page(&cluster.controllers[0].aws_address).await?;
+    ensure!(page.contains(warning) && !page.contains("All is well"), "{page}");
+
+    let traffic = cluster.command(&["service", "traffic", "web", "--wide"])?.ok()?;
+    ensure!(traffic.contains("PRIORITY") && traffic.contains("default"), "{traffic}");
+    here.terminate(STOP_MAX).await?;
     cluster.finish().await
 }
 

@@ -197,6 +197,8 @@ impl Now {
                 if one.reachable { format!(" isn't well: {}", one.trouble) } else { " doesn't answer".to_owned() };
             wrong.push(plain(format!("Controller {}{why}", one.name)));
         }
+        let without_edge = beside.machines_without_edge.iter();
+        wrong.extend(without_edge.map(|name| plain(format!("Machine {}", warnings::no_edge(name)))));
         wrong
     }
 

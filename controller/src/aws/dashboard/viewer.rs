@@ -94,10 +94,10 @@ impl Viewer {
         let readings = self.beside.logs.readings(view.wishes(&self.address));
         let cost = DASHBOARD_LOG_COST.saturating_mul(u32::try_from(readings.len()).unwrap_or(u32::MAX));
         let wanted = UsagesWanted { ids: view.machines() };
-        let (readings, status, edges, usages) = tokio::join!(
+        let (readings, status, (edges, machines_without_edge), usages) = tokio::join!(
             join_all(readings.into_iter().map(|reading| read(core, reading, is_leaderless))),
             async { if view.shows_controllers() { core.status().await } else { Default::default() } },
-            async { if view.shows_listeners() { edges::of_all(core).await } else { Vec::new() } },
+            async { if view.shows_edges() { edges::with_gaps(core).await } else { Default::default() } },
             async { if wanted.ids.is_empty() || is_leaderless { None } else { usages(core, &wanted).await } },
         );
         readings.into_iter().for_each(|reading| self.beside.logs.take(reading));
@@ -105,6 +105,7 @@ impl Viewer {
         self.beside.status = status;
         self.beside.usages = usages.unwrap_or_default();
         self.beside.places = edges.into_iter().flat_map(|edge| edge.listeners).collect();
+        self.beside.machines_without_edge = machines_without_edge;
         self.beside.is_leaderless = is_leaderless;
         cost
     }
