@@ -99,7 +99,17 @@ impl Fetcher {
         let (containers, logins) = (Containers::Merged(containers), logins.collect::<Result<_, _>>()?);
         let filled = TaskSpec { containers, logins, ..task.clone() };
         self.lock().insert(task.task_arn().to_owned(), Arc::new(filled));
-        Ok(Outcome::Done)
+        Ok(Outcome::Fetched(task.containers.iter().filter_map(|container| self.warning(container, &values)).collect()))
+    }
+
+    /// A container's name with a warning, if a byte-order mark has become part of a variable's name, as it does on ECS.
+    fn warning(&self, container: &ContainerDefinition, values: &Values) -> Option<(String, String)> {
+        let is_marked = |file: BTreeMap<String, String>| file.keys().any(|name| name.starts_with('\u{feff}'));
+        let mut files = container.environment_files.iter().map(|file| file.value());
+        let arn = files.find(|arn| self.environment_file(arn, values).is_ok_and(is_marked))?;
+        let text =
+            format!("the first variable of {arn} has a wrong name; save the file as UTF-8 without a byte-order mark");
+        Some((container.name().to_owned(), text))
     }
 
     /// An operation with what was fetched for its task.

@@ -39,6 +39,8 @@ pub const EPHEMERAL_STORAGE_GIB: std::ops::RangeInclusive<i32> = 21..=200;
 
 /// What agents begin with where they tell what a failed health check said.
 pub const HEALTH_CHECK_SAID: &str = "health check";
+/// The beginning of a container's reason that is only a warning, and no cause of a failure.
+pub const WARNING: &str = "Warning: ";
 
 /// Bytes that an empty list or map takes at least, with the name of its member.
 const GIVEN_EMPTY_BYTES_MIN: usize = 6;

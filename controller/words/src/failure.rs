@@ -9,6 +9,8 @@ use crate::warnings;
 
 /// Exit codes of what was told to stop, by SIGKILL and SIGTERM: such a container ended since another one had.
 const TOLD_TO_STOP: [i32; 2] = [137, 143];
+/// The beginning of a container's reason that is only a warning.
+const WARNING: &str = "Warning: ";
 /// ECS's reason of a task that failed the health check of a container.
 const FAILED_CHECKS: &str = "Task failed container health checks";
 /// What the reason of a task begins with that failed the health check of a target group, whose ARN follows.
@@ -160,7 +162,7 @@ fn was_ill(container: &Container) -> String {
 }
 
 fn said(container: &Container) -> Option<&str> {
-    container.reason.as_deref().filter(|reason| !reason.is_empty())
+    container.reason.as_deref().filter(|reason| !reason.is_empty() && !reason.starts_with(WARNING))
 }
 
 /// The container whose fault it was, where ECS's reason names none.

@@ -312,3 +312,12 @@ fn a_long_name_leaves_the_exit_code_at_the_beginning() {
     let told = in_short("Essential container in task exited", &[container]);
     assert_eq!(told, "exited with 3 in container a-very-long-container-name-of-forty-char");
 }
+
+#[test]
+fn a_warning_takes_no_blame() {
+    let containers =
+        json!([{"name": "app", "reason": "Warning: x"}, {"name": "sidecar", "reason": "CannotStartContainerError"}]);
+    let task =
+        serde_json::from_value(json!({"stoppedReason": "Task failed to start", "containers": containers})).unwrap();
+    assert_eq!(of_task(&task).container, "sidecar");
+}

@@ -3,6 +3,7 @@
 
 use drydock_model::status::{ContainerStatus, HealthStatus};
 use drydock_model::task_definition::RESTART_ATTEMPT_PERIOD;
+use drydock_model::task_definition::WARNING;
 use drydock_proto::agent::ContainerReport;
 use drydock_proto::ecs::HealthStatus as WireHealth;
 use drydock_proto::ecs::{ContainerDefinition, NetworkBinding};
@@ -97,6 +98,8 @@ pub(crate) struct Container {
     pub(crate) removed: bool,
     pub(crate) exit_code: Option<i32>,
     pub(crate) reason: String,
+    /// Reported as the reason for as long as there is no other.
+    pub(crate) warning: Option<Box<str>>,
     pub(crate) health: HealthStatus,
     pub(crate) bindings: Vec<NetworkBinding>,
     pub(crate) image_digest: String,
@@ -122,6 +125,7 @@ impl Container {
             removed: false,
             exit_code: None,
             reason: String::new(),
+            warning: None,
             health: HealthStatus::Unknown,
             bindings: Vec::new(),
             image_digest: String::new(),
@@ -134,6 +138,7 @@ impl Container {
     /// As its last report left it; the listing completes it.
     pub(crate) fn restore(report: &ContainerReport, started_at: Option<Millis>) -> Self {
         let status = report.last_status.parse().unwrap_or(ContainerStatus::Pending);
+        let is_warning = report.reason.starts_with(WARNING);
         Self {
             known: match status {
                 ContainerStatus::Pending => Known::None,
@@ -143,7 +148,8 @@ impl Container {
             runtime_id: (!report.runtime_id.is_empty()).then(|| report.runtime_id.clone()),
             ran: status == ContainerStatus::Running || report.exit_code.is_some(),
             exit_code: report.exit_code,
-            reason: report.reason.clone(),
+            reason: if is_warning { String::new() } else { report.reason.clone() },
+            warning: is_warning.then(|| report.reason.as_str().into()),
             bindings: report.network_bindings.clone(),
             image_digest: report.image_digest.clone(),
             started_at,
@@ -325,7 +331,7 @@ impl Container {
             name: definition.name().to_owned(),
             last_status: self.known.status().as_str().to_owned(),
             exit_code: if self.known == Known::Stopped { self.exit_code } else { None },
-            reason: self.reason.clone(),
+            reason: self.warning.as_deref().filter(|_| self.reason.is_empty()).unwrap_or(&self.reason).to_owned(),
             runtime_id: self.runtime_id.clone().unwrap_or_default(),
             image_digest: self.image_digest.clone(),
             health_status: health.into(),

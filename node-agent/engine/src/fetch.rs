@@ -4,9 +4,10 @@
 
 use std::sync::Arc;
 
+use drydock_model::task_definition::WARNING;
 use drydock_proto::ecs::{ContainerDefinition, FirelensConfiguration};
 
-use crate::container::Known;
+use crate::container::{Known, clip};
 use crate::io::{EffectId, FailureKind, Outcome, RuntimeError, RuntimeOp};
 use crate::limits::{self, Millis};
 use crate::spec::TaskSpec;
@@ -91,6 +92,12 @@ impl Task {
         }
         self.touched = true;
         self.fetch = Fetch::Done;
+        if let Ok(Outcome::Fetched(warnings)) = &result {
+            for (container, definition) in self.containers.iter_mut().zip(&self.spec.containers) {
+                container.warning =
+                    warnings.get(definition.name()).map(|text| clip(&format!("{WARNING}{text}")).into());
+            }
+        }
         let Err(error) = result else { return };
         if error.kind == FailureKind::Unavailable && now < since + limits::FETCH_TIMEOUT_MS {
             self.fetch =

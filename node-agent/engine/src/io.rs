@@ -1,5 +1,6 @@
 //! What goes into the engine and what comes out of it: the whole of its boundary, as data.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use drydock_model::status::HealthStatus;
@@ -104,7 +105,7 @@ pub enum RuntimeOp {
     /// Set up the network that the task's containers share (awsvpc). Idempotent. Gives [`Outcome::Network`].
     ProvideNetwork(Arc<TaskSpec>),
     /// Get what the task's containers need from elsewhere: values of secrets, credentials of registries, files of environment
-    /// variables. The shell's business, and no runtime's. Gives [`Outcome::Done`].
+    /// variables. The shell's business, and no runtime's. Gives [`Outcome::Fetched`] or [`Outcome::Done`].
     Fetch(Arc<TaskSpec>),
     /// Let in what the task's security groups let in now, and nothing else. Idempotent. Gives [`Outcome::Done`].
     Admit(Arc<TaskSpec>),
@@ -175,6 +176,8 @@ pub enum Outcome {
     Listed(Vec<Listed>),
     /// What a port said to a health check.
     Probed(Probed),
+    /// Everything was fetched. A container has an entry, by its name, if the user should be warned about its values.
+    Fetched(BTreeMap<String, String>),
     /// Done, with nothing to say.
     Done,
 }

@@ -42,7 +42,7 @@ async fn containers_get_their_environment_and_write_where_they_are_told() -> Res
     let s3 = tempfile::TempDir::new_in(stage::scratch())?;
     std::fs::create_dir(s3.path().join("bucket"))?;
     std::fs::write(s3.path().join("bucket/a.env"), "ONE=file a\nTWO=file a\nEMPTY=\n")?;
-    std::fs::write(s3.path().join("bucket/b.env"), "TWO=file b\nTHREE=file b\n")?;
+    std::fs::write(s3.path().join("bucket/b.env"), "\u{feff}MARKED=1\nTWO=file b\nTHREE=file b\n")?;
     let forward = format!("127.0.0.1:{}", ports::free()?);
     let agent = json!({ "s3_folder": s3.path(), "docker": { "fluent_forward": forward } });
     let options = Options { controllers: 1, instances: 1, runtime: "docker", agent, ..Options::default() };
@@ -73,6 +73,7 @@ async fn writes(cluster: &Cluster, engine: &Engine, ecs: &Ecs) -> Result<String>
     let task = run(ecs, "writer", &[main]).await?;
     let running = ecs.reaches(&task, "RUNNING").await?;
     crate::says(cluster, &["logs", &task], &["own, file a, file b, ."]).await?;
+    crate::says(cluster, &["task", "explain", &task], &["bucket/b.env", "without a byte-order mark"]).await?;
     let config = &engine.inspect(running.containers[0].runtime_id())?["HostConfig"]["LogConfig"];
     assert_eq!(config["Type"], "json-file");
     // The engine may have options of its own beside them.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use drydock_model::status::{HealthStatus, TaskStatus};
+use drydock_model::task_definition::WARNING;
 use drydock_proto::ecs::ContainerDefinition;
 use drydock_state::row::{ContainerRow, TaskRow};
 use drydock_state::{Millis, ServiceKey, State, TaskKey};
@@ -66,7 +67,9 @@ fn at_fault(view: &State, task: &TaskRow) -> Option<usize> {
         };
         return first(&|row| row.health == HealthStatus::Unhealthy).or_else(of_target);
     }
-    let said = |row: &ContainerRow| row.reason.as_deref().is_some_and(|reason| !reason.is_empty());
+    let said = |row: &ContainerRow| {
+        row.reason.as_deref().is_some_and(|reason| !reason.is_empty() && !reason.starts_with(WARNING))
+    };
     if failed_to_start(task) && task.times.started_at.is_none() {
         let crashed = |row: &ContainerRow| row.exit_code.is_some_and(|code| code != 0 && !TOLD_TO_STOP.contains(&code));
         return first(&crashed).or_else(|| containers.iter().position(|(row, _)| said(row)));
