@@ -298,9 +298,8 @@ impl Command {
             | Self::Ci { verb: Some(container_instance::Verb::Deregister { .. }), .. } => {
                 Some(Subject::CLUSTER.deleted())
             }
-            Self::Task(_) | Self::Attribute(_) | Self::ContainerInstance(_) | Self::Ci { .. } | Self::Simulate(_) => {
-                Some(Subject::CLUSTER)
-            }
+            Self::Simulate(arguments) => Some(arguments.actions.subject()),
+            Self::Task(_) | Self::Attribute(_) | Self::ContainerInstance(_) | Self::Ci { .. } => Some(Subject::CLUSTER),
             _ => None,
         }
     }

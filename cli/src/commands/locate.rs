@@ -34,6 +34,12 @@ impl<'a> Subject<'a> {
         Self { service: name.into().map(String::as_str), ..Self::CLUSTER }
     }
 
+    /// The service of an argument such as `web=web:2`.
+    #[must_use]
+    pub fn assigned(text: &'a str) -> Self {
+        Self { service: text.split('=').next(), ..Self::CLUSTER }
+    }
+
     /// A service, unless the text can be a task's id or ARN.
     #[must_use]
     pub fn task_or_service(text: &'a str) -> Self {

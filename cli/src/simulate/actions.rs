@@ -6,6 +6,7 @@ use drydock_simulator::rehearsal::scenario::Scenario;
 use serde_json::{Value, json};
 
 use super::live::Live;
+use crate::commands::locate::Subject;
 use crate::output::words::name_of;
 
 /// What happens at the beginning.
@@ -26,6 +27,14 @@ pub struct Actions {
     /// With --lose: only the agents are away, and their containers go on.
     #[arg(long, requires = "lose")]
     pub agent_only: bool,
+}
+
+impl Actions {
+    /// The first service that is named decides which cluster is rehearsed.
+    pub(crate) fn subject(&self) -> Subject<'_> {
+        let mut services = self.deploy.iter().chain(self.scale.iter().map(|(service, _)| service));
+        services.next().map_or(Subject::CLUSTER, |text| Subject::assigned(text))
+    }
 }
 
 /// What a service is to run.

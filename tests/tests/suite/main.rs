@@ -54,6 +54,7 @@ mod shared_ports;
 mod simulate;
 mod simulate_limits;
 mod stack_answers;
+mod stack_commands;
 mod stacks;
 mod standstill;
 mod stores;

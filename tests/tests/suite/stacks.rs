@@ -22,9 +22,10 @@ use tokio::task::JoinHandle;
 use crate::aws::has_terraform;
 use crate::clean::{pids, up};
 use crate::stack_answers::{Ask, NEXT, StandIns, URL, is_on_docker};
+use crate::stack_commands;
 
 /// Eight of Terraform share the processors.
-const WAIT: Duration = Duration::from_secs(420);
+pub(super) const WAIT: Duration = Duration::from_secs(420);
 const APPLY_MAX: Duration = Duration::from_secs(900);
 
 /// A stack's folder, its image, and the answers that it must give.
@@ -268,6 +269,10 @@ async fn come_and_go(up: Up, source: PathBuf, tool: Tool, (name, image, asks): C
     .await?;
     for ask in asks {
         wait::holds(ask.output, WAIT, async || ask.is_answered(&up, &state["outputs"], &next)).await?;
+    }
+    if name == stack_commands::STACK {
+        let database = resource(&state, "aws_db_instance").context("no database")?;
+        stack_commands::try_on(&up, &home, cluster, &database["vpc_security_group_ids"][0]).await?;
     }
     stack.run(&["destroy", "-auto-approve"]).map(drop)
 }
