@@ -308,7 +308,16 @@ async fn run_tasks(context: &Context, arguments: Run) -> Result<(), Failure> {
         context.screen.answer(&answer, || table(tasks, context.screen.room()))?;
     }
     context.none_failed(&answer.failures)?;
-    wait::all_succeeded(context, &ended?, goal).await
+    let tasks = ended?;
+    wait::all_succeeded(context, &tasks, goal).await?;
+    // Programs read the piped table, so its cells stay as they are.
+    let is_piped = context.screen.format == Format::Table && context.screen.room() == Room::Piped;
+    if is_piped && !quiet && goal != wait::TaskGoal::Running {
+        for task in &tasks {
+            context.screen.note(&format!("task {} succeeded {}", short_id(task.task_arn()), exit_codes(task)));
+        }
+    }
+    Ok(())
 }
 
 /// The arguments with the name of the container that they are for, where the task definition has one alone.
@@ -412,10 +421,22 @@ pub fn table(tasks: &[Task], room: Room) -> Table {
             if task.last_status() == "STOPPED" { String::new() } else { address(task) },
             short_id(task.container_instance_arn.as_deref().unwrap_or_default()),
             age(now, task.created_at.as_ref()),
-            if in_short { why(task.stopped_reason(), &task.containers) } else { text(task.stopped_reason.as_deref()) },
+            match room {
+                Room::Columns(_) => why(task.stopped_reason(), &task.containers),
+                Room::Wide => [task.stopped_reason().to_owned(), exit_codes(task)].join(" ").trim().to_owned(),
+                Room::Piped => text(task.stopped_reason.as_deref()),
+            },
         ]);
     }
     table
+}
+
+/// `(app exited with code 0)`, or nothing if no container has an exit code.
+fn exit_codes(task: &Task) -> String {
+    let exited =
+        task.containers.iter().filter_map(|one| Some(format!("{} exited with code {}", one.name(), one.exit_code?)));
+    let exited: Vec<String> = exited.collect();
+    if exited.is_empty() { String::new() } else { format!("({})", exited.join(", ")) }
 }
 
 fn describe(context: &Context, answer: &DescribeTasksResponse, costs: &GetCostsResponse) -> Result<(), Failure> {

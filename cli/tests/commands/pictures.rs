@@ -213,7 +213,11 @@ fn tasks_that_stopped_say_why() {
             000000500000  8d   CannotPullContainerError: no …  bookshop-produ…u-central-1:12
         "#]],
     );
-    assert!(task::table(&tasks, Room::Wide).render(false).contains("Essential container in task exited"));
+    assert!(
+        task::table(&tasks, Room::Wide)
+            .render(false)
+            .contains("exited (sidecar exited with code 143, app exited with code 0)")
+    );
 }
 
 #[test]

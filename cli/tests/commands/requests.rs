@@ -427,7 +427,8 @@ fn a_job_that_fails_fails_the_command() {
         Answer::Ok(json!({"tasks": [task]}))
     };
     server.fake.answers("describe_tasks", &[ended(0)]);
-    assert_eq!(server.run(&["task", "run", "--wait", "job"]).code, 0);
+    let ran = server.run(&["task", "run", "--wait", "job"]);
+    assert_eq!((ran.code, ran.err.as_str()), (0, "task 0123456789ab succeeded (job exited with code 0)\n"));
     server.fake.answers("describe_tasks", &[ended(3)]);
     let ran = server.run(&["task", "run", "--wait", "job"]);
     assert!(ran.code == 4 && ran.err.starts_with("error: task 0123456789ab failed\n"), "{ran:?}");
