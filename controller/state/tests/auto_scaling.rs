@@ -231,6 +231,18 @@ fn user_data_is_read_in_the_forms_that_cloud_init_accepts() {
 }
 
 #[test]
+fn the_activity_says_when_user_data_names_no_cluster() {
+    for (user_data, is_told) in [("curl https://example.com/join | sh", true), ("ECS_CLUSTER=shop", false)] {
+        let w = &mut world(user_data);
+        w.cluster("shop");
+        keep(w);
+        let activity = done(w, "autoscaling:DescribeScalingActivities", pool(&json!({})))["Activities"][0].take();
+        assert_eq!(activity["StatusCode"], "Successful", "{activity}");
+        assert_eq!(activity["StatusMessage"].to_string().contains("found no ECS_CLUSTER"), is_told, "{activity}");
+    }
+}
+
+#[test]
 fn deletion_protection_protects_a_group() {
     let delete = pool(&json!({ "ForceDelete": true }));
     for protection in ["prevent-all-deletion", "prevent-force-deletion"] {
@@ -267,9 +279,11 @@ fn ec2_describes_the_machines_of_a_group() {
     let w = &mut world("ECS_CLUSTER=shop");
     let tag = |key: &str, inherited: bool| json!({ "ResourceId": "pool", "Key": key, "PropagateAtLaunch": inherited });
     done(w, "autoscaling:CreateOrUpdateTags", json!({ "Tags": [tag("team", true), tag("own", false)] }));
-    let machine = list(w).machines.remove(0);
+    w.cluster("shop");
+    let machine = keep(w).remove(0);
     let found = done(w, "ec2:DescribeInstances", json!({ "InstanceIds": [machine.instance_id] }));
     let instance = &found["Reservations"][0]["Instances"][0];
+    assert_eq!(instance["State"]["Name"], "running");
     assert_eq!(instance["Placement"]["AvailabilityZone"], machine.availability_zone, "{found}");
     assert_eq!((&instance["InstanceType"], &instance["PrivateIpAddress"]), (&json!("c5.2xlarge"), &json!("127.0.0.1")));
     let tags = json!([{ "Key": "team", "Value": "" }, { "Key": "aws:autoscaling:groupName", "Value": "pool" }]);

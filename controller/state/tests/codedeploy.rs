@@ -381,6 +381,7 @@ fn an_appspec_says_only_what_is_obeyed() {
         format!("NetworkConfiguration: {{AwsvpcConfiguration: {{Subnets: {subnets}}}}}\n        TaskDefinition:");
     let repeating = revision("")["appSpecContent"]["content"].as_str().unwrap().replace("TaskDefinition:", &network);
     let repeating = json!({"revisionType": "String", "string": {"content": repeating}});
+    let expanding = format!("[&a {}{}]", "x".repeat(50_000), ", *a".repeat(40));
     for (revision, expected) in [
         (json!({"revisionType": "GitHub"}), "aren't read from GitHub"),
         (json!({"revisionType": "String", "string": {"content": "\nversion:\u{a0}0.0\nResources: []"}}), "Line 2"),
@@ -392,6 +393,7 @@ fn an_appspec_says_only_what_is_obeyed() {
         (spec(json!({}), json!({"Hooks": [{"Later": "check"}]})), "Later isn't known in Hooks"),
         (spec(json!({}), json!({"Hooks": test})), "Put the HTTP address that stands for check into the parameter"),
         (repeating, "repeat too much"),
+        (json!({"revisionType": "String", "string": {"content": expanding}}), "it can have 1024000 bytes"),
     ] {
         let refused = stage.deploy(json!({"revision": revision})).unwrap_err();
         assert!(refused.starts_with("InvalidRevisionException") && refused.contains(expected), "{refused}");

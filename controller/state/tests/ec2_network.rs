@@ -235,6 +235,36 @@ fn what_doesn_t_fit_is_refused_in_aws_s_words() {
 }
 
 #[test]
+fn ipv6_blocks_foreign_route_tables_and_nat_gateways_are_refused_as_in_real_accounts() {
+    let (mut world, other) = world();
+    let w = &mut world;
+    let vpc =
+        done(w, "CreateVpc", json!({ "CidrBlock": "10.20.0.0/16", "AmazonProvidedIpv6CidrBlock": true }))["Vpc"].take();
+    let first = vpc["Ipv6CidrBlockAssociationSet"][0]["Ipv6CidrBlock"].as_str().unwrap().replace("/56", "");
+    let subnet =
+        |range: &str, range6: &str| json!({ "VpcId": vpc["VpcId"], "CidrBlock": range, "Ipv6CidrBlock": range6 });
+    let id = made(w, "CreateSubnet", subnet("10.20.0.0/24", &format!("{first}/64")), "/Subnet/SubnetId");
+    let table = made(w, "CreateRouteTable", json!({ "VpcId": other }), "/RouteTable/RouteTableId");
+    let next = |range6: &str| subnet("10.20.1.0/24", range6);
+    for (operation, request, code, part) in [
+        ("CreateSubnet", next(&format!("{first}/63")), "InvalidParameterValue", "parameter ipv6-cidr-block"),
+        ("CreateSubnet", next(&format!("{first}/65")), "InvalidParameterValue", "parameter ipv6-cidr-block"),
+        ("CreateSubnet", next("2600:1f18::/64"), "InvalidSubnet.Range", "The IPv6 CIDR '2600:1f18::/64' is invalid."),
+        ("CreateSubnet", next(&format!("{first}/64")), "InvalidSubnet.Conflict", "conflicts with another subnet"),
+        (
+            "AssociateRouteTable",
+            json!({ "RouteTableId": table, "SubnetId": id }),
+            "InvalidParameterValue",
+            "different networks",
+        ),
+        ("CreateNatGateway", json!({ "SubnetId": id }), "MissingParameter", "AllocationId is required"),
+    ] {
+        let refusal = ask(w, operation, &request).unwrap_err();
+        assert!(refusal.starts_with(code) && refusal.contains(part), "{request}: {refusal}");
+    }
+}
+
+#[test]
 fn another_table_becomes_the_main_one() {
     let (mut world, vpc) = world();
     let w = &mut world;

@@ -414,6 +414,32 @@ fn rules() {
         "SetRulePriorities",
         &[(priorities(json!([one, other])), "ValidationError: Priority '1' was provided multiple times")],
     );
+    let (listener, blue) = (shop.named("{listener}"), shop.named("{blue}"));
+    rule(&mut shop.world, &listener, 41, &blue);
+    let taken = priorities(json!([{ "RuleArn": "{rule}", "Priority": 41 }]));
+    shop.refuse("SetRulePriorities", &[(taken, "PriorityInUseException: One or more priorities not found")]);
+}
+
+#[test]
+fn an_error_repeats_only_the_beginning_of_a_long_value() {
+    let (mut shop, long) = (Shop::open(), "x".repeat(100_000));
+    let (path, forward) = (
+        json!({ "Field": "path-pattern", "Values": ["/a"] }),
+        json!({ "Type": "forward", "TargetGroupArn": shop.named("{green}") }),
+    );
+    let fixed =
+        json!({ "Type": "fixed-response", "FixedResponseConfig": { "StatusCode": "200", "ContentType": long } });
+    for (condition, action) in [
+        (json!({ "Field": "host-header", "Values": [long] }), &forward),
+        (json!({ "Field": long, "Values": ["a"] }), &forward),
+        (json!({ "Field": "http-header", "HttpHeaderConfig": { "HttpHeaderName": long, "Values": ["a"] } }), &forward),
+        (json!({ "Field": "query-string", "QueryStringConfig": { "Values": [{ "Value": long }] } }), &forward),
+        (path, &fixed),
+    ] {
+        let request = json!({ "ListenerArn": shop.named("{listener}"), "Priority": 1, "Conditions": [condition], "Actions": [action] });
+        let refusal = ask(&mut shop.world, "CreateRule", &request).unwrap_err();
+        assert!(refusal.len() < 1_000, "{}", &refusal[..200]);
+    }
 }
 
 #[test]

@@ -97,6 +97,18 @@ fn a_role_gets_another_trust_policy() {
 }
 
 #[test]
+fn a_policy_of_aws_needs_its_path() {
+    let arn = "arn:aws:iam::aws:policy/AmazonECSTaskExecutionRolePolicy";
+    let refusal = format!("NoSuchEntityException: Policy {arn} does not exist or is not attachable.");
+    for (schema, expected) in [(5, None), (6, Some(refusal))] {
+        let mut world = World::of_schema(schema);
+        let _: CreateRoleResponse = ask(&mut world, "CreateRole", &role("web")).unwrap();
+        let attach = AttachRolePolicyRequest { role_name: text("web"), policy_arn: text(arn) };
+        assert_eq!(ask::<AttachRolePolicyResponse>(&mut world, "AttachRolePolicy", &attach).err(), expected);
+    }
+}
+
+#[test]
 fn policies_keep_a_role_from_being_deleted() {
     let mut world = World::default();
     let _: CreateRoleResponse = ask(&mut world, "CreateRole", &role("web")).unwrap();

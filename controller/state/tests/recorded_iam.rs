@@ -44,6 +44,10 @@ fn an_attached_policy_holds_its_user_and_is_held_itself() {
         from_value(json!({ "PolicyName": "deploy", "PolicyDocument": DOCUMENT })).unwrap();
     let _: CreatePolicyResponse = w.call(&format!("{IAM}CreatePolicy"), &create).unwrap();
     done(w, "iam:AttachUserPolicy", attachment.clone());
+    for (prefix, count) in [("/", 1), ("/service-role/", 0)] {
+        let listed = done(w, "iam:ListAttachedUserPolicies", json!({ "UserName": "Deployer", "PathPrefix": prefix }));
+        assert_eq!(listed["AttachedPolicies"].as_array().map_or(0, Vec::len), count, "{listed}");
+    }
 
     let list = ListEntitiesForPolicyRequest { policy_arn: Some(arn.to_owned()), ..Default::default() };
     let entities: ListEntitiesForPolicyResponse = w.call(&format!("{IAM}ListEntitiesForPolicy"), &list).unwrap();

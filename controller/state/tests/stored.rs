@@ -111,7 +111,7 @@ fn images_expire_by_the_first_rule_that_selects_them_and_their_layers_later() {
 #[test]
 fn a_signature_is_listed_with_its_subject_and_expires_only_after_it() {
     let w = &mut World::default();
-    ecr(w, "CreateRepository", json!({})).unwrap();
+    ecr(w, "CreateRepository", json!({ "imageTagMutability": "IMMUTABLE" })).unwrap();
     let subject = push(w, 1, Some("v1")).unwrap();
     for kind in ["sbom", "signature"] {
         let manifest = json!({

@@ -88,7 +88,9 @@ fn a_dynamic_host_port_needs_health_checks_on_the_traffic_port() {
             listener(world, &owner, &group);
             let service =
                 json!({ "loadBalancers": [balancer(&group)], "taskDefinition": "old", "networkConfiguration": null });
-            create(world, "web", service).is_ok()
+            let created = create(world, "web", service);
+            assert!(created.as_ref().err().is_none_or(|why| why.contains("configured to use a dynamic host port")));
+            created.is_ok()
         };
         assert_eq!(accepted(create), expected, "{port}");
     }
@@ -140,15 +142,50 @@ fn a_variable_without_a_value_is_dropped_and_a_task_s_volume_may_be_provisioned(
 }
 
 #[test]
-fn the_circuit_breaker_can_watch_a_blue_green_deployment() {
+fn the_circuit_breaker_can_watch_a_deployment_of_any_strategy() {
     let breaker = json!({ "enable": true, "rollback": true });
-    let both = json!({ "deploymentConfiguration": { "strategy": "BLUE_GREEN", "deploymentCircuitBreaker": breaker } });
-    assert_eq!(accepted(|world| create(world, "web", both.clone()).is_ok()), [false, true]);
+    for strategy in ["BLUE_GREEN", "LINEAR", "CANARY"] {
+        let create = |world: &mut World| {
+            let (owner, blue, green) =
+                (load_balancer(world, "web"), target_group(world, "blue"), target_group(world, "green"));
+            let port = listener(world, &owner, &blue);
+            crate::elb::rule(world, &port, 1, &green);
+            let default = text(&done(world, "DescribeRules", json!({ "ListenerArn": port })), "/Rules/1/RuleArn");
+            let mut both = balancer(&blue);
+            both["advancedConfiguration"] =
+                json!({ "alternateTargetGroupArn": green, "productionListenerRule": default });
+            let configuration = json!({ "strategy": strategy, "deploymentCircuitBreaker": breaker });
+            create(world, "web", json!({ "loadBalancers": [both], "deploymentConfiguration": configuration })).is_ok()
+        };
+        assert_eq!(accepted(create), [false, true], "{strategy}");
+    }
     let switch = |world: &mut World| {
         create(world, "web", json!({ "deploymentConfiguration": { "deploymentCircuitBreaker": breaker } })).unwrap();
         update(world, json!({ "service": "web", "deploymentConfiguration": { "strategy": "BLUE_GREEN" } }))
     };
     assert_eq!(accepted(switch), [false, true]);
+}
+
+#[test]
+fn an_agent_learns_how_to_create_the_root_of_an_access_point() {
+    let w = &mut world_of_schema(SCHEMA_STRICTER);
+    let system =
+        crate::recorded::done(w, "efs:CreateFileSystem", json!({ "CreationToken": "a" }))["FileSystemId"].take();
+    let root = json!({ "Path": "/app", "CreationInfo": { "OwnerUid": 1000, "OwnerGid": 50, "Permissions": "0750" } });
+    let point = json!({ "ClientToken": "a", "FileSystemId": system, "RootDirectory": root });
+    let point = crate::recorded::done(w, "efs:CreateAccessPoint", point)["AccessPointId"].take();
+    let efs = json!({ "fileSystemId": system, "transitEncryption": "ENABLED", "authorizationConfig": { "accessPointId": point } });
+    let definition = json!({ "family": "files", "volumes": [{ "name": "data", "efsVolumeConfiguration": efs }],
+        "containerDefinitions": [{ "name": "app", "image": "app", "memory": 8 }] });
+    assert!(applies(w, Command::RegisterTaskDefinition(Box::new(from_value(definition).unwrap()))));
+    let instance = w.instance("i");
+    w.run(from_value(json!({ "taskDefinition": "files" })).unwrap(), &[instance.id]);
+    let task = drydock_state::query::agent::manifest(&w.state, instance).unwrap().tasks.remove(0);
+    let creation = &task.access_point_creations["data"];
+    assert_eq!(
+        (&*task.access_point_roots["data"], creation.uid, creation.gid, creation.mode),
+        ("/app", 1000, 50, 0o750)
+    );
 }
 
 #[test]

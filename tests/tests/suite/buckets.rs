@@ -94,11 +94,12 @@ async fn presigned_urls_and_unusual_headers_work(member: &Member) -> Result<()> 
     for (first, headers, status, part) in [
         (
             &*format!("PUT {url}&content-type=text%2Fplain&x-amz-meta-a=b%20c"),
-            &["X-Amz-Meta-Who: Zo\u{eb}"][..],
+            &["X-Amz-Meta-Who: Zo\u{eb}", "Content-Disposition: attachment; filename=r\u{e9}sum\u{e9}"][..],
             200,
             "",
         ),
         (&format!("GET {url}&v=3&fresh"), &[], 200, "x-amz-meta-who: Zo\u{eb}"),
+        (&format!("GET {url}"), &[], 200, "content-disposition: attachment; filename=r\u{e9}sum\u{e9}"),
         (&format!("GET {url}"), &["If-Modified-Since: yesterday"], 200, "x-amz-meta-a: b c"),
         (&format!("GET {url}&attributes"), &[], 400, "NotImplemented"),
         (&format!("DELETE {url}&invented"), &[], 400, "NotImplemented"),
@@ -109,6 +110,9 @@ async fn presigned_urls_and_unusual_headers_work(member: &Member) -> Result<()> 
         let said = format!("{}\n{}", answer.head, String::from_utf8_lossy(&answer.body));
         ensure!(answer.status == status && said.contains(part), "{first} {headers:?}: {said}");
     }
+    let parts: String = (1..=9_000).map(|number| format!("<Part><PartNumber>{number}</PartNumber></Part>")).collect();
+    let parts = format!("<CompleteMultipartUpload>{parts}</CompleteMultipartUpload>");
+    expect(member, ("POST /shop/p?uploadId=any", &[], &parts), 400, "at most 1025 parts").await?;
     let whole = expect(member, ("GET /shop/sum?partNumber=1", &[], ""), 206, "123456789").await?;
     ensure!(!whole.contains("x-amz-mp-parts-count"), "{whole}");
     Ok(())

@@ -2,10 +2,19 @@
 
 use anyhow::{Context as _, Result, ensure};
 use drydock_tests::aws_port::attempt_iam;
-use drydock_tests::cluster::{Cluster, Options};
+use drydock_tests::cluster::{Cluster, Member, Options};
 use drydock_tests::ecs_client::SETTLE_MAX;
 use drydock_tests::wait;
+use rustix::process::Signal;
+use serde_json::json;
 use tokio::runtime::Handle;
+
+use crate::buckets::{ask, s3};
+
+const DYNAMODB: [&str; 2] = [
+    "Content-Type: application/x-amz-json-1.0",
+    "Authorization: AWS4-HMAC-SHA256 Credential=any/20261126/us-east-1/dynamodb/aws4_request",
+];
 
 fn create_role(name: &str) -> String {
     let trust =
@@ -51,5 +60,44 @@ async fn a_retry_gets_the_answer_that_was_lost_with_the_leader() -> Result<()> {
     }
     cluster.controllers[leader].start()?;
     cluster.ready().await?;
+    cluster.finish().await
+}
+
+/// The statuses with which a client's attempt takes Terraform's two kinds of lock: an item of DynamoDB and an object of S3.
+async fn lock(member: &Member, client: &str, attempt: u32) -> Result<[u16; 2]> {
+    let retry = [format!("Amz-Sdk-Invocation-Id: {client}"), format!("Amz-Sdk-Request: attempt={attempt}; max=25")];
+    let item = json!({ "TableName": "locks", "Item": { "LockID": { "S": "shop" }, "Who": { "S": client } },
+        "ConditionExpression": "attribute_not_exists(LockID)" });
+    let answered = wait::until("somebody leads", SETTLE_MAX, async || {
+        let headers = [&*retry[0], &retry[1], "X-Amz-Target: DynamoDB_20120810.PutItem", DYNAMODB[0], DYNAMODB[1]];
+        let item = ask(member, "POST /", &headers, item.to_string().as_bytes()).await?.status;
+        let headers = [&*retry[0], &retry[1], "If-None-Match: *"];
+        let object = s3(member, "PUT /shop/state.tflock", &headers, client.as_bytes()).await?.status;
+        ensure!(item < 500 && object < 500, "{item} {object}");
+        Ok([item, object])
+    });
+    Ok(answered.await?.0)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_lock_belongs_to_the_client_whose_answer_was_lost_with_a_cut_off_leader() -> Result<()> {
+    let mut cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
+    let leader = cluster.leader().await?;
+    let other = (leader + 1) % 3;
+    let table = json!({ "TableName": "locks", "KeySchema": [{ "AttributeName": "LockID", "KeyType": "HASH" }],
+        "AttributeDefinitions": [{ "AttributeName": "LockID", "AttributeType": "S" }], "BillingMode": "PAY_PER_REQUEST" });
+    let headers = ["X-Amz-Target: DynamoDB_20120810.CreateTable", DYNAMODB[0], DYNAMODB[1]];
+    assert_eq!(ask(&cluster.controllers[leader], "POST /", &headers, table.to_string().as_bytes()).await?.status, 200);
+    assert_eq!(s3(&cluster.controllers[leader], "PUT /shop", &[], b"").await?.status, 200);
+    assert_eq!(lock(&cluster.controllers[leader], "ann", 1).await?, [200, 200]);
+
+    // A stopped process is silent without closing its connections, as a machine behind a partition is.
+    cluster.controllers[leader].process()?.signal(Signal::STOP)?;
+    assert_eq!(lock(&cluster.controllers[other], "bob", 2).await?, [400, 412]);
+    assert_eq!(lock(&cluster.controllers[other], "ann", 2).await?, [200, 200]);
+    cluster.controllers[leader].process()?.signal(Signal::CONT)?;
+    cluster.leader().await?;
+    assert_eq!(lock(&cluster.controllers[leader], "ann", 3).await?, [200, 200]);
     cluster.finish().await
 }

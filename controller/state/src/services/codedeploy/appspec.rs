@@ -18,6 +18,8 @@ const HOOKS: [&str; 5] =
     ["BeforeInstall", "AfterInstall", "AfterAllowTestTraffic", "BeforeAllowTraffic", "AfterAllowTraffic"];
 /// Bytes of an AppSpec: a log entry has room for it.
 const CONTENT_BYTES_MAX: usize = 102_400;
+/// Bytes of its values, with all aliases expanded.
+const EXPANDED_BYTES_MAX: usize = 10 * CONTENT_BYTES_MAX;
 /// Levels of an AppSpec, and its values with those that aliases repeat.
 const DEPTH_MAX: usize = 32;
 const NODES_MAX: usize = 10_000;
@@ -92,12 +94,13 @@ fn content(revision: &mut RevisionLocation) -> Result<String, EcsError> {
 fn read(text: &str) -> Result<(ecs::CreateTaskSetRequest, Vec<CodeDeployHook>), EcsError> {
     let options = serde_saphyr::options! {
         with_snippet: false,
-        budget: serde_saphyr::budget! { max_depth: DEPTH_MAX, max_nodes: NODES_MAX },
+        budget: serde_saphyr::budget! { max_depth: DEPTH_MAX, max_nodes: NODES_MAX, max_total_scalar_bytes: EXPANDED_BYTES_MAX },
     };
     let whole: Value = serde_saphyr::from_str_with_options(text, options).map_err(|error| {
         match error.without_snippet().to_string() {
             why if why.contains("budget breached") => invalid(format!(
-                "The AppSpec is too large: with its aliases, it can have {NODES_MAX} values in {DEPTH_MAX} levels"
+                "The AppSpec is too large: with its aliases, it can have {EXPANDED_BYTES_MAX} bytes and {NODES_MAX} values in \
+                 {DEPTH_MAX} levels"
             )),
             why => invalid(format!("The AppSpec is neither JSON nor YAML: {why}")),
         }

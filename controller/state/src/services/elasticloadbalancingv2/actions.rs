@@ -11,6 +11,7 @@ use drydock_proto::elasticloadbalancingv2::{
 use drydock_proto::json::WireEnum as _;
 
 use super::associations::groups_of;
+use super::conditions::repeated;
 use super::quotas::{GROUPS_OF_ACTION_MAX, GROUPS_OF_LOAD_BALANCER_MAX};
 use super::refusals::{check_range, constraint, invalid, not_one_of, refused};
 use super::target_group_attributes::is_sticky;
@@ -291,6 +292,6 @@ fn check_response(config: &FixedResponseActionConfig) -> Result<(), EcsError> {
     match config.content_type() {
         "" => Ok(()),
         kind if CONTENT_TYPES.contains(&kind) => Ok(()),
-        kind => Err(wrong(format!("Content type '{kind}' must be one of '{}'", CONTENT_TYPES.join(", ")))),
+        kind => Err(wrong(format!("Content type '{}' must be one of '{}'", repeated(kind), CONTENT_TYPES.join(", ")))),
     }
 }

@@ -81,6 +81,7 @@ fn condition(asked: &RuleCondition) -> Result<RuleCondition, EcsError> {
         return Err(invalid("A condition field must be specified"));
     }
     if !FIELDS.contains(&field) {
+        let field = repeated(field);
         return Err(invalid(format!("Condition field '{field}' must be one of '[{}]'", FIELDS.join(", "))));
     }
     check_forms(asked)?;
@@ -180,7 +181,7 @@ fn check(values: &[String], field: &str, is_one: fn(&str) -> bool) -> Result<(),
 }
 
 /// As much of a wrong value as an error repeats.
-fn repeated(value: &str) -> String {
+pub(super) fn repeated(value: &str) -> String {
     value.chars().take(2 * VALUE_CHARS_MAX).collect()
 }
 
@@ -224,7 +225,7 @@ fn check_header(config: &HttpHeaderConditionConfig) -> Result<(), EcsError> {
         return Err(invalid("You cannot use an 'http-header' condition for the Host header: use 'host-header'"));
     }
     if name.len() > WORD_CHARS_MAX || !name.bytes().all(is_token) {
-        return Err(invalid(format!("HTTP header name '{name}' is not valid")));
+        return Err(invalid(format!("HTTP header name '{}' is not valid", repeated(name))));
     }
     Ok(())
 }

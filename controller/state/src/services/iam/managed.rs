@@ -57,6 +57,12 @@ pub(super) fn is_aws_s(arn: &str) -> bool {
     arn.starts_with("arn:aws") && arn.contains(":iam::aws:policy/")
 }
 
+/// Whether an ARN has the name of a policy that is known here, but another path.
+pub(super) fn is_misplaced(arn: &str) -> bool {
+    let whole = arn.split_once(":policy").map_or("", |(_, whole)| whole);
+    POLICIES.iter().any(|(known, _)| known.rsplit('/').next() == whole.rsplit('/').next() && *known != whole)
+}
+
 /// Each with its only version.
 pub(super) fn all(scope: &Scope) -> impl Iterator<Item = (Policy, PolicyVersion)> {
     (1_u128..).zip(POLICIES).map(|(number, (whole, actions))| {

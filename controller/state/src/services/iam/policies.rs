@@ -21,6 +21,7 @@ use super::role_policies::of;
 use super::roles::{id, tagged};
 use super::{everywhere, refused};
 use crate::apply::Apply;
+use crate::command::SCHEMA_STRICTER;
 use crate::document::Document;
 use crate::query::{Query, timestamp};
 use crate::services::recorded::iam::{user_attachments, users_with};
@@ -66,9 +67,10 @@ fn check_policy(document: &str) -> Result<(), EcsError> {
     Ok(())
 }
 
-/// The name of a policy that can be attached. All of AWS's own policies count as present, because none is enforced.
+/// The name of a policy that can be attached. AWS's own policies count as present, unless they are known to have another path.
 pub(in crate::services) fn attachable<'a>(state: &State, scope: &Scope, arn: &'a str) -> Result<&'a str, EcsError> {
-    let is_there = is_aws_s(arn) || policy(state, scope, arn).is_ok();
+    let is_misplaced = state.schema() >= SCHEMA_STRICTER && managed::is_misplaced(arn);
+    let is_there = (is_aws_s(arn) && !is_misplaced) || policy(state, scope, arn).is_ok();
     let name = arn.rsplit('/').next().filter(|name| is_there && !name.is_empty());
     name.ok_or_else(|| refused("NoSuchEntityException", format!("Policy {arn} does not exist or is not attachable.")))
 }

@@ -136,9 +136,9 @@ pub(super) const SERVICE: Service = Service {
             "ListAttachedUserPolicies",
             Does::List,
             ATTACHED,
-            r#"{ "AttachedPolicies": ["{*}"], "IsTruncated": false }"#,
+            r#"{ "AttachedPolicies": [{ "PolicyName": "{PolicyName}", "PolicyArn": "{PolicyArn}" }], "IsTruncated": false }"#,
         )
-        .by(&[By::Owner]),
+        .by(&[By::Owner, By::Begins("PathPrefix", "Path")]),
         Operation::added("DetachUserPolicy", Does::Delete, ATTACHED, "{}"),
         Operation::added("CreateAccessKey", Does::Create, KEY, NEW_KEY),
         Operation::new("ListAccessKeys", Does::List, KEY, r#"{ "AccessKeyMetadata": ["{*}"], "IsTruncated": false }"#)
@@ -263,6 +263,8 @@ fn check_inline(_: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
 fn check_attached(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
     check(given, &["userName", "policyArn"])?;
     let name = attachable(records.state, records.scope, text(given, "PolicyArn"))?.to_owned();
+    let path = text(given, "PolicyArn").split_once(":policy").and_then(|(_, rest)| rest.strip_suffix(&name));
+    given.insert("Path".to_owned(), json!(path));
     given.insert("PolicyName".to_owned(), json!(name));
     Ok(())
 }

@@ -70,7 +70,7 @@ pub(super) const SERVICE: Service = Service {
             defaults: r#"{ "LogType": "WAF_LOGS", "LogScope": "CUSTOMER", "ManagedByFirewallManager": false }"#,
             missing: MISSING,
             of: Some(WEB_ACL),
-            promises: "nothing is logged",
+            promises: "nothing is logged, and a web ACL has one configuration, whatever its `LogType` and `LogScope`",
             ..Kind::PLAIN
         },
     ],

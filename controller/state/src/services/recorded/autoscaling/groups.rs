@@ -286,6 +286,19 @@ fn activity(group: &Group, at: Millis, description: &str, status: &str, message:
     }))
 }
 
+/// A hint for a machine whose user data may name a cluster in a form that Drydock can't read.
+fn unread(machine: &Machine) -> Option<&'static str> {
+    match &machine.launch.agent {
+        None => Some(
+            "The instance joins no cluster: Drydock found no ECS_CLUSTER in its user data, which it reads but doesn't run.",
+        ),
+        Some(agent) if agent.cluster == "default" => Some(
+            "The instance joins the cluster default: Drydock found no other ECS_CLUSTER in its user data, which it reads but doesn't run.",
+        ),
+        Some(_) => None,
+    }
+}
+
 /// What a group is doing with the machines that it has, and why it has too few. Those that are gone are forgotten.
 fn activities(records: &Records<'_>, group: &Group) -> Vec<Value> {
     let missing = group.desired().saturating_sub(group.capacity());
@@ -300,7 +313,7 @@ fn activities(records: &Records<'_>, group: &Group) -> Vec<Value> {
     let of_machine = |machine: &Machine| {
         let launching = format!("Launching a new EC2 instance: {}", machine.id);
         match machine.phase {
-            Phase::InService => activity(group, machine.since, &launching, "Successful", None),
+            Phase::InService => activity(group, machine.since, &launching, "Successful", unread(machine)),
             Phase::Pending if records.now < machine.since + UNSTARTED_MS => {
                 activity(group, machine.since, &launching, "PreInService", None)
             }
