@@ -185,6 +185,30 @@ fn data_is_kept_between_runs() {
 }
 
 #[test]
+fn a_restart_suggests_the_service_of_another_region_and_cluster() {
+    let (keep, folder) = folder();
+    let mut up = Up::start(&folder, &["--api-port", "0", "--controllers", "1", "--instances", "1"]);
+    up.says("Ctrl-C stops everything");
+    let file = keep.path().join("api.json");
+    let definition = r#"{"family": "api", "containerDefinitions": [{"name": "api", "image": "api", "memory": 8}]}"#;
+    std::fs::write(&file, definition).unwrap();
+    for words in [
+        &["cluster", "create", "shop"][..],
+        &["task-definition", "register", "-f", file.to_str().unwrap()],
+        &["service", "create", "api", "-t", "api", "--desired-count", "0", "--cluster", "shop"],
+    ] {
+        let ran = drydock(&folder, &[words, &["--region", "eu-west-1"]].concat());
+        assert_eq!(ran.code, 0, "{ran:?}");
+    }
+    up.stop();
+
+    let mut up = Up::start(&folder, &[]);
+    up.says("drydock service describe api --cluster shop --region eu-west-1");
+    up.says("Ctrl-C stops everything");
+    up.stop();
+}
+
+#[test]
 fn a_killed_child_is_started_again() {
     let (_keep, folder) = folder();
     let mut up = Up::start(&folder, &["--api-port", "0", "--instances", "2", "--example", "web"]);
