@@ -11,6 +11,7 @@ use crate::config::Config;
 use crate::core::Core;
 use crate::limits::{FOREIGN_ASK_MAX, JOIN_RETRY, JOINER_UNREACHED_MIN};
 use crate::membership::{ask_to_join, look_up};
+use crate::peers::hex;
 use crate::recovery;
 use crate::run_error::RunError;
 
@@ -101,7 +102,12 @@ fn unreached(taken_since: &mut Option<Instant>, new: &AddControllerRequest) {
 ///
 /// # Errors
 /// Its folder isn't new.
-pub(crate) async fn join_instead(id: RaftId, by: RaftId, config: Config) -> Result<Config, RunError> {
+pub(crate) async fn join_instead(
+    id: RaftId,
+    by: RaftId,
+    fingerprint: u128,
+    config: Config,
+) -> Result<Config, RunError> {
     let folder = config.data_dir.clone();
     let cleared = tokio::task::spawn_blocking(move || recovery::clear_unused(&folder, by)).await;
     if !cleared.map_err(|error| RunError::Panicked(error.to_string()))?? {
@@ -110,9 +116,15 @@ pub(crate) async fn join_instead(id: RaftId, by: RaftId, config: Config) -> Resu
     tracing::info!("the cluster runs without this controller, which has an empty data folder: it joins");
     loop {
         for address in others(&config) {
-            if let Ok(Ok(_)) = tokio::time::timeout(FOREIGN_ASK_MAX, look_up(&address)).await {
+            let Ok(Ok(status)) = tokio::time::timeout(FOREIGN_ASK_MAX, look_up(&address)).await else { continue };
+            // The address of a lost controller may be another cluster's by now. An edited `initial` gives another fingerprint.
+            if status.fingerprint == hex(fingerprint) || status.controllers.iter().any(|member| member.id == by) {
                 return Ok(Config { join: Some(address), ..config });
             }
+            tracing::warn!(
+                address,
+                "a controller of another cluster answers at an address in `initial`: it is skipped"
+            );
         }
         tokio::time::sleep(JOIN_RETRY).await;
     }

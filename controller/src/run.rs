@@ -1,6 +1,8 @@
 //! A controller's life: opens its disk, joins its peers, serves, and stops cleanly.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::os::fd::{AsFd as _, OwnedFd};
 use std::pin::Pin;
 use std::sync::Arc;
 
@@ -58,6 +60,13 @@ impl Listeners {
     /// # Errors
     /// An address is in use, or isn't this machine's; or the file of keys can't be used.
     pub fn bind(config: &Config) -> Result<Self, RunError> {
+        Self::open(config, listen)
+    }
+
+    fn open(
+        config: &Config,
+        mut listen: impl FnMut(&'static str, SocketAddr) -> Result<TcpListener, RunError>,
+    ) -> Result<Self, RunError> {
         let aws = match &config.aws {
             Some(aws) => {
                 let beyond = aws.beyond.as_deref().map(|url| OtherCloud::at(url, files::limit())).transpose()?;
@@ -66,6 +75,12 @@ impl Listeners {
             None => None,
         };
         Ok(Self { api: listen("API", config.api.listen)?, peer: listen("peer", config.peer.listen)?, aws })
+    }
+
+    fn reserve(&self) -> Reserved {
+        let aws = self.aws.as_ref().map(|(listener, ..)| ("AWS", listener));
+        let all = [("API", &self.api), ("peer", &self.peer)].into_iter().chain(aws);
+        Reserved(all.filter_map(|(port, listener)| Some((port, listener.as_fd().try_clone_to_owned().ok()?))).collect())
     }
 
     /// Has the settings name the ports that were taken, so that they can be taken again.
@@ -100,6 +115,26 @@ impl Listeners {
     /// The system doesn't tell.
     pub fn peer_address(&self) -> std::io::Result<SocketAddr> {
         self.peer.local_addr()
+    }
+}
+
+/// Duplicates of the listening sockets. They keep the ports while a controller starts over to join: a port that is closed, however
+/// briefly, may be given to another program.
+struct Reserved(BTreeMap<&'static str, OwnedFd>);
+
+impl Reserved {
+    /// Closes the duplicates, so that each port refuses connections as soon as it is no longer served.
+    fn release(&mut self) {
+        self.0.clear();
+    }
+
+    /// A socket that couldn't be duplicated is bound again.
+    fn into_listeners(mut self, config: &Config) -> Result<Listeners, RunError> {
+        Listeners::open(config, |port, address| match self.0.remove(port) {
+            Some(socket) => TcpListener::from_std(std::net::TcpListener::from(socket))
+                .map_err(|source| RunError::Listen { port, address, source }),
+            None => listen(port, address),
+        })
     }
 }
 
@@ -167,13 +202,14 @@ fn served<'a>(config: Config, listeners: Listeners, mut shutdown: Shutdown<'a>) 
                 started = starting => started?,
                 () = &mut shutdown => return Ok(()),
             };
-            let id = running.core.me;
-            let End::LeftOut(by) = running.serve(listeners, shutdown.as_mut(), &config).await? else { return Ok(()) };
+            let (id, fingerprint, mut reserved) = (running.core.me, running.core.fingerprint, listeners.reserve());
+            let end = running.serve(listeners, &mut reserved, shutdown.as_mut(), &config).await?;
+            let End::LeftOut(by) = end else { return Ok(()) };
             config = tokio::select! {
-                joins = joining::join_instead(id, by, config) => joins?,
+                joins = joining::join_instead(id, by, fingerprint, config) => joins?,
                 () = &mut shutdown => return Ok(()),
             };
-            listeners = Listeners::bind(&config)?;
+            listeners = reserved.into_listeners(&config)?;
         }
     })
 }
@@ -396,7 +432,13 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
 }
 
 impl Running {
-    async fn serve(self, listeners: Listeners, mut shutdown: Shutdown<'_>, config: &Config) -> Result<End, RunError> {
+    async fn serve(
+        self,
+        listeners: Listeners,
+        reserved: &mut Reserved,
+        mut shutdown: Shutdown<'_>,
+        config: &Config,
+    ) -> Result<End, RunError> {
         let Self { core, node, peer_service, founds, announcement, vigil, mut fatal } = self;
         let (named, path) = (foreign::Named::of(config), &config.data_dir);
         let (stop_leading, stop_api, stop_peers) =
@@ -432,6 +474,9 @@ impl Running {
             never = Box::pin(upkeep::run(&core)) => match never {},
         };
         announcing.abort();
+        if !matches!(end, Ok(End::LeftOut(_))) {
+            reserved.release();
+        }
         if end.is_ok() {
             hand_over(&core).await;
         }

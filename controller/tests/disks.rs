@@ -2,11 +2,12 @@
 //! that isn't a member yet answers nobody.
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
-use crate::support::{Cluster, Member, eventually};
+use crate::support::{Cluster, Member, PATIENCE, eventually};
 use drydock_controller::recovery::Remains;
 use drydock_controller::{Config, RunError};
 use drydock_proto::control::StatusRequest;
 use drydock_proto::ecs::{CreateClusterRequest, ListClustersRequest};
+use tokio::net::TcpListener;
 use tonic::Code;
 
 async fn create(member: &Member, name: &str) {
@@ -17,6 +18,23 @@ async fn create(member: &Member, name: &str) {
 async fn ended(member: &mut Member) -> RunError {
     eventually("it ends", || async { (!member.is_running()).then_some(()) }).await;
     member.try_stop().await.unwrap_err()
+}
+
+/// Waits until the first member sees `voters` voters and reaches them all. Fails with the reason if the one at `joiner` ends instead.
+async fn votes(cluster: &mut Cluster, joiner: usize, voters: usize) {
+    let members = &cluster.members;
+    let has_joined = eventually("it votes", || async {
+        if !members[joiner].is_running() {
+            return Some(false);
+        }
+        let all = members[0].status().await?.controllers;
+        (all.len() == voters && all.iter().all(|one| one.votes && one.reachable)).then_some(true)
+    })
+    .await;
+    if !has_joined {
+        let why = cluster.members[joiner].try_stop().await;
+        panic!("it has ended instead of joining: {why:?}");
+    }
 }
 
 /// In the right place and under the right name, and yet another cluster's: its peers refuse it, and it finds out.
@@ -118,13 +136,43 @@ async fn of_two_that_were_recovered_one_goes_on() {
     // With an empty folder it joins, by its old configuration.
     std::fs::remove_dir_all(&cluster.members[1].config.data_dir).unwrap();
     cluster.members[1].restart().await;
-    eventually("it votes", || async {
-        let all = cluster.members[0].status().await?.controllers;
-        (all.len() == 2 && all.iter().all(|one| one.votes && one.reachable)).then_some(())
-    })
-    .await;
+    votes(&mut cluster, 1, 2).await;
     cluster.members.truncate(2);
     cluster.stop().await;
+}
+
+/// It founds a cluster, is told that one runs without it, and starts over to join that one.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_that_starts_over_keeps_its_ports_and_joins_no_other_cluster() {
+    let (mut cluster, other) = (Cluster::start(3).await, Cluster::start(1).await);
+    create(&cluster.members[0], "before").await;
+    for member in &mut cluster.members {
+        member.stop().await;
+    }
+    Remains::read(&cluster.members[0].config.data_dir).unwrap().recover().unwrap();
+    cluster.members[0].restart().await;
+    create(&cluster.members[0], "after").await;
+    // Each asks a wrong address first, and then the right one.
+    let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let right = cluster.members[0].api.clone();
+    for (at, second, wrong) in [(1, 2, silent.local_addr().unwrap().to_string()), (2, 1, other.members[0].api.clone())]
+    {
+        let config = &mut cluster.members[at].config;
+        config.initial[0].api_address = wrong;
+        config.initial[second].api_address.clone_from(&right);
+        std::fs::remove_dir_all(&config.data_dir).unwrap();
+    }
+    cluster.members[1].restart().await;
+    let _asked = tokio::time::timeout(PATIENCE, silent.accept()).await.expect("it looks for its cluster").unwrap();
+    let config = &cluster.members[1].config;
+    for address in [config.api.listen, config.peer.listen] {
+        assert!(TcpListener::bind(address).await.is_err(), "{address} was given up");
+    }
+    votes(&mut cluster, 1, 2).await;
+    cluster.members[2].restart().await;
+    votes(&mut cluster, 2, 3).await;
+    cluster.stop().await;
+    other.stop().await;
 }
 
 /// It knows nothing: an empty list from it would be a lie.

@@ -1,6 +1,6 @@
 //! Controllers in this process, over real sockets and disks; and the clients that talk to them. Nothing here sleeps for
 //! luck: everything waits for a condition, with a deadline.
-#![allow(clippy::unwrap_used, clippy::expect_used, unreachable_pub, dead_code, missing_docs)]
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::print_stderr, unreachable_pub, dead_code, missing_docs)]
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -11,6 +11,7 @@ use drydock_proto::agent::agent_control_client::AgentControlClient;
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{ControllerRole, StatusRequest, StatusResponse};
 use drydock_proto::ecs::ecs_client::EcsClient;
+use futures_util::TryFutureExt as _;
 use tempfile::TempDir;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
@@ -88,6 +89,9 @@ impl Member {
         let aws = listeners.aws_address().unwrap().map(|address| address.to_string()).unwrap_or_default();
         let (stop, stopped) = oneshot::channel();
         let run = run_on(config.clone(), listeners, async move { drop(stopped.await) });
+        let name = config.name.clone();
+        // Shown with the output of a test that fails, which may only have noticed that something never happened.
+        let run = run.inspect_err(move |why| eprintln!("controller {name} has ended: {why}"));
         Self { config, api, aws, running: Some((stop, tokio::spawn(run))) }
     }
 

@@ -110,7 +110,7 @@ impl Anchor {
 /// Held while a store is open: no other process may look at or change the folder.
 #[derive(Debug)]
 pub struct FolderLock {
-    _file: File,
+    file: File,
 }
 
 impl FolderLock {
@@ -122,10 +122,18 @@ impl FolderLock {
         let path = folder.join(LOCK);
         let file = File::create(&path).map_err(StoreError::disk("creating", &path))?;
         match file.try_lock() {
-            Ok(()) => Ok(Self { _file: file }),
+            Ok(()) => Ok(Self { file }),
             Err(TryLockError::WouldBlock) => Err(StoreError::Locked { path, reason: "it is locked".to_owned() }),
             Err(TryLockError::Error(error)) => Err(StoreError::disk("locking", &path)(error)),
         }
+    }
+}
+
+impl Drop for FolderLock {
+    /// Closing the file isn't enough: a child process that another thread is starting shares the lock until it runs its program.
+    fn drop(&mut self) {
+        // Where this fails, the lock ends with the last copy of the file.
+        let _ = self.file.unlock();
     }
 }
 
@@ -167,4 +175,19 @@ fn decode_head(bytes: &[u8]) -> Result<(u32, Identity, StoreKind), BadRecord> {
 
 fn decode_slot(slot: &[u8]) -> Option<u64> {
     Reader(unseal(slot).ok()?).u64().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::FolderLock;
+
+    #[test]
+    fn a_lock_ends_though_a_child_process_still_has_the_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let lock = FolderLock::take(folder.path()).unwrap();
+        let _inherited = lock.file.try_clone().unwrap();
+        assert!(FolderLock::take(folder.path()).is_err());
+        drop(lock);
+        assert!(FolderLock::take(folder.path()).is_ok());
+    }
 }

@@ -15,6 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
+use std::time::Duration;
 
 use raft::eraftpb::Entry;
 use raft_engine::{Command, Config, Engine, Error as EngineError, LogBatch, MessageExt, ReadableSize, RecoveryMode};
@@ -36,6 +37,9 @@ const PURGE_BYTES: u64 = 24 * 1024 * 1024;
 /// Bytes of files that are written with zeros at the first start, so that even the first writes allocate nothing
 /// (fdatasync of a preallocated file takes half as long). raft-engine makes half as many more.
 const PREFILL_BYTES: u64 = 16 * 1024 * 1024;
+/// How often and how long to wait for raft-engine's own lock: 5 s in all, then it is refused.
+const OPEN_RETRIES_MAX: usize = 500;
+const OPEN_RETRY: Duration = Duration::from_millis(10);
 const META_REGION: u64 = 1;
 const FIRST_SPACE: u64 = 2;
 const KEY_STATE: &[u8] = b"state";
@@ -114,7 +118,7 @@ impl EngineStore {
         let dir = log_folder(folder);
         fs::create_dir_all(&dir).map_err(StoreError::disk("making folder", &dir))?;
         engine_scan::scan(&dir)?;
-        let engine = Self::open_engine(&dir)?;
+        let engine = Self::open_patiently(&dir)?;
         let anchor = contents.is_some().then(|| Anchor::open(folder)).transpose()?;
         Ok(Self {
             engine: Arc::new(engine),
@@ -128,6 +132,18 @@ impl EngineStore {
             purge: None,
             _lock: lock,
         })
+    }
+
+    /// raft-engine releases its lock only by closing the file, so a child process that is just being started may hold it for a
+    /// moment longer. Another replica can't have it: the folder's lock is ours.
+    fn open_patiently(dir: &Path) -> Result<Engine, StoreError> {
+        for _ in 0..OPEN_RETRIES_MAX {
+            match Self::open_engine(dir) {
+                Err(StoreError::Locked { .. }) => thread::sleep(OPEN_RETRY),
+                other => return other,
+            }
+        }
+        Self::open_engine(dir)
     }
 
     fn open_engine(dir: &Path) -> Result<Engine, StoreError> {
