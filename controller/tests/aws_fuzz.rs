@@ -45,6 +45,10 @@ const FRONT_DOOR: [&str; 6] = [
     "ThrottlingException",
 ];
 
+/// The name of the threads of this test's runtime.
+const THREADS: &str = "aws-fuzz";
+
+/// Panics on [`THREADS`]: other tests run in the same process. One on a thread of consensus ends the controller, and the test with it.
 static PANICS: AtomicUsize = AtomicUsize::new(0);
 /// How many answers there were of each kind.
 static KINDS: Mutex<BTreeMap<String, usize>> = Mutex::new(BTreeMap::new());
@@ -321,13 +325,21 @@ async fn changes_nothing(address: &str, chunk: Vec<Spoilt>) -> usize {
     panic!("after {AGAIN_MAX} turns some requests are still accepted that were refused before");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn malformed_requests_get_clean_errors_and_change_nothing() {
+#[test]
+fn malformed_requests_get_clean_errors_and_change_nothing() {
     let said = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
-        PANICS.fetch_add(1, Ordering::Relaxed);
+        if std::thread::current().name() == Some(THREADS) {
+            PANICS.fetch_add(1, Ordering::Relaxed);
+        }
         said(panic);
     }));
+    let runtime =
+        tokio::runtime::Builder::new_multi_thread().worker_threads(2).thread_name(THREADS).enable_all().build();
+    runtime.unwrap().block_on(fuzz());
+}
+
+async fn fuzz() {
     let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
     let fresh = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().subsec_nanos();
     let fresh = number("DRYDOCK_TEST_FUZZ_SEED").unwrap_or_else(|| u64::from(fresh));
