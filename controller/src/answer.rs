@@ -2,7 +2,7 @@
 //! Pure functions of the state, one line an operation.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::fargate::check_retired;
 use drydock_model::task_definition::validate_registration;
 use drydock_proto::ecs;
@@ -20,7 +20,7 @@ use crate::{calls, log_groups, parameters, secrets};
 ///
 /// # Errors
 /// ECS's exception.
-pub(crate) fn check(request: &Request) -> Result<(), EcsError> {
+pub(crate) fn check(request: &Request) -> Result<(), AwsError> {
     use drydock_model::requests::{
         account_settings, agent, attributes, capacity_providers, clusters, container_instances, protection,
         registration, service_deployments, services, tagging, task_definitions, task_sets, tasks,
@@ -35,7 +35,7 @@ pub(crate) fn check(request: &Request) -> Result<(), EcsError> {
         Request::DeleteCapacityProvider(request) => capacity_providers::delete_capacity_provider(request).map(drop),
         Request::PutClusterCapacityProviders(request) => capacity_providers::put_cluster_capacity_providers(request),
         Request::RegisterTaskDefinition(request) if request.given_empty.iter().any(|list| list == "tags[]") => {
-            Err(EcsError::client("Tags can not be empty."))
+            Err(AwsError::client("Tags can not be empty."))
         }
         Request::RegisterTaskDefinition(request) => validate_registration(request).map(drop),
         Request::DeregisterTaskDefinition(request) => task_definitions::deregister_task_definition(request).map(drop),
@@ -342,7 +342,7 @@ fn task_set(request: &Request, task_set: ecs::TaskSet) -> Option<Response> {
 /// ECS's exception; or it is a write.
 pub(crate) fn read(state: &State, scope: &Scope, request: &Request, aws: Option<&str>) -> Result<Response, ApiError> {
     let query = Query::new(state, scope);
-    let response: Result<Response, EcsError> = match request {
+    let response: Result<Response, AwsError> = match request {
         Request::DescribeClusters(r) => query.describe_clusters(r).map(|a| Response::DescribeClusters(Box::new(a))),
         Request::ListClusters(r) => query.list_clusters(r).map(|a| Response::ListClusters(Box::new(a))),
         Request::DescribeTaskDefinition(r) => {
@@ -382,7 +382,7 @@ pub(crate) fn read(state: &State, scope: &Scope, request: &Request, aws: Option<
             query.update_container_agent(r).map(|a| Response::UpdateContainerAgent(Box::new(a)))
         }
         Request::DiscoverPollEndpoint(r) => {
-            let endpoint = aws.ok_or_else(|| EcsError::client("This controller serves no AWS client (aws.listen)."));
+            let endpoint = aws.ok_or_else(|| AwsError::client("This controller serves no AWS client (aws.listen)."));
             let answered = endpoint.and_then(|endpoint| query.discover_poll_endpoint(r, endpoint));
             answered.map(|a| Response::DiscoverPollEndpoint(Box::new(a)))
         }

@@ -1,6 +1,6 @@
 //! Reads the AppSpec of a CreateDeployment whose revision is an object of the cluster's own S3.
 
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::codedeploy::{AppSpecContent, BundleType, RevisionLocationType, S3Location};
 use drydock_proto::recorded::ReadResourceRequest;
 use drydock_state::services::recorded::stored::Blob;
@@ -17,7 +17,7 @@ use crate::request::{Request, codedeploy, recorded};
 const OBJECT_BYTES_MAX: u64 = 1_024 * 1_024;
 
 fn invalid(text: String) -> ApiError {
-    EcsError::new(ExceptionName::Own("InvalidRevisionException"), text).into()
+    AwsError::new(ExceptionName::Own("InvalidRevisionException"), text).into()
 }
 
 impl Core {

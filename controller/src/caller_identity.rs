@@ -1,6 +1,6 @@
 //! STS: whose credentials they are, which tools ask before anything else, and made-up ones for a role. Nothing of it is in the state.
 
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::sts::{
     AssumeRoleRequest, AssumeRoleResponse, AssumedRoleUser, Credentials, GetCallerIdentityResponse,
 };
@@ -16,7 +16,7 @@ const SESSION_SECONDS: std::ops::RangeInclusive<i32> = 900..=43_200;
 ///
 /// # Errors
 /// STS's exception.
-pub(crate) fn read(caller: &Caller, request: &Request, now: u64) -> Result<Response, EcsError> {
+pub(crate) fn read(caller: &Caller, request: &Request, now: u64) -> Result<Response, AwsError> {
     Ok(match request {
         Request::AssumeRole(request) => Response::AssumeRole(Box::new(assume_role(caller, request, now)?)),
         Request::GetCallerIdentity(_) => Response::GetCallerIdentity(Box::new(GetCallerIdentityResponse {
@@ -28,8 +28,8 @@ pub(crate) fn read(caller: &Caller, request: &Request, now: u64) -> Result<Respo
 }
 
 /// Any role can be taken on, also one that nobody made, as tasks may name any: the keys open nothing that others don't.
-fn assume_role(caller: &Caller, request: &AssumeRoleRequest, now: u64) -> Result<AssumeRoleResponse, EcsError> {
-    let invalid = |text: &str| EcsError::new(ExceptionName::Own("ValidationError"), text);
+fn assume_role(caller: &Caller, request: &AssumeRoleRequest, now: u64) -> Result<AssumeRoleResponse, AwsError> {
+    let invalid = |text: &str| AwsError::new(ExceptionName::Own("ValidationError"), text);
     let role =
         request.role_arn().split_once(":role/").filter(|(head, _)| head.starts_with("arn:") && head.contains(":iam::"));
     let (head, path) = role.ok_or_else(|| invalid("RoleArn must be the ARN of a role."))?;
@@ -44,7 +44,7 @@ fn assume_role(caller: &Caller, request: &AssumeRoleRequest, now: u64) -> Result
     }
     if caller.is_user() {
         let text = "This cluster takes only the keys of its file, so temporary ones would be of no use.";
-        return Err(EcsError::new(ExceptionName::Own("AccessDenied"), text));
+        return Err(AwsError::new(ExceptionName::Own("AccessDenied"), text));
     }
     let name = path.rsplit('/').next().unwrap_or_default();
     let arn = format!("{}:assumed-role/{name}/{session}", head.replacen(":iam::", ":sts::", 1));

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::net::{Ipv4Addr, Ipv6Addr};
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests::parameters::{IMAGE, TEXT};
 use drydock_proto::json::WireEnum as _;
 use drydock_proto::ssm::ParameterType;
@@ -23,7 +23,7 @@ const OF_LISTS: [&str; 5] = [TEXT, "aws:account:id", "email", "ipv4-address", "i
 ///
 /// # Errors
 /// `ValidationException`; never with the value.
-pub(crate) fn check(data_type: &str, of: ParameterType, value: &str) -> Result<(), EcsError> {
+pub(crate) fn check(data_type: &str, of: ParameterType, value: &str) -> Result<(), AwsError> {
     let fits = match of {
         ParameterType::StringList => OF_LISTS.contains(&data_type),
         ParameterType::SecureString => data_type != IMAGE,
@@ -31,7 +31,7 @@ pub(crate) fn check(data_type: &str, of: ParameterType, value: &str) -> Result<(
     };
     if !fits {
         let of = ParameterType::spelling(of.into()).unwrap_or_default();
-        return Err(EcsError::validation(format!("The {data_type} data type isn't supported for a {of} parameter.")));
+        return Err(AwsError::validation(format!("The {data_type} data type isn't supported for a {of} parameter.")));
     }
     let is_list = of == ParameterType::StringList && data_type != TEXT;
     let mut items = value.split(if is_list { ',' } else { '\0' });
@@ -59,7 +59,7 @@ pub(crate) fn check(data_type: &str, of: ParameterType, value: &str) -> Result<(
     if items.all(is_one) {
         Ok(())
     } else {
-        Err(EcsError::validation(format!("The parameter value is not a valid {what}.")))
+        Err(AwsError::validation(format!("The parameter value is not a valid {what}.")))
     }
 }
 

@@ -5,7 +5,7 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::agent::ExecMessage;
 use drydock_proto::control::{ExecInput, ExecOutput, exec_output};
 use futures_util::stream::{self, BoxStream, StreamExt as _};
@@ -66,9 +66,9 @@ impl Execs {
     ///
     /// # Errors
     /// `ClientException`, with ECS's text: there are too many.
-    pub(crate) fn ask(&self, id: String, inputs: Inputs) -> Result<WaitingExec, EcsError> {
+    pub(crate) fn ask(&self, id: String, inputs: Inputs) -> Result<WaitingExec, AwsError> {
         let permit = Arc::clone(&self.permits).try_acquire_owned().map_err(|_| {
-            EcsError::client(format!(
+            AwsError::client(format!(
                 "Unable to start new execute sessions because the maximum session limit of {EXECS_MAX} has been reached."
             ))
         })?;

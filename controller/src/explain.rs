@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::ids::deployment_id;
 use drydock_model::requests;
 use drydock_model::status::DesiredStatus;
@@ -51,7 +51,7 @@ impl<'a> Explainer<'a> {
         Query::new(self.state, self.scope)
     }
 
-    fn cluster(&self, name: &str) -> Result<&'a Arc<ClusterRow>, EcsError> {
+    fn cluster(&self, name: &str) -> Result<&'a Arc<ClusterRow>, AwsError> {
         self.query().cluster(Some(name).filter(|name| !name.is_empty()))
     }
 
@@ -62,11 +62,11 @@ impl<'a> Explainer<'a> {
     pub(crate) fn service(
         &self,
         request: &control::ExplainServiceRequest,
-    ) -> Result<control::ExplainServiceResponse, EcsError> {
+    ) -> Result<control::ExplainServiceResponse, AwsError> {
         let cluster = self.cluster(&request.cluster)?;
         let row = self.query().service(cluster, &request.service)?;
         let found = drydock_reconcile::explain_service(self.state, row.key, self.now);
-        let found = found.ok_or_else(EcsError::service_not_found)?;
+        let found = found.ok_or_else(AwsError::service_not_found)?;
         let mut service = self.query().render_service(row);
         service.events = Vec::new();
         let waits = Waits { state: self.state, scope: self.scope, cluster };
@@ -121,11 +121,11 @@ impl<'a> Explainer<'a> {
     ///
     /// # Errors
     /// `ClusterNotFoundException`, `InvalidParameterException`.
-    pub(crate) fn task(&self, request: &control::ExplainTaskRequest) -> Result<control::ExplainTaskResponse, EcsError> {
+    pub(crate) fn task(&self, request: &control::ExplainTaskRequest) -> Result<control::ExplainTaskResponse, AwsError> {
         let cluster = self.cluster(&request.cluster)?;
         let row = self.query().task(cluster, &request.task)?;
         let found = drydock_reconcile::explain_task(self.state, row.key, self.now);
-        let found = found.ok_or_else(|| EcsError::invalid_parameter("The referenced task was not found."))?;
+        let found = found.ok_or_else(|| AwsError::invalid_parameter("The referenced task was not found."))?;
         let instance = row.instance_key().and_then(|key| self.state.instance(key));
         let waits = Waits { state: self.state, scope: self.scope, cluster };
         let arns = Arns::new(self.scope, &cluster.name);
@@ -150,14 +150,14 @@ impl<'a> Explainer<'a> {
         &self,
         request: control::ExplainRunTaskRequest,
         seed: u128,
-    ) -> Result<control::ExplainRunTaskResponse, EcsError> {
+    ) -> Result<control::ExplainRunTaskResponse, AwsError> {
         let mut request = request.run_task.unwrap_or_default();
         // A token that was used before would hide what a run would come to now.
         request.client_token = None;
         requests::tasks::run_task(&request)?;
         let cluster = self.query().cluster(request.cluster.as_deref())?;
         let found = drydock_reconcile::explain_run_task(self.state, self.scope, &request, seed);
-        let found = found.ok_or_else(|| EcsError::client("TaskDefinition not found."))?;
+        let found = found.ok_or_else(|| AwsError::client("TaskDefinition not found."))?;
         let waits = Waits { state: self.state, scope: self.scope, cluster };
         Ok(control::ExplainRunTaskResponse {
             applied_index: self.index,
@@ -177,7 +177,7 @@ pub fn of_service(
     scope: &Scope,
     now: Millis,
     request: &control::ExplainServiceRequest,
-) -> Result<control::ExplainServiceResponse, EcsError> {
+) -> Result<control::ExplainServiceResponse, AwsError> {
     Explainer { state, index: state.applied_index(), scope, now }.service(request)
 }
 

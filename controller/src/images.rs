@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_state::services::recorded::stored::{self, Blob};
 use serde_json::{Value, json};
 
@@ -42,7 +42,7 @@ impl Repository {
         }
         let (scope, name) = found.ok_or_else(|| {
             let text = format!("The repository with name '{path}' does not exist in the registry: create it first");
-            EcsError::new(ExceptionName::Own("RepositoryNotFoundException"), text)
+            AwsError::new(ExceptionName::Own("RepositoryNotFoundException"), text)
         })?;
         Ok(Self { core: Arc::clone(core), caller: Caller { scope, ..caller.clone() }, name })
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::pagination::Page;
 use drydock_model::requests::logs as requests;
 use drydock_proto::agent::log_query::Query;
@@ -96,7 +96,7 @@ impl Asking<'_> {
         &self.state.state
     }
 
-    fn group(&self, name: &str) -> Result<&Arc<LogGroupRow>, EcsError> {
+    fn group(&self, name: &str) -> Result<&Arc<LogGroupRow>, AwsError> {
         self.state().log_group(self.scope, name).ok_or_else(requests::no_group)
     }
 
@@ -217,7 +217,7 @@ impl Asking<'_> {
         let by_time = request.order_by() == OrderBy::LastEventTime;
         if by_time && !prefix.is_empty() {
             let text = "Cannot order by LastEventTime with a logStreamNamePrefix.";
-            return Err(EcsError::invalid_parameter(text).into());
+            return Err(AwsError::invalid_parameter(text).into());
         }
         let descending = request.descending();
         let list = format!("DescribeLogStreams {} {prefix} {by_time} {descending}", group.key.name);
@@ -363,7 +363,7 @@ fn behind<'a>(
 
 /// Where a search goes on, and whether it goes from the newest event to the oldest. A token keeps its direction, whatever the request
 /// says.
-fn search_page(request: &FilterLogEventsRequest, group: &str) -> Result<(Page, bool), EcsError> {
+fn search_page(request: &FilterLogEventsRequest, group: &str) -> Result<(Page, bool), AwsError> {
     let prefix = request.log_stream_name_prefix.as_deref().unwrap_or_default();
     let page = |newest_first: bool| {
         let back = if newest_first { " back" } else { "" };
@@ -375,7 +375,7 @@ fn search_page(request: &FilterLogEventsRequest, group: &str) -> Result<(Page, b
     };
     let newest_first = requests::is_newest_first(request)?;
     let found = page(newest_first).or_else(|_| page(!newest_first));
-    found.map_err(|_| EcsError::invalid_parameter("The specified nextToken is invalid."))
+    found.map_err(|_| AwsError::invalid_parameter("The specified nextToken is invalid."))
 }
 
 /// The first events of all answers in the order of the search, and whether there are more.

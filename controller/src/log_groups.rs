@@ -1,7 +1,7 @@
 //! Log groups and streams between the edge and the state. Pure functions.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests::logs as requests;
 use drydock_state::command::LogChange;
 use drydock_state::query::Query;
@@ -15,7 +15,7 @@ use crate::write::unexpected;
 ///
 /// # Errors
 /// CloudWatch Logs' exception.
-pub(crate) fn check(request: &Request) -> Result<(), EcsError> {
+pub(crate) fn check(request: &Request) -> Result<(), AwsError> {
     match request {
         Request::CreateLogGroup(request) => requests::create_group(request).and_then(requests::is_free),
         Request::PutRetentionPolicy(request) => {

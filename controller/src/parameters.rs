@@ -4,7 +4,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use drydock_model::arn::Scope;
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests::parameters as requests;
 use drydock_proto::ssm::{self, ParameterType};
 use drydock_state::command::{ParameterChange, PutParameter};
@@ -27,7 +27,7 @@ fn place(scope: &Scope, name: &str) -> String {
 ///
 /// # Errors
 /// Systems Manager's exception.
-pub(crate) fn check(request: &Request) -> Result<(), EcsError> {
+pub(crate) fn check(request: &Request) -> Result<(), AwsError> {
     match request {
         Request::PutParameter(request) => {
             requests::put_parameter(request)?;
@@ -67,14 +67,14 @@ pub(crate) fn command(
 }
 
 /// A new version has the data type of the one before unless its request names another; its value must be of that type.
-fn give_data_type(state: &State, scope: &Scope, request: &mut ssm::PutParameterRequest) -> Result<(), EcsError> {
+fn give_data_type(state: &State, scope: &Scope, request: &mut ssm::PutParameterRequest) -> Result<(), AwsError> {
     let known = state.parameter(scope, request.name.as_deref().unwrap_or_default()).map(|row| &row.document);
     let before = known.and_then(|known| known.data_type.as_deref());
     let is_given = request.data_type.as_deref().is_some_and(|data_type| !data_type.is_empty());
     let data_type = if is_given { requests::data_type(request) } else { before.unwrap_or(requests::TEXT) }.to_owned();
     if before.is_some_and(|before| before != data_type && [before, &data_type].contains(&requests::IMAGE)) {
         let text = format!("The data type of a parameter can't be changed to or from {}.", requests::IMAGE);
-        return Err(EcsError::validation(text));
+        return Err(AwsError::validation(text));
     }
     let of = request.r#type.map(|_| request.r#type()).or_else(|| known.map(|known| known.r#type()));
     data_types::check(&data_type, of.unwrap_or_default(), request.value.as_deref().unwrap_or_default())?;
@@ -84,8 +84,8 @@ fn give_data_type(state: &State, scope: &Scope, request: &mut ssm::PutParameterR
 }
 
 /// Systems Manager has one name for all that is wrong with a key.
-fn in_ssm_s_words(error: EcsError) -> EcsError {
-    EcsError::new(ExceptionName::InvalidKeyId, error.message)
+fn in_ssm_s_words(error: AwsError) -> AwsError {
+    AwsError::new(ExceptionName::InvalidKeyId, error.message)
 }
 
 /// The answer to a write.
@@ -109,9 +109,9 @@ pub(crate) fn written(request: &Request, outcome: Outcome) -> Result<Response, A
 ///
 /// # Errors
 /// `InvalidKeyId`: there is no key, or another one.
-pub(crate) fn open(vault: &Vault, scope: &Scope, row: &ParameterRow) -> Result<String, EcsError> {
+pub(crate) fn open(vault: &Vault, scope: &Scope, row: &ParameterRow) -> Result<String, AwsError> {
     let value = vault.open(&place(scope, &row.key.name), &row.value).map_err(in_ssm_s_words)?;
-    String::from_utf8(value).map_err(|_| EcsError::new(ExceptionName::Server, "The value isn't text."))
+    String::from_utf8(value).map_err(|_| AwsError::new(ExceptionName::Server, "The value isn't text."))
 }
 
 /// The answer to a read.
@@ -125,7 +125,7 @@ pub(crate) fn read(vault: &Vault, state: &State, scope: &Scope, request: &Reques
         // What wasn't asked for in the clear is given as it rests, as AWS does.
         if secure && !decrypt { Ok(STANDARD.encode(row.value.as_bytes())) } else { open(vault, scope, row) }
     };
-    let response: Result<Response, EcsError> = match request {
+    let response: Result<Response, AwsError> = match request {
         Request::GetParameter(r) => query.get_parameter(r, &value).map(|a| Response::GetParameter(Box::new(a))),
         Request::GetParameters(r) => query.get_parameters(r, &value).map(|a| Response::GetParameters(Box::new(a))),
         Request::GetParametersByPath(r) => {

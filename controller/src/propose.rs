@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use drydock_consensus::ProposeError;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_state::command::ENVELOPE_BYTES_MAX;
 use drydock_state::{Command, Envelope, Millis, Outcome, codec};
 use tokio::sync::oneshot;
@@ -159,7 +159,7 @@ impl Core {
                 command,
             };
             let payload = codec::encode_invoked(&envelope, caller.invocation.number);
-            let payload = payload.map_err(|error| EcsError::client(error.to_string()))?;
+            let payload = payload.map_err(|error| AwsError::client(error.to_string()))?;
             // The callback runs before the next batch is applied, so it sees the state that this entry's batch produced. A client that
             // left in the meantime isn't told.
             let view = self.view.clone();

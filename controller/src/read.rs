@@ -98,7 +98,7 @@ fn misses(answer: &Result<Answer, ApiError>) -> bool {
         Ok(Response::DescribeServiceRevisions(response)) => &response.failures,
         Ok(Response::GetTaskProtection(response)) => &response.failures,
         Ok(_) => return false,
-        Err(error) => return matches!(error, ApiError::Ecs(_)),
+        Err(error) => return matches!(error, ApiError::Aws(_)),
     };
     !failures.is_empty()
 }

@@ -2,7 +2,7 @@
 //! anything is looked for, by reads and writes alike, in ECS's words. Pure functions of the request.
 
 use drydock_model::arn::{Arn, Resource, Scope, check_scope};
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests::capacity_providers;
 use drydock_model::requests::clusters::check_reference;
 use drydock_proto::ecs::{AttachmentStateChange, Attribute, CapacityProviderStrategyItem};
@@ -13,7 +13,7 @@ use crate::request::Request;
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub(crate) fn check(request: &Request, scope: &Scope) -> Result<(), EcsError> {
+pub(crate) fn check(request: &Request, scope: &Scope) -> Result<(), AwsError> {
     let References { cluster, others } = of(request);
     let providers = providers(request);
     let all = cluster.into_iter().chain(others).chain(within(request)).chain(providers.iter().copied());
@@ -32,7 +32,7 @@ fn is_something_else(text: &str) -> bool {
 }
 
 /// The refusal of a capacity provider that isn't there.
-fn no_provider(request: &Request) -> EcsError {
+fn no_provider(request: &Request) -> AwsError {
     match request {
         Request::UpdateCapacityProvider(_) => capacity_providers::none_to_update(),
         Request::DeleteCapacityProvider(_) => capacity_providers::none_to_delete(),

@@ -2,7 +2,7 @@
 //! Pure functions but for the key.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::ids;
 use drydock_model::requests::secrets as requests;
 use drydock_proto::secretsmanager as sm;
@@ -25,7 +25,7 @@ fn place(scope: &Scope, name: &str, version: &str) -> String {
 ///
 /// # Errors
 /// Secrets Manager's exception.
-pub(crate) fn check(request: &Request) -> Result<(), EcsError> {
+pub(crate) fn check(request: &Request) -> Result<(), AwsError> {
     match request {
         Request::CreateSecret(request) => requests::create_secret(request),
         Request::PutSecretValue(request) => requests::put_secret_value(request),
@@ -51,7 +51,7 @@ pub(crate) fn command(
         let Some((value, binary)) = value else { return Ok(None) };
         let version_id = token.cloned().unwrap_or_else(|| ids::uuid(seed, u32::MAX));
         let value = vault.seal(&place(scope, name, &version_id), 0, &value)?;
-        Ok::<_, EcsError>(Some(NewSecretValue { version_id, binary, value }))
+        Ok::<_, AwsError>(Some(NewSecretValue { version_id, binary, value }))
     };
     let name_of = |id: Option<&String>| {
         state.secret_by_id(scope, id.map(String::as_str).unwrap_or_default()).map(|row| row.key.name.to_string())
@@ -66,7 +66,7 @@ pub(crate) fn command(
         Request::PutSecretValue(mut request) => {
             let value = requests::value(request.secret_string.take(), request.secret_binary.take())?;
             let name = name_of(request.secret_id.as_ref())?;
-            let missing = || EcsError::invalid_parameter("You must provide either SecretString or SecretBinary.");
+            let missing = || AwsError::invalid_parameter("You must provide either SecretString or SecretBinary.");
             let value = seal(&name, request.client_request_token.as_ref(), value)?.ok_or_else(missing)?;
             SecretChange::Put(*request, value)
         }
@@ -141,7 +141,7 @@ fn done(state: &State, request: &Request) -> Result<Response, ApiError> {
 ///
 /// # Errors
 /// `DecryptionFailure`: there is no key, or another one.
-pub(crate) fn open(vault: &Vault, scope: &Scope, row: &SecretVersionRow) -> Result<Vec<u8>, EcsError> {
+pub(crate) fn open(vault: &Vault, scope: &Scope, row: &SecretVersionRow) -> Result<Vec<u8>, AwsError> {
     vault.open(&place(scope, &row.key.0.name, &row.key.1), &row.value)
 }
 
@@ -152,7 +152,7 @@ pub(crate) fn open(vault: &Vault, scope: &Scope, row: &SecretVersionRow) -> Resu
 pub(crate) fn read(vault: &Vault, state: &State, scope: &Scope, request: &Request) -> Result<Response, ApiError> {
     let query = Query::new(state, scope);
     let value = |row: &SecretVersionRow| open(vault, scope, row);
-    let response: Result<Response, EcsError> = match request {
+    let response: Result<Response, AwsError> = match request {
         Request::GetSecretValue(r) => query.get_secret_value(r, &value).map(|a| Response::GetSecretValue(Box::new(a))),
         Request::DescribeSecret(r) => query.describe_secret(r).map(|a| Response::DescribeSecret(Box::new(a))),
         Request::ListSecrets(r) => query.list_secrets(r).map(|a| Response::ListSecrets(Box::new(a))),

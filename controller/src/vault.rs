@@ -15,7 +15,7 @@ use aes_gcm_siv::{Aes256GcmSiv, KeyInit as _, Nonce};
 use arc_swap::ArcSwap;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::text_file;
 use drydock_state::row::Sealed;
 
@@ -187,11 +187,11 @@ impl Vault {
     ///
     /// # Errors
     /// `EncryptionFailure`: there is no key, or none that the others are known to have.
-    pub(crate) fn seal(&self, place: &str, nonce: u128, value: &[u8]) -> Result<Sealed, EcsError> {
-        let failed = || EcsError::new(ExceptionName::EncryptionFailure, "The value can't be encrypted.");
+    pub(crate) fn seal(&self, place: &str, nonce: u128, value: &[u8]) -> Result<Sealed, AwsError> {
+        let failed = || AwsError::new(ExceptionName::EncryptionFailure, "The value can't be encrypted.");
         let keys = self.keys.load();
         let key = keys.first().ok_or_else(|| no_key(ExceptionName::EncryptionFailure))?;
-        let refused = |text| Err(EcsError::new(ExceptionName::EncryptionFailure, text));
+        let refused = |text| Err(AwsError::new(ExceptionName::EncryptionFailure, text));
         match self.shared.load(Ordering::Acquire) {
             SHARED => {}
             ALONE => {
@@ -211,7 +211,7 @@ impl Vault {
     ///
     /// # Errors
     /// `DecryptionFailure`: there is no key, or it was sealed with another one.
-    pub(crate) fn open(&self, place: &str, sealed: &Sealed) -> Result<Vec<u8>, EcsError> {
+    pub(crate) fn open(&self, place: &str, sealed: &Sealed) -> Result<Vec<u8>, AwsError> {
         let keys = self.keys.load();
         if keys.is_empty() {
             return Err(no_key(ExceptionName::DecryptionFailure));
@@ -219,7 +219,7 @@ impl Vault {
         let failed = || {
             let text =
                 "The value was encrypted with a key that this controller doesn't have: all need the same secrets_key.";
-            EcsError::new(ExceptionName::DecryptionFailure, text)
+            AwsError::new(ExceptionName::DecryptionFailure, text)
         };
         let (head, text) = sealed.as_bytes().split_at_checked(HEAD_BYTES).ok_or_else(failed)?;
         let [form, rest @ ..] = head else { return Err(failed()) };
@@ -244,8 +244,8 @@ pub(crate) fn key_of(sealed: &Sealed) -> Option<String> {
     (*form == FORM).then(|| rest.first_chunk().copied().map(shown)).flatten()
 }
 
-fn no_key(name: ExceptionName) -> EcsError {
-    EcsError::new(
+fn no_key(name: ExceptionName) -> AwsError {
+    AwsError::new(
         name,
         "The controller that carries this out, for a write the leader, has no key for secrets: start all controllers with the same --secrets-key FILE.",
     )

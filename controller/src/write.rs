@@ -101,7 +101,7 @@ impl Core {
             let decided = self.command(&self.view.now().state, request, caller, stamp.seed);
             let command = match decided {
                 // One that no longer leads doesn't know it at once: what its state lacks may be there.
-                Err(ApiError::Ecs(_)) => self.command(&self.read_strong().await?.state, request, caller, stamp.seed)?,
+                Err(ApiError::Aws(_)) => self.command(&self.read_strong().await?.state, request, caller, stamp.seed)?,
                 decided => decided?,
             };
             if self.can_finish_upgrade() && self.is_new(&stamp, caller, &command)? {

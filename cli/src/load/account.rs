@@ -4,7 +4,7 @@
 use drydock_model::awslogs::Awslogs;
 use drydock_model::capacity::is_fargate;
 use drydock_model::deployment::strategy;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests::deployment_configuration::has_function;
 use drydock_model::requests::services::drop_empty;
 use drydock_model::requests::task_sets::is_code_deploy;
@@ -74,7 +74,7 @@ impl From<String> for Change {
 /// # Errors
 /// The rule that it breaks, with the place in the file.
 pub fn check_definition(request: &RegisterTaskDefinitionRequest, source: &Source) -> Result<(), LoadError> {
-    fn refusal(request: &RegisterTaskDefinitionRequest) -> Option<EcsError> {
+    fn refusal(request: &RegisterTaskDefinitionRequest) -> Option<AwsError> {
         let mut supported = request.clone();
         adapt_definition(&mut supported, &[], &mut |_| true);
         validate_registration(&supported).err()

@@ -5,7 +5,7 @@ use drydock_proto::ecs::SettingName;
 use drydock_proto::json::WireEnum as _;
 
 use crate::arn::{Scope, partition};
-use crate::error::EcsError;
+use crate::error::AwsError;
 
 /// Characters of a principal's ARN.
 pub const PRINCIPAL_CHARS_MAX: usize = 2_048;
@@ -66,8 +66,8 @@ pub fn root(scope: &Scope) -> String {
 
 /// The refusal of a user who asks for the settings of somebody else.
 #[must_use]
-pub fn not_one_s_own() -> EcsError {
-    EcsError::invalid_parameter(
+pub fn not_one_s_own() -> AwsError {
+    AwsError::invalid_parameter(
         "Only the root user can view or modify the account settings for another user. You do not need to specify a \
          principalArn value to change your own account settings.",
     )
@@ -77,7 +77,7 @@ pub fn not_one_s_own() -> EcsError {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn check_principal(scope: &Scope, arn: &str) -> Result<(), EcsError> {
+pub fn check_principal(scope: &Scope, arn: &str) -> Result<(), AwsError> {
     let path = arn.strip_prefix("arn:").and_then(|rest| rest.strip_prefix(partition(&scope.region)));
     let path = path.and_then(|rest| rest.strip_prefix(":iam::")?.strip_prefix(scope.account.as_str()));
     let named = path.and_then(|path| path.strip_prefix(':')).is_some_and(|path| {
@@ -87,7 +87,7 @@ pub fn check_principal(scope: &Scope, arn: &str) -> Result<(), EcsError> {
     if named && arn.chars().count() <= PRINCIPAL_CHARS_MAX {
         return Ok(());
     }
-    Err(EcsError::invalid_parameter(format!("Invalid PrincipalArn: {arn}")))
+    Err(AwsError::invalid_parameter(format!("Invalid PrincipalArn: {arn}")))
 }
 
 #[cfg(test)]

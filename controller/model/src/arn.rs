@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::error::EcsError;
+use crate::error::AwsError;
 
 /// Whose resource it is: part of every key (ARCHITECTURE §2.3).
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -151,17 +151,17 @@ fn parse(text: &str) -> Option<Arn> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn check_scope(scope: &Scope, text: &str) -> Result<(), EcsError> {
+pub fn check_scope(scope: &Scope, text: &str) -> Result<(), AwsError> {
     let mut parts = text.split(':');
     if parts.next() != Some("arn") {
         return Ok(());
     }
     let foreign = |part: Option<&str>, ours: &str| part.is_some_and(|part| !part.is_empty() && part != ours);
     if foreign(parts.nth(2), &scope.region) {
-        return Err(EcsError::invalid_parameter("Invalid Region in ARN"));
+        return Err(AwsError::invalid_parameter("Invalid Region in ARN"));
     }
     if foreign(parts.next(), &scope.account) {
-        return Err(EcsError::invalid_parameter("AccountIDs mismatch"));
+        return Err(AwsError::invalid_parameter("AccountIDs mismatch"));
     }
     Ok(())
 }

@@ -6,7 +6,7 @@ use std::cmp::Ordering;
 use drydock_proto::ecs::{CapacityProviderStrategyItem, LaunchType};
 
 use crate::arn::short_name;
-use crate::error::EcsError;
+use crate::error::AwsError;
 
 /// Fargate's provider on demand: always there.
 pub const FARGATE: &str = "FARGATE";
@@ -106,9 +106,9 @@ pub fn items(strategy: &[CapacityProviderStrategyItem]) -> Vec<Item<'_>> {
 ///
 /// # Errors
 /// `InvalidParameterException`: what [`check_default_strategy`] refuses, and no weight above 0.
-pub fn check_strategy(strategy: &[CapacityProviderStrategyItem]) -> Result<(), EcsError> {
+pub fn check_strategy(strategy: &[CapacityProviderStrategyItem]) -> Result<(), AwsError> {
     if has_bases(strategy) {
-        return Err(EcsError::invalid_parameter(
+        return Err(AwsError::invalid_parameter(
             "There are multiple capacity providers in the specified capacity provider strategy with a base value greater than \
              zero. Only one capacity provider can have a base value greater than zero. Specify a valid capacity provider \
              strategy and try again.",
@@ -116,7 +116,7 @@ pub fn check_strategy(strategy: &[CapacityProviderStrategyItem]) -> Result<(), E
     }
     check_default_strategy(strategy)?;
     if !strategy.is_empty() && !has_weight(strategy) {
-        return Err(EcsError::invalid_parameter(
+        return Err(AwsError::invalid_parameter(
             "There are no capacity providers in the capacity provider strategy with a weight value greater than zero. Specify \
              a weight value greater than zero for at least one capacity provider and try again.",
         ));
@@ -135,9 +135,9 @@ fn has_bases(strategy: &[CapacityProviderStrategyItem]) -> bool {
     items(strategy).iter().filter(|item| item.base > 0).count() > 1
 }
 
-fn check_number(what: &str, given: Option<i32>, max: i32) -> Result<(), EcsError> {
+fn check_number(what: &str, given: Option<i32>, max: i32) -> Result<(), AwsError> {
     match given.filter(|number| !(0..=max).contains(number)) {
-        Some(number) => Err(EcsError::invalid_parameter(format!(
+        Some(number) => Err(AwsError::invalid_parameter(format!(
             "The specified {what} value '{number}' is invalid. Specify an integer between 0 and {max} and try again."
         ))),
         None => Ok(()),
@@ -149,13 +149,13 @@ fn check_number(what: &str, given: Option<i32>, max: i32) -> Result<(), EcsError
 /// # Errors
 /// `InvalidParameterException`: more than [`STRATEGY_ITEMS_MAX`] items, an item without or with a repeated provider, a
 /// base or weight out of bounds, more than one base, Fargate beside Auto Scaling groups.
-pub fn check_default_strategy(strategy: &[CapacityProviderStrategyItem]) -> Result<(), EcsError> {
+pub fn check_default_strategy(strategy: &[CapacityProviderStrategyItem]) -> Result<(), AwsError> {
     if strategy.is_empty() {
         return Ok(());
     }
-    let refuse = |text: &str| Err(EcsError::invalid_parameter(text.to_owned()));
+    let refuse = |text: &str| Err(AwsError::invalid_parameter(text.to_owned()));
     if strategy.len() > STRATEGY_ITEMS_MAX {
-        return Err(EcsError::invalid_parameter(format!(
+        return Err(AwsError::invalid_parameter(format!(
             "A capacity provider strategy can contain a maximum of {STRATEGY_ITEMS_MAX} capacity providers."
         )));
     }

@@ -107,7 +107,7 @@ impl fmt::Display for ExceptionName {
 /// An exception of ECS, or of a service beside it: what a client gets instead of an answer. A value, not a failure of ours (ARCHITECTURE §2.4).
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{name}: {message}")]
-pub struct EcsError {
+pub struct AwsError {
     /// Its name.
     pub name: ExceptionName,
     /// Its text; ECS's own where that is known.
@@ -116,7 +116,7 @@ pub struct EcsError {
     pub resource_ids: Vec<String>,
 }
 
-impl EcsError {
+impl AwsError {
     /// An exception with a text.
     #[must_use]
     pub fn new(name: ExceptionName, message: impl Into<String>) -> Self {

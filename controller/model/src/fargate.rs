@@ -2,7 +2,7 @@
 
 use drydock_proto::ecs::{LaunchType, OsFamily, TaskDefinition};
 
-use crate::error::{EcsError, ExceptionName};
+use crate::error::{AwsError, ExceptionName};
 
 /// The memory sizes that go with one CPU size, all in MiB.
 enum Memory {
@@ -42,13 +42,13 @@ pub fn sizes() -> impl Iterator<Item = (u32, u32)> {
 ///
 /// # Errors
 /// `ClientException` where Fargate doesn't sell it.
-pub fn check_size(cpu: u32, memory_mib: u32, windows: bool) -> Result<(), EcsError> {
+pub fn check_size(cpu: u32, memory_mib: u32, windows: bool) -> Result<(), AwsError> {
     if is_size(cpu, memory_mib, windows) { Ok(()) } else { Err(no_size(cpu, memory_mib)) }
 }
 
 /// The refusal of a size that Fargate doesn't sell.
-pub(crate) fn no_size(cpu: u32, memory_mib: u32) -> EcsError {
-    EcsError::client(format!(
+pub(crate) fn no_size(cpu: u32, memory_mib: u32) -> AwsError {
+    AwsError::client(format!(
         "No Fargate configuration exists for given values: {cpu} CPU, {memory_mib} memory. See the Amazon ECS \
          documentation for the valid values."
     ))
@@ -119,7 +119,7 @@ pub fn platform(
     launch_type: LaunchType,
     version: Option<&str>,
     definition: &TaskDefinition,
-) -> Result<Option<Platform>, EcsError> {
+) -> Result<Option<Platform>, AwsError> {
     check_platform_version(launch_type, version)?;
     if launch_type != LaunchType::Fargate {
         return Ok(None);
@@ -141,7 +141,7 @@ pub fn platform(
 ///
 /// # Errors
 /// `PlatformTaskDefinitionIncompatibilityException`.
-pub(crate) fn check_overridden(platform: Option<Platform>, cpu: u32, storage: bool) -> Result<(), EcsError> {
+pub(crate) fn check_overridden(platform: Option<Platform>, cpu: u32, storage: bool) -> Result<(), AwsError> {
     if platform == Some(Platform::Linux1_3_0) && (cpu > CPU_MAX_1_3_0 || storage) {
         Err(incompatible())
     } else {
@@ -149,21 +149,21 @@ pub(crate) fn check_overridden(platform: Option<Platform>, cpu: u32, storage: bo
     }
 }
 
-fn incompatible() -> EcsError {
+fn incompatible() -> AwsError {
     let text = "The specified platform version doesn't satisfy the required capabilities of the task definition.";
-    EcsError::new(ExceptionName::PlatformTaskDefinitionIncompatibility, text)
+    AwsError::new(ExceptionName::PlatformTaskDefinitionIncompatibility, text)
 }
 
 /// What can be said of a platform version before the task definition is known.
 ///
 /// # Errors
 /// As [`platform`], without the incompatibility.
-pub fn check_platform_version(launch_type: LaunchType, version: Option<&str>) -> Result<(), EcsError> {
+pub fn check_platform_version(launch_type: LaunchType, version: Option<&str>) -> Result<(), AwsError> {
     match (launch_type, version) {
         (_, None) => Ok(()),
         (LaunchType::Fargate | LaunchType::Unspecified, Some("LATEST" | "1.4.0" | "1.3.0" | "1.0.0")) => Ok(()),
         (LaunchType::Fargate | LaunchType::Unspecified, Some(_)) => Err(unknown_platform()),
-        (other, Some(_)) => Err(EcsError::invalid_parameter(format!(
+        (other, Some(_)) => Err(AwsError::invalid_parameter(format!(
             "The platform version must be null when specifying an {} launch type.",
             if other == LaunchType::Ec2 { "EC2" } else { "EXTERNAL" }
         ))),
@@ -174,16 +174,16 @@ pub fn check_platform_version(launch_type: LaunchType, version: Option<&str>) ->
 ///
 /// # Errors
 /// `AccessDeniedException`.
-pub fn check_retired(version: Option<&str>) -> Result<(), EcsError> {
+pub fn check_retired(version: Option<&str>) -> Result<(), AwsError> {
     if version != Some(Platform::Linux1_3_0.version()) {
         return Ok(());
     }
     let text = "You do not have authorization to access the specified platform.";
-    Err(EcsError::new(ExceptionName::AccessDenied, text))
+    Err(AwsError::new(ExceptionName::AccessDenied, text))
 }
 
-fn unknown_platform() -> EcsError {
-    EcsError::new(ExceptionName::PlatformUnknown, "The specified platform does not exist.")
+fn unknown_platform() -> AwsError {
+    AwsError::new(ExceptionName::PlatformUnknown, "The specified platform does not exist.")
 }
 
 fn needs_1_4_0(definition: &TaskDefinition) -> bool {

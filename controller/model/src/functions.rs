@@ -2,7 +2,7 @@
 //! function's place, or gives the function's ARN, and a parameter has the address.
 
 use crate::arn::partition;
-use crate::error::EcsError;
+use crate::error::AwsError;
 
 /// Before the function's name, the name of the parameter that has its address.
 pub const PARAMETERS: &str = "/drydock/functions/";
@@ -24,12 +24,12 @@ pub enum Function<'a> {
 ///
 /// # Errors
 /// `InvalidParameterException`: it is neither a function's ARN nor an HTTP address.
-pub fn function(target: &str) -> Result<Function<'_>, EcsError> {
+pub fn function(target: &str) -> Result<Function<'_>, AwsError> {
     if target.contains("://") {
-        return check_address(target).map(|()| Function::At(target)).map_err(EcsError::invalid_parameter);
+        return check_address(target).map(|()| Function::At(target)).map_err(AwsError::invalid_parameter);
     }
     name_in_arn(target).map(|name| Function::Parameter(format!("{PARAMETERS}{name}"))).ok_or_else(|| {
-        EcsError::invalid_parameter(format!(
+        AwsError::invalid_parameter(format!(
             "{target} is neither the ARN of a Lambda function nor an HTTP address that stands for one."
         ))
     })

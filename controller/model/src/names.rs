@@ -1,6 +1,6 @@
 //! Names of clusters, services, families, containers and volumes: 1 to 255 of `[A-Za-z0-9_-]`.
 
-use crate::error::{EcsError, ExceptionName};
+use crate::error::{AwsError, ExceptionName};
 
 /// Characters of the longest name.
 pub const NAME_CHARS_MAX: usize = 255;
@@ -10,7 +10,7 @@ pub const NAME_CHARS_MAX: usize = 255;
 /// # Errors
 /// `exception`, with ECS's texts: "… should not be null or empty.", "… longer than 255.", "… contains invalid
 /// characters.".
-pub fn check(exception: ExceptionName, what: &str, name: &str) -> Result<(), EcsError> {
+pub fn check(exception: ExceptionName, what: &str, name: &str) -> Result<(), AwsError> {
     let problem = if name.is_empty() {
         " should not be null or empty."
     } else if name.len() > NAME_CHARS_MAX {
@@ -20,17 +20,17 @@ pub fn check(exception: ExceptionName, what: &str, name: &str) -> Result<(), Ecs
     } else {
         return Ok(());
     };
-    Err(EcsError::new(exception, format!("{what}{problem}")))
+    Err(AwsError::new(exception, format!("{what}{problem}")))
 }
 
 /// Checks a text's length; `what` is what ECS calls it, e.g. `startedBy`.
 ///
 /// # Errors
 /// `InvalidParameterException` "… longer than N.".
-pub fn at_most(what: &str, chars_max: usize, text: Option<&str>) -> Result<(), EcsError> {
+pub fn at_most(what: &str, chars_max: usize, text: Option<&str>) -> Result<(), AwsError> {
     match text {
         Some(text) if text.chars().count() > chars_max => {
-            Err(EcsError::invalid_parameter(format!("{what} longer than {chars_max}.")))
+            Err(AwsError::invalid_parameter(format!("{what} longer than {chars_max}.")))
         }
         _ => Ok(()),
     }
@@ -40,9 +40,9 @@ pub fn at_most(what: &str, chars_max: usize, text: Option<&str>) -> Result<(), E
 ///
 /// # Errors
 /// `exception` "… should not be null or empty.".
-pub fn required<'a>(exception: ExceptionName, what: &str, text: &'a Option<String>) -> Result<&'a str, EcsError> {
+pub fn required<'a>(exception: ExceptionName, what: &str, text: &'a Option<String>) -> Result<&'a str, AwsError> {
     match text.as_deref() {
-        None | Some("") => Err(EcsError::new(exception, format!("{what} should not be null or empty."))),
+        None | Some("") => Err(AwsError::new(exception, format!("{what} should not be null or empty."))),
         Some(text) => Ok(text),
     }
 }

@@ -3,7 +3,7 @@
 
 use drydock_proto::ecs::NetworkConfiguration;
 
-use crate::error::EcsError;
+use crate::error::AwsError;
 
 /// Characters of the longest id of a subnet or a security group.
 const ID_CHARS_MAX: usize = 64;
@@ -55,7 +55,7 @@ pub fn is_role_arn(arn: &str) -> bool {
 ///
 /// # Errors
 /// `ClientException` "Role is not valid".
-pub fn check_role(role: Option<&str>) -> Result<(), EcsError> {
+pub fn check_role(role: Option<&str>) -> Result<(), AwsError> {
     match role {
         None | Some("") => Ok(()),
         Some(role) if is_role_arn(role) || is_role_name(role) => Ok(()),
@@ -65,14 +65,14 @@ pub fn check_role(role: Option<&str>) -> Result<(), EcsError> {
 
 /// What ECS says of a role that it doesn't find when a task definition is registered.
 #[must_use]
-pub fn invalid_role() -> EcsError {
-    EcsError::client("Role is not valid")
+pub fn invalid_role() -> AwsError {
+    AwsError::client("Role is not valid")
 }
 
 /// What ECS says of a role of a task that it may not use.
 #[must_use]
-pub fn unusable_role(role: &str) -> EcsError {
-    EcsError::client(format!(
+pub fn unusable_role(role: &str) -> AwsError {
+    AwsError::client(format!(
         "ECS was unable to assume the role '{role}' that was provided for this task. Please verify that the role being \
          passed has the proper trust relationship and permissions and that your IAM user has permissions to pass this \
          role."
@@ -88,10 +88,10 @@ pub fn check_network(
     network: Option<&NetworkConfiguration>,
     knows_subnet: impl Fn(&str) -> bool,
     knows_group: impl Fn(&str) -> bool,
-) -> Result<(), EcsError> {
+) -> Result<(), AwsError> {
     let Some(vpc) = network.and_then(|network| network.awsvpc_configuration.as_ref()) else { return Ok(()) };
     if let Some(id) = vpc.subnets.iter().find(|id| !is_subnet(id) || !knows_subnet(id)) {
-        return Err(EcsError::invalid_parameter(format!(
+        return Err(AwsError::invalid_parameter(format!(
             "Error retrieving subnet information for [{}]: The subnet ID '{id}' does not exist (ErrorCode: \
              InvalidSubnetID.NotFound)",
             vpc.subnets.join(", ")
@@ -105,7 +105,7 @@ pub fn check_network(
             .then(|| format!("The security group '{id}' does not exist (ErrorCode: InvalidGroup.NotFound)"))
     };
     match vpc.security_groups.iter().find_map(why) {
-        Some(why) => Err(EcsError::invalid_parameter(format!(
+        Some(why) => Err(AwsError::invalid_parameter(format!(
             "Error retrieving security group information for [{}]: {why}",
             vpc.security_groups.join(", ")
         ))),

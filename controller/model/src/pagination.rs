@@ -7,7 +7,7 @@ use std::hash::Hasher as _;
 
 use siphasher::sip::SipHasher24;
 
-use crate::error::EcsError;
+use crate::error::AwsError;
 
 /// Bytes of the seal.
 const SEAL_BYTES: usize = 8;
@@ -39,16 +39,16 @@ impl Page {
         max_results: Option<i32>,
         default: usize,
         max: usize,
-    ) -> Result<Self, EcsError> {
+    ) -> Result<Self, AwsError> {
         let list = list.into();
         let limit = match max_results {
             None => default,
             // Each text tells the bound that was broken alone.
-            Some(..1) => return Err(EcsError::invalid_parameter("Max results can not be lesser than 1")),
+            Some(..1) => return Err(AwsError::invalid_parameter("Max results can not be lesser than 1")),
             Some(given) => usize::try_from(given)
                 .ok()
                 .filter(|given| *given <= max)
-                .ok_or_else(|| EcsError::invalid_parameter(format!("Max results can not be greater than {max}")))?,
+                .ok_or_else(|| AwsError::invalid_parameter(format!("Max results can not be greater than {max}")))?,
         };
         let after = token.filter(|token| !token.is_empty()).map(|token| open(&list, token)).transpose()?;
         Ok(Self { list, after, limit })
@@ -85,11 +85,11 @@ fn seal(list: &str, key: &str) -> String {
 }
 
 /// What most lists say of a token that they haven't given.
-pub(crate) fn invalid_token(token: &str) -> EcsError {
-    EcsError::invalid_parameter(format!("Invalid token {token}"))
+pub(crate) fn invalid_token(token: &str) -> AwsError {
+    AwsError::invalid_parameter(format!("Invalid token {token}"))
 }
 
-fn open(list: &str, token: &str) -> Result<String, EcsError> {
+fn open(list: &str, token: &str) -> Result<String, AwsError> {
     let invalid = || invalid_token(token);
     if !token.len().is_multiple_of(2) || token.len() > (KEY_BYTES_MAX + SEAL_BYTES) * 2 {
         return Err(invalid());

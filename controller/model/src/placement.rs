@@ -5,7 +5,7 @@ use drydock_proto::ecs::{
     TaskDefinitionPlacementConstraint, TaskDefinitionPlacementConstraintType,
 };
 
-use crate::error::EcsError;
+use crate::error::AwsError;
 use crate::query::Expression;
 
 /// Constraints of a task: those of its task definition and those of the request together.
@@ -27,9 +27,9 @@ pub const SHARED_HOST_PORTS: &str = "drydock.shared-host-ports";
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn check_constraints(constraints: &[PlacementConstraint], in_definition: usize) -> Result<(), EcsError> {
+pub fn check_constraints(constraints: &[PlacementConstraint], in_definition: usize) -> Result<(), AwsError> {
     if constraints.len().saturating_add(in_definition) > CONSTRAINTS_MAX {
-        return Err(EcsError::invalid_parameter(format!("Maximum number of constraints is {CONSTRAINTS_MAX}.")));
+        return Err(AwsError::invalid_parameter(format!("Maximum number of constraints is {CONSTRAINTS_MAX}.")));
     }
     constraints.iter().try_for_each(|constraint| match constraint.r#type() {
         PlacementConstraintType::MemberOf => check_expression(constraint.expression.as_deref()),
@@ -37,10 +37,10 @@ pub fn check_constraints(constraints: &[PlacementConstraint], in_definition: usi
             Ok(())
         }
         PlacementConstraintType::DistinctInstance => {
-            Err(EcsError::invalid_parameter("distinctInstance expression should not be specified."))
+            Err(AwsError::invalid_parameter("distinctInstance expression should not be specified."))
         }
         PlacementConstraintType::Unspecified => {
-            Err(EcsError::invalid_parameter("A placement constraint must have a type."))
+            Err(AwsError::invalid_parameter("A placement constraint must have a type."))
         }
     })
 }
@@ -55,7 +55,7 @@ pub fn check_with_definition(
     strategies: &[PlacementStrategy],
     definition: &TaskDefinition,
     launch_type: LaunchType,
-) -> Result<(), EcsError> {
+) -> Result<(), AwsError> {
     check_constraints(constraints, definition.placement_constraints.len())?;
     if launch_type != LaunchType::Fargate {
         return Ok(());
@@ -65,27 +65,27 @@ pub fn check_with_definition(
         (false, _) => "constraints",
         (true, false) => "strategies",
     };
-    Err(EcsError::invalid_parameter(format!("Placement {what} are not supported with FARGATE launch type.")))
+    Err(AwsError::invalid_parameter(format!("Placement {what} are not supported with FARGATE launch type.")))
 }
 
 /// Checks a task definition's constraints.
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn check_definition_constraints(constraints: &[TaskDefinitionPlacementConstraint]) -> Result<(), EcsError> {
+pub fn check_definition_constraints(constraints: &[TaskDefinitionPlacementConstraint]) -> Result<(), AwsError> {
     check_constraints(&[], constraints.len())?;
     constraints.iter().try_for_each(|constraint| match constraint.r#type() {
         TaskDefinitionPlacementConstraintType::MemberOf => check_expression(constraint.expression.as_deref()),
         TaskDefinitionPlacementConstraintType::Unspecified => {
-            Err(EcsError::invalid_parameter("A placement constraint must have a type."))
+            Err(AwsError::invalid_parameter("A placement constraint must have a type."))
         }
     })
 }
 
-fn check_expression(expression: Option<&str>) -> Result<(), EcsError> {
+fn check_expression(expression: Option<&str>) -> Result<(), AwsError> {
     match expression.filter(|text| !text.is_empty()) {
         Some(text) => Ok(Expression::parse(text).map(drop)?),
-        None => Err(EcsError::invalid_parameter("The placement constraint memberOf must have an expression.")),
+        None => Err(AwsError::invalid_parameter("The placement constraint memberOf must have an expression.")),
     }
 }
 
@@ -94,9 +94,9 @@ fn check_expression(expression: Option<&str>) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn check_strategies(strategies: &[PlacementStrategy]) -> Result<(), EcsError> {
+pub fn check_strategies(strategies: &[PlacementStrategy]) -> Result<(), AwsError> {
     if strategies.len() > STRATEGIES_MAX {
-        return Err(EcsError::invalid_parameter(format!("Maximum number of strategies is {STRATEGIES_MAX}.")));
+        return Err(AwsError::invalid_parameter(format!("Maximum number of strategies is {STRATEGIES_MAX}.")));
     }
     strategies.iter().try_for_each(|strategy| {
         let field = strategy.field.as_deref().unwrap_or_default();
@@ -104,7 +104,7 @@ pub fn check_strategies(strategies: &[PlacementStrategy]) -> Result<(), EcsError
         let (kind, good) = match strategy.r#type() {
             PlacementStrategyType::Random if field.is_empty() => return Ok(()),
             PlacementStrategyType::Random => {
-                return Err(EcsError::invalid_parameter("random field should not be specified."));
+                return Err(AwsError::invalid_parameter("random field should not be specified."));
             }
             PlacementStrategyType::Binpack => ("binpack", is("cpu") || is("memory")),
             PlacementStrategyType::Spread => {
@@ -112,10 +112,10 @@ pub fn check_strategies(strategies: &[PlacementStrategy]) -> Result<(), EcsError
                 ("spread", is("instanceId") || is("host") || is_attribute)
             }
             PlacementStrategyType::Unspecified => {
-                return Err(EcsError::invalid_parameter("A placement strategy must have a type."));
+                return Err(AwsError::invalid_parameter("A placement strategy must have a type."));
             }
         };
-        if good { Ok(()) } else { Err(EcsError::invalid_parameter(format!("{kind} field '{field}' is invalid."))) }
+        if good { Ok(()) } else { Err(AwsError::invalid_parameter(format!("{kind} field '{field}' is invalid."))) }
     })
 }
 

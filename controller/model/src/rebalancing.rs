@@ -4,7 +4,7 @@ use drydock_proto::ecs::{
     LaunchType, PlacementConstraintType, PlacementStrategyType, SchedulingStrategy, Service, TaskDefinition,
 };
 
-use crate::error::EcsError;
+use crate::error::AwsError;
 use crate::requests::services::MAXIMUM_PERCENT;
 use crate::requests::task_sets;
 
@@ -16,7 +16,7 @@ pub const ZONE: &str = "ecs.availability-zone";
 ///
 /// # Errors
 /// `InvalidParameterException`: what is in the way.
-pub fn check(service: &Service, definition: &TaskDefinition, is_new: bool) -> Result<(), EcsError> {
+pub fn check(service: &Service, definition: &TaskDefinition, is_new: bool) -> Result<(), AwsError> {
     let maximum = service.deployment_configuration.as_ref().and_then(|given| given.maximum_percent);
     let classic = service.load_balancers.iter().any(|balancer| balancer.load_balancer_name.is_some());
     let obstacles = [
@@ -49,7 +49,7 @@ pub fn check(service: &Service, definition: &TaskDefinition, is_new: bool) -> Re
     ];
     let done = if is_new { "created" } else { "updated" };
     match obstacles.iter().find(|(is_there, _)| *is_there) {
-        Some((_, what)) => Err(EcsError::invalid_parameter(format!(
+        Some((_, what)) => Err(AwsError::invalid_parameter(format!(
             "The service couldn't be {done} because Availability Zone Rebalancing {what}"
         ))),
         None => Ok(()),

@@ -12,7 +12,7 @@ use drydock_proto::ecs::{
     UpdateCapacityProviderRequest, UpdateClusterRequest, UpdateServiceRequest,
 };
 
-use crate::error::EcsError;
+use crate::error::AwsError;
 
 /// A member that is refused.
 pub struct Refusal<R: 'static> {
@@ -38,9 +38,9 @@ pub struct Row {
 ///
 /// # Errors
 /// `UnsupportedFeatureException`, whose text names the member.
-pub fn check<R>(table: &[Refusal<R>], request: &R) -> Result<(), EcsError> {
+pub fn check<R>(table: &[Refusal<R>], request: &R) -> Result<(), AwsError> {
     match table.iter().find(|refusal| (refusal.given)(request)) {
-        Some(refusal) => Err(EcsError::unsupported(format!("{} isn't supported: {}.", refusal.field, refusal.reason))),
+        Some(refusal) => Err(AwsError::unsupported(format!("{} isn't supported: {}.", refusal.field, refusal.reason))),
         None => Ok(()),
     }
 }

@@ -27,7 +27,7 @@ pub mod tasks;
 
 use drydock_proto::ecs::{AssignPublicIp, LaunchType, NetworkConfiguration};
 
-use crate::error::{EcsError, ExceptionName};
+use crate::error::{AwsError, ExceptionName};
 use crate::names;
 use crate::pagination::Page;
 use crate::wire;
@@ -39,12 +39,12 @@ pub const SECURITY_GROUPS_MAX: usize = 5;
 /// The largest page of every list.
 pub const PAGE_MAX: usize = 100;
 
-fn well_formed<R: serde::Serialize>(request: &R) -> Result<(), EcsError> {
+fn well_formed<R: serde::Serialize>(request: &R) -> Result<(), AwsError> {
     wire::json_len(request).map(|_| ())
 }
 
 /// The text of a member that ECS requires: `taskDefinition` is its Task Definition.
-fn required<'a>(member: &str, text: &'a Option<String>) -> Result<&'a str, EcsError> {
+fn required<'a>(member: &str, text: &'a Option<String>) -> Result<&'a str, AwsError> {
     if let Some(text) = text.as_deref().filter(|text| !text.is_empty()) {
         return Ok(text);
     }
@@ -59,22 +59,22 @@ fn required<'a>(member: &str, text: &'a Option<String>) -> Result<&'a str, EcsEr
             other => words.push(other),
         }
     }
-    Err(EcsError::invalid_parameter(format!("{words} can not be blank.")))
+    Err(AwsError::invalid_parameter(format!("{words} can not be blank.")))
 }
 
 /// Checks how many there are of what a request lists.
-fn listed(what: &str, list: &[String], min: usize, max: usize) -> Result<(), EcsError> {
+fn listed(what: &str, list: &[String], min: usize, max: usize) -> Result<(), AwsError> {
     if list.len() < min {
         // No full stop behind this one: so has ECS it.
         let stop = if what == "Services" { "" } else { "." };
-        return Err(EcsError::invalid_parameter(format!("{what} cannot be empty{stop}")));
+        return Err(AwsError::invalid_parameter(format!("{what} cannot be empty{stop}")));
     }
     if list.len() > max {
         // ECS has other names for some when they are too many, and other words for two.
         let what = match what {
             "serviceDeploymentArns" | "serviceRevisionArns" => {
                 let of = if what == "serviceDeploymentArns" { "Deployment" } else { "Revision" };
-                return Err(EcsError::invalid_parameter(format!("Service {of} ARN count cannot exceed {max}")));
+                return Err(AwsError::invalid_parameter(format!("Service {of} ARN count cannot exceed {max}")));
             }
             "Tasks" => "taskIds",
             "Container Instances" => "instanceIds",
@@ -82,10 +82,10 @@ fn listed(what: &str, list: &[String], min: usize, max: usize) -> Result<(), Ecs
             "Clusters" => "clusters",
             other => other,
         };
-        return Err(EcsError::invalid_parameter(format!("{what} can have at most {max} items.")));
+        return Err(AwsError::invalid_parameter(format!("{what} can have at most {max} items.")));
     }
     if list.iter().any(String::is_empty) {
-        return Err(EcsError::invalid_parameter(format!("{what} can not be blank.")));
+        return Err(AwsError::invalid_parameter(format!("{what} can not be blank.")));
     }
     Ok(())
 }
@@ -96,30 +96,30 @@ fn page<R: serde::Serialize>(
     filters: &R,
     (token, max_results): (Option<String>, Option<i32>),
     default: usize,
-) -> Result<Page, EcsError> {
+) -> Result<Page, AwsError> {
     well_formed(filters)?;
-    let list = serde_json::to_string(filters).map_err(|error| EcsError::invalid_parameter(error.to_string()))?;
+    let list = serde_json::to_string(filters).map_err(|error| AwsError::invalid_parameter(error.to_string()))?;
     Page::new(format!("{operation} {list}"), token.as_deref(), max_results, default, PAGE_MAX)
 }
 
 /// A token of 1 to `max` visible ASCII characters.
-fn check_client_token(token: Option<&str>, max: usize) -> Result<(), EcsError> {
+fn check_client_token(token: Option<&str>, max: usize) -> Result<(), AwsError> {
     match token {
         Some(token) if !(1..=max).contains(&token.len()) || !token.bytes().all(|b| (33..=126).contains(&b)) => Err(
-            EcsError::invalid_parameter(format!("clientToken must have 1 to {max} ASCII characters from 33 to 126.")),
+            AwsError::invalid_parameter(format!("clientToken must have 1 to {max} ASCII characters from 33 to 126.")),
         ),
         _ => Ok(()),
     }
 }
 
 /// Checks a network configuration's form. Whether the task definition wants one is [`check_network_mode`]'s question.
-fn check_network(network: Option<&NetworkConfiguration>) -> Result<(), EcsError> {
+fn check_network(network: Option<&NetworkConfiguration>) -> Result<(), AwsError> {
     let Some(network) = network else { return Ok(()) };
     let Some(vpc) = &network.awsvpc_configuration else {
-        return Err(EcsError::invalid_parameter("awsvpcConfiguration must be specified."));
+        return Err(AwsError::invalid_parameter("awsvpcConfiguration must be specified."));
     };
     if vpc.subnets.is_empty() {
-        return Err(EcsError::invalid_parameter("subnets can not be empty."));
+        return Err(AwsError::invalid_parameter("subnets can not be empty."));
     }
     listed("subnets", &vpc.subnets, 1, SUBNETS_MAX)?;
     listed("securityGroups", &vpc.security_groups, 0, SECURITY_GROUPS_MAX)
@@ -146,19 +146,19 @@ pub fn check_network_mode(
     definition: &drydock_proto::ecs::TaskDefinition,
     network: Option<&NetworkConfiguration>,
     launch_type: LaunchType,
-) -> Result<(), EcsError> {
+) -> Result<(), AwsError> {
     use drydock_proto::ecs::{Compatibility, NetworkMode};
     if launch_type == LaunchType::Fargate && !definition.compatibilities().any(|c| c == Compatibility::Fargate) {
-        return Err(EcsError::invalid_parameter("Task definition does not support launch_type FARGATE."));
+        return Err(AwsError::invalid_parameter("Task definition does not support launch_type FARGATE."));
     }
     if launch_type == LaunchType::External && !definition.compatibilities().any(|c| c == Compatibility::External) {
-        return Err(EcsError::invalid_parameter("Task definition does not support launch_type EXTERNAL."));
+        return Err(AwsError::invalid_parameter("Task definition does not support launch_type EXTERNAL."));
     }
     match (definition.network_mode() == NetworkMode::Awsvpc, network.is_some()) {
-        (true, false) => Err(EcsError::invalid_parameter(
+        (true, false) => Err(AwsError::invalid_parameter(
             "Network Configuration must be provided when networkMode 'awsvpc' is specified.",
         )),
-        (false, true) => Err(EcsError::invalid_parameter(
+        (false, true) => Err(AwsError::invalid_parameter(
             "Network Configuration is not valid for the given networkMode of this task definition.",
         )),
         _ => Ok(()),
@@ -166,9 +166,9 @@ pub fn check_network_mode(
 }
 
 /// A launch type and a strategy exclude each other.
-fn check_launch_type(given: bool, strategy: bool) -> Result<(), EcsError> {
+fn check_launch_type(given: bool, strategy: bool) -> Result<(), AwsError> {
     if given && strategy {
-        return Err(EcsError::invalid_parameter(
+        return Err(AwsError::invalid_parameter(
             "Specifying both a launch type and capacity provider strategy is not supported. Remove one and try again.",
         ));
     }

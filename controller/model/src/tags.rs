@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use drydock_proto::ecs::Tag;
 
-use crate::error::EcsError;
+use crate::error::AwsError;
 
 /// Tags of one resource.
 pub const TAGS_MAX: usize = 50;
@@ -18,7 +18,7 @@ pub const VALUE_CHARS_MAX: usize = 256;
 /// # Errors
 /// `InvalidParameterException`: too many, a key or value out of bounds or with other characters than letters, digits,
 /// spaces and `_.:/=+-@`, a key twice, or the prefix `aws:`, which is AWS's own.
-pub fn check(tags: &[Tag]) -> Result<(), EcsError> {
+pub fn check(tags: &[Tag]) -> Result<(), AwsError> {
     check_count(tags.len())?;
     let mut keys = BTreeSet::new();
     for tag in tags {
@@ -26,7 +26,7 @@ pub fn check(tags: &[Tag]) -> Result<(), EcsError> {
         check_key(key)?;
         check_text("value", tag.value.as_deref().unwrap_or_default(), 0, VALUE_CHARS_MAX)?;
         if !keys.insert(key) {
-            return Err(EcsError::invalid_parameter(format!("Duplicate tag key '{key}'.")));
+            return Err(AwsError::invalid_parameter(format!("Duplicate tag key '{key}'.")));
         }
     }
     Ok(())
@@ -36,9 +36,9 @@ pub fn check(tags: &[Tag]) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`: more than [`TAGS_MAX`].
-pub fn check_count(count: usize) -> Result<(), EcsError> {
+pub fn check_count(count: usize) -> Result<(), AwsError> {
     if count > TAGS_MAX {
-        return Err(EcsError::client("Tag Limit Exceeded."));
+        return Err(AwsError::client("Tag Limit Exceeded."));
     }
     Ok(())
 }
@@ -47,7 +47,7 @@ pub fn check_count(count: usize) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`: together they are more than [`TAGS_MAX`].
-pub fn propagated(from: &[Tag], own: &[Tag]) -> Result<Vec<Tag>, EcsError> {
+pub fn propagated(from: &[Tag], own: &[Tag]) -> Result<Vec<Tag>, AwsError> {
     let mut tags = from.to_vec();
     for tag in own {
         match tags.iter_mut().find(|known| known.key == tag.key) {
@@ -63,24 +63,24 @@ pub fn propagated(from: &[Tag], own: &[Tag]) -> Result<Vec<Tag>, EcsError> {
 ///
 /// # Errors
 /// As [`check`].
-pub fn check_key(key: &str) -> Result<(), EcsError> {
+pub fn check_key(key: &str) -> Result<(), AwsError> {
     check_text("key", key, 1, KEY_CHARS_MAX)
 }
 
-fn check_text(what: &str, text: &str, min: usize, max: usize) -> Result<(), EcsError> {
-    let wrong = |why: String| Err(EcsError::invalid_parameter(format!("Invalid tag {what} '{text}': {why}")));
+fn check_text(what: &str, text: &str, min: usize, max: usize) -> Result<(), AwsError> {
+    let wrong = |why: String| Err(AwsError::invalid_parameter(format!("Invalid tag {what} '{text}': {why}")));
     if !(min..=max).contains(&text.chars().count()) {
         return wrong(format!("it must have {min} to {max} characters."));
     }
     let is_allowed =
         |c: char| matches!(c, 'a'..='z' | 'A'..='Z' | '0'..='9' | ' ') || "_.:/=+-@".contains(c) || c.is_alphanumeric();
     if !text.chars().all(is_allowed) {
-        return Err(EcsError::invalid_parameter(
+        return Err(AwsError::invalid_parameter(
             "Some tags contain invalid characters. Valid characters: UTF-8 letters, spaces, numbers and _ . / = + - : @.",
         ));
     }
     if text.get(..4).is_some_and(|prefix| prefix.eq_ignore_ascii_case("aws:")) {
-        return Err(EcsError::invalid_parameter(format!("Tag {what} must not start with aws:")));
+        return Err(AwsError::invalid_parameter(format!("Tag {what} must not start with aws:")));
     }
     Ok(())
 }

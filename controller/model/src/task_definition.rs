@@ -24,7 +24,7 @@ use drydock_proto::ecs::{
     Compatibility, ContainerDefinition, NetworkMode, OsFamily, RegisterTaskDefinitionRequest, TaskDefinition,
 };
 
-use crate::error::{EcsError, ExceptionName};
+use crate::error::{AwsError, ExceptionName};
 use crate::rules::Rules;
 use crate::{fargate, names, outside, placement, refusals, tags, task_size, wire};
 
@@ -66,13 +66,13 @@ struct Facts<'a> {
 /// # Errors
 /// `ClientException` where the definition breaks a rule, `InvalidParameterException` for tags, enum numbers and
 /// placement constraints that ECS doesn't have.
-pub fn validate_registration(request: &RegisterTaskDefinitionRequest) -> Result<TaskDefinition, EcsError> {
+pub fn validate_registration(request: &RegisterTaskDefinitionRequest) -> Result<TaskDefinition, AwsError> {
     check_given_empty(request)?;
     asked::check_fargate_size(request)?;
     let definition = validate_registration_by(Rules::Stricter, request).map_err(|refused| {
         // AWS has ended these, too.
         let ended = refused.name == ExceptionName::UnsupportedFeature && !request.inference_accelerators.is_empty();
-        if ended { EcsError::client("Unsupported field 'inferenceAccelerators'.") } else { refused }
+        if ended { AwsError::client("Unsupported field 'inferenceAccelerators'.") } else { refused }
     })?;
     asked::check(request)?;
     Ok(definition)
@@ -85,10 +85,10 @@ pub fn validate_registration(request: &RegisterTaskDefinitionRequest) -> Result<
 pub fn validate_registration_by(
     rules: Rules,
     request: &RegisterTaskDefinitionRequest,
-) -> Result<TaskDefinition, EcsError> {
+) -> Result<TaskDefinition, AwsError> {
     let bytes = wire::json_len(request)?;
     if bytes > BYTES_MAX {
-        return Err(EcsError::client(format!("Actual length: '{bytes}'. Max allowed length is '{BYTES_MAX}' bytes.")));
+        return Err(AwsError::client(format!("Actual length: '{bytes}'. Max allowed length is '{BYTES_MAX}' bytes.")));
     }
     names::check(ExceptionName::Client, "Family", request.family.as_deref().unwrap_or_default())?;
     tags::check(&request.tags)?;
@@ -130,7 +130,7 @@ pub fn has_too_many_files(definition: &TaskDefinition) -> bool {
 }
 
 impl<'a> Facts<'a> {
-    fn of(rules: Rules, request: &'a RegisterTaskDefinitionRequest) -> Result<Self, EcsError> {
+    fn of(rules: Rules, request: &'a RegisterTaskDefinitionRequest) -> Result<Self, AwsError> {
         let os = request.runtime_platform.map(|platform| platform.operating_system_family());
         let network = match request.network_mode() {
             NetworkMode::Unspecified => NetworkMode::Bridge,
@@ -156,25 +156,25 @@ impl<'a> Facts<'a> {
 }
 
 /// The error of a container's setting.
-fn setting(container: &ContainerDefinition, what: impl std::fmt::Display) -> EcsError {
+fn setting(container: &ContainerDefinition, what: impl std::fmt::Display) -> AwsError {
     let name = container.name.as_deref().unwrap_or_default();
-    EcsError::client(format!("Invalid setting for container '{name}'. {what}"))
+    AwsError::client(format!("Invalid setting for container '{name}'. {what}"))
 }
 
 /// Whoever reads a request from JSON notes what is empty as it is; a client of gRPC may say anything.
-fn check_given_empty(request: &RegisterTaskDefinitionRequest) -> Result<(), EcsError> {
+fn check_given_empty(request: &RegisterTaskDefinitionRequest) -> Result<(), AwsError> {
     if request.given_empty.is_empty() {
         return Ok(());
     }
     // Each stands for a name and an empty list: so many are in no definition that is short enough.
     if request.given_empty.len() > BYTES_MAX / GIVEN_EMPTY_BYTES_MIN {
-        return Err(EcsError::client(format!("Max allowed length is '{BYTES_MAX}' bytes.")));
+        return Err(AwsError::client(format!("Max allowed length is '{BYTES_MAX}' bytes.")));
     }
     let again = serde_json::to_value(request).and_then(serde_json::from_value::<RegisterTaskDefinitionRequest>);
     let noted: BTreeSet<String> = again.map(|again| again.given_empty.into_iter().collect()).unwrap_or_default();
     match request.given_empty.iter().all(|note| noted.contains(note)) {
         true => Ok(()),
-        false => Err(EcsError::invalid_parameter("givenEmpty names something else than empty lists and maps.")),
+        false => Err(AwsError::invalid_parameter("givenEmpty names something else than empty lists and maps.")),
     }
 }
 
@@ -200,38 +200,38 @@ fn has_execution_role(request: &RegisterTaskDefinitionRequest) -> bool {
     request.execution_role_arn.as_deref().is_some_and(|role| !role.is_empty())
 }
 
-fn check_secrets_role(request: &RegisterTaskDefinitionRequest) -> Result<(), EcsError> {
+fn check_secrets_role(request: &RegisterTaskDefinitionRequest) -> Result<(), AwsError> {
     let has_secrets = request.container_definitions.iter().any(|container| !container.secrets.is_empty());
     if has_secrets && !has_execution_role(request) {
-        return Err(EcsError::client(
+        return Err(AwsError::client(
             "When you are specifying container secrets, you must also specify a value for 'executionRoleArn'.",
         ));
     }
     Ok(())
 }
 
-fn check_proxy(facts: &Facts<'_>) -> Result<(), EcsError> {
+fn check_proxy(facts: &Facts<'_>) -> Result<(), AwsError> {
     let Some(proxy) = &facts.request.proxy_configuration else { return Ok(()) };
     let name = proxy.container_name.as_deref().unwrap_or_default();
     if !facts.request.container_definitions.iter().any(|container| container.name.as_deref() == Some(name)) {
-        return Err(EcsError::client(format!("Proxy container [{name}] does not exist.")));
+        return Err(AwsError::client(format!("Proxy container [{name}] does not exist.")));
     }
     if facts.network != NetworkMode::Awsvpc {
-        return Err(EcsError::client("APPMESH proxy configuration is only supported in networkMode=awsvpc"));
+        return Err(AwsError::client("APPMESH proxy configuration is only supported in networkMode=awsvpc"));
     }
     Ok(())
 }
 
-fn check_ephemeral_storage(request: &RegisterTaskDefinitionRequest) -> Result<(), EcsError> {
+fn check_ephemeral_storage(request: &RegisterTaskDefinitionRequest) -> Result<(), AwsError> {
     let Some(storage) = request.ephemeral_storage else { return Ok(()) };
     let compatibilities: Vec<Compatibility> = request.requires_compatibilities().collect();
     if !compatibilities.is_empty() && !compatibilities.contains(&Compatibility::Fargate) {
-        return Err(EcsError::client("Tasks using the EC2 launch type do not support EphemeralStorage."));
+        return Err(AwsError::client("Tasks using the EC2 launch type do not support EphemeralStorage."));
     }
     let (least, most) = (EPHEMERAL_STORAGE_GIB.start(), EPHEMERAL_STORAGE_GIB.end());
     match storage.size_in_gi_b.unwrap_or_default() {
-        size if size < *least => Err(EcsError::client(format!("EphemeralStorage size should be at least {least}"))),
-        size if size > *most => Err(EcsError::client(format!("EphemeralStorage size should be at most {most}"))),
+        size if size < *least => Err(AwsError::client(format!("EphemeralStorage size should be at least {least}"))),
+        size if size > *most => Err(AwsError::client(format!("EphemeralStorage size should be at most {most}"))),
         _ => Ok(()),
     }
 }

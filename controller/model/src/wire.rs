@@ -3,7 +3,7 @@
 
 use std::io;
 
-use crate::error::EcsError;
+use crate::error::AwsError;
 
 struct Counter(usize);
 
@@ -22,11 +22,11 @@ impl io::Write for Counter {
 ///
 /// # Errors
 /// `InvalidParameterException` for an enum number that ECS doesn't have.
-pub fn json_len<T: serde::Serialize>(shape: &T) -> Result<usize, EcsError> {
+pub fn json_len<T: serde::Serialize>(shape: &T) -> Result<usize, AwsError> {
     let mut counter = Counter(0);
     match serde_json::to_writer(&mut counter, shape) {
         Ok(()) => Ok(counter.0),
-        Err(error) => Err(EcsError::invalid_parameter(error.to_string())),
+        Err(error) => Err(AwsError::invalid_parameter(error.to_string())),
     }
 }
 

@@ -5,7 +5,7 @@ use drydock_model::requests::deployment_configuration::{Deployed, check_given, c
 use drydock_model::requests::services::{create_service, update_service};
 use drydock_proto::ecs::{CreateServiceRequest, DeploymentConfiguration, UpdateServiceRequest};
 
-fn answer(result: Result<(), drydock_model::error::EcsError>) -> String {
+fn answer(result: Result<(), drydock_model::error::AwsError>) -> String {
     result.map_or_else(|error| error.message, |()| "ok".to_owned())
 }
 
@@ -214,7 +214,7 @@ fn what_nothing_here_could_do_is_refused_by_name() {
             deployment_configuration: configuration,
             ..Default::default()
         };
-        let text = |result: Result<(), drydock_model::error::EcsError>| {
+        let text = |result: Result<(), drydock_model::error::AwsError>| {
             result.map_or_else(|error| error.to_string(), |()| "ok".to_owned())
         };
         assert_eq!(text(create_service(&create)), expected, "{given}");

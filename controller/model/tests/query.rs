@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::query::{Comparison, Expression, NESTING_MAX, Operator, Subject, Subjects, Test};
 use proptest::prelude::*;
 
@@ -240,7 +240,7 @@ fn what_is_refused_and_where() {
         (&deep, "nesting deeper than 32 at character 33"),
         (&long, "more than 2000 characters at character 1"),
     ] {
-        let error = EcsError::from(Expression::parse(text).unwrap_err()).to_string();
+        let error = AwsError::from(Expression::parse(text).unwrap_err()).to_string();
         assert_eq!(error, format!("InvalidParameterException: Invalid expression: {expected}."), "{text}");
     }
     let most = "(".repeat(NESTING_MAX) + "agentConnected exists" + &")".repeat(NESTING_MAX);

@@ -1,7 +1,7 @@
 //! What each operation refuses without looking at the state.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::refusals;
 use drydock_model::requests::{
     check_network_mode, clusters, container_instances, overrides, protection, services, tagging, task_definitions,
@@ -12,7 +12,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 /// Merges each patch into `base` and compares what is answered; `…` at the end of what is expected stands for the rest.
-fn check<R: DeserializeOwned, T>(validate: fn(&R) -> Result<T, EcsError>, base: &Value, table: &[(&str, &str)]) {
+fn check<R: DeserializeOwned, T>(validate: fn(&R) -> Result<T, AwsError>, base: &Value, table: &[(&str, &str)]) {
     for (patch, expected) in table {
         let mut request = base.clone();
         let patch: Value = serde_json::from_str(patch).unwrap_or_else(|error| panic!("{error}: {patch}"));

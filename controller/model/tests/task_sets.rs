@@ -1,7 +1,7 @@
 //! What task sets and EXTERNAL services are refused without a look at the state (rule 2.3, Controllers).
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::refusals;
 use drydock_model::requests::{services, task_sets};
 use drydock_proto::ecs;
@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 /// Merges each patch into `base` and compares what is answered; `…` at the end of what is expected stands for the rest.
-fn check<R: DeserializeOwned>(validate: fn(&R) -> Result<(), EcsError>, base: &Value, table: &[(&str, &str)]) {
+fn check<R: DeserializeOwned>(validate: fn(&R) -> Result<(), AwsError>, base: &Value, table: &[(&str, &str)]) {
     for (patch, expected) in table {
         let mut request = base.clone();
         let patch: Value = serde_json::from_str(patch).unwrap_or_else(|error| panic!("{error}: {patch}"));

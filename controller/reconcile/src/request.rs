@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use drydock_model::arn::{Resource, Scope, short_name};
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::ids;
 use drydock_model::requests::services;
 use drydock_model::resources::{Needs, needs};
@@ -36,7 +36,7 @@ const NO_FARGATE_CAPACITY: &str =
 ///
 /// # Errors
 /// ECS's exception where a cluster without any instance is asked to run EC2 tasks. All other checks are `apply`'s.
-pub fn command_for(view: &State, scope: &Scope, command: Command, seed: u128) -> Result<Command, EcsError> {
+pub fn command_for(view: &State, scope: &Scope, command: Command, seed: u128) -> Result<Command, AwsError> {
     match command {
         Command::RunTask(run) => Ok(Command::RunTask(Box::new(run_task(view, scope, run.request, seed)?))),
         Command::CreateService(mut request) => {
@@ -51,7 +51,7 @@ pub fn command_for(view: &State, scope: &Scope, command: Command, seed: u128) ->
     }
 }
 
-fn run_task(view: &State, scope: &Scope, request: RunTaskRequest, seed: u128) -> Result<RunTask, EcsError> {
+fn run_task(view: &State, scope: &Scope, request: RunTaskRequest, seed: u128) -> Result<RunTask, AwsError> {
     let placements = match target(view, scope, &request) {
         Some(target) => target.place(view, seed)?,
         // apply says what is wrong, or repeats its answer.
@@ -118,7 +118,7 @@ fn definition<'a>(view: &'a State, scope: ScopeId, name: &str) -> Option<&'a Arc
 }
 
 impl Target<'_> {
-    fn place(&self, view: &State, seed: u128) -> Result<Vec<Placement>, EcsError> {
+    fn place(&self, view: &State, seed: u128) -> Result<Vec<Placement>, AwsError> {
         let mut fleet = self.fleet(view);
         let providers = providers(&self.capacity.strategy);
         let asks = self.asks(view, &providers);
@@ -195,7 +195,7 @@ impl Target<'_> {
 
     /// One for each instance, those that came closest first, at most [`FAILURES_MAX`]; on Fargate, which shows no
     /// instances, one for each task; at least one.
-    fn failures(&self, view: &State, fleet: &Fleet<'_>, ask: &Ask<'_>, tasks: usize) -> Result<Vec<Failure>, EcsError> {
+    fn failures(&self, view: &State, fleet: &Fleet<'_>, ask: &Ask<'_>, tasks: usize) -> Result<Vec<Failure>, AwsError> {
         if ask.pool().is_fargate() {
             let failure = Failure { reason: Some(NO_FARGATE_CAPACITY.to_owned()), ..Failure::default() };
             return Ok(vec![failure; tasks]);
@@ -204,7 +204,7 @@ impl Target<'_> {
         if !failures.is_empty() {
             return Ok(failures);
         }
-        Err(EcsError::invalid_parameter(match ask.pool().provider() {
+        Err(AwsError::invalid_parameter(match ask.pool().provider() {
             None => "No Container Instances were found in your cluster.".to_owned(),
             Some(name) => format!("The specified capacity provider '{name}' contains no container instances."),
         }))

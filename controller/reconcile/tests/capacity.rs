@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use crate::support::kinds::with_providers;
 use crate::support::{PINNED_IMAGE, World};
 use drydock_model::capacity::Serves;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::status::{DesiredStatus, StopCode, TaskStatus};
 use drydock_proto::ecs::{self, CapacityProviderStrategyItem, LaunchType};
 use drydock_reconcile::capacity::scaling::LOW_POINTS;
@@ -43,7 +43,7 @@ trait Capacity {
     fn provider(&mut self, name: &str, scaled: bool, more: impl FnOnce(&mut ecs::AutoScalingGroupProvider));
     fn put(&mut self, providers: &str, default: &str) -> Outcome;
     fn fargate_definition(&mut self, arm: bool);
-    fn run(&mut self, count: i32, launch: Option<LaunchType>, of: &str) -> Result<Outcome, EcsError>;
+    fn run(&mut self, count: i32, launch: Option<LaunchType>, of: &str) -> Result<Outcome, AwsError>;
     fn serve(&mut self, count: i32, launch: Option<LaunchType>, of: &str) -> Outcome;
     fn by_provider(&self) -> BTreeMap<String, u32>;
     fn tasks(&self) -> Vec<TaskRow>;
@@ -110,7 +110,7 @@ impl Capacity for World {
         })));
     }
 
-    fn run(&mut self, count: i32, launch: Option<LaunchType>, of: &str) -> Result<Outcome, EcsError> {
+    fn run(&mut self, count: i32, launch: Option<LaunchType>, of: &str) -> Result<Outcome, AwsError> {
         let fargate = launch == Some(LaunchType::Fargate) || of.contains("FARGATE") || of == "default";
         self.run_task(ecs::RunTaskRequest {
             task_definition: Some("app".into()),
@@ -175,7 +175,7 @@ fn counts(text: &str) -> BTreeMap<String, u32> {
         .collect()
 }
 
-fn placed(outcome: Result<Outcome, EcsError>) -> (Vec<TaskKey>, Vec<String>) {
+fn placed(outcome: Result<Outcome, AwsError>) -> (Vec<TaskKey>, Vec<String>) {
     match outcome.unwrap() {
         Outcome::Tasks(tasks, failures) => (
             tasks.iter().map(|row| row.key).collect(),

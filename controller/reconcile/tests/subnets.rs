@@ -3,7 +3,7 @@
 
 use crate::support::{PINNED_IMAGE, World};
 use drydock_model::capacity::Serves;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ecs;
 use drydock_state::command::{Placement, RunTask};
 use drydock_state::query::agent;
@@ -58,7 +58,7 @@ fn request(count: i32, subnets: &str, launch_type: ecs::LaunchType) -> ecs::RunT
 }
 
 /// Each task as `instance in subnet`, then the failures.
-fn show(world: &World, answer: Result<Outcome, EcsError>) -> String {
+fn show(world: &World, answer: Result<Outcome, AwsError>) -> String {
     let (tasks, failures) = match answer {
         Ok(Outcome::Tasks(tasks, failures)) => (tasks, failures),
         Ok(Outcome::Refused(error)) | Err(error) => return error.to_string(),

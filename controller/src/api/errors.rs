@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use drydock_consensus::{ConfError, ProposeError, ReadError, TransferError};
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::raft::Failure;
 use tonic::metadata::MetadataValue;
 use tonic::{Code, Status};
@@ -23,7 +23,7 @@ pub(crate) const RETRY_AFTER: Duration = Duration::from_millis(100);
 pub(crate) enum ApiError {
     /// ECS says no. Its name travels beside the text, not in it.
     #[error("{}", .0.message)]
-    Ecs(#[from] EcsError),
+    Aws(#[from] AwsError),
     /// No leader, or it can't be reached; nothing was written.
     #[error("{0}")]
     Unavailable(String),
@@ -117,7 +117,7 @@ pub(crate) const fn code_of(name: ExceptionName) -> Code {
 impl ApiError {
     fn code(&self) -> Code {
         match self {
-            Self::Ecs(error) => code_of(error.name),
+            Self::Aws(error) => code_of(error.name),
             Self::Unavailable(_) => Code::Unavailable,
             Self::Overloaded(_) => Code::ResourceExhausted,
             Self::Unknown(_) => Code::Unknown,
@@ -128,7 +128,7 @@ impl ApiError {
     /// ARNs that go with it.
     pub(crate) fn resource_ids(&self) -> &[String] {
         match self {
-            Self::Ecs(error) => &error.resource_ids,
+            Self::Aws(error) => &error.resource_ids,
             Self::Relayed { resource_ids, .. } => resource_ids,
             _ => &[],
         }
@@ -137,7 +137,7 @@ impl ApiError {
     /// The name of the exception that it is to a client.
     pub(crate) fn exception(&self) -> &str {
         match self {
-            Self::Ecs(error) => error.name.as_str(),
+            Self::Aws(error) => error.name.as_str(),
             Self::Overloaded(_) => THROTTLING,
             Self::Relayed { exception, .. } => exception,
             Self::Refused { code: Code::InvalidArgument | Code::OutOfRange, .. } => {
@@ -239,22 +239,22 @@ impl From<TransferError> for ApiError {
 #[allow(clippy::unwrap_used)]
 mod tests {
     use drydock_consensus::ProposeError;
-    use drydock_model::error::EcsError;
+    use drydock_model::error::AwsError;
     use tonic::{Code, Status};
 
     use super::{ApiError, EXCEPTION_KEY, RETRY_KEY};
 
     #[test]
     fn the_text_is_that_of_ecs() {
-        assert_eq!(Status::from(ApiError::from(EcsError::cluster_not_found())).message(), "Cluster not found.");
+        assert_eq!(Status::from(ApiError::from(AwsError::cluster_not_found())).message(), "Cluster not found.");
     }
 
     #[test]
     fn errors_keep_their_name_and_text_on_their_way() {
         let table = [
-            (ApiError::from(EcsError::cluster_not_found()), Code::NotFound, "ClusterNotFoundException", false),
-            (EcsError::invalid_parameter("x").into(), Code::InvalidArgument, "InvalidParameterException", false),
-            (EcsError::unsupported("x").into(), Code::Unimplemented, "UnsupportedFeatureException", false),
+            (ApiError::from(AwsError::cluster_not_found()), Code::NotFound, "ClusterNotFoundException", false),
+            (AwsError::invalid_parameter("x").into(), Code::InvalidArgument, "InvalidParameterException", false),
+            (AwsError::unsupported("x").into(), Code::Unimplemented, "UnsupportedFeatureException", false),
             (ProposeError::Overloaded.into(), Code::ResourceExhausted, "ThrottlingException", true),
             (ProposeError::NotLeader { leader: None }.into(), Code::Unavailable, "ServerException", false),
             (ProposeError::Unknown.into(), Code::Unknown, "ServerException", false),

@@ -28,7 +28,7 @@ pub(crate) struct StoreApi {
 /// What the state refuses isn't there; all else may pass.
 fn status(error: ApiError) -> Status {
     match error {
-        ApiError::Ecs(error) => Status::not_found(format!("{}: {}", error.name.as_str(), error.message)),
+        ApiError::Aws(error) => Status::not_found(format!("{}: {}", error.name.as_str(), error.message)),
         other => Status::unavailable(other.to_string()),
     }
 }

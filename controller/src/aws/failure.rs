@@ -4,7 +4,7 @@
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use drydock_model::browsers::Refusal;
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_protocols::{Malformed, Misfit, Model, NO_WIRE, Protocol};
 use serde_json::{Map, Value};
 
@@ -65,7 +65,7 @@ impl Failure {
     /// Amazon's agent wants the session in which ECS gives it its tasks.
     pub(super) fn no_foreign_agent() -> Self {
         let text = "Amazon's ECS agent has no session here: Drydock gives tasks to its own agent, `drydock agent`.";
-        EcsError::unsupported(text).into()
+        AwsError::unsupported(text).into()
     }
 
     /// The body has more bytes than are read.
@@ -156,7 +156,7 @@ impl Failure {
             "1 validation error detected: Value null at '{}' failed to satisfy constraint: Member must not be null",
             member(&misfit.path)
         );
-        EcsError::new(invalid, text).into()
+        AwsError::new(invalid, text).into()
     }
 
     /// `text` is what serde says of the member at `path`.
@@ -168,14 +168,14 @@ impl Failure {
             let set = set.split(" at line ").next().unwrap_or(set);
             if set == "memberOf" {
                 // The constraints of task definitions, for which ECS has words of its own.
-                return EcsError::client(format!("constraint.type '{value}' is not supported.")).into();
+                return AwsError::client(format!("constraint.type '{value}' is not supported.")).into();
             }
             let text = format!(
                 "1 validation error detected: Value '{value}' at '{}' failed to satisfy constraint: Member must satisfy enum \
                  value set: [{set}]",
                 member(&path)
             );
-            return EcsError::new(invalid, text).into();
+            return AwsError::new(invalid, text).into();
         }
         let text = wrong_type(&text, &path).unwrap_or(text);
         let path = if path == "." { String::new() } else { path };
@@ -247,8 +247,8 @@ impl From<Refusal> for Failure {
     }
 }
 
-impl From<EcsError> for Failure {
-    fn from(error: EcsError) -> Self {
+impl From<AwsError> for Failure {
+    fn from(error: AwsError) -> Self {
         ApiError::from(error).into()
     }
 }
@@ -330,7 +330,7 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "tests")]
 
     use axum::http::StatusCode;
-    use drydock_model::error::{EcsError, ExceptionName};
+    use drydock_model::error::{AwsError, ExceptionName};
 
     use super::{Failure, member};
     use crate::api::errors::ApiError;
@@ -368,10 +368,10 @@ mod tests {
 
     #[test]
     fn clients_know_from_the_status_what_to_try_again() {
-        let mut conflict = EcsError::cluster_not_found();
+        let mut conflict = AwsError::cluster_not_found();
         conflict.resource_ids = vec!["arn".to_owned()];
         let table = [
-            (ApiError::from(EcsError::cluster_not_found()), 400, "ClusterNotFoundException"),
+            (ApiError::from(AwsError::cluster_not_found()), 400, "ClusterNotFoundException"),
             (ApiError::Unavailable("x".into()), 503, "ServerException"),
             (ApiError::Unknown("x".into()), 500, "ServerException"),
             (ApiError::Overloaded("x".into()), 400, "ThrottlingException"),

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use drydock_model::account_settings;
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ecs::ListAccountSettingsRequest;
 use drydock_state::{Millis, State};
 
@@ -137,7 +137,7 @@ impl Gate {
 ///
 /// # Errors
 /// `InvalidParameterException`: a user asks for another one's.
-pub(super) fn as_of(caller: &Caller, mut request: Request) -> Result<Request, EcsError> {
+pub(super) fn as_of(caller: &Caller, mut request: Request) -> Result<Request, AwsError> {
     if let Request::ListAccountSettings(list) = &mut request
         && caller.is_user()
     {

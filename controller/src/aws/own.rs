@@ -1,7 +1,7 @@
 //! What ECS's front door has of its own: words for values that an enum doesn't have, which other services all refuse in the same
 //! way, and members that Drydock's own clients may leave out.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde_json::Value;
 
 use crate::request::{JsonError, Request};
@@ -13,13 +13,13 @@ const DEPLOYMENT_STATUSES: &str = "IN_PROGRESS, CREATED, ROLLBACK_IN_PROGRESS, S
                                    ROLLBACK_SUCCESSFUL, PENDING, ROLLBACK_FAILED, SUCCESSFUL";
 
 /// The refusal of a value that an enum doesn't have, where ECS has words of its own for it.
-pub(super) fn refusal(operation: &str, error: &JsonError, body: &[u8]) -> Option<EcsError> {
+pub(super) fn refusal(operation: &str, error: &JsonError, body: &[u8]) -> Option<AwsError> {
     if !error.inner().to_string().starts_with("unknown value `") {
         return None;
     }
     let path = error.path().to_string();
     let given = || serde_json::from_slice::<Value>(body).unwrap_or_default();
-    let one_of = |what: &str, set: &str| EcsError::invalid_parameter(format!("{what} should be one of [{set}]"));
+    let one_of = |what: &str, set: &str| AwsError::invalid_parameter(format!("{what} should be one of [{set}]"));
     match (operation, path.as_str()) {
         ("ListTaskDefinitions", "status") => Some(one_of("Status", "ACTIVE,INACTIVE,DELETE_IN_PROGRESS")),
         ("ListTaskDefinitionFamilies", "status") => Some(one_of("Status", "ACTIVE,INACTIVE,ALL")),
@@ -33,9 +33,9 @@ pub(super) fn refusal(operation: &str, error: &JsonError, body: &[u8]) -> Option
     }
 }
 
-fn no_deployment_status(given: &Value) -> EcsError {
+fn no_deployment_status(given: &Value) -> AwsError {
     let all: Vec<&str> = given["status"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
-    EcsError::invalid_parameter(format!(
+    AwsError::invalid_parameter(format!(
         "1 validation error detected: Value '[{}]' at 'statusFilter' failed to satisfy constraint: Member must satisfy \
          constraint: [Member must satisfy enum value set: [{DEPLOYMENT_STATUSES}]]",
         all.join(", ")
@@ -43,24 +43,24 @@ fn no_deployment_status(given: &Value) -> EcsError {
 }
 
 /// `path` is that of a device's permissions: `containerDefinitions[0].linuxParameters.devices[0].permissions`.
-fn no_permission(given: &Value, path: &str) -> Option<EcsError> {
+fn no_permission(given: &Value, path: &str) -> Option<AwsError> {
     let device = path.strip_suffix(".permissions")?;
     let pointer: String = device.split(['.', '[']).map(|part| format!("/{}", part.trim_end_matches(']'))).collect();
     let device = given.pointer(&pointer)?;
     let mut permissions = device["permissions"].as_array()?.iter().filter_map(Value::as_str);
     let wrong = permissions.find(|permission| !["read", "write", "mknod"].contains(permission))?;
     let text = format!("Invalid permission: {wrong} for device {}", device["hostPath"].as_str().unwrap_or_default());
-    Some(EcsError::client(text))
+    Some(AwsError::client(text))
 }
 
 /// Holds a request to what ECS asks of it beyond what Drydock's own clients are.
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub(super) fn check(request: &Request) -> Result<(), EcsError> {
+pub(super) fn check(request: &Request) -> Result<(), AwsError> {
     match request {
         Request::DescribeTaskSets(request) if request.service.is_some() && request.task_sets.is_empty() => {
-            Err(EcsError::invalid_parameter("TaskSets cannot be empty."))
+            Err(AwsError::invalid_parameter("TaskSets cannot be empty."))
         }
         _ => Ok(()),
     }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_protocols::{Model, NO_WIRE, Protocol, Sent};
 use drydock_state::services::recorded::{has_no_effect, only_remembers};
 
@@ -384,7 +384,7 @@ impl Service {
         let is_namesake =
             |(signing, version, _): &&(&str, &str, &str)| *signing == self.signing && *version == asked.version;
         if let Some((_, _, text)) = NAMESAKES.iter().find(is_namesake) {
-            return Err(EcsError::new(self.unsupported, *text).into());
+            return Err(AwsError::new(self.unsupported, *text).into());
         }
         if self.name_of(&asked.name).is_none() {
             return Err(self.lacks(asked));
@@ -402,7 +402,7 @@ impl Service {
         })?;
         own::check(&request)?;
         match members::wrong(&document, self.bounds) {
-            Some(text) => Err(EcsError::new(self.invalid, text).into()),
+            Some(text) => Err(AwsError::new(self.invalid, text).into()),
             None => Ok(request),
         }
     }
@@ -411,7 +411,7 @@ impl Service {
         if self.is_ecs() {
             return match beyond(&asked.name) {
                 Some((name, what)) => {
-                    EcsError::unsupported(format!("{name} isn't supported: Drydock has no part in {what}.")).into()
+                    AwsError::unsupported(format!("{name} isn't supported: Drydock has no part in {what}.")).into()
                 }
                 None => Failure::unknown_operation(),
             };
@@ -424,7 +424,7 @@ impl Service {
         } else {
             format!("{name} isn't supported: Drydock has a part of {} only.", self.title)
         };
-        EcsError::new(self.unsupported, text).into()
+        AwsError::new(self.unsupported, text).into()
     }
 
     /// A failure in its words.

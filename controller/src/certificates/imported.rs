@@ -1,7 +1,7 @@
 //! Imported certificates: looked at before their keys are sealed, and opened for the edges.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::acm::ImportCertificateRequest;
 use drydock_proto::state::CertificateRow;
 use drydock_state::row::Sealed;
@@ -17,11 +17,11 @@ fn place(scope: &Scope, certificate: &[u8]) -> String {
     format!("acm {} {} {}", scope.region, scope.account, String::from_utf8_lossy(certificate))
 }
 
-fn refused(text: &str) -> EcsError {
-    EcsError::new(ExceptionName::Validation, text)
+fn refused(text: &str) -> AwsError {
+    AwsError::new(ExceptionName::Validation, text)
 }
 
-fn check(request: &ImportCertificateRequest) -> Result<(), EcsError> {
+fn check(request: &ImportCertificateRequest) -> Result<(), AwsError> {
     let parsed = |pem: &[u8]| CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>().ok();
     let (pem, key) = (request.certificate(), request.private_key());
     let certificate = parsed(pem).filter(|all| !all.is_empty());
@@ -53,7 +53,7 @@ pub(super) fn sealed(
     scope: &Scope,
     mut request: ImportCertificateRequest,
     seed: u128,
-) -> Result<ImportCertificateRequest, EcsError> {
+) -> Result<ImportCertificateRequest, AwsError> {
     if let (Some(certificate), Some(key)) = (&request.certificate, &request.private_key) {
         check(&request)?;
         let key = vault.seal(&place(scope, certificate), seed, key)?;
@@ -66,7 +66,7 @@ pub(super) fn sealed(
 ///
 /// # Errors
 /// The key was sealed with one that this controller lacks.
-pub(super) fn opened(vault: &Vault, scope: &Scope, row: &CertificateRow) -> Result<Option<(String, String)>, EcsError> {
+pub(super) fn opened(vault: &Vault, scope: &Scope, row: &CertificateRow) -> Result<Option<(String, String)>, AwsError> {
     let Some(imported) = &row.imported else { return Ok(None) };
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let sealed = Sealed::new(imported.private_key().to_vec());

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use authority::{Authority, CertificateContents, Issued, SEED_BYTES};
 use drydock_model::arn::Scope;
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::acm::GetCertificateResponse;
 use drydock_proto::edge::{Certificate, Table};
 use drydock_proto::state::{CertificateAuthority, CertificateRow};
@@ -50,7 +50,7 @@ pub(crate) fn seals(request: &Request) -> bool {
 ///
 /// # Errors
 /// ACM's exception.
-pub(crate) fn sealed(vault: &Vault, scope: &Scope, request: Request, seed: u128) -> Result<Request, EcsError> {
+pub(crate) fn sealed(vault: &Vault, scope: &Scope, request: Request, seed: u128) -> Result<Request, AwsError> {
     match request {
         Request::Acm(acm::Request::ImportCertificate(request)) => {
             Ok(Request::Acm(imported::sealed(vault, scope, *request, seed)?.into()))
@@ -59,11 +59,11 @@ pub(crate) fn sealed(vault: &Vault, scope: &Scope, request: Request, seed: u128)
     }
 }
 
-fn failed(error: impl std::fmt::Display) -> EcsError {
-    EcsError::new(ExceptionName::Server, error.to_string())
+fn failed(error: impl std::fmt::Display) -> AwsError {
+    AwsError::new(ExceptionName::Server, error.to_string())
 }
 
-fn authority(vault: &Vault, state: &State) -> Result<Authority, EcsError> {
+fn authority(vault: &Vault, state: &State) -> Result<Authority, AwsError> {
     let kept = certificates::authority(state).ok_or_else(|| failed("there is no certificate authority yet"))?;
     let seed = vault.open(PLACE, &Sealed::new(kept.seed))?;
     let seed: [u8; SEED_BYTES] = seed.try_into().map_err(|_| failed("the authority's seed is none"))?;
@@ -115,7 +115,7 @@ pub(crate) fn complete(
     state: &State,
     request: &Request,
     response: Response,
-) -> Result<Response, EcsError> {
+) -> Result<Response, AwsError> {
     let (Request::Acm(acm::Request::GetCertificate(asked)), Response::Acm(acm::Response::GetCertificate(given))) =
         (request, &response)
     else {
@@ -184,7 +184,7 @@ impl Issuing {
         state: &State,
         arn: &str,
         own: &[String],
-    ) -> Result<(String, String, Vec<String>), EcsError> {
+    ) -> Result<(String, String, Vec<String>), AwsError> {
         let row = certificates::find(state, arn);
         let names = row.as_ref().map(certificates::names).unwrap_or_default();
         if let Some(row) = &row

@@ -190,7 +190,7 @@ fn fate_of(proposed: Result<Proposed, ApiError>) -> Fate {
         Err(ApiError::Unavailable(why)) => Fate::Unavailable(why),
         Err(ApiError::Overloaded(why)) => Fate::Overloaded(why),
         Err(ApiError::Unknown(why)) => Fate::Unknown(why),
-        Err(error @ (ApiError::Ecs(_) | ApiError::Refused { .. } | ApiError::Relayed { .. })) => {
+        Err(error @ (ApiError::Aws(_) | ApiError::Refused { .. } | ApiError::Relayed { .. })) => {
             Fate::Rejected(error.to_string())
         }
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use drydock_model::arn::short_name;
 use drydock_model::capacity::{self, check_strategy, is_fargate, launch_type_of};
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests::capacity_providers::{is_scaled, none_to_use};
 use drydock_proto::ecs::{CapacityProviderStrategyItem, LaunchType};
 
@@ -54,12 +54,12 @@ pub fn normalised(strategy: &[CapacityProviderStrategyItem]) -> Vec<CapacityProv
 ///
 /// # Errors
 /// `InvalidParameterException` with ECS's text.
-pub fn check_associated(strategy: &[CapacityProviderStrategyItem], providers: &[String]) -> Result<(), EcsError> {
+pub fn check_associated(strategy: &[CapacityProviderStrategyItem], providers: &[String]) -> Result<(), AwsError> {
     let known = |item: &capacity::Item<'_>| providers.iter().any(|name| name == item.provider);
     if capacity::items(strategy).iter().all(known) {
         return Ok(());
     }
-    Err(EcsError::invalid_parameter(
+    Err(AwsError::invalid_parameter(
         "The specified capacity provider strategy cannot contain a capacity provider that is not associated with the \
          cluster. Associate the capacity provider with the cluster or specify a valid capacity provider and try again.",
     ))
@@ -141,7 +141,7 @@ impl State {
         cluster: &ClusterRow,
         launch_type: Option<LaunchType>,
         strategy: &[CapacityProviderStrategyItem],
-    ) -> Result<Capacity, EcsError> {
+    ) -> Result<Capacity, AwsError> {
         if strategy.is_empty() {
             if let Some(launch_type) = launch_type {
                 return Ok(Capacity::of_launch_type(launch_type));
@@ -151,7 +151,7 @@ impl State {
                 return Ok(Capacity::of_launch_type(LaunchType::Ec2));
             }
             if !capacity::has_weight(default) {
-                return Err(EcsError::invalid_parameter(
+                return Err(AwsError::invalid_parameter(
                     "There are no capacity providers with a weight value greater than zero defined in the default \
                      capacity provider strategy. At least one capacity provider must have a weight value greater than \
                      zero specified. Update the cluster's default capacity provider strategy or specify a valid \
@@ -172,7 +172,7 @@ impl State {
     ///
     /// # Errors
     /// `InvalidParameterException` with ECS's text.
-    pub fn check_provider(&self, scope: ScopeId, name: &str) -> Result<(), EcsError> {
+    pub fn check_provider(&self, scope: ScopeId, name: &str) -> Result<(), AwsError> {
         let key = CapacityProviderKey { scope, name: Arc::from(name) };
         if is_fargate(name) || self.capacity_providers.get(&key).is_some() {
             return Ok(());

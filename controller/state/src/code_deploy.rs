@@ -1,7 +1,7 @@
 //! What a leader has to do for deployments of CodeDeploy: ask for each step that is due, and ask the functions of their events.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::functions::Function;
 use drydock_proto::state::{CodeDeployAnswer, CodeDeployStep};
 use prost::Message as _;
@@ -68,7 +68,7 @@ impl Question {
     ///
     /// # Errors
     /// It is neither a function nor an address.
-    pub fn place(&self) -> Result<Function<'_>, EcsError> {
+    pub fn place(&self) -> Result<Function<'_>, AwsError> {
         codedeploy::place(&self.function)
     }
 

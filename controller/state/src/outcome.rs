@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::{ecs, ssm};
 
 use crate::event::Event;
@@ -34,7 +34,7 @@ pub enum Outcome {
     /// Done, with nothing to tell.
     Done,
     /// Refused with ECS's exception; nothing has changed.
-    Refused(EcsError),
+    Refused(AwsError),
     /// The proposer was no longer the leader: nothing has changed, safe to propose again.
     Superseded,
     /// CreateCluster, UpdateCluster, UpdateClusterSettings, DeleteCluster.
@@ -145,7 +145,7 @@ pub enum Halt {
 impl Outcome {
     /// The exception, where it is one.
     #[must_use]
-    pub const fn refused(&self) -> Option<&EcsError> {
+    pub const fn refused(&self) -> Option<&AwsError> {
         match self {
             Self::Refused(error) => Some(error),
             _ => None,
@@ -153,8 +153,8 @@ impl Outcome {
     }
 }
 
-impl From<EcsError> for Outcome {
-    fn from(error: EcsError) -> Self {
+impl From<AwsError> for Outcome {
+    fn from(error: AwsError) -> Self {
         Self::Refused(error)
     }
 }

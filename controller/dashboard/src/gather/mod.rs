@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::status::{ServiceStatus, StopCode};
 use drydock_proto::control::{ExplainServiceResponse, ExplainTaskResponse};
 use drydock_state::query::{Query, Survey};
@@ -31,13 +31,13 @@ pub trait Explains {
     ///
     /// # Errors
     /// There is no such service.
-    fn of_service(&self, scope: &Scope, cluster: &str, service: &str) -> Result<ExplainServiceResponse, EcsError>;
+    fn of_service(&self, scope: &Scope, cluster: &str, service: &str) -> Result<ExplainServiceResponse, AwsError>;
 
     /// ExplainTask.
     ///
     /// # Errors
     /// There is no such task.
-    fn of_task(&self, scope: &Scope, cluster: &str, task: &str) -> Result<ExplainTaskResponse, EcsError>;
+    fn of_task(&self, scope: &Scope, cluster: &str, task: &str) -> Result<ExplainTaskResponse, AwsError>;
 }
 
 /// What there is to see.

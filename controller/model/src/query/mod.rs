@@ -20,7 +20,7 @@ pub mod pattern;
 mod print;
 mod value;
 
-use crate::error::EcsError;
+use crate::error::AwsError;
 use pattern::Pattern;
 
 pub use evaluate::Subjects;
@@ -42,7 +42,7 @@ pub struct QueryError {
     pub what: String,
 }
 
-impl From<QueryError> for EcsError {
+impl From<QueryError> for AwsError {
     fn from(error: QueryError) -> Self {
         Self::invalid_parameter(error.to_string())
     }

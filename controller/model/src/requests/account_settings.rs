@@ -7,7 +7,7 @@ use drydock_proto::ecs::{
 
 use super::well_formed;
 use crate::account_settings::{known, spelling};
-use crate::error::EcsError;
+use crate::error::AwsError;
 use crate::pagination::Page;
 use crate::refusals;
 
@@ -19,15 +19,15 @@ const LONG_ARNS: [SettingName; 3] =
     [SettingName::ContainerInstanceLongArnFormat, SettingName::ServiceLongArnFormat, SettingName::TaskLongArnFormat];
 
 /// The refusal of a value that a setting doesn't take, be it an account's or a cluster's.
-pub(super) fn invalid_value() -> EcsError {
-    EcsError::invalid_parameter("Invalid setting 'value'")
+pub(super) fn invalid_value() -> AwsError {
+    AwsError::invalid_parameter("Invalid setting 'value'")
 }
 
 /// PutAccountSetting. Returns the setting's name.
 ///
 /// # Errors
 /// `InvalidParameterException`, `UnsupportedFeatureException`.
-pub fn put_account_setting(request: &PutAccountSettingRequest) -> Result<SettingName, EcsError> {
+pub fn put_account_setting(request: &PutAccountSettingRequest) -> Result<SettingName, AwsError> {
     well_formed(request)?;
     check_value(request.name(), &request.value)
 }
@@ -36,7 +36,7 @@ pub fn put_account_setting(request: &PutAccountSettingRequest) -> Result<Setting
 ///
 /// # Errors
 /// `InvalidParameterException`, `UnsupportedFeatureException`.
-pub fn put_account_setting_default(request: &PutAccountSettingDefaultRequest) -> Result<SettingName, EcsError> {
+pub fn put_account_setting_default(request: &PutAccountSettingDefaultRequest) -> Result<SettingName, AwsError> {
     well_formed(request)?;
     check_value(request.name(), &request.value)
 }
@@ -45,7 +45,7 @@ pub fn put_account_setting_default(request: &PutAccountSettingDefaultRequest) ->
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn delete_account_setting(request: &DeleteAccountSettingRequest) -> Result<SettingName, EcsError> {
+pub fn delete_account_setting(request: &DeleteAccountSettingRequest) -> Result<SettingName, AwsError> {
     well_formed(request)?;
     check_name(request.name())
 }
@@ -54,29 +54,29 @@ pub fn delete_account_setting(request: &DeleteAccountSettingRequest) -> Result<S
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn list_account_settings(request: &ListAccountSettingsRequest) -> Result<Page, EcsError> {
+pub fn list_account_settings(request: &ListAccountSettingsRequest) -> Result<Page, AwsError> {
     well_formed(request)?;
     if request.value.is_some() && request.name.is_none() {
-        return Err(EcsError::invalid_parameter("Setting 'name' must be provided when 'value' is present"));
+        return Err(AwsError::invalid_parameter("Setting 'name' must be provided when 'value' is present"));
     }
     let mut filters = request.clone();
     let asked = (filters.next_token.take(), filters.max_results.take());
-    let list = serde_json::to_string(&filters).map_err(|error| EcsError::invalid_parameter(error.to_string()))?;
+    let list = serde_json::to_string(&filters).map_err(|error| AwsError::invalid_parameter(error.to_string()))?;
     Page::new(format!("ListAccountSettings {list}"), asked.0.as_deref(), asked.1, LIST_MAX, LIST_MAX)
 }
 
-fn check_name(name: SettingName) -> Result<SettingName, EcsError> {
+fn check_name(name: SettingName) -> Result<SettingName, AwsError> {
     if name == SettingName::Unspecified {
-        return Err(EcsError::invalid_parameter("name cannot be empty."));
+        return Err(AwsError::invalid_parameter("name cannot be empty."));
     }
     if crate::account_settings::is_aws_managed(name) {
         let text = format!("{} is managed by AWS and can only be read.", spelling(name));
-        return Err(EcsError::invalid_parameter(text));
+        return Err(AwsError::invalid_parameter(text));
     }
     Ok(name)
 }
 
-fn check_value(name: SettingName, value: &Option<String>) -> Result<SettingName, EcsError> {
+fn check_value(name: SettingName, value: &Option<String>) -> Result<SettingName, AwsError> {
     check_name(name)?;
     let value = value.as_deref().unwrap_or_default();
     let values = known(name).map(|known| known.values).unwrap_or_default();
@@ -84,7 +84,7 @@ fn check_value(name: SettingName, value: &Option<String>) -> Result<SettingName,
         return Err(invalid_value());
     }
     if LONG_ARNS.contains(&name) && value == "disabled" {
-        return Err(EcsError::invalid_parameter("You can no longer disable Long Arn settings"));
+        return Err(AwsError::invalid_parameter("You can no longer disable Long Arn settings"));
     }
     let setting = Setting { name: Some(name.into()), value: Some(value.to_owned()), ..Setting::default() };
     refusals::check(refusals::ACCOUNT_SETTING, &setting)?;

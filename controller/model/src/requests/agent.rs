@@ -7,7 +7,7 @@ use drydock_proto::ecs::{
 };
 
 use super::{required, well_formed};
-use crate::error::EcsError;
+use crate::error::AwsError;
 use crate::refusals;
 use crate::status::{ContainerStatus, TaskStatus};
 
@@ -25,7 +25,7 @@ pub const ATTACHMENT_STATUSES: [&str; 8] =
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn discover_poll_endpoint(request: &DiscoverPollEndpointRequest) -> Result<(), EcsError> {
+pub fn discover_poll_endpoint(request: &DiscoverPollEndpointRequest) -> Result<(), AwsError> {
     well_formed(request)
 }
 
@@ -33,12 +33,12 @@ pub fn discover_poll_endpoint(request: &DiscoverPollEndpointRequest) -> Result<(
 ///
 /// # Errors
 /// `InvalidParameterException`; `UnsupportedFeatureException` for managed agents.
-pub fn submit_task_state_change(request: &SubmitTaskStateChangeRequest) -> Result<TaskStatus, EcsError> {
+pub fn submit_task_state_change(request: &SubmitTaskStateChangeRequest) -> Result<TaskStatus, AwsError> {
     well_formed(request)?;
     refusals::check(refusals::SUBMIT_TASK_STATE_CHANGE, request)?;
     required("task", &request.task)?;
     if request.containers.len() > CONTAINERS_MAX {
-        return Err(EcsError::invalid_parameter(format!(
+        return Err(AwsError::invalid_parameter(format!(
             "containers cannot have more than {CONTAINERS_MAX} elements."
         )));
     }
@@ -55,7 +55,7 @@ pub fn submit_task_state_change(request: &SubmitTaskStateChangeRequest) -> Resul
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn submit_container_state_change(request: &SubmitContainerStateChangeRequest) -> Result<ContainerStatus, EcsError> {
+pub fn submit_container_state_change(request: &SubmitContainerStateChangeRequest) -> Result<ContainerStatus, AwsError> {
     well_formed(request)?;
     required("task", &request.task)?;
     required("containerName", &request.container_name)?;
@@ -66,22 +66,22 @@ pub fn submit_container_state_change(request: &SubmitContainerStateChangeRequest
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn submit_attachment_state_changes(request: &SubmitAttachmentStateChangesRequest) -> Result<(), EcsError> {
+pub fn submit_attachment_state_changes(request: &SubmitAttachmentStateChangesRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     if request.attachments.is_empty() {
-        return Err(EcsError::invalid_parameter("attachments cannot be empty."));
+        return Err(AwsError::invalid_parameter("attachments cannot be empty."));
     }
     attachments(request.attachments.iter().map(|change| (change.attachment_arn(), change.status())))
 }
 
-fn attachments<'a>(changes: impl ExactSizeIterator<Item = (&'a str, &'a str)>) -> Result<(), EcsError> {
+fn attachments<'a>(changes: impl ExactSizeIterator<Item = (&'a str, &'a str)>) -> Result<(), AwsError> {
     if changes.len() > ATTACHMENTS_MAX {
         let text = format!("attachments cannot have more than {ATTACHMENTS_MAX} elements.");
-        return Err(EcsError::invalid_parameter(text));
+        return Err(AwsError::invalid_parameter(text));
     }
     for (arn, status) in changes {
         if arn.is_empty() {
-            return Err(EcsError::invalid_parameter("attachmentArn cannot be empty."));
+            return Err(AwsError::invalid_parameter("attachmentArn cannot be empty."));
         }
         if !ATTACHMENT_STATUSES.contains(&status) {
             return Err(no_status(status));
@@ -95,7 +95,7 @@ fn attachments<'a>(changes: impl ExactSizeIterator<Item = (&'a str, &'a str)>) -
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn container_status(text: &str) -> Result<ContainerStatus, EcsError> {
+pub fn container_status(text: &str) -> Result<ContainerStatus, AwsError> {
     match text.to_ascii_uppercase().as_str() {
         "" | "MANIFEST_PULLED" | "PULLED" | "CREATED" => Ok(ContainerStatus::Pending),
         "RESOURCES_PROVISIONED" => Ok(ContainerStatus::Running),
@@ -103,8 +103,8 @@ pub fn container_status(text: &str) -> Result<ContainerStatus, EcsError> {
     }
 }
 
-fn no_status(text: &str) -> EcsError {
-    EcsError::invalid_parameter(format!("Invalid status: {text:?}."))
+fn no_status(text: &str) -> AwsError {
+    AwsError::invalid_parameter(format!("Invalid status: {text:?}."))
 }
 
 #[cfg(test)]

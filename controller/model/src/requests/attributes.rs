@@ -3,7 +3,7 @@
 use drydock_proto::ecs::{Attribute, DeleteAttributesRequest, ListAttributesRequest, PutAttributesRequest, TargetType};
 
 use super::{page, required, well_formed};
-use crate::error::EcsError;
+use crate::error::AwsError;
 use crate::pagination::Page;
 
 /// Attributes of one request, and custom attributes of one resource.
@@ -26,7 +26,7 @@ pub fn is_built_in(name: &str) -> bool {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn put_attributes(request: &PutAttributesRequest) -> Result<(), EcsError> {
+pub fn put_attributes(request: &PutAttributesRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     check_all(&request.attributes)?;
     request.attributes.iter().try_for_each(|attribute| check_value(attribute.value.as_deref().unwrap_or_default()))
@@ -36,7 +36,7 @@ pub fn put_attributes(request: &PutAttributesRequest) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn delete_attributes(request: &DeleteAttributesRequest) -> Result<(), EcsError> {
+pub fn delete_attributes(request: &DeleteAttributesRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     check_all(&request.attributes)
 }
@@ -45,50 +45,50 @@ pub fn delete_attributes(request: &DeleteAttributesRequest) -> Result<(), EcsErr
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn list_attributes(request: &ListAttributesRequest) -> Result<Page, EcsError> {
+pub fn list_attributes(request: &ListAttributesRequest) -> Result<Page, AwsError> {
     if request.target_type() != TargetType::ContainerInstance {
-        return Err(EcsError::invalid_parameter("targetType must be container-instance."));
+        return Err(AwsError::invalid_parameter("targetType must be container-instance."));
     }
     if request.attribute_value.is_some() && request.attribute_name.is_none() {
-        return Err(EcsError::invalid_parameter("attributeName must be specified where attributeValue is."));
+        return Err(AwsError::invalid_parameter("attributeName must be specified where attributeValue is."));
     }
     let mut filters = request.clone();
     let asked = (filters.next_token.take(), filters.max_results.take());
     page("ListAttributes", &filters, asked, LIST_DEFAULT)
 }
 
-fn check_all(attributes: &[Attribute]) -> Result<(), EcsError> {
+fn check_all(attributes: &[Attribute]) -> Result<(), AwsError> {
     if attributes.is_empty() {
-        return Err(EcsError::invalid_parameter("attributes cannot be empty."));
+        return Err(AwsError::invalid_parameter("attributes cannot be empty."));
     }
     if attributes.len() > ATTRIBUTES_MAX {
         let text = format!("attributes cannot have more than {ATTRIBUTES_MAX} elements.");
-        return Err(EcsError::invalid_parameter(text));
+        return Err(AwsError::invalid_parameter(text));
     }
     attributes.iter().try_for_each(check)
 }
 
-fn check(attribute: &Attribute) -> Result<(), EcsError> {
+fn check(attribute: &Attribute) -> Result<(), AwsError> {
     let name = required("name", &attribute.name)?;
     let of_name = |c: char| c.is_ascii_alphanumeric() || "-_/\\.".contains(c);
     if name.chars().count() > CHARS_MAX || !name.chars().all(of_name) {
-        return Err(EcsError::invalid_parameter(format!("Invalid attribute name '{name}'.")));
+        return Err(AwsError::invalid_parameter(format!("Invalid attribute name '{name}'.")));
     }
     if is_built_in(name) {
-        return Err(EcsError::invalid_parameter(format!("The attribute '{name}' is built in.")));
+        return Err(AwsError::invalid_parameter(format!("The attribute '{name}' is built in.")));
     }
     let target = required("targetId", &attribute.target_id)?;
     if attribute.target_type() != TargetType::ContainerInstance && !target.starts_with("arn:") {
         let text = "TargetType is required when targetId is not a fully qualified ARN.";
-        return Err(EcsError::invalid_parameter(text));
+        return Err(AwsError::invalid_parameter(text));
     }
     Ok(())
 }
 
-fn check_value(value: &str) -> Result<(), EcsError> {
+fn check_value(value: &str) -> Result<(), AwsError> {
     let of_value = |c: char| c.is_ascii_alphanumeric() || "-_.@/\\: ".contains(c);
     let good = value.chars().count() <= CHARS_MAX && value.chars().all(of_value) && value.trim() == value;
-    if good { Ok(()) } else { Err(EcsError::invalid_parameter(format!("Invalid attribute value '{value}'."))) }
+    if good { Ok(()) } else { Err(AwsError::invalid_parameter(format!("Invalid attribute value '{value}'."))) }
 }
 
 #[cfg(test)]

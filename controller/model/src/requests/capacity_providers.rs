@@ -11,7 +11,7 @@ use drydock_proto::ecs::{
 use super::{listed, page, required, well_formed};
 use crate::arn::short_name;
 use crate::capacity::{self, PROVIDERS_MAX};
-use crate::error::{EcsError, ExceptionName};
+use crate::error::{AwsError, ExceptionName};
 use crate::pagination::Page;
 use crate::{names, refusals, tags};
 
@@ -38,14 +38,14 @@ const RESERVED: [&str; 3] = ["aws", "ecs", "fargate"];
 ///
 /// # Errors
 /// `InvalidParameterException`, `ClientException` for a reserved name, `UnsupportedFeatureException`.
-pub fn create_capacity_provider(request: &CreateCapacityProviderRequest) -> Result<&str, EcsError> {
+pub fn create_capacity_provider(request: &CreateCapacityProviderRequest) -> Result<&str, AwsError> {
     well_formed(request)?;
     refusals::check(refusals::CREATE_CAPACITY_PROVIDER, request)?;
     let name = required("name", &request.name)?;
     names::check(ExceptionName::InvalidParameter, "name", name)?;
     let lower = name.to_ascii_lowercase();
     if RESERVED.iter().any(|reserved| lower.starts_with(reserved)) {
-        return Err(EcsError::client(
+        return Err(AwsError::client(
             "The specified capacity provider name is invalid. Up to 255 characters are allowed, including letters (upper and \
              lowercase), numbers, underscores, and hyphens. The name cannot be prefixed with \"aws\", \"ecs\", or \"fargate\". \
              Specify a valid name and try again.",
@@ -53,7 +53,7 @@ pub fn create_capacity_provider(request: &CreateCapacityProviderRequest) -> Resu
     }
     tags::check(&request.tags)?;
     let Some(provider) = &request.auto_scaling_group_provider else {
-        return Err(EcsError::invalid_parameter("autoScalingGroupProvider must be specified."));
+        return Err(AwsError::invalid_parameter("autoScalingGroupProvider must be specified."));
     };
     let group = required("autoScalingGroupArn", &provider.auto_scaling_group_arn)?;
     names::at_most("autoScalingGroupArn", GROUP_CHARS_MAX, Some(group))?;
@@ -66,7 +66,7 @@ pub fn create_capacity_provider(request: &CreateCapacityProviderRequest) -> Resu
 ///
 /// # Errors
 /// `InvalidParameterException`, `ClientException` for one of Fargate's, `UnsupportedFeatureException`.
-pub fn update_capacity_provider(request: &UpdateCapacityProviderRequest) -> Result<&str, EcsError> {
+pub fn update_capacity_provider(request: &UpdateCapacityProviderRequest) -> Result<&str, AwsError> {
     well_formed(request)?;
     refusals::check(refusals::UPDATE_CAPACITY_PROVIDER, request)?;
     let name = short_name(required("name", &request.name)?);
@@ -74,7 +74,7 @@ pub fn update_capacity_provider(request: &UpdateCapacityProviderRequest) -> Resu
         return Err(reserved());
     }
     let Some(provider) = &request.auto_scaling_group_provider else {
-        return Err(EcsError::invalid_parameter("autoScalingGroupProvider must be specified."));
+        return Err(AwsError::invalid_parameter("autoScalingGroupProvider must be specified."));
     };
     check_scaling(provider.managed_scaling.as_ref())?;
     Ok(name)
@@ -84,7 +84,7 @@ pub fn update_capacity_provider(request: &UpdateCapacityProviderRequest) -> Resu
 ///
 /// # Errors
 /// `InvalidParameterException`, `ClientException` for one of Fargate's.
-pub fn delete_capacity_provider(request: &DeleteCapacityProviderRequest) -> Result<&str, EcsError> {
+pub fn delete_capacity_provider(request: &DeleteCapacityProviderRequest) -> Result<&str, AwsError> {
     well_formed(request)?;
     let name = short_name(required("capacityProvider", &request.capacity_provider)?);
     if capacity::is_fargate(name) {
@@ -95,27 +95,27 @@ pub fn delete_capacity_provider(request: &DeleteCapacityProviderRequest) -> Resu
 
 /// A capacity provider that isn't there, in the words of operations that use one.
 #[must_use]
-pub fn none_to_use() -> EcsError {
-    EcsError::invalid_parameter(
+pub fn none_to_use() -> AwsError {
+    AwsError::invalid_parameter(
         "The specified capacity provider was not found. Specify a valid capacity provider and try again.",
     )
 }
 
 /// The same in UpdateCapacityProvider's.
 #[must_use]
-pub fn none_to_update() -> EcsError {
-    EcsError::client("The specified capacity provider does not exist. Specify a valid name or ARN and try again.")
+pub fn none_to_update() -> AwsError {
+    AwsError::client("The specified capacity provider does not exist. Specify a valid name or ARN and try again.")
 }
 
 /// The same in DeleteCapacityProvider's.
 #[must_use]
-pub fn none_to_delete() -> EcsError {
-    EcsError::client("Failed to get info for provided CapacityProvider")
+pub fn none_to_delete() -> AwsError {
+    AwsError::client("Failed to get info for provided CapacityProvider")
 }
 
 /// Fargate's own are the same for everybody.
-fn reserved() -> EcsError {
-    EcsError::client(
+fn reserved() -> AwsError {
+    AwsError::client(
         "The specified capacity provider is reserved and cannot be modified by this operation. Specify a valid name or ARN \
          and try again.",
     )
@@ -125,10 +125,10 @@ fn reserved() -> EcsError {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn describe_capacity_providers(request: &DescribeCapacityProvidersRequest) -> Result<Page, EcsError> {
+pub fn describe_capacity_providers(request: &DescribeCapacityProvidersRequest) -> Result<Page, AwsError> {
     listed("capacityProviders", &request.capacity_providers, 0, DESCRIBE_MAX)?;
     if request.max_results.is_some_and(|most| most > DESCRIBE_PAGE_MAX) {
-        return Err(EcsError::invalid_parameter(format!("Max results can not be greater than {DESCRIBE_PAGE_MAX}")));
+        return Err(AwsError::invalid_parameter(format!("Max results can not be greater than {DESCRIBE_PAGE_MAX}")));
     }
     let mut filters = request.clone();
     let asked = (filters.next_token.take(), filters.max_results.take().or(Some(DESCRIBE_PAGE_MAX)));
@@ -139,7 +139,7 @@ pub fn describe_capacity_providers(request: &DescribeCapacityProvidersRequest) -
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn put_cluster_capacity_providers(request: &PutClusterCapacityProvidersRequest) -> Result<(), EcsError> {
+pub fn put_cluster_capacity_providers(request: &PutClusterCapacityProvidersRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     required("cluster", &request.cluster)?;
     check_cluster(&request.capacity_providers, &request.default_capacity_provider_strategy)
@@ -149,7 +149,7 @@ pub fn put_cluster_capacity_providers(request: &PutClusterCapacityProvidersReque
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn check_cluster(providers: &[String], strategy: &[CapacityProviderStrategyItem]) -> Result<(), EcsError> {
+pub fn check_cluster(providers: &[String], strategy: &[CapacityProviderStrategyItem]) -> Result<(), AwsError> {
     listed("capacityProviders", providers, 0, PROVIDERS_MAX)?;
     capacity::check_default_strategy(strategy)
 }
@@ -182,7 +182,7 @@ pub fn defaults(given: &AutoScalingGroupProvider) -> AutoScalingGroupProvider {
 pub fn updated(
     known: &AutoScalingGroupProvider,
     update: &AutoScalingGroupProviderUpdate,
-) -> Result<AutoScalingGroupProvider, EcsError> {
+) -> Result<AutoScalingGroupProvider, AwsError> {
     let mut provider = known.clone();
     if let Some(given) = &update.managed_scaling {
         let scaling = provider.managed_scaling.get_or_insert_default();
@@ -207,11 +207,11 @@ pub fn is_scaled(provider: &AutoScalingGroupProvider) -> bool {
     provider.managed_scaling.as_ref().is_some_and(|scaling| scaling.status() == ManagedScalingStatus::Enabled)
 }
 
-fn check_scaling(scaling: Option<&ManagedScaling>) -> Result<(), EcsError> {
+fn check_scaling(scaling: Option<&ManagedScaling>) -> Result<(), AwsError> {
     let Some(scaling) = scaling else { return Ok(()) };
     let bounded = |what: &str, value: Option<i32>, from: i32, to: i32| match value {
         Some(value) if !(from..=to).contains(&value) => {
-            Err(EcsError::invalid_parameter(format!("{what} must be between {from} and {to}.")))
+            Err(AwsError::invalid_parameter(format!("{what} must be between {from} and {to}.")))
         }
         _ => Ok(()),
     };
@@ -221,7 +221,7 @@ fn check_scaling(scaling: Option<&ManagedScaling>) -> Result<(), EcsError> {
     bounded("instanceWarmupPeriod", scaling.instance_warmup_period, 0, WARMUP_SECONDS_MAX)?;
     let least = scaling.minimum_scaling_step_size.unwrap_or(STEP_MIN);
     if least > scaling.maximum_scaling_step_size.unwrap_or(STEP_MAX) {
-        return Err(EcsError::client(
+        return Err(AwsError::client(
             "The minimum or maximum scaling step size value is invalid. Specify a minimum scaling step size value that is less \
              than or equal to the maximum scaling step size value and try again.",
         ));
@@ -230,10 +230,10 @@ fn check_scaling(scaling: Option<&ManagedScaling>) -> Result<(), EcsError> {
 }
 
 /// Protection from scale-in means nothing where nothing is scaled in.
-fn check_protection(provider: &AutoScalingGroupProvider) -> Result<(), EcsError> {
+fn check_protection(provider: &AutoScalingGroupProvider) -> Result<(), AwsError> {
     let protected = provider.managed_termination_protection() == ManagedTerminationProtection::Enabled;
     if protected && !is_scaled(provider) {
-        return Err(EcsError::client(
+        return Err(AwsError::client(
             "The managed termination protection setting for the capacity provider is invalid. To enable managed \
              termination protection for a capacity provider, managed scaling must be enabled.",
         ));

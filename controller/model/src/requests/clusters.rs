@@ -9,7 +9,7 @@ use drydock_proto::ecs::{
 use super::capacity_providers::check_cluster as check_providers;
 use super::{listed, page, required, well_formed};
 use crate::arn::{Arn, Resource};
-use crate::error::EcsError;
+use crate::error::AwsError;
 use crate::pagination::Page;
 use crate::{names, refusals, tags};
 
@@ -32,28 +32,28 @@ fn is_name(text: &str) -> bool {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn check_reference(text: &str) -> Result<(), EcsError> {
+pub fn check_reference(text: &str) -> Result<(), AwsError> {
     if text.starts_with("arn:") {
         return match text.parse::<Arn>() {
             Ok(Arn { resource: Resource::Cluster(_), .. }) => Ok(()),
-            _ => Err(EcsError::invalid_parameter("Invalid identifier: Unexpected ARN format")),
+            _ => Err(AwsError::invalid_parameter("Invalid identifier: Unexpected ARN format")),
         };
     }
     if text.is_empty() || is_name(text) {
         return Ok(());
     }
-    Err(EcsError::invalid_parameter(format!("Cluster must match {NAME_PATTERN}, but was {text}")))
+    Err(AwsError::invalid_parameter(format!("Cluster must match {NAME_PATTERN}, but was {text}")))
 }
 
 /// CreateCluster. Returns the name.
 ///
 /// # Errors
 /// `InvalidParameterException`, `UnsupportedFeatureException`.
-pub fn create_cluster(request: &CreateClusterRequest) -> Result<&str, EcsError> {
+pub fn create_cluster(request: &CreateClusterRequest) -> Result<&str, AwsError> {
     well_formed(request)?;
     let name = request.cluster_name.as_deref().unwrap_or(DEFAULT_CLUSTER);
     if !is_name(name) {
-        return Err(EcsError::invalid_parameter(format!("Cluster name must match {NAME_PATTERN}, but was {name}")));
+        return Err(AwsError::invalid_parameter(format!("Cluster name must match {NAME_PATTERN}, but was {name}")));
     }
     tags::check(&request.tags)?;
     check_settings(&request.settings)?;
@@ -67,7 +67,7 @@ pub fn create_cluster(request: &CreateClusterRequest) -> Result<&str, EcsError> 
 ///
 /// # Errors
 /// `InvalidParameterException`, `UnsupportedFeatureException`.
-pub fn update_cluster(request: &UpdateClusterRequest) -> Result<(), EcsError> {
+pub fn update_cluster(request: &UpdateClusterRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     required("cluster", &request.cluster)?;
     check_settings(&request.settings)?;
@@ -79,10 +79,10 @@ pub fn update_cluster(request: &UpdateClusterRequest) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`, `UnsupportedFeatureException`.
-pub fn update_cluster_settings(request: &UpdateClusterSettingsRequest) -> Result<(), EcsError> {
+pub fn update_cluster_settings(request: &UpdateClusterSettingsRequest) -> Result<(), AwsError> {
     let UpdateClusterSettingsRequest { cluster, settings } = request.clone();
     if settings.is_empty() {
-        return Err(EcsError::invalid_parameter("settings cannot be empty."));
+        return Err(AwsError::invalid_parameter("settings cannot be empty."));
     }
     update_cluster(&UpdateClusterRequest { cluster, settings, ..UpdateClusterRequest::default() })
 }
@@ -91,7 +91,7 @@ pub fn update_cluster_settings(request: &UpdateClusterSettingsRequest) -> Result
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn delete_cluster(request: &DeleteClusterRequest) -> Result<(), EcsError> {
+pub fn delete_cluster(request: &DeleteClusterRequest) -> Result<(), AwsError> {
     required("cluster", &request.cluster).map(|_| ())
 }
 
@@ -99,12 +99,12 @@ pub fn delete_cluster(request: &DeleteClusterRequest) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn describe_clusters(request: &DescribeClustersRequest) -> Result<(), EcsError> {
+pub fn describe_clusters(request: &DescribeClustersRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     listed("Clusters", &request.clusters, 0, DESCRIBE_MAX)?;
     if request.clusters.iter().any(|text| !text.starts_with("arn:") && !is_name(text)) {
         // Both backslashes are ECS's.
-        return Err(EcsError::invalid_parameter(r"ClusterName must match ^[a-zA-Z0-9\\-_]{1,255}$"));
+        return Err(AwsError::invalid_parameter(r"ClusterName must match ^[a-zA-Z0-9\\-_]{1,255}$"));
     }
     Ok(())
 }
@@ -113,28 +113,28 @@ pub fn describe_clusters(request: &DescribeClustersRequest) -> Result<(), EcsErr
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn list_clusters(request: &ListClustersRequest) -> Result<Page, EcsError> {
+pub fn list_clusters(request: &ListClustersRequest) -> Result<Page, AwsError> {
     let mut filters = request.clone();
     let asked = (filters.next_token.take(), filters.max_results.take());
     page("ListClusters", &filters, asked, LIST_DEFAULT)
 }
 
 /// `logConfiguration` says where the output goes with `logging: OVERRIDE`, and belongs to nothing else.
-fn check_exec(configuration: Option<&ClusterConfiguration>) -> Result<(), EcsError> {
+fn check_exec(configuration: Option<&ClusterConfiguration>) -> Result<(), AwsError> {
     let Some(exec) = configuration.and_then(|all| all.execute_command_configuration.as_ref()) else { return Ok(()) };
     let overrides = exec.logging() == ExecuteCommandLogging::Override;
     match exec.log_configuration.is_some() {
         given if given == overrides => Ok(()),
         true => {
-            Err(EcsError::invalid_parameter("You must set logging to 'OVERRIDE' when you supply a log configuration."))
+            Err(AwsError::invalid_parameter("You must set logging to 'OVERRIDE' when you supply a log configuration."))
         }
-        false => Err(EcsError::invalid_parameter(
+        false => Err(AwsError::invalid_parameter(
             "A CloudWatch log group name or S3 bucket name must be specified when overriding the default log configuration.",
         )),
     }
 }
 
-fn check_settings(settings: &[ClusterSetting]) -> Result<(), EcsError> {
+fn check_settings(settings: &[ClusterSetting]) -> Result<(), AwsError> {
     let is_known = |setting: &ClusterSetting| {
         setting.name() == ClusterSettingName::ContainerInsights
             && matches!(setting.value.as_deref(), Some("enabled" | "disabled" | "enhanced"))

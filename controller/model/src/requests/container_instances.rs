@@ -8,7 +8,7 @@ use drydock_proto::ecs::{
 use super::identifiers::{self, Kind};
 use super::{listed, page, required, well_formed};
 use crate::arn::short_name;
-use crate::error::EcsError;
+use crate::error::AwsError;
 use crate::pagination::Page;
 use crate::query::Expression;
 
@@ -21,21 +21,21 @@ pub const LIST_DEFAULT: usize = 100;
 
 /// The refusal of a container instance that isn't there, or no more: by its id, however it was named.
 #[must_use]
-pub fn not_found(text: &str) -> EcsError {
-    EcsError::client(format!("Referenced container instance {} not found.", short_name(text)))
+pub fn not_found(text: &str) -> AwsError {
+    AwsError::client(format!("Referenced container instance {} not found.", short_name(text)))
 }
 
 /// The same of DeregisterContainerInstance, which has another exception.
 #[must_use]
-pub fn none_to_deregister(text: &str) -> EcsError {
-    EcsError::invalid_parameter(not_found(text).message)
+pub fn none_to_deregister(text: &str) -> AwsError {
+    AwsError::invalid_parameter(not_found(text).message)
 }
 
 /// DeregisterContainerInstance.
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn deregister_container_instance(request: &DeregisterContainerInstanceRequest) -> Result<(), EcsError> {
+pub fn deregister_container_instance(request: &DeregisterContainerInstanceRequest) -> Result<(), AwsError> {
     let instance = required("containerInstance", &request.container_instance)?;
     identifiers::check(Kind::ContainerInstance, request.cluster.as_deref(), instance)
 }
@@ -44,7 +44,7 @@ pub fn deregister_container_instance(request: &DeregisterContainerInstanceReques
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn describe_container_instances(request: &DescribeContainerInstancesRequest) -> Result<(), EcsError> {
+pub fn describe_container_instances(request: &DescribeContainerInstancesRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     listed("Container Instances", &request.container_instances, 1, DESCRIBE_MAX)?;
     identifiers::check_all(Kind::ContainerInstance, request.cluster.as_deref(), &request.container_instances)
@@ -56,7 +56,7 @@ pub fn describe_container_instances(request: &DescribeContainerInstancesRequest)
 /// `InvalidParameterException`.
 pub fn list_container_instances(
     request: &ListContainerInstancesRequest,
-) -> Result<(Page, Option<Expression>), EcsError> {
+) -> Result<(Page, Option<Expression>), AwsError> {
     let filter = request.filter.as_deref().filter(|text| !text.is_empty());
     let filter = filter.map(Expression::parse).transpose()?;
     let mut filters = request.clone();
@@ -68,13 +68,13 @@ pub fn list_container_instances(
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn update_container_instances_state(request: &UpdateContainerInstancesStateRequest) -> Result<(), EcsError> {
+pub fn update_container_instances_state(request: &UpdateContainerInstancesStateRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     listed("Container Instances", &request.container_instances, 1, UPDATE_STATE_MAX)?;
     identifiers::check_all(Kind::ContainerInstance, request.cluster.as_deref(), &request.container_instances)?;
     match request.status() {
         ContainerInstanceStatus::Active | ContainerInstanceStatus::Draining => Ok(()),
-        _ => Err(EcsError::invalid_parameter("Container instances status should be one of [ACTIVE,DRAINING]")),
+        _ => Err(AwsError::invalid_parameter("Container instances status should be one of [ACTIVE,DRAINING]")),
     }
 }
 
@@ -82,7 +82,7 @@ pub fn update_container_instances_state(request: &UpdateContainerInstancesStateR
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn update_container_agent(request: &UpdateContainerAgentRequest) -> Result<(), EcsError> {
+pub fn update_container_agent(request: &UpdateContainerAgentRequest) -> Result<(), AwsError> {
     let instance = required("containerInstance", &request.container_instance)?;
     identifiers::check(Kind::ContainerInstance, request.cluster.as_deref(), instance)
 }

@@ -6,7 +6,7 @@ use drydock_proto::ecs::{
 };
 
 use super::services::check_percents;
-use crate::error::EcsError;
+use crate::error::AwsError;
 
 /// minimumHealthyPercent of a DAEMON service where none is given.
 pub const MINIMUM_HEALTHY_PERCENT: i32 = 0;
@@ -17,22 +17,22 @@ pub const MAXIMUM_PERCENT: i32 = 100;
 ///
 /// # Errors
 /// `InvalidParameterException` with ECS's texts.
-pub fn check_daemon(request: &CreateServiceRequest) -> Result<(), EcsError> {
+pub fn check_daemon(request: &CreateServiceRequest) -> Result<(), AwsError> {
     let fargate = request.launch_type() == LaunchType::Fargate;
     let mut providers = request.capacity_provider_strategy.iter().filter_map(|item| item.capacity_provider.as_deref());
     if fargate || providers.any(|name| matches!(name, "FARGATE" | "FARGATE_SPOT")) {
-        return Err(EcsError::invalid_parameter(
+        return Err(AwsError::invalid_parameter(
             "The daemon scheduling strategy does not support the FARGATE launch type. Change the launch type and try again",
         ));
     }
     let controller = request.deployment_controller.as_ref().map(|controller| controller.r#type());
     if matches!(controller, Some(DeploymentControllerType::CodeDeploy | DeploymentControllerType::External)) {
-        return Err(EcsError::invalid_parameter(
+        return Err(AwsError::invalid_parameter(
             "The daemon scheduling strategy does not support the CODE_DEPLOY and EXTERNAL deployment controllers.",
         ));
     }
     if !request.volume_configurations.is_empty() {
-        return Err(EcsError::invalid_parameter(
+        return Err(AwsError::invalid_parameter(
             "The daemon scheduling strategy does not support volume configurations.",
         ));
     }
@@ -45,7 +45,7 @@ pub fn check_daemon(request: &CreateServiceRequest) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException` with ECS's texts.
-pub fn check_daemon_update(request: &UpdateServiceRequest) -> Result<(), EcsError> {
+pub fn check_daemon_update(request: &UpdateServiceRequest) -> Result<(), AwsError> {
     no_count(request.desired_count)?;
     no_strategy(request.placement_strategy.as_ref().is_some_and(|list| !list.items.is_empty()))
 }
@@ -54,10 +54,10 @@ pub fn check_daemon_update(request: &UpdateServiceRequest) -> Result<(), EcsErro
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn check_configuration(configuration: Option<&DeploymentConfiguration>) -> Result<(), EcsError> {
+pub fn check_configuration(configuration: Option<&DeploymentConfiguration>) -> Result<(), AwsError> {
     let maximum = configuration.and_then(|given| given.maximum_percent).unwrap_or(MAXIMUM_PERCENT);
     if maximum > MAXIMUM_PERCENT {
-        return Err(EcsError::invalid_parameter(
+        return Err(AwsError::invalid_parameter(
             "The daemon scheduling strategy does not support values above 100 for maximumPercent on a deployment \
              configuration. Change the maximumPercent value to 100, and try again",
         ));
@@ -66,19 +66,19 @@ pub fn check_configuration(configuration: Option<&DeploymentConfiguration>) -> R
     check_percents(minimum, maximum)
 }
 
-fn no_count(desired: Option<i32>) -> Result<(), EcsError> {
+fn no_count(desired: Option<i32>) -> Result<(), AwsError> {
     match desired {
         None => Ok(()),
-        Some(_) => Err(EcsError::invalid_parameter(
+        Some(_) => Err(AwsError::invalid_parameter(
             "The daemon scheduling strategy does not support a desired count for services. Remove the desired count \
              value and try again",
         )),
     }
 }
 
-fn no_strategy(given: bool) -> Result<(), EcsError> {
+fn no_strategy(given: bool) -> Result<(), AwsError> {
     if given {
-        return Err(EcsError::invalid_parameter(
+        return Err(AwsError::invalid_parameter(
             "The daemon scheduling strategy does not support placement strategies. Remove the placement strategy and \
              try again",
         ));

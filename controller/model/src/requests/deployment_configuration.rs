@@ -7,7 +7,7 @@ use drydock_proto::ecs::{
 };
 
 use crate::deployment::{BAKE_MINUTES_MAX, CANARY_MIN, HOOK_TIMEOUT_MINUTES_MAX, STEP_MIN, percent, strategy, tenths};
-use crate::error::EcsError;
+use crate::error::AwsError;
 use crate::functions::function;
 
 /// Hooks of a service.
@@ -24,15 +24,15 @@ pub struct Deployed {
     pub by_ecs: bool,
 }
 
-fn refuse<T>(text: impl Into<String>) -> Result<T, EcsError> {
-    Err(EcsError::invalid_parameter(text))
+fn refuse<T>(text: impl Into<String>) -> Result<T, AwsError> {
+    Err(AwsError::invalid_parameter(text))
 }
 
 /// What the first release wanted of a request that chooses BLUE_GREEN; ECS does without.
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn check_bake_time(given: Option<&DeploymentConfiguration>) -> Result<(), EcsError> {
+pub fn check_bake_time(given: Option<&DeploymentConfiguration>) -> Result<(), AwsError> {
     let lacks = |given: &DeploymentConfiguration| {
         given.strategy() == DeploymentStrategy::BlueGreen && given.bake_time_in_minutes.is_none()
     };
@@ -46,7 +46,7 @@ pub fn check_bake_time(given: Option<&DeploymentConfiguration>) -> Result<(), Ec
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn check_given(given: &DeploymentConfiguration) -> Result<(), EcsError> {
+pub fn check_given(given: &DeploymentConfiguration) -> Result<(), AwsError> {
     check_minutes("bakeTimeInMinutes", given.bake_time_in_minutes)?;
     if let Some(breaker) = &given.deployment_circuit_breaker {
         check_breaker(breaker)?;
@@ -73,7 +73,7 @@ pub fn check_given(given: &DeploymentConfiguration) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn check_whole(whole: &DeploymentConfiguration, service: Deployed) -> Result<(), EcsError> {
+pub fn check_whole(whole: &DeploymentConfiguration, service: Deployed) -> Result<(), AwsError> {
     let strategy = strategy(whole);
     let rolling = strategy == DeploymentStrategy::Rolling;
     let name = strategy.as_str_name().trim_start_matches("DEPLOYMENT_STRATEGY_");
@@ -110,7 +110,7 @@ pub fn check_whole(whole: &DeploymentConfiguration, service: Deployed) -> Result
     }
 }
 
-fn check_minutes(name: &str, minutes: Option<i32>) -> Result<(), EcsError> {
+fn check_minutes(name: &str, minutes: Option<i32>) -> Result<(), AwsError> {
     match minutes {
         Some(minutes) if !u32::try_from(minutes).is_ok_and(|minutes| minutes <= BAKE_MINUTES_MAX) => {
             refuse(format!("{name} must be between 0 and {BAKE_MINUTES_MAX}."))
@@ -119,7 +119,7 @@ fn check_minutes(name: &str, minutes: Option<i32>) -> Result<(), EcsError> {
     }
 }
 
-fn check_percent(name: &str, given: Option<f64>, min: u32) -> Result<(), EcsError> {
+fn check_percent(name: &str, given: Option<f64>, min: u32) -> Result<(), AwsError> {
     match given {
         Some(given) if tenths(given).is_none_or(|tenths| tenths < min) => {
             refuse(format!("{name} must be a multiple of 0.1 from {:?} to 100.0.", percent(min)))
@@ -128,7 +128,7 @@ fn check_percent(name: &str, given: Option<f64>, min: u32) -> Result<(), EcsErro
     }
 }
 
-fn check_breaker(breaker: &DeploymentCircuitBreaker) -> Result<(), EcsError> {
+fn check_breaker(breaker: &DeploymentCircuitBreaker) -> Result<(), AwsError> {
     let Some(given) = &breaker.threshold_configuration else { return Ok(()) };
     if given.r#type() == ThresholdType::Unspecified {
         return refuse("thresholdConfiguration must have a type.");
@@ -140,7 +140,7 @@ fn check_breaker(breaker: &DeploymentCircuitBreaker) -> Result<(), EcsError> {
     }
 }
 
-fn check_criteria(criteria: &DeploymentEarlySuccessCriteria) -> Result<(), EcsError> {
+fn check_criteria(criteria: &DeploymentEarlySuccessCriteria) -> Result<(), AwsError> {
     if criteria.healthy_percent.is_some_and(|percent| !(0..=100).contains(&percent)) {
         return refuse("The healthyPercent of earlySuccessCriteria must be between 0 and 100.");
     }
@@ -158,7 +158,7 @@ pub fn has_function(hook: &DeploymentLifecycleHook) -> bool {
     hook.target_type() != DeploymentLifecycleHookTargetType::Pause
 }
 
-fn check_hook(hook: &DeploymentLifecycleHook) -> Result<(), EcsError> {
+fn check_hook(hook: &DeploymentLifecycleHook) -> Result<(), AwsError> {
     if hook.lifecycle_stages.is_empty() {
         return refuse("A lifecycle hook must have at least one lifecycleStage.");
     }
@@ -177,7 +177,7 @@ fn check_hook(hook: &DeploymentLifecycleHook) -> Result<(), EcsError> {
     }
 }
 
-fn check_function_hook(hook: &DeploymentLifecycleHook) -> Result<(), EcsError> {
+fn check_function_hook(hook: &DeploymentLifecycleHook) -> Result<(), AwsError> {
     let Some(target) = &hook.hook_target_arn else {
         return refuse("hookTargetArn is required for an AWS_LAMBDA hook.");
     };
@@ -193,7 +193,7 @@ fn check_function_hook(hook: &DeploymentLifecycleHook) -> Result<(), EcsError> {
     }
 }
 
-fn check_pause_hook(hook: &DeploymentLifecycleHook) -> Result<(), EcsError> {
+fn check_pause_hook(hook: &DeploymentLifecycleHook) -> Result<(), AwsError> {
     let lambda_only =
         [DeploymentLifecycleHookStage::TestTrafficShift, DeploymentLifecycleHookStage::ProductionTrafficShift];
     if hook.lifecycle_stages().any(|stage| lambda_only.contains(&stage)) {

@@ -2,7 +2,7 @@
 //! whether there is such a thing the state knows.
 
 use crate::arn::{Arn, Resource, short_name};
-use crate::error::EcsError;
+use crate::error::AwsError;
 
 /// Characters of an id: hexadecimal digits, as ECS gives them today, or a UUID.
 const ID_CHARS: [usize; 2] = [32, 36];
@@ -55,8 +55,8 @@ impl Kind {
 ///
 /// # Errors
 /// `InvalidParameterException`: it is no id, an ARN of something else, or one of another cluster.
-pub(super) fn check(kind: Kind, cluster: Option<&str>, text: &str) -> Result<(), EcsError> {
-    let refuse = |text: String| Err(EcsError::invalid_parameter(text));
+pub(super) fn check(kind: Kind, cluster: Option<&str>, text: &str) -> Result<(), AwsError> {
+    let refuse = |text: String| Err(AwsError::invalid_parameter(text));
     let (name, id) = kind.names();
     if !text.starts_with("arn:") {
         let fits = kind == Kind::Service || ID_CHARS.contains(&text.chars().count());
@@ -81,7 +81,7 @@ pub(super) fn check(kind: Kind, cluster: Option<&str>, text: &str) -> Result<(),
 }
 
 /// [`check`] for each.
-pub(super) fn check_all(kind: Kind, cluster: Option<&str>, all: &[String]) -> Result<(), EcsError> {
+pub(super) fn check_all(kind: Kind, cluster: Option<&str>, all: &[String]) -> Result<(), AwsError> {
     all.iter().try_for_each(|text| check(kind, cluster, text))
 }
 

@@ -4,7 +4,7 @@
 use drydock_proto::logs::{self, LogGroupClass};
 
 use crate::arn::Scope;
-use crate::error::{EcsError, ExceptionName};
+use crate::error::{AwsError, ExceptionName};
 use crate::filter_pattern::FilterPattern;
 use crate::{awslogs, tags};
 
@@ -33,40 +33,40 @@ const RETENTIONS: [i32; 22] =
 const GROUP_PATTERN: &str = r"[\.\-_/#A-Za-z0-9]+";
 const STREAM_PATTERN: &str = "[^:*]*";
 
-fn constraint(value: &str, member: &str, must: &str) -> EcsError {
-    EcsError::invalid_parameter(format!(
+fn constraint(value: &str, member: &str, must: &str) -> AwsError {
+    AwsError::invalid_parameter(format!(
         "1 validation error detected: Value '{value}' at '{member}' failed to satisfy constraint: Member must {must}"
     ))
 }
 
-fn too_long() -> EcsError {
+fn too_long() -> AwsError {
     let text = format!("Invalid LogGroup or LogStream, both must have length less than or equal to {NAME_CHARS_MAX}.");
-    EcsError::invalid_parameter(text)
+    AwsError::invalid_parameter(text)
 }
 
-fn required(member: &str) -> EcsError {
-    EcsError::invalid_parameter(format!(
+fn required(member: &str) -> AwsError {
+    AwsError::invalid_parameter(format!(
         "1 validation error detected: Value null at '{member}' failed to satisfy constraint: Member must not be null"
     ))
 }
 
 /// "The specified log group does not exist."
 #[must_use]
-pub fn no_group() -> EcsError {
-    EcsError::new(ExceptionName::ResourceNotFound, "The specified log group does not exist.")
+pub fn no_group() -> AwsError {
+    AwsError::new(ExceptionName::ResourceNotFound, "The specified log group does not exist.")
 }
 
 /// "The specified log stream does not exist."
 #[must_use]
-pub fn no_stream() -> EcsError {
-    EcsError::new(ExceptionName::ResourceNotFound, "The specified log stream does not exist.")
+pub fn no_stream() -> AwsError {
+    AwsError::new(ExceptionName::ResourceNotFound, "The specified log stream does not exist.")
 }
 
 /// Checks a group's name.
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn group_name(name: Option<&String>) -> Result<&str, EcsError> {
+pub fn group_name(name: Option<&String>) -> Result<&str, AwsError> {
     let name = name.ok_or_else(|| required("logGroupName"))?;
     let fine = |byte: u8| byte.is_ascii_alphanumeric() || b".-_/#".contains(&byte);
     match name.as_str() {
@@ -83,7 +83,7 @@ pub fn group_name(name: Option<&String>) -> Result<&str, EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn stream_name(name: Option<&String>) -> Result<&str, EcsError> {
+pub fn stream_name(name: Option<&String>) -> Result<&str, AwsError> {
     let name = name.ok_or_else(|| required("logStreamName"))?;
     match name.as_str() {
         "" => Err(constraint(name, "logStreamName", "have length greater than or equal to 1")),
@@ -99,9 +99,9 @@ pub fn stream_name(name: Option<&String>) -> Result<&str, EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`; `ResourceNotFoundException` for an ARN of elsewhere.
-pub fn named<'a>(name: Option<&'a String>, identifier: Option<&'a String>, scope: &Scope) -> Result<&'a str, EcsError> {
+pub fn named<'a>(name: Option<&'a String>, identifier: Option<&'a String>, scope: &Scope) -> Result<&'a str, AwsError> {
     match (name, identifier) {
-        (Some(_), Some(_)) => Err(EcsError::invalid_parameter(
+        (Some(_), Some(_)) => Err(AwsError::invalid_parameter(
             "You must specify either logGroupName or logGroupIdentifier, but not both.",
         )),
         (name, None) => group_name(name),
@@ -114,8 +114,8 @@ pub fn named<'a>(name: Option<&'a String>, identifier: Option<&'a String>, scope
 ///
 /// # Errors
 /// `InvalidParameterException`; `ResourceNotFoundException` for one of elsewhere.
-pub fn by_arn<'a>(arn: &'a str, scope: &Scope) -> Result<&'a str, EcsError> {
-    let invalid = || EcsError::invalid_parameter(format!("{arn:?} isn't the ARN of a log group."));
+pub fn by_arn<'a>(arn: &'a str, scope: &Scope) -> Result<&'a str, AwsError> {
+    let invalid = || AwsError::invalid_parameter(format!("{arn:?} isn't the ARN of a log group."));
     let (of, name) = of_arn(arn).ok_or_else(invalid)?;
     if of == *scope { Ok(name) } else { Err(no_group()) }
 }
@@ -140,13 +140,13 @@ pub fn arn(scope: &Scope, name: &str) -> String {
 ///
 /// # Errors
 /// `InvalidParameterException`, also for what isn't here.
-pub fn create_group(request: &logs::CreateLogGroupRequest) -> Result<&str, EcsError> {
+pub fn create_group(request: &logs::CreateLogGroupRequest) -> Result<&str, AwsError> {
     let name = group_name(request.log_group_name.as_ref())?;
     if request.kms_key_id.is_some() {
-        return Err(EcsError::invalid_parameter("kmsKeyId isn't supported: there is no KMS here."));
+        return Err(AwsError::invalid_parameter("kmsKeyId isn't supported: there is no KMS here."));
     }
     if !matches!(request.log_group_class(), LogGroupClass::Unspecified | LogGroupClass::Standard) {
-        return Err(EcsError::invalid_parameter("Of logGroupClass only STANDARD is supported."));
+        return Err(AwsError::invalid_parameter("Of logGroupClass only STANDARD is supported."));
     }
     check_tags(request.tags.iter())?;
     Ok(name)
@@ -156,10 +156,10 @@ pub fn create_group(request: &logs::CreateLogGroupRequest) -> Result<&str, EcsEr
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn is_free(name: &str) -> Result<(), EcsError> {
+pub fn is_free(name: &str) -> Result<(), AwsError> {
     match name.get(..4) {
         Some(first) if first.eq_ignore_ascii_case("aws/") => {
-            Err(EcsError::invalid_parameter("Log groups starting with AWS/ are reserved for AWS."))
+            Err(AwsError::invalid_parameter("Log groups starting with AWS/ are reserved for AWS."))
         }
         _ => Ok(()),
     }
@@ -169,24 +169,24 @@ pub fn is_free(name: &str) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`, `TooManyTagsException`.
-pub fn check_tags<'a>(given: impl ExactSizeIterator<Item = (&'a String, &'a String)>) -> Result<(), EcsError> {
+pub fn check_tags<'a>(given: impl ExactSizeIterator<Item = (&'a String, &'a String)>) -> Result<(), AwsError> {
     if given.len() > tags::TAGS_MAX {
         let text = format!("A resource can have no more than {} tags.", tags::TAGS_MAX);
-        return Err(EcsError::new(ExceptionName::TooManyTagsException, text));
+        return Err(AwsError::new(ExceptionName::TooManyTagsException, text));
     }
     let as_ecs = |(key, value): (&String, &String)| drydock_proto::ecs::Tag {
         key: Some(key.clone()),
         value: Some(value.clone()),
     };
     let given: Vec<_> = given.map(as_ecs).collect();
-    tags::check(&given).map_err(|error| EcsError::invalid_parameter(error.message))
+    tags::check(&given).map_err(|error| AwsError::invalid_parameter(error.message))
 }
 
 /// PutRetentionPolicy: the days.
 ///
 /// # Errors
 /// `InvalidParameterException`: not one of AWS's numbers.
-pub fn retention(days: Option<i32>) -> Result<u32, EcsError> {
+pub fn retention(days: Option<i32>) -> Result<u32, AwsError> {
     let days = days.ok_or_else(|| required("retentionInDays"))?;
     let known = RETENTIONS.contains(&days).then_some(days).and_then(|days| u32::try_from(days).ok());
     known.ok_or_else(|| {
@@ -199,7 +199,7 @@ pub fn retention(days: Option<i32>) -> Result<u32, EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException` outside 1 to [`EVENTS_MAX`].
-pub fn limit(limit: Option<i32>) -> Result<u32, EcsError> {
+pub fn limit(limit: Option<i32>) -> Result<u32, AwsError> {
     let limit = limit.unwrap_or(EVENTS_MAX);
     match u32::try_from(limit) {
         Ok(limit) if limit > 0 && limit <= EVENTS_MAX.unsigned_abs() => Ok(limit),
@@ -214,7 +214,7 @@ pub fn limit(limit: Option<i32>) -> Result<u32, EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException` where it is negative.
-pub fn time(time: Option<i64>, member: &str) -> Result<Option<u64>, EcsError> {
+pub fn time(time: Option<i64>, member: &str) -> Result<Option<u64>, AwsError> {
     let below = |time: i64| constraint(&time.to_string(), member, "have value greater than or equal to 0");
     time.map(|time| u64::try_from(time).map_err(|_| below(time))).transpose()
 }
@@ -223,23 +223,23 @@ pub fn time(time: Option<i64>, member: &str) -> Result<Option<u64>, EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn pattern(pattern: Option<&String>) -> Result<(), EcsError> {
+pub fn pattern(pattern: Option<&String>) -> Result<(), AwsError> {
     let pattern = pattern.map(String::as_str).unwrap_or_default();
     if pattern.chars().count() > FILTER_PATTERN_CHARS_MAX {
         let must = format!("have length less than or equal to {FILTER_PATTERN_CHARS_MAX}");
         return Err(constraint(pattern, "filterPattern", &must));
     }
     let parsed = FilterPattern::parse(pattern);
-    parsed.map(drop).map_err(|error| EcsError::invalid_parameter(error.to_string()))
+    parsed.map(drop).map_err(|error| AwsError::invalid_parameter(error.to_string()))
 }
 
 /// FilterLogEvents: which streams, by name or by the beginning of their names.
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn streams(names: &[String], prefix: &str) -> Result<(), EcsError> {
+pub fn streams(names: &[String], prefix: &str) -> Result<(), AwsError> {
     if !prefix.is_empty() && !names.is_empty() {
-        return Err(EcsError::invalid_parameter(
+        return Err(AwsError::invalid_parameter(
             "You can't specify both logStreamNames and logStreamNamePrefix in the same request.",
         ));
     }
@@ -254,10 +254,10 @@ pub fn streams(names: &[String], prefix: &str) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException` for times before 2024, as in AWS.
-pub fn is_newest_first(request: &logs::FilterLogEventsRequest) -> Result<bool, EcsError> {
+pub fn is_newest_first(request: &logs::FilterLogEventsRequest) -> Result<bool, AwsError> {
     let newest_first = request.start_from_head == Some(false);
     if newest_first && request.start_time.is_some_and(|start| start < BACK_TO_MS) {
-        return Err(EcsError::invalid_parameter(
+        return Err(AwsError::invalid_parameter(
             "startFromHead can be false only where startTime is on or after Jan 1, 2024 00:00:00 UTC.",
         ));
     }
@@ -278,8 +278,8 @@ impl StreamPosition {
     ///
     /// # Errors
     /// "The specified nextToken is invalid."
-    pub fn parse(token: &str) -> Result<Self, EcsError> {
-        let invalid = || EcsError::invalid_parameter("The specified nextToken is invalid.");
+    pub fn parse(token: &str) -> Result<Self, AwsError> {
+        let invalid = || AwsError::invalid_parameter("The specified nextToken is invalid.");
         let (direction, position) = token.split_once('/').ok_or_else(invalid)?;
         let backwards = match direction {
             "f" => false,
@@ -304,8 +304,8 @@ pub fn put_events(
     events: &[logs::InputLogEvent],
     now_ms: i64,
     retention_days: Option<u32>,
-) -> Result<(std::ops::Range<usize>, Option<logs::RejectedLogEventsInfo>), EcsError> {
-    let wrong = |text: &str| Err(EcsError::invalid_parameter(text));
+) -> Result<(std::ops::Range<usize>, Option<logs::RejectedLogEventsInfo>), AwsError> {
+    let wrong = |text: &str| Err(AwsError::invalid_parameter(text));
     if events.is_empty() || events.len() > usize::try_from(EVENTS_MAX).unwrap_or(usize::MAX) {
         return wrong(
             "1 validation error detected: Value at 'logEvents' failed to satisfy constraint: Member must have length between 1 and 10000",

@@ -3,7 +3,7 @@
 
 use drydock_proto::ecs::{ContainerDefinition, ContainerOverride, LaunchType, TaskDefinition, TaskOverride};
 
-use crate::error::EcsError;
+use crate::error::AwsError;
 use crate::resources::Needs;
 use crate::task_definition::{check_environment_files, check_resource_requirements};
 use crate::{fargate, task_size};
@@ -12,9 +12,9 @@ use crate::{fargate, task_size};
 ///
 /// # Errors
 /// `InvalidParameterException` for a container that the task definition lacks.
-pub fn check_names(overrides: &TaskOverride, definition: &TaskDefinition) -> Result<(), EcsError> {
+pub fn check_names(overrides: &TaskOverride, definition: &TaskDefinition) -> Result<(), AwsError> {
     match overrides.container_overrides.iter().find(|given| container_of(given, definition).is_none()) {
-        Some(given) => Err(EcsError::invalid_parameter(format!(
+        Some(given) => Err(AwsError::invalid_parameter(format!(
             "Override for container named {} is not a container in the TaskDefinition.",
             given.name.as_deref().unwrap_or_default()
         ))),
@@ -34,7 +34,7 @@ pub fn check_result(
     needs: &Needs,
     launch_type: LaunchType,
     platform: Option<fargate::Platform>,
-) -> Result<(), EcsError> {
+) -> Result<(), AwsError> {
     let memory =
         [&overrides.memory, &definition.memory].into_iter().flatten().find_map(|text| task_size::parse_memory(text));
     let limit = memory.and_then(|mib| i32::try_from(mib).ok());
@@ -44,7 +44,7 @@ pub fn check_result(
         let most = memory.max(given.memory_reservation.or(container.memory_reservation));
         if limit.is_some_and(|limit| most.is_some_and(|most| most > limit)) {
             let name = given.name.as_deref().unwrap_or_default();
-            return Err(EcsError::invalid_parameter(format!(
+            return Err(AwsError::invalid_parameter(format!(
                 "'memory' setting for container '{name}' is greater than for task."
             )));
         }
@@ -55,9 +55,9 @@ pub fn check_result(
             ..ContainerDefinition::default()
         };
         let checked = check_environment_files(&changed).and_then(|()| check_resource_requirements(&changed));
-        checked.map_err(|error| EcsError::invalid_parameter(error.message))?;
+        checked.map_err(|error| AwsError::invalid_parameter(error.message))?;
         if launch_type == LaunchType::Fargate && !given.resource_requirements.is_empty() {
-            return Err(EcsError::invalid_parameter(fargate::NO_GPUS));
+            return Err(AwsError::invalid_parameter(fargate::NO_GPUS));
         }
     }
     fargate::check_overridden(platform, needs.cpu, overrides.ephemeral_storage.is_some())
@@ -67,14 +67,14 @@ pub fn check_result(
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn check_cpu(overrides: &TaskOverride, definition: &TaskDefinition) -> Result<(), EcsError> {
+pub fn check_cpu(overrides: &TaskOverride, definition: &TaskDefinition) -> Result<(), AwsError> {
     let task = [&overrides.cpu, &definition.cpu].into_iter().flatten().find_map(|text| task_size::parse_cpu(text));
     let containers = definition.container_definitions.iter().map(|container| {
         let given = overrides.container_overrides.iter().find(|given| given.name == container.name);
         i64::from(given.and_then(|given| given.cpu).or(container.cpu).unwrap_or_default())
     });
     if task.is_some_and(|task| containers.sum::<i64>() > i64::from(task)) {
-        return Err(EcsError::invalid_parameter("Sum of container 'cpu' greater than task 'cpu'."));
+        return Err(AwsError::invalid_parameter("Sum of container 'cpu' greater than task 'cpu'."));
     }
     Ok(())
 }

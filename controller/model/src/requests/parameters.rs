@@ -4,7 +4,7 @@
 use drydock_proto::ssm;
 
 use crate::arn::{Scope, partition};
-use crate::error::{EcsError, ExceptionName};
+use crate::error::{AwsError, ExceptionName};
 use crate::pagination::Page;
 use crate::{tags, wire};
 
@@ -60,7 +60,7 @@ impl Reference {
     /// # Errors
     /// `ValidationException`: it isn't one. `ParameterNotFound`: it is of another region or account, where there is nothing.
     /// `ParameterVersionNotFound`: a label.
-    pub fn parse(text: &str, scope: &Scope) -> Result<Self, EcsError> {
+    pub fn parse(text: &str, scope: &Scope) -> Result<Self, AwsError> {
         let (names, rest) = match text.strip_prefix("arn:") {
             None => {
                 let (name, rest) = split(text);
@@ -92,15 +92,15 @@ fn split(text: &str) -> (&str, Option<&str>) {
 
 /// `ParameterNotFound`.
 #[must_use]
-pub fn not_found(name: &str) -> EcsError {
-    EcsError::new(ExceptionName::ParameterNotFound, format!("Parameter {name} not found."))
+pub fn not_found(name: &str) -> AwsError {
+    AwsError::new(ExceptionName::ParameterNotFound, format!("Parameter {name} not found."))
 }
 
 /// `ParameterVersionNotFound`, also for labels: there are none.
 #[must_use]
-pub fn no_version(version: &str, name: &str) -> EcsError {
+pub fn no_version(version: &str, name: &str) -> AwsError {
     let text = format!("Systems Manager could not find version {version} of {name}. Verify the version and try again.");
-    EcsError::new(ExceptionName::ParameterVersionNotFound, text)
+    AwsError::new(ExceptionName::ParameterVersionNotFound, text)
 }
 
 /// The ARN of a parameter.
@@ -111,18 +111,18 @@ pub fn arn(scope: &Scope, name: &str) -> String {
     format!("arn:{}:ssm:{region}:{account}:parameter{slash}{name}", partition(region))
 }
 
-fn invalid_name() -> EcsError {
-    EcsError::validation(
+fn invalid_name() -> AwsError {
+    AwsError::validation(
         "Parameter name: can't be prefixed with \"ssm\" (case-insensitive). If formed as a path, it can consist of sub-paths \
          divided by slash symbol; each sub-path can be formed as a mix of letters, numbers and the following 3 symbols .-_",
     )
 }
 
 /// Checks the form of a name.
-fn check_name(name: &str) -> Result<(), EcsError> {
+fn check_name(name: &str) -> Result<(), AwsError> {
     if name.is_empty() || name.len() > NAME_CHARS_MAX {
         let text = format!("Parameter name: must have 1 to {NAME_CHARS_MAX} characters.");
-        return Err(EcsError::validation(text));
+        return Err(AwsError::validation(text));
     }
     let fine = |part: &str| !part.is_empty() && part.bytes().all(|b| b.is_ascii_alphanumeric() || b".-_".contains(&b));
     let path = name.strip_prefix('/').unwrap_or(name);
@@ -133,28 +133,28 @@ fn check_name(name: &str) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `ValidationException` and others of AWS's; `UnsupportedOperationException` for what isn't there: policies.
-pub fn put_parameter(request: &ssm::PutParameterRequest) -> Result<(), EcsError> {
+pub fn put_parameter(request: &ssm::PutParameterRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     let name = request.name.as_deref().unwrap_or_default();
     check_name(name)?;
     let first = name.trim_start_matches('/').to_ascii_lowercase();
     if first.starts_with("aws") {
         let text = format!("No access to reserved parameter name: {name}.");
-        return Err(EcsError::new(ExceptionName::AccessDenied, text));
+        return Err(AwsError::new(ExceptionName::AccessDenied, text));
     }
     if first.starts_with("ssm") {
         return Err(invalid_name());
     }
     if name.contains('/') && !name.starts_with('/') {
-        return Err(EcsError::validation("Parameter name must be a fully qualified name."));
+        return Err(AwsError::validation("Parameter name must be a fully qualified name."));
     }
     if name.matches('/').count() > LEVELS_MAX {
         let text = format!("A hierarchy can have at most {LEVELS_MAX} levels.");
-        return Err(EcsError::new(ExceptionName::HierarchyLevelLimitExceeded, text));
+        return Err(AwsError::new(ExceptionName::HierarchyLevelLimitExceeded, text));
     }
     for (what, text) in [("description", &request.description), ("allowedPattern", &request.allowed_pattern)] {
         if text.as_ref().is_some_and(|text| text.chars().count() > TEXT_CHARS_MAX) {
-            return Err(EcsError::validation(format!("{what} can have at most {TEXT_CHARS_MAX} characters.")));
+            return Err(AwsError::validation(format!("{what} can have at most {TEXT_CHARS_MAX} characters.")));
         }
     }
     if request.policies.as_deref().is_some_and(|policies| !["", "[]", "{}"].contains(&policies)) {
@@ -165,10 +165,10 @@ pub fn put_parameter(request: &ssm::PutParameterRequest) -> Result<(), EcsError>
         return Err(no_data_type(data_type));
     }
     if request.key_id.is_some() && request.r#type.is_some() && request.r#type() != ssm::ParameterType::SecureString {
-        return Err(EcsError::validation("KeyId is required for SecureString type parameter only."));
+        return Err(AwsError::validation("KeyId is required for SecureString type parameter only."));
     }
     if request.overwrite() && !request.tags.is_empty() {
-        return Err(EcsError::validation(
+        return Err(AwsError::validation(
             "Invalid request: tags and overwrite can't be used together. To create a parameter with tags, please remove \
              overwrite flag. To update tags for an existing parameter, please use AddTagsToResource or \
              RemoveTagsFromResource.",
@@ -191,8 +191,8 @@ pub fn is_advanced(data_type: &str) -> bool {
 
 /// A data type that isn't known.
 #[must_use]
-pub fn no_data_type(data_type: &str) -> EcsError {
-    EcsError::validation(format!(
+pub fn no_data_type(data_type: &str) -> AwsError {
+    AwsError::validation(format!(
         "The following data type is not supported: {data_type} (Data type names are all lowercase.)."
     ))
 }
@@ -201,10 +201,10 @@ pub fn no_data_type(data_type: &str) -> EcsError {
 ///
 /// # Errors
 /// `ValidationException`, `InvalidAllowedPatternException`, `ParameterPatternMismatchException`; never with the value.
-pub fn check_value(request: &ssm::PutParameterRequest) -> Result<(), EcsError> {
+pub fn check_value(request: &ssm::PutParameterRequest) -> Result<(), AwsError> {
     let value = request.value.as_deref().unwrap_or_default();
     if value.is_empty() {
-        return Err(EcsError::validation(
+        return Err(AwsError::validation(
             "1 validation error detected: Value '' at 'value' failed to satisfy constraint: Member must have length greater \
              than or equal to 1",
         ));
@@ -213,7 +213,7 @@ pub fn check_value(request: &ssm::PutParameterRequest) -> Result<(), EcsError> {
         return Err(too_large(ssm::ParameterTier::Advanced));
     }
     if value.split_once("{{").is_some_and(|(_, rest)| rest.contains("}}")) {
-        return Err(EcsError::validation(
+        return Err(AwsError::validation(
             "Parameter value failed to satisfy constraint: Parameter value can't nest another parameter. Do not use \"{{}}\" in \
              the value.",
         ));
@@ -222,19 +222,19 @@ pub fn check_value(request: &ssm::PutParameterRequest) -> Result<(), EcsError> {
     let regex = regex::RegexBuilder::new(&format!("^(?:{pattern})$")).size_limit(PATTERN_BYTES_MAX).build();
     let regex = regex.map_err(|_| {
         let text = format!("The request does not meet the regular expression requirement: {pattern}");
-        EcsError::new(ExceptionName::InvalidAllowedPattern, text)
+        AwsError::new(ExceptionName::InvalidAllowedPattern, text)
     })?;
     if regex.is_match(value) {
         return Ok(());
     }
     let text = format!("Parameter value, cannot be validated against allowedPattern: {pattern}");
-    Err(EcsError::new(ExceptionName::ParameterPatternMismatch, text))
+    Err(AwsError::new(ExceptionName::ParameterPatternMismatch, text))
 }
 
 /// A value above a tier's bound.
 #[must_use]
-pub fn too_large(tier: ssm::ParameterTier) -> EcsError {
-    EcsError::validation(match tier {
+pub fn too_large(tier: ssm::ParameterTier) -> AwsError {
+    AwsError::validation(match tier {
         ssm::ParameterTier::Standard => format!(
             "Standard tier parameters support a maximum parameter value of {STANDARD_BYTES_MAX} characters. To create a larger \
              parameter value, upgrade the parameter to use the advanced-parameter tier."
@@ -247,11 +247,11 @@ pub fn too_large(tier: ssm::ParameterTier) -> EcsError {
 ///
 /// # Errors
 /// `ValidationException`.
-pub fn names(names: &[String]) -> Result<(), EcsError> {
+pub fn names(names: &[String]) -> Result<(), AwsError> {
     if (1..=NAMES_MAX).contains(&names.len()) {
         return Ok(());
     }
-    Err(EcsError::validation(format!(
+    Err(AwsError::validation(format!(
         "1 validation error detected: Value at 'names' failed to satisfy constraint: Member must have length between 1 and \
          {NAMES_MAX}"
     )))
@@ -261,18 +261,18 @@ pub fn names(names: &[String]) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidResourceType`: only parameters are here.
-pub fn tagged(kind: ssm::ResourceTypeForTagging, id: Option<&String>) -> Result<&str, EcsError> {
+pub fn tagged(kind: ssm::ResourceTypeForTagging, id: Option<&String>) -> Result<&str, AwsError> {
     if kind != ssm::ResourceTypeForTagging::Parameter {
         let text = "The resource type is not valid: only Parameter is supported here.";
-        return Err(EcsError::new(ExceptionName::InvalidResourceType, text));
+        return Err(AwsError::new(ExceptionName::InvalidResourceType, text));
     }
     id.map(String::as_str).filter(|id| !id.is_empty()).ok_or_else(no_resource)
 }
 
 /// `InvalidResourceId`.
 #[must_use]
-pub fn no_resource() -> EcsError {
-    EcsError::new(
+pub fn no_resource() -> AwsError {
+    AwsError::new(
         ExceptionName::InvalidResourceId,
         "The resource ID is not valid. Verify that you entered the correct ID.",
     )
@@ -282,16 +282,16 @@ pub fn no_resource() -> EcsError {
 ///
 /// # Errors
 /// `ValidationException`, `TooManyTagsError`.
-pub fn check_tags(given: &[ssm::Tag]) -> Result<(), EcsError> {
+pub fn check_tags(given: &[ssm::Tag]) -> Result<(), AwsError> {
     if given.len() > tags::TAGS_MAX {
-        return Err(EcsError::new(
+        return Err(AwsError::new(
             ExceptionName::TooManyTags,
             format!("A parameter can have {} tags.", tags::TAGS_MAX),
         ));
     }
     let as_ecs = |tag: &ssm::Tag| drydock_proto::ecs::Tag { key: tag.key.clone(), value: tag.value.clone() };
     let given: Vec<_> = given.iter().map(as_ecs).collect();
-    tags::check(&given).map_err(|error| EcsError::validation(error.message))
+    tags::check(&given).map_err(|error| AwsError::validation(error.message))
 }
 
 /// The page of a list whose request is `filters`, without its token.
@@ -303,20 +303,20 @@ pub fn page<R: serde::Serialize>(
     filters: &R,
     (token, max_results): (Option<String>, Option<i32>),
     max: usize,
-) -> Result<Page, EcsError> {
-    let list = serde_json::to_string(filters).map_err(|error| EcsError::validation(error.to_string()))?;
+) -> Result<Page, AwsError> {
+    let list = serde_json::to_string(filters).map_err(|error| AwsError::validation(error.to_string()))?;
     let list = format!("{operation} {list}");
-    Page::new(list.clone(), None, max_results, max, max).map_err(|error| EcsError::validation(error.message))?;
+    Page::new(list.clone(), None, max_results, max, max).map_err(|error| AwsError::validation(error.message))?;
     Page::new(list, token.as_deref(), max_results, max, max)
-        .map_err(|_| EcsError::new(ExceptionName::InvalidNextToken, "The specified token is not valid."))
+        .map_err(|_| AwsError::new(ExceptionName::InvalidNextToken, "The specified token is not valid."))
 }
 
-fn well_formed<R: serde::Serialize>(request: &R) -> Result<(), EcsError> {
-    wire::json_len(request).map(drop).map_err(|error| EcsError::validation(error.message))
+fn well_formed<R: serde::Serialize>(request: &R) -> Result<(), AwsError> {
+    wire::json_len(request).map(drop).map_err(|error| AwsError::validation(error.message))
 }
 
-fn unsupported(text: &str) -> EcsError {
-    EcsError::new(ExceptionName::UnsupportedOperation, text)
+fn unsupported(text: &str) -> AwsError {
+    AwsError::new(ExceptionName::UnsupportedOperation, text)
 }
 
 #[cfg(test)]

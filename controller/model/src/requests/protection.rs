@@ -4,7 +4,7 @@ use drydock_proto::ecs::{GetTaskProtectionRequest, UpdateTaskProtectionRequest};
 
 use super::identifiers::{self, Kind};
 use super::{listed, required, well_formed};
-use crate::error::EcsError;
+use crate::error::AwsError;
 
 /// Tasks that UpdateTaskProtection takes.
 pub const UPDATE_MAX: usize = 10;
@@ -19,7 +19,7 @@ pub const EXPIRES_MAX_MINUTES: i32 = 2_880;
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn get_task_protection(request: &GetTaskProtectionRequest) -> Result<(), EcsError> {
+pub fn get_task_protection(request: &GetTaskProtectionRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     required("cluster", &request.cluster)?;
     listed("Tasks", &request.tasks, 1, GET_MAX)?;
@@ -31,21 +31,21 @@ pub fn get_task_protection(request: &GetTaskProtectionRequest) -> Result<(), Ecs
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn update_task_protection(request: &UpdateTaskProtectionRequest) -> Result<Option<u32>, EcsError> {
+pub fn update_task_protection(request: &UpdateTaskProtectionRequest) -> Result<Option<u32>, AwsError> {
     well_formed(request)?;
     required("cluster", &request.cluster)?;
     listed("Tasks", &request.tasks, 1, UPDATE_MAX)?;
     identifiers::check_all(Kind::ChangedTask, request.cluster.as_deref(), &request.tasks)?;
     let Some(enabled) = request.protection_enabled else {
-        return Err(EcsError::invalid_parameter("protectionEnabled must be specified."));
+        return Err(AwsError::invalid_parameter("protectionEnabled must be specified."));
     };
     match request.expires_in_minutes {
-        Some(..=0) => Err(EcsError::invalid_parameter("expiresInMinutes must be at least 1")),
+        Some(..=0) => Err(AwsError::invalid_parameter("expiresInMinutes must be at least 1")),
         Some(minutes) if minutes > EXPIRES_MAX_MINUTES => {
-            Err(EcsError::invalid_parameter(format!("expiresInMinutes must be at most {EXPIRES_MAX_MINUTES}")))
+            Err(AwsError::invalid_parameter(format!("expiresInMinutes must be at most {EXPIRES_MAX_MINUTES}")))
         }
         Some(_) if !enabled => {
-            Err(EcsError::invalid_parameter("expiresInMinutes may only be specified where protectionEnabled is true."))
+            Err(AwsError::invalid_parameter("expiresInMinutes may only be specified where protectionEnabled is true."))
         }
         given => Ok(enabled.then(|| given.map_or(EXPIRES_DEFAULT_MINUTES, i32::unsigned_abs))),
     }

@@ -4,7 +4,7 @@
 use drydock_proto::secretsmanager as sm;
 
 use crate::arn::{Scope, partition};
-use crate::error::{EcsError, ExceptionName};
+use crate::error::{AwsError, ExceptionName};
 use crate::pagination::Page;
 use crate::tags;
 
@@ -32,20 +32,20 @@ pub const CURRENT: &str = "AWSCURRENT";
 /// That of the one before it.
 pub const PREVIOUS: &str = "AWSPREVIOUS";
 
-fn invalid(text: impl Into<String>) -> EcsError {
-    EcsError::invalid_parameter(text)
+fn invalid(text: impl Into<String>) -> AwsError {
+    AwsError::invalid_parameter(text)
 }
 
 /// `ResourceNotFoundException` "Secrets Manager can't find the specified secret."
 #[must_use]
-pub fn not_found() -> EcsError {
-    EcsError::new(ExceptionName::ResourceNotFound, "Secrets Manager can't find the specified secret.")
+pub fn not_found() -> AwsError {
+    AwsError::new(ExceptionName::ResourceNotFound, "Secrets Manager can't find the specified secret.")
 }
 
 /// `InvalidRequestException`.
 #[must_use]
-pub fn refused(text: impl Into<String>) -> EcsError {
-    EcsError::new(ExceptionName::InvalidRequest, text)
+pub fn refused(text: impl Into<String>) -> AwsError {
+    AwsError::new(ExceptionName::InvalidRequest, text)
 }
 
 /// The ARN of a secret.
@@ -61,7 +61,7 @@ pub fn arn(scope: &Scope, name: &str, suffix: &str) -> String {
 /// # Errors
 /// `ResourceNotFoundException`: it is of another region or account, where there is nothing. `InvalidParameterException`: it
 /// is empty or too long.
-pub fn names<'a>(id: &'a str, scope: &Scope) -> Result<Vec<&'a str>, EcsError> {
+pub fn names<'a>(id: &'a str, scope: &Scope) -> Result<Vec<&'a str>, AwsError> {
     if id.is_empty() || id.len() > NAME_CHARS_MAX * 4 {
         return Err(invalid("Invalid secret id: give the name or the ARN of a secret."));
     }
@@ -83,11 +83,11 @@ pub fn names<'a>(id: &'a str, scope: &Scope) -> Result<Vec<&'a str>, EcsError> {
 ///
 /// # Errors
 /// Secrets Manager's exceptions; `InvalidRequestException` for what isn't there: replicas, secrets of other vendors.
-pub fn create_secret(request: &sm::CreateSecretRequest) -> Result<(), EcsError> {
+pub fn create_secret(request: &sm::CreateSecretRequest) -> Result<(), AwsError> {
     let name = request.name.as_deref().unwrap_or_default();
     let fine = |b: u8| b.is_ascii_alphanumeric() || b"-/_+=.@!".contains(&b);
     if name.is_empty() || name.len() > NAME_CHARS_MAX || !name.bytes().all(fine) {
-        return Err(EcsError::validation(
+        return Err(AwsError::validation(
             "Invalid name. Must be a valid name containing alphanumeric characters, or any of the following: -/_+=.@!",
         ));
     }
@@ -107,7 +107,7 @@ pub fn create_secret(request: &sm::CreateSecretRequest) -> Result<(), EcsError> 
 ///
 /// # Errors
 /// `InvalidParameterException`; `InvalidRequestException` for a rotation's token: nothing rotates here.
-pub fn put_secret_value(request: &sm::PutSecretValueRequest) -> Result<(), EcsError> {
+pub fn put_secret_value(request: &sm::PutSecretValueRequest) -> Result<(), AwsError> {
     if request.rotation_token.is_some() {
         return Err(refused("Rotation isn't supported."));
     }
@@ -122,27 +122,27 @@ pub fn put_secret_value(request: &sm::PutSecretValueRequest) -> Result<(), EcsEr
 ///
 /// # Errors
 /// `InvalidParameterException`, `InvalidRequestException`.
-pub fn update_secret(request: &sm::UpdateSecretRequest) -> Result<(), EcsError> {
+pub fn update_secret(request: &sm::UpdateSecretRequest) -> Result<(), AwsError> {
     check_kind(request.r#type.as_deref())?;
     check_description(request.description.as_deref())?;
     check_token(request.client_request_token.as_deref())
 }
 
-fn check_kind(kind: Option<&str>) -> Result<(), EcsError> {
+fn check_kind(kind: Option<&str>) -> Result<(), AwsError> {
     match kind {
         None | Some("") => Ok(()),
         Some(_) => Err(refused("Secrets that another vendor rotates aren't supported.")),
     }
 }
 
-fn check_description(text: Option<&str>) -> Result<(), EcsError> {
+fn check_description(text: Option<&str>) -> Result<(), AwsError> {
     if text.is_some_and(|text| text.chars().count() > DESCRIPTION_CHARS_MAX) {
         return Err(invalid(format!("A description can have at most {DESCRIPTION_CHARS_MAX} characters.")));
     }
     Ok(())
 }
 
-fn check_token(token: Option<&str>) -> Result<(), EcsError> {
+fn check_token(token: Option<&str>) -> Result<(), AwsError> {
     match token {
         Some(token) if !VERSION_CHARS.contains(&token.len()) || !token.bytes().all(|b| b.is_ascii_graphic()) => {
             Err(invalid("ClientRequestToken must be 32-64 characters long."))
@@ -155,7 +155,7 @@ fn check_token(token: Option<&str>) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn check_stage(stage: &str) -> Result<(), EcsError> {
+pub fn check_stage(stage: &str) -> Result<(), AwsError> {
     if stage.is_empty() || stage.chars().count() > STAGE_CHARS_MAX {
         return Err(invalid(format!("A staging label has 1 to {STAGE_CHARS_MAX} characters.")));
     }
@@ -166,7 +166,7 @@ pub fn check_stage(stage: &str) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`: it has two, or one that is empty or too large. Never with the value.
-pub fn value(text: Option<String>, binary: Option<Vec<u8>>) -> Result<Option<(Vec<u8>, bool)>, EcsError> {
+pub fn value(text: Option<String>, binary: Option<Vec<u8>>) -> Result<Option<(Vec<u8>, bool)>, AwsError> {
     let found = match (text, binary) {
         (None, None) => return Ok(None),
         (Some(_), Some(_)) => {
@@ -187,7 +187,7 @@ pub fn value(text: Option<String>, binary: Option<Vec<u8>>) -> Result<Option<(Ve
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn delete_secret(request: &sm::DeleteSecretRequest) -> Result<Option<u64>, EcsError> {
+pub fn delete_secret(request: &sm::DeleteSecretRequest) -> Result<Option<u64>, AwsError> {
     let (default, least, most) = WINDOW_DAYS;
     match (request.force_delete_without_recovery(), request.recovery_window_in_days) {
         (true, Some(_)) => {
@@ -205,7 +205,7 @@ pub fn delete_secret(request: &sm::DeleteSecretRequest) -> Result<Option<u64>, E
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn check_tags(given: &[sm::Tag]) -> Result<(), EcsError> {
+pub fn check_tags(given: &[sm::Tag]) -> Result<(), AwsError> {
     let as_ecs = |tag: &sm::Tag| drydock_proto::ecs::Tag { key: tag.key.clone(), value: tag.value.clone() };
     tags::check(&given.iter().map(as_ecs).collect::<Vec<_>>())
 }
@@ -218,12 +218,12 @@ pub fn page<R: serde::Serialize>(
     operation: &str,
     filters: &R,
     (token, max_results): (Option<String>, Option<i32>),
-) -> Result<Page, EcsError> {
+) -> Result<Page, AwsError> {
     let list = serde_json::to_string(filters).map_err(|error| invalid(error.to_string()))?;
     let list = format!("{operation} {list}");
     Page::new(list.clone(), None, max_results, PAGE_MAX, PAGE_MAX)?;
     Page::new(list, token.as_deref(), max_results, PAGE_MAX, PAGE_MAX)
-        .map_err(|_| EcsError::new(ExceptionName::InvalidNextTokenException, "The NextToken value is invalid."))
+        .map_err(|_| AwsError::new(ExceptionName::InvalidNextTokenException, "The NextToken value is invalid."))
 }
 
 #[cfg(test)]

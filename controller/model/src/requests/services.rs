@@ -13,7 +13,7 @@ use super::deployment_configuration::{Deployed, check_given, check_whole};
 use super::identifiers::{self, Kind};
 use super::{check_client_token, check_launch_type, check_network, listed, page, required, task_sets, well_formed};
 use crate::arn::{Arn, Resource, short_name};
-use crate::error::{EcsError, ExceptionName};
+use crate::error::{AwsError, ExceptionName};
 use crate::pagination::{Page, invalid_token};
 use crate::{capacity, fargate, names, placement, refusals, tags};
 
@@ -80,7 +80,7 @@ fn drop_empty_configuration(given: &mut Option<DeploymentConfiguration>) {
 ///
 /// # Errors
 /// `InvalidParameterException`, `PlatformUnknownException`, `UnsupportedFeatureException`.
-pub fn create_service(request: &CreateServiceRequest) -> Result<(), EcsError> {
+pub fn create_service(request: &CreateServiceRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     check_name(request.service_name.as_deref().unwrap_or_default())?;
     let external = task_sets::is_external(request.deployment_controller.as_ref());
@@ -98,14 +98,14 @@ pub fn create_service(request: &CreateServiceRequest) -> Result<(), EcsError> {
     capacity::check_strategy(&request.capacity_provider_strategy)?;
     if request.role.is_some() && request.load_balancers.is_empty() {
         let text = "IAM roles are only valid for services configured to use load balancers.";
-        return Err(EcsError::invalid_parameter(text));
+        return Err(AwsError::invalid_parameter(text));
     }
     refusals::check(refusals::CREATE_SERVICE, request)?;
     if !external {
         required("taskDefinition", &request.task_definition)?;
     }
     if request.desired_count.is_none() && !is_daemon && !external {
-        return Err(EcsError::invalid_parameter("desiredCount must be specified for the scheduling strategy REPLICA."));
+        return Err(AwsError::invalid_parameter("desiredCount must be specified for the scheduling strategy REPLICA."));
     }
     check_counts(request.desired_count, request.health_check_grace_period_seconds)?;
     check_client_token(request.client_token.as_deref(), CLIENT_TOKEN_CHARS_MAX)?;
@@ -119,12 +119,12 @@ pub fn create_service(request: &CreateServiceRequest) -> Result<(), EcsError> {
 }
 
 /// A service's name: ECS has a text of its own for one that is too long, or has other characters.
-fn check_name(name: &str) -> Result<(), EcsError> {
+fn check_name(name: &str) -> Result<(), AwsError> {
     match names::check(ExceptionName::InvalidParameter, "serviceName", name) {
         Err(_) if !name.is_empty() => {
             // Both backslashes are ECS's.
             let text = format!(r"ServiceName must match ^[a-zA-Z0-9\\-_]{{1,255}}$, but was {name}");
-            Err(EcsError::invalid_parameter(text))
+            Err(AwsError::invalid_parameter(text))
         }
         checked => checked,
     }
@@ -134,7 +134,7 @@ fn check_name(name: &str) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`, `PlatformUnknownException`, `UnsupportedFeatureException`.
-pub fn update_service(request: &UpdateServiceRequest) -> Result<(), EcsError> {
+pub fn update_service(request: &UpdateServiceRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     identifiers::check(Kind::Service, request.cluster.as_deref(), required("service", &request.service)?)?;
     capacity::check_strategy(request.capacity_provider_strategy.as_ref().map_or(&[][..], |list| &list.items))?;
@@ -156,7 +156,7 @@ pub fn update_service(request: &UpdateServiceRequest) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn delete_service(request: &DeleteServiceRequest) -> Result<(), EcsError> {
+pub fn delete_service(request: &DeleteServiceRequest) -> Result<(), AwsError> {
     identifiers::check(Kind::Service, request.cluster.as_deref(), required("service", &request.service)?)
 }
 
@@ -164,13 +164,13 @@ pub fn delete_service(request: &DeleteServiceRequest) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn describe_services(request: &DescribeServicesRequest) -> Result<(), EcsError> {
+pub fn describe_services(request: &DescribeServicesRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     listed("Services", &request.services, 1, DESCRIBE_MAX)?;
     identifiers::check_all(Kind::Service, request.cluster.as_deref(), &request.services)?;
     let names: BTreeSet<&str> = request.services.iter().map(|text| short_name(text)).collect();
     if names.len() < request.services.len() {
-        return Err(EcsError::invalid_parameter("Malformed request with duplicate service names."));
+        return Err(AwsError::invalid_parameter("Malformed request with duplicate service names."));
     }
     Ok(())
 }
@@ -179,7 +179,7 @@ pub fn describe_services(request: &DescribeServicesRequest) -> Result<(), EcsErr
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn list_services(request: &ListServicesRequest) -> Result<Page, EcsError> {
+pub fn list_services(request: &ListServicesRequest) -> Result<Page, AwsError> {
     let mut filters = request.clone();
     let asked = (filters.next_token.take(), filters.max_results.take());
     page("ListServices", &filters, asked, LIST_DEFAULT)
@@ -189,7 +189,7 @@ pub fn list_services(request: &ListServicesRequest) -> Result<Page, EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn list_services_by_namespace(request: &ListServicesByNamespaceRequest) -> Result<Page, EcsError> {
+pub fn list_services_by_namespace(request: &ListServicesByNamespaceRequest) -> Result<Page, AwsError> {
     required("namespace", &request.namespace)?;
     let mut filters = request.clone();
     let asked = (filters.next_token.take(), filters.max_results.take());
@@ -200,15 +200,15 @@ pub fn list_services_by_namespace(request: &ListServicesByNamespaceRequest) -> R
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn list_service_deployments(request: &ListServiceDeploymentsRequest) -> Result<Page, EcsError> {
+pub fn list_service_deployments(request: &ListServiceDeploymentsRequest) -> Result<Page, AwsError> {
     if request.service.as_deref().unwrap_or_default().is_empty() {
-        return Err(EcsError::invalid_parameter("The Service ARN provided is invalid."));
+        return Err(AwsError::invalid_parameter("The Service ARN provided is invalid."));
     }
     let mut filters = request.clone();
     let asked = (filters.next_token.take(), filters.max_results.take());
     page("ListServiceDeployments", &filters, asked, LIST_DEPLOYMENTS_DEFAULT).map_err(|error| {
         let of_token = invalid_token(request.next_token.as_deref().unwrap_or_default());
-        if error == of_token { EcsError::invalid_parameter("Invalid parameter: NextToken") } else { error }
+        if error == of_token { AwsError::invalid_parameter("Invalid parameter: NextToken") } else { error }
     })
 }
 
@@ -216,7 +216,7 @@ pub fn list_service_deployments(request: &ListServiceDeploymentsRequest) -> Resu
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn describe_service_deployments(request: &DescribeServiceDeploymentsRequest) -> Result<(), EcsError> {
+pub fn describe_service_deployments(request: &DescribeServiceDeploymentsRequest) -> Result<(), AwsError> {
     let arns = &request.service_deployment_arns;
     listed("serviceDeploymentArns", arns, 1, DESCRIBE_DEPLOYMENTS_MAX)?;
     let is_one =
@@ -228,7 +228,7 @@ pub fn describe_service_deployments(request: &DescribeServiceDeploymentsRequest)
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn describe_service_revisions(request: &DescribeServiceRevisionsRequest) -> Result<(), EcsError> {
+pub fn describe_service_revisions(request: &DescribeServiceRevisionsRequest) -> Result<(), AwsError> {
     let arns = &request.service_revision_arns;
     listed("serviceRevisionArns", arns, 1, DESCRIBE_DEPLOYMENTS_MAX)?;
     let is_one =
@@ -236,7 +236,7 @@ pub fn describe_service_revisions(request: &DescribeServiceRevisionsRequest) -> 
     if arns.iter().all(is_one) {
         Ok(())
     } else {
-        Err(EcsError::invalid_parameter("The ServiceRevision ARN is invalid."))
+        Err(AwsError::invalid_parameter("The ServiceRevision ARN is invalid."))
     }
 }
 
@@ -244,25 +244,25 @@ pub fn describe_service_revisions(request: &DescribeServiceRevisionsRequest) -> 
 ///
 /// # Errors
 /// `InvalidParameterException`: out of bounds, or both 100, with which nothing could ever be replaced.
-pub fn check_percents(minimum_healthy: i32, maximum: i32) -> Result<(), EcsError> {
+pub fn check_percents(minimum_healthy: i32, maximum: i32) -> Result<(), AwsError> {
     if minimum_healthy < 0 {
-        return Err(EcsError::invalid_parameter("minimumHealthyPercent must be at least 0"));
+        return Err(AwsError::invalid_parameter("minimumHealthyPercent must be at least 0"));
     }
     if minimum_healthy > 100 {
-        return Err(EcsError::invalid_parameter("minimumHealthyPercent must be at most 100"));
+        return Err(AwsError::invalid_parameter("minimumHealthyPercent must be at most 100"));
     }
     if maximum < 100 {
-        return Err(EcsError::invalid_parameter("maximumPercent must be at least 100"));
+        return Err(AwsError::invalid_parameter("maximumPercent must be at least 100"));
     }
     if minimum_healthy == 100 && maximum == 100 {
-        return Err(EcsError::invalid_parameter(
+        return Err(AwsError::invalid_parameter(
             "Both maximumPercent and minimumHealthyPercent cannot be 100 as this will block deployments.",
         ));
     }
     Ok(())
 }
 
-fn check_deployment(configuration: Option<&DeploymentConfiguration>, daemon: bool) -> Result<(), EcsError> {
+fn check_deployment(configuration: Option<&DeploymentConfiguration>, daemon: bool) -> Result<(), AwsError> {
     if let Some(given) = configuration {
         check_given(given)?;
         let minimum = if daemon { daemon::MINIMUM_HEALTHY_PERCENT } else { MINIMUM_HEALTHY_PERCENT };
@@ -280,7 +280,7 @@ fn check_deployment(configuration: Option<&DeploymentConfiguration>, daemon: boo
 }
 
 /// Each percentage by itself.
-fn check_bounds(configuration: Option<&DeploymentConfiguration>) -> Result<(), EcsError> {
+fn check_bounds(configuration: Option<&DeploymentConfiguration>) -> Result<(), AwsError> {
     let Some(given) = configuration else { return Ok(()) };
     check_given(given)?;
     check_percents(given.minimum_healthy_percent.unwrap_or(0), MAXIMUM_PERCENT)?;
@@ -291,16 +291,16 @@ fn check_bounds(configuration: Option<&DeploymentConfiguration>) -> Result<(), E
     }
 }
 
-fn check_counts(desired: Option<i32>, grace_seconds: Option<i32>) -> Result<(), EcsError> {
+fn check_counts(desired: Option<i32>, grace_seconds: Option<i32>) -> Result<(), AwsError> {
     // Each text tells the bound that was broken alone.
     if desired.is_some_and(|desired| desired < 0) {
-        return Err(EcsError::invalid_parameter("Task count can not be lesser than 0"));
+        return Err(AwsError::invalid_parameter("Task count can not be lesser than 0"));
     }
     if desired.is_some_and(|desired| desired > DESIRED_COUNT_MAX) {
-        return Err(EcsError::invalid_parameter(format!("Task count can not be greater than {DESIRED_COUNT_MAX}")));
+        return Err(AwsError::invalid_parameter(format!("Task count can not be greater than {DESIRED_COUNT_MAX}")));
     }
     if grace_seconds.is_some_and(|seconds| seconds < 0) {
-        return Err(EcsError::invalid_parameter("healthCheckGracePeriodSeconds must not be negative."));
+        return Err(AwsError::invalid_parameter("healthCheckGracePeriodSeconds must not be negative."));
     }
     Ok(())
 }

@@ -4,20 +4,20 @@ use drydock_proto::ecs::{ListTagsForResourceRequest, TagResourceRequest, UntagRe
 
 use super::listed;
 use crate::arn::{self, Arn, Scope};
-use crate::error::EcsError;
+use crate::error::AwsError;
 use crate::tags;
 
 /// The refusal of an ARN of nothing that has tags here.
 #[must_use]
-pub fn not_taggable() -> EcsError {
-    EcsError::invalid_parameter("The ARN provided is invalid.")
+pub fn not_taggable() -> AwsError {
+    AwsError::invalid_parameter("The ARN provided is invalid.")
 }
 
 /// Refuses an ARN of another region or account.
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn check_scope(scope: &Scope, arn: &Arn) -> Result<(), EcsError> {
+pub fn check_scope(scope: &Scope, arn: &Arn) -> Result<(), AwsError> {
     if arn.scope.region == scope.region && arn.scope.account != scope.account {
         return Err(not_taggable());
     }
@@ -26,17 +26,17 @@ pub fn check_scope(scope: &Scope, arn: &Arn) -> Result<(), EcsError> {
 
 /// The refusal of a cluster that was deleted.
 #[must_use]
-pub fn inactive_cluster() -> EcsError {
-    EcsError::invalid_parameter("The specified cluster is inactive. Specify an active cluster and try again.")
+pub fn inactive_cluster() -> AwsError {
+    AwsError::invalid_parameter("The specified cluster is inactive. Specify an active cluster and try again.")
 }
 
 /// TagResource. Returns the resource.
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn tag_resource(request: &TagResourceRequest) -> Result<Arn, EcsError> {
+pub fn tag_resource(request: &TagResourceRequest) -> Result<Arn, AwsError> {
     if request.tags.is_empty() {
-        return Err(EcsError::invalid_parameter("tags cannot be empty."));
+        return Err(AwsError::invalid_parameter("tags cannot be empty."));
     }
     tags::check(&request.tags)?;
     resource(&request.resource_arn)
@@ -46,7 +46,7 @@ pub fn tag_resource(request: &TagResourceRequest) -> Result<Arn, EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn untag_resource(request: &UntagResourceRequest) -> Result<Arn, EcsError> {
+pub fn untag_resource(request: &UntagResourceRequest) -> Result<Arn, AwsError> {
     listed("tagKeys", &request.tag_keys, 1, tags::TAGS_MAX)?;
     request.tag_keys.iter().try_for_each(|key| tags::check_key(key))?;
     resource(&request.resource_arn)
@@ -56,14 +56,14 @@ pub fn untag_resource(request: &UntagResourceRequest) -> Result<Arn, EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn list_tags_for_resource(request: &ListTagsForResourceRequest) -> Result<Arn, EcsError> {
+pub fn list_tags_for_resource(request: &ListTagsForResourceRequest) -> Result<Arn, AwsError> {
     resource(&request.resource_arn)
 }
 
-fn resource(arn: &Option<String>) -> Result<Arn, EcsError> {
+fn resource(arn: &Option<String>) -> Result<Arn, AwsError> {
     let arn = arn.as_deref().unwrap_or_default();
     arn.parse().map_err(|_| match is_short(arn) {
-        true => EcsError::invalid_parameter("Long arn format must be used for tagging operations"),
+        true => AwsError::invalid_parameter("Long arn format must be used for tagging operations"),
         false => not_taggable(),
     })
 }

@@ -7,7 +7,7 @@ use drydock_proto::ecs::{
 
 use super::{listed, page, required, well_formed};
 use crate::arn::Scope;
-use crate::error::{EcsError, ExceptionName};
+use crate::error::{AwsError, ExceptionName};
 use crate::names;
 use crate::pagination::{Page, invalid_token};
 
@@ -31,11 +31,11 @@ pub struct Reference {
 ///
 /// # Errors
 /// `ClientException` for what can't name a task definition.
-pub fn reference(text: &str) -> Result<Reference, EcsError> {
+pub fn reference(text: &str) -> Result<Reference, AwsError> {
     let (scope, name) = match text.strip_prefix("arn:") {
         None => (None, text),
         Some(rest) => {
-            let invalid = || EcsError::client(format!("Invalid task definition ARN '{text}'."));
+            let invalid = || AwsError::client(format!("Invalid task definition ARN '{text}'."));
             let parts: Vec<&str> = rest.splitn(5, ':').collect();
             let [_, "ecs", region, account, path] = parts[..] else { return Err(invalid()) };
             let name = path.strip_prefix("task-definition/").ok_or_else(invalid)?;
@@ -49,14 +49,14 @@ pub fn reference(text: &str) -> Result<Reference, EcsError> {
     let number = |text: &str| {
         let number = text.bytes().all(|digit| digit.is_ascii_digit()).then(|| text.parse().ok()).flatten();
         let number = number.filter(|number| *number > 0);
-        number.ok_or_else(|| EcsError::client(format!("Invalid revision number. Number: {text}")))
+        number.ok_or_else(|| AwsError::client(format!("Invalid revision number. Number: {text}")))
     };
     Ok(Reference { scope, family: family.to_owned(), revision: revision.map(number).transpose()? })
 }
 
 /// A reference that must name a revision.
-fn with_revision(text: &str) -> Result<Reference, EcsError> {
-    let missing = || EcsError::invalid_parameter("Revision is missing");
+fn with_revision(text: &str) -> Result<Reference, AwsError> {
+    let missing = || AwsError::invalid_parameter("Revision is missing");
     // Before anything is said of the family.
     if !text.starts_with("arn:") && !text.contains(':') {
         return Err(missing());
@@ -69,7 +69,7 @@ fn with_revision(text: &str) -> Result<Reference, EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException` where none is named, `ClientException`.
-pub fn describe_task_definition(request: &DescribeTaskDefinitionRequest) -> Result<Reference, EcsError> {
+pub fn describe_task_definition(request: &DescribeTaskDefinitionRequest) -> Result<Reference, AwsError> {
     well_formed(request)?;
     reference(required("taskDefinition", &request.task_definition)?)
 }
@@ -78,7 +78,7 @@ pub fn describe_task_definition(request: &DescribeTaskDefinitionRequest) -> Resu
 ///
 /// # Errors
 /// `InvalidParameterException` without a revision, `ClientException`.
-pub fn deregister_task_definition(request: &DeregisterTaskDefinitionRequest) -> Result<Reference, EcsError> {
+pub fn deregister_task_definition(request: &DeregisterTaskDefinitionRequest) -> Result<Reference, AwsError> {
     with_revision(required("taskDefinition", &request.task_definition)?)
 }
 
@@ -86,13 +86,13 @@ pub fn deregister_task_definition(request: &DeregisterTaskDefinitionRequest) -> 
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn delete_task_definitions(request: &DeleteTaskDefinitionsRequest) -> Result<(), EcsError> {
+pub fn delete_task_definitions(request: &DeleteTaskDefinitionsRequest) -> Result<(), AwsError> {
     match request.task_definitions.len() {
-        0 => Err(EcsError::invalid_parameter("size of TaskDefinition references list must be greater than 0")),
+        0 => Err(AwsError::invalid_parameter("size of TaskDefinition references list must be greater than 0")),
         1..=DELETE_MAX => Ok(()),
         _ => {
             let text = format!("Size of TaskDefinition references list cannot exceed {DELETE_MAX}");
-            Err(EcsError::invalid_parameter(text))
+            Err(AwsError::invalid_parameter(text))
         }
     }?;
     listed("taskDefinitions", &request.task_definitions, 1, DELETE_MAX)
@@ -102,7 +102,7 @@ pub fn delete_task_definitions(request: &DeleteTaskDefinitionsRequest) -> Result
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn list_task_definitions(request: &ListTaskDefinitionsRequest) -> Result<Page, EcsError> {
+pub fn list_task_definitions(request: &ListTaskDefinitionsRequest) -> Result<Page, AwsError> {
     let mut filters = request.clone();
     let asked = (filters.next_token.take(), filters.max_results.take());
     page("ListTaskDefinitions", &filters, asked, LIST_DEFAULT).map_err(|error| wrong_token(&request.next_token, error))
@@ -112,7 +112,7 @@ pub fn list_task_definitions(request: &ListTaskDefinitionsRequest) -> Result<Pag
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn list_task_definition_families(request: &ListTaskDefinitionFamiliesRequest) -> Result<Page, EcsError> {
+pub fn list_task_definition_families(request: &ListTaskDefinitionFamiliesRequest) -> Result<Page, AwsError> {
     let mut filters = request.clone();
     let asked = (filters.next_token.take(), filters.max_results.take());
     page("ListTaskDefinitionFamilies", &filters, asked, LIST_DEFAULT)
@@ -120,7 +120,7 @@ pub fn list_task_definition_families(request: &ListTaskDefinitionFamiliesRequest
 }
 
 /// ECS refuses a token of these lists by another exception than one of the others.
-fn wrong_token(token: &Option<String>, error: EcsError) -> EcsError {
+fn wrong_token(token: &Option<String>, error: AwsError) -> AwsError {
     let of_token = invalid_token(token.as_deref().unwrap_or_default());
-    if error == of_token { EcsError::client("Invalid nextToken.") } else { error }
+    if error == of_token { AwsError::client("Invalid nextToken.") } else { error }
 }

@@ -9,7 +9,7 @@ use drydock_proto::ecs::{
 
 use super::{check_client_token, check_launch_type, check_network, required, well_formed};
 use crate::arn::{Arn, Resource};
-use crate::error::EcsError;
+use crate::error::AwsError;
 use crate::scale::Percent;
 use crate::{fargate, refusals, tags};
 
@@ -38,7 +38,7 @@ pub fn is_code_deploy(controller: Option<&DeploymentController>) -> bool {
 ///
 /// # Errors
 /// `InvalidParameterException`, `PlatformUnknownException`, `UnsupportedFeatureException`.
-pub fn create_task_set(request: &CreateTaskSetRequest) -> Result<(), EcsError> {
+pub fn create_task_set(request: &CreateTaskSetRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     required("service", &request.service)?;
     check_launch_type(request.launch_type.is_some(), !request.capacity_provider_strategy.is_empty())?;
@@ -55,13 +55,13 @@ pub fn create_task_set(request: &CreateTaskSetRequest) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn update_task_set(request: &UpdateTaskSetRequest) -> Result<(), EcsError> {
+pub fn update_task_set(request: &UpdateTaskSetRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     required("service", &request.service)?;
     task_set_id(required("taskSet", &request.task_set)?)?;
     match request.scale.as_ref() {
         Some(scale) if scale.value.is_some() => check_scale(Some(scale)),
-        _ => Err(EcsError::invalid_parameter("Scale must be specified.")),
+        _ => Err(AwsError::invalid_parameter("Scale must be specified.")),
     }
 }
 
@@ -69,7 +69,7 @@ pub fn update_task_set(request: &UpdateTaskSetRequest) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn delete_task_set(request: &DeleteTaskSetRequest) -> Result<(), EcsError> {
+pub fn delete_task_set(request: &DeleteTaskSetRequest) -> Result<(), AwsError> {
     required("service", &request.service)?;
     task_set_id(required("taskSet", &request.task_set)?).map(drop)
 }
@@ -78,7 +78,7 @@ pub fn delete_task_set(request: &DeleteTaskSetRequest) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn describe_task_sets(request: &DescribeTaskSetsRequest) -> Result<(), EcsError> {
+pub fn describe_task_sets(request: &DescribeTaskSetsRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     required("service", &request.service)?;
     request.task_sets.iter().try_for_each(|text| task_set_id(text).map(drop))
@@ -88,7 +88,7 @@ pub fn describe_task_sets(request: &DescribeTaskSetsRequest) -> Result<(), EcsEr
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn update_service_primary_task_set(request: &UpdateServicePrimaryTaskSetRequest) -> Result<(), EcsError> {
+pub fn update_service_primary_task_set(request: &UpdateServicePrimaryTaskSetRequest) -> Result<(), AwsError> {
     required("service", &request.service)?;
     task_set_id(required("primaryTaskSet", &request.primary_task_set)?).map(drop)
 }
@@ -97,8 +97,8 @@ pub fn update_service_primary_task_set(request: &UpdateServicePrimaryTaskSetRequ
 ///
 /// # Errors
 /// `InvalidParameterException`: neither `ecs-svc/NUMBER` nor the ARN of a task set.
-pub fn task_set_id(text: &str) -> Result<(u64, Option<Arn>), EcsError> {
-    let invalid = || EcsError::invalid_parameter("Task Set Identifier is invalid");
+pub fn task_set_id(text: &str) -> Result<(u64, Option<Arn>), AwsError> {
+    let invalid = || AwsError::invalid_parameter("Task Set Identifier is invalid");
     if let Some(digits) = text.strip_prefix("ecs-svc/") {
         return digits.parse().map(|id| (id, None)).map_err(|_| invalid());
     }
@@ -108,7 +108,7 @@ pub fn task_set_id(text: &str) -> Result<(u64, Option<Arn>), EcsError> {
     Ok((id, Some(arn)))
 }
 
-fn check_scale(scale: Option<&Scale>) -> Result<(), EcsError> {
+fn check_scale(scale: Option<&Scale>) -> Result<(), AwsError> {
     Percent::of_request(scale).map(drop)
 }
 
@@ -117,7 +117,7 @@ fn check_scale(scale: Option<&Scale>) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn create_external_service(request: &CreateServiceRequest) -> Result<(), EcsError> {
+pub fn create_external_service(request: &CreateServiceRequest) -> Result<(), AwsError> {
     let of_task_sets = [
         ("TaskDefinition", request.task_definition.is_some()),
         ("LaunchType", request.launch_type.is_some()),
@@ -130,7 +130,7 @@ pub fn create_external_service(request: &CreateServiceRequest) -> Result<(), Ecs
     if let Some((member, _)) = of_task_sets.iter().find(|(_, given)| *given) {
         let is_list = matches!(*member, "LoadBalancers" | "ServiceRegistries" | "CapacityProviderStrategy");
         let must = if is_list { "empty or null" } else { "blank" };
-        return Err(EcsError::invalid_parameter(format!("{member} must be {must}.")));
+        return Err(AwsError::invalid_parameter(format!("{member} must be {must}.")));
     }
     check_own_deployments(request, "EXTERNAL")
 }
@@ -140,17 +140,17 @@ pub fn create_external_service(request: &CreateServiceRequest) -> Result<(), Ecs
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn create_code_deploy_service(request: &CreateServiceRequest) -> Result<(), EcsError> {
+pub fn create_code_deploy_service(request: &CreateServiceRequest) -> Result<(), AwsError> {
     let text = match request.load_balancers.as_slice() {
         [one] if one.advanced_configuration.is_none() => return check_own_deployments(request, "CODE_DEPLOY"),
         [_] => "advancedConfiguration can't be used with the CODE_DEPLOY deployment controller.",
         _ => "Services with a CODE_DEPLOY deployment controller must have exactly one load balancer.",
     };
-    Err(EcsError::invalid_parameter(text))
+    Err(AwsError::invalid_parameter(text))
 }
 
 /// Refuses what only ECS's own deployments have.
-fn check_own_deployments(request: &CreateServiceRequest, controller: &str) -> Result<(), EcsError> {
+fn check_own_deployments(request: &CreateServiceRequest, controller: &str) -> Result<(), AwsError> {
     let of_deployments = [
         (
             "Availability Zone rebalancing",
@@ -164,7 +164,7 @@ fn check_own_deployments(request: &CreateServiceRequest, controller: &str) -> Re
     ];
     let of_deployments = of_deployments.iter().find(|(_, given)| *given).map(|(what, _)| *what);
     match of_deployments.or(request.deployment_configuration.as_ref().and_then(of_ecs_deployments)) {
-        Some(what) => Err(EcsError::invalid_parameter(format!(
+        Some(what) => Err(AwsError::invalid_parameter(format!(
             "{what} can't be used with the {controller} deployment controller."
         ))),
         None => Ok(()),
@@ -197,14 +197,14 @@ fn of_ecs_deployments(given: &DeploymentConfiguration) -> Option<&'static str> {
 pub fn update_service_of_task_sets(
     request: &UpdateServiceRequest,
     controller: Option<&DeploymentController>,
-) -> Result<(), EcsError> {
+) -> Result<(), AwsError> {
     let by_code_deploy = is_code_deploy(controller);
     let (which, advice) = if by_code_deploy {
         ("a CODE_DEPLOY", "Use AWS CodeDeploy to trigger a new deployment.")
     } else {
         ("an EXTERNAL", "Use CreateTaskSet to create a new task set.")
     };
-    let refused = |text: String| Err(EcsError::invalid_parameter(text));
+    let refused = |text: String| Err(AwsError::invalid_parameter(text));
     let of_task_sets = [
         ("task definition", request.task_definition.is_some()),
         ("network parameters", request.network_configuration.is_some()),

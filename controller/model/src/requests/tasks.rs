@@ -9,7 +9,7 @@ use drydock_proto::ecs::{
 
 use super::identifiers::{self, Kind};
 use super::{check_client_token, check_network, listed, page, required, well_formed};
-use crate::error::EcsError;
+use crate::error::AwsError;
 use crate::pagination::Page;
 use crate::rules::Rules;
 use crate::task_definition::{EC2_CPU, EPHEMERAL_STORAGE_GIB};
@@ -38,16 +38,16 @@ pub const REASON_CHARS_MAX: usize = 1_024;
 ///
 /// # Errors
 /// `InvalidParameterException`, `PlatformUnknownException`, `UnsupportedFeatureException`.
-pub fn run_task(request: &RunTaskRequest) -> Result<u32, EcsError> {
+pub fn run_task(request: &RunTaskRequest) -> Result<u32, AwsError> {
     well_formed(request)?;
     required("taskDefinition", &request.task_definition)?;
     let count = request.count.unwrap_or(1);
     if !(1..=COUNT_MAX).contains(&count) {
-        return Err(EcsError::invalid_parameter(format!("count must be between 1 and {COUNT_MAX}.")));
+        return Err(AwsError::invalid_parameter(format!("count must be between 1 and {COUNT_MAX}.")));
     }
     if request.launch_type.is_some() && !request.capacity_provider_strategy.is_empty() {
         let text = "You may choose a capacity provider or a launch type but not both.";
-        return Err(EcsError::invalid_parameter(text));
+        return Err(AwsError::invalid_parameter(text));
     }
     capacity::check_strategy(&request.capacity_provider_strategy)?;
     refusals::check(refusals::RUN_TASK, request)?;
@@ -69,7 +69,7 @@ pub fn run_task(request: &RunTaskRequest) -> Result<u32, EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`, `UnsupportedFeatureException`.
-pub fn start_task(request: &StartTaskRequest) -> Result<(), EcsError> {
+pub fn start_task(request: &StartTaskRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     required("taskDefinition", &request.task_definition)?;
     listed("Container Instances", &request.container_instances, 1, START_MAX)?;
@@ -87,7 +87,7 @@ pub fn start_task(request: &StartTaskRequest) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn stop_task(request: &StopTaskRequest) -> Result<(), EcsError> {
+pub fn stop_task(request: &StopTaskRequest) -> Result<(), AwsError> {
     identifiers::check(Kind::ChangedTask, request.cluster.as_deref(), required("task", &request.task)?)?;
     names::at_most("reason", REASON_CHARS_MAX, request.reason.as_deref())
 }
@@ -96,12 +96,12 @@ pub fn stop_task(request: &StopTaskRequest) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn execute_command(request: &ExecuteCommandRequest) -> Result<(), EcsError> {
+pub fn execute_command(request: &ExecuteCommandRequest) -> Result<(), AwsError> {
     identifiers::check(Kind::ChangedTask, request.cluster.as_deref(), required("task", &request.task)?)?;
     required("command", &request.command)?;
     match request.interactive {
         Some(true) => Ok(()),
-        _ => Err(EcsError::invalid_parameter("Interactive is the only mode supported currently.")),
+        _ => Err(AwsError::invalid_parameter("Interactive is the only mode supported currently.")),
     }
 }
 
@@ -109,7 +109,7 @@ pub fn execute_command(request: &ExecuteCommandRequest) -> Result<(), EcsError> 
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn describe_tasks(request: &DescribeTasksRequest) -> Result<(), EcsError> {
+pub fn describe_tasks(request: &DescribeTasksRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     listed("Tasks", &request.tasks, 1, DESCRIBE_MAX)?;
     identifiers::check_all(Kind::Task, request.cluster.as_deref(), &request.tasks)
@@ -119,18 +119,18 @@ pub fn describe_tasks(request: &DescribeTasksRequest) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`, `UnsupportedFeatureException`.
-pub fn list_tasks(request: &ListTasksRequest) -> Result<Page, EcsError> {
+pub fn list_tasks(request: &ListTasksRequest) -> Result<Page, AwsError> {
     refusals::check(refusals::LIST_TASKS, request)?;
     names::at_most("startedBy", STARTED_BY_CHARS_MAX, request.started_by.as_deref())?;
     let others = [&request.container_instance, &request.family, &request.service_name];
     if request.started_by.is_some() && (others.into_iter().any(Option::is_some) || request.launch_type.is_some()) {
-        return Err(EcsError::invalid_parameter("cannot specify startedBy with other arguments"));
+        return Err(AwsError::invalid_parameter("cannot specify startedBy with other arguments"));
     }
     if let Some(family) = request.family.as_deref().filter(|family| !family.is_empty()) {
         names::check(crate::error::ExceptionName::InvalidParameter, "family", family)?;
     }
     if request.service_name.is_some() && request.family.is_some() {
-        return Err(EcsError::invalid_parameter("cannot specify serviceName with other arguments"));
+        return Err(AwsError::invalid_parameter("cannot specify serviceName with other arguments"));
     }
     let mut filters = request.clone();
     let asked = (filters.next_token.take(), filters.max_results.take());
@@ -141,7 +141,7 @@ pub fn list_tasks(request: &ListTasksRequest) -> Result<Page, EcsError> {
 ///
 /// # Errors
 /// `InvalidParameterException`.
-pub fn check_started_by(rules: Rules, started_by: Option<&str>) -> Result<(), EcsError> {
+pub fn check_started_by(rules: Rules, started_by: Option<&str>) -> Result<(), AwsError> {
     names::at_most("startedBy", STARTED_BY_CHARS_MAX, started_by)?;
     // AWS's page has no blank, and ECS takes it: a deployer that many use starts its tasks as "ECS Deploy".
     let is_allowed = |letter: u8| {
@@ -149,33 +149,33 @@ pub fn check_started_by(rules: Rules, started_by: Option<&str>) -> Result<(), Ec
     };
     match started_by {
         Some(text) if !text.bytes().all(is_allowed) => {
-            Err(EcsError::invalid_parameter("startedBy contains invalid characters."))
+            Err(AwsError::invalid_parameter("startedBy contains invalid characters."))
         }
         _ => Ok(()),
     }
 }
 
 /// `service:` is ECS's own.
-fn check_group(group: Option<&str>) -> Result<(), EcsError> {
+fn check_group(group: Option<&str>) -> Result<(), AwsError> {
     names::at_most("group", GROUP_CHARS_MAX, group)?;
     if group.is_some_and(|group| group.starts_with("service:")) {
-        return Err(EcsError::invalid_parameter("Invalid namespace for group."));
+        return Err(AwsError::invalid_parameter("Invalid namespace for group."));
     }
     Ok(())
 }
 
 /// A task that no service starts has no service's tags.
-fn check_propagation(from: PropagateTags) -> Result<(), EcsError> {
+fn check_propagation(from: PropagateTags) -> Result<(), AwsError> {
     if from == PropagateTags::Service {
         let text = "Tags can't be propagated from a service to a task that no service starts.";
-        return Err(EcsError::invalid_parameter(text));
+        return Err(AwsError::invalid_parameter(text));
     }
     Ok(())
 }
 
-fn check_overrides(overrides: &TaskOverride) -> Result<(), EcsError> {
+fn check_overrides(overrides: &TaskOverride) -> Result<(), AwsError> {
     if wire::json_len(overrides)? > OVERRIDES_CHARS_MAX {
-        return Err(EcsError::invalid_parameter(format!(
+        return Err(AwsError::invalid_parameter(format!(
             "Container Overrides length must be at most {OVERRIDES_CHARS_MAX}"
         )));
     }
@@ -185,20 +185,20 @@ fn check_overrides(overrides: &TaskOverride) -> Result<(), EcsError> {
     for container in &overrides.container_overrides {
         let name = required("containerOverrides.name", &container.name)?;
         if !seen.insert(name) {
-            return Err(EcsError::invalid_parameter(format!("Duplicate override for container '{name}'.")));
+            return Err(AwsError::invalid_parameter(format!("Duplicate override for container '{name}'.")));
         }
         let sizes = [container.memory, container.memory_reservation];
         if container.cpu.is_some_and(|cpu| cpu < 0) || sizes.into_iter().flatten().any(|mib| mib < 1) {
-            return Err(EcsError::invalid_parameter(format!("Invalid size in the override for container '{name}'.")));
+            return Err(AwsError::invalid_parameter(format!("Invalid size in the override for container '{name}'.")));
         }
         if container.environment.iter().any(|variable| variable.name.as_deref().is_none_or(str::is_empty)) {
-            return Err(EcsError::invalid_parameter("Environment variable name cannot be null or blank."));
+            return Err(AwsError::invalid_parameter("Environment variable name cannot be null or blank."));
         }
     }
     Ok(())
 }
 
-fn check_overridden_size(overrides: &TaskOverride) -> Result<(), EcsError> {
+fn check_overridden_size(overrides: &TaskOverride) -> Result<(), AwsError> {
     let cpu = overrides.cpu.as_deref().map(task_size::parse_cpu);
     if cpu.is_some_and(|cpu| cpu.is_none_or(|units| !EC2_CPU.contains(&units))) {
         return Err(task_size::invalid("cpu"));
@@ -209,7 +209,7 @@ fn check_overridden_size(overrides: &TaskOverride) -> Result<(), EcsError> {
     }
     let gib = overrides.ephemeral_storage.map(|storage| storage.size_in_gi_b.unwrap_or_default());
     if gib.is_some_and(|gib| !EPHEMERAL_STORAGE_GIB.contains(&gib)) {
-        return Err(EcsError::invalid_parameter("The ephemeralStorage sizeInGiB must be between 21 and 200."));
+        return Err(AwsError::invalid_parameter("The ephemeralStorage sizeInGiB must be between 21 and 200."));
     }
     Ok(())
 }

@@ -6,7 +6,7 @@ use drydock_proto::ecs::{
 };
 
 use super::{compatibility, has_execution_role, ports};
-use crate::error::EcsError;
+use crate::error::AwsError;
 use crate::{fargate, registry, task_size};
 
 /// Characters of a parameter's name, as a secret names it.
@@ -21,7 +21,7 @@ const PROXY_PORTS: [(&str, &str); 3] =
 ///
 /// # Errors
 /// `ClientException`.
-pub(super) fn check(request: &RegisterTaskDefinitionRequest) -> Result<(), EcsError> {
+pub(super) fn check(request: &RegisterTaskDefinitionRequest) -> Result<(), AwsError> {
     let containers = &request.container_definitions;
     match request.network_mode() {
         NetworkMode::Unspecified | NetworkMode::Bridge => ports::check_host_ports(containers)?,
@@ -42,24 +42,24 @@ pub(super) fn check(request: &RegisterTaskDefinitionRequest) -> Result<(), EcsEr
 }
 
 /// Checks a container of a task that has a network interface.
-pub(super) fn check_networking(container: &ContainerDefinition) -> Result<(), EcsError> {
+pub(super) fn check_networking(container: &ContainerDefinition) -> Result<(), AwsError> {
     if container.disable_networking == Some(true) {
         let text = "Disable Networking is not supported on container when networkMode=awsvpc.";
-        return Err(EcsError::client(text));
+        return Err(AwsError::client(text));
     }
     Ok(())
 }
 
 /// The refusal of a port that two mappings of a task with one network interface have.
-pub(super) fn taken_twice(mapping: &PortMapping, port: u16) -> EcsError {
+pub(super) fn taken_twice(mapping: &PortMapping, port: u16) -> AwsError {
     let protocol = if mapping.protocol() == TransportProtocol::Udp { "UDP" } else { "TCP" };
-    EcsError::client(format!(
+    AwsError::client(format!(
         "{protocol} container port '{port}' is used multiple times in task when networkMode=awsvpc."
     ))
 }
 
 /// The containers of a task with one network interface have its ports together.
-fn check_shared_ports(containers: &[ContainerDefinition]) -> Result<(), EcsError> {
+fn check_shared_ports(containers: &[ContainerDefinition]) -> Result<(), AwsError> {
     let mut taken: Vec<(bool, u16, u16)> = Vec::new();
     for mapping in containers.iter().flat_map(|container| &container.port_mappings) {
         let udp = mapping.protocol() == TransportProtocol::Udp;
@@ -76,28 +76,28 @@ fn check_shared_ports(containers: &[ContainerDefinition]) -> Result<(), EcsError
 }
 
 /// Whether the logins of images can be had.
-fn check_registry_logins(request: &RegisterTaskDefinitionRequest) -> Result<(), EcsError> {
+fn check_registry_logins(request: &RegisterTaskDefinitionRequest) -> Result<(), AwsError> {
     let mut with_login =
         request.container_definitions.iter().filter(|one| one.repository_credentials.is_some()).peekable();
     if with_login.peek().is_some() && !has_execution_role(request) {
-        return Err(EcsError::client(
+        return Err(AwsError::client(
             "Private repository authentication requires that the task definition specify a value for executionRoleArn.",
         ));
     }
     if with_login.any(|container| registry::is_ecr(container.image.as_deref().unwrap_or_default())) {
         let text = "Private repository credentials are not a supported authentication method for ECR repositories.";
-        return Err(EcsError::client(text));
+        return Err(AwsError::client(text));
     }
     Ok(())
 }
 
 /// Checks where a secret's value comes from: an ARN, or a parameter's name with its version, if any. Whose ARN it is doesn't matter:
 /// definitions for a real account are run here, too.
-fn check_value_from(secret: &Secret) -> Result<(), EcsError> {
+fn check_value_from(secret: &Secret) -> Result<(), AwsError> {
     let from = secret.value_from.as_deref().unwrap_or_default();
     if from.starts_with("arn:") {
         let is_arn = from.split(':').count() >= ARN_PARTS;
-        return if is_arn { Ok(()) } else { Err(EcsError::client("Invalid arn syntax.")) };
+        return if is_arn { Ok(()) } else { Err(AwsError::client("Invalid arn syntax.")) };
     }
     let is_version = |text: &str| !text.is_empty() && text.bytes().all(|letter| letter.is_ascii_digit());
     let name = from.split_once(':').filter(|(_, version)| is_version(version)).map_or(from, |(name, _)| name);
@@ -105,7 +105,7 @@ fn check_value_from(secret: &Secret) -> Result<(), EcsError> {
     if name.len() <= PARAMETER_CHARS_MAX && name.bytes().all(is_allowed) {
         return Ok(());
     }
-    Err(EcsError::client(format!(
+    Err(AwsError::client(format!(
         "The Systems Manager parameter name specified for secret {} is invalid. The parameter name can be up to \
          {PARAMETER_CHARS_MAX} characters and include the following letters and symbols: a-zA-Z0-9_.-",
         secret.name.as_deref().unwrap_or_default()
@@ -116,7 +116,7 @@ fn check_value_from(secret: &Secret) -> Result<(), EcsError> {
 ///
 /// # Errors
 /// `ClientException`.
-pub(super) fn check_fargate_size(request: &RegisterTaskDefinitionRequest) -> Result<(), EcsError> {
+pub(super) fn check_fargate_size(request: &RegisterTaskDefinitionRequest) -> Result<(), AwsError> {
     let in_awsvpc = request.network_mode() == NetworkMode::Awsvpc;
     if !in_awsvpc || !request.requires_compatibilities().any(|asked| asked == Compatibility::Fargate) {
         return Ok(());
@@ -127,34 +127,34 @@ pub(super) fn check_fargate_size(request: &RegisterTaskDefinitionRequest) -> Res
     }
 }
 
-fn check_proxy(request: &RegisterTaskDefinitionRequest) -> Result<(), EcsError> {
+fn check_proxy(request: &RegisterTaskDefinitionRequest) -> Result<(), AwsError> {
     let Some(proxy) = &request.proxy_configuration else { return Ok(()) };
     let is_given = |name: &str| proxy.properties.iter().any(|property| property.name.as_deref() == Some(name));
     match PROXY_PORTS.iter().find(|(name, _)| !is_given(name)) {
-        Some((_, what)) => Err(EcsError::client(format!("{what} not found"))),
+        Some((_, what)) => Err(AwsError::client(format!("{what} not found"))),
         None => Ok(()),
     }
 }
 
-fn check_volumes(request: &RegisterTaskDefinitionRequest) -> Result<(), EcsError> {
+fn check_volumes(request: &RegisterTaskDefinitionRequest) -> Result<(), AwsError> {
     let mounts = || request.container_definitions.iter().flat_map(|container| &container.mount_points);
     for volume in &request.volumes {
         let efs = volume.efs_volume_configuration.as_ref();
         let has_port = efs.is_some_and(|efs| efs.transit_encryption_port.is_some_and(|port| port > 0));
         if has_port && efs.is_some_and(|efs| efs.transit_encryption() != EfsTransitEncryption::Enabled) {
-            return Err(EcsError::client("TransitEncryptionPort requires that TransitEncryption is enabled."));
+            return Err(AwsError::client("TransitEncryptionPort requires that TransitEncryption is enabled."));
         }
         let is_mounted = || mounts().any(|mount| mount.source_volume == volume.name);
         if volume.configured_at_launch == Some(true) && !is_mounted() {
             let name = volume.name.as_deref().unwrap_or_default();
-            return Err(EcsError::client(format!("Volumes [{name}] are not referenced by any of the containers")));
+            return Err(AwsError::client(format!("Volumes [{name}] are not referenced by any of the containers")));
         }
     }
     Ok(())
 }
 
 /// Fargate has Windows on no other processors than x86.
-fn check_architecture(request: &RegisterTaskDefinitionRequest) -> Result<(), EcsError> {
+fn check_architecture(request: &RegisterTaskDefinitionRequest) -> Result<(), AwsError> {
     let Some(platform) = request.runtime_platform else { return Ok(()) };
     let fargate = request.requires_compatibilities().any(|given| given == Compatibility::Fargate);
     let is_arm = platform.cpu_architecture() == CpuArchitecture::Arm64;

@@ -6,7 +6,7 @@ use drydock_proto::ecs::{Compatibility, ContainerDefinition, LogDriver, NetworkM
 use drydock_proto::json::WireEnum as _;
 
 use super::{Facts, has_execution_role};
-use crate::error::EcsError;
+use crate::error::AwsError;
 use crate::rules::Rules;
 use crate::{fargate, registry};
 
@@ -17,7 +17,7 @@ const FARGATE_TIMEOUT: RangeInclusive<i32> = 2..=120;
 ///
 /// # Errors
 /// `ClientException` where the request asks for a launch type that can't run it.
-pub(super) fn check(facts: &Facts<'_>) -> Result<Vec<Compatibility>, EcsError> {
+pub(super) fn check(facts: &Facts<'_>) -> Result<Vec<Compatibility>, AwsError> {
     let fargate = check_fargate(facts);
     let external = check_external(facts);
     let mut out = Vec::new();
@@ -38,7 +38,7 @@ pub(super) fn check(facts: &Facts<'_>) -> Result<Vec<Compatibility>, EcsError> {
     Ok(out)
 }
 
-fn check_external(facts: &Facts<'_>) -> Result<(), EcsError> {
+fn check_external(facts: &Facts<'_>) -> Result<(), AwsError> {
     let request = facts.request;
     let mut ports = request.container_definitions.iter().flat_map(|container| &container.port_mappings);
     let unsupported = [
@@ -51,33 +51,33 @@ fn check_external(facts: &Facts<'_>) -> Result<(), EcsError> {
 }
 
 /// The refusal of a task for Fargate without a size.
-pub(super) fn no_size(what: &str) -> EcsError {
-    EcsError::client(format!("Fargate requires that '{what}' be defined at the task level."))
+pub(super) fn no_size(what: &str) -> AwsError {
+    AwsError::client(format!("Fargate requires that '{what}' be defined at the task level."))
 }
 
-fn none_of(found: &[(bool, &str)], text: impl Fn(&str) -> String) -> Result<(), EcsError> {
+fn none_of(found: &[(bool, &str)], text: impl Fn(&str) -> String) -> Result<(), AwsError> {
     match found.iter().find(|(given, _)| *given) {
-        Some((_, what)) => Err(EcsError::client(text(what))),
+        Some((_, what)) => Err(AwsError::client(text(what))),
         None => Ok(()),
     }
 }
 
-fn check_fargate(facts: &Facts<'_>) -> Result<(), EcsError> {
+fn check_fargate(facts: &Facts<'_>) -> Result<(), AwsError> {
     let request = facts.request;
     if request.network_mode() != NetworkMode::Awsvpc {
-        return Err(EcsError::client("Fargate only supports network mode ‘awsvpc’."));
+        return Err(AwsError::client("Fargate only supports network mode ‘awsvpc’."));
     }
     let size = |given: Option<u32>, what: &str| given.ok_or_else(|| no_size(what));
     let (cpu, memory_mib) = (size(facts.cpu, "cpu")?, size(facts.memory_mib, "memory")?);
     fargate::check_size(cpu, memory_mib, facts.windows)?;
     if request.pid_mode() == PidMode::Host {
-        return Err(EcsError::client(
+        return Err(AwsError::client(
             "Tasks using the Fargate launch type do not support pidMode 'host'. The supported value for pidMode is \
              'task'.",
         ));
     }
     if request.ipc_mode.is_some() {
-        return Err(EcsError::client(not_supported("ipcMode")));
+        return Err(AwsError::client(not_supported("ipcMode")));
     }
     let host_path =
         |volume: &drydock_proto::ecs::Volume| volume.host.as_ref().is_some_and(|host| host.source_path.is_some());
@@ -98,21 +98,21 @@ fn not_supported(what: &str) -> String {
     format!("Fargate compatible task definitions do not support {what}")
 }
 
-fn check_container(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), EcsError> {
+fn check_container(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), AwsError> {
     let linux = container.linux_parameters.as_ref();
     let adds = linux.and_then(|linux| linux.capabilities.as_ref()).map_or(&[][..], |capabilities| &capabilities.add);
     let is_ptrace = |name: &&String| name.strip_prefix("CAP_").unwrap_or(name) == "SYS_PTRACE";
     if !container.resource_requirements.is_empty() {
-        return Err(EcsError::client(fargate::NO_GPUS));
+        return Err(AwsError::client(fargate::NO_GPUS));
     }
     if container.privileged == Some(true) {
-        return Err(EcsError::client(
+        return Err(AwsError::client(
             "Fargate requires that the ‘privileged’ setting be ‘false’ at the container level.",
         ));
     }
     super::asked::check_networking(container)?;
     if let Some(added) = adds.iter().find(|name| !is_ptrace(name)) {
-        return Err(EcsError::client(format!("{added} is not allowed on Fargate.")));
+        return Err(AwsError::client(format!("{added} is not allowed on Fargate.")));
     }
     let no_tmpfs = facts.windows || facts.rules == Rules::First;
     let unsupported = [
@@ -129,7 +129,7 @@ fn check_container(container: &ContainerDefinition, facts: &Facts<'_>) -> Result
     ];
     none_of(&unsupported, not_supported)?;
     if container.stop_timeout.is_some_and(|timeout| timeout > *FARGATE_TIMEOUT.end()) {
-        return Err(EcsError::client(
+        return Err(AwsError::client(
             "Tasks using the Fargate launch type must have a container stop timeout of less than 120 seconds.",
         ));
     }
@@ -140,7 +140,7 @@ fn check_container(container: &ContainerDefinition, facts: &Facts<'_>) -> Result
     }
     let firelens = container.firelens_configuration.as_ref();
     if firelens.is_some_and(|firelens| firelens.options.get("config-file-type").is_some_and(|of| of != "file")) {
-        return Err(EcsError::client(not_supported("the FireLens option config-file-type s3")));
+        return Err(AwsError::client(not_supported("the FireLens option config-file-type s3")));
     }
     check_log_driver(container, facts)?;
     if is_ecr(facts.rules, container.image.as_deref().unwrap_or_default()) && !has_execution_role(facts.request) {
@@ -149,21 +149,21 @@ fn check_container(container: &ContainerDefinition, facts: &Facts<'_>) -> Result
     Ok(())
 }
 
-fn needs_role(what: &str) -> EcsError {
-    EcsError::client(format!("Fargate requires task definition to have execution role ARN to support {what}."))
+fn needs_role(what: &str) -> AwsError {
+    AwsError::client(format!("Fargate requires task definition to have execution role ARN to support {what}."))
 }
 
-fn check_log_driver(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), EcsError> {
+fn check_log_driver(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), AwsError> {
     let Some(log) = &container.log_configuration else { return Ok(()) };
     match log.log_driver() {
         LogDriver::Awslogs if !has_execution_role(facts.request) => Err(needs_role("log driver awslogs")),
-        LogDriver::Awslogs if !log.options.contains_key("awslogs-stream-prefix") => Err(EcsError::client(
+        LogDriver::Awslogs if !log.options.contains_key("awslogs-stream-prefix") => Err(AwsError::client(
             "Fargate requires log configuration options to include awslogs-stream-prefix to support log driver awslogs.",
         )),
         LogDriver::Awslogs | LogDriver::Splunk | LogDriver::Awsfirelens => Ok(()),
         other => {
             let name = LogDriver::spelling(other as i32).unwrap_or_default();
-            Err(EcsError::client(format!(
+            Err(AwsError::client(format!(
                 "{name} is not a valid log driver. Must be one of [awslogs,splunk,awsfirelens]"
             )))
         }

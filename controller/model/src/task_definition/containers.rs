@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use drydock_proto::ecs::{ContainerDefinition, NetworkMode, ResourceType};
 
 use super::{CONTAINERS_MAX, Facts, setting};
-use crate::error::{EcsError, ExceptionName};
+use crate::error::{AwsError, ExceptionName};
 use crate::names;
 use crate::rules::Rules;
 
@@ -28,12 +28,12 @@ const IMAGE_CHARS_MAX: usize = 255;
 const ENVIRONMENT_FILES_MAX: usize = 10;
 
 /// Checks names, images and essential containers over the whole list.
-pub(super) fn check_list(containers: &[ContainerDefinition]) -> Result<(), EcsError> {
+pub(super) fn check_list(containers: &[ContainerDefinition]) -> Result<(), AwsError> {
     if containers.is_empty() {
-        return Err(EcsError::client("Container list cannot be empty."));
+        return Err(AwsError::client("Container list cannot be empty."));
     }
     if containers.len() > CONTAINERS_MAX {
-        return Err(EcsError::client("Too many containers."));
+        return Err(AwsError::client("Too many containers."));
     }
     let mut seen = BTreeSet::new();
     for container in containers {
@@ -41,38 +41,38 @@ pub(super) fn check_list(containers: &[ContainerDefinition]) -> Result<(), EcsEr
         names::check(ExceptionName::Client, "Container.name", name)?;
         check_image(container.image.as_deref().unwrap_or_default())?;
         if !seen.insert(name) {
-            return Err(EcsError::client("Container names must be unique within a task definition."));
+            return Err(AwsError::client("Container names must be unique within a task definition."));
         }
     }
     if containers.iter().all(|container| container.essential == Some(false)) {
-        return Err(EcsError::client("Task definition doesn't have any essential container."));
+        return Err(AwsError::client("Task definition doesn't have any essential container."));
     }
     Ok(())
 }
 
-fn check_image(image: &str) -> Result<(), EcsError> {
+fn check_image(image: &str) -> Result<(), AwsError> {
     let (name, digest) = image.split_once('@').map_or((image, None), |(name, digest)| (name, Some(digest)));
     if image.is_empty() {
-        return Err(EcsError::client("Container.image should not be null or empty."));
+        return Err(AwsError::client("Container.image should not be null or empty."));
     }
     if name.is_empty() {
-        return Err(EcsError::client("Container.image repository should not be null or empty."));
+        return Err(AwsError::client("Container.image repository should not be null or empty."));
     }
     if name.len() > IMAGE_CHARS_MAX {
-        return Err(EcsError::client(format!("Container.image longer than {IMAGE_CHARS_MAX}.")));
+        return Err(AwsError::client(format!("Container.image longer than {IMAGE_CHARS_MAX}.")));
     }
     let is_digest = |digest: &str| {
         digest.strip_prefix("sha256:").is_some_and(|hex| hex.len() == 64 && hex.bytes().all(|b| b.is_ascii_hexdigit()))
     };
     let is_allowed = |letter: u8| letter.is_ascii_alphanumeric() || b"-_:./#".contains(&letter);
     if !name.bytes().all(is_allowed) || !digest.is_none_or(is_digest) {
-        return Err(EcsError::client("Container.image contains invalid characters."));
+        return Err(AwsError::client("Container.image contains invalid characters."));
     }
     Ok(())
 }
 
 /// Checks one container.
-pub(super) fn check(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), EcsError> {
+pub(super) fn check(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), AwsError> {
     check_size(container, facts)?;
     check_network(container, facts)?;
     check_health(container, facts.rules)?;
@@ -82,10 +82,10 @@ pub(super) fn check(container: &ContainerDefinition, facts: &Facts<'_>) -> Resul
     check_resource_requirements(container)
 }
 
-fn check_size(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), EcsError> {
+fn check_size(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), AwsError> {
     if container.cpu.is_some_and(|cpu| cpu < 0) {
         let name = container.name.as_deref().unwrap_or_default();
-        return Err(EcsError::client(format!("Invalid 'cpu' setting for container '{name}'.")));
+        return Err(AwsError::client(format!("Invalid 'cpu' setting for container '{name}'.")));
     }
     if [container.memory, container.memory_reservation].into_iter().flatten().any(|mib| mib < 1) {
         return Err(setting(container, "'memory' and 'memoryReservation' must be at least 1 MiB."));
@@ -104,7 +104,7 @@ fn check_size(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), 
         && most > limit
     {
         let name = container.name.as_deref().unwrap_or_default();
-        return Err(EcsError::client(format!(
+        return Err(AwsError::client(format!(
             "The 'memory' setting for container '{name}' is greater than for the task."
         )));
     }
@@ -112,12 +112,12 @@ fn check_size(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), 
 }
 
 /// Checks that the containers together stay within the task's size.
-pub(super) fn check_sums(facts: &Facts<'_>) -> Result<(), EcsError> {
+pub(super) fn check_sums(facts: &Facts<'_>) -> Result<(), AwsError> {
     let sum = |of: fn(&ContainerDefinition) -> Option<i32>| {
         facts.request.container_definitions.iter().filter_map(of).map(i64::from).sum::<i64>()
     };
     if facts.cpu.is_some_and(|cpu| sum(|container| container.cpu) > i64::from(cpu)) {
-        return Err(EcsError::client(
+        return Err(AwsError::client(
             "The sum of all container 'cpu' values cannot be greater than the value of the task 'cpu'.",
         ));
     }
@@ -125,14 +125,14 @@ pub(super) fn check_sums(facts: &Facts<'_>) -> Result<(), EcsError> {
     if facts.memory_mib.is_some_and(|mib| reserved > i64::from(mib)) {
         let soft = facts.request.container_definitions.iter().any(|container| container.memory_reservation.is_some());
         let what = if soft { "memoryReservation" } else { "memory" };
-        return Err(EcsError::client(format!(
+        return Err(AwsError::client(format!(
             "The sum of all container '{what}' values cannot be greater than the value of the task 'memory'."
         )));
     }
     Ok(())
 }
 
-fn check_network(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), EcsError> {
+fn check_network(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), AwsError> {
     if facts.network != NetworkMode::Awsvpc {
         return Ok(());
     }
@@ -143,7 +143,7 @@ fn check_network(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(
         (!container.extra_hosts.is_empty(), "Extra hosts are not supported on container"),
     ];
     match unsupported.into_iter().find(|(given, _)| *given) {
-        Some((_, text)) => Err(EcsError::client(format!("{text} when networkMode=awsvpc."))),
+        Some((_, text)) => Err(AwsError::client(format!("{text} when networkMode=awsvpc."))),
         None => Ok(()),
     }
 }
@@ -154,7 +154,7 @@ fn within(
     what: &str,
     value: Option<i32>,
     range: &RangeInclusive<i32>,
-) -> Result<(), EcsError> {
+) -> Result<(), AwsError> {
     match value {
         Some(value) if !range.contains(&value) => {
             Err(setting(container, format_args!("'{what}' must be between {} and {}.", range.start(), range.end())))
@@ -171,7 +171,7 @@ pub fn has_health_check(container: &ContainerDefinition) -> bool {
     container.health_check.as_ref().is_some_and(|check| check.command.first().is_none_or(is_run))
 }
 
-fn check_health(container: &ContainerDefinition, rules: Rules) -> Result<(), EcsError> {
+fn check_health(container: &ContainerDefinition, rules: Rules) -> Result<(), AwsError> {
     let Some(health) = &container.health_check else { return Ok(()) };
     match health.command.len() {
         1.. if rules != Rules::First => {}
@@ -198,14 +198,14 @@ fn check_health(container: &ContainerDefinition, rules: Rules) -> Result<(), Ecs
             Some(value) if value < *range.start() => ("greater than or equal to the minimum", range.start()),
             _ => continue,
         };
-        return Err(EcsError::client(format!(
+        return Err(AwsError::client(format!(
             "Health check {what} must be {bound} allowed value {limit} for container '{name}'"
         )));
     }
     Ok(())
 }
 
-fn check_restarts(container: &ContainerDefinition) -> Result<(), EcsError> {
+fn check_restarts(container: &ContainerDefinition) -> Result<(), AwsError> {
     let Some(policy) = &container.restart_policy else { return Ok(()) };
     if policy.enabled.is_none() {
         return Err(setting(container, "'restartPolicy.enabled' must be specified."));
@@ -219,7 +219,7 @@ fn check_restarts(container: &ContainerDefinition) -> Result<(), EcsError> {
     match policy.restart_attempt_period {
         Some(period) if !RESTART_ATTEMPT_PERIOD.contains(&period) => {
             let (name, range) = (container.name.as_deref().unwrap_or_default(), RESTART_ATTEMPT_PERIOD);
-            Err(EcsError::client(format!(
+            Err(AwsError::client(format!(
                 "The 'restartAttemptPeriod' setting for container '{name}' must be between {} and {}.",
                 range.start(),
                 range.end()
@@ -229,17 +229,17 @@ fn check_restarts(container: &ContainerDefinition) -> Result<(), EcsError> {
     }
 }
 
-fn check_timeouts(container: &ContainerDefinition) -> Result<(), EcsError> {
+fn check_timeouts(container: &ContainerDefinition) -> Result<(), AwsError> {
     within(container, "startTimeout", container.start_timeout, &(0..=i32::MAX))?;
     within(container, "stopTimeout", container.stop_timeout, &(0..=i32::MAX))
 }
 
-fn check_environment(container: &ContainerDefinition) -> Result<(), EcsError> {
+fn check_environment(container: &ContainerDefinition) -> Result<(), AwsError> {
     let mut names: BTreeSet<&str> = BTreeSet::new();
     for variable in &container.environment {
         match variable.name.as_deref() {
             None | Some("") => {
-                return Err(EcsError::client("Environment variable name cannot be null or blank."));
+                return Err(AwsError::client("Environment variable name cannot be null or blank."));
             }
             Some(name) => names.insert(name),
         };
@@ -252,7 +252,7 @@ fn check_environment(container: &ContainerDefinition) -> Result<(), EcsError> {
             return Err(setting(container, "A secret must have 'name' and 'valueFrom'."));
         }
         if !names.insert(name) {
-            return Err(EcsError::client(format!(
+            return Err(AwsError::client(format!(
                 "The secret name must be unique and not shared with any new or existing environment variables set on \
                  the container, such as '{name}'."
             )));
@@ -267,15 +267,15 @@ fn check_environment(container: &ContainerDefinition) -> Result<(), EcsError> {
 }
 
 /// Checks the environment files of a container, or of its override.
-pub(crate) fn check_environment_files(container: &ContainerDefinition) -> Result<(), EcsError> {
+pub(crate) fn check_environment_files(container: &ContainerDefinition) -> Result<(), AwsError> {
     if container.environment_files.len() > ENVIRONMENT_FILES_MAX {
-        return Err(EcsError::client(
+        return Err(AwsError::client(
             "The maximum number of environment files was exceeded. Specify ten or less and try again.",
         ));
     }
     let mut values = container.environment_files.iter().map(|file| file.value.as_deref().unwrap_or_default());
     if values.clone().any(|value| !value.starts_with("arn:")) {
-        return Err(EcsError::client("Invalid arn syntax."));
+        return Err(AwsError::client("Invalid arn syntax."));
     }
     if values.any(|value| !value.ends_with(".env")) {
         return Err(setting(container, "An environment file must be the ARN of an S3 object that ends in .env."));
@@ -284,7 +284,7 @@ pub(crate) fn check_environment_files(container: &ContainerDefinition) -> Result
 }
 
 /// Checks the GPUs of a container, or of its override.
-pub(crate) fn check_resource_requirements(container: &ContainerDefinition) -> Result<(), EcsError> {
+pub(crate) fn check_resource_requirements(container: &ContainerDefinition) -> Result<(), AwsError> {
     let mut gpus = 0;
     for requirement in &container.resource_requirements {
         // An InferenceAccelerator is refused before: see the refusals.

@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use drydock_proto::ecs::{ContainerCondition, ContainerDefinition, NetworkMode};
 
 use super::setting;
-use crate::error::EcsError;
+use crate::error::AwsError;
 
 /// Checks all of them.
-pub(super) fn check(containers: &[ContainerDefinition], network: NetworkMode) -> Result<(), EcsError> {
+pub(super) fn check(containers: &[ContainerDefinition], network: NetworkMode) -> Result<(), AwsError> {
     let by_name: BTreeMap<&str, &ContainerDefinition> =
         containers.iter().filter_map(|container| Some((container.name.as_deref()?, container))).collect();
     let mut edges: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
@@ -23,14 +23,14 @@ pub(super) fn check(containers: &[ContainerDefinition], network: NetworkMode) ->
         targets.extend(volumes_from(container, &by_name)?);
     }
     if in_a_circle(&linked).is_some() {
-        return Err(EcsError::client("Container links should not have a cycle"));
+        return Err(AwsError::client("Container links should not have a cycle"));
     }
     for (from, targets) in linked {
         edges.entry(from).or_default().extend(targets);
     }
     match in_a_circle(&edges) {
         Some(name) => {
-            Err(EcsError::client(format!("Container '{name}' depends on itself by a circle of dependencies.")))
+            Err(AwsError::client(format!("Container '{name}' depends on itself by a circle of dependencies.")))
         }
         None => Ok(()),
     }
@@ -39,22 +39,22 @@ pub(super) fn check(containers: &[ContainerDefinition], network: NetworkMode) ->
 fn check_depends_on(
     container: &ContainerDefinition,
     by_name: &BTreeMap<&str, &ContainerDefinition>,
-) -> Result<(), EcsError> {
+) -> Result<(), AwsError> {
     for dependency in &container.depends_on {
         let name = dependency.container_name.as_deref().unwrap_or_default();
         let Some(target) = by_name.get(name) else {
-            return Err(EcsError::client(format!("Cannot depend on container + '{name}' because it does not exist")));
+            return Err(AwsError::client(format!("Cannot depend on container + '{name}' because it does not exist")));
         };
         match dependency.condition() {
             ContainerCondition::Start => {}
             ContainerCondition::Complete | ContainerCondition::Success if target.essential != Some(false) => {
-                return Err(EcsError::client(
+                return Err(AwsError::client(
                     "A dependency container with SUCCESS or COMPLETE condition cannot be an essential container",
                 ));
             }
             ContainerCondition::Complete | ContainerCondition::Success => {}
             ContainerCondition::Healthy if target.health_check.is_none() => {
-                return Err(EcsError::client(
+                return Err(AwsError::client(
                     "A dependency container with HEALTHY condition must have health check configured",
                 ));
             }
@@ -71,10 +71,10 @@ fn links<'a>(
     container: &'a ContainerDefinition,
     by_name: &BTreeMap<&str, &ContainerDefinition>,
     network: NetworkMode,
-) -> Result<Vec<&'a str>, EcsError> {
+) -> Result<Vec<&'a str>, AwsError> {
     if network != NetworkMode::Bridge && !container.links.is_empty() {
         let mode = network.as_str_name().trim_start_matches("NETWORK_MODE_").to_ascii_lowercase();
-        return Err(EcsError::client(format!("Links are not supported when networkMode={mode}.")));
+        return Err(AwsError::client(format!("Links are not supported when networkMode={mode}.")));
     }
     let mut targets = Vec::new();
     for link in &container.links {
@@ -93,12 +93,12 @@ fn links<'a>(
 fn volumes_from<'a>(
     container: &'a ContainerDefinition,
     by_name: &BTreeMap<&str, &ContainerDefinition>,
-) -> Result<Vec<&'a str>, EcsError> {
+) -> Result<Vec<&'a str>, AwsError> {
     let mut targets = Vec::new();
     for source in &container.volumes_from {
         let name = source.source_container.as_deref().unwrap_or_default();
         if !by_name.contains_key(name) {
-            return Err(EcsError::client(format!("Invalid 'volumesFrom' setting. Unknown container: '{name}'.")));
+            return Err(AwsError::client(format!("Invalid 'volumesFrom' setting. Unknown container: '{name}'.")));
         }
         targets.push(name);
     }

@@ -6,7 +6,7 @@ use drydock_proto::ecs::{ContainerDefinition, LinuxParameters, NetworkMode, Ulim
 use drydock_proto::json::WireEnum as _;
 
 use super::{Facts, setting};
-use crate::error::EcsError;
+use crate::error::AwsError;
 use crate::rules::Rules;
 
 /// The capabilities that ECS knows.
@@ -100,7 +100,7 @@ const SWAPPINESS_MAX: i32 = 100;
 const FARGATE_NOFILE_MAX: i32 = 1_048_576;
 
 /// Checks a container.
-pub(super) fn check(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), EcsError> {
+pub(super) fn check(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), AwsError> {
     if let Some(linux) = &container.linux_parameters {
         check_parameters(container, linux, facts.rules)?;
     }
@@ -120,7 +120,7 @@ pub(super) fn check(container: &ContainerDefinition, facts: &Facts<'_>) -> Resul
     Ok(())
 }
 
-fn check_capabilities(list: &str, names: &[String], rules: Rules) -> Result<(), EcsError> {
+fn check_capabilities(list: &str, names: &[String], rules: Rules) -> Result<(), AwsError> {
     let bare = |name: &String| match rules {
         Rules::First => name.strip_prefix("CAP_").unwrap_or(name).to_owned(),
         Rules::Accounts | Rules::Stricter => name.clone(),
@@ -130,19 +130,19 @@ fn check_capabilities(list: &str, names: &[String], rules: Rules) -> Result<(), 
     if unknown.is_empty() {
         return Ok(());
     }
-    Err(EcsError::client(format!("Unrecognized Linux capabilities in {list}: [{}]", unknown.join(", "))))
+    Err(AwsError::client(format!("Unrecognized Linux capabilities in {list}: [{}]", unknown.join(", "))))
 }
 
 /// Checks how a tmpfs is mounted.
-fn check_mount_options(options: &[String], rules: Rules) -> Result<(), EcsError> {
+fn check_mount_options(options: &[String], rules: Rules) -> Result<(), AwsError> {
     let is_known = |option: &&String| MOUNT_OPTIONS.contains(&option.split('=').next().unwrap_or_default());
     match options.iter().find(|option| rules != Rules::First && !is_known(option)) {
-        Some(option) => Err(EcsError::client(format!("The {option} tmpfs mount option specified is invalid."))),
+        Some(option) => Err(AwsError::client(format!("The {option} tmpfs mount option specified is invalid."))),
         None => Ok(()),
     }
 }
 
-fn check_parameters(container: &ContainerDefinition, linux: &LinuxParameters, rules: Rules) -> Result<(), EcsError> {
+fn check_parameters(container: &ContainerDefinition, linux: &LinuxParameters, rules: Rules) -> Result<(), AwsError> {
     if let Some(capabilities) = &linux.capabilities {
         check_capabilities("add", &capabilities.add, rules)?;
         check_capabilities("drop", &capabilities.drop, rules)?;
@@ -156,7 +156,7 @@ fn check_parameters(container: &ContainerDefinition, linux: &LinuxParameters, ru
             return Err(setting(container, "A tmpfs must have an absolute 'containerPath'."));
         }
         if tmpfs.size.is_none_or(|size| size < 1) {
-            return Err(EcsError::client(
+            return Err(AwsError::client(
                 "The container has an invalid tmpfs size value specified. It must be a non-zero, non-negative integer.",
             ));
         }
@@ -184,7 +184,7 @@ pub(super) fn is_beyond_fargate(ulimit: &Ulimit) -> bool {
     ulimit.name() == UlimitName::Nofile && ulimit.hard_limit.is_some_and(|hard| rank(hard) > FARGATE_NOFILE_MAX)
 }
 
-fn check_ulimits(container: &ContainerDefinition, fargate: bool) -> Result<(), EcsError> {
+fn check_ulimits(container: &ContainerDefinition, fargate: bool) -> Result<(), AwsError> {
     let mut seen = BTreeSet::new();
     for ulimit in &container.ulimits {
         let Ulimit { soft_limit: Some(soft), hard_limit: Some(hard), .. } = *ulimit else {
@@ -198,7 +198,7 @@ fn check_ulimits(container: &ContainerDefinition, fargate: bool) -> Result<(), E
         }
         if rank(soft) > rank(hard) {
             let name = UlimitName::spelling(ulimit.name().into()).unwrap_or_default();
-            return Err(EcsError::client(format!("Soft limit exceeds hard limit for ulimit {name}")));
+            return Err(AwsError::client(format!("Soft limit exceeds hard limit for ulimit {name}")));
         }
         if fargate && is_beyond_fargate(ulimit) {
             return Err(setting(

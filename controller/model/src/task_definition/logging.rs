@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use drydock_proto::ecs::{ContainerDefinition, FirelensConfigurationType, LogDriver};
 
 use super::setting;
-use crate::error::EcsError;
+use crate::error::AwsError;
 use crate::rules::Rules;
 
 /// The options of `awslogs` that ECS passes on.
@@ -21,7 +21,7 @@ const AWSLOGS: [&str; 8] = [
 ];
 
 /// Checks a container's log configuration.
-pub(super) fn check(container: &ContainerDefinition, rules: Rules) -> Result<(), EcsError> {
+pub(super) fn check(container: &ContainerDefinition, rules: Rules) -> Result<(), AwsError> {
     if let Some(firelens) = &container.firelens_configuration
         && firelens.r#type() == FirelensConfigurationType::Unspecified
     {
@@ -33,16 +33,16 @@ pub(super) fn check(container: &ContainerDefinition, rules: Rules) -> Result<(),
         LogDriver::Unspecified => return Err(setting(container, "'logConfiguration.logDriver' must be specified.")),
         LogDriver::Awslogs if log.options.get("awslogs-group").is_some_and(String::is_empty) => {
             let text = "Log driver awslogs option 'awslogs-group' should not be null or empty.";
-            return Err(EcsError::client(text));
+            return Err(AwsError::client(text));
         }
         LogDriver::Awslogs if !option("awslogs-region") || !option("awslogs-group") => {
             let lacking = ["awslogs-region", "awslogs-group"].into_iter().filter(|name| !option(name));
             let lacking: Vec<&str> = lacking.collect();
-            return Err(EcsError::client(format!("Log driver awslogs requires options: {}", lacking.join(", "))));
+            return Err(AwsError::client(format!("Log driver awslogs requires options: {}", lacking.join(", "))));
         }
         LogDriver::Awslogs if rules != Rules::First => check_awslogs(&log.options)?,
         LogDriver::Splunk if !option("splunk-url") => {
-            return Err(EcsError::client("Log driver splunk requires options: splunk-url, splunk-token"));
+            return Err(AwsError::client("Log driver splunk requires options: splunk-url, splunk-token"));
         }
         _ => {}
     }
@@ -53,13 +53,13 @@ pub(super) fn check(container: &ContainerDefinition, rules: Rules) -> Result<(),
     Ok(())
 }
 
-fn check_awslogs(options: &BTreeMap<String, String>) -> Result<(), EcsError> {
+fn check_awslogs(options: &BTreeMap<String, String>) -> Result<(), AwsError> {
     let unknown: Vec<&str> = options.keys().map(String::as_str).filter(|name| !AWSLOGS.contains(name)).collect();
     if !unknown.is_empty() {
-        return Err(EcsError::client(format!("Log driver awslogs disallows options: {}", unknown.join(", "))));
+        return Err(AwsError::client(format!("Log driver awslogs disallows options: {}", unknown.join(", "))));
     }
     match options.get("awslogs-create-group") {
-        Some(create) if !create.is_empty() && !create.eq_ignore_ascii_case("true") => Err(EcsError::client(
+        Some(create) if !create.is_empty() && !create.eq_ignore_ascii_case("true") => Err(AwsError::client(
             "Log driver awslogs option 'awslogs-create-group' should only be set to 'true', else omit option.",
         )),
         _ => Ok(()),
@@ -67,21 +67,21 @@ fn check_awslogs(options: &BTreeMap<String, String>) -> Result<(), EcsError> {
 }
 
 /// Checks that there is one FireLens container at most, and one where a container logs by awsfirelens, and the reverse.
-pub(super) fn check_firelens(containers: &[ContainerDefinition]) -> Result<(), EcsError> {
+pub(super) fn check_firelens(containers: &[ContainerDefinition]) -> Result<(), AwsError> {
     let routers = containers.iter().filter(|container| container.firelens_configuration.is_some()).count();
     let uses = |container: &ContainerDefinition| {
         container.log_configuration.as_ref().is_some_and(|log| log.log_driver() == LogDriver::Awsfirelens)
     };
     match (routers, containers.iter().any(uses)) {
         (0, false) | (1, true) => Ok(()),
-        (0, true) => Err(EcsError::client(
+        (0, true) => Err(AwsError::client(
             "When awsfirelens log driver is specified in log configuration, a firelens configuration object must be configured in \
              one of the containers.",
         )),
-        (1, false) => Err(EcsError::client(
+        (1, false) => Err(AwsError::client(
             "When a firelensConfiguration object is specified, at least one container has to be configured with the \
              awsfirelens log driver.",
         )),
-        _ => Err(EcsError::client("Only one container may have a firelensConfiguration.")),
+        _ => Err(AwsError::client("Only one container may have a firelensConfiguration.")),
     }
 }

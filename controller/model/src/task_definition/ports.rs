@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use drydock_proto::ecs::{ContainerDefinition, NetworkMode, PortMapping, TransportProtocol};
 
 use super::{asked, setting};
-use crate::error::EcsError;
+use crate::error::AwsError;
 use crate::rules::Rules;
 
 /// Port ranges of a container.
@@ -14,9 +14,9 @@ const RANGES_MAX: usize = 100;
 const NAME_CHARS_MAX: usize = 64;
 
 /// Checks the mappings of a container.
-pub(super) fn check(container: &ContainerDefinition, network: NetworkMode, rules: Rules) -> Result<(), EcsError> {
+pub(super) fn check(container: &ContainerDefinition, network: NetworkMode, rules: Rules) -> Result<(), AwsError> {
     if network == NetworkMode::None && !container.port_mappings.is_empty() {
-        return Err(EcsError::client("Port mappings are not supported when networkMode=none."));
+        return Err(AwsError::client("Port mappings are not supported when networkMode=none."));
     }
     let ranges = container.port_mappings.iter().filter(|mapping| mapping.container_port_range.is_some()).count();
     if ranges > RANGES_MAX {
@@ -51,7 +51,7 @@ fn check_mapping(
     container: &ContainerDefinition,
     mapping: &PortMapping,
     (network, rules): (NetworkMode, Rules),
-) -> Result<(u16, u16), EcsError> {
+) -> Result<(u16, u16), AwsError> {
     check_name(container, mapping, rules)?;
     let port = |value: i32| u16::try_from(value).ok();
     if mapping.host_port.is_some_and(|host| port(host).is_none()) {
@@ -69,13 +69,13 @@ fn check_mapping(
             }
             range_of(range).ok_or_else(|| {
                 let name = container.name.as_deref().unwrap_or_default();
-                EcsError::client(format!("Invalid 'containerPortRange' setting for container '{name}'."))
+                AwsError::client(format!("Invalid 'containerPortRange' setting for container '{name}'."))
             })
         }
         (None, given) => {
             let Some(own) = given.and_then(port).filter(|own| *own > 0) else {
                 let name = container.name.as_deref().unwrap_or_default();
-                return Err(EcsError::client(format!("Invalid 'containerPort' setting for container '{name}'.")));
+                return Err(AwsError::client(format!("Invalid 'containerPort' setting for container '{name}'.")));
             };
             let mode = match network {
                 NetworkMode::Awsvpc => "awsvpc",
@@ -83,7 +83,7 @@ fn check_mapping(
                 _ => return Ok((own, own)),
             };
             if host.is_some_and(|host| host != i32::from(own)) {
-                return Err(EcsError::client(format!(
+                return Err(AwsError::client(format!(
                     "When networkMode={mode}, the host ports and container ports in port mappings must match."
                 )));
             }
@@ -92,9 +92,9 @@ fn check_mapping(
     }
 }
 
-fn one_or_range(container: &ContainerDefinition) -> EcsError {
+fn one_or_range(container: &ContainerDefinition) -> AwsError {
     let name = container.name.as_deref().unwrap_or_default();
-    EcsError::client(format!(
+    AwsError::client(format!(
         "Invalid port mapping for container '{name}', cannot specify both single port and port range."
     ))
 }
@@ -106,7 +106,7 @@ pub(super) fn range_of(range: &str) -> Option<(u16, u16)> {
     (first > 0 && first < last).then_some((first, last))
 }
 
-fn check_name(container: &ContainerDefinition, mapping: &PortMapping, rules: Rules) -> Result<(), EcsError> {
+fn check_name(container: &ContainerDefinition, mapping: &PortMapping, rules: Rules) -> Result<(), AwsError> {
     let Some(name) = mapping.name.as_deref().filter(|name| rules == Rules::First || !name.is_empty()) else {
         return Ok(());
     };
@@ -121,29 +121,29 @@ fn check_name(container: &ContainerDefinition, mapping: &PortMapping, rules: Rul
 }
 
 /// Checks that no port of the host is asked for twice.
-pub(super) fn check_host_ports(containers: &[ContainerDefinition]) -> Result<(), EcsError> {
+pub(super) fn check_host_ports(containers: &[ContainerDefinition]) -> Result<(), AwsError> {
     let mut seen = BTreeSet::new();
     for mapping in containers.iter().flat_map(|container| &container.port_mappings) {
         let protocol = if mapping.protocol() == TransportProtocol::Udp { "UDP" } else { "TCP" };
         let port = mapping.host_port();
         if port > 0 && !seen.insert((protocol, port)) {
             let text = format!("{protocol} host port '{port}' is mapped multiple times in task.");
-            return Err(EcsError::client(text));
+            return Err(AwsError::client(text));
         }
     }
     Ok(())
 }
 
 /// Checks that no name is given to two ports of the task definition.
-pub(super) fn check_names(containers: &[ContainerDefinition], network: NetworkMode) -> Result<(), EcsError> {
+pub(super) fn check_names(containers: &[ContainerDefinition], network: NetworkMode) -> Result<(), AwsError> {
     let mut seen = BTreeSet::new();
     let names = containers.iter().flat_map(|container| &container.port_mappings).filter_map(|m| m.name.as_deref());
     let names = names.filter(|name| !name.is_empty());
     for name in names {
         if !seen.insert(name) {
             return Err(match network {
-                NetworkMode::Awsvpc => EcsError::client("When networkMode=awsvpc, port mapping name is already used"),
-                _ => EcsError::client(format!("Duplicate port mapping name '{name}'.")),
+                NetworkMode::Awsvpc => AwsError::client("When networkMode=awsvpc, port mapping name is already used"),
+                _ => AwsError::client(format!("Duplicate port mapping name '{name}'.")),
             });
         }
     }

@@ -8,7 +8,7 @@ use drydock_proto::ecs::{
 };
 
 use super::setting;
-use crate::error::{EcsError, ExceptionName};
+use crate::error::{AwsError, ExceptionName};
 use crate::names;
 use crate::rules::Rules;
 
@@ -16,25 +16,25 @@ use crate::rules::Rules;
 const CONFIGURED_AT_LAUNCH_MAX: usize = 1;
 
 /// Checks all volumes and mount points.
-pub(super) fn check(request: &RegisterTaskDefinitionRequest, rules: Rules) -> Result<(), EcsError> {
+pub(super) fn check(request: &RegisterTaskDefinitionRequest, rules: Rules) -> Result<(), AwsError> {
     let mut seen = BTreeSet::new();
     for volume in &request.volumes {
         let name = volume.name.as_deref().unwrap_or_default();
         names::check(ExceptionName::Client, "Volume.name", name)?;
         if !seen.insert(name) {
-            return Err(EcsError::client(format!("Duplicate volume name '{name}'.")));
+            return Err(AwsError::client(format!("Duplicate volume name '{name}'.")));
         }
         check_kind(volume, rules)?;
     }
     let at_launch = request.volumes.iter().filter(|volume| volume.configured_at_launch == Some(true)).count();
     if at_launch > CONFIGURED_AT_LAUNCH_MAX {
-        return Err(EcsError::client("Only one volume can be configured at launch."));
+        return Err(AwsError::client("Only one volume can be configured at launch."));
     }
     for container in &request.container_definitions {
         for mount in &container.mount_points {
             let source = mount.source_volume.as_deref();
             if !source.is_some_and(|source| seen.contains(source)) {
-                return Err(EcsError::client(format!("Unknown volume '{}'.", source.unwrap_or("null"))));
+                return Err(AwsError::client(format!("Unknown volume '{}'.", source.unwrap_or("null"))));
             }
             if mount.container_path.as_deref().is_none_or(str::is_empty) {
                 return Err(setting(container, "A mount point must have 'containerPath'."));
@@ -44,10 +44,10 @@ pub(super) fn check(request: &RegisterTaskDefinitionRequest, rules: Rules) -> Re
     Ok(())
 }
 
-fn check_kind(volume: &Volume, rules: Rules) -> Result<(), EcsError> {
+fn check_kind(volume: &Volume, rules: Rules) -> Result<(), AwsError> {
     let path = volume.host.as_ref().and_then(|host| host.source_path.as_deref());
     if path == Some("") {
-        return Err(EcsError::client("host.sourcePath should not be blank."));
+        return Err(AwsError::client("host.sourcePath should not be blank."));
     }
     let kinds = [
         path.is_some(),
@@ -59,7 +59,7 @@ fn check_kind(volume: &Volume, rules: Rules) -> Result<(), EcsError> {
     ];
     if kinds.into_iter().filter(|given| *given).count() > 1 {
         let name = volume.name.as_deref().unwrap_or_default();
-        return Err(EcsError::client(format!("The volume '{name}' has more than one configuration.")));
+        return Err(AwsError::client(format!("The volume '{name}' has more than one configuration.")));
     }
     if let Some(docker) = &volume.docker_volume_configuration {
         check_docker(docker, rules)?;
@@ -74,54 +74,54 @@ fn check_kind(volume: &Volume, rules: Rules) -> Result<(), EcsError> {
     volume.fsx_windows_file_server_volume_configuration.as_ref().map_or(Ok(()), check_fsx)
 }
 
-fn needs(what: &str, text: &Option<String>) -> Result<(), EcsError> {
+fn needs(what: &str, text: &Option<String>) -> Result<(), AwsError> {
     names::required(ExceptionName::Client, what, text).map(|_| ())
 }
 
-fn check_port(what: &str, port: Option<i32>) -> Result<(), EcsError> {
+fn check_port(what: &str, port: Option<i32>) -> Result<(), AwsError> {
     match port {
         Some(port) if !(0..=65_535).contains(&port) => {
-            Err(EcsError::client(format!("{what}.transitEncryptionPort must be between 0 and 65535.")))
+            Err(AwsError::client(format!("{what}.transitEncryptionPort must be between 0 and 65535.")))
         }
         _ => Ok(()),
     }
 }
 
-fn check_docker(docker: &DockerVolumeConfiguration, rules: Rules) -> Result<(), EcsError> {
+fn check_docker(docker: &DockerVolumeConfiguration, rules: Rules) -> Result<(), AwsError> {
     let Some(autoprovision) = docker.autoprovision.filter(|_| docker.scope() != Scope::Shared) else { return Ok(()) };
     if !autoprovision {
         let text = "When 'scope' parameter is 'task', 'autoprovision' must either not be specified or set to 'True'.";
-        return Err(EcsError::client(text));
+        return Err(AwsError::client(text));
     }
     if rules != Rules::Stricter {
-        return Err(EcsError::client(
+        return Err(AwsError::client(
             "dockerVolumeConfiguration.autoprovision can only be used with the scope shared.",
         ));
     }
     Ok(())
 }
 
-fn check_efs(efs: &EfsVolumeConfiguration) -> Result<(), EcsError> {
+fn check_efs(efs: &EfsVolumeConfiguration) -> Result<(), AwsError> {
     needs("efsVolumeConfiguration.fileSystemId", &efs.file_system_id)?;
     check_port("efsVolumeConfiguration", efs.transit_encryption_port)?;
     let Some(authorization) = &efs.authorization_config else { return Ok(()) };
     let has_access_point = authorization.access_point_id.as_deref().is_some_and(|id| !id.is_empty());
     let encrypted = efs.transit_encryption() == EfsTransitEncryption::Enabled;
     if !encrypted && authorization.iam() == EfsAuthorizationConfigIam::Enabled {
-        return Err(EcsError::client("EFS IAM authorization requires TransitEncryption to be enabled."));
+        return Err(AwsError::client("EFS IAM authorization requires TransitEncryption to be enabled."));
     }
     if !encrypted && has_access_point {
-        return Err(EcsError::client("An EFS access point requires TransitEncryption to be enabled."));
+        return Err(AwsError::client("An EFS access point requires TransitEncryption to be enabled."));
     }
     if has_access_point && efs.root_directory.as_deref().is_some_and(|root| root != "/" && !root.is_empty()) {
-        return Err(EcsError::client(
+        return Err(AwsError::client(
             "When using an EFS access point, the root directory must either be set to \"/\" or be omitted.",
         ));
     }
     Ok(())
 }
 
-fn check_fsx(fsx: &FSxWindowsFileServerVolumeConfiguration) -> Result<(), EcsError> {
+fn check_fsx(fsx: &FSxWindowsFileServerVolumeConfiguration) -> Result<(), AwsError> {
     let what = "fsxWindowsFileServerVolumeConfiguration";
     needs(&format!("{what}.fileSystemId"), &fsx.file_system_id)?;
     needs(&format!("{what}.rootDirectory"), &fsx.root_directory)?;

@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 use drydock_model::arn::{Resource, Scope};
 use drydock_model::capabilities;
 use drydock_model::capacity::Serves;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::resources::{Available, RESERVED_TCP_PORTS};
 use drydock_model::status::{ContainerStatus, HealthStatus, StopCode, TaskStatus};
 use drydock_proto::ecs;
@@ -274,7 +274,7 @@ impl World {
     }
 
     /// RunTask as the leader does it: placed, then applied.
-    pub fn run_task(&mut self, request: ecs::RunTaskRequest) -> Result<Outcome, EcsError> {
+    pub fn run_task(&mut self, request: ecs::RunTaskRequest) -> Result<Outcome, AwsError> {
         let command = Command::RunTask(Box::new(RunTask { request, placements: Vec::new() }));
         let command = command_for(&self.state, &self.scope, command, self.seed())?;
         match self.try_apply(command) {

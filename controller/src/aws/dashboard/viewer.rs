@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use drydock_dashboard::logs::Reading;
 use drydock_dashboard::{Address, Beside, Explains, Page, PageContext, Refusal, View, gather};
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::agent::{Usages, UsagesWanted};
 use drydock_proto::control::{ExplainServiceRequest, ExplainServiceResponse, ExplainTaskRequest, ExplainTaskResponse};
 use futures_util::StreamExt as _;
@@ -34,11 +34,11 @@ pub(super) struct Look {
 }
 
 impl Explains for Explainer<'_> {
-    fn of_service(&self, scope: &Scope, cluster: &str, service: &str) -> Result<ExplainServiceResponse, EcsError> {
+    fn of_service(&self, scope: &Scope, cluster: &str, service: &str) -> Result<ExplainServiceResponse, AwsError> {
         self.within(scope).service(&ExplainServiceRequest { cluster: cluster.to_owned(), service: service.to_owned() })
     }
 
-    fn of_task(&self, scope: &Scope, cluster: &str, task: &str) -> Result<ExplainTaskResponse, EcsError> {
+    fn of_task(&self, scope: &Scope, cluster: &str, task: &str) -> Result<ExplainTaskResponse, AwsError> {
         self.within(scope).task(&ExplainTaskRequest { cluster: cluster.to_owned(), task: task.to_owned() })
     }
 }

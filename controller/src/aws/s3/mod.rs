@@ -14,7 +14,7 @@ use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, header};
 use axum::response::Response;
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_protocols::{Answer, Model, Protocol, Sent};
 use serde_json::{Value, json};
 use tokio::time::Instant;
@@ -49,7 +49,7 @@ const ROOTS: [(&str, &str); 11] = [
 ];
 
 fn refused(exception: &'static str, message: impl Into<String>) -> Failure {
-    EcsError::new(ExceptionName::Own(exception), message).into()
+    AwsError::new(ExceptionName::Own(exception), message).into()
 }
 
 impl From<BlobError> for Failure {

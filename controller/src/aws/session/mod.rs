@@ -17,7 +17,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests;
 use drydock_proto::control::exec_input::Item as In;
 use drydock_proto::control::exec_output::Item as Out;
@@ -331,9 +331,9 @@ impl Core {
         let query = Query::new(state, &caller.scope);
         let place = query.exec_place(request.cluster.as_deref(), request.task(), request.container.as_deref())?;
         let url = self.aws_url.as_deref();
-        let url = url.ok_or_else(|| EcsError::client("This controller serves no AWS client (aws.listen)."))?;
+        let url = url.ok_or_else(|| AwsError::client("This controller serves no AWS client (aws.listen)."))?;
         let command = command(request.command());
-        let command = command.ok_or_else(|| EcsError::invalid_parameter("The command can't be split into words."))?;
+        let command = command.ok_or_else(|| AwsError::invalid_parameter("The command can't be split into words."))?;
         let target = ExecTarget {
             cluster: place.cluster_arn.clone(),
             task: place.task_arn.clone(),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use drydock_model::account_settings::{check_principal, not_one_s_own, root};
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests::account_settings as requests;
 use drydock_proto::ecs::{self, SettingName};
 
@@ -42,7 +42,7 @@ impl Apply<'_> {
     }
 
     /// The principal that a request means: the caller where it names none. Only the root user may name another one.
-    fn principal(&self, given: Option<&str>) -> Result<Arc<str>, EcsError> {
+    fn principal(&self, given: Option<&str>) -> Result<Arc<str>, AwsError> {
         let principal = given.filter(|arn| !arn.is_empty()).unwrap_or(self.caller);
         check_principal(self.scope, principal)?;
         if principal != self.caller && self.caller != root(self.scope) {
@@ -53,12 +53,12 @@ impl Apply<'_> {
 
     fn set_account_setting(&mut self, principal: &Arc<str>, name: SettingName, value: &str) -> Answer {
         if self.schema < SCHEMA_ACCOUNTS && name == SettingName::DefaultLogDriverMode && value == "non-blocking" {
-            return Err(EcsError::unsupported("The first release has no other mode than blocking.").into());
+            return Err(AwsError::unsupported("The first release has no other mode than blocking.").into());
         }
         let known = self.state.scope_id(self.scope).map(|scope| self.state.account_settings(scope));
         if known.is_some_and(|settings| settings.count() >= ACCOUNT_SETTINGS_MAX) {
             let text = format!("An account keeps at most {ACCOUNT_SETTINGS_MAX} settings.");
-            return Err(EcsError::new(ExceptionName::LimitExceeded, text).into());
+            return Err(AwsError::new(ExceptionName::LimitExceeded, text).into());
         }
         let scope = self.scope_for_write();
         let key = AccountSettingKey { scope, principal: Arc::clone(principal), name };

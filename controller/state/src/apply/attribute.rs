@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use drydock_model::arn::{Resource, short_name};
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests::attributes as requests;
 use drydock_model::status::InstanceStatus;
 use drydock_proto::ecs;
@@ -39,7 +39,7 @@ impl Apply<'_> {
         };
         if targets.0.values().any(too_many) {
             let text = "Attribute per target limit exceeded.";
-            return Err(EcsError::new(ExceptionName::AttributeLimitExceeded, text).into());
+            return Err(AwsError::new(ExceptionName::AttributeLimitExceeded, text).into());
         }
         Ok(self.put_targets(targets))
     }
@@ -62,14 +62,14 @@ impl Apply<'_> {
         cluster: &ClusterRow,
         attributes: &[ecs::Attribute],
         change: impl Fn(&mut InstanceRow, Arc<str>, Option<Arc<str>>),
-    ) -> Result<Targets, EcsError> {
+    ) -> Result<Targets, AwsError> {
         let (mut rows, mut answer) = (BTreeMap::new(), Vec::new());
         for attribute in attributes {
             let target = attribute.target_id.as_deref().unwrap_or_default();
             let row = self.find_instance(cluster, target).filter(|row| row.status != InstanceStatus::Inactive);
             let row = row.ok_or_else(|| {
                 let text = format!("Container instance {} not found.", short_name(target));
-                EcsError::new(ExceptionName::TargetNotFound, text)
+                AwsError::new(ExceptionName::TargetNotFound, text)
             })?;
             let arn = Resource::ContainerInstance(cluster.name.to_string(), row.key.to_string());
             let name = Arc::from(attribute.name.as_deref().unwrap_or_default());

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use drydock_model::arn::short_name;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::status::{DesiredStatus, TaskStatus};
 use drydock_proto::ecs;
 use drydock_proto::edge::Drained;
@@ -41,10 +41,10 @@ impl Apply<'_> {
         &self,
         balancers: &[ecs::LoadBalancer],
         definition: &ecs::TaskDefinition,
-    ) -> Result<(), EcsError> {
+    ) -> Result<(), AwsError> {
         if self.schema < SCHEMA_CALLS && !balancers.is_empty() {
             // What members of the first release answer, who apply this entry, too.
-            return Err(EcsError::unsupported("loadBalancers isn't supported: there are no load balancers yet."));
+            return Err(AwsError::unsupported("loadBalancers isn't supported: there are no load balancers yet."));
         }
         balancers.iter().try_for_each(|balancer| self.check_load_balancer(balancer, definition))
     }
@@ -53,8 +53,8 @@ impl Apply<'_> {
         &self,
         balancer: &ecs::LoadBalancer,
         definition: &ecs::TaskDefinition,
-    ) -> Result<(), EcsError> {
-        let refused = |text: String| Err(EcsError::invalid_parameter(text));
+    ) -> Result<(), AwsError> {
+        let refused = |text: String| Err(AwsError::invalid_parameter(text));
         let (arn, name) = (balancer.target_group_arn(), balancer.container_name());
         let Some(group) = target_group(self.state, self.scope, arn) else {
             // CodeDeploy stores the refusal of a task set, so older entries keep the older text.

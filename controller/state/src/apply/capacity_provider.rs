@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use drydock_model::arn::short_name;
 use drydock_model::capacity::{self, is_fargate};
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests::capacity_providers as requests;
 use drydock_model::rules::Rules;
 use drydock_model::status::{ClusterStatus, InstanceStatus, ServiceStatus};
@@ -27,7 +27,7 @@ impl Apply<'_> {
     pub(super) fn create_capacity_provider(&mut self, request: &ecs::CreateCapacityProviderRequest) -> Answer {
         let name = requests::create_capacity_provider(request)?;
         if self.find_provider(name).is_some() {
-            return Err(EcsError::client(
+            return Err(AwsError::client(
                 "The specified capacity provider already exists. To change the configuration of an existing capacity \
                  provider, update the capacity provider.",
             )
@@ -36,10 +36,10 @@ impl Apply<'_> {
         let scope = self.state.scope_id(self.scope);
         if scope.is_some_and(|scope| self.state.capacity_providers(scope, None).count() >= PROVIDERS_MAX) {
             let text = format!("An account has at most {PROVIDERS_MAX} capacity providers.");
-            return Err(EcsError::new(ExceptionName::LimitExceeded, text).into());
+            return Err(AwsError::new(ExceptionName::LimitExceeded, text).into());
         }
         if self.rules() != Rules::First && scope.is_some_and(|scope| self.is_group_taken(scope, request)) {
-            return Err(EcsError::client(
+            return Err(AwsError::client(
                 "The specified Auto Scaling group ARN is already being used by another capacity provider. Specify a \
                  unique Auto Scaling group ARN and try again.",
             )
@@ -135,14 +135,14 @@ impl Apply<'_> {
         let names = &request.capacity_providers;
         let twice = names.iter().enumerate().find(|(at, name)| names[..*at].contains(name));
         if let Some((_, name)) = twice.filter(|_| self.schema >= crate::command::SCHEMA_STRICTER) {
-            return Err(EcsError::invalid_parameter(format!(
+            return Err(AwsError::invalid_parameter(format!(
                 "The capacity provider {name} is specified more than once."
             ))
             .into());
         }
         let row = self.any_cluster(request.cluster.as_deref())?;
         if row.status != ClusterStatus::Active {
-            return Err(EcsError::client("Cluster was not ACTIVE.").into());
+            return Err(AwsError::client("Cluster was not ACTIVE.").into());
         }
         let (providers, strategy) =
             self.cluster_capacity(&request.capacity_providers, &request.default_capacity_provider_strategy)?;
@@ -150,7 +150,7 @@ impl Apply<'_> {
             row.document.capacity_providers.iter().filter(|known| !providers.contains(known)).cloned().collect();
         if gone.iter().any(|name| self.is_used(row.id, name)) {
             let text = "The specified capacity provider is in use and cannot be removed.";
-            return Err(EcsError::new(ExceptionName::ResourceInUse, text).into());
+            return Err(AwsError::new(ExceptionName::ResourceInUse, text).into());
         }
         for name in &gone {
             self.state.remove_scaling(&ScalingKey { cluster: row.id, provider: name.as_str().into() });
@@ -169,7 +169,7 @@ impl Apply<'_> {
         &self,
         providers: &[String],
         strategy: &[ecs::CapacityProviderStrategyItem],
-    ) -> Result<(Vec<String>, Vec<ecs::CapacityProviderStrategyItem>), EcsError> {
+    ) -> Result<(Vec<String>, Vec<ecs::CapacityProviderStrategyItem>), AwsError> {
         if self.rules() == Rules::First {
             capacity::check_strategy(strategy)?;
         }
@@ -203,7 +203,7 @@ impl Apply<'_> {
         self.state.put_capacity_provider(CapacityProviderRow { tags, version: row.version + 1, ..row.clone() });
     }
 
-    pub(super) fn provider_by_name(&self, name: &str) -> Result<Arc<CapacityProviderRow>, EcsError> {
+    pub(super) fn provider_by_name(&self, name: &str) -> Result<Arc<CapacityProviderRow>, AwsError> {
         self.find_provider(name).ok_or_else(requests::none_to_use)
     }
 

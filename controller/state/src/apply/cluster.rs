@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use drydock_model::capacity::is_fargate;
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests::clusters as requests;
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_model::status::ClusterStatus;
@@ -16,8 +16,8 @@ use crate::outcome::Outcome;
 use crate::query::Query;
 use crate::row::{ClusterRow, Tags};
 
-fn contains(exception: ExceptionName, what: &str) -> EcsError {
-    EcsError::new(exception, format!("The Cluster cannot be deleted while {what}."))
+fn contains(exception: ExceptionName, what: &str) -> AwsError {
+    AwsError::new(exception, format!("The Cluster cannot be deleted while {what}."))
 }
 
 /// Settings of a request put over those that are there, by name.
@@ -37,8 +37,8 @@ pub(super) fn settings(insights: String) -> Vec<ecs::ClusterSetting> {
 }
 
 /// ECS's text for a repeated request that isn't quite the same.
-fn changed() -> EcsError {
-    EcsError::invalid_parameter(
+fn changed() -> AwsError {
+    AwsError::invalid_parameter(
         "Arguments on this idempotent request are inconsistent with arguments used in previous request(s).",
     )
 }
@@ -71,7 +71,7 @@ impl Apply<'_> {
     }
 
     /// Whether a request asks for nothing but what the cluster has.
-    fn repeats(&self, request: &ecs::CreateClusterRequest, row: &ClusterRow) -> Result<bool, EcsError> {
+    fn repeats(&self, request: &ecs::CreateClusterRequest, row: &ClusterRow) -> Result<bool, AwsError> {
         let document = &row.document;
         let (providers, strategy) =
             self.cluster_capacity(&request.capacity_providers, &request.default_capacity_provider_strategy)?;
@@ -94,7 +94,7 @@ impl Apply<'_> {
         known: Option<&ClusterRow>,
         document: ecs::Cluster,
         tags: Tags,
-    ) -> Result<Arc<ClusterRow>, EcsError> {
+    ) -> Result<Arc<ClusterRow>, AwsError> {
         self.check_clusters()?;
         let number = match known {
             Some(row) => row.id.0,
@@ -103,7 +103,7 @@ impl Apply<'_> {
                 .counters
                 .clusters
                 .checked_add(1)
-                .ok_or_else(|| EcsError::new(ExceptionName::LimitExceeded, "No more clusters can be created."))?,
+                .ok_or_else(|| AwsError::new(ExceptionName::LimitExceeded, "No more clusters can be created."))?,
         };
         self.state.counters.clusters = self.state.counters.clusters.max(number);
         let row = ClusterRow {
@@ -122,18 +122,18 @@ impl Apply<'_> {
     }
 
     /// ACTIVE ones of the region and account have a quota.
-    fn check_clusters(&self) -> Result<(), EcsError> {
+    fn check_clusters(&self) -> Result<(), AwsError> {
         let Some(scope) = self.state.scope_id(self.scope) else { return Ok(()) };
         let (most, active) =
             (self.state.settings().clusters, |row: &&Arc<ClusterRow>| row.status == ClusterStatus::Active);
         if u64::try_from(self.state.clusters(scope, None).filter(active).count()).is_ok_and(|count| count < most) {
             return Ok(());
         }
-        Err(EcsError::client(format!("You've reached the limit on the number of clusters you can create: {most}.")))
+        Err(AwsError::client(format!("You've reached the limit on the number of clusters you can create: {most}.")))
     }
 
     /// The cluster that an agent joins: `default` is made where it is missing, as ECS does for its agent.
-    pub(super) fn cluster_to_join(&mut self, name: &str) -> Result<Arc<ClusterRow>, EcsError> {
+    pub(super) fn cluster_to_join(&mut self, name: &str) -> Result<Arc<ClusterRow>, AwsError> {
         match self.active_cluster(Some(name)) {
             Ok(row) => Ok(row),
             Err(_) if name.is_empty() || name == DEFAULT_CLUSTER => {
@@ -192,7 +192,7 @@ impl Apply<'_> {
         let row = match self.any_cluster(request.cluster.as_deref())? {
             row if row.status == ClusterStatus::Active => row,
             row if self.schema >= SCHEMA_ACCOUNTS => return Ok(Outcome::Cluster(row)),
-            _ => return Err(EcsError::cluster_inactive().into()),
+            _ => return Err(AwsError::cluster_inactive().into()),
         };
         let counts = self.state.cluster_counts(row.id);
         if counts.registered_instances > 0 {

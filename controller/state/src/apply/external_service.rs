@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests::services::{MAXIMUM_PERCENT, MINIMUM_HEALTHY_PERCENT, check_percents};
 use drydock_model::requests::task_sets as requests;
 use drydock_model::scale::Percent;
@@ -81,10 +81,10 @@ impl External {
 }
 
 /// A service keeps the controller that it was created with.
-pub(super) fn check_controller(row: &ServiceRow, request: &ecs::UpdateServiceRequest) -> Result<(), EcsError> {
+pub(super) fn check_controller(row: &ServiceRow, request: &ecs::UpdateServiceRequest) -> Result<(), AwsError> {
     let Some(asked) = &request.deployment_controller else { return Ok(()) };
     if row.is_external() && !requests::is_external(Some(asked)) && row.primary_deployment == 0 {
-        return Err(EcsError::invalid_parameter(
+        return Err(AwsError::invalid_parameter(
             "Updating the deployment controller requires a primary taskset in the service. Please ensure your service has \
              a primary taskset and try again.",
         ));
@@ -92,7 +92,7 @@ pub(super) fn check_controller(row: &ServiceRow, request: &ecs::UpdateServiceReq
     if requests::is_external(Some(asked)) != row.is_external()
         || requests::is_code_deploy(Some(asked)) != row.is_code_deploy()
     {
-        return Err(EcsError::unsupported(
+        return Err(AwsError::unsupported(
             "deploymentController isn't supported: a service keeps the controller that it was created with.",
         ));
     }
@@ -100,7 +100,7 @@ pub(super) fn check_controller(row: &ServiceRow, request: &ecs::UpdateServiceReq
 }
 
 /// The percentages that a request gives, with those that stay.
-fn merge_percents(document: &mut ecs::Service, request: &ecs::UpdateServiceRequest) -> Result<(), EcsError> {
+fn merge_percents(document: &mut ecs::Service, request: &ecs::UpdateServiceRequest) -> Result<(), AwsError> {
     let Some(given) = &request.deployment_configuration else { return Ok(()) };
     let known = document.deployment_configuration.get_or_insert_default();
     let minimum = given.minimum_healthy_percent.or(known.minimum_healthy_percent).unwrap_or(MINIMUM_HEALTHY_PERCENT);
@@ -146,11 +146,11 @@ impl Apply<'_> {
     }
 
     /// DeleteService ends the task sets that callers have made only by force.
-    pub(super) fn check_has_no_task_sets(&self, row: &ServiceRow, force: bool) -> Result<(), EcsError> {
+    pub(super) fn check_has_no_task_sets(&self, row: &ServiceRow, force: bool) -> Result<(), AwsError> {
         if force || !row.is_external() || self.shown_task_sets(row.key).is_empty() {
             return Ok(());
         }
         let text = "The service cannot be stopped while it has task sets. Delete them first, or use force.";
-        Err(EcsError::invalid_parameter(text))
+        Err(AwsError::invalid_parameter(text))
     }
 }

@@ -1,7 +1,7 @@
 //! Functions that a service's hooks ask: each has an address when the service is written, so that no deployment is the first to
 //! miss it.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::functions::{Function, function};
 use drydock_model::requests::deployment_configuration::has_function;
 use drydock_proto::ecs;
@@ -10,13 +10,13 @@ use super::Apply;
 use crate::command::SCHEMA_CALLS;
 
 impl Apply<'_> {
-    pub(super) fn check_functions(&self, configuration: Option<&ecs::DeploymentConfiguration>) -> Result<(), EcsError> {
+    pub(super) fn check_functions(&self, configuration: Option<&ecs::DeploymentConfiguration>) -> Result<(), AwsError> {
         let hooks =
             configuration.and_then(|given| given.lifecycle_hooks.as_ref()).into_iter().flat_map(|list| &list.items);
         for hook in hooks.filter(|hook| has_function(hook)) {
             if self.schema < SCHEMA_CALLS {
                 // Members of the first release know only the other type.
-                return Err(EcsError::unsupported(
+                return Err(AwsError::unsupported(
                     "deploymentConfiguration.lifecycleHooks with targetType AWS_LAMBDA isn't supported until all controllers \
                      have this release.",
                 ));
@@ -25,7 +25,7 @@ impl Apply<'_> {
             if let Function::Parameter(name) = function(target)?
                 && self.state.parameter(self.scope, &name).is_none()
             {
-                return Err(EcsError::invalid_parameter(format!(
+                return Err(AwsError::invalid_parameter(format!(
                     "No Lambda function can run here. Put the HTTP address that stands for {target} into the parameter {name}."
                 )));
             }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use drydock_model::arn::Resource;
 use drydock_model::arn::short_name;
 use drydock_model::capacity::Serves;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests::container_instances as requests;
 use drydock_model::resources::{Available, Needs};
 use drydock_model::status::{InstanceStatus, StopCause, StopCode};
@@ -24,14 +24,14 @@ use crate::row::{API_RUNTIME, InstanceInfo, InstanceRow};
 /// Characters of an instance's token, of its versions and of its runtime's name.
 const TEXT_CHARS_MAX: usize = 255;
 
-fn check_registration(register: &RegisterInstance) -> Result<(), EcsError> {
+fn check_registration(register: &RegisterInstance) -> Result<(), AwsError> {
     if register.runtime == API_RUNTIME {
-        return Err(EcsError::invalid_parameter("An agent's runtime must have another name."));
+        return Err(AwsError::invalid_parameter("An agent's runtime must have another name."));
     }
     check_texts_and_capacity(register)
 }
 
-fn check_texts_and_capacity(register: &RegisterInstance) -> Result<(), EcsError> {
+fn check_texts_and_capacity(register: &RegisterInstance) -> Result<(), AwsError> {
     let texts = [
         &register.token,
         &register.runtime,
@@ -42,13 +42,13 @@ fn check_texts_and_capacity(register: &RegisterInstance) -> Result<(), EcsError>
     ];
     if register.token.is_empty() || texts.iter().any(|text| text.chars().count() > TEXT_CHARS_MAX) {
         let text = format!("An instance's token must not be empty, and no text of it longer than {TEXT_CHARS_MAX}.");
-        return Err(EcsError::invalid_parameter(text));
+        return Err(AwsError::invalid_parameter(text));
     }
     if register.capacity.cpu == 0 || register.capacity.memory_mib == 0 {
-        return Err(EcsError::invalid_parameter("An instance must have CPU and memory."));
+        return Err(AwsError::invalid_parameter("An instance must have CPU and memory."));
     }
     if register.attributes.iter().any(|attribute| attribute.name.as_deref().is_none_or(str::is_empty)) {
-        return Err(EcsError::invalid_parameter("An attribute must have a name."));
+        return Err(AwsError::invalid_parameter("An attribute must have a name."));
     }
     tags::check(&register.tags)
 }
@@ -116,7 +116,7 @@ impl Apply<'_> {
         check_texts_and_capacity(register)?;
         if register.serves == Serves::Fargate && !register.capacity_provider.is_empty() {
             let text = "Only a container instance can be of a capacity provider: this host serves Fargate alone.";
-            return Err(EcsError::invalid_parameter(text).into());
+            return Err(AwsError::invalid_parameter(text).into());
         }
         if !register.capacity_provider.is_empty() {
             self.provider_by_name(&register.capacity_provider)?;
@@ -157,19 +157,19 @@ impl Apply<'_> {
     }
 
     /// Hosts that serve Fargate alone are no container instances, and have no quota.
-    fn check_instances(&self, cluster: ClusterId, serves: Serves) -> Result<(), EcsError> {
+    fn check_instances(&self, cluster: ClusterId, serves: Serves) -> Result<(), AwsError> {
         let most = self.state.settings().instances_a_cluster;
         if !serves.ec2() || u64::from(self.state.cluster_counts(cluster).registered_instances) < most {
             return Ok(());
         }
-        Err(EcsError::client(format!(
+        Err(AwsError::client(format!(
             "You've reached the limit on the number of container instances in a cluster: {most}."
         )))
     }
 
     /// What the tasks of an instance leave of a new capacity.
-    fn remaining_after(&self, row: &InstanceRow, capacity: &Available) -> Result<Available, EcsError> {
-        let too_small = || EcsError::client("The container instance has less than its tasks hold.");
+    fn remaining_after(&self, row: &InstanceRow, capacity: &Available) -> Result<Available, AwsError> {
+        let too_small = || AwsError::client("The container instance has less than its tasks hold.");
         let mut remaining = capacity.clone();
         for task in self.state.live_tasks_on(row.key) {
             let needs = Needs { gpus: 0, ..task.launch.needs.clone() };
@@ -206,7 +206,7 @@ impl Apply<'_> {
         self.put_changed_instance(row).map(drop)
     }
 
-    fn registered(&self, key: InstanceKey) -> Result<Arc<InstanceRow>, EcsError> {
+    fn registered(&self, key: InstanceKey) -> Result<Arc<InstanceRow>, AwsError> {
         let row = self.state.instance(key).filter(|row| row.status != InstanceStatus::Inactive);
         row.cloned().ok_or_else(|| requests::not_found(&key.to_string()))
     }
@@ -245,7 +245,7 @@ impl Apply<'_> {
         let row = self.registered(row.key).map_err(|_| requests::none_to_deregister(named))?;
         let tasks: Vec<_> = self.state.live_tasks_on(row.key).cloned().collect();
         if !tasks.is_empty() && !request.force() {
-            return Err(EcsError::invalid_parameter("Found running tasks on the instance.").into());
+            return Err(AwsError::invalid_parameter("Found running tasks on the instance.").into());
         }
         let arn = self.arn(Resource::ContainerInstance(cluster.name.to_string(), row.key.to_string()));
         let reason = format!("Container instance {arn} was deregistered");

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use drydock_model::arn::Scope;
 use drydock_model::awslogs::Awslogs;
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests::logs as requests;
 use drydock_model::status::ContainerStatus;
 
@@ -31,11 +31,11 @@ impl Apply<'_> {
                 let name = requests::create_group(request)?;
                 if self.state.log_group(self.scope, name).is_some() {
                     let text = "The specified log group already exists";
-                    return Err(EcsError::new(ExceptionName::ResourceAlreadyExists, text).into());
+                    return Err(AwsError::new(ExceptionName::ResourceAlreadyExists, text).into());
                 }
                 let count = self.state.scope_id(self.scope).map(|scope| self.state.log_groups(scope).count());
                 if count.unwrap_or_default() >= LOG_GROUPS_MAX {
-                    return Err(EcsError::new(ExceptionName::LimitExceeded, "Resource limit exceeded.").into());
+                    return Err(AwsError::new(ExceptionName::LimitExceeded, "Resource limit exceeded.").into());
                 }
                 let key = LogGroupKey { scope: self.scope_for_write(), name: name.into() };
                 let protected = request.deletion_protection_enabled();
@@ -59,7 +59,7 @@ impl Apply<'_> {
                 let key = LogStreamKey { group: row.key.clone(), name: name.into() };
                 if self.state.log_streams.get(&key).is_some() {
                     let text = "The specified log stream already exists";
-                    return Err(EcsError::new(ExceptionName::ResourceAlreadyExists, text).into());
+                    return Err(AwsError::new(ExceptionName::ResourceAlreadyExists, text).into());
                 }
                 self.put_log_stream(key, None);
             }
@@ -97,11 +97,11 @@ impl Apply<'_> {
         Ok(Outcome::Done)
     }
 
-    fn delete_log_group(&mut self, name: &str) -> Result<(), EcsError> {
+    fn delete_log_group(&mut self, name: &str) -> Result<(), AwsError> {
         let row = self.log_group(name)?;
         if row.is_protected {
             let text = "The log group can't be deleted: its deletion protection is enabled.";
-            return Err(EcsError::validation(text));
+            return Err(AwsError::validation(text));
         }
         let streams: Vec<_> = self.state.log_streams(&row.key, "").map(|stream| stream.key.clone()).collect();
         for key in streams {
@@ -112,11 +112,11 @@ impl Apply<'_> {
         Ok(())
     }
 
-    fn log_group(&self, name: &str) -> Result<Arc<LogGroupRow>, EcsError> {
+    fn log_group(&self, name: &str) -> Result<Arc<LogGroupRow>, AwsError> {
         self.state.log_group(self.scope, name).cloned().ok_or_else(requests::no_group)
     }
 
-    fn tagged_log_group(&self, arn: Option<&String>) -> Result<Arc<LogGroupRow>, EcsError> {
+    fn tagged_log_group(&self, arn: Option<&String>) -> Result<Arc<LogGroupRow>, AwsError> {
         let arn = arn.map(String::as_str).unwrap_or_default();
         self.log_group(requests::by_arn(arn, self.scope)?)
     }

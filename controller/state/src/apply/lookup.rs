@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use drydock_model::arn::{Arn, Resource, check_scope};
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_model::requests::task_definitions::{Reference, reference};
 use drydock_model::rules::Rules;
@@ -18,8 +18,8 @@ use crate::row::{ClusterRow, DefinitionRow, InstanceRow, ServiceRow, TaskRow};
 pub(super) const INACTIVE_DEFINITION: &str = "TaskDefinition is inactive";
 
 /// A ClientException of a task definition that isn't there.
-pub(super) fn definition_not_found() -> EcsError {
-    EcsError::client("TaskDefinition not found.")
+pub(super) fn definition_not_found() -> AwsError {
+    AwsError::client("TaskDefinition not found.")
 }
 
 /// Parses 32 hex digits.
@@ -32,7 +32,7 @@ pub(super) fn hex_id(text: &str) -> Option<u128> {
 
 impl Apply<'_> {
     /// The name of the cluster that a request means, where it is of this scope.
-    pub(super) fn cluster_name<'t>(&self, given: Option<&'t str>) -> Result<&'t str, EcsError> {
+    pub(super) fn cluster_name<'t>(&self, given: Option<&'t str>) -> Result<&'t str, AwsError> {
         let text = given.filter(|text| !text.is_empty()).unwrap_or(DEFAULT_CLUSTER);
         if !text.starts_with("arn:") {
             return Ok(text);
@@ -41,37 +41,37 @@ impl Apply<'_> {
             Ok(Arn { resource: Resource::Cluster(_), scope }) => {
                 check_scope(self.scope, text)?;
                 let is_ours = scope == *self.scope;
-                is_ours.then(|| drydock_model::arn::short_name(text)).ok_or_else(EcsError::cluster_not_found)
+                is_ours.then(|| drydock_model::arn::short_name(text)).ok_or_else(AwsError::cluster_not_found)
             }
-            _ => Err(EcsError::invalid_parameter("Invalid identifier: Unexpected ARN format")),
+            _ => Err(AwsError::invalid_parameter("Invalid identifier: Unexpected ARN format")),
         }
     }
 
     /// The cluster that a request means, of any status.
-    pub(super) fn any_cluster(&self, given: Option<&str>) -> Result<Arc<ClusterRow>, EcsError> {
+    pub(super) fn any_cluster(&self, given: Option<&str>) -> Result<Arc<ClusterRow>, AwsError> {
         let name = self.cluster_name(given)?;
-        let scope = self.state.scope_id(self.scope).ok_or_else(EcsError::cluster_not_found)?;
-        self.state.cluster_by_name(scope, name).cloned().ok_or_else(EcsError::cluster_not_found)
+        let scope = self.state.scope_id(self.scope).ok_or_else(AwsError::cluster_not_found)?;
+        self.state.cluster_by_name(scope, name).cloned().ok_or_else(AwsError::cluster_not_found)
     }
 
     /// The cluster that a request means: it must be ACTIVE.
-    pub(super) fn active_cluster(&self, given: Option<&str>) -> Result<Arc<ClusterRow>, EcsError> {
+    pub(super) fn active_cluster(&self, given: Option<&str>) -> Result<Arc<ClusterRow>, AwsError> {
         let row = self.any_cluster(given)?;
-        if row.status == ClusterStatus::Active { Ok(row) } else { Err(EcsError::cluster_inactive()) }
+        if row.status == ClusterStatus::Active { Ok(row) } else { Err(AwsError::cluster_inactive()) }
     }
 
     /// The same for what changes the cluster itself, which ECS refuses in other words.
-    pub(super) fn cluster_to_change(&self, given: Option<&str>) -> Result<Arc<ClusterRow>, EcsError> {
+    pub(super) fn cluster_to_change(&self, given: Option<&str>) -> Result<Arc<ClusterRow>, AwsError> {
         let row = self.any_cluster(given)?;
         if row.status == ClusterStatus::Active {
             return Ok(row);
         }
-        Err(EcsError::client(format!("Cluster {} is not in ACTIVE state", row.name)))
+        Err(AwsError::client(format!("Cluster {} is not in ACTIVE state", row.name)))
     }
 
     /// The same for what agents call, to whom ECS says it by another exception.
-    pub(super) fn agent_s_cluster(&self, given: Option<&str>) -> Result<Arc<ClusterRow>, EcsError> {
-        self.active_cluster(given).map_err(EcsError::told_to_agents)
+    pub(super) fn agent_s_cluster(&self, given: Option<&str>) -> Result<Arc<ClusterRow>, AwsError> {
+        self.active_cluster(given).map_err(AwsError::told_to_agents)
     }
 
     /// The part of an ARN of this scope and cluster that `pick` takes, or the text itself where it is no ARN.
@@ -126,7 +126,7 @@ impl Apply<'_> {
     }
 
     /// The ACTIVE task definition that new tasks run: by family (its latest ACTIVE revision), `family:revision` or ARN.
-    pub(super) fn usable_definition(&self, text: &str) -> Result<Arc<DefinitionRow>, EcsError> {
+    pub(super) fn usable_definition(&self, text: &str) -> Result<Arc<DefinitionRow>, AwsError> {
         let of = reference(text)?;
         if of.scope.as_ref().is_some_and(|scope| scope != self.scope) {
             return Err(definition_not_found());
@@ -140,7 +140,7 @@ impl Apply<'_> {
         }
         match self.find_revision(&of) {
             Some(row) if is_active(&row) => Ok(row),
-            Some(_) => Err(EcsError::client(INACTIVE_DEFINITION)),
+            Some(_) => Err(AwsError::client(INACTIVE_DEFINITION)),
             None => Err(definition_not_found()),
         }
     }

@@ -41,7 +41,7 @@ use std::sync::Arc;
 
 pub use deployment::DEPLOYMENTS_KEPT_MAX;
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::ids::Ids;
 use drydock_model::rules::Rules;
 use drydock_proto::ecs::LaunchType;
@@ -70,13 +70,13 @@ pub const CHECKPOINTS_MAX: usize = 64;
 /// Why a command isn't carried out.
 pub(crate) enum Fail {
     /// A business error: an outcome.
-    Refused(EcsError),
+    Refused(AwsError),
     /// The state contradicts itself.
     Halt(Halt),
 }
 
-impl From<EcsError> for Fail {
-    fn from(error: EcsError) -> Self {
+impl From<AwsError> for Fail {
+    fn from(error: AwsError) -> Self {
         Self::Refused(error)
     }
 }
@@ -243,9 +243,9 @@ impl Apply<'_> {
     }
 
     /// Refuses a launch type that earlier releases refuse, as long as they may apply this entry.
-    fn check_launch_type(&self, launch_type: LaunchType) -> Result<(), EcsError> {
+    fn check_launch_type(&self, launch_type: LaunchType) -> Result<(), AwsError> {
         if launch_type == LaunchType::External && self.schema < SCHEMA_STRICTER {
-            return Err(EcsError::unsupported("The launch type EXTERNAL needs this release on all controllers."));
+            return Err(AwsError::unsupported("The launch type EXTERNAL needs this release on all controllers."));
         }
         Ok(())
     }

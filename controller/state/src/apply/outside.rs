@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::outside;
 use drydock_model::rules::Rules;
 use drydock_model::security_group::Ingress;
@@ -20,8 +20,8 @@ impl Apply<'_> {
     /// Replaces all of them, but for what IAM's and EC2's operations made.
     pub(super) fn put_names(&mut self, names: &Names) -> Answer {
         let mut names = names.clone();
-        self.leave_out_made(&mut names).map_err(EcsError::invalid_parameter)?;
-        names.check().map_err(EcsError::invalid_parameter)?;
+        self.leave_out_made(&mut names).map_err(AwsError::invalid_parameter)?;
+        names.check().map_err(AwsError::invalid_parameter)?;
         let made = self.state.names.roles.iter().filter(|arn| is_role(self.state, arn));
         names.roles.extend(made.cloned());
         self.state.names = Arc::new(names);
@@ -82,17 +82,17 @@ impl Apply<'_> {
         &self,
         network: Option<&ecs::NetworkConfiguration>,
         launch_type: ecs::LaunchType,
-    ) -> Result<(), EcsError> {
+    ) -> Result<(), AwsError> {
         let vpc = network.and_then(|network| network.awsvpc_configuration.as_ref());
         let public = vpc.is_some_and(|vpc| vpc.assign_public_ip() == ecs::AssignPublicIp::Enabled);
         if public && launch_type == ecs::LaunchType::Ec2 && self.rules() != Rules::First {
-            return Err(EcsError::invalid_parameter("Assign public IP is not supported for this launch type."));
+            return Err(AwsError::invalid_parameter("Assign public IP is not supported for this launch type."));
         }
         self.state.names().check_network(network)
     }
 
     /// Refuses a task definition whose roles aren't there.
-    pub(super) fn check_roles(&self, request: &ecs::RegisterTaskDefinitionRequest) -> Result<(), EcsError> {
+    pub(super) fn check_roles(&self, request: &ecs::RegisterTaskDefinitionRequest) -> Result<(), AwsError> {
         let roles = [&request.task_role_arn, &request.execution_role_arn];
         if roles.into_iter().any(|role| self.lacks_role(role.as_deref())) {
             return Err(outside::invalid_role());
@@ -101,7 +101,7 @@ impl Apply<'_> {
     }
 
     /// Refuses overrides of a task whose roles aren't well formed or aren't there.
-    pub(super) fn check_overridden_roles(&self, overrides: &ecs::TaskOverride) -> Result<(), EcsError> {
+    pub(super) fn check_overridden_roles(&self, overrides: &ecs::TaskOverride) -> Result<(), AwsError> {
         for role in [&overrides.task_role_arn, &overrides.execution_role_arn] {
             let role = role.as_deref();
             if outside::check_role(role).is_err() || self.lacks_role(role) {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests::parameters::{self as requests, Reference};
 use drydock_proto::ssm::{self, ParameterTier, ParameterType};
 
@@ -72,20 +72,20 @@ impl Apply<'_> {
         if old.is_some() && !request.overwrite() {
             let text = "The parameter already exists. To overwrite this value, set the overwrite option in the request to \
                         true.";
-            return Err(EcsError::new(ExceptionName::ParameterAlreadyExists, text).into());
+            return Err(AwsError::new(ExceptionName::ParameterAlreadyExists, text).into());
         }
         let before = old.as_ref().map(|row| &row.document);
         let kind = request
             .r#type
             .or_else(|| before.and_then(|before| before.r#type))
-            .ok_or_else(|| EcsError::validation("A parameter type is required when you create a parameter."))?;
+            .ok_or_else(|| AwsError::validation("A parameter type is required when you create a parameter."))?;
         let tier = tier(request, before.map(|before| before.tier()), put.value.value_len())?;
         if old.is_none() {
             let count = self.state.scope_id(self.scope).map(|scope| self.state.parameters(scope, None).count());
             if count.unwrap_or_default() >= PARAMETERS_MAX {
                 let text = "You have exceeded the number of parameters for this AWS account. Delete one or more parameters \
                             and try again.";
-                return Err(EcsError::new(ExceptionName::ParameterLimitExceeded, text).into());
+                return Err(AwsError::new(ExceptionName::ParameterLimitExceeded, text).into());
             }
         }
         let version = old.as_ref().map_or(1, |row| row.version + 1);
@@ -120,7 +120,7 @@ impl Apply<'_> {
         }))
     }
 
-    fn remove_parameter(&mut self, name: &str) -> Result<(), EcsError> {
+    fn remove_parameter(&mut self, name: &str) -> Result<(), AwsError> {
         let reference = Reference::parse(name, self.scope)?;
         let rows = reference.names.iter().find_map(|name| self.state.parameter(self.scope, name));
         let key = rows.ok_or_else(|| requests::not_found(name))?.key.clone();
@@ -136,7 +136,7 @@ impl Apply<'_> {
         &self,
         kind: ssm::ResourceTypeForTagging,
         id: Option<&String>,
-    ) -> Result<Arc<ParameterRow>, EcsError> {
+    ) -> Result<Arc<ParameterRow>, AwsError> {
         let name = requests::tagged(kind, id)?;
         self.state.parameter(self.scope, name).cloned().ok_or_else(requests::no_resource)
     }
@@ -147,13 +147,13 @@ fn tier(
     request: &ssm::PutParameterRequest,
     before: Option<ParameterTier>,
     bytes: usize,
-) -> Result<ParameterTier, EcsError> {
+) -> Result<ParameterTier, AwsError> {
     let was_advanced = before == Some(ParameterTier::Advanced);
     let data_type = requests::data_type(request);
     let fits = bytes <= requests::STANDARD_BYTES_MAX && !requests::is_advanced(data_type);
     let tier = match request.tier.map(|_| request.tier()) {
         Some(ParameterTier::Standard) if was_advanced => {
-            return Err(EcsError::validation(
+            return Err(AwsError::validation(
                 "This parameter uses the advanced-parameter tier. You can't downgrade a parameter from the advanced-parameter \
                  tier to the standard-parameter tier. If necessary, you can delete the advanced parameter and recreate it as a \
                  standard parameter.",
@@ -166,7 +166,7 @@ fn tier(
     };
     if tier == ParameterTier::Standard && requests::is_advanced(data_type) {
         let text = format!("The {data_type} data type is only supported for advanced parameters.");
-        return Err(EcsError::validation(text));
+        return Err(AwsError::validation(text));
     }
     let max = if tier == ParameterTier::Standard { requests::STANDARD_BYTES_MAX } else { requests::ADVANCED_BYTES_MAX };
     if bytes > max { Err(requests::too_large(tier)) } else { Ok(tier) }

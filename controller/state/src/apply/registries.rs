@@ -1,6 +1,6 @@
 //! Service registries and Service Connect: what of Cloud Map a service may name. It is kept and given back; no name leads to a task.
 
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::ecs;
 
 use super::Apply;
@@ -18,14 +18,14 @@ impl Apply<'_> {
         &self,
         registries: &[ecs::ServiceRegistry],
         definition: &ecs::TaskDefinition,
-    ) -> Result<(), EcsError> {
+    ) -> Result<(), AwsError> {
         if self.schema < SCHEMA_CALLS && !registries.is_empty() {
             // What members of the first release answer, who apply this entry, too.
             let text = "serviceRegistries isn't supported: there is no service discovery yet.";
-            return Err(EcsError::unsupported(text));
+            return Err(AwsError::unsupported(text));
         }
         if registries.len() > REGISTRIES_MAX {
-            return Err(EcsError::invalid_parameter("serviceRegistries can have at most 1 items."));
+            return Err(AwsError::invalid_parameter("serviceRegistries can have at most 1 items."));
         }
         registries.iter().try_for_each(|registry| self.check_registry(registry, definition))
     }
@@ -35,20 +35,20 @@ impl Apply<'_> {
         &self,
         connect: Option<&ecs::ServiceConnectConfiguration>,
         definition: &ecs::TaskDefinition,
-    ) -> Result<(), EcsError> {
+    ) -> Result<(), AwsError> {
         let Some(connect) = connect.filter(|connect| connect.enabled()) else { return Ok(()) };
         if self.schema < SCHEMA_CALLS {
             // As with registries.
             let text = "serviceConnectConfiguration.enabled: true isn't supported: there is no Service Connect yet.";
-            return Err(EcsError::unsupported(text));
+            return Err(AwsError::unsupported(text));
         }
         if !is_namespace(self.state, self.scope, connect.namespace()) {
             let text = format!("Failed to retrieve namespace for {}", connect.namespace());
-            return Err(EcsError::new(ExceptionName::Own("NamespaceNotFoundException"), text));
+            return Err(AwsError::new(ExceptionName::Own("NamespaceNotFoundException"), text));
         }
         let ports = || definition.container_definitions.iter().flat_map(|container| &container.port_mappings);
         match connect.services.iter().find(|service| ports().all(|port| port.name != service.port_name)) {
-            Some(service) => Err(EcsError::invalid_parameter(format!(
+            Some(service) => Err(AwsError::invalid_parameter(format!(
                 "portName({}) does not refer to any named PortMapping in the container definitions.",
                 service.port_name()
             ))),
@@ -60,20 +60,20 @@ impl Apply<'_> {
         &self,
         registry: &ecs::ServiceRegistry,
         definition: &ecs::TaskDefinition,
-    ) -> Result<(), EcsError> {
+    ) -> Result<(), AwsError> {
         let Some(records) = records_of_registry(self.state, self.scope, registry.registry_arn()) else {
             let text = "The service registry could not be validated. Route 53 error: \"ServiceNotFound.\"";
-            return Err(EcsError::client(text));
+            return Err(AwsError::client(text));
         };
         let is_named = !registry.container_name().is_empty() && registry.container_port.is_some();
         if definition.network_mode() != ecs::NetworkMode::Awsvpc && !is_named {
-            return Err(EcsError::invalid_parameter(
+            return Err(AwsError::invalid_parameter(
                 "When specifying 'host' or 'bridge' for networkMode, values for 'containerName' and 'containerPort' must be \
                  specified from the task definition.",
             ));
         }
         if registry.container_port.is_some() && !records.is_empty() && !records.iter().any(|kind| kind == WITH_PORT) {
-            return Err(EcsError::invalid_parameter(
+            return Err(AwsError::invalid_parameter(
                 "The values specified for serviceRegistries do not require a value for 'containerPort'. Remove the value and \
                  retry.",
             ));

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use drydock_model::arn::Resource;
 use drydock_model::capacity::{FARGATE_SPOT, items};
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests::tasks as requests;
 use drydock_model::requests::{check_network_mode, overrides, settled_network};
 use drydock_model::resources::{Available, Needs, needs};
@@ -45,12 +45,12 @@ pub(super) fn failure(arn: String, reason: &str) -> ecs::Failure {
 }
 
 /// A Fargate task's size, overrides counted, must be one that Fargate has.
-fn check_fargate_size(definition: &ecs::TaskDefinition, needs: &Needs) -> Result<(), EcsError> {
+fn check_fargate_size(definition: &ecs::TaskDefinition, needs: &Needs) -> Result<(), AwsError> {
     let windows =
         definition.runtime_platform.is_some_and(|platform| fargate::is_windows(platform.operating_system_family()));
     match fargate::is_size(needs.cpu, needs.memory_mib, windows) {
         true => Ok(()),
-        false => Err(EcsError::invalid_parameter("No Fargate configuration exists for given values.")),
+        false => Err(AwsError::invalid_parameter("No Fargate configuration exists for given values.")),
     }
 }
 
@@ -113,7 +113,7 @@ impl Apply<'_> {
         }
         let text = "The RunTask request could not be processed due to conflicts. The provided clientToken is already in use with a \
                     different request.";
-        let mut conflict = EcsError::new(ExceptionName::Conflict, text);
+        let mut conflict = AwsError::new(ExceptionName::Conflict, text);
         let arn = |key: &TaskKey| self.arn(Resource::Task(cluster.name.to_string(), key.to_string()));
         conflict.resource_ids = keys.iter().map(arn).collect();
         Err(conflict.into())
@@ -124,7 +124,7 @@ impl Apply<'_> {
         cluster: Arc<ClusterRow>,
         launch_type: ecs::LaunchType,
         request: &ecs::RunTaskRequest,
-    ) -> Result<Launch, EcsError> {
+    ) -> Result<Launch, AwsError> {
         let definition = self.usable_definition(request.task_definition.as_deref().unwrap_or_default());
         let definition = definition.map_err(inactive_to_a_task)?;
         let document = &definition.document;
@@ -142,7 +142,7 @@ impl Apply<'_> {
         self.check_overridden_roles(&changes)?;
         let platform = fargate::platform(launch_type, request.platform_version.as_deref(), document)?;
         if changes.ephemeral_storage.is_some() && launch_type != ecs::LaunchType::Fargate {
-            return Err(EcsError::invalid_parameter("ephemeralStorage is only supported by the Fargate launch type."));
+            return Err(AwsError::invalid_parameter("ephemeralStorage is only supported by the Fargate launch type."));
         }
         let needs = needs(document, &changes);
         if launch_type == ecs::LaunchType::Fargate {
@@ -203,11 +203,11 @@ impl Apply<'_> {
     }
 
     /// Refuses tasks that would wait for capacity beside too many others.
-    fn check_waiting(&self, cluster: ClusterId, placements: &[Placement]) -> Result<(), EcsError> {
+    fn check_waiting(&self, cluster: ClusterId, placements: &[Placement]) -> Result<(), AwsError> {
         let waits = |placement: &&Placement| matches!(placement, Placement::Provided { instance: None, .. });
         let new = u32::try_from(placements.iter().filter(waits).count()).unwrap_or(u32::MAX);
         if new > 0 && self.state.waiting_count(cluster).saturating_add(new) > WAITING_MAX {
-            return Err(EcsError::client(format!(
+            return Err(AwsError::client(format!(
                 "You've reached the limit on the number of tasks in the PROVISIONING state in a cluster: {WAITING_MAX}."
             )));
         }
@@ -215,7 +215,7 @@ impl Apply<'_> {
     }
 
     /// Refuses tasks of Fargate that together take more than the account has left, where it has a bound.
-    fn check_vcpus(&self, launch: &Launch, placements: &[Placement]) -> Result<(), EcsError> {
+    fn check_vcpus(&self, launch: &Launch, placements: &[Placement]) -> Result<(), AwsError> {
         if launch.launch.launch_type != ecs::LaunchType::Fargate {
             return Ok(());
         }
@@ -231,7 +231,7 @@ impl Apply<'_> {
         }
         let left = |provider| self.state.fargate_cpu_left(launch.cluster.id, provider);
         if wanted.into_iter().any(|(provider, cpu)| left(provider).is_some_and(|left| left < cpu)) {
-            return Err(EcsError::client(format!("{NO_VCPUS}.")));
+            return Err(AwsError::client(format!("{NO_VCPUS}.")));
         }
         Ok(())
     }
@@ -304,7 +304,7 @@ impl Apply<'_> {
         let cluster = self.any_cluster(request.cluster.as_deref())?;
         let row = self.find_task(&cluster, request.task.as_deref().unwrap_or_default());
         let row = row.filter(|_| cluster.status == ClusterStatus::Active);
-        let row = row.ok_or_else(|| EcsError::invalid_parameter("The referenced task was not found."))?;
+        let row = row.ok_or_else(|| AwsError::invalid_parameter("The referenced task was not found."))?;
         if row.is_told_to_stop() {
             return Ok(Outcome::Task(row));
         }
@@ -321,8 +321,8 @@ impl Apply<'_> {
 }
 
 /// A revision that is INACTIVE is refused to a task by another exception than to a service.
-fn inactive_to_a_task(error: EcsError) -> EcsError {
-    if error.message == INACTIVE_DEFINITION { EcsError::invalid_parameter(error.message) } else { error }
+fn inactive_to_a_task(error: AwsError) -> AwsError {
+    if error.message == INACTIVE_DEFINITION { AwsError::invalid_parameter(error.message) } else { error }
 }
 
 /// Whether a placement is one that the capacity leads to.
@@ -377,7 +377,7 @@ fn is_distinct(request: &ecs::RunTaskRequest) -> bool {
 }
 
 /// The request's tags over those of the task definition, where these are propagated.
-fn task_tags(request: &ecs::RunTaskRequest, definition: &DefinitionRow) -> Result<Arc<[ecs::Tag]>, EcsError> {
+fn task_tags(request: &ecs::RunTaskRequest, definition: &DefinitionRow) -> Result<Arc<[ecs::Tag]>, AwsError> {
     if request.propagate_tags() == ecs::PropagateTags::TaskDefinition {
         return Ok(tags::propagated(&definition.tags, &request.tags)?.into());
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests::secrets::{self as requests, CURRENT, PREVIOUS, SUFFIX_CHARS, refused};
 use drydock_proto::secretsmanager as sm;
 
@@ -21,8 +21,8 @@ pub const SECRET_VERSIONS_MAX: usize = 100;
 const DAY_MS: Millis = 24 * 60 * 60 * 1_000;
 const LETTERS: &[u8] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
 
-fn limit(text: String) -> EcsError {
-    EcsError::new(ExceptionName::LimitExceeded, text)
+fn limit(text: String) -> AwsError {
+    AwsError::new(ExceptionName::LimitExceeded, text)
 }
 
 impl Apply<'_> {
@@ -87,7 +87,7 @@ impl Apply<'_> {
                 Some(known) => Ok(Outcome::Secret(old, Some(known))),
                 None => {
                     let text = format!("The operation failed because the secret {name} already exists.");
-                    Err(EcsError::new(ExceptionName::ResourceExists, text).into())
+                    Err(AwsError::new(ExceptionName::ResourceExists, text).into())
                 }
             };
         }
@@ -144,10 +144,10 @@ impl Apply<'_> {
         let (from, to) = (request.remove_from_version_id.as_deref(), request.move_to_version_id.as_deref());
         if from.is_some() && from != holder_id {
             let text = format!("The staging label {stage} isn't attached to version {}.", from.unwrap_or_default());
-            return Err(EcsError::invalid_parameter(text).into());
+            return Err(AwsError::invalid_parameter(text).into());
         }
         if let Some(holder) = holder_id.filter(|holder| from.is_none() && to != Some(*holder)) {
-            return Err(EcsError::invalid_parameter(format!(
+            return Err(AwsError::invalid_parameter(format!(
                 "The parameter RemoveFromVersionId can't be empty. Staging label {stage} is currently attached to version \
                  {holder}, so you must explicitly reference that version in RemoveFromVersionId."
             ))
@@ -157,7 +157,7 @@ impl Apply<'_> {
             Some(to) => {
                 let missing = || {
                     let text = format!("Secrets Manager can't find the specified secret value for VersionId: {to}");
-                    EcsError::new(ExceptionName::ResourceNotFound, text)
+                    AwsError::new(ExceptionName::ResourceNotFound, text)
                 };
                 let version = self.state.secret_version(&row.key, to).cloned().ok_or_else(missing)?;
                 if !version.has(stage) {
@@ -167,7 +167,7 @@ impl Apply<'_> {
             }
             None if stage == CURRENT => {
                 let text = format!("You can't remove the staging label {CURRENT}: move it to another version.");
-                return Err(EcsError::invalid_parameter(text).into());
+                return Err(AwsError::invalid_parameter(text).into());
             }
             None => self.detach(&row.key, stage),
         }
@@ -181,12 +181,12 @@ impl Apply<'_> {
         secret: &SecretRow,
         value: &NewSecretValue,
         stages: &[String],
-    ) -> Result<Arc<SecretVersionRow>, EcsError> {
+    ) -> Result<Arc<SecretVersionRow>, AwsError> {
         if let Some(known) = self.state.secret_version(&secret.key, &value.version_id) {
             if is_same(known, value) {
                 return Ok(Arc::clone(known));
             }
-            return Err(EcsError::new(
+            return Err(AwsError::new(
                 ExceptionName::ResourceExists,
                 format!(
                     "You can't use ClientRequestToken {} because that value is already in use for a version of secret {}.",
@@ -219,7 +219,7 @@ impl Apply<'_> {
     }
 
     /// The version that makes room for a new one.
-    fn dispensable<'a>(&self, known: &'a [Arc<SecretVersionRow>]) -> Result<&'a SecretVersionRow, EcsError> {
+    fn dispensable<'a>(&self, known: &'a [Arc<SecretVersionRow>]) -> Result<&'a SecretVersionRow, AwsError> {
         let unused = known.iter().filter(|version| version.stages.is_empty());
         let oldest = unused.min_by_key(|version| (version.created_at, version.key.1.clone())).ok_or_else(|| {
             limit(format!("A secret can have at most {SECRET_VERSIONS_MAX} versions with staging labels."))
@@ -269,12 +269,12 @@ impl Apply<'_> {
         self.state.put_secret(SecretRow { document: Arc::new(document), ..row.clone() })
     }
 
-    fn find_secret(&self, id: Option<&str>) -> Result<Arc<SecretRow>, EcsError> {
+    fn find_secret(&self, id: Option<&str>) -> Result<Arc<SecretRow>, AwsError> {
         self.state.secret_by_id(self.scope, id.unwrap_or_default()).cloned()
     }
 
     /// One that isn't going away.
-    fn usable_secret(&self, id: Option<&str>) -> Result<Arc<SecretRow>, EcsError> {
+    fn usable_secret(&self, id: Option<&str>) -> Result<Arc<SecretRow>, AwsError> {
         let row = self.find_secret(id)?;
         if row.ends_at.is_none() { Ok(row) } else { Err(marked_for_deletion()) }
     }
@@ -301,7 +301,7 @@ impl Apply<'_> {
 }
 
 /// `InvalidRequestException` for a secret in its recovery window.
-pub(crate) fn marked_for_deletion() -> EcsError {
+pub(crate) fn marked_for_deletion() -> AwsError {
     refused("You can't perform this operation on the secret because it was marked for deletion.")
 }
 
@@ -309,7 +309,7 @@ fn is_same(known: &SecretVersionRow, value: &NewSecretValue) -> bool {
     known.binary == value.binary && known.value == value.value
 }
 
-fn check_stages(count: usize) -> Result<(), EcsError> {
+fn check_stages(count: usize) -> Result<(), AwsError> {
     if count > requests::STAGES_MAX {
         return Err(limit(format!("A version can have at most {} staging labels.", requests::STAGES_MAX)));
     }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use drydock_model::deployment::strategy;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests::deployment_configuration::{Deployed, check_whole};
 use drydock_model::requests::services::{MAXIMUM_PERCENT, MINIMUM_HEALTHY_PERCENT, check_percents};
 use drydock_model::requests::{check_network_mode, daemon, settled_network};
@@ -93,7 +93,7 @@ impl Config {
         request: &ecs::CreateServiceRequest,
         definition: Arc<DefinitionRow>,
         capacity: &Capacity,
-    ) -> Result<Self, EcsError> {
+    ) -> Result<Self, AwsError> {
         let strategy = !capacity.strategy.is_empty();
         let launch_type = capacity.launch_type;
         let fargate = launch_type == ecs::LaunchType::Fargate;
@@ -149,7 +149,7 @@ impl Config {
         revision: &RevisionRow,
         request: &ecs::UpdateServiceRequest,
         definition: Arc<DefinitionRow>,
-    ) -> Result<Self, EcsError> {
+    ) -> Result<Self, AwsError> {
         let mut document = (*service.document).clone();
         let is_daemon = service.is_daemon();
         if is_daemon {
@@ -195,7 +195,7 @@ impl Config {
         request: &ecs::CreateTaskSetRequest,
         definition: Arc<DefinitionRow>,
         capacity: &Capacity,
-    ) -> Result<Self, EcsError> {
+    ) -> Result<Self, AwsError> {
         let fargate = capacity.launch_type == ecs::LaunchType::Fargate;
         let document = ecs::Service {
             launch_type: capacity.strategy.is_empty().then_some(capacity.launch_type as i32),
@@ -216,7 +216,7 @@ impl Config {
         definition: Arc<DefinitionRow>,
         mut revision: ecs::ServiceRevision,
         is_new: bool,
-    ) -> Result<Self, EcsError> {
+    ) -> Result<Self, AwsError> {
         let task = &definition.document;
         let launch_type = launch_type_of(&document);
         refusals::check(refusals::USE_TASK_DEFINITION, &**task)?;
@@ -301,7 +301,7 @@ pub(super) fn restored(
 }
 
 /// Zones are rebalanced where that was asked for and may be; where nothing is said, where it may be (rule 2.3).
-fn settle_rebalancing(document: &mut ecs::Service, task: &ecs::TaskDefinition, is_new: bool) -> Result<(), EcsError> {
+fn settle_rebalancing(document: &mut ecs::Service, task: &ecs::TaskDefinition, is_new: bool) -> Result<(), AwsError> {
     use ecs::AvailabilityZoneRebalancing::{Disabled, Enabled, Unspecified};
     match document.availability_zone_rebalancing() {
         Disabled => {}

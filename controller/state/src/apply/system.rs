@@ -1,6 +1,6 @@
 //! Commands of the control plane itself: checkpoints, settings, epochs.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 
 use super::{Answer, Apply};
 use crate::command::SCHEMA_ACCOUNTS;
@@ -18,7 +18,7 @@ impl Apply<'_> {
     }
 
     pub(super) fn put_settings(&mut self, settings: &Settings) -> Answer {
-        settings.check().map_err(EcsError::invalid_parameter)?;
+        settings.check().map_err(AwsError::invalid_parameter)?;
         self.state.settings = *settings;
         Ok(Outcome::Done)
     }

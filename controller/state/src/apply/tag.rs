@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use drydock_model::arn::{Arn, Resource};
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests::tagging as requests;
 use drydock_model::requests::task_definitions::Reference;
 use drydock_model::status::ClusterStatus;
@@ -55,8 +55,8 @@ impl Apply<'_> {
         Ok(Outcome::Done)
     }
 
-    fn tagged(&self, arn: &Arn) -> Result<Tagged, EcsError> {
-        let missing = || EcsError::new(ExceptionName::ResourceNotFound, "The specified resource was not found.");
+    fn tagged(&self, arn: &Arn) -> Result<Tagged, AwsError> {
+        let missing = || AwsError::new(ExceptionName::ResourceNotFound, "The specified resource was not found.");
         requests::check_scope(self.scope, arn)?;
         if arn.scope != *self.scope {
             return Err(missing());
@@ -68,7 +68,7 @@ impl Apply<'_> {
             },
             Resource::Service(cluster, _) => {
                 let row = self.find_service(&*self.active_cluster(Some(cluster))?, &arn.to_string());
-                row.map(Tagged::Service).ok_or_else(EcsError::service_not_found)
+                row.map(Tagged::Service).ok_or_else(AwsError::service_not_found)
             }
             Resource::Task(cluster, _) => {
                 let row = self.find_task(&*self.active_cluster(Some(cluster))?, &arn.to_string());
@@ -80,11 +80,11 @@ impl Apply<'_> {
             }
             Resource::TaskDefinition(family, revision) => {
                 let of = Reference { scope: None, family: family.clone(), revision: Some(*revision) };
-                self.find_revision(&of).map(Tagged::Definition).ok_or_else(EcsError::no_definition)
+                self.find_revision(&of).map(Tagged::Definition).ok_or_else(AwsError::no_definition)
             }
             Resource::TaskSet(cluster, service, _) => {
                 let cluster = self.active_cluster(Some(cluster))?;
-                let row = self.find_service(&cluster, service).ok_or_else(EcsError::service_not_found)?;
+                let row = self.find_service(&cluster, service).ok_or_else(AwsError::service_not_found)?;
                 self.find_task_set(&cluster, &row, Some(&arn.to_string())).map(Tagged::TaskSet)
             }
             Resource::CapacityProvider(name) => {

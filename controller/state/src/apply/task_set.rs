@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use drydock_model::arn::{Arn, Resource};
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests::task_sets as requests;
 use drydock_model::scale::Percent;
 use drydock_model::status::{ServiceStatus, TaskSetStatus};
@@ -35,16 +35,16 @@ pub(crate) struct NewTaskSet {
     pub(crate) tags: Arc<[ecs::Tag]>,
 }
 
-fn not_idempotent() -> EcsError {
-    EcsError::invalid_parameter("Creation of task set was not idempotent.")
+fn not_idempotent() -> AwsError {
+    AwsError::invalid_parameter("Creation of task set was not idempotent.")
 }
 
 fn not_on_service(id: u64, service: &ServiceRow) -> String {
     format!("Unable to find task set with id ecs-svc/{id} on service {}.", service.name)
 }
 
-fn is_draining() -> EcsError {
-    EcsError::invalid_parameter("The task set is DRAINING.")
+fn is_draining() -> AwsError {
+    AwsError::invalid_parameter("The task set is DRAINING.")
 }
 
 impl Apply<'_> {
@@ -81,7 +81,7 @@ impl Apply<'_> {
         service: &ServiceRow,
         request: &ecs::CreateTaskSetRequest,
     ) -> Result<Arc<TaskSetRow>, Fail> {
-        let cluster = self.state.cluster(service.key.cluster).cloned().ok_or_else(EcsError::cluster_not_found)?;
+        let cluster = self.state.cluster(service.key.cluster).cloned().ok_or_else(AwsError::cluster_not_found)?;
         let definition = self.usable_definition(request.task_definition.as_deref().unwrap_or_default())?;
         let launch_type = request.launch_type.map(|_| request.launch_type());
         let capacity = self.state.capacity_for(&cluster, launch_type, &request.capacity_provider_strategy)?;
@@ -90,7 +90,7 @@ impl Apply<'_> {
         self.check_load_balancers(&config.document.load_balancers, &config.definition.document)?;
         let scale = Percent::of_request(request.scale.as_ref())?;
         if self.state.task_sets(service.key).filter(|row| row.is_shown()).count() >= TASK_SETS_MAX {
-            return Err(EcsError::invalid_parameter(format!(
+            return Err(AwsError::invalid_parameter(format!(
                 "{TASK_SETS_MAX} deployments exist on the service. Unable to create new TaskSet since this exceeds the \
                  maximum limit."
             ))
@@ -159,11 +159,11 @@ impl Apply<'_> {
         }
         if !request.force() && status == TaskSetStatus::Primary {
             let text = "Primary TaskSet cannot be deleted";
-            return Err(EcsError::invalid_parameter(text).into());
+            return Err(AwsError::invalid_parameter(text).into());
         }
         if !request.force() && row.computed_count(service.desired_count) > 0 {
             let text = "The task set cannot be deleted while it is scaled above 0.";
-            return Err(EcsError::invalid_parameter(text).into());
+            return Err(AwsError::invalid_parameter(text).into());
         }
         let row = self.drain_task_set(&row, &service)?;
         self.touch_service(&service, |service| {
@@ -182,7 +182,7 @@ impl Apply<'_> {
         let service = self.external_service(&cluster, request.service.as_deref())?;
         let row = self.find_task_set(&cluster, &service, request.primary_task_set.as_deref());
         let row = row.map_err(|error| match requests::task_set_id(request.primary_task_set()) {
-            Ok((id, _)) => EcsError { message: not_on_service(id, &service), ..error },
+            Ok((id, _)) => AwsError { message: not_on_service(id, &service), ..error },
             Err(error) => error,
         })?;
         if row.draining {
@@ -204,13 +204,13 @@ impl Apply<'_> {
     }
 
     /// The ACTIVE service of a request, which must be driven from outside.
-    fn external_service(&self, cluster: &ClusterRow, name: Option<&str>) -> Result<Arc<ServiceRow>, EcsError> {
-        let row = self.find_service(cluster, name.unwrap_or_default()).ok_or_else(EcsError::service_not_found)?;
+    fn external_service(&self, cluster: &ClusterRow, name: Option<&str>) -> Result<Arc<ServiceRow>, AwsError> {
+        let row = self.find_service(cluster, name.unwrap_or_default()).ok_or_else(AwsError::service_not_found)?;
         if row.status != ServiceStatus::Active {
-            return Err(EcsError::service_not_active());
+            return Err(AwsError::service_not_active());
         }
         if !row.is_external() {
-            return Err(EcsError::invalid_parameter(
+            return Err(AwsError::invalid_parameter(
                 "Amazon ECS only supports task set management on services configured to use external deployment \
                  controllers.",
             ));
@@ -223,7 +223,7 @@ impl Apply<'_> {
         cluster: &ClusterRow,
         service: &ServiceRow,
         text: Option<&str>,
-    ) -> Result<Arc<TaskSetRow>, EcsError> {
+    ) -> Result<Arc<TaskSetRow>, AwsError> {
         let (id, arn) = requests::task_set_id(text.unwrap_or_default())?;
         let here = |arn: &Arn| match &arn.resource {
             Resource::TaskSet(of, name, _) => {
@@ -233,7 +233,7 @@ impl Apply<'_> {
         };
         let mut rows = self.state.task_sets(service.key).filter(|row| row.is_shown());
         let row = rows.find(|row| row.id == id).filter(|_| arn.as_ref().is_none_or(here));
-        row.cloned().ok_or_else(EcsError::task_set_not_found)
+        row.cloned().ok_or_else(AwsError::task_set_not_found)
     }
 
     /// Puts a task set with what `change` makes of it. Its stability begins anew where its count changes.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use drydock_model::arn::Scope;
 use drydock_model::deployment::{ALL_TRAFFIC, strategy};
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::status::{ServiceDeploymentStatus, ServiceStatus};
 use drydock_proto::ecs;
 
@@ -36,7 +36,7 @@ fn shifts(configuration: Option<&ecs::DeploymentConfiguration>) -> bool {
 
 impl Apply<'_> {
     /// The strategies that shift traffic need something to shift it.
-    pub(super) fn check_strategy(&self, service: &ecs::Service) -> Result<(), EcsError> {
+    pub(super) fn check_strategy(&self, service: &ecs::Service) -> Result<(), AwsError> {
         use ecs::DeploymentStrategy::{Canary, Linear};
         let configuration = service.deployment_configuration.as_ref();
         let strategy = configuration.map_or(ecs::DeploymentStrategy::Rolling, strategy);
@@ -44,17 +44,17 @@ impl Apply<'_> {
         if has_breaker && strategy != ecs::DeploymentStrategy::Rolling && self.schema < SCHEMA_STRICTER {
             let text =
                 "The deployment circuit breaker needs the ROLLING strategy until all controllers have this release.";
-            return Err(EcsError::invalid_parameter(text));
+            return Err(AwsError::invalid_parameter(text));
         }
         if service.load_balancers.is_empty() && matches!(strategy, Linear | Canary) {
-            return Err(EcsError::unsupported(
+            return Err(AwsError::unsupported(
                 "deploymentConfiguration.strategy: LINEAR or CANARY isn't supported: these strategies shift traffic between \
                  two service revisions and need a load balancer or Service Connect, and the service has neither.",
             ));
         }
         if shifts(configuration) && service.load_balancers.iter().any(|balancer| alternate(balancer).is_none()) {
             let name = strategy.as_str_name().trim_start_matches("DEPLOYMENT_STRATEGY_");
-            return Err(EcsError::invalid_parameter(format!(
+            return Err(AwsError::invalid_parameter(format!(
                 "advancedConfiguration is required for load balancers when the deployment strategy is {name}."
             )));
         }

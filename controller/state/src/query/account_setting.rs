@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use drydock_model::account_settings::{ALL, Known, check_principal, is_aws_managed, known, root, spelling};
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests::account_settings as requests;
 use drydock_proto::ecs::{self, SettingName, SettingType};
 
@@ -19,7 +19,7 @@ impl Query<'_> {
     pub fn list_account_settings(
         &self,
         request: &ecs::ListAccountSettingsRequest,
-    ) -> Result<ecs::ListAccountSettingsResponse, EcsError> {
+    ) -> Result<ecs::ListAccountSettingsResponse, AwsError> {
         let page = requests::list_account_settings(request)?;
         let caller = root(self.scope);
         let principal = request.principal_arn.as_deref().filter(|arn| !arn.is_empty()).unwrap_or(&caller);

@@ -1,6 +1,6 @@
 //! ListAttributes: one line for each attribute of each container instance.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests;
 use drydock_model::status::InstanceStatus;
 use drydock_proto::ecs;
@@ -15,7 +15,7 @@ impl Query<'_> {
     pub fn list_attributes(
         &self,
         request: &ecs::ListAttributesRequest,
-    ) -> Result<ecs::ListAttributesResponse, EcsError> {
+    ) -> Result<ecs::ListAttributesResponse, AwsError> {
         let page = requests::attributes::list_attributes(request)?;
         let cluster = self.cluster(request.cluster.as_deref())?;
         let arns = self.arns(cluster);

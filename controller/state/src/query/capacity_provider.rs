@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use drydock_model::arn::{Arn, Resource, short_name};
 use drydock_model::capacity::{FARGATE, FARGATE_SPOT};
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests;
 use drydock_proto::control;
 use drydock_proto::ecs::{
@@ -23,7 +23,7 @@ impl Query<'_> {
     pub fn describe_capacity_providers(
         &self,
         request: &ecs::DescribeCapacityProvidersRequest,
-    ) -> Result<ecs::DescribeCapacityProvidersResponse, EcsError> {
+    ) -> Result<ecs::DescribeCapacityProvidersResponse, AwsError> {
         let page = requests::capacity_providers::describe_capacity_providers(request)?;
         let with_tags = request.include().any(|field| field == CapacityProviderField::Tags);
         let cluster = request.cluster.as_deref().filter(|name| !name.is_empty());
@@ -57,7 +57,7 @@ impl Query<'_> {
     pub fn describe_scaling(
         &self,
         request: &control::DescribeScalingRequest,
-    ) -> Result<control::DescribeScalingResponse, EcsError> {
+    ) -> Result<control::DescribeScalingResponse, AwsError> {
         let cluster = match request.cluster.as_str() {
             "" => None,
             name => Some(self.cluster(Some(name))?.id),

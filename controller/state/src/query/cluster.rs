@@ -1,6 +1,6 @@
 //! Clusters: DescribeClusters, ListClusters.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests;
 use drydock_model::status::{ClusterStatus, DesiredStatus, ServiceStatus};
 use drydock_proto::ecs::{self, ClusterField, LaunchType};
@@ -17,7 +17,7 @@ impl Query<'_> {
     pub fn describe_clusters(
         &self,
         request: &ecs::DescribeClustersRequest,
-    ) -> Result<ecs::DescribeClustersResponse, EcsError> {
+    ) -> Result<ecs::DescribeClustersResponse, AwsError> {
         requests::clusters::describe_clusters(request)?;
         let include: Vec<ClusterField> = request.include().collect();
         let default = [requests::clusters::DEFAULT_CLUSTER.to_owned()];
@@ -36,7 +36,7 @@ impl Query<'_> {
     ///
     /// # Errors
     /// `InvalidParameterException`.
-    pub fn list_clusters(&self, request: &ecs::ListClustersRequest) -> Result<ecs::ListClustersResponse, EcsError> {
+    pub fn list_clusters(&self, request: &ecs::ListClustersRequest) -> Result<ecs::ListClustersResponse, AwsError> {
         let page = requests::clusters::list_clusters(request)?;
         let rows = self.scope_id().into_iter().flat_map(|id| self.state.clusters(id, page.after.as_deref()));
         let active = rows.filter(|row| row.status == ClusterStatus::Active);

@@ -1,7 +1,7 @@
 //! What tasks, services and a cluster would have cost on Fargate, as the control API shows it (rule 2.2).
 
 use drydock_model::billing::{PRICES_FROM, PRICES_IN, PRICES_OF, Usage, dollars};
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::control;
 use drydock_proto::ecs::LaunchType;
 
@@ -22,10 +22,10 @@ impl Query<'_> {
         &self,
         request: &control::GetCostsRequest,
         now: Millis,
-    ) -> Result<control::GetCostsResponse, EcsError> {
+    ) -> Result<control::GetCostsResponse, AwsError> {
         if request.tasks.len().max(request.services.len()) > COSTS_NAMED_MAX {
             let text = format!("GetCosts takes at most {COSTS_NAMED_MAX} tasks and as many services.");
-            return Err(EcsError::invalid_parameter(text));
+            return Err(AwsError::invalid_parameter(text));
         }
         let now = now.max(self.state.now());
         let cluster = self.cluster(Some(&request.cluster))?;

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests;
 use drydock_model::status::TaskDefinitionStatus;
 use drydock_model::task_definition::complete_capabilities;
@@ -22,9 +22,9 @@ impl<'a> Query<'a> {
     pub fn describe_task_definition(
         &self,
         request: &ecs::DescribeTaskDefinitionRequest,
-    ) -> Result<ecs::DescribeTaskDefinitionResponse, EcsError> {
+    ) -> Result<ecs::DescribeTaskDefinitionResponse, AwsError> {
         let reference = requests::task_definitions::describe_task_definition(request)?;
-        let unable = EcsError::no_definition;
+        let unable = AwsError::no_definition;
         if reference.scope.as_ref().is_some_and(|scope| scope != self.scope) {
             return Err(unable());
         }
@@ -50,7 +50,7 @@ impl<'a> Query<'a> {
     pub fn list_task_definitions(
         &self,
         request: &ecs::ListTaskDefinitionsRequest,
-    ) -> Result<ecs::ListTaskDefinitionsResponse, EcsError> {
+    ) -> Result<ecs::ListTaskDefinitionsResponse, AwsError> {
         let page = requests::task_definitions::list_task_definitions(request)?;
         let status = match request.status() {
             ecs::TaskDefinitionStatus::Inactive => TaskDefinitionStatus::Inactive,
@@ -94,7 +94,7 @@ impl<'a> Query<'a> {
     pub fn list_task_definition_families(
         &self,
         request: &ecs::ListTaskDefinitionFamiliesRequest,
-    ) -> Result<ecs::ListTaskDefinitionFamiliesResponse, EcsError> {
+    ) -> Result<ecs::ListTaskDefinitionFamiliesResponse, AwsError> {
         let page = requests::task_definitions::list_task_definition_families(request)?;
         let prefix = request.family_prefix.as_deref().unwrap_or_default();
         let asked = |row: &&Arc<FamilyRow>| {

@@ -2,7 +2,7 @@
 
 use drydock_model::arn::Scope;
 use drydock_model::awslogs::Awslogs;
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::status::ContainerStatus;
 use drydock_proto::ecs;
 
@@ -55,25 +55,25 @@ impl Query<'_> {
         cluster: Option<&str>,
         task: &str,
         container: Option<&str>,
-    ) -> Result<ExecPlace, EcsError> {
+    ) -> Result<ExecPlace, AwsError> {
         let cluster = self.cluster(cluster)?;
-        let row = self.task(cluster, task).map_err(|_| EcsError::invalid_parameter(NO_TASK))?;
+        let row = self.task(cluster, task).map_err(|_| AwsError::invalid_parameter(NO_TASK))?;
         if row.is_stopped() || !row.launch.enable_execute_command {
-            return Err(EcsError::invalid_parameter(NOT_READY));
+            return Err(AwsError::invalid_parameter(NOT_READY));
         }
         let task = self.render_task(row);
         let named = match (container.filter(|name| !name.is_empty()), task.containers.as_slice()) {
             (Some(name), all) => all.iter().find(|one| one.name() == name).ok_or_else(|| {
-                EcsError::invalid_parameter(format!("The task has no container {name}: it has {}.", names(all)))
+                AwsError::invalid_parameter(format!("The task has no container {name}: it has {}.", names(all)))
             })?,
             (None, [one]) => one,
             (None, all) => {
                 let text = format!("Name a container, since the task has several: {}.", names(all));
-                return Err(EcsError::invalid_parameter(text));
+                return Err(AwsError::invalid_parameter(text));
             }
         };
         let instance = row.instance_key().filter(|_| named.last_status() == ContainerStatus::Running.as_str());
-        let instance = instance.ok_or_else(|| EcsError::invalid_parameter(NOT_READY))?;
+        let instance = instance.ok_or_else(|| AwsError::invalid_parameter(NOT_READY))?;
         if !self.state.instance(instance).is_some_and(|instance| instance.agent_connected) {
             return Err(not_connected());
         }
@@ -110,8 +110,8 @@ impl Query<'_> {
 
 /// The agent that would run a command can't be reached.
 #[must_use]
-pub fn not_connected() -> EcsError {
-    EcsError::new(ExceptionName::TargetNotConnected, NOT_CONNECTED)
+pub fn not_connected() -> AwsError {
+    AwsError::new(ExceptionName::TargetNotConnected, NOT_CONNECTED)
 }
 
 fn names(containers: &[ecs::Container]) -> String {

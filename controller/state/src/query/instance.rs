@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests;
 use drydock_model::status::InstanceStatus;
 use drydock_proto::ecs::{self, ContainerInstanceField, ContainerInstanceStatus};
@@ -20,7 +20,7 @@ impl<'a> Query<'a> {
     pub fn describe_container_instances(
         &self,
         request: &ecs::DescribeContainerInstancesRequest,
-    ) -> Result<ecs::DescribeContainerInstancesResponse, EcsError> {
+    ) -> Result<ecs::DescribeContainerInstancesResponse, AwsError> {
         requests::container_instances::describe_container_instances(request)?;
         let cluster = self.cluster(request.cluster.as_deref())?;
         let with_tags = request.include().any(|field| field == ContainerInstanceField::Tags);
@@ -47,7 +47,7 @@ impl<'a> Query<'a> {
     pub fn list_container_instances(
         &self,
         request: &ecs::ListContainerInstancesRequest,
-    ) -> Result<ecs::ListContainerInstancesResponse, EcsError> {
+    ) -> Result<ecs::ListContainerInstancesResponse, AwsError> {
         let (page, filter) = requests::container_instances::list_container_instances(request)?;
         let cluster = self.cluster(request.cluster.as_deref())?;
         let from = list::after(page.after.as_deref());
@@ -74,15 +74,15 @@ impl<'a> Query<'a> {
     pub fn update_container_agent(
         &self,
         request: &ecs::UpdateContainerAgentRequest,
-    ) -> Result<ecs::UpdateContainerAgentResponse, EcsError> {
+    ) -> Result<ecs::UpdateContainerAgentResponse, AwsError> {
         requests::container_instances::update_container_agent(request)?;
         let cluster = self.cluster(request.cluster.as_deref())?;
         let row = lookup::instance(self.state, self.scope, cluster, request.container_instance());
         let row = row.filter(|row| row.status != InstanceStatus::Inactive);
         let row = row.ok_or_else(|| requests::container_instances::not_found(request.container_instance()))?;
         Err(match row.info.agent_version.is_empty() {
-            true => EcsError::new(ExceptionName::MissingVersion, "Unknown current version"),
-            false => EcsError::new(
+            true => AwsError::new(ExceptionName::MissingVersion, "Unknown current version"),
+            false => AwsError::new(
                 ExceptionName::NoUpdateAvailable,
                 "There is no update available for the container agent: it is updated by whoever installed it.",
             ),
@@ -97,11 +97,11 @@ impl<'a> Query<'a> {
         &self,
         request: &ecs::DiscoverPollEndpointRequest,
         endpoint: &str,
-    ) -> Result<ecs::DiscoverPollEndpointResponse, EcsError> {
+    ) -> Result<ecs::DiscoverPollEndpointResponse, AwsError> {
         requests::agent::discover_poll_endpoint(request)?;
         let named = |text: &Option<String>| text.as_deref().is_some_and(|text| !text.is_empty());
         if named(&request.cluster) || named(&request.container_instance) {
-            let cluster = self.cluster(request.cluster.as_deref()).map_err(EcsError::told_to_agents)?;
+            let cluster = self.cluster(request.cluster.as_deref()).map_err(AwsError::told_to_agents)?;
             let row = lookup::instance(self.state, self.scope, cluster, request.container_instance());
             if named(&request.container_instance) && row.is_none() {
                 return Err(requests::container_instances::not_found(request.container_instance()));

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use drydock_model::arn::Scope;
 use drydock_model::awslogs::Awslogs;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::pagination::Page;
 use drydock_model::requests::logs as requests;
 use drydock_model::status::InstanceStatus;
@@ -74,11 +74,11 @@ impl Query<'_> {
     pub fn describe_log_groups(
         &self,
         request: &DescribeLogGroupsRequest,
-    ) -> Result<DescribeLogGroupsResponse, EcsError> {
+    ) -> Result<DescribeLogGroupsResponse, AwsError> {
         let (prefix, pattern) = (request.log_group_name_prefix.as_deref(), request.log_group_name_pattern.as_deref());
         if prefix.is_some() && pattern.is_some() {
             let text = "LogGroup name prefix and LogGroup name pattern are mutually exclusive parameters.";
-            return Err(EcsError::invalid_parameter(text));
+            return Err(AwsError::invalid_parameter(text));
         }
         let identifiers = request.log_group_identifiers.iter().map(|one| requests::named(None, Some(one), self.scope));
         let named: Vec<&str> = identifiers.collect::<Result<_, _>>()?;
@@ -119,7 +119,7 @@ impl Query<'_> {
     ///
     /// # Errors
     /// `ResourceNotFoundException`, `InvalidParameterException`.
-    pub fn list_log_tags(&self, request: &ListTagsForResourceRequest) -> Result<ListTagsForResourceResponse, EcsError> {
+    pub fn list_log_tags(&self, request: &ListTagsForResourceRequest) -> Result<ListTagsForResourceResponse, AwsError> {
         let name = requests::by_arn(request.resource_arn.as_deref().unwrap_or_default(), self.scope)?;
         let row = self.state.log_group(self.scope, name).ok_or_else(requests::no_group)?;
         Ok(ListTagsForResourceResponse { tags: (*row.tags).clone() })

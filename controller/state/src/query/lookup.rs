@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use drydock_model::arn::{Arn, Resource, Scope};
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_model::status::{ClusterStatus, TaskDefinitionStatus};
 
@@ -38,12 +38,12 @@ pub(super) fn cluster<'a>(
     state: &'a State,
     scope: &Scope,
     text: Option<&str>,
-) -> Result<&'a Arc<ClusterRow>, EcsError> {
+) -> Result<&'a Arc<ClusterRow>, AwsError> {
     let text = text.filter(|text| !text.is_empty()).unwrap_or(DEFAULT_CLUSTER);
     match any_cluster(state, scope, text) {
         Some(row) if row.status == ClusterStatus::Active => Ok(row),
-        Some(_) => Err(EcsError::cluster_inactive()),
-        None => Err(EcsError::cluster_not_found()),
+        Some(_) => Err(AwsError::cluster_inactive()),
+        None => Err(AwsError::cluster_not_found()),
     }
 }
 

@@ -34,7 +34,7 @@ mod time;
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 
 use crate::key::{Millis, ScopeId};
 use crate::row::{ClusterRow, ServiceRow, TaskRow};
@@ -86,7 +86,7 @@ impl<'a> Query<'a> {
     ///
     /// # Errors
     /// `ClusterNotFoundException`.
-    pub fn cluster(&self, name: Option<&str>) -> Result<&'a Arc<ClusterRow>, EcsError> {
+    pub fn cluster(&self, name: Option<&str>) -> Result<&'a Arc<ClusterRow>, AwsError> {
         lookup::cluster(self.state, self.scope, name)
     }
 
@@ -94,16 +94,16 @@ impl<'a> Query<'a> {
     ///
     /// # Errors
     /// `ServiceNotFoundException`.
-    pub fn service(&self, cluster: &ClusterRow, name: &str) -> Result<&'a Arc<ServiceRow>, EcsError> {
-        lookup::service(self.state, self.scope, cluster.id, name).ok_or_else(EcsError::service_not_found)
+    pub fn service(&self, cluster: &ClusterRow, name: &str) -> Result<&'a Arc<ServiceRow>, AwsError> {
+        lookup::service(self.state, self.scope, cluster.id, name).ok_or_else(AwsError::service_not_found)
     }
 
     /// A task, by ARN or id.
     ///
     /// # Errors
     /// `InvalidParameterException`, with StopTask's text.
-    pub fn task(&self, cluster: &ClusterRow, name: &str) -> Result<&'a Arc<TaskRow>, EcsError> {
+    pub fn task(&self, cluster: &ClusterRow, name: &str) -> Result<&'a Arc<TaskRow>, AwsError> {
         let row = lookup::task(self.state, self.scope, cluster, name);
-        row.ok_or_else(|| EcsError::invalid_parameter("The referenced task was not found."))
+        row.ok_or_else(|| AwsError::invalid_parameter("The referenced task was not found."))
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests::parameters::{self as requests, Reference, page};
 use drydock_proto::json::WireEnum as _;
 use drydock_proto::ssm::{self, ParameterTier, ParameterType, ParametersFilterKey};
@@ -18,7 +18,7 @@ const BY_PATH_PAGE: usize = 10;
 const PAGE: usize = 50;
 
 /// Gives a version's value: in the clear, or, of a SecureString that isn't asked for so, what it is sealed as.
-pub type Open<'a> = &'a dyn Fn(&ParameterRow, bool) -> Result<String, EcsError>;
+pub type Open<'a> = &'a dyn Fn(&ParameterRow, bool) -> Result<String, AwsError>;
 
 impl State {
     /// The latest version of a parameter.
@@ -52,7 +52,7 @@ impl<'a> Query<'a> {
     ///
     /// # Errors
     /// `ParameterNotFound`, `ParameterVersionNotFound`; `ValidationException` for what is no name.
-    pub fn parameter_version(&self, text: &str) -> Result<(&'a ParameterRow, Reference), EcsError> {
+    pub fn parameter_version(&self, text: &str) -> Result<(&'a ParameterRow, Reference), AwsError> {
         let reference = Reference::parse(text, self.scope)?;
         let found = reference.names.iter().find_map(|name| self.state.parameter(self.scope, name));
         let latest = found.ok_or_else(|| requests::not_found(text))?;
@@ -88,7 +88,7 @@ impl<'a> Query<'a> {
         &self,
         request: &ssm::GetParameterRequest,
         open: Open<'_>,
-    ) -> Result<ssm::GetParameterResult, EcsError> {
+    ) -> Result<ssm::GetParameterResult, AwsError> {
         if let Some(parameter) = self.public_parameter(request.name()) {
             return Ok(ssm::GetParameterResult { parameter: Some(parameter) });
         }
@@ -106,7 +106,7 @@ impl<'a> Query<'a> {
         &self,
         request: &ssm::GetParametersRequest,
         open: Open<'_>,
-    ) -> Result<ssm::GetParametersResult, EcsError> {
+    ) -> Result<ssm::GetParametersResult, AwsError> {
         requests::names(&request.names)?;
         let mut result = ssm::GetParametersResult::default();
         for name in &request.names {
@@ -132,10 +132,10 @@ impl<'a> Query<'a> {
         &self,
         request: &ssm::GetParametersByPathRequest,
         open: Open<'_>,
-    ) -> Result<ssm::GetParametersByPathResult, EcsError> {
+    ) -> Result<ssm::GetParametersByPathResult, AwsError> {
         let path = request.path.as_deref().unwrap_or_default();
         if !path.starts_with('/') {
-            return Err(EcsError::validation("The parameter path must begin with a slash (/)."));
+            return Err(AwsError::validation("The parameter path must begin with a slash (/)."));
         }
         let mut filters = request.clone();
         let asked = (filters.next_token.take(), filters.max_results.take());
@@ -157,7 +157,7 @@ impl<'a> Query<'a> {
         &self,
         request: &ssm::GetParameterHistoryRequest,
         open: Open<'_>,
-    ) -> Result<ssm::GetParameterHistoryResult, EcsError> {
+    ) -> Result<ssm::GetParameterHistoryResult, AwsError> {
         let mut filters = request.clone();
         let asked = (filters.next_token.take(), filters.max_results.take());
         let page = page("GetParameterHistory", &filters, asked, PAGE)?;
@@ -170,7 +170,7 @@ impl<'a> Query<'a> {
             let value = Some(open(row, request.with_decryption())?);
             Ok(ssm::ParameterHistory { value, ..(*row.document).clone() })
         };
-        let parameters = rows.into_iter().map(render).collect::<Result<_, EcsError>>()?;
+        let parameters = rows.into_iter().map(render).collect::<Result<_, AwsError>>()?;
         Ok(ssm::GetParameterHistoryResult { parameters, next_token })
     }
 
@@ -181,7 +181,7 @@ impl<'a> Query<'a> {
     pub fn describe_parameters(
         &self,
         request: &ssm::DescribeParametersRequest,
-    ) -> Result<ssm::DescribeParametersResult, EcsError> {
+    ) -> Result<ssm::DescribeParametersResult, AwsError> {
         let mut filters = request.clone();
         let asked = (filters.next_token.take(), filters.max_results.take());
         let page = page("DescribeParameters", &filters, asked, PAGE)?;
@@ -206,7 +206,7 @@ impl<'a> Query<'a> {
     pub fn list_tags_of_parameter(
         &self,
         request: &ssm::ListTagsForResourceRequest,
-    ) -> Result<ssm::ListTagsForResourceResult, EcsError> {
+    ) -> Result<ssm::ListTagsForResourceResult, AwsError> {
         let name = requests::tagged(request.resource_type(), request.resource_id.as_ref())?;
         let row = self.state.parameter(self.scope, name).ok_or_else(requests::no_resource)?;
         Ok(ssm::ListTagsForResourceResult { tag_list: row.tags.clone() })
@@ -216,7 +216,7 @@ impl<'a> Query<'a> {
         self.scope_id().map(|scope| self.state.parameters(scope, after)).into_iter().flatten()
     }
 
-    fn render_parameter(&self, row: &ParameterRow, decrypt: bool, open: Open<'_>) -> Result<ssm::Parameter, EcsError> {
+    fn render_parameter(&self, row: &ParameterRow, decrypt: bool, open: Open<'_>) -> Result<ssm::Parameter, AwsError> {
         let document = &row.document;
         Ok(ssm::Parameter {
             name: document.name.clone(),
@@ -263,18 +263,18 @@ struct Filter<'a> {
 }
 
 impl<'a> Filter<'a> {
-    fn all(given: &'a [ssm::ParameterStringFilter], keys: &[&str]) -> Result<Vec<Self>, EcsError> {
+    fn all(given: &'a [ssm::ParameterStringFilter], keys: &[&str]) -> Result<Vec<Self>, AwsError> {
         given.iter().map(|filter| Self::new(filter, keys)).collect()
     }
 
-    fn new(given: &'a ssm::ParameterStringFilter, keys: &[&str]) -> Result<Self, EcsError> {
+    fn new(given: &'a ssm::ParameterStringFilter, keys: &[&str]) -> Result<Self, AwsError> {
         let key = given.key.as_deref().unwrap_or_default();
         if !(keys.contains(&key) || keys.contains(&"Name") && key.starts_with("tag:")) {
             let text = format!(
                 "The following filter key is not valid: {key}. Valid filter keys include: [{}].",
                 keys.join(", ")
             );
-            return Err(EcsError::new(ExceptionName::InvalidFilterKey, text));
+            return Err(AwsError::new(ExceptionName::InvalidFilterKey, text));
         }
         let default = if key == "Path" { "OneLevel" } else { "Equals" };
         let option = given.option.as_deref().unwrap_or(default);
@@ -288,11 +288,11 @@ impl<'a> Filter<'a> {
                 "The following filter option is not valid: {option}. Valid options include: [{}].",
                 options.join(", ")
             );
-            return Err(EcsError::new(ExceptionName::InvalidFilterOption, text));
+            return Err(AwsError::new(ExceptionName::InvalidFilterOption, text));
         }
         if given.values.is_empty() && !key.starts_with("tag:") {
             let text = format!("The following filter values are missing for filter key {key}.");
-            return Err(EcsError::new(ExceptionName::InvalidFilterValue, text));
+            return Err(AwsError::new(ExceptionName::InvalidFilterValue, text));
         }
         Ok(Self { key, option, values: &given.values })
     }

@@ -1,6 +1,6 @@
 //! Scale-in protection: GetTaskProtection, and how it is told.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests;
 use drydock_proto::ecs;
 
@@ -15,7 +15,7 @@ impl Query<'_> {
     pub fn get_task_protection(
         &self,
         request: &ecs::GetTaskProtectionRequest,
-    ) -> Result<ecs::GetTaskProtectionResponse, EcsError> {
+    ) -> Result<ecs::GetTaskProtectionResponse, AwsError> {
         requests::protection::get_task_protection(request)?;
         let cluster = self.cluster(request.cluster.as_deref())?;
         let mut response = ecs::GetTaskProtectionResponse::default();

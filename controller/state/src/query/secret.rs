@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests::secrets::{self as requests, CURRENT, page};
 use drydock_proto::secretsmanager::{self as sm, FilterNameStringType as Filtered, SortOrderType};
 
@@ -14,7 +14,7 @@ use crate::row::{SecretRow, SecretVersionRow};
 use crate::tables::State;
 
 /// Gives a version's value in the clear.
-pub type OpenSecret<'a> = &'a dyn Fn(&SecretVersionRow) -> Result<Vec<u8>, EcsError>;
+pub type OpenSecret<'a> = &'a dyn Fn(&SecretVersionRow) -> Result<Vec<u8>, AwsError>;
 
 impl State {
     /// A secret by its name, also one that is scheduled for deletion.
@@ -27,7 +27,7 @@ impl State {
     ///
     /// # Errors
     /// `ResourceNotFoundException`; `InvalidParameterException` for what is neither.
-    pub fn secret_by_id(&self, scope: &Scope, id: &str) -> Result<&Arc<SecretRow>, EcsError> {
+    pub fn secret_by_id(&self, scope: &Scope, id: &str) -> Result<&Arc<SecretRow>, AwsError> {
         let names = requests::names(id, scope)?;
         let found = names.into_iter().filter_map(|name| self.secret(scope, name));
         // The ARN of one that was deleted isn't that of its successor.
@@ -72,7 +72,7 @@ impl<'a> Query<'a> {
         id: &str,
         version_id: Option<&str>,
         stage: Option<&str>,
-    ) -> Result<(&'a Arc<SecretRow>, &'a Arc<SecretVersionRow>), EcsError> {
+    ) -> Result<(&'a Arc<SecretRow>, &'a Arc<SecretVersionRow>), AwsError> {
         let state = self.state;
         let row = state.secret_by_id(self.scope, id)?;
         if row.ends_at.is_some() {
@@ -80,7 +80,7 @@ impl<'a> Query<'a> {
         }
         let missing = |what: &str, value: &str| {
             let text = format!("Secrets Manager can't find the specified secret value for {what}: {value}");
-            EcsError::new(ExceptionName::ResourceNotFound, text)
+            AwsError::new(ExceptionName::ResourceNotFound, text)
         };
         let version = match (version_id, stage) {
             (Some(version), stage) => {
@@ -108,7 +108,7 @@ impl<'a> Query<'a> {
         &self,
         request: &sm::GetSecretValueRequest,
         open: OpenSecret<'_>,
-    ) -> Result<sm::GetSecretValueResponse, EcsError> {
+    ) -> Result<sm::GetSecretValueResponse, AwsError> {
         let id = request.secret_id.as_deref().unwrap_or_default();
         let (row, version) =
             self.secret_version(id, request.version_id.as_deref(), request.version_stage.as_deref())?;
@@ -132,7 +132,7 @@ impl<'a> Query<'a> {
     ///
     /// # Errors
     /// `ResourceNotFoundException`.
-    pub fn describe_secret(&self, request: &sm::DescribeSecretRequest) -> Result<sm::DescribeSecretResponse, EcsError> {
+    pub fn describe_secret(&self, request: &sm::DescribeSecretRequest) -> Result<sm::DescribeSecretResponse, AwsError> {
         let row = self.state.secret_by_id(self.scope, request.secret_id.as_deref().unwrap_or_default())?;
         let entry = self.render_secret(row);
         Ok(sm::DescribeSecretResponse {
@@ -153,7 +153,7 @@ impl<'a> Query<'a> {
     ///
     /// # Errors
     /// `InvalidParameterException`, `InvalidNextTokenException`.
-    pub fn list_secrets(&self, request: &sm::ListSecretsRequest) -> Result<sm::ListSecretsResponse, EcsError> {
+    pub fn list_secrets(&self, request: &sm::ListSecretsRequest) -> Result<sm::ListSecretsResponse, AwsError> {
         let mut filters = request.clone();
         let asked = (filters.next_token.take(), filters.max_results.take());
         let page = page("ListSecrets", &filters, asked)?;
@@ -189,7 +189,7 @@ impl<'a> Query<'a> {
     pub fn list_secret_version_ids(
         &self,
         request: &sm::ListSecretVersionIdsRequest,
-    ) -> Result<sm::ListSecretVersionIdsResponse, EcsError> {
+    ) -> Result<sm::ListSecretVersionIdsResponse, AwsError> {
         let mut filters = request.clone();
         let asked = (filters.next_token.take(), filters.max_results.take());
         let page = page("ListSecretVersionIds", &filters, asked)?;
@@ -219,7 +219,7 @@ impl<'a> Query<'a> {
     pub fn get_resource_policy(
         &self,
         request: &sm::GetResourcePolicyRequest,
-    ) -> Result<sm::GetResourcePolicyResponse, EcsError> {
+    ) -> Result<sm::GetResourcePolicyResponse, AwsError> {
         let row = self.state.secret_by_id(self.scope, request.secret_id.as_deref().unwrap_or_default())?;
         let (arn, name) = (row.document.arn.clone(), row.document.name.clone());
         Ok(sm::GetResourcePolicyResponse { arn, name, ..Default::default() })

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests;
 use drydock_model::status::ServiceStatus;
 use drydock_proto::ecs::{self, LaunchType, ResourceManagementType, ServiceField};
@@ -18,7 +18,7 @@ impl<'a> Query<'a> {
     pub fn describe_services(
         &self,
         request: &ecs::DescribeServicesRequest,
-    ) -> Result<ecs::DescribeServicesResponse, EcsError> {
+    ) -> Result<ecs::DescribeServicesResponse, AwsError> {
         requests::services::describe_services(request)?;
         let cluster = self.cluster(request.cluster.as_deref())?;
         let with_tags = request.include().any(|field| field == ServiceField::Tags);
@@ -47,17 +47,17 @@ impl<'a> Query<'a> {
     pub fn list_services_by_namespace(
         &self,
         request: &ecs::ListServicesByNamespaceRequest,
-    ) -> Result<ecs::ListServicesByNamespaceResponse, EcsError> {
+    ) -> Result<ecs::ListServicesByNamespaceResponse, AwsError> {
         requests::services::list_services_by_namespace(request)?;
         let text = format!("Failed to retrieve namespace for {}", request.namespace.as_deref().unwrap_or_default());
-        Err(EcsError::new(ExceptionName::NamespaceNotFound, text))
+        Err(AwsError::new(ExceptionName::NamespaceNotFound, text))
     }
 
     /// ListServices: ACTIVE ones, by name.
     ///
     /// # Errors
     /// `InvalidParameterException`, `ClusterNotFoundException`.
-    pub fn list_services(&self, request: &ecs::ListServicesRequest) -> Result<ecs::ListServicesResponse, EcsError> {
+    pub fn list_services(&self, request: &ecs::ListServicesRequest) -> Result<ecs::ListServicesResponse, AwsError> {
         let page = requests::services::list_services(request)?;
         let cluster = self.cluster(request.cluster.as_deref())?;
         let launch_type = request.launch_type.map(|_| request.launch_type());

@@ -1,7 +1,7 @@
 //! ListTagsForResource.
 
 use drydock_model::arn::Resource;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests;
 use drydock_model::status::ClusterStatus;
 use drydock_proto::ecs;
@@ -20,21 +20,21 @@ impl Query<'_> {
     pub fn list_tags_for_resource(
         &self,
         request: &ecs::ListTagsForResourceRequest,
-    ) -> Result<ecs::ListTagsForResourceResponse, EcsError> {
+    ) -> Result<ecs::ListTagsForResourceResponse, AwsError> {
         let arn = requests::tagging::list_tags_for_resource(request)?;
         let text = arn.to_string();
-        let not_found = || EcsError::invalid_parameter("The specified resource was not found.");
+        let not_found = || AwsError::invalid_parameter("The specified resource was not found.");
         requests::tagging::check_scope(self.scope, &arn)?;
         let tags = match &arn.resource {
             Resource::Cluster(name) => match lookup::any_cluster(self.state, self.scope, name) {
                 Some(row) if row.status == ClusterStatus::Active => row.tags.to_vec(),
                 Some(_) => return Err(requests::tagging::inactive_cluster()),
-                None => return Err(EcsError::cluster_not_found()),
+                None => return Err(AwsError::cluster_not_found()),
             },
             Resource::Service(cluster, name) => {
                 let cluster = self.cluster(Some(cluster))?;
                 let row = lookup::service(self.state, self.scope, cluster.id, name);
-                row.ok_or_else(EcsError::service_not_found)?.document.tags.clone()
+                row.ok_or_else(AwsError::service_not_found)?.document.tags.clone()
             }
             Resource::Task(cluster, _) => {
                 let cluster = self.cluster(Some(cluster))?;
@@ -47,15 +47,15 @@ impl Query<'_> {
             }
             Resource::TaskDefinition(family, revision) => {
                 let row = lookup::reference(self.state, self.scope, family, Some(*revision));
-                row.ok_or_else(EcsError::no_definition)?.tags.to_vec()
+                row.ok_or_else(AwsError::no_definition)?.tags.to_vec()
             }
             Resource::TaskSet(cluster, service, id) => {
                 let cluster = self.cluster(Some(cluster))?;
                 let service = lookup::service(self.state, self.scope, cluster.id, service);
-                let service = service.ok_or_else(EcsError::service_not_found)?;
+                let service = service.ok_or_else(AwsError::service_not_found)?;
                 let mut rows = self.state.task_sets(service.key).filter(|row| row.is_shown());
                 let row = rows.find(|row| row.id.to_string() == *id);
-                row.ok_or_else(EcsError::task_set_not_found)?.tags.to_vec()
+                row.ok_or_else(AwsError::task_set_not_found)?.tags.to_vec()
             }
             Resource::CapacityProvider(name) => {
                 let key = self.scope_id().map(|scope| CapacityProviderKey { scope, name: name.as_str().into() });

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests;
 use drydock_model::resources::share_gpus;
 use drydock_model::status::{ContainerStatus, DesiredStatus, HealthStatus, StopCode, TaskStatus};
@@ -21,7 +21,7 @@ impl<'a> Query<'a> {
     ///
     /// # Errors
     /// `InvalidParameterException`, `ClusterNotFoundException`.
-    pub fn describe_tasks(&self, request: &ecs::DescribeTasksRequest) -> Result<ecs::DescribeTasksResponse, EcsError> {
+    pub fn describe_tasks(&self, request: &ecs::DescribeTasksRequest) -> Result<ecs::DescribeTasksResponse, AwsError> {
         requests::tasks::describe_tasks(request)?;
         let cluster = self.cluster(request.cluster.as_deref())?;
         let with_tags = request.include().any(|field| field == TaskField::Tags);
@@ -45,7 +45,7 @@ impl<'a> Query<'a> {
     ///
     /// # Errors
     /// `InvalidParameterException`, `ClusterNotFoundException`, `ServiceNotFoundException`.
-    pub fn list_tasks(&self, request: &ecs::ListTasksRequest) -> Result<ecs::ListTasksResponse, EcsError> {
+    pub fn list_tasks(&self, request: &ecs::ListTasksRequest) -> Result<ecs::ListTasksResponse, AwsError> {
         let page = requests::tasks::list_tasks(request)?;
         let cluster = self.cluster(request.cluster.as_deref())?;
         let after = list::after(page.after.as_deref());
@@ -70,7 +70,7 @@ impl<'a> Query<'a> {
         cluster: &'a ClusterRow,
         request: &ecs::ListTasksRequest,
         after: Option<u128>,
-    ) -> Result<Box<dyn Iterator<Item = &'a Arc<TaskRow>> + 'a>, EcsError> {
+    ) -> Result<Box<dyn Iterator<Item = &'a Arc<TaskRow>> + 'a>, AwsError> {
         let state = self.state;
         let by_id = |rows: Vec<&'a Arc<TaskRow>>| -> Box<dyn Iterator<Item = &'a Arc<TaskRow>> + 'a> {
             Box::new(rows.into_iter().map(|row| (row.key, row)).collect::<BTreeMap<_, _>>().into_values())
@@ -83,7 +83,7 @@ impl<'a> Query<'a> {
             None => None,
         };
         if let Some(name) = request.service_name.as_deref() {
-            let row = lookup::service(state, self.scope, cluster.id, name).ok_or_else(EcsError::service_not_found)?;
+            let row = lookup::service(state, self.scope, cluster.id, name).ok_or_else(AwsError::service_not_found)?;
             let key = instance.map(|row| row.key.id);
             let rows = state.live_tasks_of(row.key).chain(state.stopped_tasks_of(row.key));
             let is_there = |row: &&Arc<TaskRow>| key.is_none() || (row.instance == key && row.is_shown_on_instance());

@@ -1,6 +1,6 @@
 //! Task sets: DescribeTaskSets, and `taskSets[]` of a service.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::requests::task_sets as requests;
 use drydock_model::status::ServiceStatus;
 use drydock_proto::ecs::{self, TaskSetField};
@@ -20,14 +20,14 @@ impl<'a> Query<'a> {
     pub fn describe_task_sets(
         &self,
         request: &ecs::DescribeTaskSetsRequest,
-    ) -> Result<ecs::DescribeTaskSetsResponse, EcsError> {
+    ) -> Result<ecs::DescribeTaskSetsResponse, AwsError> {
         requests::describe_task_sets(request)?;
         let cluster = self.cluster(request.cluster.as_deref())?;
         let name = request.service.as_deref().unwrap_or_default();
         let service = lookup::service(self.state, self.scope, cluster.id, name);
-        let service = service.ok_or_else(EcsError::service_not_found)?;
+        let service = service.ok_or_else(AwsError::service_not_found)?;
         if service.status == ServiceStatus::Inactive {
-            return Err(EcsError::service_not_active());
+            return Err(AwsError::service_not_active());
         }
         let arns = self.arns(cluster);
         let with_tags = request.include().any(|field| field == TaskSetField::Tags);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use drydock_model::cidr::Cidr;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::outside;
 use drydock_model::security_group::{Ingress, is_group};
 use drydock_proto::ecs;
@@ -122,7 +122,7 @@ impl Names {
     ///
     /// # Errors
     /// `InvalidParameterException`.
-    pub fn check_network(&self, network: Option<&ecs::NetworkConfiguration>) -> Result<(), EcsError> {
+    pub fn check_network(&self, network: Option<&ecs::NetworkConfiguration>) -> Result<(), AwsError> {
         let knows = |known: bool| !self.strict || known;
         outside::check_network(
             network,
@@ -142,7 +142,7 @@ impl Names {
         &self,
         network: Option<&ecs::NetworkConfiguration>,
         definition: &ecs::TaskDefinition,
-    ) -> Option<EcsError> {
+    ) -> Option<AwsError> {
         if !self.strict {
             return None;
         }

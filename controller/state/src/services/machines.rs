@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::ids;
 use drydock_model::status::InstanceStatus;
 use drydock_proto::ecs::DeregisterContainerInstanceRequest;
@@ -38,7 +38,7 @@ fn behind(records: &Records<'_>, group: &Group) -> Vec<InstanceRow> {
     changed.collect()
 }
 
-fn list_machines(query: &Query<'_>, _: &ListMachinesRequest) -> Result<ListMachinesResponse, EcsError> {
+fn list_machines(query: &Query<'_>, _: &ListMachinesRequest) -> Result<ListMachinesResponse, AwsError> {
     let records = records(query.state, query.scope, query.now, 0);
     let mut answer = ListMachinesResponse::default();
     let others =
@@ -73,7 +73,7 @@ fn list_machines(query: &Query<'_>, _: &ListMachinesRequest) -> Result<ListMachi
     Ok(answer)
 }
 
-fn report_machines(apply: &mut Apply<'_>, request: &ReportMachinesRequest) -> Result<ReportMachinesResponse, EcsError> {
+fn report_machines(apply: &mut Apply<'_>, request: &ReportMachinesRequest) -> Result<ReportMachinesResponse, AwsError> {
     let (bits, mut changes) = (apply.ids.bits(), Vec::new());
     for (at, known) in (0_u32..).zip(Group::all(&records(apply.state, apply.scope, apply.now, 0))) {
         let records = records(apply.state, apply.scope, apply.now, ids::hash(bits, at));

@@ -7,7 +7,7 @@
 //! folder, [`recorded`].
 
 use drydock_model::arn::Scope;
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use prost::Message;
 
 use crate::apply::{Answer, Apply};
@@ -43,7 +43,7 @@ macro_rules! answers {
             query: &crate::query::Query<'_>,
             operation: &str,
             request: &[u8],
-        ) -> Option<Result<Vec<u8>, drydock_model::error::EcsError>> {
+        ) -> Option<Result<Vec<u8>, drydock_model::error::AwsError>> {
             match operation.strip_prefix($path)? {
                 $(stringify!($read_name) => Some(super::answer(request, |request| $read(query, request))),)*
                 _ => None,
@@ -72,7 +72,7 @@ macro_rules! services {
             now: Millis,
             operation: &str,
             request: &[u8],
-        ) -> Option<Result<Vec<u8>, EcsError>> {
+        ) -> Option<Result<Vec<u8>, AwsError>> {
             let query = Query { now: now.max(state.now()), ..Query::new(state, scope) };
             None$(.or_else(|| $service::read(&query, operation, request)))+
         }
@@ -96,7 +96,7 @@ pub(crate) use iam::is_role;
 ///
 /// # Errors
 /// AWS's exception for what can't be read.
-pub fn command(operation: &str, request: Vec<u8>) -> Result<Command, EcsError> {
+pub fn command(operation: &str, request: Vec<u8>) -> Result<Command, AwsError> {
     let request = match operation.strip_prefix(codedeploy::PATH) {
         Some("CreateDeployment") => answer(&request, codedeploy::read_ahead)?,
         _ if operation.starts_with(recorded::PATH) => answer(&request, recorded::read_ahead)?,
@@ -106,8 +106,8 @@ pub fn command(operation: &str, request: Vec<u8>) -> Result<Command, EcsError> {
 }
 
 /// A refusal by the name that the exception has in AWS's model of the service.
-fn refused(exception: &'static str, message: impl Into<String>) -> EcsError {
-    EcsError::new(ExceptionName::Own(exception), message)
+fn refused(exception: &'static str, message: impl Into<String>) -> AwsError {
+    AwsError::new(ExceptionName::Own(exception), message)
 }
 
 impl Apply<'_> {
@@ -137,16 +137,16 @@ impl Apply<'_> {
 /// Answers a message with a message.
 fn answer<Q: Message + Default, A: Message>(
     request: &[u8],
-    answer: impl FnOnce(&Q) -> Result<A, EcsError>,
-) -> Result<Vec<u8>, EcsError> {
-    let request = Q::decode(request).map_err(|error| EcsError::client(error.to_string()))?;
+    answer: impl FnOnce(&Q) -> Result<A, AwsError>,
+) -> Result<Vec<u8>, AwsError> {
+    let request = Q::decode(request).map_err(|error| AwsError::client(error.to_string()))?;
     answer(&request).map(|answer| answer.encode_to_vec())
 }
 
 fn carry_out<Q: Message + Default, A: Message>(
     apply: &mut Apply<'_>,
     request: &[u8],
-    write: impl FnOnce(&mut Apply<'_>, &Q) -> Result<A, EcsError>,
+    write: impl FnOnce(&mut Apply<'_>, &Q) -> Result<A, AwsError>,
 ) -> Answer {
     Ok(Outcome::Answered(answer(request, |request| write(apply, request))?))
 }

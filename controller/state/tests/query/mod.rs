@@ -248,7 +248,7 @@ fn show<T: Serialize>(value: &T) -> String {
 }
 
 /// One line an answer.
-fn line<T: Serialize>(answer: Result<T, drydock_model::error::EcsError>) -> String {
+fn line<T: Serialize>(answer: Result<T, drydock_model::error::AwsError>) -> String {
     match answer {
         Ok(answer) => masked(&serde_json::to_string(&answer).unwrap()),
         Err(error) => error.to_string(),

@@ -1,6 +1,6 @@
 //! ImportCertificate. Whether certificate and key are any, and belong together, was seen before the key was sealed.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::acm::{ImportCertificateRequest, ImportCertificateResponse};
 use drydock_proto::state::CertificateRow;
 
@@ -12,7 +12,7 @@ use crate::apply::Apply;
 pub(super) fn import_certificate(
     apply: &mut Apply<'_>,
     request: &ImportCertificateRequest,
-) -> Result<ImportCertificateResponse, EcsError> {
+) -> Result<ImportCertificateResponse, AwsError> {
     for (member, value) in [("certificate", &request.certificate), ("privateKey", &request.private_key)] {
         if value.is_none() {
             return Err(constraint(None, member, "not be null"));

@@ -1,6 +1,6 @@
 //! Reads of certificates.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::pagination::Page;
 use drydock_proto::acm::{
     CertificateDetail, CertificateExport, CertificateSummary, DescribeCertificateRequest, DescribeCertificateResponse,
@@ -20,7 +20,7 @@ const PAGE_MAX: i32 = 1_000;
 pub(super) fn describe_certificate(
     query: &Query<'_>,
     request: &DescribeCertificateRequest,
-) -> Result<DescribeCertificateResponse, EcsError> {
+) -> Result<DescribeCertificateResponse, AwsError> {
     let row = named(query.state, query.scope, request.certificate_arn.as_deref())?;
     Ok(DescribeCertificateResponse { certificate: Some(detail(query.state, query.scope, query.now, &row)) })
 }
@@ -29,7 +29,7 @@ pub(super) fn describe_certificate(
 pub(super) fn get_certificate(
     query: &Query<'_>,
     request: &GetCertificateRequest,
-) -> Result<GetCertificateResponse, EcsError> {
+) -> Result<GetCertificateResponse, AwsError> {
     let row = named(query.state, query.scope, request.certificate_arn.as_deref())?;
     let text = |pem: Option<Vec<u8>>| pem.map(|pem| String::from_utf8_lossy(&pem).into_owned());
     let imported = row.imported.unwrap_or_default();
@@ -42,7 +42,7 @@ pub(super) fn get_certificate(
 pub(super) fn list_certificates(
     query: &Query<'_>,
     request: &ListCertificatesRequest,
-) -> Result<ListCertificatesResponse, EcsError> {
+) -> Result<ListCertificatesResponse, AwsError> {
     if let Some(asked) = request.max_items.filter(|asked| !(1..=PAGE_MAX).contains(asked)) {
         let wish = if asked < 1 {
             "greater than or equal to 1".to_owned()

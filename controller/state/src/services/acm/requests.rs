@@ -1,6 +1,6 @@
 //! RequestCertificate, and what can be changed afterwards.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::acm::{
     CertificateExport, KeyAlgorithm, RequestCertificateRequest, RequestCertificateResponse,
     UpdateCertificateOptionsRequest, UpdateCertificateOptionsResponse, ValidationMethod,
@@ -20,12 +20,12 @@ const NAMES_MAX: usize = 100;
 /// For so long a repeated request gives the certificate of the first one.
 const IDEMPOTENT_MS: u64 = 3_600_000;
 
-fn check_domain(name: &str, member: &str) -> Result<(), EcsError> {
+fn check_domain(name: &str, member: &str) -> Result<(), AwsError> {
     let wish = format!("satisfy regular expression pattern: {PATTERN}");
     if is_domain(name) { Ok(()) } else { Err(constraint(Some(name), member, &wish)) }
 }
 
-fn check(request: &RequestCertificateRequest, schema: u32) -> Result<(), EcsError> {
+fn check(request: &RequestCertificateRequest, schema: u32) -> Result<(), AwsError> {
     let domain = request.domain_name.as_deref().ok_or_else(|| constraint(None, "domainName", "not be null"))?;
     check_domain(domain, "domainName")?;
     request.subject_alternative_names.iter().try_for_each(|name| check_domain(name, "subjectAlternativeNames"))?;
@@ -72,7 +72,7 @@ fn check(request: &RequestCertificateRequest, schema: u32) -> Result<(), EcsErro
     Ok(())
 }
 
-fn check_export(export: Option<i32>) -> Result<(), EcsError> {
+fn check_export(export: Option<i32>) -> Result<(), AwsError> {
     match export.and_then(|export| CertificateExport::try_from(export).ok()) {
         Some(CertificateExport::Enabled) => Err(invalid("ExportCertificate isn't supported: leave Export out.")),
         _ => Ok(()),
@@ -82,7 +82,7 @@ fn check_export(export: Option<i32>) -> Result<(), EcsError> {
 pub(super) fn request_certificate(
     apply: &mut Apply<'_>,
     request: &RequestCertificateRequest,
-) -> Result<RequestCertificateResponse, EcsError> {
+) -> Result<RequestCertificateResponse, AwsError> {
     check(request, apply.schema)?;
     if request.idempotency_token.as_deref() == Some("") {
         return Err(constraint(Some(""), "idempotencyToken", "have length greater than or equal to 1"));
@@ -112,7 +112,7 @@ pub(super) fn request_certificate(
 pub(super) fn update_certificate_options(
     apply: &mut Apply<'_>,
     request: &UpdateCertificateOptionsRequest,
-) -> Result<UpdateCertificateOptionsResponse, EcsError> {
+) -> Result<UpdateCertificateOptionsResponse, AwsError> {
     let mut row = named(apply.state, apply.scope, request.certificate_arn.as_deref())?;
     let asked = request.options.as_ref().ok_or_else(|| constraint(None, "options", "not be null"))?;
     check_export(asked.export)?;

@@ -1,7 +1,7 @@
 //! Certificates and their authority, as the state keeps them.
 
 use drydock_model::arn::{Scope, partition};
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::acm::{DeleteCertificateRequest, DeleteCertificateResponse};
 use drydock_proto::state::{CertificateAuthority, CertificateRow};
 
@@ -30,7 +30,7 @@ pub(crate) fn authority(state: &State) -> Option<CertificateAuthority> {
 }
 
 /// Keeps an authority, unless there is one.
-pub(crate) fn keep_authority(apply: &mut Apply<'_>, made: &CertificateAuthority) -> Result<(), EcsError> {
+pub(crate) fn keep_authority(apply: &mut Apply<'_>, made: &CertificateAuthority) -> Result<(), AwsError> {
     if authority(apply.state).is_none() {
         apply.put_document(apply.scope, "", made);
     }
@@ -52,7 +52,7 @@ pub(crate) fn certificate(state: &State, scope: &Scope, arn: &str) -> Option<Cer
 ///
 /// # Errors
 /// It names none, or none that is there.
-pub(super) fn named(state: &State, scope: &Scope, arn: Option<&str>) -> Result<CertificateRow, EcsError> {
+pub(super) fn named(state: &State, scope: &Scope, arn: Option<&str>) -> Result<CertificateRow, AwsError> {
     let wrong = || constraint(arn, "certificateArn", &format!("satisfy regular expression pattern: {ARN_PATTERN}"));
     let arn = arn.ok_or_else(|| constraint(None, "certificateArn", "not be null"))?;
     let parts: Vec<&str> = arn.splitn(6, ':').collect();
@@ -66,7 +66,7 @@ pub(super) fn named(state: &State, scope: &Scope, arn: Option<&str>) -> Result<C
 pub(super) fn delete_certificate(
     apply: &mut Apply<'_>,
     request: &DeleteCertificateRequest,
-) -> Result<DeleteCertificateResponse, EcsError> {
+) -> Result<DeleteCertificateResponse, AwsError> {
     let (scope, found) = (apply.scope, named(apply.state, apply.scope, request.certificate_arn.as_deref())?);
     if !users_of_certificate(apply.state, scope, &found.arn).is_empty() {
         let text = format!("Certificate {} in account {} is in use.", found.arn, scope.account);

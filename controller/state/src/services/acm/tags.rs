@@ -1,7 +1,7 @@
 //! Tags of certificates.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::acm::{
     AddTagsToCertificateRequest, AddTagsToCertificateResponse, ListTagsForCertificateRequest,
     ListTagsForCertificateResponse, RemoveTagsFromCertificateRequest, RemoveTagsFromCertificateResponse, Tag,
@@ -23,7 +23,7 @@ const VALUE_CHARS_MAX: usize = 256;
 ///
 /// # Errors
 /// One is too long or AWS's own, or there are too many.
-pub(super) fn tagged(mut tags: Vec<Tag>, more: &[Tag]) -> Result<Vec<Tag>, EcsError> {
+pub(super) fn tagged(mut tags: Vec<Tag>, more: &[Tag]) -> Result<Vec<Tag>, AwsError> {
     for tag in more {
         let key = tag.key();
         let is_one =
@@ -42,7 +42,7 @@ pub(super) fn tagged(mut tags: Vec<Tag>, more: &[Tag]) -> Result<Vec<Tag>, EcsEr
     Ok(tags)
 }
 
-fn given(tags: &[Tag]) -> Result<&[Tag], EcsError> {
+fn given(tags: &[Tag]) -> Result<&[Tag], AwsError> {
     let wish = "have length greater than or equal to 1";
     if tags.is_empty() { Err(constraint(Some("[]"), "tags", wish)) } else { Ok(tags) }
 }
@@ -50,7 +50,7 @@ fn given(tags: &[Tag]) -> Result<&[Tag], EcsError> {
 pub(super) fn add_tags_to_certificate(
     apply: &mut Apply<'_>,
     request: &AddTagsToCertificateRequest,
-) -> Result<AddTagsToCertificateResponse, EcsError> {
+) -> Result<AddTagsToCertificateResponse, AwsError> {
     let row = named(apply.state, apply.scope, request.certificate_arn.as_deref())?;
     let tags = tagged(row.tags.clone(), given(&request.tags)?)?;
     apply.put_document(apply.scope, &row.arn.clone(), &CertificateRow { tags, ..row });
@@ -60,7 +60,7 @@ pub(super) fn add_tags_to_certificate(
 pub(super) fn remove_tags_from_certificate(
     apply: &mut Apply<'_>,
     request: &RemoveTagsFromCertificateRequest,
-) -> Result<RemoveTagsFromCertificateResponse, EcsError> {
+) -> Result<RemoveTagsFromCertificateResponse, AwsError> {
     let mut row = named(apply.state, apply.scope, request.certificate_arn.as_deref())?;
     let gone = given(&request.tags)?;
     // One without a value means whatever value there is.
@@ -74,7 +74,7 @@ pub(super) fn remove_tags_from_certificate(
 pub(super) fn list_tags_for_certificate(
     query: &Query<'_>,
     request: &ListTagsForCertificateRequest,
-) -> Result<ListTagsForCertificateResponse, EcsError> {
+) -> Result<ListTagsForCertificateResponse, AwsError> {
     let row = named(query.state, query.scope, request.certificate_arn.as_deref())?;
     Ok(ListTagsForCertificateResponse { tags: row.tags })
 }

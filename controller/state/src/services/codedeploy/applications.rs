@@ -1,7 +1,7 @@
 //! Applications: names under which deployment groups stand.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::codedeploy::{
     ApplicationInfo, ComputePlatform, CreateApplicationInput, CreateApplicationOutput, DeleteApplicationInput,
     DeleteApplicationResponse, GetApplicationInput, GetApplicationOutput, ListApplicationsInput,
@@ -34,13 +34,13 @@ pub(super) fn application(
     state: &State,
     scope: &Scope,
     given: Option<&str>,
-) -> Result<CodeDeployApplication, EcsError> {
+) -> Result<CodeDeployApplication, AwsError> {
     let name = APPLICATION.name(given)?;
     state.document(scope, name).ok_or_else(|| no_application(name))
 }
 
 /// Refuses what isn't deployed to ECS.
-pub(super) fn check_platform(platform: ComputePlatform) -> Result<(), EcsError> {
+pub(super) fn check_platform(platform: ComputePlatform) -> Result<(), AwsError> {
     if platform == ComputePlatform::Ecs {
         return Ok(());
     }
@@ -51,7 +51,7 @@ pub(super) fn check_platform(platform: ComputePlatform) -> Result<(), EcsError> 
 pub(super) fn create_application(
     apply: &mut Apply<'_>,
     request: &CreateApplicationInput,
-) -> Result<CreateApplicationOutput, EcsError> {
+) -> Result<CreateApplicationOutput, AwsError> {
     let (scope, name) = (apply.scope, APPLICATION.name(request.application_name.as_deref())?);
     check_platform(request.compute_platform())?;
     let tags = tagged(Vec::new(), &request.tags)?;
@@ -78,7 +78,7 @@ pub(super) fn create_application(
 pub(super) fn get_application(
     query: &Query<'_>,
     request: &GetApplicationInput,
-) -> Result<GetApplicationOutput, EcsError> {
+) -> Result<GetApplicationOutput, AwsError> {
     let found = application(query.state, query.scope, request.application_name.as_deref())?;
     Ok(GetApplicationOutput { application: found.info })
 }
@@ -86,7 +86,7 @@ pub(super) fn get_application(
 pub(super) fn list_applications(
     query: &Query<'_>,
     request: &ListApplicationsInput,
-) -> Result<ListApplicationsOutput, EcsError> {
+) -> Result<ListApplicationsOutput, AwsError> {
     let all = query.state.names_of::<CodeDeployApplication>(query.scope, "", |_| true);
     let names = all.iter().map(ToString::to_string);
     let (applications, next_token) = page("ListApplications", request.next_token.as_deref(), names)?;
@@ -97,7 +97,7 @@ pub(super) fn list_applications(
 pub(super) fn delete_application(
     apply: &mut Apply<'_>,
     request: &DeleteApplicationInput,
-) -> Result<DeleteApplicationResponse, EcsError> {
+) -> Result<DeleteApplicationResponse, AwsError> {
     let (scope, name) = (apply.scope, APPLICATION.name(request.application_name.as_deref())?);
     for group in apply.state.names_of::<CodeDeployGroup>(scope, &in_application(name), |_| true) {
         apply.remove_document::<CodeDeployGroup>(scope, &group);

@@ -3,7 +3,7 @@
 //!
 //! Only the leader reads them, before it proposes anything: what a text means is the business of a library, whose releases may differ.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::codedeploy::{CreateDeploymentInput, RevisionLocation, RevisionLocationType};
 use drydock_proto::ecs;
 use drydock_proto::state::{CodeDeployCreation, CodeDeployHook};
@@ -24,7 +24,7 @@ const EXPANDED_BYTES_MAX: usize = 10 * CONTENT_BYTES_MAX;
 const DEPTH_MAX: usize = 32;
 const NODES_MAX: usize = 10_000;
 
-fn invalid(text: impl Into<String>) -> EcsError {
+fn invalid(text: impl Into<String>) -> AwsError {
     refused("InvalidRevisionException", text)
 }
 
@@ -32,7 +32,7 @@ fn invalid(text: impl Into<String>) -> EcsError {
 ///
 /// # Errors
 /// `RevisionRequiredException`, `InvalidRevisionException`.
-pub(crate) fn read_ahead(request: &CreateDeploymentInput) -> Result<CodeDeployCreation, EcsError> {
+pub(crate) fn read_ahead(request: &CreateDeploymentInput) -> Result<CodeDeployCreation, AwsError> {
     let mut request = request.clone();
     let missing = || refused("RevisionRequiredException", "Revision is missing");
     let text = content(request.revision.as_mut().ok_or_else(missing)?)?;
@@ -44,7 +44,7 @@ pub(crate) fn read_ahead(request: &CreateDeploymentInput) -> Result<CodeDeployCr
 }
 
 /// Points at the first unusual space of an unreadable AppSpec. Text that was copied from a web page often has one.
-fn with_invisible(error: EcsError, text: &str) -> EcsError {
+fn with_invisible(error: AwsError, text: &str) -> AwsError {
     let is_unusual = |letter: &char| letter.is_whitespace() && !letter.is_ascii();
     let found =
         (1..).zip(text.lines()).find_map(|(number, line): (u32, _)| Some((number, line.chars().find(is_unusual)?)));
@@ -57,7 +57,7 @@ fn with_invisible(error: EcsError, text: &str) -> EcsError {
 ///
 /// # Errors
 /// It is somewhere else, or isn't what its digest says.
-fn content(revision: &mut RevisionLocation) -> Result<String, EcsError> {
+fn content(revision: &mut RevisionLocation) -> Result<String, AwsError> {
     let mut unkept = None;
     let (text, sha256) = match revision.revision_type() {
         RevisionLocationType::AppSpecContent => {
@@ -91,7 +91,7 @@ fn content(revision: &mut RevisionLocation) -> Result<String, EcsError> {
 ///
 /// # Errors
 /// `InvalidRevisionException`: what is wrong with it.
-fn read(text: &str) -> Result<(ecs::CreateTaskSetRequest, Vec<CodeDeployHook>), EcsError> {
+fn read(text: &str) -> Result<(ecs::CreateTaskSetRequest, Vec<CodeDeployHook>), AwsError> {
     let options = serde_saphyr::options! {
         with_snippet: false,
         budget: serde_saphyr::budget! { max_depth: DEPTH_MAX, max_nodes: NODES_MAX, max_total_scalar_bytes: EXPANDED_BYTES_MAX },
@@ -132,7 +132,7 @@ fn read(text: &str) -> Result<(ecs::CreateTaskSetRequest, Vec<CodeDeployHook>), 
     Ok((replacement, asked))
 }
 
-fn replacement(properties: &Value) -> Result<ecs::CreateTaskSetRequest, EcsError> {
+fn replacement(properties: &Value) -> Result<ecs::CreateTaskSetRequest, AwsError> {
     let names =
         ["TaskDefinition", "LoadBalancerInfo", "PlatformVersion", "NetworkConfiguration", "CapacityProviderStrategy"];
     let [definition, balancer, platform, network, strategy] = members(properties, "Properties", names)?;
@@ -155,12 +155,12 @@ fn replacement(properties: &Value) -> Result<ecs::CreateTaskSetRequest, EcsError
     })
 }
 
-fn network_configuration(value: &Value) -> Result<ecs::NetworkConfiguration, EcsError> {
+fn network_configuration(value: &Value) -> Result<ecs::NetworkConfiguration, AwsError> {
     let [given] = members(value, "NetworkConfiguration", ["AwsvpcConfiguration"])?;
     let given = given.ok_or_else(|| invalid("NetworkConfiguration has no AwsvpcConfiguration"))?;
     let [subnets, groups, public] =
         members(given, "AwsvpcConfiguration", ["Subnets", "SecurityGroups", "AssignPublicIp"])?;
-    let words = |value: Option<&Value>, name: &str| -> Result<Vec<String>, EcsError> {
+    let words = |value: Option<&Value>, name: &str| -> Result<Vec<String>, AwsError> {
         list(value, name)?.iter().map(|one| word(one, name)).collect()
     };
     let public = match public.map(|value| word(value, "AssignPublicIp")).transpose()?.as_deref() {
@@ -177,7 +177,7 @@ fn network_configuration(value: &Value) -> Result<ecs::NetworkConfiguration, Ecs
     Ok(ecs::NetworkConfiguration { awsvpc_configuration: Some(configuration) })
 }
 
-fn strategy_items(value: Option<&Value>) -> Result<Vec<ecs::CapacityProviderStrategyItem>, EcsError> {
+fn strategy_items(value: Option<&Value>) -> Result<Vec<ecs::CapacityProviderStrategyItem>, AwsError> {
     let item = |value: &Value| {
         let [provider, weight, base] =
             members(value, "CapacityProviderStrategy", ["CapacityProvider", "Weight", "Base"])?;
@@ -196,7 +196,7 @@ fn members<'a, const N: usize>(
     value: &'a Value,
     what: &str,
     names: [&str; N],
-) -> Result<[Option<&'a Value>; N], EcsError> {
+) -> Result<[Option<&'a Value>; N], AwsError> {
     let Value::Object(given) = value else { return Err(invalid(format!("{what} isn't a structure"))) };
     let mut found = [None; N];
     for (name, value) in given {
@@ -208,7 +208,7 @@ fn members<'a, const N: usize>(
     Ok(found)
 }
 
-fn list<'a>(value: Option<&'a Value>, what: &str) -> Result<&'a [Value], EcsError> {
+fn list<'a>(value: Option<&'a Value>, what: &str) -> Result<&'a [Value], AwsError> {
     match value {
         None => Ok(&[]),
         Some(Value::Array(items)) => Ok(items),
@@ -216,13 +216,13 @@ fn list<'a>(value: Option<&'a Value>, what: &str) -> Result<&'a [Value], EcsErro
     }
 }
 
-fn word(value: &Value, what: &str) -> Result<String, EcsError> {
+fn word(value: &Value, what: &str) -> Result<String, AwsError> {
     let text = value.as_str().filter(|text| !text.is_empty());
     text.map(str::to_owned).ok_or_else(|| invalid(format!("{what} must be a text")))
 }
 
 /// A whole number, in quotes or without.
-fn number(value: &Value, what: &str) -> Result<i32, EcsError> {
+fn number(value: &Value, what: &str) -> Result<i32, AwsError> {
     let whole = value.as_i64().and_then(|number| i32::try_from(number).ok());
     let found = whole.or_else(|| value.as_str()?.parse().ok());
     found.ok_or_else(|| invalid(format!("{what} must be a whole number")))

@@ -1,6 +1,6 @@
 //! Reads of several resources at once. Each returns the resources that exist, exactly as the corresponding single read does.
 
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::codedeploy::{
     BatchGetApplicationsInput, BatchGetApplicationsOutput, BatchGetDeploymentGroupsInput,
     BatchGetDeploymentGroupsOutput, BatchGetDeploymentTargetsInput, BatchGetDeploymentTargetsOutput,
@@ -24,8 +24,8 @@ const IDS_MAX: usize = 25;
 fn each<T>(
     names: &[String],
     most: usize,
-    get: impl Fn(Option<String>) -> Result<Option<T>, EcsError>,
-) -> Result<Vec<T>, EcsError> {
+    get: impl Fn(Option<String>) -> Result<Option<T>, AwsError>,
+) -> Result<Vec<T>, AwsError> {
     if names.len() > most {
         return Err(refused("BatchLimitExceededException", format!("A request can have at most {most} names or IDs")));
     }
@@ -33,7 +33,7 @@ fn each<T>(
         get(None)?;
     }
     let found = names.iter().map(|name| match get(Some(name.clone())) {
-        Err(EcsError { name: ExceptionName::Own(name), .. }) if name.ends_with("DoesNotExistException") => Ok(None),
+        Err(AwsError { name: ExceptionName::Own(name), .. }) if name.ends_with("DoesNotExistException") => Ok(None),
         found => found,
     });
     found.filter_map(Result::transpose).collect()
@@ -42,7 +42,7 @@ fn each<T>(
 pub(super) fn batch_get_applications(
     query: &Query<'_>,
     request: &BatchGetApplicationsInput,
-) -> Result<BatchGetApplicationsOutput, EcsError> {
+) -> Result<BatchGetApplicationsOutput, AwsError> {
     let get = |application_name| Ok(get_application(query, &GetApplicationInput { application_name })?.application);
     Ok(BatchGetApplicationsOutput { applications_info: each(&request.application_names, NAMES_MAX, get)? })
 }
@@ -50,7 +50,7 @@ pub(super) fn batch_get_applications(
 pub(super) fn batch_get_deployment_groups(
     query: &Query<'_>,
     request: &BatchGetDeploymentGroupsInput,
-) -> Result<BatchGetDeploymentGroupsOutput, EcsError> {
+) -> Result<BatchGetDeploymentGroupsOutput, AwsError> {
     application(query.state, query.scope, request.application_name.as_deref())?;
     let get = |deployment_group_name| {
         let one = GetDeploymentGroupInput { application_name: request.application_name.clone(), deployment_group_name };
@@ -63,7 +63,7 @@ pub(super) fn batch_get_deployment_groups(
 pub(super) fn batch_get_deployments(
     query: &Query<'_>,
     request: &BatchGetDeploymentsInput,
-) -> Result<BatchGetDeploymentsOutput, EcsError> {
+) -> Result<BatchGetDeploymentsOutput, AwsError> {
     let get = |deployment_id| Ok(get_deployment(query, &GetDeploymentInput { deployment_id })?.deployment_info);
     Ok(BatchGetDeploymentsOutput { deployments_info: each(&request.deployment_ids, IDS_MAX, get)? })
 }
@@ -71,7 +71,7 @@ pub(super) fn batch_get_deployments(
 pub(super) fn batch_get_deployment_targets(
     query: &Query<'_>,
     request: &BatchGetDeploymentTargetsInput,
-) -> Result<BatchGetDeploymentTargetsOutput, EcsError> {
+) -> Result<BatchGetDeploymentTargetsOutput, AwsError> {
     deployment(query.state, query.scope, request.deployment_id.as_deref())?;
     let get = |target_id| {
         let one = GetDeploymentTargetInput { deployment_id: request.deployment_id.clone(), target_id };

@@ -1,7 +1,7 @@
 //! Deployment configurations: how production traffic is shifted. Those of AWS for ECS are always there.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::ids;
 use drydock_proto::codedeploy::{
     ComputePlatform, CreateDeploymentConfigInput, CreateDeploymentConfigOutput, DeleteDeploymentConfigInput,
@@ -74,7 +74,7 @@ fn predefined() -> [DeploymentConfigInfo; 5] {
 ///
 /// # Errors
 /// There is none of that name.
-pub(super) fn configuration(state: &State, scope: &Scope, name: &str) -> Result<DeploymentConfigInfo, EcsError> {
+pub(super) fn configuration(state: &State, scope: &Scope, name: &str) -> Result<DeploymentConfigInfo, AwsError> {
     let own = predefined().into_iter().find(|one| one.deployment_config_name() == name);
     own.or_else(|| state.document(scope, name)).ok_or_else(|| no_configuration(name))
 }
@@ -94,7 +94,7 @@ pub(super) fn shifts(routing: &TrafficRoutingConfig) -> (Vec<u32>, u32) {
 }
 
 /// Checks how traffic is to be shifted, and leaves out what means nothing.
-fn routing(given: Option<&TrafficRoutingConfig>) -> Result<TrafficRoutingConfig, EcsError> {
+fn routing(given: Option<&TrafficRoutingConfig>) -> Result<TrafficRoutingConfig, AwsError> {
     let wrong = |text: String| Err(refused("InvalidTrafficRoutingConfigurationException", text));
     let Some(given) = given else {
         return wrong("Traffic routing configuration must be specified for ECS deployment configuration".to_owned());
@@ -129,7 +129,7 @@ fn routing(given: Option<&TrafficRoutingConfig>) -> Result<TrafficRoutingConfig,
 pub(super) fn create_deployment_config(
     apply: &mut Apply<'_>,
     request: &CreateDeploymentConfigInput,
-) -> Result<CreateDeploymentConfigOutput, EcsError> {
+) -> Result<CreateDeploymentConfigOutput, AwsError> {
     let (scope, name) = (apply.scope, CONFIGURATION.name(request.deployment_config_name.as_deref())?);
     if name.starts_with("CodeDeployDefault.") && apply.schema >= crate::command::SCHEMA_STRICTER {
         let text = "The prefix CodeDeployDefault. is reserved for predefined configuration names";
@@ -173,7 +173,7 @@ pub(super) fn create_deployment_config(
 pub(super) fn get_deployment_config(
     query: &Query<'_>,
     request: &GetDeploymentConfigInput,
-) -> Result<GetDeploymentConfigOutput, EcsError> {
+) -> Result<GetDeploymentConfigOutput, AwsError> {
     let name = CONFIGURATION.name(request.deployment_config_name.as_deref())?;
     let found = configuration(query.state, query.scope, name)?;
     Ok(GetDeploymentConfigOutput { deployment_config_info: Some(found) })
@@ -182,7 +182,7 @@ pub(super) fn get_deployment_config(
 pub(super) fn list_deployment_configs(
     query: &Query<'_>,
     request: &ListDeploymentConfigsInput,
-) -> Result<ListDeploymentConfigsOutput, EcsError> {
+) -> Result<ListDeploymentConfigsOutput, AwsError> {
     let made = query.state.names_of::<DeploymentConfigInfo>(query.scope, "", |_| true);
     let own = predefined().map(|one| one.deployment_config_name().to_owned());
     let mut names: Vec<String> = own.into_iter().chain(made.iter().map(ToString::to_string)).collect();
@@ -196,7 +196,7 @@ pub(super) fn list_deployment_configs(
 pub(super) fn delete_deployment_config(
     apply: &mut Apply<'_>,
     request: &DeleteDeploymentConfigInput,
-) -> Result<DeleteDeploymentConfigResponse, EcsError> {
+) -> Result<DeleteDeploymentConfigResponse, AwsError> {
     let (scope, name) = (apply.scope, CONFIGURATION.name(request.deployment_config_name.as_deref())?);
     if name.starts_with(OWN) {
         return Err(refused("InvalidOperationException", "Can not delete a predefined deployment configuration"));

@@ -1,7 +1,7 @@
 //! Deployments that are there: what they say of themselves, and what may be wanted of them. The leader's next step carries it out.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::codedeploy::{
     AutoRollbackEvent, ContinueDeploymentInput, ContinueDeploymentResponse, DeploymentGroupInfo, DeploymentInfo,
     DeploymentOverview, DeploymentStatus, DeploymentWaitType, GetDeploymentInput, GetDeploymentOutput,
@@ -33,7 +33,7 @@ impl Document for CodeDeployment {
 ///
 /// # Errors
 /// There is none.
-pub(super) fn deployment(state: &State, scope: &Scope, given: Option<&str>) -> Result<CodeDeployment, EcsError> {
+pub(super) fn deployment(state: &State, scope: &Scope, given: Option<&str>) -> Result<CodeDeployment, AwsError> {
     let id = deployment_id(given)?;
     state.document(scope, id).ok_or_else(|| no_deployment(id))
 }
@@ -63,7 +63,7 @@ fn overview(status: DeploymentStatus) -> DeploymentOverview {
     }
 }
 
-pub(super) fn get_deployment(query: &Query<'_>, request: &GetDeploymentInput) -> Result<GetDeploymentOutput, EcsError> {
+pub(super) fn get_deployment(query: &Query<'_>, request: &GetDeploymentInput) -> Result<GetDeploymentOutput, AwsError> {
     let row = deployment(query.state, query.scope, request.deployment_id.as_deref())?;
     let mut info = row.info.unwrap_or_default();
     info.deployment_overview = Some(overview(info.status()));
@@ -74,7 +74,7 @@ pub(super) fn get_deployment(query: &Query<'_>, request: &GetDeploymentInput) ->
 pub(super) fn list_deployments(
     query: &Query<'_>,
     request: &ListDeploymentsInput,
-) -> Result<ListDeploymentsOutput, EcsError> {
+) -> Result<ListDeploymentsOutput, AwsError> {
     let (state, scope) = (query.state, query.scope);
     let (of, name) = (request.application_name.as_deref(), request.deployment_group_name.as_deref());
     let asked = of.is_some() || name.is_some();
@@ -111,7 +111,7 @@ pub(super) fn list_deployments(
     Ok(ListDeploymentsOutput { deployments, next_token })
 }
 
-fn already_over(info: &DeploymentInfo) -> EcsError {
+fn already_over(info: &DeploymentInfo) -> AwsError {
     let status = DeploymentStatus::spelling(info.status().into()).unwrap_or_default();
     let text = format!("The deployment {} is already in state {}", info.deployment_id(), status.to_uppercase());
     refused("DeploymentAlreadyCompletedException", text)
@@ -121,7 +121,7 @@ fn already_over(info: &DeploymentInfo) -> EcsError {
 pub(super) fn stop_deployment(
     apply: &mut Apply<'_>,
     request: &StopDeploymentInput,
-) -> Result<StopDeploymentOutput, EcsError> {
+) -> Result<StopDeploymentOutput, AwsError> {
     let mut row = deployment(apply.state, apply.scope, request.deployment_id.as_deref())?;
     let info = row.info.clone().unwrap_or_default();
     if is_over(&info) {
@@ -141,7 +141,7 @@ pub(super) fn stop_deployment(
 pub(super) fn continue_deployment(
     apply: &mut Apply<'_>,
     request: &ContinueDeploymentInput,
-) -> Result<ContinueDeploymentResponse, EcsError> {
+) -> Result<ContinueDeploymentResponse, AwsError> {
     let mut row = deployment(apply.state, apply.scope, request.deployment_id.as_deref())?;
     let info = row.info.clone().unwrap_or_default();
     if is_over(&info) {

@@ -2,7 +2,7 @@
 //! PutLifecycleEventHookExecutionStatus. So may the HTTP addresses that stand for them here, or with what they reply.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::functions::{Function, PARAMETERS, function};
 use drydock_proto::codedeploy::{
     Diagnostics, LifecycleErrorCode, LifecycleEventStatus, PutLifecycleEventHookExecutionStatusInput,
@@ -23,7 +23,7 @@ use crate::tables::State;
 ///
 /// # Errors
 /// It is neither a function nor an address.
-pub(crate) fn place(target: &str) -> Result<Function<'_>, EcsError> {
+pub(crate) fn place(target: &str) -> Result<Function<'_>, AwsError> {
     let is_name =
         !target.is_empty() && target.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
     if is_name {
@@ -33,7 +33,7 @@ pub(crate) fn place(target: &str) -> Result<Function<'_>, EcsError> {
 }
 
 /// Whether there is an address that stands for a function, so that no deployment is the first to miss it.
-pub(super) fn check_function(state: &State, scope: &Scope, target: &str) -> Result<(), EcsError> {
+pub(super) fn check_function(state: &State, scope: &Scope, target: &str) -> Result<(), AwsError> {
     let invalid = |text: String| refused("InvalidRevisionException", text);
     match place(target).map_err(|error| invalid(error.message))? {
         Function::Parameter(name) if state.parameter(scope, &name).is_none() => Err(invalid(format!(
@@ -67,7 +67,7 @@ pub(super) fn settle(
     execution: &str,
     succeeded: bool,
     failure: &str,
-) -> Result<(), EcsError> {
+) -> Result<(), AwsError> {
     let known = row.hooks.iter().find(|hook| !execution.is_empty() && hook.execution == execution);
     let Some(hook) = known.cloned() else {
         let text = "The lifecycleEventHookExecutionId is invalid";
@@ -100,7 +100,7 @@ pub(super) fn settle(
 pub(super) fn put_lifecycle_event_hook_execution_status(
     apply: &mut Apply<'_>,
     request: &PutLifecycleEventHookExecutionStatusInput,
-) -> Result<PutLifecycleEventHookExecutionStatusOutput, EcsError> {
+) -> Result<PutLifecycleEventHookExecutionStatusOutput, AwsError> {
     let mut row = deployment(apply.state, apply.scope, request.deployment_id.as_deref())?;
     let succeeded = match request.status() {
         LifecycleEventStatus::Succeeded => true,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::outside::is_role_arn;
 use drydock_model::status::ServiceStatus;
 use drydock_proto::codedeploy::{
@@ -21,7 +21,7 @@ use crate::tables::State;
 const WAIT_MAX: i32 = 2_880;
 
 /// Refuses alarms: nobody could tell how they are.
-pub(super) fn check_alarms(given: Option<&AlarmConfiguration>) -> Result<(), EcsError> {
+pub(super) fn check_alarms(given: Option<&AlarmConfiguration>) -> Result<(), AwsError> {
     if given.is_some_and(AlarmConfiguration::enabled) {
         let text = "There is no CloudWatch here whose alarms could be read: alarmConfiguration can't be enabled.";
         return Err(refused("InvalidAlarmConfigException", text));
@@ -29,7 +29,7 @@ pub(super) fn check_alarms(given: Option<&AlarmConfiguration>) -> Result<(), Ecs
     Ok(())
 }
 
-pub(super) fn check_rollback(given: Option<&AutoRollbackConfiguration>) -> Result<(), EcsError> {
+pub(super) fn check_rollback(given: Option<&AutoRollbackConfiguration>) -> Result<(), AwsError> {
     if given.is_some_and(|given| given.enabled() && given.events.is_empty()) {
         let text = "Deployment Groups need to have at least one event specified when auto rollback is enabled";
         return Err(refused("InvalidAutoRollbackConfigException", text));
@@ -38,7 +38,7 @@ pub(super) fn check_rollback(given: Option<&AutoRollbackConfiguration>) -> Resul
 }
 
 /// Refuses the members that mean nothing to a service of ECS, and what nobody here could be told by.
-pub(super) fn check_others(request: &UpdateDeploymentGroupInput) -> Result<(), EcsError> {
+pub(super) fn check_others(request: &UpdateDeploymentGroupInput) -> Result<(), AwsError> {
     let queued = request.deployment_queue.is_some_and(|queue| queue.status() == DeploymentQueueStatus::Enabled);
     let instances = request.ec2_tag_set.as_ref().is_some_and(|set| !set.ec2_tag_set_list.is_empty());
     let hosts = request.on_premises_tag_set.as_ref().is_some_and(|set| !set.on_premises_tag_set_list.is_empty());
@@ -75,7 +75,7 @@ pub(super) fn check_others(request: &UpdateDeploymentGroupInput) -> Result<(), E
     check_alarms(request.alarm_configuration.as_ref())
 }
 
-pub(super) fn check(state: &State, scope: &Scope, info: &DeploymentGroupInfo) -> Result<(), EcsError> {
+pub(super) fn check(state: &State, scope: &Scope, info: &DeploymentGroupInfo) -> Result<(), AwsError> {
     match info.service_role_arn() {
         "" => return Err(refused("RoleRequiredException", "Service role ARN is missing")),
         arn if !is_role_arn(arn) => {
@@ -98,7 +98,7 @@ pub(super) fn check(state: &State, scope: &Scope, info: &DeploymentGroupInfo) ->
 }
 
 /// What happens before traffic is shifted, and after that.
-fn check_waits(info: &DeploymentGroupInfo) -> Result<(), EcsError> {
+fn check_waits(info: &DeploymentGroupInfo) -> Result<(), AwsError> {
     let refused = |text: &str| Err(refused("InvalidBlueGreenDeploymentConfigurationException", text));
     let Some(given) = &info.blue_green_deployment_configuration else {
         return refused("For ECS deployment group, blueGreenDeploymentConfiguration must be specified");
@@ -130,7 +130,7 @@ pub(super) fn pair(info: Option<&LoadBalancerInfo>) -> Option<&TargetGroupPairIn
     info?.target_group_pair_info_list.first()
 }
 
-fn check_load_balancers(info: Option<&LoadBalancerInfo>) -> Result<(), EcsError> {
+fn check_load_balancers(info: Option<&LoadBalancerInfo>) -> Result<(), AwsError> {
     let refused = |text: &str| Err(refused("InvalidLoadBalancerInfoException", text));
     let Some(given) = info else { return refused("For ECS deployment group, loadBalancerInfo must be specified") };
     if !given.elb_info_list.is_empty() {
@@ -163,7 +163,7 @@ pub(super) fn service<'a>(state: &'a State, scope: &Scope, named: &EcsService) -
     state.service_by_name(cluster.id, named.service_name()).filter(|row| row.status == ServiceStatus::Active)
 }
 
-fn check_service(state: &State, scope: &Scope, info: &DeploymentGroupInfo) -> Result<(), EcsError> {
+fn check_service(state: &State, scope: &Scope, info: &DeploymentGroupInfo) -> Result<(), AwsError> {
     let wrong = |text: String| Err(refused("InvalidECSServiceException", text));
     let [named] = info.ecs_services.as_slice() else {
         return wrong("For ECS deployment group, exactly one ECS service must be specified".to_owned());

@@ -1,7 +1,7 @@
 //! Deployment groups: a service of ECS with its two target groups, and how it is deployed.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::codedeploy::{
     BlueGreenDeploymentConfiguration, CreateDeploymentGroupInput, CreateDeploymentGroupOutput,
     DeleteDeploymentGroupInput, DeleteDeploymentGroupOutput, DeploymentGroupInfo, DeploymentInfo,
@@ -49,7 +49,7 @@ pub(super) fn group(
     scope: &Scope,
     of: Option<&str>,
     name: Option<&str>,
-) -> Result<CodeDeployGroup, EcsError> {
+) -> Result<CodeDeployGroup, AwsError> {
     application(state, scope, of)?;
     let name = GROUP.name(name)?;
     state.document(scope, &key(of.unwrap_or_default(), name)).ok_or_else(|| no_group(name))
@@ -103,7 +103,7 @@ fn changed(
     scope: &Scope,
     known: DeploymentGroupInfo,
     request: &UpdateDeploymentGroupInput,
-) -> Result<DeploymentGroupInfo, EcsError> {
+) -> Result<DeploymentGroupInfo, AwsError> {
     check_others(request)?;
     let request = request.clone();
     let ecs_services = if request.ecs_services.is_empty() { known.ecs_services } else { request.ecs_services };
@@ -130,7 +130,7 @@ fn changed(
 pub(super) fn create_deployment_group(
     apply: &mut Apply<'_>,
     request: &CreateDeploymentGroupInput,
-) -> Result<CreateDeploymentGroupOutput, EcsError> {
+) -> Result<CreateDeploymentGroupOutput, AwsError> {
     let scope = apply.scope;
     let owner = application(apply.state, scope, request.application_name.as_deref())?.info.unwrap_or_default();
     let name = GROUP.name(request.deployment_group_name.as_deref())?;
@@ -164,7 +164,7 @@ pub(super) fn create_deployment_group(
 pub(super) fn update_deployment_group(
     apply: &mut Apply<'_>,
     request: &UpdateDeploymentGroupInput,
-) -> Result<UpdateDeploymentGroupOutput, EcsError> {
+) -> Result<UpdateDeploymentGroupOutput, AwsError> {
     let (scope, of) = (apply.scope, request.application_name.as_deref());
     let CodeDeployGroup { info, tags } =
         group(apply.state, scope, of, request.current_deployment_group_name.as_deref())?;
@@ -195,7 +195,7 @@ pub(super) fn update_deployment_group(
 pub(super) fn get_deployment_group(
     query: &Query<'_>,
     request: &GetDeploymentGroupInput,
-) -> Result<GetDeploymentGroupOutput, EcsError> {
+) -> Result<GetDeploymentGroupOutput, AwsError> {
     let (state, scope, of) = (query.state, query.scope, request.application_name.as_deref());
     let found = group(state, scope, of, request.deployment_group_name.as_deref())?;
     let mut info = found.info.unwrap_or_default();
@@ -222,7 +222,7 @@ fn last(of: &DeploymentInfo) -> LastDeploymentInfo {
 pub(super) fn list_deployment_groups(
     query: &Query<'_>,
     request: &ListDeploymentGroupsInput,
-) -> Result<ListDeploymentGroupsOutput, EcsError> {
+) -> Result<ListDeploymentGroupsOutput, AwsError> {
     let (scope, name) = (query.scope, request.application_name.as_deref());
     application(query.state, scope, name)?;
     let beside = in_application(name.unwrap_or_default());
@@ -237,7 +237,7 @@ pub(super) fn list_deployment_groups(
 pub(super) fn delete_deployment_group(
     apply: &mut Apply<'_>,
     request: &DeleteDeploymentGroupInput,
-) -> Result<DeleteDeploymentGroupOutput, EcsError> {
+) -> Result<DeleteDeploymentGroupOutput, AwsError> {
     let of = APPLICATION.name(request.application_name.as_deref())?;
     let name = GROUP.name(request.deployment_group_name.as_deref())?;
     apply.remove_document::<CodeDeployGroup>(apply.scope, &key(of, name));

@@ -1,7 +1,7 @@
 //! Names of applications, deployment groups and configurations, the ids of deployments, and the pages of their lists.
 
 use drydock_model::arn::{Scope, partition};
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::ids::Ids;
 use drydock_model::pagination::Page;
 
@@ -45,7 +45,7 @@ impl Noun {
     ///
     /// # Errors
     /// It gives none, or one that can't be.
-    pub(super) fn name<'a>(&self, given: Option<&'a str>) -> Result<&'a str, EcsError> {
+    pub(super) fn name<'a>(&self, given: Option<&'a str>) -> Result<&'a str, AwsError> {
         let what = self.what;
         let name = given.unwrap_or_default();
         if name.is_empty() {
@@ -78,7 +78,7 @@ pub(super) fn new_id(ids: &mut Ids) -> String {
 ///
 /// # Errors
 /// It gives none, or what isn't one.
-pub(super) fn deployment_id(given: Option<&str>) -> Result<&str, EcsError> {
+pub(super) fn deployment_id(given: Option<&str>) -> Result<&str, AwsError> {
     let id = given.unwrap_or_default();
     if id.is_empty() {
         return Err(refused("DeploymentIdRequiredException", "Deployment ID is missing"));
@@ -104,7 +104,7 @@ pub(super) fn page(
     list: &str,
     token: Option<&str>,
     all: impl Iterator<Item = String>,
-) -> Result<(Vec<String>, Option<String>), EcsError> {
+) -> Result<(Vec<String>, Option<String>), AwsError> {
     let page = Page::new(list, token, None, PAGE, PAGE)
         .map_err(|_| refused("InvalidNextTokenException", "The next token is not valid"))?;
     let behind = all.filter(|one| page.after.as_ref().is_none_or(|after| one > after));

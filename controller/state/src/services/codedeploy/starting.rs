@@ -1,7 +1,7 @@
 //! CreateDeployment: a revision for a deployment group. All that the steps need is gathered here.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::codedeploy::{
     CreateDeploymentInput, CreateDeploymentOutput, DeploymentCreator, DeploymentGroupInfo, DeploymentInfo,
     DeploymentMode, DeploymentPriority, DeploymentStatus, FileExistsBehavior, LifecycleEvent, LifecycleEventStatus,
@@ -30,7 +30,7 @@ use crate::tables::State;
 const DESCRIPTION_CHARS_MAX: usize = 512;
 
 /// Refuses what is for instances.
-fn check_others(request: &CreateDeploymentInput) -> Result<(), EcsError> {
+fn check_others(request: &CreateDeploymentInput) -> Result<(), AwsError> {
     if request.description().chars().count() > DESCRIPTION_CHARS_MAX {
         let text = format!("Deployment description has a maximum length of {DESCRIPTION_CHARS_MAX}");
         return Err(refused("DescriptionTooLongException", text));
@@ -78,7 +78,7 @@ struct Route {
 }
 
 /// The target group that the service's tasks are in is blue, whichever is named first.
-fn route(state: &State, scope: &Scope, of: &DeploymentGroupInfo, now: &str) -> Result<Route, EcsError> {
+fn route(state: &State, scope: &Scope, of: &DeploymentGroupInfo, now: &str) -> Result<Route, AwsError> {
     let wrong = |text: String| refused("InvalidLoadBalancerInfoException", text);
     let pair = pair(of.load_balancer_info.as_ref()).cloned().unwrap_or_default();
     let mut groups = Vec::new();
@@ -153,7 +153,7 @@ fn events(has_test: bool) -> Vec<LifecycleEvent> {
 }
 
 /// One service has one deployment at a time.
-fn check_alone(state: &State, of: &ServiceRow, group: &str) -> Result<(), EcsError> {
+fn check_alone(state: &State, of: &ServiceRow, group: &str) -> Result<(), AwsError> {
     let cluster = u64::from(of.key.cluster.0);
     match open(state, |other| (other.cluster, other.service) == (cluster, of.key.number)).next() {
         Some((_, row)) => {
@@ -166,7 +166,7 @@ fn check_alone(state: &State, of: &ServiceRow, group: &str) -> Result<(), EcsErr
 }
 
 /// The functions that the AppSpec names must have addresses, and something to look at.
-fn check_hooks(state: &State, scope: &Scope, hooks: &[CodeDeployHook], route: &Route) -> Result<(), EcsError> {
+fn check_hooks(state: &State, scope: &Scope, hooks: &[CodeDeployHook], route: &Route) -> Result<(), AwsError> {
     for CodeDeployHook { event, function, .. } in hooks {
         if event.contains("TestTraffic") && route.test.is_empty() {
             let text = format!("{event} needs a testTrafficRoute, which the deployment group doesn't have");
@@ -212,7 +212,7 @@ fn begin(group: &DeploymentGroupInfo, request: &CreateDeploymentInput) -> Deploy
 pub(super) fn create_deployment(
     apply: &mut Apply<'_>,
     given: &CodeDeployCreation,
-) -> Result<CreateDeploymentOutput, EcsError> {
+) -> Result<CreateDeploymentOutput, AwsError> {
     let (state, scope) = (&*apply.state, apply.scope);
     let request = &given.request.clone().unwrap_or_default();
     let (of, name) = (request.application_name.as_deref(), request.deployment_group_name.as_deref());

@@ -1,7 +1,7 @@
 //! Tags of applications and deployment groups.
 
 use drydock_model::arn::{Scope, partition};
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::codedeploy::{
     ListTagsForResourceInput, ListTagsForResourceOutput, Tag, TagResourceInput, TagResourceOutput, UntagResourceInput,
     UntagResourceOutput,
@@ -23,7 +23,7 @@ const VALUE_CHARS_MAX: usize = 256;
 ///
 /// # Errors
 /// One is too long or AWS's own, or there are too many.
-pub(super) fn tagged(mut tags: Vec<Tag>, more: &[Tag]) -> Result<Vec<Tag>, EcsError> {
+pub(super) fn tagged(mut tags: Vec<Tag>, more: &[Tag]) -> Result<Vec<Tag>, AwsError> {
     let refused = |text: String| Err(refused("InvalidTagsToAddException", text));
     for tag in more {
         let key = tag.key();
@@ -50,7 +50,7 @@ enum Resource {
 }
 
 /// What an ARN names, with the name of its document.
-fn resource(state: &State, scope: &Scope, given: Option<&str>) -> Result<(String, Resource), EcsError> {
+fn resource(state: &State, scope: &Scope, given: Option<&str>) -> Result<(String, Resource), AwsError> {
     let given = given.unwrap_or_default();
     if given.is_empty() {
         return Err(refused("ResourceArnRequiredException", "Resource ARN is missing"));
@@ -93,11 +93,11 @@ impl Resource {
     }
 }
 
-fn missing() -> EcsError {
+fn missing() -> AwsError {
     refused("TagRequiredException", "A tag was not specified")
 }
 
-pub(super) fn tag_resource(apply: &mut Apply<'_>, request: &TagResourceInput) -> Result<TagResourceOutput, EcsError> {
+pub(super) fn tag_resource(apply: &mut Apply<'_>, request: &TagResourceInput) -> Result<TagResourceOutput, AwsError> {
     let (name, mut found) = resource(apply.state, apply.scope, request.resource_arn.as_deref())?;
     if request.tags.is_empty() {
         return Err(missing());
@@ -111,7 +111,7 @@ pub(super) fn tag_resource(apply: &mut Apply<'_>, request: &TagResourceInput) ->
 pub(super) fn untag_resource(
     apply: &mut Apply<'_>,
     request: &UntagResourceInput,
-) -> Result<UntagResourceOutput, EcsError> {
+) -> Result<UntagResourceOutput, AwsError> {
     let (name, mut found) = resource(apply.state, apply.scope, request.resource_arn.as_deref())?;
     if request.tag_keys.is_empty() {
         return Err(missing());
@@ -125,7 +125,7 @@ pub(super) fn untag_resource(
 pub(super) fn list_tags_for_resource(
     query: &Query<'_>,
     request: &ListTagsForResourceInput,
-) -> Result<ListTagsForResourceOutput, EcsError> {
+) -> Result<ListTagsForResourceOutput, AwsError> {
     if request.next_token.as_deref().is_some_and(|token| !token.is_empty()) {
         return Err(refused("InvalidNextTokenException", "The next token is not valid"));
     }

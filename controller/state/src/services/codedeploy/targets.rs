@@ -1,7 +1,7 @@
 //! The target of a deployment: its service, with the two task sets and the events.
 
 use drydock_model::deployment::percent;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::codedeploy::{
     DeploymentStatus, DeploymentTarget, DeploymentTargetType, EcsTarget, EcsTaskSet, GetDeploymentTargetInput,
     GetDeploymentTargetOutput, ListDeploymentTargetsInput, ListDeploymentTargetsOutput, TargetGroupInfo, TargetLabel,
@@ -47,7 +47,7 @@ fn task_set(query: &Query<'_>, row: &CodeDeployment, label: TargetLabel) -> Opti
 pub(super) fn get_deployment_target(
     query: &Query<'_>,
     request: &GetDeploymentTargetInput,
-) -> Result<GetDeploymentTargetOutput, EcsError> {
+) -> Result<GetDeploymentTargetOutput, AwsError> {
     let row = deployment(query.state, query.scope, request.deployment_id.as_deref())?;
     let asked = request.target_id();
     if asked.is_empty() {
@@ -87,7 +87,7 @@ pub(super) fn get_deployment_target(
 pub(super) fn list_deployment_targets(
     query: &Query<'_>,
     request: &ListDeploymentTargetsInput,
-) -> Result<ListDeploymentTargetsOutput, EcsError> {
+) -> Result<ListDeploymentTargetsOutput, AwsError> {
     let row = deployment(query.state, query.scope, request.deployment_id.as_deref())?;
     if !request.target_filters.is_empty() {
         let text = "A deployment to ECS has one target: targetFilters can not be specified";

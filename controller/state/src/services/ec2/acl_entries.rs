@@ -1,6 +1,6 @@
 //! Entries of network ACLs, by their numbers and directions.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     CreateNetworkAclEntryRequest, CreateNetworkAclEntryResponse, DeleteNetworkAclEntryRequest,
     DeleteNetworkAclEntryResponse, NetworkAcl, NetworkAclEntry, ReplaceNetworkAclEntryRequest,
@@ -17,7 +17,7 @@ use crate::apply::Apply;
 const ENTRIES_MAX: usize = 40;
 
 /// The number of a protocol, which may be given by its name.
-fn protocol(text: &str) -> Result<String, EcsError> {
+fn protocol(text: &str) -> Result<String, AwsError> {
     let number = match text {
         "" => return Err(missing("Protocol")),
         "-1" | "all" => return Ok("-1".to_owned()),
@@ -37,7 +37,7 @@ fn protocol(text: &str) -> Result<String, EcsError> {
 ///
 /// # Errors
 /// Something of it is missing or isn't right.
-fn checked(wanted: &CreateNetworkAclEntryRequest) -> Result<NetworkAclEntry, EcsError> {
+fn checked(wanted: &CreateNetworkAclEntryRequest) -> Result<NetworkAclEntry, AwsError> {
     let number = wanted.rule_number.ok_or_else(|| missing("RuleNumber"))?;
     if !(1..LAST).contains(&number) {
         return Err(invalid(format!(
@@ -79,7 +79,7 @@ fn is_at(entry: &NetworkAclEntry, egress: bool, number: i32) -> bool {
     entry.egress() == egress && entry.rule_number() == number
 }
 
-fn unknown(number: i32) -> EcsError {
+fn unknown(number: i32) -> AwsError {
     let text = format!("The network acl entry identified by {number} does not exist.");
     refused("InvalidNetworkAclEntry.NotFound", text)
 }
@@ -93,7 +93,7 @@ fn put(apply: &mut Apply<'_>, acl: &mut NetworkAcl, entry: NetworkAclEntry) {
 pub(super) fn create_network_acl_entry(
     apply: &mut Apply<'_>,
     request: &CreateNetworkAclEntryRequest,
-) -> Result<CreateNetworkAclEntryResponse, EcsError> {
+) -> Result<CreateNetworkAclEntryResponse, AwsError> {
     in_earnest(request.dry_run())?;
     let mut acl = one(kept_acls(apply.state, apply.scope), request.network_acl_id(), "NetworkAclId")?;
     let entry = checked(request)?;
@@ -110,7 +110,7 @@ pub(super) fn create_network_acl_entry(
 pub(super) fn replace_network_acl_entry(
     apply: &mut Apply<'_>,
     request: &ReplaceNetworkAclEntryRequest,
-) -> Result<ReplaceNetworkAclEntryResponse, EcsError> {
+) -> Result<ReplaceNetworkAclEntryResponse, AwsError> {
     in_earnest(request.dry_run())?;
     let mut acl = one(kept_acls(apply.state, apply.scope), request.network_acl_id(), "NetworkAclId")?;
     let entry = checked(&CreateNetworkAclEntryRequest {
@@ -134,7 +134,7 @@ pub(super) fn replace_network_acl_entry(
 pub(super) fn delete_network_acl_entry(
     apply: &mut Apply<'_>,
     request: &DeleteNetworkAclEntryRequest,
-) -> Result<DeleteNetworkAclEntryResponse, EcsError> {
+) -> Result<DeleteNetworkAclEntryResponse, AwsError> {
     in_earnest(request.dry_run())?;
     let mut acl = one(kept_acls(apply.state, apply.scope), request.network_acl_id(), "NetworkAclId")?;
     let number = request.rule_number.ok_or_else(|| missing("RuleNumber"))?;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     Address, AddressAttribute, AddressAttributeName, AllocateAddressRequest, AllocateAddressResult,
     DescribeAddressesAttributeRequest, DescribeAddressesAttributeResult, DescribeAddressesRequest,
@@ -86,7 +86,7 @@ fn free_address(state: &State, bits: u128) -> Option<Ipv4Addr> {
 pub(super) fn allocate_address(
     apply: &mut Apply<'_>,
     request: &AllocateAddressRequest,
-) -> Result<AllocateAddressResult, EcsError> {
+) -> Result<AllocateAddressResult, AwsError> {
     in_earnest(request.dry_run())?;
     refuse_named(&[
         ("Address", !request.address().is_empty()),
@@ -131,7 +131,7 @@ pub(super) fn allocate_address(
 pub(super) fn describe_addresses(
     query: &Query<'_>,
     request: &DescribeAddressesRequest,
-) -> Result<DescribeAddressesResult, EcsError> {
+) -> Result<DescribeAddressesResult, AwsError> {
     let mut all = addresses(query.state, query.scope);
     let known = |ip: &str| all.iter().any(|one| one.public_ip() == ip);
     if let Some(ip) = request.public_ips.iter().find(|ip| !known(ip)) {
@@ -155,7 +155,7 @@ pub(super) fn describe_addresses(
 pub(super) fn describe_addresses_attribute(
     query: &Query<'_>,
     request: &DescribeAddressesAttributeRequest,
-) -> Result<DescribeAddressesAttributeResult, EcsError> {
+) -> Result<DescribeAddressesAttributeResult, AwsError> {
     if request.attribute() == AddressAttributeName::Unspecified {
         return Err(missing("Attribute"));
     }
@@ -180,7 +180,7 @@ pub(super) fn describe_addresses_attribute(
 pub(super) fn disassociate_address(
     apply: &mut Apply<'_>,
     request: &DisassociateAddressRequest,
-) -> Result<DisassociateAddressResponse, EcsError> {
+) -> Result<DisassociateAddressResponse, AwsError> {
     in_earnest(request.dry_run())?;
     let (id, ip) = (request.association_id(), request.public_ip());
     if id.is_empty() && ip.is_empty() {
@@ -197,7 +197,7 @@ pub(super) fn disassociate_address(
 pub(super) fn release_address(
     apply: &mut Apply<'_>,
     request: &ReleaseAddressRequest,
-) -> Result<ReleaseAddressResponse, EcsError> {
+) -> Result<ReleaseAddressResponse, AwsError> {
     in_earnest(request.dry_run())?;
     let scope = apply.scope;
     let all = addresses(apply.state, scope);

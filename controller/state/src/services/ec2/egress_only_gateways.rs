@@ -1,7 +1,7 @@
 //! Egress-only internet gateways: ways out for IPv6, which no task has. They are kept and given back.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     AttachmentStatus, CreateEgressOnlyInternetGatewayRequest, CreateEgressOnlyInternetGatewayResult,
     DeleteEgressOnlyInternetGatewayRequest, DeleteEgressOnlyInternetGatewayResult,
@@ -49,7 +49,7 @@ pub(super) fn egress_only_gateways(state: &State, scope: &Scope) -> Vec<EgressOn
 pub(super) fn create_egress_only_internet_gateway(
     apply: &mut Apply<'_>,
     request: &CreateEgressOnlyInternetGatewayRequest,
-) -> Result<CreateEgressOnlyInternetGatewayResult, EcsError> {
+) -> Result<CreateEgressOnlyInternetGatewayResult, AwsError> {
     in_earnest(request.dry_run())?;
     let scope = apply.scope;
     let client_token = request.client_token.clone();
@@ -81,7 +81,7 @@ pub(super) fn create_egress_only_internet_gateway(
 pub(super) fn describe_egress_only_internet_gateways(
     query: &Query<'_>,
     request: &DescribeEgressOnlyInternetGatewaysRequest,
-) -> Result<DescribeEgressOnlyInternetGatewaysResult, EcsError> {
+) -> Result<DescribeEgressOnlyInternetGatewaysResult, AwsError> {
     let all = egress_only_gateways(query.state, query.scope);
     let ask = ask!(request, egress_only_internet_gateway_ids, "EgressOnlyInternetGatewayIds");
     let (egress_only_internet_gateways, next_token) = find(query, all, ask)?;
@@ -91,7 +91,7 @@ pub(super) fn describe_egress_only_internet_gateways(
 pub(super) fn delete_egress_only_internet_gateway(
     apply: &mut Apply<'_>,
     request: &DeleteEgressOnlyInternetGatewayRequest,
-) -> Result<DeleteEgressOnlyInternetGatewayResult, EcsError> {
+) -> Result<DeleteEgressOnlyInternetGatewayResult, AwsError> {
     in_earnest(request.dry_run())?;
     let (scope, id) = (apply.scope, request.egress_only_internet_gateway_id());
     one(egress_only_gateways(apply.state, scope), id, "EgressOnlyInternetGatewayId")?;

@@ -2,7 +2,7 @@
 //! address in each of their subnets, which no task gets.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     CreateVpcEndpointRequest, CreateVpcEndpointResult, DeleteVpcEndpointsRequest, DeleteVpcEndpointsResult,
     DescribeVpcEndpointsRequest, DescribeVpcEndpointsResult, DnsEntry, DnsOptions, DnsOptionsSpecification,
@@ -57,7 +57,7 @@ pub(super) fn endpoints(state: &State, scope: &Scope) -> Vec<VpcEndpoint> {
 }
 
 /// The service that an endpoint leads to: any of AWS's of this region, as far as the type allows.
-fn check_service(scope: &Scope, name: &str, kind: VpcEndpointType) -> Result<(), EcsError> {
+fn check_service(scope: &Scope, name: &str, kind: VpcEndpointType) -> Result<(), AwsError> {
     let service = name.strip_prefix(&format!("com.amazonaws.{}.", scope.region));
     let is_there = service.is_some_and(|service| {
         let is_word = |word: &str| !word.is_empty() && word.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
@@ -69,7 +69,7 @@ fn check_service(scope: &Scope, name: &str, kind: VpcEndpointType) -> Result<(),
     Err(refused("InvalidServiceName", format!("The Vpc Endpoint Service '{name}' does not exist")))
 }
 
-fn policy(text: &str) -> Result<String, EcsError> {
+fn policy(text: &str) -> Result<String, AwsError> {
     match text {
         "" => Ok(POLICY.to_owned()),
         text if serde_json::from_str::<serde_json::Map<String, serde_json::Value>>(text).is_ok() => Ok(text.to_owned()),
@@ -77,7 +77,7 @@ fn policy(text: &str) -> Result<String, EcsError> {
     }
 }
 
-fn check_tables(state: &State, scope: &Scope, of: &VpcEndpoint, ids: &[String]) -> Result<(), EcsError> {
+fn check_tables(state: &State, scope: &Scope, of: &VpcEndpoint, ids: &[String]) -> Result<(), AwsError> {
     for id in ids {
         if kept_table(state, scope, id)?.vpc_id != of.vpc_id {
             let text = format!("Route table {id} and endpoint belong to different networks");
@@ -87,7 +87,7 @@ fn check_tables(state: &State, scope: &Scope, of: &VpcEndpoint, ids: &[String]) 
     Ok(())
 }
 
-fn groups(state: &State, scope: &Scope, ids: &[String]) -> Result<Vec<SecurityGroupIdentifier>, EcsError> {
+fn groups(state: &State, scope: &Scope, ids: &[String]) -> Result<Vec<SecurityGroupIdentifier>, AwsError> {
     let identify = |id: &String| {
         let found = group(state, scope, id, "")?;
         Ok(SecurityGroupIdentifier { group_id: found.group_id, group_name: found.group_name })
@@ -101,7 +101,7 @@ fn new_interfaces(
     of: &VpcEndpoint,
     subnets: &[String],
     addresses: &[SubnetConfiguration],
-) -> Result<Vec<NetworkInterface>, EcsError> {
+) -> Result<Vec<NetworkInterface>, AwsError> {
     let mut all = Vec::new();
     for id in subnets {
         let subnet = subnet_of(apply.state, apply.scope, id)?;
@@ -155,7 +155,7 @@ fn dns_options(wanted: Option<&DnsOptionsSpecification>) -> DnsOptions {
     }
 }
 
-fn check_request(scope: &Scope, request: &CreateVpcEndpointRequest) -> Result<VpcEndpointType, EcsError> {
+fn check_request(scope: &Scope, request: &CreateVpcEndpointRequest) -> Result<VpcEndpointType, AwsError> {
     let kind = match request.vpc_endpoint_type() {
         VpcEndpointType::Unspecified | VpcEndpointType::Gateway => VpcEndpointType::Gateway,
         kind => kind,
@@ -194,7 +194,7 @@ fn check_request(scope: &Scope, request: &CreateVpcEndpointRequest) -> Result<Vp
 pub(super) fn create_vpc_endpoint(
     apply: &mut Apply<'_>,
     request: &CreateVpcEndpointRequest,
-) -> Result<CreateVpcEndpointResult, EcsError> {
+) -> Result<CreateVpcEndpointResult, AwsError> {
     in_earnest(request.dry_run())?;
     let scope = apply.scope;
     let client_token = request.client_token.clone();
@@ -258,7 +258,7 @@ fn put(apply: &mut Apply<'_>, endpoint: &mut VpcEndpoint, more: &[NetworkInterfa
 pub(super) fn describe_vpc_endpoints(
     query: &Query<'_>,
     request: &DescribeVpcEndpointsRequest,
-) -> Result<DescribeVpcEndpointsResult, EcsError> {
+) -> Result<DescribeVpcEndpointsResult, AwsError> {
     let all = endpoints(query.state, query.scope);
     let (vpc_endpoints, next_token) = find(query, all, ask!(request, vpc_endpoint_ids, "VpcEndpointIds"))?;
     Ok(DescribeVpcEndpointsResult { vpc_endpoints, next_token })
@@ -274,7 +274,7 @@ fn changed(known: &[String], without: &[String], more: &[String]) -> Vec<String>
 pub(super) fn modify_vpc_endpoint(
     apply: &mut Apply<'_>,
     request: &ModifyVpcEndpointRequest,
-) -> Result<ModifyVpcEndpointResult, EcsError> {
+) -> Result<ModifyVpcEndpointResult, AwsError> {
     in_earnest(request.dry_run())?;
     refuse_named(&[
         (
@@ -320,7 +320,7 @@ pub(super) fn modify_vpc_endpoint(
 pub(super) fn delete_vpc_endpoints(
     apply: &mut Apply<'_>,
     request: &DeleteVpcEndpointsRequest,
-) -> Result<DeleteVpcEndpointsResult, EcsError> {
+) -> Result<DeleteVpcEndpointsResult, AwsError> {
     in_earnest(request.dry_run())?;
     let scope = apply.scope;
     if request.vpc_endpoint_ids.is_empty() {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{Filter, Tag};
 
 use super::{invalid, refused};
@@ -36,7 +36,7 @@ enum Look<'a, T> {
 }
 
 impl<'a, T> Look<'a, T> {
-    fn of(name: &'a str, fields: &[Field<T>]) -> Result<Self, EcsError> {
+    fn of(name: &'a str, fields: &[Field<T>]) -> Result<Self, AwsError> {
         if let Some(key) = name.strip_prefix("tag:") {
             return Ok(Self::Tag(key));
         }
@@ -68,11 +68,11 @@ pub(crate) fn select<T>(
     filters: &[Filter],
     fields: &[Field<T>],
     tags: fn(&T) -> &[Tag],
-) -> Result<Vec<T>, EcsError> {
+) -> Result<Vec<T>, AwsError> {
     check_limits(filters)?;
     let patterns = |filter: &Filter| filter.values.iter().map(|value| Pattern::of(value)).collect::<Vec<_>>();
     let found = filters.iter().map(|filter| Ok((patterns(filter), Look::of(filter.name(), fields)?)));
-    let found = found.collect::<Result<Vec<_>, EcsError>>()?;
+    let found = found.collect::<Result<Vec<_>, AwsError>>()?;
     let holds = |thing: &T| {
         found.iter().all(|(patterns, look)| {
             let values = look.values(thing, tags(thing));
@@ -82,7 +82,7 @@ pub(crate) fn select<T>(
     Ok(all.into_iter().filter(holds).collect())
 }
 
-fn check_limits(filters: &[Filter]) -> Result<(), EcsError> {
+fn check_limits(filters: &[Filter]) -> Result<(), AwsError> {
     let mut values = filters.iter().flat_map(|filter| &filter.values);
     let text = if filters.len() > FILTERS_MAX {
         format!("The maximum number of filters specified on a single call is {FILTERS_MAX}")

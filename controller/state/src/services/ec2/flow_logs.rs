@@ -1,7 +1,7 @@
 //! Flow logs. They are kept and given back, but nothing writes them: traffic of tasks isn't recorded.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     CreateFlowLogsRequest, CreateFlowLogsResult, DeleteFlowLogsRequest, DeleteFlowLogsResult, DescribeFlowLogsRequest,
     DescribeFlowLogsResult, DestinationOptionsResponse, FlowLog, FlowLogsResourceType, LogDestinationType,
@@ -53,7 +53,7 @@ pub(super) fn flow_logs(state: &State, scope: &Scope) -> Vec<FlowLog> {
     state.documents(scope, "")
 }
 
-fn check_resource(state: &State, scope: &Scope, kind: FlowLogsResourceType, id: &str) -> Result<(), EcsError> {
+fn check_resource(state: &State, scope: &Scope, kind: FlowLogsResourceType, id: &str) -> Result<(), AwsError> {
     match kind {
         FlowLogsResourceType::Vpc => vpc(state, scope, id).map(drop),
         FlowLogsResourceType::Subnet => subnet_of(state, scope, id).map(drop),
@@ -64,7 +64,7 @@ fn check_resource(state: &State, scope: &Scope, kind: FlowLogsResourceType, id: 
 }
 
 /// Where the records would go, as its ARN.
-fn destination(scope: &Scope, request: &CreateFlowLogsRequest) -> Result<(LogDestinationType, String), EcsError> {
+fn destination(scope: &Scope, request: &CreateFlowLogsRequest) -> Result<(LogDestinationType, String), AwsError> {
     let kind = match request.log_destination_type() {
         LogDestinationType::Unspecified => LogDestinationType::CloudWatchLogs,
         kind => kind,
@@ -83,7 +83,7 @@ fn destination(scope: &Scope, request: &CreateFlowLogsRequest) -> Result<(LogDes
 pub(super) fn create_flow_logs(
     apply: &mut Apply<'_>,
     request: &CreateFlowLogsRequest,
-) -> Result<CreateFlowLogsResult, EcsError> {
+) -> Result<CreateFlowLogsResult, AwsError> {
     in_earnest(request.dry_run())?;
     refuse_named(&[
         ("DeliverCrossAccountRole", !request.deliver_cross_account_role().is_empty()),
@@ -143,7 +143,7 @@ pub(super) fn create_flow_logs(
 pub(super) fn describe_flow_logs(
     query: &Query<'_>,
     request: &DescribeFlowLogsRequest,
-) -> Result<DescribeFlowLogsResult, EcsError> {
+) -> Result<DescribeFlowLogsResult, AwsError> {
     let all = flow_logs(query.state, query.scope);
     let (flow_logs, next_token) = find(query, all, ask!(request, flow_log_ids, "FlowLogIds", filter))?;
     Ok(DescribeFlowLogsResult { flow_logs, next_token })
@@ -153,7 +153,7 @@ pub(super) fn describe_flow_logs(
 pub(super) fn delete_flow_logs(
     apply: &mut Apply<'_>,
     request: &DeleteFlowLogsRequest,
-) -> Result<DeleteFlowLogsResult, EcsError> {
+) -> Result<DeleteFlowLogsResult, AwsError> {
     in_earnest(request.dry_run())?;
     if request.flow_log_ids.is_empty() {
         return Err(missing("FlowLogId"));

@@ -1,6 +1,6 @@
 //! Changes of what security groups let in and out. Running tasks feel them at once.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     AuthorizeSecurityGroupEgressRequest, AuthorizeSecurityGroupEgressResult, AuthorizeSecurityGroupIngressRequest,
     AuthorizeSecurityGroupIngressResult, DescribeSecurityGroupRulesRequest, DescribeSecurityGroupRulesResult,
@@ -72,27 +72,27 @@ type Described = (SecurityGroupRule, Option<String>);
 
 impl Given<'_> {
     /// The group, whose rules may be changed.
-    fn group(&self, apply: &Apply<'_>) -> Result<SecurityGroup, EcsError> {
+    fn group(&self, apply: &Apply<'_>) -> Result<SecurityGroup, AwsError> {
         let found = group(apply.state, apply.scope, self.group_id, self.group_name)?;
         check_changeable(apply.state, apply.scope, &found)?;
         Ok(found)
     }
 
     /// The rules that are given by permissions.
-    fn rules(&self, apply: &Apply<'_>, group: &SecurityGroup) -> Result<Vec<SecurityGroupRule>, EcsError> {
+    fn rules(&self, apply: &Apply<'_>, group: &SecurityGroup) -> Result<Vec<SecurityGroupRule>, AwsError> {
         let all = wished(apply.state, apply.scope, &self.permissions)?;
         all.iter().map(|rule| checked(apply.state, apply.scope, group, self.is_egress, rule)).collect()
     }
 
     /// The rules that are there and meant, by their ids or as permissions; these with the descriptions that were given.
-    fn known(&self, apply: &Apply<'_>, group: &SecurityGroup) -> Result<Vec<Described>, EcsError> {
+    fn known(&self, apply: &Apply<'_>, group: &SecurityGroup) -> Result<Vec<Described>, AwsError> {
         let mut there = rules_of(apply.state, apply.scope, group.group_id());
         there.retain(|rule| rule.is_egress() == self.is_egress);
         if self.ids.is_empty() && self.permissions.is_empty() {
             return Err(missing("IpPermissions or SecurityGroupRuleIds"));
         }
         let by_id = self.ids.iter().map(|id| Ok((one(there.clone(), id, "SecurityGroupRuleId")?, None)));
-        let mut found = by_id.collect::<Result<Vec<_>, EcsError>>()?;
+        let mut found = by_id.collect::<Result<Vec<_>, AwsError>>()?;
         for wanted in self.rules(apply, group)? {
             let unknown = || {
                 let text = "The specified rule does not exist in this security group.";
@@ -106,7 +106,7 @@ impl Given<'_> {
 }
 
 /// Refuses a rule that is there already.
-fn check_new(rule: &SecurityGroupRule, there: &[SecurityGroupRule]) -> Result<(), EcsError> {
+fn check_new(rule: &SecurityGroupRule, there: &[SecurityGroupRule]) -> Result<(), AwsError> {
     if there.iter().any(|known| is_same(known, rule)) {
         let text = format!("the specified rule \"{}\" already exists", shown(rule));
         return Err(refused("InvalidPermission.Duplicate", text));
@@ -118,7 +118,7 @@ fn authorize(
     apply: &mut Apply<'_>,
     given: &Given<'_>,
     tags: &[TagSpecification],
-) -> Result<Vec<SecurityGroupRule>, EcsError> {
+) -> Result<Vec<SecurityGroupRule>, AwsError> {
     let group = given.group(apply)?;
     let mut made = given.rules(apply, &group)?;
     if made.is_empty() {
@@ -147,7 +147,7 @@ fn authorize(
     Ok(made)
 }
 
-fn revoke(apply: &mut Apply<'_>, given: &Given<'_>) -> Result<Vec<RevokedSecurityGroupRule>, EcsError> {
+fn revoke(apply: &mut Apply<'_>, given: &Given<'_>) -> Result<Vec<RevokedSecurityGroupRule>, AwsError> {
     let group = given.group(apply)?;
     let gone = given.known(apply, &group)?;
     adopt(apply, &group);
@@ -172,7 +172,7 @@ fn revoke(apply: &mut Apply<'_>, given: &Given<'_>) -> Result<Vec<RevokedSecurit
 pub(super) fn authorize_security_group_ingress(
     apply: &mut Apply<'_>,
     request: &AuthorizeSecurityGroupIngressRequest,
-) -> Result<AuthorizeSecurityGroupIngressResult, EcsError> {
+) -> Result<AuthorizeSecurityGroupIngressResult, AwsError> {
     in_earnest(request.dry_run())?;
     let given = given!(request, request.group_name(), &[], false);
     let security_group_rules = authorize(apply, &given, &request.tag_specifications)?;
@@ -182,7 +182,7 @@ pub(super) fn authorize_security_group_ingress(
 pub(super) fn authorize_security_group_egress(
     apply: &mut Apply<'_>,
     request: &AuthorizeSecurityGroupEgressRequest,
-) -> Result<AuthorizeSecurityGroupEgressResult, EcsError> {
+) -> Result<AuthorizeSecurityGroupEgressResult, AwsError> {
     in_earnest(request.dry_run())?;
     let security_group_rules = authorize(apply, &given!(request, "", &[], true), &request.tag_specifications)?;
     Ok(AuthorizeSecurityGroupEgressResult { r#return: Some(true), security_group_rules })
@@ -191,7 +191,7 @@ pub(super) fn authorize_security_group_egress(
 pub(super) fn revoke_security_group_ingress(
     apply: &mut Apply<'_>,
     request: &RevokeSecurityGroupIngressRequest,
-) -> Result<RevokeSecurityGroupIngressResult, EcsError> {
+) -> Result<RevokeSecurityGroupIngressResult, AwsError> {
     in_earnest(request.dry_run())?;
     let given = given!(request, request.group_name(), &request.security_group_rule_ids, false);
     let revoked_security_group_rules = revoke(apply, &given)?;
@@ -201,7 +201,7 @@ pub(super) fn revoke_security_group_ingress(
 pub(super) fn revoke_security_group_egress(
     apply: &mut Apply<'_>,
     request: &RevokeSecurityGroupEgressRequest,
-) -> Result<RevokeSecurityGroupEgressResult, EcsError> {
+) -> Result<RevokeSecurityGroupEgressResult, AwsError> {
     in_earnest(request.dry_run())?;
     let revoked_security_group_rules = revoke(apply, &given!(request, "", &request.security_group_rule_ids, true))?;
     Ok(RevokeSecurityGroupEgressResult { r#return: Some(true), revoked_security_group_rules, ..Default::default() })
@@ -210,7 +210,7 @@ pub(super) fn revoke_security_group_egress(
 pub(super) fn describe_security_group_rules(
     query: &Query<'_>,
     request: &DescribeSecurityGroupRulesRequest,
-) -> Result<DescribeSecurityGroupRulesResult, EcsError> {
+) -> Result<DescribeSecurityGroupRulesResult, AwsError> {
     let all = rules(query.state, query.scope);
     let (security_group_rules, next_token) =
         find(query, all, ask!(request, security_group_rule_ids, "SecurityGroupRuleIds"))?;
@@ -221,7 +221,7 @@ pub(super) fn describe_security_group_rules(
 pub(super) fn modify_security_group_rules(
     apply: &mut Apply<'_>,
     request: &ModifySecurityGroupRulesRequest,
-) -> Result<ModifySecurityGroupRulesResult, EcsError> {
+) -> Result<ModifySecurityGroupRulesResult, AwsError> {
     in_earnest(request.dry_run())?;
     let (state, scope) = (&*apply.state, apply.scope);
     let group = group(state, scope, request.group_id(), "")?;
@@ -265,7 +265,7 @@ fn describe_anew(
     apply: &mut Apply<'_>,
     given: &Given<'_>,
     descriptions: &[SecurityGroupRuleDescription],
-) -> Result<(), EcsError> {
+) -> Result<(), AwsError> {
     let group = given.group(apply)?;
     let mut found = given.known(apply, &group)?;
     // Those that are named by their ids come first.
@@ -300,7 +300,7 @@ macro_rules! describe_anew {
 pub(super) fn update_security_group_rule_descriptions_ingress(
     apply: &mut Apply<'_>,
     request: &UpdateSecurityGroupRuleDescriptionsIngressRequest,
-) -> Result<UpdateSecurityGroupRuleDescriptionsIngressResult, EcsError> {
+) -> Result<UpdateSecurityGroupRuleDescriptionsIngressResult, AwsError> {
     describe_anew!(request, apply, false);
     Ok(UpdateSecurityGroupRuleDescriptionsIngressResult { r#return: Some(true) })
 }
@@ -308,7 +308,7 @@ pub(super) fn update_security_group_rule_descriptions_ingress(
 pub(super) fn update_security_group_rule_descriptions_egress(
     apply: &mut Apply<'_>,
     request: &UpdateSecurityGroupRuleDescriptionsEgressRequest,
-) -> Result<UpdateSecurityGroupRuleDescriptionsEgressResult, EcsError> {
+) -> Result<UpdateSecurityGroupRuleDescriptionsEgressResult, AwsError> {
     describe_anew!(request, apply, true);
     Ok(UpdateSecurityGroupRuleDescriptionsEgressResult { r#return: Some(true) })
 }

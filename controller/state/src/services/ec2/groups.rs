@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::outside::is_security_group;
 use drydock_model::security_group::DEFAULT_GROUP;
 use drydock_proto::ec2::{
@@ -120,7 +120,7 @@ pub(super) fn group_names(state: &State, scope: &Scope) -> BTreeMap<String, Stri
 ///
 /// # Errors
 /// It isn't there.
-pub(crate) fn group(state: &State, scope: &Scope, id: &str, name: &str) -> Result<SecurityGroup, EcsError> {
+pub(crate) fn group(state: &State, scope: &Scope, id: &str, name: &str) -> Result<SecurityGroup, AwsError> {
     if id.is_empty() && name.is_empty() {
         return Err(refused("MissingParameter", "The request must contain the parameter groupName or groupId"));
     }
@@ -133,7 +133,7 @@ pub(crate) fn group(state: &State, scope: &Scope, id: &str, name: &str) -> Resul
     bare_groups(state, scope).into_iter().find(is_it).ok_or_else(unknown)
 }
 
-fn check_ids(ids: &[&str]) -> Result<(), EcsError> {
+fn check_ids(ids: &[&str]) -> Result<(), AwsError> {
     match ids.iter().find(|id| !id.is_empty() && !is_security_group(id)) {
         Some(id) => Err(refused("InvalidGroupId.Malformed", format!("Invalid id: \"{id}\" (expecting \"sg-...\")"))),
         None => Ok(()),
@@ -141,7 +141,7 @@ fn check_ids(ids: &[&str]) -> Result<(), EcsError> {
 }
 
 /// Refuses to change the rules of a group that `drydock names` describes.
-pub(super) fn check_changeable(state: &State, scope: &Scope, group: &SecurityGroup) -> Result<(), EcsError> {
+pub(super) fn check_changeable(state: &State, scope: &Scope, group: &SecurityGroup) -> Result<(), AwsError> {
     let id = group.group_id();
     let is_made = state.document::<SecurityGroup>(scope, id).is_some();
     let is_own = id == state.default_group() && !state.described().ingress.contains_key(DEFAULT_GROUP);
@@ -189,7 +189,7 @@ pub(super) fn forget_group(apply: &mut Apply<'_>, id: &str) {
 }
 
 /// Refuses names and descriptions that EC2 doesn't take.
-fn check_texts(name: &str, description: &str) -> Result<(), EcsError> {
+fn check_texts(name: &str, description: &str) -> Result<(), AwsError> {
     for (text, parameter) in [(name, "GroupName"), (description, "GroupDescription")] {
         if text.is_empty() {
             return Err(missing(parameter));
@@ -214,7 +214,7 @@ fn check_texts(name: &str, description: &str) -> Result<(), EcsError> {
 pub(super) fn create_security_group(
     apply: &mut Apply<'_>,
     request: &CreateSecurityGroupRequest,
-) -> Result<CreateSecurityGroupResult, EcsError> {
+) -> Result<CreateSecurityGroupResult, AwsError> {
     in_earnest(request.dry_run())?;
     super::refuse_named(&[("MaxRules", request.max_rules.is_some())])?;
     let (scope, name) = (apply.scope, request.group_name());
@@ -248,7 +248,7 @@ pub(super) fn create_security_group(
 pub(super) fn describe_security_groups(
     query: &Query<'_>,
     request: &DescribeSecurityGroupsRequest,
-) -> Result<DescribeSecurityGroupsResult, EcsError> {
+) -> Result<DescribeSecurityGroupsResult, AwsError> {
     check_ids(&request.group_ids.iter().map(String::as_str).collect::<Vec<_>>())?;
     let (names, mut all) = (&request.group_names, groups(query.state, query.scope));
     all_there(NOT_FOUND, names, |name| all.iter().any(|one| one.group_name() == name))?;
@@ -272,7 +272,7 @@ fn is_used(state: &State, scope: &Scope, id: &str) -> bool {
 pub(super) fn delete_security_group(
     apply: &mut Apply<'_>,
     request: &DeleteSecurityGroupRequest,
-) -> Result<DeleteSecurityGroupResult, EcsError> {
+) -> Result<DeleteSecurityGroupResult, AwsError> {
     in_earnest(request.dry_run())?;
     let found = group(apply.state, apply.scope, request.group_id(), request.group_name())?;
     let id = found.group_id();

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use drydock_model::arn::{Scope, partition};
 use drydock_model::cidr::Cidr;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     AttachmentStatus, DescribeNetworkInterfacesRequest, DescribeNetworkInterfacesResult, GroupIdentifier, NatGateway,
     NatGatewayAddress, NetworkInterface, NetworkInterfaceAssociation, NetworkInterfaceAttachment,
@@ -253,7 +253,7 @@ pub(super) fn interfaces(state: &State, scope: &Scope) -> Vec<NetworkInterface> 
 pub(super) fn describe_network_interfaces(
     query: &Query<'_>,
     request: &DescribeNetworkInterfacesRequest,
-) -> Result<DescribeNetworkInterfacesResult, EcsError> {
+) -> Result<DescribeNetworkInterfacesResult, AwsError> {
     let all = interfaces(query.state, query.scope);
     let (network_interfaces, next_token) =
         find(query, all, ask!(request, network_interface_ids, "NetworkInterfaceIds"))?;

@@ -2,7 +2,7 @@
 //! its VPC. The default VPC's own is there from the start, and stays.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     AttachInternetGatewayRequest, AttachInternetGatewayResponse, AttachmentStatus, CreateInternetGatewayRequest,
     CreateInternetGatewayResult, DeleteInternetGatewayRequest, DeleteInternetGatewayResponse,
@@ -71,7 +71,7 @@ pub(super) fn gateway_of(state: &State, scope: &Scope, vpc: &str) -> Option<Stri
 pub(super) fn create_internet_gateway(
     apply: &mut Apply<'_>,
     request: &CreateInternetGatewayRequest,
-) -> Result<CreateInternetGatewayResult, EcsError> {
+) -> Result<CreateInternetGatewayResult, AwsError> {
     in_earnest(request.dry_run())?;
     let scope = apply.scope;
     let tags = new_tags(&request.tag_specifications, ResourceType::InternetGateway)?;
@@ -91,20 +91,20 @@ pub(super) fn create_internet_gateway(
 pub(super) fn describe_internet_gateways(
     query: &Query<'_>,
     request: &DescribeInternetGatewaysRequest,
-) -> Result<DescribeInternetGatewaysResult, EcsError> {
+) -> Result<DescribeInternetGatewaysResult, AwsError> {
     let all = internet_gateways(query.state, query.scope);
     let (internet_gateways, next_token) = find(query, all, ask!(request, internet_gateway_ids, "InternetGatewayIds"))?;
     Ok(DescribeInternetGatewaysResult { internet_gateways, next_token })
 }
 
-fn gateway(state: &State, scope: &Scope, id: &str) -> Result<InternetGateway, EcsError> {
+fn gateway(state: &State, scope: &Scope, id: &str) -> Result<InternetGateway, AwsError> {
     one(internet_gateways(state, scope), id, "InternetGatewayId")
 }
 
 pub(super) fn attach_internet_gateway(
     apply: &mut Apply<'_>,
     request: &AttachInternetGatewayRequest,
-) -> Result<AttachInternetGatewayResponse, EcsError> {
+) -> Result<AttachInternetGatewayResponse, AwsError> {
     in_earnest(request.dry_run())?;
     let (scope, id) = (apply.scope, request.internet_gateway_id());
     let mut found = gateway(apply.state, scope, id)?;
@@ -125,7 +125,7 @@ pub(super) fn attach_internet_gateway(
 pub(super) fn detach_internet_gateway(
     apply: &mut Apply<'_>,
     request: &DetachInternetGatewayRequest,
-) -> Result<DetachInternetGatewayResponse, EcsError> {
+) -> Result<DetachInternetGatewayResponse, AwsError> {
     in_earnest(request.dry_run())?;
     let (scope, id, vpc) = (apply.scope, request.internet_gateway_id(), request.vpc_id());
     let mut found = gateway(apply.state, scope, id)?;
@@ -149,7 +149,7 @@ pub(super) fn detach_internet_gateway(
 pub(super) fn delete_internet_gateway(
     apply: &mut Apply<'_>,
     request: &DeleteInternetGatewayRequest,
-) -> Result<DeleteInternetGatewayResponse, EcsError> {
+) -> Result<DeleteInternetGatewayResponse, AwsError> {
     in_earnest(request.dry_run())?;
     let (scope, id) = (apply.scope, request.internet_gateway_id());
     if !gateway(apply.state, scope, id)?.attachments.is_empty() {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{Filter, Tag};
 
 use super::filters::{Field, select};
@@ -83,7 +83,7 @@ pub(super) fn all_there(
     (code, what): (&'static str, &str),
     asked: &[String],
     is_there: impl Fn(&str) -> bool,
-) -> Result<(), EcsError> {
+) -> Result<(), AwsError> {
     let missing: Vec<&str> = asked.iter().map(String::as_str).filter(|name| !is_there(name)).collect();
     match missing.as_slice() {
         [] => Ok(()),
@@ -100,7 +100,7 @@ pub(super) fn find<T: Listed>(
     query: &Query<'_>,
     mut all: Vec<T>,
     ask: &Ask<'_>,
-) -> Result<(Vec<T>, Option<String>), EcsError> {
+) -> Result<(Vec<T>, Option<String>), AwsError> {
     in_earnest(ask.dry_run)?;
     if !ask.ids.is_empty() {
         let known: BTreeSet<&str> = all.iter().map(T::id).collect();
@@ -125,7 +125,7 @@ fn with_tags<T: Listed>(query: &Query<'_>, all: &mut [T]) {
 ///
 /// # Errors
 /// None has it, or none is given.
-pub(super) fn one<T: Listed>(all: Vec<T>, id: &str, parameter: &str) -> Result<T, EcsError> {
+pub(super) fn one<T: Listed>(all: Vec<T>, id: &str, parameter: &str) -> Result<T, AwsError> {
     if id.is_empty() {
         return Err(missing(parameter));
     }

@@ -35,7 +35,7 @@ mod zones;
 
 use acl_entries::*;
 use addresses::*;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use egress_only_gateways::*;
 use endpoints::*;
 use flow_logs::*;
@@ -65,31 +65,31 @@ use crate::tables::State;
 drydock_proto::ec2_operations! { answers! }
 
 /// Who only tries hears that it would have worked.
-pub(super) fn in_earnest(dry_run: bool) -> Result<(), EcsError> {
+pub(super) fn in_earnest(dry_run: bool) -> Result<(), AwsError> {
     let text = "Request would have succeeded, but DryRun flag is set.";
     if dry_run { Err(refused("DryRunOperation", text)) } else { Ok(()) }
 }
 
-pub(super) fn invalid(message: impl Into<String>) -> EcsError {
+pub(super) fn invalid(message: impl Into<String>) -> AwsError {
     refused("InvalidParameterValue", message)
 }
 
-fn missing(parameter: &str) -> EcsError {
+fn missing(parameter: &str) -> AwsError {
     refused("MissingParameter", format!("The request must contain the parameter {parameter}"))
 }
 
 /// What something else still needs: `what` is "subnet", as EC2 calls it.
-fn needed(what: &str, id: &str) -> EcsError {
+fn needed(what: &str, id: &str) -> AwsError {
     refused("DependencyViolation", format!("The {what} '{id}' has dependencies and cannot be deleted."))
 }
 
 /// What Drydock doesn't have. AWS refuses so what a region doesn't have.
-fn lacking(what: &str) -> EcsError {
+fn lacking(what: &str) -> AwsError {
     refused("UnsupportedOperation", format!("Drydock doesn't have {what}."))
 }
 
 /// Refuses the first of these that a request names: parameters of things that aren't here.
-fn refuse_named(parameters: &[(&str, bool)]) -> Result<(), EcsError> {
+fn refuse_named(parameters: &[(&str, bool)]) -> Result<(), AwsError> {
     match parameters.iter().find(|(_, is_named)| *is_named) {
         Some((name, _)) => {
             Err(refused("UnsupportedOperation", format!("Drydock doesn't support {name}: leave it out.")))
@@ -99,7 +99,7 @@ fn refuse_named(parameters: &[(&str, bool)]) -> Result<(), EcsError> {
 }
 
 /// Refuses one more where there are as many as there may be.
-fn check_room(count: usize, most: usize, code: &'static str, what: &str) -> Result<(), EcsError> {
+fn check_room(count: usize, most: usize, code: &'static str, what: &str) -> Result<(), AwsError> {
     if count < most {
         return Ok(());
     }

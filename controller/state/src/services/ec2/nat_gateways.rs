@@ -1,7 +1,7 @@
 //! NAT gateways. Tasks reach the outside without one. Each has an address of its subnet, which no task gets, and keeps its elastic one.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     AvailabilityMode, ConnectivityType, CreateNatGatewayRequest, CreateNatGatewayResult, DeleteNatGatewayRequest,
     DeleteNatGatewayResult, DescribeNatGatewaysRequest, DescribeNatGatewaysResult, NatGateway, NatGatewayAddress,
@@ -82,7 +82,7 @@ fn address(
     apply: &mut Apply<'_>,
     request: &CreateNatGatewayRequest,
     subnet: &Subnet,
-) -> Result<NatGatewayAddress, EcsError> {
+) -> Result<NatGatewayAddress, AwsError> {
     let is_public = request.connectivity_type() != ConnectivityType::Private;
     let elastic = match (is_public, request.allocation_id()) {
         (true, "") => {
@@ -119,7 +119,7 @@ fn address(
 pub(super) fn create_nat_gateway(
     apply: &mut Apply<'_>,
     request: &CreateNatGatewayRequest,
-) -> Result<CreateNatGatewayResult, EcsError> {
+) -> Result<CreateNatGatewayResult, AwsError> {
     in_earnest(request.dry_run())?;
     refuse_named(&[
         ("AvailabilityMode regional", request.availability_mode() == AvailabilityMode::Regional),
@@ -173,7 +173,7 @@ pub(super) fn create_nat_gateway(
 pub(super) fn describe_nat_gateways(
     query: &Query<'_>,
     request: &DescribeNatGatewaysRequest,
-) -> Result<DescribeNatGatewaysResult, EcsError> {
+) -> Result<DescribeNatGatewaysResult, AwsError> {
     let mut all = nat_gateways(query.state, query.scope);
     all.retain(|one| is_shown(one, query.now));
     let (nat_gateways, next_token) = find(query, all, ask!(request, nat_gateway_ids, "NatGatewayIds", filter))?;
@@ -184,7 +184,7 @@ pub(super) fn describe_nat_gateways(
 pub(super) fn delete_nat_gateway(
     apply: &mut Apply<'_>,
     request: &DeleteNatGatewayRequest,
-) -> Result<DeleteNatGatewayResult, EcsError> {
+) -> Result<DeleteNatGatewayResult, AwsError> {
     in_earnest(request.dry_run())?;
     let (scope, id) = (apply.scope, request.nat_gateway_id());
     let found = one(nat_gateways(apply.state, scope), id, "NatGatewayId")?;

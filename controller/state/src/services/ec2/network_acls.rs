@@ -2,7 +2,7 @@
 //! all subnets but those that somebody has given another.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     CreateNetworkAclRequest, CreateNetworkAclResult, DeleteNetworkAclRequest, DeleteNetworkAclResponse,
     DescribeNetworkAclsRequest, DescribeNetworkAclsResult, NetworkAcl, NetworkAclAssociation, NetworkAclEntry,
@@ -154,7 +154,7 @@ pub(super) fn forget_acl(apply: &mut Apply<'_>, id: &str) {
 pub(super) fn create_network_acl(
     apply: &mut Apply<'_>,
     request: &CreateNetworkAclRequest,
-) -> Result<CreateNetworkAclResult, EcsError> {
+) -> Result<CreateNetworkAclResult, AwsError> {
     in_earnest(request.dry_run())?;
     let scope = apply.scope;
     let client_token = request.client_token.clone();
@@ -178,7 +178,7 @@ pub(super) fn create_network_acl(
 pub(super) fn describe_network_acls(
     query: &Query<'_>,
     request: &DescribeNetworkAclsRequest,
-) -> Result<DescribeNetworkAclsResult, EcsError> {
+) -> Result<DescribeNetworkAclsResult, AwsError> {
     let all = network_acls(query.state, query.scope);
     let (network_acls, next_token) = find(query, all, ask!(request, network_acl_ids, "NetworkAclIds"))?;
     Ok(DescribeNetworkAclsResult { network_acls, next_token })
@@ -187,7 +187,7 @@ pub(super) fn describe_network_acls(
 pub(super) fn delete_network_acl(
     apply: &mut Apply<'_>,
     request: &DeleteNetworkAclRequest,
-) -> Result<DeleteNetworkAclResponse, EcsError> {
+) -> Result<DeleteNetworkAclResponse, AwsError> {
     in_earnest(request.dry_run())?;
     let (scope, id) = (apply.scope, request.network_acl_id());
     let found = one(network_acls(apply.state, scope), id, "NetworkAclId")?;
@@ -205,7 +205,7 @@ pub(super) fn delete_network_acl(
 pub(super) fn replace_network_acl_association(
     apply: &mut Apply<'_>,
     request: &ReplaceNetworkAclAssociationRequest,
-) -> Result<ReplaceNetworkAclAssociationResult, EcsError> {
+) -> Result<ReplaceNetworkAclAssociationResult, AwsError> {
     in_earnest(request.dry_run())?;
     let (scope, id) = (apply.scope, request.association_id());
     if id.is_empty() {

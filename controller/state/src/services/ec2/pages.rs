@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 
 use super::refused;
 
@@ -25,7 +25,7 @@ pub(crate) fn page<T>(
     mut all: Vec<T>,
     wish: &Wish<'_>,
     id: fn(&T) -> &str,
-) -> Result<(Vec<T>, Option<String>), EcsError> {
+) -> Result<(Vec<T>, Option<String>), AwsError> {
     all.sort_by(|one, other| id(one).cmp(id(other)));
     if let Some(token) = wish.next_token.filter(|token| !token.is_empty()) {
         let last = URL_SAFE_NO_PAD.decode(token).ok().and_then(|last| String::from_utf8(last).ok());

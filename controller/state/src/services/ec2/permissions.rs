@@ -2,7 +2,7 @@
 //! kept, and permissions, which are all rules with the same protocol and ports.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::security_group::{DEFAULT_GROUP, Ingress, Protocol, Source};
 use drydock_proto::ec2::{
     IpPermission, IpRange, Ipv6Range, PrefixListId, ReferencedSecurityGroup, SecurityGroup, SecurityGroupRule,
@@ -171,7 +171,7 @@ pub(super) fn wished(
     state: &State,
     scope: &Scope,
     permissions: &[IpPermission],
-) -> Result<Vec<SecurityGroupRule>, EcsError> {
+) -> Result<Vec<SecurityGroupRule>, AwsError> {
     let mut all = Vec::new();
     for permission in permissions {
         let count = all.len();
@@ -212,7 +212,7 @@ pub(super) fn wished(
 }
 
 /// Protocol and ports as EC2 keeps them.
-fn traffic(rule: &SecurityGroupRule) -> Result<(String, i32, i32), EcsError> {
+fn traffic(rule: &SecurityGroupRule) -> Result<(String, i32, i32), AwsError> {
     let given = rule.ip_protocol().to_ascii_lowercase();
     let protocol = match &*given {
         "" => return Err(missing("IpProtocol")),
@@ -246,7 +246,7 @@ fn traffic(rule: &SecurityGroupRule) -> Result<(String, i32, i32), EcsError> {
     }
 }
 
-fn check_description(text: &str) -> Result<(), EcsError> {
+fn check_description(text: &str) -> Result<(), AwsError> {
     let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || " ._-:/()#,@[]+=&;{}!$*".contains(letter);
     if text.chars().count() <= DESCRIPTION_CHARS_MAX && text.chars().all(is_allowed) {
         return Ok(());
@@ -267,7 +267,7 @@ pub(super) fn checked(
     of: &SecurityGroup,
     is_egress: bool,
     rule: &SecurityGroupRule,
-) -> Result<SecurityGroupRule, EcsError> {
+) -> Result<SecurityGroupRule, AwsError> {
     let (protocol, from, to) = traffic(rule)?;
     check_description(rule.description())?;
     let unread = |text: &str| invalid(format!("CIDR block {text} is malformed"));

@@ -1,7 +1,7 @@
 //! AWS's own prefix lists, of the services that gateway endpoints lead to. Which addresses these have on AWS isn't known here.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{DescribePrefixListsRequest, DescribePrefixListsResult, PrefixList, Tag};
 use siphasher::sip::SipHasher13;
 
@@ -47,7 +47,7 @@ pub(crate) fn prefix_lists(scope: &Scope) -> Vec<PrefixList> {
 pub(super) fn describe_prefix_lists(
     query: &Query<'_>,
     request: &DescribePrefixListsRequest,
-) -> Result<DescribePrefixListsResult, EcsError> {
+) -> Result<DescribePrefixListsResult, AwsError> {
     let (prefix_lists, next_token) =
         find(query, prefix_lists(query.scope), ask!(request, prefix_list_ids, "PrefixListIds"))?;
     Ok(DescribePrefixListsResult { next_token, prefix_lists })

@@ -1,7 +1,7 @@
 //! Which route table is whose: each VPC has a main one, for all subnets but those that have one of their own.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     AssociateRouteTableRequest, AssociateRouteTableResult, DisassociateRouteTableRequest,
     DisassociateRouteTableResponse, ReplaceRouteTableAssociationRequest, ReplaceRouteTableAssociationResult,
@@ -79,7 +79,7 @@ pub(super) fn forget_associations_to(apply: &mut Apply<'_>, table: &str) {
     gone.iter().for_each(|id| apply.remove_document::<RouteTableAssociation>(apply.scope, id));
 }
 
-fn association(state: &State, scope: &Scope, id: &str) -> Result<RouteTableAssociation, EcsError> {
+fn association(state: &State, scope: &Scope, id: &str) -> Result<RouteTableAssociation, AwsError> {
     if id.is_empty() {
         return Err(missing("AssociationId"));
     }
@@ -90,7 +90,7 @@ fn association(state: &State, scope: &Scope, id: &str) -> Result<RouteTableAssoc
 pub(super) fn associate_route_table(
     apply: &mut Apply<'_>,
     request: &AssociateRouteTableRequest,
-) -> Result<AssociateRouteTableResult, EcsError> {
+) -> Result<AssociateRouteTableResult, AwsError> {
     in_earnest(request.dry_run())?;
     refuse_named(&[
         ("GatewayId", !request.gateway_id().is_empty()),
@@ -127,7 +127,7 @@ pub(super) fn associate_route_table(
 pub(super) fn replace_route_table_association(
     apply: &mut Apply<'_>,
     request: &ReplaceRouteTableAssociationRequest,
-) -> Result<ReplaceRouteTableAssociationResult, EcsError> {
+) -> Result<ReplaceRouteTableAssociationResult, AwsError> {
     in_earnest(request.dry_run())?;
     let (scope, id) = (apply.scope, request.association_id());
     let known = association(apply.state, scope, id)?;
@@ -146,7 +146,7 @@ pub(super) fn replace_route_table_association(
 pub(super) fn disassociate_route_table(
     apply: &mut Apply<'_>,
     request: &DisassociateRouteTableRequest,
-) -> Result<DisassociateRouteTableResponse, EcsError> {
+) -> Result<DisassociateRouteTableResponse, AwsError> {
     in_earnest(request.dry_run())?;
     let id = request.association_id();
     if association(apply.state, apply.scope, id)?.main() {

@@ -2,7 +2,7 @@
 //! outside ([`super::ways_out`]).
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     CreateRouteTableRequest, CreateRouteTableResult, DeleteRouteTableRequest, DeleteRouteTableResponse,
     DescribeRouteTablesRequest, DescribeRouteTablesResult, ResourceType, Route, RouteOrigin, RouteState, RouteTable,
@@ -106,7 +106,7 @@ pub(super) fn route_tables(state: &State, scope: &Scope) -> Vec<RouteTable> {
 ///
 /// # Errors
 /// It isn't there.
-pub(super) fn kept_table(state: &State, scope: &Scope, id: &str) -> Result<RouteTable, EcsError> {
+pub(super) fn kept_table(state: &State, scope: &Scope, id: &str) -> Result<RouteTable, AwsError> {
     one(kept_tables(state, scope), id, "RouteTableId")
 }
 
@@ -138,13 +138,13 @@ pub(super) fn forget_route_table(apply: &mut Apply<'_>, id: &str) {
 pub(super) fn create_route_table(
     apply: &mut Apply<'_>,
     request: &CreateRouteTableRequest,
-) -> Result<CreateRouteTableResult, EcsError> {
+) -> Result<CreateRouteTableResult, AwsError> {
     in_earnest(request.dry_run())?;
     let scope = apply.scope;
     let client_token = request.client_token.clone();
     let whole = |state: &State, id: &str| {
         let found = one(route_tables(state, scope), id, "RouteTableId")?;
-        Ok::<_, EcsError>(Some(RouteTable { tags: tags_of(state, scope, id), ..found }))
+        Ok::<_, AwsError>(Some(RouteTable { tags: tags_of(state, scope, id), ..found }))
     };
     if let Some(id) = made_before(apply, request.client_token(), request)? {
         return Ok(CreateRouteTableResult { client_token, route_table: whole(apply.state, &id)? });
@@ -169,7 +169,7 @@ pub(super) fn create_route_table(
 pub(super) fn describe_route_tables(
     query: &Query<'_>,
     request: &DescribeRouteTablesRequest,
-) -> Result<DescribeRouteTablesResult, EcsError> {
+) -> Result<DescribeRouteTablesResult, AwsError> {
     let all = route_tables(query.state, query.scope);
     let (route_tables, next_token) = find(query, all, ask!(request, route_table_ids, "RouteTableIds"))?;
     Ok(DescribeRouteTablesResult { next_token, route_tables })
@@ -178,7 +178,7 @@ pub(super) fn describe_route_tables(
 pub(super) fn delete_route_table(
     apply: &mut Apply<'_>,
     request: &DeleteRouteTableRequest,
-) -> Result<DeleteRouteTableResponse, EcsError> {
+) -> Result<DeleteRouteTableResponse, AwsError> {
     in_earnest(request.dry_run())?;
     let (scope, id) = (apply.scope, request.route_table_id());
     kept_table(apply.state, scope, id)?;

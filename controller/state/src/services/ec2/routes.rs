@@ -1,7 +1,7 @@
 //! Routes of route tables. Whether one leads anywhere is read from what it leads to.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     CreateRouteRequest, CreateRouteResult, DeleteRouteRequest, DeleteRouteResponse, NatGatewayState,
     ReplaceRouteRequest, ReplaceRouteResponse, Route, RouteOrigin, RouteState, RouteTable,
@@ -70,7 +70,7 @@ pub(super) fn with_state(state: &State, scope: &Scope, table: &RouteTable, route
 }
 
 /// Where a route leads from: one of a range of IPv4 or IPv6, or a prefix list.
-fn destination(four: &str, six: &str, list: &str, scope: &Scope) -> Result<Route, EcsError> {
+fn destination(four: &str, six: &str, list: &str, scope: &Scope) -> Result<Route, AwsError> {
     let unread = |text: &str| {
         invalid(format!(
             "Value ({text}) for parameter destinationCidrBlock is invalid. This is not a valid CIDR block."
@@ -111,7 +111,7 @@ fn lead(
     table: &RouteTable,
     request: &CreateRouteRequest,
     route: Route,
-) -> Result<Route, EcsError> {
+) -> Result<Route, AwsError> {
     let unknown = |code, what: &str, id: &str| Err(refused(code, format!("The {what} ID '{id}' does not exist")));
     let others = [
         (request.instance_id(), "InvalidInstanceID.NotFound", "instance"),
@@ -155,7 +155,7 @@ fn lead(
     }
 }
 
-pub(super) fn create_route(apply: &mut Apply<'_>, request: &CreateRouteRequest) -> Result<CreateRouteResult, EcsError> {
+pub(super) fn create_route(apply: &mut Apply<'_>, request: &CreateRouteRequest) -> Result<CreateRouteResult, AwsError> {
     in_earnest(request.dry_run())?;
     let scope = apply.scope;
     let mut table = kept_table(apply.state, scope, request.route_table_id())?;
@@ -175,7 +175,7 @@ pub(super) fn create_route(apply: &mut Apply<'_>, request: &CreateRouteRequest) 
 }
 
 /// The place of a route among those that somebody made.
-fn place(state: &State, scope: &Scope, table: &RouteTable, route: &Route) -> Result<usize, EcsError> {
+fn place(state: &State, scope: &Scope, table: &RouteTable, route: &Route) -> Result<usize, AwsError> {
     let id = table.route_table_id();
     if let Some(at) = table.routes.iter().position(|one| is_same(one, route)) {
         return Ok(at);
@@ -190,7 +190,7 @@ fn place(state: &State, scope: &Scope, table: &RouteTable, route: &Route) -> Res
 pub(super) fn replace_route(
     apply: &mut Apply<'_>,
     request: &ReplaceRouteRequest,
-) -> Result<ReplaceRouteResponse, EcsError> {
+) -> Result<ReplaceRouteResponse, AwsError> {
     in_earnest(request.dry_run())?;
     let scope = apply.scope;
     let mut table = kept_table(apply.state, scope, request.route_table_id())?;
@@ -229,7 +229,7 @@ pub(super) fn replace_route(
 pub(super) fn delete_route(
     apply: &mut Apply<'_>,
     request: &DeleteRouteRequest,
-) -> Result<DeleteRouteResponse, EcsError> {
+) -> Result<DeleteRouteResponse, AwsError> {
     in_earnest(request.dry_run())?;
     let scope = apply.scope;
     let mut table = kept_table(apply.state, scope, request.route_table_id())?;

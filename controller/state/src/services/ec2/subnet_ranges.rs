@@ -1,6 +1,6 @@
 //! IPv6 ranges of subnets: kept and given back, but no task has an address of them.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     AssociateSubnetCidrBlockRequest, AssociateSubnetCidrBlockResult, DisassociateSubnetCidrBlockRequest,
     DisassociateSubnetCidrBlockResult, IpSource, Ipv6AddressAttribute, Subnet, SubnetCidrBlockState,
@@ -25,7 +25,7 @@ pub(super) fn new_range6(
     wanted: &str,
     vpc: &Vpc,
     siblings: &[Subnet],
-) -> Result<SubnetIpv6CidrBlockAssociation, EcsError> {
+) -> Result<SubnetIpv6CidrBlockAssociation, AwsError> {
     let unread = || {
         invalid(format!(
             "Value ({wanted}) for parameter ipv6CidrBlock is invalid. This is not a valid IPv6 CIDR block."
@@ -59,7 +59,7 @@ pub(super) fn new_range6(
 pub(super) fn associate_subnet_cidr_block(
     apply: &mut Apply<'_>,
     request: &AssociateSubnetCidrBlockRequest,
-) -> Result<AssociateSubnetCidrBlockResult, EcsError> {
+) -> Result<AssociateSubnetCidrBlockResult, AwsError> {
     refuse_named(&[
         ("Ipv6IpamPoolId", !request.ipv6_ipam_pool_id().is_empty()),
         ("Ipv6NetmaskLength", request.ipv6_netmask_length.is_some()),
@@ -86,7 +86,7 @@ pub(super) fn associate_subnet_cidr_block(
 pub(super) fn disassociate_subnet_cidr_block(
     apply: &mut Apply<'_>,
     request: &DisassociateSubnetCidrBlockRequest,
-) -> Result<DisassociateSubnetCidrBlockResult, EcsError> {
+) -> Result<DisassociateSubnetCidrBlockResult, AwsError> {
     let (scope, id) = (apply.scope, request.association_id());
     let is_it = |one: &SubnetIpv6CidrBlockAssociation| one.association_id() == id;
     let all = subnets(apply.state, scope);

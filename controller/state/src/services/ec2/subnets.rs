@@ -2,7 +2,7 @@
 
 use drydock_model::arn::Scope;
 use drydock_model::cidr::Cidr;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     AttributeBooleanValue, CreateSubnetRequest, CreateSubnetResult, DeleteSubnetRequest, DeleteSubnetResponse,
     DescribeSubnetsRequest, DescribeSubnetsResult, HostnameType, ModifySubnetAttributeRequest,
@@ -104,7 +104,7 @@ pub(crate) fn subnets(state: &State, scope: &Scope) -> Vec<Subnet> {
 ///
 /// # Errors
 /// It isn't.
-pub(crate) fn subnet_of(state: &State, scope: &Scope, id: &str) -> Result<Subnet, EcsError> {
+pub(crate) fn subnet_of(state: &State, scope: &Scope, id: &str) -> Result<Subnet, AwsError> {
     one(subnets(state, scope), id, "SubnetId")
 }
 
@@ -114,7 +114,7 @@ fn zone_of(
     scope: &Scope,
     request: &CreateSubnetRequest,
     siblings: &[Subnet],
-) -> Result<String, EcsError> {
+) -> Result<String, AwsError> {
     let mut zones = state.known_zones(scope);
     zones.extend(letters(&scope.region));
     let (name, id) = (request.availability_zone(), request.availability_zone_id());
@@ -137,7 +137,7 @@ fn zone_of(
 }
 
 /// The range that a subnet gets: a part of its VPC's that no other one has.
-fn new_range(wanted: &str, vpc: &Vpc, siblings: &[Subnet]) -> Result<Cidr, EcsError> {
+fn new_range(wanted: &str, vpc: &Vpc, siblings: &[Subnet]) -> Result<Cidr, AwsError> {
     if wanted.is_empty() {
         return Err(missing("CidrBlock"));
     }
@@ -159,7 +159,7 @@ fn new_range(wanted: &str, vpc: &Vpc, siblings: &[Subnet]) -> Result<Cidr, EcsEr
 pub(super) fn create_subnet(
     apply: &mut Apply<'_>,
     request: &CreateSubnetRequest,
-) -> Result<CreateSubnetResult, EcsError> {
+) -> Result<CreateSubnetResult, AwsError> {
     in_earnest(request.dry_run())?;
     refuse_named(&[
         ("Ipv4IpamPoolId", !request.ipv4_ipam_pool_id().is_empty()),
@@ -201,13 +201,13 @@ pub(super) fn create_subnet(
 pub(super) fn describe_subnets(
     query: &Query<'_>,
     request: &DescribeSubnetsRequest,
-) -> Result<DescribeSubnetsResult, EcsError> {
+) -> Result<DescribeSubnetsResult, AwsError> {
     let (subnets, next_token) = find(query, subnets(query.state, query.scope), ask!(request, subnet_ids, "SubnetIds"))?;
     Ok(DescribeSubnetsResult { next_token, subnets })
 }
 
 /// Refuses to remove what wasn't made here: tasks find these subnets whether or not somebody wants them.
-fn check_made(state: &State, scope: &Scope, id: &str) -> Result<(), EcsError> {
+fn check_made(state: &State, scope: &Scope, id: &str) -> Result<(), AwsError> {
     if state.document::<Subnet>(scope, id).is_some_and(|kept| kept.cidr_block.is_some()) {
         return Ok(());
     }
@@ -218,7 +218,7 @@ fn check_made(state: &State, scope: &Scope, id: &str) -> Result<(), EcsError> {
 pub(super) fn delete_subnet(
     apply: &mut Apply<'_>,
     request: &DeleteSubnetRequest,
-) -> Result<DeleteSubnetResponse, EcsError> {
+) -> Result<DeleteSubnetResponse, AwsError> {
     in_earnest(request.dry_run())?;
     let (scope, id) = (apply.scope, request.subnet_id());
     subnet_of(apply.state, scope, id)?;
@@ -237,7 +237,7 @@ pub(super) fn delete_subnet(
 pub(super) fn modify_subnet_attribute(
     apply: &mut Apply<'_>,
     request: &ModifySubnetAttributeRequest,
-) -> Result<ModifySubnetAttributeResponse, EcsError> {
+) -> Result<ModifySubnetAttributeResponse, AwsError> {
     let is_on = |wanted: &Option<AttributeBooleanValue>| wanted.as_ref().is_some_and(AttributeBooleanValue::value);
     refuse_named(&[
         ("MapCustomerOwnedIpOnLaunch", is_on(&request.map_customer_owned_ip_on_launch)),

@@ -1,7 +1,7 @@
 //! Tags of everything here: a document for each thing that has some, under its id.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     CreateTagsRequest, CreateTagsResponse, DeleteTagsRequest, DeleteTagsResponse, DescribeTagsRequest,
     DescribeTagsResult, ResourceType, Tag, TagDescription, TagSpecification,
@@ -90,7 +90,7 @@ pub(crate) fn kind_of(id: &str) -> Option<ResourceType> {
 }
 
 /// Refuses what isn't there, each kind in its own words.
-fn check_there(state: &State, scope: &Scope, id: &str) -> Result<(), EcsError> {
+fn check_there(state: &State, scope: &Scope, id: &str) -> Result<(), AwsError> {
     let parameter = "ResourceId";
     match kind_of(id) {
         Some(ResourceType::NetworkAcl) => one(network_acls(state, scope), id, parameter).map(drop),
@@ -112,7 +112,7 @@ fn check_there(state: &State, scope: &Scope, id: &str) -> Result<(), EcsError> {
     }
 }
 
-fn check_resources(state: &State, scope: &Scope, ids: &[String]) -> Result<(), EcsError> {
+fn check_resources(state: &State, scope: &Scope, ids: &[String]) -> Result<(), AwsError> {
     if ids.is_empty() {
         return Err(missing("ResourceId"));
     }
@@ -149,7 +149,7 @@ pub(crate) fn all_tagged(state: &State, scope: &Scope) -> Vec<Tagged> {
 ///
 /// # Errors
 /// A key comes twice, is too long or is AWS's own; or there are too many.
-fn tagged(mut tags: Vec<Tag>, more: &[Tag]) -> Result<Vec<Tag>, EcsError> {
+fn tagged(mut tags: Vec<Tag>, more: &[Tag]) -> Result<Vec<Tag>, AwsError> {
     for (at, tag) in more.iter().enumerate() {
         let (key, value) = (tag.key(), tag.value());
         if more[..at].iter().any(|other| other.key() == key) {
@@ -184,7 +184,7 @@ fn tagged(mut tags: Vec<Tag>, more: &[Tag]) -> Result<Vec<Tag>, EcsError> {
 ///
 /// # Errors
 /// They are for another kind of things, or aren't right.
-pub(crate) fn new_tags(given: &[TagSpecification], kind: ResourceType) -> Result<Vec<Tag>, EcsError> {
+pub(crate) fn new_tags(given: &[TagSpecification], kind: ResourceType) -> Result<Vec<Tag>, AwsError> {
     if let Some(other) = given.iter().find(|given| given.resource_type() != kind) {
         let other = spelling(other.resource_type());
         return Err(invalid(format!("'{other}' is not a valid taggable resource type for this operation.")));
@@ -215,7 +215,7 @@ pub(super) fn forget(apply: &mut Apply<'_>, id: &str) {
     forget_tokens(apply, id);
 }
 
-pub(super) fn create_tags(apply: &mut Apply<'_>, request: &CreateTagsRequest) -> Result<CreateTagsResponse, EcsError> {
+pub(super) fn create_tags(apply: &mut Apply<'_>, request: &CreateTagsRequest) -> Result<CreateTagsResponse, AwsError> {
     in_earnest(request.dry_run())?;
     check_resources(apply.state, apply.scope, &request.resources)?;
     if request.tags.is_empty() {
@@ -225,14 +225,14 @@ pub(super) fn create_tags(apply: &mut Apply<'_>, request: &CreateTagsRequest) ->
         let tags = tagged(tags_of(apply.state, apply.scope, id), &request.tags)?;
         Ok((id, tags))
     });
-    for (id, tags) in all.collect::<Result<Vec<_>, EcsError>>()? {
+    for (id, tags) in all.collect::<Result<Vec<_>, AwsError>>()? {
         keep_tags(apply, id, &tags);
     }
     Ok(CreateTagsResponse::default())
 }
 
 /// Without a value a tag goes whatever its value is; without any tag all go.
-pub(super) fn delete_tags(apply: &mut Apply<'_>, request: &DeleteTagsRequest) -> Result<DeleteTagsResponse, EcsError> {
+pub(super) fn delete_tags(apply: &mut Apply<'_>, request: &DeleteTagsRequest) -> Result<DeleteTagsResponse, AwsError> {
     in_earnest(request.dry_run())?;
     check_resources(apply.state, apply.scope, &request.resources)?;
     let is_meant = |tag: &Tag| {
@@ -247,7 +247,7 @@ pub(super) fn delete_tags(apply: &mut Apply<'_>, request: &DeleteTagsRequest) ->
     Ok(DeleteTagsResponse::default())
 }
 
-pub(super) fn describe_tags(query: &Query<'_>, request: &DescribeTagsRequest) -> Result<DescribeTagsResult, EcsError> {
+pub(super) fn describe_tags(query: &Query<'_>, request: &DescribeTagsRequest) -> Result<DescribeTagsResult, AwsError> {
     in_earnest(request.dry_run())?;
     let all: Vec<DescribeTagsResult> = query.state.documents(query.scope, "");
     let entry = |told: TagDescription| Entry {

@@ -1,6 +1,6 @@
 //! Clients' tokens: who isn't sure whether he was heard asks again with the same one, and gets what was made then.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::state::ClientToken;
 use prost::Message;
 use siphasher::sip::SipHasher13;
@@ -22,7 +22,7 @@ fn digest(request: &impl Message) -> u64 {
 ///
 /// # Errors
 /// The token came with another request.
-pub(super) fn made_before(apply: &Apply<'_>, token: &str, request: &impl Message) -> Result<Option<String>, EcsError> {
+pub(super) fn made_before(apply: &Apply<'_>, token: &str, request: &impl Message) -> Result<Option<String>, AwsError> {
     let Some(known) = apply.state.document::<ClientToken>(apply.scope, token).filter(|_| !token.is_empty()) else {
         return Ok(None);
     };

@@ -1,7 +1,7 @@
 //! Attributes of VPCs. Tasks have names in the VPC's own DNS whatever these say.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     AttributeBooleanValue, DescribeVpcAttributeRequest, DescribeVpcAttributeResult, ModifyVpcAttributeRequest,
     ModifyVpcAttributeResponse, Vpc, VpcAttributeName,
@@ -35,7 +35,7 @@ fn attributes(state: &State, scope: &Scope, vpc: &Vpc) -> DescribeVpcAttributeRe
 pub(super) fn describe_vpc_attribute(
     query: &Query<'_>,
     request: &DescribeVpcAttributeRequest,
-) -> Result<DescribeVpcAttributeResult, EcsError> {
+) -> Result<DescribeVpcAttributeResult, AwsError> {
     in_earnest(request.dry_run())?;
     let found = attributes(query.state, query.scope, &vpc(query.state, query.scope, request.vpc_id())?);
     let asked = DescribeVpcAttributeResult { vpc_id: found.vpc_id.clone(), ..Default::default() };
@@ -60,7 +60,7 @@ pub(super) fn describe_vpc_attribute(
 pub(super) fn modify_vpc_attribute(
     apply: &mut Apply<'_>,
     request: &ModifyVpcAttributeRequest,
-) -> Result<ModifyVpcAttributeResponse, EcsError> {
+) -> Result<ModifyVpcAttributeResponse, AwsError> {
     let found = vpc(apply.state, apply.scope, request.vpc_id())?;
     let known = attributes(apply.state, apply.scope, &found);
     let changed = DescribeVpcAttributeResult {

@@ -1,7 +1,7 @@
 //! Further ranges of a VPC. Those of IPv6 are kept and given back, but no task has an address of them.
 
 use drydock_model::cidr::Cidr;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     AssociateVpcCidrBlockRequest, AssociateVpcCidrBlockResult, DisassociateVpcCidrBlockRequest,
     DisassociateVpcCidrBlockResult, IpSource, Ipv6AddressAttribute, Vpc, VpcCidrBlockAssociation, VpcCidrBlockState,
@@ -50,7 +50,7 @@ pub(super) fn amazon_range6(apply: &mut Apply<'_>) -> Range6 {
     Range6::around(UNUSED | (apply.ids.bits() >> 32), AMAZON_PREFIX)
 }
 
-fn of_default(found: &Vpc) -> Result<(), EcsError> {
+fn of_default(found: &Vpc) -> Result<(), AwsError> {
     if found.is_default() {
         let text = "The ranges of the default VPC follow from the subnets that `drydock names` describes.";
         return Err(refused("UnsupportedOperation", text));
@@ -61,7 +61,7 @@ fn of_default(found: &Vpc) -> Result<(), EcsError> {
 pub(super) fn associate_vpc_cidr_block(
     apply: &mut Apply<'_>,
     request: &AssociateVpcCidrBlockRequest,
-) -> Result<AssociateVpcCidrBlockResult, EcsError> {
+) -> Result<AssociateVpcCidrBlockResult, AwsError> {
     refuse_named(&[
         ("Ipv4IpamPoolId", !request.ipv4_ipam_pool_id().is_empty()),
         ("Ipv4NetmaskLength", request.ipv4_netmask_length.is_some()),
@@ -101,7 +101,7 @@ pub(super) fn associate_vpc_cidr_block(
 pub(super) fn disassociate_vpc_cidr_block(
     apply: &mut Apply<'_>,
     request: &DisassociateVpcCidrBlockRequest,
-) -> Result<DisassociateVpcCidrBlockResult, EcsError> {
+) -> Result<DisassociateVpcCidrBlockResult, AwsError> {
     let (scope, id) = (apply.scope, request.association_id());
     if id.is_empty() {
         return Err(missing("AssociationId"));

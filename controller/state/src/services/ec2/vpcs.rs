@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use drydock_model::arn::Scope;
 use drydock_model::cidr::Cidr;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     CreateVpcRequest, CreateVpcResult, DeleteVpcRequest, DeleteVpcResponse, DescribeVpcAttributeResult,
     DescribeVpcsRequest, DescribeVpcsResult, ResourceType, Tenancy, Vpc, VpcCidrBlockAssociation, VpcState,
@@ -116,7 +116,7 @@ pub(super) fn vpcs(state: &State, scope: &Scope) -> Vec<Vpc> {
 ///
 /// # Errors
 /// It isn't.
-pub(crate) fn vpc(state: &State, scope: &Scope, id: &str) -> Result<Vpc, EcsError> {
+pub(crate) fn vpc(state: &State, scope: &Scope, id: &str) -> Result<Vpc, AwsError> {
     one(vpcs(state, scope), id, "VpcId")
 }
 
@@ -133,7 +133,7 @@ pub(super) fn ranges6_of(vpc: &Vpc) -> Vec<Range6> {
 ///
 /// # Errors
 /// The text is none, or it is too large or too small.
-pub(super) fn vpc_range(text: &str) -> Result<Cidr, EcsError> {
+pub(super) fn vpc_range(text: &str) -> Result<Cidr, AwsError> {
     if text.is_empty() {
         return Err(missing("CidrBlock"));
     }
@@ -147,7 +147,7 @@ pub(super) fn vpc_range(text: &str) -> Result<Cidr, EcsError> {
     }
 }
 
-pub(super) fn create_vpc(apply: &mut Apply<'_>, request: &CreateVpcRequest) -> Result<CreateVpcResult, EcsError> {
+pub(super) fn create_vpc(apply: &mut Apply<'_>, request: &CreateVpcRequest) -> Result<CreateVpcResult, AwsError> {
     in_earnest(request.dry_run())?;
     refuse_named(&[
         ("Ipv4IpamPoolId", !request.ipv4_ipam_pool_id().is_empty()),
@@ -188,7 +188,7 @@ pub(super) fn create_vpc(apply: &mut Apply<'_>, request: &CreateVpcRequest) -> R
     Ok(CreateVpcResult { vpc: Some(Vpc { tags, ..made }) })
 }
 
-pub(super) fn describe_vpcs(query: &Query<'_>, request: &DescribeVpcsRequest) -> Result<DescribeVpcsResult, EcsError> {
+pub(super) fn describe_vpcs(query: &Query<'_>, request: &DescribeVpcsRequest) -> Result<DescribeVpcsResult, AwsError> {
     let (vpcs, next_token) = find(query, vpcs(query.state, query.scope), ask!(request, vpc_ids, "VpcIds"))?;
     Ok(DescribeVpcsResult { next_token, vpcs })
 }
@@ -206,7 +206,7 @@ fn is_used(state: &State, scope: &Scope, vpc: &str) -> bool {
         || groups(state, scope).iter().any(|one| one.vpc_id() == vpc && one.group_name() != "default")
 }
 
-pub(super) fn delete_vpc(apply: &mut Apply<'_>, request: &DeleteVpcRequest) -> Result<DeleteVpcResponse, EcsError> {
+pub(super) fn delete_vpc(apply: &mut Apply<'_>, request: &DeleteVpcRequest) -> Result<DeleteVpcResponse, AwsError> {
     in_earnest(request.dry_run())?;
     let (scope, id) = (apply.scope, request.vpc_id());
     let found = vpc(apply.state, scope, id)?;

@@ -1,7 +1,7 @@
 //! Availability Zones: those that container instances and subnets are in.
 
 use crate::query::Query;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{
     AvailabilityZone, AvailabilityZoneOptInStatus, AvailabilityZoneState, DescribeAvailabilityZonesRequest,
     DescribeAvailabilityZonesResult,
@@ -59,7 +59,7 @@ fn zone(region: &str, name: &str) -> AvailabilityZone {
 pub(super) fn describe_availability_zones(
     query: &Query<'_>,
     request: &DescribeAvailabilityZonesRequest,
-) -> Result<DescribeAvailabilityZonesResult, EcsError> {
+) -> Result<DescribeAvailabilityZonesResult, AwsError> {
     in_earnest(request.dry_run())?;
     let Query { state, scope, .. } = *query;
     let known: Vec<AvailabilityZone> = state.known_zones(scope).iter().map(|name| zone(&scope.region, name)).collect();

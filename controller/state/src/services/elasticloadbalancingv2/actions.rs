@@ -2,7 +2,7 @@
 //! kept as answers have them.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::elasticloadbalancingv2::{
     Action, ActionTypeEnum, FixedResponseActionConfig, ForwardActionConfig, Listener, LoadBalancer,
     LoadBalancerTypeEnum, ProtocolEnum, RedirectActionConfig, RedirectActionStatusCodeEnum, TargetGroup,
@@ -36,7 +36,7 @@ pub(super) struct ActionContext<'a> {
     pub(super) schema: u32,
 }
 
-fn wrong(text: impl Into<String>) -> EcsError {
+fn wrong(text: impl Into<String>) -> AwsError {
     refused("InvalidLoadBalancerActionException", text)
 }
 
@@ -45,7 +45,7 @@ impl ActionContext<'_> {
     ///
     /// # Errors
     /// There are none, several, or one that can't stand here.
-    pub(super) fn actions(&self, asked: &[Action]) -> Result<Vec<Action>, EcsError> {
+    pub(super) fn actions(&self, asked: &[Action]) -> Result<Vec<Action>, AwsError> {
         let action = match asked {
             [] => return Err(invalid("An action must be specified")),
             [one] => one,
@@ -93,7 +93,7 @@ impl ActionContext<'_> {
     }
 
     /// Both forms of a forward, of which the long one says all.
-    fn forward(&self, action: &Action) -> Result<ForwardActionConfig, EcsError> {
+    fn forward(&self, action: &Action) -> Result<ForwardActionConfig, AwsError> {
         let short = Some(action.target_group_arn()).filter(|arn| !arn.is_empty());
         let long = action.forward_config.clone().unwrap_or_default();
         let one = TargetGroupTuple { target_group_arn: short.map(str::to_owned), weight: None };
@@ -141,7 +141,7 @@ impl ActionContext<'_> {
     ///
     /// # Errors
     /// One isn't there, is another load balancer's, or has another protocol.
-    fn groups(&self, tuples: &[TargetGroupTuple]) -> Result<Vec<TargetGroup>, EcsError> {
+    fn groups(&self, tuples: &[TargetGroupTuple]) -> Result<Vec<TargetGroup>, AwsError> {
         let own = self.load_balancer.load_balancer_arn();
         let mut found = Vec::new();
         for arn in tuples.iter().map(TargetGroupTuple::target_group_arn) {
@@ -167,7 +167,7 @@ impl ActionContext<'_> {
         Ok(found)
     }
 
-    fn check_protocol(&self, group: &TargetGroup) -> Result<(), EcsError> {
+    fn check_protocol(&self, group: &TargetGroup) -> Result<(), AwsError> {
         use ProtocolEnum::{Http, Https, Tcp, TcpUdp, Tls, Udp};
         let spelled = |protocol: ProtocolEnum| ProtocolEnum::spelling(protocol.into()).unwrap_or_default();
         let (ours, theirs) = (self.listener.protocol(), group.protocol());
@@ -195,7 +195,7 @@ impl ActionContext<'_> {
     }
 
     /// With what AWS fills in: the parts of the request's own URL.
-    fn redirect(&self, config: &RedirectActionConfig) -> Result<RedirectActionConfig, EcsError> {
+    fn redirect(&self, config: &RedirectActionConfig) -> Result<RedirectActionConfig, AwsError> {
         if config.status_code() == RedirectActionStatusCodeEnum::Unspecified {
             return Err(lacks("redirect", "RedirectConfig.StatusCode"));
         }
@@ -247,12 +247,12 @@ impl ActionContext<'_> {
     }
 }
 
-fn lacks(kind: &str, field: &str) -> EcsError {
+fn lacks(kind: &str, field: &str) -> AwsError {
     wrong(format!("For actions of type '{kind}', you must specify the following fields: '{field}'"))
 }
 
 /// Refuses configurations of other types of actions: they would be kept for nothing.
-fn check_configs(asked: &Action, kept: &Action) -> Result<(), EcsError> {
+fn check_configs(asked: &Action, kept: &Action) -> Result<(), AwsError> {
     let foreign = [
         ("RedirectConfig", asked.redirect_config.is_some() && kept.redirect_config.is_none()),
         ("FixedResponseConfig", asked.fixed_response_config.is_some() && kept.fixed_response_config.is_none()),
@@ -269,7 +269,7 @@ fn check_configs(asked: &Action, kept: &Action) -> Result<(), EcsError> {
     }
 }
 
-fn check_stickiness(sticky: &TargetGroupStickinessConfig) -> Result<(), EcsError> {
+fn check_stickiness(sticky: &TargetGroupStickinessConfig) -> Result<(), AwsError> {
     let member = "forwardConfig.targetGroupStickinessConfig.durationSeconds";
     if sticky.enabled() && sticky.duration_seconds.is_none() {
         return Err(wrong("You must specify a duration for target group stickiness"));
@@ -278,7 +278,7 @@ fn check_stickiness(sticky: &TargetGroupStickinessConfig) -> Result<(), EcsError
     check_range(duration, member, 1..=STICKY_SECONDS_MAX)
 }
 
-fn check_response(config: &FixedResponseActionConfig) -> Result<(), EcsError> {
+fn check_response(config: &FixedResponseActionConfig) -> Result<(), AwsError> {
     let code = config.status_code();
     let is_code = code.len() == 3 && code.starts_with(['2', '4', '5']) && code.bytes().all(|b| b.is_ascii_digit());
     if !is_code {

@@ -2,7 +2,7 @@
 //! rule has one more again: `loadbalancer/app/NAME/ID`, `listener/app/NAME/ID/ID`, `listener-rule/app/NAME/ID/ID/ID`.
 
 use drydock_model::arn::{Scope, partition};
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 
 use super::refusals::{invalid, missing};
 
@@ -56,7 +56,7 @@ pub(super) fn rules_in(arn: &str) -> String {
 }
 
 /// Checks a name; `what` is `Load balancer` or `Target group`.
-pub(super) fn check_name(name: &str, what: &str) -> Result<(), EcsError> {
+pub(super) fn check_name(name: &str, what: &str) -> Result<(), AwsError> {
     let wrong = if name.is_empty() {
         return Err(missing("name"));
     } else if name.chars().count() > NAME_CHARS_MAX {

@@ -2,7 +2,7 @@
 //! take, and what they are where nobody set them. Only what was set is kept; answers have all of them, or clients would write back
 //! what they miss.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::elasticloadbalancingv2::{ListenerAttribute, LoadBalancerAttribute, TargetGroupAttribute};
 
 use super::refusals::{constraint, invalid, unfit};
@@ -120,7 +120,7 @@ impl<T> Owner<'_, T> {
     ///
     /// # Errors
     /// One isn't known, isn't there for things of this kind, or takes other values.
-    pub(super) fn with<P: Pair>(&self, mut set: Vec<P>, asked: &[P]) -> Result<Vec<P>, EcsError> {
+    pub(super) fn with<P: Pair>(&self, mut set: Vec<P>, asked: &[P]) -> Result<Vec<P>, AwsError> {
         if asked.len() > ATTRIBUTES_MAX {
             let wish = format!("have length less than or equal to {ATTRIBUTES_MAX}");
             return Err(constraint(&format!("{} attributes", asked.len()), "attributes", &wish));

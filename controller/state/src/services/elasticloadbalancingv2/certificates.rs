@@ -1,7 +1,7 @@
 //! What listeners with TLS have: certificates, and security policies. Certificates are ACM's, and only named here.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::elasticloadbalancingv2::{
     AddListenerCertificatesInput, AddListenerCertificatesOutput, Certificate, Cipher,
     DescribeListenerCertificatesInput, DescribeListenerCertificatesOutput, DescribeSslPoliciesInput,
@@ -72,7 +72,7 @@ pub(super) const fn is_encrypted(protocol: ProtocolEnum) -> bool {
 ///
 /// # Errors
 /// It has none and needs one, or the other way round; or there is none of that name.
-pub(super) fn check_encryption(state: &State, scope: &Scope, listener: &mut Listener) -> Result<(), EcsError> {
+pub(super) fn check_encryption(state: &State, scope: &Scope, listener: &mut Listener) -> Result<(), AwsError> {
     let protocol = ProtocolEnum::spelling(listener.protocol().into()).unwrap_or_default();
     if !is_encrypted(listener.protocol()) {
         return match (listener.certificates.is_empty(), listener.ssl_policy()) {
@@ -100,7 +100,7 @@ pub(super) fn check_encryption(state: &State, scope: &Scope, listener: &mut List
     Ok(())
 }
 
-fn check_policy(name: &str) -> Result<(), EcsError> {
+fn check_policy(name: &str) -> Result<(), AwsError> {
     match POLICIES.iter().any(|(known, _)| *known == name) {
         true => Ok(()),
         false => Err(refused("SSLPolicyNotFoundException", format!("SSL policy '{name}' not found"))),
@@ -119,7 +119,7 @@ pub(crate) fn users_of_certificate(state: &State, scope: &Scope, arn: &str) -> V
 
 /// Refuses what can't be a certificate of ACM. Like subnets and roles, one that isn't here is taken, unless somebody asked for strictness:
 /// stacks name certificates of an account by their ARNs.
-fn check_certificate(state: &State, scope: &Scope, certificate: &Certificate) -> Result<(), EcsError> {
+fn check_certificate(state: &State, scope: &Scope, certificate: &Certificate) -> Result<(), AwsError> {
     let arn = certificate.certificate_arn();
     let parts: Vec<&str> = arn.splitn(6, ':').collect();
     let is_one = matches!(parts.as_slice(), ["arn", _, "acm", _, _, path] if path.starts_with("certificate/"))
@@ -139,7 +139,7 @@ pub(crate) fn certificates_of(state: &State, scope: &Scope, listener: &Listener)
 }
 
 /// A listener with TLS that is there.
-fn encrypted(state: &State, scope: &Scope, arn: &str) -> Result<Listener, EcsError> {
+fn encrypted(state: &State, scope: &Scope, arn: &str) -> Result<Listener, AwsError> {
     let found = listener(state, scope, arn)?;
     if is_encrypted(found.protocol()) {
         return Ok(found);
@@ -155,7 +155,7 @@ fn is_among(all: &[Certificate], certificate: &Certificate) -> bool {
 pub(super) fn add_listener_certificates(
     apply: &mut Apply<'_>,
     request: &AddListenerCertificatesInput,
-) -> Result<AddListenerCertificatesOutput, EcsError> {
+) -> Result<AddListenerCertificatesOutput, AwsError> {
     let (scope, arn) = (apply.scope, request.listener_arn());
     let listener = encrypted(apply.state, scope, arn)?;
     request.certificates.iter().try_for_each(|one| check_certificate(apply.state, scope, one))?;
@@ -180,7 +180,7 @@ pub(super) fn add_listener_certificates(
 pub(super) fn remove_listener_certificates(
     apply: &mut Apply<'_>,
     request: &RemoveListenerCertificatesInput,
-) -> Result<RemoveListenerCertificatesOutput, EcsError> {
+) -> Result<RemoveListenerCertificatesOutput, AwsError> {
     let (scope, arn) = (apply.scope, request.listener_arn());
     let listener = encrypted(apply.state, scope, arn)?;
     if let Some(default) = request.certificates.iter().find(|asked| is_among(&listener.certificates, asked)) {
@@ -196,7 +196,7 @@ pub(super) fn remove_listener_certificates(
 pub(super) fn describe_listener_certificates(
     query: &Query<'_>,
     request: &DescribeListenerCertificatesInput,
-) -> Result<DescribeListenerCertificatesOutput, EcsError> {
+) -> Result<DescribeListenerCertificatesOutput, AwsError> {
     let listener = listener(query.state, query.scope, request.listener_arn())?;
     let all = certificates_of(query.state, query.scope, &listener);
     // The default one first.
@@ -223,7 +223,7 @@ fn policy(name: &str, protocols: &[&str]) -> SslPolicy {
 pub(super) fn describe_ssl_policies(
     _: &Query<'_>,
     request: &DescribeSslPoliciesInput,
-) -> Result<DescribeSslPoliciesOutput, EcsError> {
+) -> Result<DescribeSslPoliciesOutput, AwsError> {
     if request.names.iter().any(|name| check_policy(name).is_err()) {
         return Err(refused("SSLPolicyNotFoundException", "One or more SSL policies not found"));
     }

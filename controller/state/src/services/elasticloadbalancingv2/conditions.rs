@@ -2,7 +2,7 @@
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::elasticloadbalancingv2::{
     HostHeaderConditionConfig, HttpHeaderConditionConfig, HttpRequestMethodConditionConfig, PathPatternConditionConfig,
     QueryStringConditionConfig, QueryStringKeyValuePair, RuleCondition,
@@ -25,7 +25,7 @@ const ONCE: [&str; 4] = ["host-header", "path-pattern", "http-request-method", "
 ///
 /// # Errors
 /// There are none, too many, or one that can't be.
-pub(super) fn conditions(asked: &[RuleCondition]) -> Result<Vec<RuleCondition>, EcsError> {
+pub(super) fn conditions(asked: &[RuleCondition]) -> Result<Vec<RuleCondition>, AwsError> {
     if asked.is_empty() {
         return Err(invalid("A condition must be specified"));
     }
@@ -75,7 +75,7 @@ fn wildcards(value: &str) -> usize {
     count
 }
 
-fn condition(asked: &RuleCondition) -> Result<RuleCondition, EcsError> {
+fn condition(asked: &RuleCondition) -> Result<RuleCondition, AwsError> {
     let field = asked.field();
     if field.is_empty() {
         return Err(invalid("A condition field must be specified"));
@@ -128,7 +128,7 @@ fn condition(asked: &RuleCondition) -> Result<RuleCondition, EcsError> {
 }
 
 /// Refuses a condition in two forms, in another field's, or by regular expressions.
-fn check_forms(asked: &RuleCondition) -> Result<(), EcsError> {
+fn check_forms(asked: &RuleCondition) -> Result<(), AwsError> {
     let field = asked.field();
     let of = |config: &[String]| !config.is_empty();
     let forms = [
@@ -167,7 +167,7 @@ fn check_forms(asked: &RuleCondition) -> Result<(), EcsError> {
     Ok(())
 }
 
-fn check(values: &[String], field: &str, is_one: fn(&str) -> bool) -> Result<(), EcsError> {
+fn check(values: &[String], field: &str, is_one: fn(&str) -> bool) -> Result<(), AwsError> {
     if values.is_empty() {
         return Err(invalid("A condition value must be specified"));
     }
@@ -215,7 +215,7 @@ fn is_range(value: &str) -> bool {
     prefix.parse::<u8>().is_ok_and(|prefix| prefix <= most) && value != "255.255.255.255/32"
 }
 
-fn check_header(config: &HttpHeaderConditionConfig) -> Result<(), EcsError> {
+fn check_header(config: &HttpHeaderConditionConfig) -> Result<(), AwsError> {
     let name = config.http_header_name();
     let is_token = |b: u8| b.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&b);
     if name.is_empty() {
@@ -230,7 +230,7 @@ fn check_header(config: &HttpHeaderConditionConfig) -> Result<(), EcsError> {
     Ok(())
 }
 
-fn check_query(config: &QueryStringConditionConfig) -> Result<(), EcsError> {
+fn check_query(config: &QueryStringConditionConfig) -> Result<(), AwsError> {
     if config.values.is_empty() {
         return Err(invalid("A condition value must be specified"));
     }

@@ -2,7 +2,7 @@
 //! share.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::edge::{Checked, CheckedTarget, Target};
 use drydock_proto::elasticloadbalancingv2::TargetHealthStateEnum;
 use drydock_proto::state::{CookieKey, RegisteredTarget};
@@ -44,7 +44,7 @@ pub(crate) fn placed(state: &State, scope: &Scope, target: Target) -> Target {
 }
 
 /// Notes the health of targets that no agent checks.
-pub(crate) fn note_checked(apply: &mut Apply<'_>, checked: &Checked) -> Result<(), EcsError> {
+pub(crate) fn note_checked(apply: &mut Apply<'_>, checked: &Checked) -> Result<(), AwsError> {
     for found in &checked.targets {
         if let Some((scope, name, row)) = changed(apply.state, found, apply.now) {
             apply.put_document(&scope, &name, &row);

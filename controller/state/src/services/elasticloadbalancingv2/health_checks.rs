@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::elasticloadbalancingv2::{
     CreateTargetGroupInput, Matcher, ModifyTargetGroupInput, ProtocolEnum, TargetGroup,
 };
@@ -64,7 +64,7 @@ impl Wish<'_> {
     ///
     /// # Errors
     /// A value is outside its bounds, or the check isn't there for groups of this protocol.
-    pub(super) fn carry_out(&self, group: &mut TargetGroup) -> Result<(), EcsError> {
+    pub(super) fn carry_out(&self, group: &mut TargetGroup) -> Result<(), AwsError> {
         check_range(self.interval, "healthCheckIntervalSeconds", 5..=300)?;
         check_range(self.timeout, "healthCheckTimeoutSeconds", 2..=120)?;
         check_range(self.healthy, "healthyThresholdCount", 2..=10)?;
@@ -95,7 +95,7 @@ impl Wish<'_> {
         if is_tcp { self.without_answer(group) } else { self.with_answer(group) }
     }
 
-    fn set_protocol(&self, group: &mut TargetGroup) -> Result<(), EcsError> {
+    fn set_protocol(&self, group: &mut TargetGroup) -> Result<(), AwsError> {
         let own = if is_application_s(group) { ProtocolEnum::Http } else { ProtocolEnum::Tcp };
         group.health_check_protocol = self.protocol.or(group.health_check_protocol).or(Some(own.into()));
         let known: &[ProtocolEnum] = match is_application_s(group) {
@@ -112,7 +112,7 @@ impl Wish<'_> {
         Err(invalid(text))
     }
 
-    fn set_port(&self, group: &mut TargetGroup) -> Result<(), EcsError> {
+    fn set_port(&self, group: &mut TargetGroup) -> Result<(), AwsError> {
         let port = self.port.or(group.health_check_port.as_deref()).unwrap_or(TRAFFIC_PORT).to_owned();
         if port != TRAFFIC_PORT && !port.parse::<u16>().is_ok_and(|port| port > 0) {
             let text = format!("Health check port '{port}' must be '{TRAFFIC_PORT}' or an integer from 1 to 65535");
@@ -123,7 +123,7 @@ impl Wish<'_> {
     }
 
     /// Whoever takes a connection is healthy.
-    fn without_answer(&self, group: &mut TargetGroup) -> Result<(), EcsError> {
+    fn without_answer(&self, group: &mut TargetGroup) -> Result<(), AwsError> {
         if self.path.is_some() {
             return Err(unfit("Health check paths are not supported for TCP health checks"));
         }
@@ -134,7 +134,7 @@ impl Wish<'_> {
         Ok(())
     }
 
-    fn with_answer(&self, group: &mut TargetGroup) -> Result<(), EcsError> {
+    fn with_answer(&self, group: &mut TargetGroup) -> Result<(), AwsError> {
         let is_grpc = group.protocol_version() == GRPC;
         let default = if is_grpc { "/AWS.ALB/healthcheck" } else { "/" };
         let path = self.path.or(group.health_check_path.as_deref()).unwrap_or(default).to_owned();
@@ -165,7 +165,7 @@ impl Wish<'_> {
 }
 
 /// Checks a matcher: `200,202`, `200-299`, or both.
-fn check_codes(matcher: &str, codes: &RangeInclusive<u16>) -> Result<(), EcsError> {
+fn check_codes(matcher: &str, codes: &RangeInclusive<u16>) -> Result<(), AwsError> {
     let code = |text: &str| text.parse::<u16>().ok().filter(|code| codes.contains(code));
     let is_part = |part: &str| match part.split_once('-') {
         Some((first, last)) => code(first).zip(code(last)).is_some_and(|(first, last)| first <= last),

@@ -1,7 +1,7 @@
 //! Attributes of listeners.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::elasticloadbalancingv2::{
     DescribeListenerAttributesInput, DescribeListenerAttributesOutput, Listener, ListenerAttribute,
     ModifyListenerAttributesInput, ModifyListenerAttributesOutput, ProtocolEnum,
@@ -73,7 +73,7 @@ pub(crate) fn attributes_of(state: &State, scope: &Scope, of: &Listener) -> Vec<
 pub(super) fn describe_listener_attributes(
     query: &Query<'_>,
     request: &DescribeListenerAttributesInput,
-) -> Result<DescribeListenerAttributesOutput, EcsError> {
+) -> Result<DescribeListenerAttributesOutput, AwsError> {
     let of = listener(query.state, query.scope, request.listener_arn())?;
     Ok(DescribeListenerAttributesOutput { attributes: attributes_of(query.state, query.scope, &of) })
 }
@@ -81,7 +81,7 @@ pub(super) fn describe_listener_attributes(
 pub(super) fn modify_listener_attributes(
     apply: &mut Apply<'_>,
     request: &ModifyListenerAttributesInput,
-) -> Result<ModifyListenerAttributesOutput, EcsError> {
+) -> Result<ModifyListenerAttributesOutput, AwsError> {
     let (scope, arn) = (apply.scope, request.listener_arn());
     let of = listener(apply.state, scope, arn)?;
     let owner = owner(&of);

@@ -2,7 +2,7 @@
 //! together.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::elasticloadbalancingv2::{
     CreateListenerInput, CreateListenerOutput, DeleteListenerInput, DeleteListenerOutput,
     DescribeListenerAttributesOutput, DescribeListenersInput, DescribeListenersOutput, Listener, LoadBalancer,
@@ -38,7 +38,7 @@ impl Document for Listener {
 ///
 /// # Errors
 /// It isn't.
-pub(super) fn listener(state: &State, scope: &Scope, arn: &str) -> Result<Listener, EcsError> {
+pub(super) fn listener(state: &State, scope: &Scope, arn: &str) -> Result<Listener, AwsError> {
     if !is_of(arn, "listener") {
         return Err(invalid(format!("'{arn}' is not a valid listener ARN")));
     }
@@ -59,7 +59,7 @@ fn whole(state: &State, scope: &Scope, listener: Listener) -> Listener {
 }
 
 /// Checks a listener as it shall be, and fills in what nobody said. Its actions are checked by themselves.
-fn check(state: &State, scope: &Scope, load_balancer: &LoadBalancer, listener: &mut Listener) -> Result<(), EcsError> {
+fn check(state: &State, scope: &Scope, load_balancer: &LoadBalancer, listener: &mut Listener) -> Result<(), AwsError> {
     check_range(listener.port, "port", 1..=65_535)?;
     if listener.port.is_none() {
         return Err(invalid("A listener port must be specified"));
@@ -90,7 +90,7 @@ fn check(state: &State, scope: &Scope, load_balancer: &LoadBalancer, listener: &
 }
 
 /// Clients have no certificates here: that they need none is all that can be said of them.
-fn check_clients(listener: &mut Listener) -> Result<(), EcsError> {
+fn check_clients(listener: &mut Listener) -> Result<(), AwsError> {
     let asked = listener.mutual_authentication.take().unwrap_or_default();
     if !matches!(asked.mode(), "" | "off") {
         return Err(constraint(asked.mode(), "mutualAuthentication.mode", "satisfy enum value set: [off]"));
@@ -100,7 +100,7 @@ fn check_clients(listener: &mut Listener) -> Result<(), EcsError> {
     Ok(())
 }
 
-fn already_there(listener: &Listener) -> EcsError {
+fn already_there(listener: &Listener) -> AwsError {
     let load_balancer = listener.load_balancer_arn();
     let text = format!("A listener already exists on this port for this load balancer '{load_balancer}'");
     refused("DuplicateListenerException", text)
@@ -109,7 +109,7 @@ fn already_there(listener: &Listener) -> EcsError {
 pub(super) fn create_listener(
     apply: &mut Apply<'_>,
     request: &CreateListenerInput,
-) -> Result<CreateListenerOutput, EcsError> {
+) -> Result<CreateListenerOutput, AwsError> {
     let (scope, owner) = (apply.scope, request.load_balancer_arn());
     let load_balancer = load_balancer(apply.state, scope, owner)?;
     let mut made = Listener {
@@ -158,7 +158,7 @@ pub(super) fn create_listener(
 pub(super) fn modify_listener(
     apply: &mut Apply<'_>,
     request: &ModifyListenerInput,
-) -> Result<ModifyListenerOutput, EcsError> {
+) -> Result<ModifyListenerOutput, AwsError> {
     let (scope, arn) = (apply.scope, request.listener_arn());
     let known = listener(apply.state, scope, arn)?;
     let owner = load_balancer_of(arn);
@@ -208,13 +208,13 @@ pub(super) fn modify_listener(
 pub(super) fn describe_listeners(
     query: &Query<'_>,
     request: &DescribeListenersInput,
-) -> Result<DescribeListenersOutput, EcsError> {
+) -> Result<DescribeListenersOutput, AwsError> {
     let (state, scope) = (query.state, query.scope);
     let found = match (request.load_balancer_arn(), request.listener_arns.as_slice()) {
         ("", []) => return Err(invalid("You must specify either listener ARNs or a load balancer ARN")),
         ("", arns) => {
             let one = |arn: &String| Ok(whole(state, scope, listener(state, scope, arn)?));
-            arns.iter().map(one).collect::<Result<Vec<_>, EcsError>>()?
+            arns.iter().map(one).collect::<Result<Vec<_>, AwsError>>()?
         }
         (owner, []) => {
             load_balancer(state, scope, owner)?;
@@ -230,7 +230,7 @@ pub(super) fn describe_listeners(
 pub(super) fn delete_listener(
     apply: &mut Apply<'_>,
     request: &DeleteListenerInput,
-) -> Result<DeleteListenerOutput, EcsError> {
+) -> Result<DeleteListenerOutput, AwsError> {
     let arn = request.listener_arn();
     listener(apply.state, apply.scope, arn)?;
     let owner = load_balancer_of(arn);

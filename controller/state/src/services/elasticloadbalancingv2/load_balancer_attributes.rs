@@ -1,7 +1,7 @@
 //! Attributes of load balancers.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::elasticloadbalancingv2::{
     DescribeLoadBalancerAttributesInput, DescribeLoadBalancerAttributesOutput, LoadBalancer, LoadBalancerAttribute,
     LoadBalancerSchemeEnum, LoadBalancerTypeEnum, ModifyLoadBalancerAttributesInput,
@@ -97,7 +97,7 @@ pub(super) fn forget_attributes(apply: &mut Apply<'_>, arn: &str) {
 }
 
 /// Refuses values that don't go together, or that nothing here could obey.
-fn check(of: &LoadBalancer, before: &[LoadBalancerAttribute], after: &[LoadBalancerAttribute]) -> Result<(), EcsError> {
+fn check(of: &LoadBalancer, before: &[LoadBalancerAttribute], after: &[LoadBalancerAttribute]) -> Result<(), AwsError> {
     if is_application(of) && value(after, CROSS_ZONE) != "true" {
         return Err(unfit("Cross-zone load balancing is always enabled for load balancers with type 'application'"));
     }
@@ -118,7 +118,7 @@ fn check(of: &LoadBalancer, before: &[LoadBalancerAttribute], after: &[LoadBalan
 pub(super) fn describe_load_balancer_attributes(
     query: &Query<'_>,
     request: &DescribeLoadBalancerAttributesInput,
-) -> Result<DescribeLoadBalancerAttributesOutput, EcsError> {
+) -> Result<DescribeLoadBalancerAttributesOutput, AwsError> {
     let of = load_balancer(query.state, query.scope, request.load_balancer_arn())?;
     Ok(DescribeLoadBalancerAttributesOutput { attributes: attributes_of(query.state, query.scope, &of) })
 }
@@ -126,7 +126,7 @@ pub(super) fn describe_load_balancer_attributes(
 pub(super) fn modify_load_balancer_attributes(
     apply: &mut Apply<'_>,
     request: &ModifyLoadBalancerAttributesInput,
-) -> Result<ModifyLoadBalancerAttributesOutput, EcsError> {
+) -> Result<ModifyLoadBalancerAttributesOutput, AwsError> {
     let (scope, arn) = (apply.scope, request.load_balancer_arn());
     let of = load_balancer(apply.state, scope, arn)?;
     let owner = owner(&of);

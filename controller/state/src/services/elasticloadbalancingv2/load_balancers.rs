@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::elasticloadbalancingv2::{
     AvailabilityZone, CreateLoadBalancerInput, CreateLoadBalancerOutput, DeleteLoadBalancerInput,
     DeleteLoadBalancerOutput, DescribeCapacityReservationInput, DescribeCapacityReservationOutput,
@@ -43,7 +43,7 @@ impl Document for LoadBalancer {
 ///
 /// # Errors
 /// It isn't.
-pub(super) fn load_balancer(state: &State, scope: &Scope, arn: &str) -> Result<LoadBalancer, EcsError> {
+pub(super) fn load_balancer(state: &State, scope: &Scope, arn: &str) -> Result<LoadBalancer, AwsError> {
     if !is_of(arn, "loadbalancer") {
         return Err(invalid(format!("'{arn}' is not a valid load balancer ARN")));
     }
@@ -52,7 +52,7 @@ pub(super) fn load_balancer(state: &State, scope: &Scope, arn: &str) -> Result<L
 }
 
 /// The type that is asked for, and what ARNs have for it.
-fn kind_of(request: &CreateLoadBalancerInput) -> Result<(LoadBalancerTypeEnum, &'static str), EcsError> {
+fn kind_of(request: &CreateLoadBalancerInput) -> Result<(LoadBalancerTypeEnum, &'static str), AwsError> {
     match request.r#type() {
         LoadBalancerTypeEnum::Unspecified | LoadBalancerTypeEnum::Application => {
             Ok((LoadBalancerTypeEnum::Application, "app"))
@@ -63,7 +63,7 @@ fn kind_of(request: &CreateLoadBalancerInput) -> Result<(LoadBalancerTypeEnum, &
 }
 
 /// Refuses what this VPC doesn't have.
-fn check_addresses(request: &CreateLoadBalancerInput) -> Result<(), EcsError> {
+fn check_addresses(request: &CreateLoadBalancerInput) -> Result<(), AwsError> {
     check_address_type(request.ip_address_type())?;
     check_source_nat(request.enable_prefix_for_ipv6_source_nat())?;
     let pool = request.ipam_pools.as_ref().map_or("", IpamPools::ipv4_ipam_pool_id);
@@ -87,7 +87,7 @@ fn is_same(one: &LoadBalancer, other: &LoadBalancer) -> bool {
 pub(super) fn create_load_balancer(
     apply: &mut Apply<'_>,
     request: &CreateLoadBalancerInput,
-) -> Result<CreateLoadBalancerOutput, EcsError> {
+) -> Result<CreateLoadBalancerOutput, AwsError> {
     let (scope, name) = (apply.scope, request.name());
     check_name(name, "Load balancer")?;
     if name.starts_with("internal-") {
@@ -142,7 +142,7 @@ pub(super) fn create_load_balancer(
 pub(super) fn describe_load_balancers(
     query: &Query<'_>,
     request: &DescribeLoadBalancersInput,
-) -> Result<DescribeLoadBalancersOutput, EcsError> {
+) -> Result<DescribeLoadBalancersOutput, AwsError> {
     let (arns, names) = (&request.load_balancer_arns, &request.names);
     if !arns.is_empty() && !names.is_empty() {
         return Err(invalid("Load balancer names and load balancer ARNs cannot be specified at the same time"));
@@ -178,7 +178,7 @@ pub(super) fn describe_load_balancers(
 pub(super) fn delete_load_balancer(
     apply: &mut Apply<'_>,
     request: &DeleteLoadBalancerInput,
-) -> Result<DeleteLoadBalancerOutput, EcsError> {
+) -> Result<DeleteLoadBalancerOutput, AwsError> {
     let (scope, arn) = (apply.scope, request.load_balancer_arn());
     if !is_of(arn, "loadbalancer") {
         return Err(invalid(format!("'{arn}' is not a valid load balancer ARN")));
@@ -206,7 +206,7 @@ pub(super) fn delete_load_balancer(
 pub(super) fn describe_capacity_reservation(
     query: &Query<'_>,
     request: &DescribeCapacityReservationInput,
-) -> Result<DescribeCapacityReservationOutput, EcsError> {
+) -> Result<DescribeCapacityReservationOutput, AwsError> {
     load_balancer(query.state, query.scope, request.load_balancer_arn())?;
     Ok(DescribeCapacityReservationOutput { decrease_requests_remaining: Some(2), ..Default::default() })
 }

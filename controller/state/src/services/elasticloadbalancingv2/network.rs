@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::outside::{is_security_group, is_subnet};
 use drydock_proto::ec2::Address;
 use drydock_proto::elasticloadbalancingv2::{
@@ -31,7 +31,7 @@ pub(super) fn located(
     kind: LoadBalancerTypeEnum,
     subnets: &[String],
     mappings: &[SubnetMapping],
-) -> Result<Located, EcsError> {
+) -> Result<Located, AwsError> {
     if !subnets.is_empty() && !mappings.is_empty() {
         return Err(invalid("You must specify either subnets or subnet mappings, but not both"));
     }
@@ -49,7 +49,7 @@ pub(super) fn located(
 }
 
 /// Refuses too few zones, and zones that come twice.
-fn check_zones(state: &State, scope: &Scope, kind: LoadBalancerTypeEnum, located: &Located) -> Result<(), EcsError> {
+fn check_zones(state: &State, scope: &Scope, kind: LoadBalancerTypeEnum, located: &Located) -> Result<(), AwsError> {
     // AWS has no region with one zone. Here there may be one machine, which shall have load balancers, too.
     let has_zones = state.known_zones(scope).len() > 1;
     let least = if kind == LoadBalancerTypeEnum::Application && has_zones { 2 } else { 1 };
@@ -81,7 +81,7 @@ fn subnet_of(
     scope: &Scope,
     kind: LoadBalancerTypeEnum,
     mapping: &SubnetMapping,
-) -> Result<String, EcsError> {
+) -> Result<String, AwsError> {
     let allocation = mapping.allocation_id();
     if !allocation.is_empty() && kind != LoadBalancerTypeEnum::Network {
         return Err(unfit("Allocation IDs are not supported for application load balancers"));
@@ -130,7 +130,7 @@ pub(super) fn security_groups(
     state: &State,
     kind: LoadBalancerTypeEnum,
     asked: &[String],
-) -> Result<Vec<String>, EcsError> {
+) -> Result<Vec<String>, AwsError> {
     let (names, default) = (state.names(), state.default_group());
     let is_there =
         |id: &str| id == default || (is_security_group(id) && (!names.strict || names.security_groups.contains(id)));
@@ -142,7 +142,7 @@ pub(super) fn security_groups(
 }
 
 /// Refuses IPv6, which no subnet here has.
-pub(super) fn check_address_type(wanted: IpAddressType) -> Result<(), EcsError> {
+pub(super) fn check_address_type(wanted: IpAddressType) -> Result<(), AwsError> {
     match wanted {
         IpAddressType::Unspecified | IpAddressType::Ipv4 => Ok(()),
         _ => Err(invalid("You must specify subnets with an associated IPv6 CIDR block.")),
@@ -150,7 +150,7 @@ pub(super) fn check_address_type(wanted: IpAddressType) -> Result<(), EcsError> 
 }
 
 /// Refuses what only load balancers with IPv6 have.
-pub(super) fn check_source_nat(wanted: EnablePrefixForIpv6SourceNatEnum) -> Result<(), EcsError> {
+pub(super) fn check_source_nat(wanted: EnablePrefixForIpv6SourceNatEnum) -> Result<(), AwsError> {
     match wanted {
         EnablePrefixForIpv6SourceNatEnum::On => {
             Err(unfit("You can only enable a prefix for IPv6 source NAT if the IP address type is 'dualstack'"))
@@ -169,7 +169,7 @@ fn put(apply: &mut Apply<'_>, load_balancer: &LoadBalancer) {
     apply.put_document(apply.scope, load_balancer.load_balancer_arn(), load_balancer);
 }
 
-pub(super) fn set_subnets(apply: &mut Apply<'_>, request: &SetSubnetsInput) -> Result<SetSubnetsOutput, EcsError> {
+pub(super) fn set_subnets(apply: &mut Apply<'_>, request: &SetSubnetsInput) -> Result<SetSubnetsOutput, AwsError> {
     let mut found = load_balancer(apply.state, apply.scope, request.load_balancer_arn())?;
     check_address_type(request.ip_address_type())?;
     check_source_nat(request.enable_prefix_for_ipv6_source_nat())?;
@@ -187,7 +187,7 @@ pub(super) fn set_subnets(apply: &mut Apply<'_>, request: &SetSubnetsInput) -> R
 pub(super) fn set_security_groups(
     apply: &mut Apply<'_>,
     request: &SetSecurityGroupsInput,
-) -> Result<SetSecurityGroupsOutput, EcsError> {
+) -> Result<SetSecurityGroupsOutput, AwsError> {
     let mut found = load_balancer(apply.state, apply.scope, request.load_balancer_arn())?;
     if request.security_groups.is_empty() {
         return Err(invalid("A security group must be specified"));
@@ -215,7 +215,7 @@ pub(super) fn set_security_groups(
 pub(super) fn set_ip_address_type(
     apply: &mut Apply<'_>,
     request: &SetIpAddressTypeInput,
-) -> Result<SetIpAddressTypeOutput, EcsError> {
+) -> Result<SetIpAddressTypeOutput, AwsError> {
     let found = load_balancer(apply.state, apply.scope, request.load_balancer_arn())?;
     if request.ip_address_type() == IpAddressType::Unspecified {
         return Err(missing("ipAddressType"));

@@ -1,6 +1,6 @@
 //! Pages of what the Describe operations find.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 
 use super::refusals::check_range;
 
@@ -16,7 +16,7 @@ pub(super) fn page<T>(
     marker: Option<&str>,
     size: Option<i32>,
     key: impl Fn(&T) -> String,
-) -> Result<(Vec<T>, Option<String>), EcsError> {
+) -> Result<(Vec<T>, Option<String>), AwsError> {
     check_range(size, "pageSize", 1..=PAGE)?;
     all.sort_by_cached_key(&key);
     if let Some(marker) = marker.filter(|marker| !marker.is_empty()) {

@@ -1,6 +1,6 @@
 //! How many there may be of what: AWS's quotas of a new account.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::elasticloadbalancingv2::{DescribeAccountLimitsInput, DescribeAccountLimitsOutput, Limit};
 
 use super::pages::page;
@@ -48,7 +48,7 @@ const LIMITS: [(&str, usize); 14] = [
 pub(super) fn describe_account_limits(
     _: &Query<'_>,
     request: &DescribeAccountLimitsInput,
-) -> Result<DescribeAccountLimitsOutput, EcsError> {
+) -> Result<DescribeAccountLimitsOutput, AwsError> {
     let limit = |(name, max): (&str, usize)| Limit { name: Some(name.to_owned()), max: Some(max.to_string()) };
     let all = LIMITS.into_iter().map(limit).collect();
     let (limits, next_marker) =

@@ -2,7 +2,7 @@
 //! and comes and goes with the listener.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::elasticloadbalancingv2::{
     Action, CreateRuleInput, CreateRuleOutput, DeleteRuleInput, DeleteRuleOutput, DescribeRulesInput,
     DescribeRulesOutput, LoadBalancer, LoadBalancerTypeEnum, ModifyRuleInput, ModifyRuleOutput, Rule, RulePriorityPair,
@@ -34,7 +34,7 @@ impl Document for Rule {
     const KIND: &'static str = "elasticloadbalancing:listener-rule";
 }
 
-fn rule(state: &State, scope: &Scope, arn: &str) -> Result<Rule, EcsError> {
+fn rule(state: &State, scope: &Scope, arn: &str) -> Result<Rule, AwsError> {
     if !is_of(arn, "listener-rule") {
         return Err(invalid(format!("'{arn}' is not a valid listener rule ARN")));
     }
@@ -45,7 +45,7 @@ fn rule(state: &State, scope: &Scope, arn: &str) -> Result<Rule, EcsError> {
 ///
 /// # Errors
 /// It isn't.
-pub(super) fn check_rule(state: &State, scope: &Scope, arn: &str) -> Result<(), EcsError> {
+pub(super) fn check_rule(state: &State, scope: &Scope, arn: &str) -> Result<(), AwsError> {
     rule(state, scope, arn).map(drop)
 }
 
@@ -93,19 +93,19 @@ fn put(apply: &mut Apply<'_>, rule: &Rule) {
     apply.put_document(apply.scope, rule.rule_arn(), rule);
 }
 
-fn check_transforms(transforms: &[RuleTransform]) -> Result<(), EcsError> {
+fn check_transforms(transforms: &[RuleTransform]) -> Result<(), AwsError> {
     match transforms {
         [] => Ok(()),
         _ => Err(invalid("Transforms are not supported: requests reach their targets as they came")),
     }
 }
 
-fn in_use(priority: i32) -> EcsError {
+fn in_use(priority: i32) -> AwsError {
     refused("PriorityInUseException", format!("Priority '{priority}' is currently in use"))
 }
 
 /// The load balancer of a listener, whose rules can be changed.
-fn owner(state: &State, scope: &Scope, listener: &str) -> Result<LoadBalancer, EcsError> {
+fn owner(state: &State, scope: &Scope, listener: &str) -> Result<LoadBalancer, AwsError> {
     let found = load_balancer(state, scope, &load_balancer_of(listener))?;
     if found.r#type() == LoadBalancerTypeEnum::Network {
         let text = "Rules are unsupported for Network Load Balancer listeners";
@@ -114,7 +114,7 @@ fn owner(state: &State, scope: &Scope, listener: &str) -> Result<LoadBalancer, E
     Ok(found)
 }
 
-pub(super) fn create_rule(apply: &mut Apply<'_>, request: &CreateRuleInput) -> Result<CreateRuleOutput, EcsError> {
+pub(super) fn create_rule(apply: &mut Apply<'_>, request: &CreateRuleInput) -> Result<CreateRuleOutput, AwsError> {
     let (scope, arn) = (apply.scope, request.listener_arn());
     let listener = listener(apply.state, scope, arn)?;
     let load_balancer = owner(apply.state, scope, arn)?;
@@ -155,7 +155,7 @@ pub(super) fn create_rule(apply: &mut Apply<'_>, request: &CreateRuleInput) -> R
     Ok(CreateRuleOutput { rules: vec![made] })
 }
 
-pub(super) fn modify_rule(apply: &mut Apply<'_>, request: &ModifyRuleInput) -> Result<ModifyRuleOutput, EcsError> {
+pub(super) fn modify_rule(apply: &mut Apply<'_>, request: &ModifyRuleInput) -> Result<ModifyRuleOutput, AwsError> {
     let (scope, arn) = (apply.scope, request.rule_arn());
     let mut changed = rule(apply.state, scope, arn)?;
     if changed.is_default() {
@@ -185,7 +185,7 @@ pub(super) fn modify_rule(apply: &mut Apply<'_>, request: &ModifyRuleInput) -> R
     Ok(ModifyRuleOutput { rules: vec![changed] })
 }
 
-pub(super) fn delete_rule(apply: &mut Apply<'_>, request: &DeleteRuleInput) -> Result<DeleteRuleOutput, EcsError> {
+pub(super) fn delete_rule(apply: &mut Apply<'_>, request: &DeleteRuleInput) -> Result<DeleteRuleOutput, AwsError> {
     let (scope, arn) = (apply.scope, request.rule_arn());
     if rule(apply.state, scope, arn)?.is_default() {
         return Err(refused("OperationNotPermittedException", format!("Default rule '{arn}' cannot be deleted")));
@@ -201,7 +201,7 @@ pub(super) fn delete_rule(apply: &mut Apply<'_>, request: &DeleteRuleInput) -> R
 pub(super) fn set_rule_priorities(
     apply: &mut Apply<'_>,
     request: &SetRulePrioritiesInput,
-) -> Result<SetRulePrioritiesOutput, EcsError> {
+) -> Result<SetRulePrioritiesOutput, AwsError> {
     let (scope, asked) = (apply.scope, &request.rule_priorities);
     if asked.is_empty() {
         return Err(missing("rulePriorities"));
@@ -230,7 +230,7 @@ pub(super) fn set_rule_priorities(
     Ok(SetRulePrioritiesOutput { rules })
 }
 
-pub(super) fn describe_rules(query: &Query<'_>, request: &DescribeRulesInput) -> Result<DescribeRulesOutput, EcsError> {
+pub(super) fn describe_rules(query: &Query<'_>, request: &DescribeRulesInput) -> Result<DescribeRulesOutput, AwsError> {
     let (state, scope) = (query.state, query.scope);
     let found = match (request.listener_arn(), request.rule_arns.as_slice()) {
         ("", []) => return Err(invalid("You must specify either listener rule ARNs or a listener ARN")),

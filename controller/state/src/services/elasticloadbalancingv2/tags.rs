@@ -1,7 +1,7 @@
 //! Tags of load balancers, listeners, rules and target groups.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::elasticloadbalancingv2::{
     AddTagsInput, AddTagsOutput, DescribeTagsInput, DescribeTagsOutput, RemoveTagsInput, RemoveTagsOutput, Tag,
     TagDescription,
@@ -31,7 +31,7 @@ impl Document for TagDescription {
 }
 
 /// Refuses what isn't there, each kind by its own exception.
-fn check_there(state: &State, scope: &Scope, arn: &str) -> Result<(), EcsError> {
+fn check_there(state: &State, scope: &Scope, arn: &str) -> Result<(), AwsError> {
     match arn.rsplit(':').next().and_then(|path| path.split('/').next()) {
         Some("loadbalancer") => load_balancer(state, scope, arn).map(drop),
         Some("targetgroup") => target_group(state, scope, arn).map(drop),
@@ -41,7 +41,7 @@ fn check_there(state: &State, scope: &Scope, arn: &str) -> Result<(), EcsError> 
     }
 }
 
-fn check_resources(state: &State, scope: &Scope, arns: &[String]) -> Result<(), EcsError> {
+fn check_resources(state: &State, scope: &Scope, arns: &[String]) -> Result<(), AwsError> {
     if arns.is_empty() {
         return Err(missing("resourceArns"));
     }
@@ -64,7 +64,7 @@ pub(crate) fn all_tagged(state: &State, scope: &Scope) -> Vec<TagDescription> {
 ///
 /// # Errors
 /// A key comes twice, is too long or is AWS's own; or there are too many.
-pub(super) fn tagged(mut tags: Vec<Tag>, more: &[Tag]) -> Result<Vec<Tag>, EcsError> {
+pub(super) fn tagged(mut tags: Vec<Tag>, more: &[Tag]) -> Result<Vec<Tag>, AwsError> {
     for (at, tag) in more.iter().enumerate() {
         let (key, value) = (tag.key(), tag.value());
         if more[..at].iter().any(|other| other.key == tag.key) {
@@ -105,19 +105,19 @@ pub(super) fn forget_tags(apply: &mut Apply<'_>, arn: &str) {
     apply.remove_document::<TagDescription>(apply.scope, arn);
 }
 
-pub(super) fn add_tags(apply: &mut Apply<'_>, request: &AddTagsInput) -> Result<AddTagsOutput, EcsError> {
+pub(super) fn add_tags(apply: &mut Apply<'_>, request: &AddTagsInput) -> Result<AddTagsOutput, AwsError> {
     check_resources(apply.state, apply.scope, &request.resource_arns)?;
     let all = request.resource_arns.iter().map(|arn| {
         let tags = tagged(tags_of(apply.state, apply.scope, arn), &request.tags)?;
         Ok((arn, tags))
     });
-    for (arn, tags) in all.collect::<Result<Vec<_>, EcsError>>()? {
+    for (arn, tags) in all.collect::<Result<Vec<_>, AwsError>>()? {
         keep_tags(apply, arn, tags);
     }
     Ok(AddTagsOutput::default())
 }
 
-pub(super) fn remove_tags(apply: &mut Apply<'_>, request: &RemoveTagsInput) -> Result<RemoveTagsOutput, EcsError> {
+pub(super) fn remove_tags(apply: &mut Apply<'_>, request: &RemoveTagsInput) -> Result<RemoveTagsOutput, AwsError> {
     check_resources(apply.state, apply.scope, &request.resource_arns)?;
     for arn in &request.resource_arns {
         let mut tags = tags_of(apply.state, apply.scope, arn);
@@ -127,7 +127,7 @@ pub(super) fn remove_tags(apply: &mut Apply<'_>, request: &RemoveTagsInput) -> R
     Ok(RemoveTagsOutput::default())
 }
 
-pub(super) fn describe_tags(query: &Query<'_>, request: &DescribeTagsInput) -> Result<DescribeTagsOutput, EcsError> {
+pub(super) fn describe_tags(query: &Query<'_>, request: &DescribeTagsInput) -> Result<DescribeTagsOutput, AwsError> {
     let (state, scope) = (query.state, query.scope);
     check_resources(state, scope, &request.resource_arns)?;
     let of = |arn: &String| TagDescription { resource_arn: Some(arn.clone()), tags: tags_of(state, scope, arn) };

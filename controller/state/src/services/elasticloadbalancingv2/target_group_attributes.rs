@@ -1,7 +1,7 @@
 //! Attributes of target groups.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::elasticloadbalancingv2::{
     DescribeTargetGroupAttributesInput, DescribeTargetGroupAttributesOutput, ModifyTargetGroupAttributesInput,
     ModifyTargetGroupAttributesOutput, ProtocolEnum, TargetGroup, TargetGroupAttribute, TargetTypeEnum,
@@ -120,7 +120,7 @@ pub(super) fn is_sticky(state: &State, scope: &Scope, of: &TargetGroup) -> bool 
 }
 
 /// Refuses values that don't go together.
-fn check(of: &TargetGroup, all: &[TargetGroupAttribute], schema: u32) -> Result<(), EcsError> {
+fn check(of: &TargetGroup, all: &[TargetGroupAttribute], schema: u32) -> Result<(), AwsError> {
     let of_it = |key| value(all, key);
     let is_by_address = of_it(STICKY_BY) == "source_ip";
     if is_http(of) == is_by_address {
@@ -163,7 +163,7 @@ fn check(of: &TargetGroup, all: &[TargetGroupAttribute], schema: u32) -> Result<
 pub(super) fn describe_target_group_attributes(
     query: &Query<'_>,
     request: &DescribeTargetGroupAttributesInput,
-) -> Result<DescribeTargetGroupAttributesOutput, EcsError> {
+) -> Result<DescribeTargetGroupAttributesOutput, AwsError> {
     let of = target_group(query.state, query.scope, request.target_group_arn())?;
     Ok(DescribeTargetGroupAttributesOutput { attributes: attributes_of(query.state, query.scope, &of) })
 }
@@ -171,7 +171,7 @@ pub(super) fn describe_target_group_attributes(
 pub(super) fn modify_target_group_attributes(
     apply: &mut Apply<'_>,
     request: &ModifyTargetGroupAttributesInput,
-) -> Result<ModifyTargetGroupAttributesOutput, EcsError> {
+) -> Result<ModifyTargetGroupAttributesOutput, AwsError> {
     let (scope, arn) = (apply.scope, request.target_group_arn());
     let of = target_group(apply.state, scope, arn)?;
     let owner = owner(&of);

@@ -1,7 +1,7 @@
 //! Target groups themselves.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::elasticloadbalancingv2::{
     CreateTargetGroupInput, CreateTargetGroupOutput, DeleteTargetGroupInput, DeleteTargetGroupOutput,
     DescribeTargetGroupAttributesOutput, DescribeTargetGroupsInput, DescribeTargetGroupsOutput, ModifyTargetGroupInput,
@@ -35,7 +35,7 @@ impl Document for TargetGroup {
 ///
 /// # Errors
 /// It isn't.
-pub(super) fn target_group(state: &State, scope: &Scope, arn: &str) -> Result<TargetGroup, EcsError> {
+pub(super) fn target_group(state: &State, scope: &Scope, arn: &str) -> Result<TargetGroup, AwsError> {
     if !is_of(arn, "targetgroup") {
         return Err(invalid(format!("'{arn}' is not a valid target group ARN")));
     }
@@ -44,7 +44,7 @@ pub(super) fn target_group(state: &State, scope: &Scope, arn: &str) -> Result<Ta
 }
 
 /// What kind of targets a new group has, and what they speak.
-fn check_kind(request: &CreateTargetGroupInput) -> Result<TargetGroup, EcsError> {
+fn check_kind(request: &CreateTargetGroupInput) -> Result<TargetGroup, AwsError> {
     let kind = match request.target_type() {
         TargetTypeEnum::Unspecified => TargetTypeEnum::Instance,
         kind @ (TargetTypeEnum::Instance | TargetTypeEnum::Ip) => kind,
@@ -95,7 +95,7 @@ fn check_kind(request: &CreateTargetGroupInput) -> Result<TargetGroup, EcsError>
 }
 
 /// The VPC of a group. There is one, but as with subnets a well-formed id of another will do, unless only described names are taken.
-fn check_vpc(state: &State, id: &str) -> Result<(), EcsError> {
+fn check_vpc(state: &State, id: &str) -> Result<(), AwsError> {
     if id.is_empty() {
         return Err(invalid("A VPC ID must be specified"));
     }
@@ -111,7 +111,7 @@ fn check_vpc(state: &State, id: &str) -> Result<(), EcsError> {
 pub(super) fn create_target_group(
     apply: &mut Apply<'_>,
     request: &CreateTargetGroupInput,
-) -> Result<CreateTargetGroupOutput, EcsError> {
+) -> Result<CreateTargetGroupOutput, AwsError> {
     let (scope, name) = (apply.scope, request.name());
     check_name(name, "Target group")?;
     let mut made = check_kind(request)?;
@@ -147,7 +147,7 @@ pub(super) fn create_target_group(
 pub(super) fn modify_target_group(
     apply: &mut Apply<'_>,
     request: &ModifyTargetGroupInput,
-) -> Result<ModifyTargetGroupOutput, EcsError> {
+) -> Result<ModifyTargetGroupOutput, AwsError> {
     let (scope, arn) = (apply.scope, request.target_group_arn());
     if is_of(arn, "targetgroup") && apply.state.document::<TargetGroup>(scope, arn).is_none() {
         return Err(refused("TargetGroupNotFoundException", format!("Target groups '{arn}' not found")));
@@ -162,7 +162,7 @@ pub(super) fn modify_target_group(
 pub(super) fn delete_target_group(
     apply: &mut Apply<'_>,
     request: &DeleteTargetGroupInput,
-) -> Result<DeleteTargetGroupOutput, EcsError> {
+) -> Result<DeleteTargetGroupOutput, AwsError> {
     let (scope, arn) = (apply.scope, request.target_group_arn());
     if !is_of(arn, "targetgroup") {
         return Err(invalid(format!("'{arn}' is not a valid target group ARN")));
@@ -184,7 +184,7 @@ pub(super) fn delete_target_group(
 pub(super) fn describe_target_groups(
     query: &Query<'_>,
     request: &DescribeTargetGroupsInput,
-) -> Result<DescribeTargetGroupsOutput, EcsError> {
+) -> Result<DescribeTargetGroupsOutput, AwsError> {
     let (state, scope) = (query.state, query.scope);
     let (owner, arns, names) = (request.load_balancer_arn(), &request.target_group_arns, &request.names);
     let ways = [!owner.is_empty(), !arns.is_empty(), !names.is_empty()];

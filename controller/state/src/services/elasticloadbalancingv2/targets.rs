@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use drydock_model::arn::Scope;
 use drydock_model::cidr::Cidr;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::status::InstanceStatus;
 use drydock_proto::edge;
 use drydock_proto::elasticloadbalancingv2::{
@@ -146,7 +146,7 @@ fn described(
     scope: &Scope,
     group: &TargetGroup,
     asked: &TargetDescription,
-) -> Result<TargetDescription, EcsError> {
+) -> Result<TargetDescription, AwsError> {
     check_range(asked.port, "targets.member.port", 1..=65_535)?;
     let (id, zone) = (asked.id(), asked.availability_zone());
     if !asked.quic_server_id().is_empty() {
@@ -172,7 +172,7 @@ fn described(
     })
 }
 
-fn zone_for(state: &State, scope: &Scope, id: &str, asked: &str) -> Result<String, EcsError> {
+fn zone_for(state: &State, scope: &Scope, id: &str, asked: &str) -> Result<String, AwsError> {
     let Ok(address) = id.parse::<Ipv4Addr>() else {
         return Err(invalid(format!("The IP address '{id}' is not a valid IPv4 address")));
     };
@@ -228,7 +228,7 @@ pub(super) fn forget_targets(apply: &mut Apply<'_>, group: &str) {
 pub(super) fn register_targets(
     apply: &mut Apply<'_>,
     request: &RegisterTargetsInput,
-) -> Result<RegisterTargetsOutput, EcsError> {
+) -> Result<RegisterTargetsOutput, AwsError> {
     let (scope, arn) = (apply.scope, request.target_group_arn());
     let group = target_group(apply.state, scope, arn)?;
     if request.targets.is_empty() {
@@ -259,7 +259,7 @@ pub(super) fn register_targets(
 pub(super) fn deregister_targets(
     apply: &mut Apply<'_>,
     request: &DeregisterTargetsInput,
-) -> Result<DeregisterTargetsOutput, EcsError> {
+) -> Result<DeregisterTargetsOutput, AwsError> {
     let (scope, arn) = (apply.scope, request.target_group_arn());
     let group = target_group(apply.state, scope, arn)?;
     if request.targets.is_empty() {
@@ -282,7 +282,7 @@ pub(super) fn deregister_targets(
 pub(super) fn describe_target_health(
     query: &Query<'_>,
     request: &DescribeTargetHealthInput,
-) -> Result<DescribeTargetHealthOutput, EcsError> {
+) -> Result<DescribeTargetHealthOutput, AwsError> {
     let (state, scope) = (query.state, query.scope);
     let group = target_group(state, scope, request.target_group_arn())?;
     let checked_at = |port: u32| match group.health_check_port() {

@@ -1,7 +1,7 @@
 //! What IAM takes for a policy: one of a role, which says who may take it on, and one of permissions. Nothing is decided by them, so
 //! that no more of them is looked at than what people get wrong.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 
@@ -20,12 +20,12 @@ const TRUSTED: [&str; 6] = [
     "sts:TagSession",
 ];
 
-fn malformed(text: &str) -> EcsError {
+fn malformed(text: &str) -> AwsError {
     refused("MalformedPolicyDocumentException", text)
 }
 
 /// The statements of a policy: one may stand without its list.
-fn statements(document: &Value) -> Result<&[Value], EcsError> {
+fn statements(document: &Value) -> Result<&[Value], AwsError> {
     match document.get("Statement") {
         Some(Value::Array(all)) if all.is_empty() => Err(malformed("Could not parse the policy: Statement is empty!")),
         Some(Value::Array(all)) => Ok(all),
@@ -47,7 +47,7 @@ fn texts(value: Option<&Value>) -> Vec<&str> {
 }
 
 /// Checks the policy that says who may take a role on.
-pub(super) fn check_trust(document: &str) -> Result<(), EcsError> {
+pub(super) fn check_trust(document: &str) -> Result<(), AwsError> {
     let read: Value = serde_json::from_str(document).map_err(|_| malformed("This policy contains invalid Json"))?;
     if !read.is_object() {
         return Err(malformed("This policy contains invalid Json"));
@@ -68,7 +68,7 @@ pub(super) fn check_trust(document: &str) -> Result<(), EcsError> {
 }
 
 /// Checks a policy of permissions.
-pub(in crate::services) fn check_permissions(document: &str) -> Result<(), EcsError> {
+pub(in crate::services) fn check_permissions(document: &str) -> Result<(), AwsError> {
     let read: Value = serde_json::from_str(document).map_err(|_| malformed("Syntax errors in policy."))?;
     if !read.is_object() {
         return Err(malformed("Syntax errors in policy."));

@@ -1,7 +1,7 @@
 //! Instance profiles: how roles are given to machines. They are kept and given back, but no machine gets credentials from them.
 
 use drydock_model::arn::{Scope, partition};
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::iam::{
     AddRoleToInstanceProfileRequest, AddRoleToInstanceProfileResponse, CreateInstanceProfileRequest,
     CreateInstanceProfileResponse, DeleteInstanceProfileRequest, DeleteInstanceProfileResponse,
@@ -33,7 +33,7 @@ impl Document for InstanceProfile {
 ///
 /// # Errors
 /// It isn't.
-fn profile(state: &State, scope: &Scope, name: &str) -> Result<InstanceProfile, EcsError> {
+fn profile(state: &State, scope: &Scope, name: &str) -> Result<InstanceProfile, AwsError> {
     let missing = || refused("NoSuchEntityException", format!("Instance Profile {name} cannot be found."));
     state.document(&everywhere(scope), name).ok_or_else(missing)
 }
@@ -57,7 +57,7 @@ fn put(apply: &mut Apply<'_>, profile: &InstanceProfile) {
 pub(super) fn create_instance_profile(
     apply: &mut Apply<'_>,
     request: &CreateInstanceProfileRequest,
-) -> Result<CreateInstanceProfileResponse, EcsError> {
+) -> Result<CreateInstanceProfileResponse, AwsError> {
     check(request, &["instanceProfileName"])?;
     let name = request.instance_profile_name();
     let path = path(request.path.as_deref())?;
@@ -91,7 +91,7 @@ pub(super) fn create_instance_profile(
 pub(super) fn get_instance_profile(
     query: &Query<'_>,
     request: &GetInstanceProfileRequest,
-) -> Result<GetInstanceProfileResponse, EcsError> {
+) -> Result<GetInstanceProfileResponse, AwsError> {
     check(request, &["instanceProfileName"])?;
     let found = profile(query.state, query.scope, request.instance_profile_name())?;
     Ok(GetInstanceProfileResponse { instance_profile: Some(whole(query.state, query.scope, found)) })
@@ -100,7 +100,7 @@ pub(super) fn get_instance_profile(
 pub(super) fn list_instance_profiles(
     query: &Query<'_>,
     request: &ListInstanceProfilesRequest,
-) -> Result<ListInstanceProfilesResponse, EcsError> {
+) -> Result<ListInstanceProfilesResponse, AwsError> {
     check(request, &[])?;
     let mut all: Vec<InstanceProfile> = query.state.documents(&everywhere(query.scope), "");
     all.retain(|one| one.path().starts_with(request.path_prefix()));
@@ -114,7 +114,7 @@ pub(super) fn list_instance_profiles(
 pub(super) fn list_instance_profiles_for_role(
     query: &Query<'_>,
     request: &ListInstanceProfilesForRoleRequest,
-) -> Result<ListInstanceProfilesForRoleResponse, EcsError> {
+) -> Result<ListInstanceProfilesForRoleResponse, AwsError> {
     check(request, &["roleName"])?;
     let name = request.role_name();
     role(query.state, query.scope, name)?;
@@ -128,7 +128,7 @@ pub(super) fn list_instance_profiles_for_role(
 pub(super) fn delete_instance_profile(
     apply: &mut Apply<'_>,
     request: &DeleteInstanceProfileRequest,
-) -> Result<DeleteInstanceProfileResponse, EcsError> {
+) -> Result<DeleteInstanceProfileResponse, AwsError> {
     check(request, &["instanceProfileName"])?;
     let name = request.instance_profile_name();
     if !profile(apply.state, apply.scope, name)?.roles.is_empty() {
@@ -142,7 +142,7 @@ pub(super) fn delete_instance_profile(
 pub(super) fn add_role_to_instance_profile(
     apply: &mut Apply<'_>,
     request: &AddRoleToInstanceProfileRequest,
-) -> Result<AddRoleToInstanceProfileResponse, EcsError> {
+) -> Result<AddRoleToInstanceProfileResponse, AwsError> {
     check(request, &["instanceProfileName", "roleName"])?;
     let mut found = profile(apply.state, apply.scope, request.instance_profile_name())?;
     let role = role(apply.state, apply.scope, request.role_name())?;
@@ -158,7 +158,7 @@ pub(super) fn add_role_to_instance_profile(
 pub(super) fn remove_role_from_instance_profile(
     apply: &mut Apply<'_>,
     request: &RemoveRoleFromInstanceProfileRequest,
-) -> Result<RemoveRoleFromInstanceProfileResponse, EcsError> {
+) -> Result<RemoveRoleFromInstanceProfileResponse, AwsError> {
     check(request, &["instanceProfileName", "roleName"])?;
     let (name, role) = (request.instance_profile_name(), request.role_name());
     let mut found = profile(apply.state, apply.scope, name)?;
@@ -174,7 +174,7 @@ pub(super) fn remove_role_from_instance_profile(
 pub(super) fn tag_instance_profile(
     apply: &mut Apply<'_>,
     request: &TagInstanceProfileRequest,
-) -> Result<TagInstanceProfileResponse, EcsError> {
+) -> Result<TagInstanceProfileResponse, AwsError> {
     check(request, &["instanceProfileName"])?;
     let mut found = profile(apply.state, apply.scope, request.instance_profile_name())?;
     found.tags = tagged(found.tags, &request.tags, str::eq_ignore_ascii_case)?;
@@ -185,7 +185,7 @@ pub(super) fn tag_instance_profile(
 pub(super) fn untag_instance_profile(
     apply: &mut Apply<'_>,
     request: &UntagInstanceProfileRequest,
-) -> Result<UntagInstanceProfileResponse, EcsError> {
+) -> Result<UntagInstanceProfileResponse, AwsError> {
     check(request, &["instanceProfileName"])?;
     let mut found = profile(apply.state, apply.scope, request.instance_profile_name())?;
     found.tags.retain(|tag| !request.tag_keys.iter().any(|key| key == tag.key()));
@@ -196,7 +196,7 @@ pub(super) fn untag_instance_profile(
 pub(super) fn list_instance_profile_tags(
     query: &Query<'_>,
     request: &ListInstanceProfileTagsRequest,
-) -> Result<ListInstanceProfileTagsResponse, EcsError> {
+) -> Result<ListInstanceProfileTagsResponse, AwsError> {
     check(request, &["instanceProfileName"])?;
     let mut tags = profile(query.state, query.scope, request.instance_profile_name())?.tags;
     tags.sort_by(|one, other| one.key().cmp(other.key()));

@@ -1,7 +1,7 @@
 //! What IAM refuses of a request's members before it looks at what is there: lengths, forms, what is missing. Its texts name the
 //! member, and never repeat the value.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -55,7 +55,7 @@ const RANGES: &[(&str, i64, i64)] = &[("maxItems", 1, 1_000), ("maxSessionDurati
 ///
 /// # Errors
 /// `ValidationError`, with all that is wrong.
-pub(in crate::services) fn check<T: Serialize>(request: &T, required: &[&str]) -> Result<(), EcsError> {
+pub(in crate::services) fn check<T: Serialize>(request: &T, required: &[&str]) -> Result<(), AwsError> {
     let Ok(Value::Object(members)) = serde_json::to_value(request) else { return Ok(()) };
     let members: Vec<(String, &Value)> = members.iter().map(|(name, value)| (in_texts(name), value)).collect();
     for (member, value) in &members {

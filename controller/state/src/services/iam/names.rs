@@ -1,6 +1,6 @@
 //! What IAM takes for a path, and the pages of its lists.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 
 use super::refused;
 
@@ -8,7 +8,7 @@ use super::refused;
 const PAGE: usize = 100;
 
 /// Checks a path; `/` where none is given.
-pub(in crate::services) fn path(path: Option<&str>) -> Result<&str, EcsError> {
+pub(in crate::services) fn path(path: Option<&str>) -> Result<&str, AwsError> {
     let path = path.unwrap_or("/");
     if path.starts_with('/') && path.ends_with('/') && path.bytes().all(|letter| letter.is_ascii_graphic()) {
         return Ok(path);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use drydock_model::arn::{Scope, partition};
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::iam::{
     AttachedPolicy, CreatePolicyRequest, CreatePolicyResponse, CreatePolicyVersionRequest, CreatePolicyVersionResponse,
     DeletePolicyRequest, DeletePolicyResponse, DeletePolicyVersionRequest, DeletePolicyVersionResponse, EntityType,
@@ -54,12 +54,12 @@ pub(super) fn is_arn(text: &str) -> bool {
     text.starts_with("arn:") && text.split(':').count() >= 6
 }
 
-pub(super) fn check_arn(text: &str) -> Result<(), EcsError> {
+pub(super) fn check_arn(text: &str) -> Result<(), AwsError> {
     // Between the two blanks there would be what AWS has read.
     if is_arn(text) { Ok(()) } else { Err(refused("ValidationError", "Invalid ARN:  Could not be parsed!")) }
 }
 
-fn check_policy(document: &str) -> Result<(), EcsError> {
+fn check_policy(document: &str) -> Result<(), AwsError> {
     check_permissions(document)?;
     if size(document) > POLICY_MAX {
         return Err(refused("LimitExceededException", format!("Cannot exceed quota for PolicySize: {POLICY_MAX}")));
@@ -68,7 +68,7 @@ fn check_policy(document: &str) -> Result<(), EcsError> {
 }
 
 /// The name of a policy that can be attached. AWS's own policies count as present, unless they are known to have another path.
-pub(in crate::services) fn attachable<'a>(state: &State, scope: &Scope, arn: &'a str) -> Result<&'a str, EcsError> {
+pub(in crate::services) fn attachable<'a>(state: &State, scope: &Scope, arn: &'a str) -> Result<&'a str, AwsError> {
     let is_misplaced = state.schema() >= SCHEMA_STRICTER && managed::is_misplaced(arn);
     let is_there = (is_aws_s(arn) && !is_misplaced) || policy(state, scope, arn).is_ok();
     let name = arn.rsplit('/').next().filter(|name| is_there && !name.is_empty());
@@ -86,7 +86,7 @@ fn attachments(state: &State, scope: &Scope) -> Vec<AttachedPolicy> {
 ///
 /// # Errors
 /// It isn't.
-pub(super) fn policy(state: &State, scope: &Scope, arn: &str) -> Result<Policy, EcsError> {
+pub(super) fn policy(state: &State, scope: &Scope, arn: &str) -> Result<Policy, AwsError> {
     check_arn(arn)?;
     let found: Option<Policy> = state.document(&everywhere(scope), arn);
     let found = found.ok_or_else(|| refused("NoSuchEntityException", format!("Policy {arn} was not found.")))?;
@@ -142,7 +142,7 @@ fn add(apply: &mut Apply<'_>, policy: &mut Policy, version: u64, document: &str,
 pub(super) fn create_policy(
     apply: &mut Apply<'_>,
     request: &CreatePolicyRequest,
-) -> Result<CreatePolicyResponse, EcsError> {
+) -> Result<CreatePolicyResponse, AwsError> {
     check(request, &["policyName", "policyDocument"])?;
     let name = request.policy_name();
     let path = path(request.path.as_deref())?;
@@ -178,7 +178,7 @@ pub(super) fn create_policy(
 pub(super) fn create_policy_version(
     apply: &mut Apply<'_>,
     request: &CreatePolicyVersionRequest,
-) -> Result<CreatePolicyVersionResponse, EcsError> {
+) -> Result<CreatePolicyVersionResponse, AwsError> {
     check(request, &["policyArn", "policyDocument"])?;
     check_policy(request.policy_document())?;
     let mut policy = policy(apply.state, apply.scope, request.policy_arn())?;
@@ -201,7 +201,7 @@ pub(super) fn create_policy_version(
 pub(super) fn delete_policy_version(
     apply: &mut Apply<'_>,
     request: &DeletePolicyVersionRequest,
-) -> Result<DeletePolicyVersionResponse, EcsError> {
+) -> Result<DeletePolicyVersionResponse, AwsError> {
     check(request, &["policyArn", "versionId"])?;
     let found = version(apply.state, apply.scope, request.policy_arn(), request.version_id())?;
     if found.is_default_version() {
@@ -215,7 +215,7 @@ pub(super) fn delete_policy_version(
 pub(super) fn delete_policy(
     apply: &mut Apply<'_>,
     request: &DeletePolicyRequest,
-) -> Result<DeletePolicyResponse, EcsError> {
+) -> Result<DeletePolicyResponse, AwsError> {
     check(request, &["policyArn"])?;
     let policy = policy(apply.state, apply.scope, request.policy_arn())?;
     if policy.attachment_count() > 0 {
@@ -236,7 +236,7 @@ pub(super) fn delete_policy(
     Ok(DeletePolicyResponse::default())
 }
 
-pub(super) fn get_policy(query: &Query<'_>, request: &GetPolicyRequest) -> Result<GetPolicyResponse, EcsError> {
+pub(super) fn get_policy(query: &Query<'_>, request: &GetPolicyRequest) -> Result<GetPolicyResponse, AwsError> {
     check(request, &["policyArn"])?;
     let own = || policy(query.state, query.scope, request.policy_arn());
     let of_aws = managed::all(query.scope).find(|(policy, _)| policy.arn == request.policy_arn);
@@ -244,7 +244,7 @@ pub(super) fn get_policy(query: &Query<'_>, request: &GetPolicyRequest) -> Resul
 }
 
 /// A version that is there, of a policy that is.
-fn version(state: &State, scope: &Scope, arn: &str, id: &str) -> Result<PolicyVersion, EcsError> {
+fn version(state: &State, scope: &Scope, arn: &str, id: &str) -> Result<PolicyVersion, AwsError> {
     check_arn(arn)?;
     let missing =
         || refused("NoSuchEntityException", format!("Policy {arn} version {id} does not exist or is not attachable."));
@@ -254,7 +254,7 @@ fn version(state: &State, scope: &Scope, arn: &str, id: &str) -> Result<PolicyVe
 pub(super) fn get_policy_version(
     query: &Query<'_>,
     request: &GetPolicyVersionRequest,
-) -> Result<GetPolicyVersionResponse, EcsError> {
+) -> Result<GetPolicyVersionResponse, AwsError> {
     check(request, &["policyArn", "versionId"])?;
     let own = || version(query.state, query.scope, request.policy_arn(), request.version_id());
     let of_aws = managed::all(query.scope)
@@ -267,7 +267,7 @@ pub(super) fn get_policy_version(
 pub(super) fn list_policy_versions(
     query: &Query<'_>,
     request: &ListPolicyVersionsRequest,
-) -> Result<ListPolicyVersionsResponse, EcsError> {
+) -> Result<ListPolicyVersionsResponse, AwsError> {
     check(request, &["policyArn"])?;
     let policy = policy(query.state, query.scope, request.policy_arn())?;
     let versions = versions(query.state, query.scope, policy.arn());
@@ -278,7 +278,7 @@ pub(super) fn list_policy_versions(
 pub(super) fn list_policies(
     query: &Query<'_>,
     request: &ListPoliciesRequest,
-) -> Result<ListPoliciesResponse, EcsError> {
+) -> Result<ListPoliciesResponse, AwsError> {
     check(request, &[])?;
     let scope = everywhere(query.scope);
     let attached = attachments(query.state, query.scope);
@@ -301,7 +301,7 @@ pub(super) fn list_policies(
     Ok(ListPoliciesResponse { policies, is_truncated: Some(marker.is_some()), marker })
 }
 
-pub(super) fn tag_policy(apply: &mut Apply<'_>, request: &TagPolicyRequest) -> Result<TagPolicyResponse, EcsError> {
+pub(super) fn tag_policy(apply: &mut Apply<'_>, request: &TagPolicyRequest) -> Result<TagPolicyResponse, AwsError> {
     check(request, &["policyArn"])?;
     let mut policy = policy(apply.state, apply.scope, request.policy_arn())?;
     policy.tags = tagged(policy.tags, &request.tags, |one, other| one == other)?;
@@ -312,7 +312,7 @@ pub(super) fn tag_policy(apply: &mut Apply<'_>, request: &TagPolicyRequest) -> R
 pub(super) fn untag_policy(
     apply: &mut Apply<'_>,
     request: &UntagPolicyRequest,
-) -> Result<UntagPolicyResponse, EcsError> {
+) -> Result<UntagPolicyResponse, AwsError> {
     check(request, &["policyArn"])?;
     let mut policy = policy(apply.state, apply.scope, request.policy_arn())?;
     policy.tags.retain(|tag| request.tag_keys.iter().all(|key| key != tag.key()));
@@ -324,7 +324,7 @@ pub(super) fn untag_policy(
 pub(super) fn list_entities_for_policy(
     query: &Query<'_>,
     request: &ListEntitiesForPolicyRequest,
-) -> Result<ListEntitiesForPolicyResponse, EcsError> {
+) -> Result<ListEntitiesForPolicyResponse, AwsError> {
     check(request, &["policyArn"])?;
     let (scope, arn) = (everywhere(query.scope), request.policy_arn());
     if !is_aws_s(arn) {

@@ -1,6 +1,6 @@
 //! The policies of roles: those in them, and those attached to them.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::iam::{
     AttachRolePolicyRequest, AttachRolePolicyResponse, AttachedPolicy, DeleteRolePolicyRequest,
     DeleteRolePolicyResponse, DetachRolePolicyRequest, DetachRolePolicyResponse, GetRolePolicyRequest,
@@ -40,7 +40,7 @@ pub(super) fn of(role: &str, policy: &str) -> String {
 pub(super) fn put_role_policy(
     apply: &mut Apply<'_>,
     request: &PutRolePolicyRequest,
-) -> Result<PutRolePolicyResponse, EcsError> {
+) -> Result<PutRolePolicyResponse, AwsError> {
     let (name, policy) = (request.role_name(), request.policy_name());
     check(request, &["roleName", "policyName", "policyDocument"])?;
     check_permissions(request.policy_document())?;
@@ -64,7 +64,7 @@ pub(super) fn put_role_policy(
 pub(super) fn get_role_policy(
     query: &Query<'_>,
     request: &GetRolePolicyRequest,
-) -> Result<GetRolePolicyResponse, EcsError> {
+) -> Result<GetRolePolicyResponse, AwsError> {
     check(request, &["roleName", "policyName"])?;
     let (name, policy) = (request.role_name(), request.policy_name());
     role(query.state, query.scope, name)?;
@@ -74,14 +74,14 @@ pub(super) fn get_role_policy(
     Ok(found)
 }
 
-fn no_policy(name: &str) -> EcsError {
+fn no_policy(name: &str) -> AwsError {
     refused("NoSuchEntityException", format!("The role policy with name {name} cannot be found."))
 }
 
 pub(super) fn delete_role_policy(
     apply: &mut Apply<'_>,
     request: &DeleteRolePolicyRequest,
-) -> Result<DeleteRolePolicyResponse, EcsError> {
+) -> Result<DeleteRolePolicyResponse, AwsError> {
     check(request, &["roleName", "policyName"])?;
     let (scope, key) = (everywhere(apply.scope), of(request.role_name(), request.policy_name()));
     role(apply.state, apply.scope, request.role_name())?;
@@ -93,7 +93,7 @@ pub(super) fn delete_role_policy(
 pub(super) fn list_role_policies(
     query: &Query<'_>,
     request: &ListRolePoliciesRequest,
-) -> Result<ListRolePoliciesResponse, EcsError> {
+) -> Result<ListRolePoliciesResponse, AwsError> {
     check(request, &["roleName"])?;
     role(query.state, query.scope, request.role_name())?;
     let found = query.state.documents(&everywhere(query.scope), &of(request.role_name(), ""));
@@ -105,7 +105,7 @@ pub(super) fn list_role_policies(
 pub(super) fn attach_role_policy(
     apply: &mut Apply<'_>,
     request: &AttachRolePolicyRequest,
-) -> Result<AttachRolePolicyResponse, EcsError> {
+) -> Result<AttachRolePolicyResponse, AwsError> {
     check(request, &["roleName", "policyArn"])?;
     let (scope, name, arn) = (everywhere(apply.scope), request.role_name(), request.policy_arn());
     if !is_arn(arn) {
@@ -126,7 +126,7 @@ pub(super) fn attach_role_policy(
 pub(super) fn detach_role_policy(
     apply: &mut Apply<'_>,
     request: &DetachRolePolicyRequest,
-) -> Result<DetachRolePolicyResponse, EcsError> {
+) -> Result<DetachRolePolicyResponse, AwsError> {
     check(request, &["roleName", "policyArn"])?;
     check_arn(request.policy_arn())?;
     let (scope, key) = (everywhere(apply.scope), of(request.role_name(), request.policy_arn()));
@@ -140,7 +140,7 @@ pub(super) fn detach_role_policy(
 pub(super) fn list_attached_role_policies(
     query: &Query<'_>,
     request: &ListAttachedRolePoliciesRequest,
-) -> Result<ListAttachedRolePoliciesResponse, EcsError> {
+) -> Result<ListAttachedRolePoliciesResponse, AwsError> {
     check(request, &["roleName"])?;
     role(query.state, query.scope, request.role_name())?;
     let mut found: Vec<AttachedPolicy> = query.state.documents(&everywhere(query.scope), &of(request.role_name(), ""));

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use drydock_model::arn::{Scope, partition};
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::iam::{
     AttachedPolicy, CreateRoleRequest, CreateRoleResponse, DeleteRoleRequest, DeleteRoleResponse,
     GetRolePolicyResponse, GetRoleRequest, GetRoleResponse, ListRoleTagsRequest, ListRoleTagsResponse,
@@ -39,7 +39,7 @@ impl Document for Role {
 ///
 /// # Errors
 /// It isn't.
-pub(super) fn role(state: &State, scope: &Scope, name: &str) -> Result<Role, EcsError> {
+pub(super) fn role(state: &State, scope: &Scope, name: &str) -> Result<Role, AwsError> {
     let missing = || refused("NoSuchEntityException", format!("The role with name {name} cannot be found."));
     state.document(&everywhere(scope), name).ok_or_else(missing)
 }
@@ -69,7 +69,7 @@ pub(super) fn answer(mut role: Role) -> Role {
     role
 }
 
-pub(super) fn create_role(apply: &mut Apply<'_>, request: &CreateRoleRequest) -> Result<CreateRoleResponse, EcsError> {
+pub(super) fn create_role(apply: &mut Apply<'_>, request: &CreateRoleRequest) -> Result<CreateRoleResponse, AwsError> {
     check(request, &["roleName", "assumeRolePolicyDocument"])?;
     let name = request.role_name();
     let path = path(request.path.as_deref())?;
@@ -120,7 +120,7 @@ pub(super) fn id(kind: &str, mut bits: u128) -> String {
     id
 }
 
-fn check_trust_policy(document: &str) -> Result<(), EcsError> {
+fn check_trust_policy(document: &str) -> Result<(), AwsError> {
     check_trust(document)?;
     if size(document) > TRUST_MAX {
         let text = format!("Cannot exceed quota for ACLSizePerRole: {TRUST_MAX}");
@@ -133,7 +133,7 @@ fn check_trust_policy(document: &str) -> Result<(), EcsError> {
 pub(super) type SameKey = fn(&str, &str) -> bool;
 
 /// Tags with some more, which win.
-pub(super) fn tagged(mut tags: Vec<Tag>, more: &[Tag], is_same: SameKey) -> Result<Vec<Tag>, EcsError> {
+pub(super) fn tagged(mut tags: Vec<Tag>, more: &[Tag], is_same: SameKey) -> Result<Vec<Tag>, AwsError> {
     if more.iter().enumerate().any(|(at, tag)| more[..at].iter().any(|other| is_same(other.key(), tag.key()))) {
         let hint = if is_same("a", "A") { " Please note that Tag keys are case insensitive." } else { "" };
         return Err(refused("InvalidInputException", format!("Duplicate tag keys found.{hint}")));
@@ -147,14 +147,14 @@ pub(super) fn tagged(mut tags: Vec<Tag>, more: &[Tag], is_same: SameKey) -> Resu
     Ok(tags)
 }
 
-pub(super) fn get_role(query: &Query<'_>, request: &GetRoleRequest) -> Result<GetRoleResponse, EcsError> {
+pub(super) fn get_role(query: &Query<'_>, request: &GetRoleRequest) -> Result<GetRoleResponse, AwsError> {
     check(request, &["roleName"])?;
     let role = answer(role(query.state, query.scope, request.role_name())?);
     // It isn't known when a role was used: then AWS says so by an empty one.
     Ok(GetRoleResponse { role: Some(Role { role_last_used: Some(RoleLastUsed::default()), ..role }) })
 }
 
-pub(super) fn list_roles(query: &Query<'_>, request: &ListRolesRequest) -> Result<ListRolesResponse, EcsError> {
+pub(super) fn list_roles(query: &Query<'_>, request: &ListRolesRequest) -> Result<ListRolesResponse, AwsError> {
     check(request, &[])?;
     let mut roles: Vec<Role> = query.state.documents(&everywhere(query.scope), "");
     roles.retain(|role| role.path().starts_with(request.path_prefix()));
@@ -164,7 +164,7 @@ pub(super) fn list_roles(query: &Query<'_>, request: &ListRolesRequest) -> Resul
     Ok(ListRolesResponse { roles, is_truncated: Some(marker.is_some()), marker })
 }
 
-pub(super) fn update_role(apply: &mut Apply<'_>, request: &UpdateRoleRequest) -> Result<UpdateRoleResponse, EcsError> {
+pub(super) fn update_role(apply: &mut Apply<'_>, request: &UpdateRoleRequest) -> Result<UpdateRoleResponse, AwsError> {
     check(request, &["roleName"])?;
     let mut role = role(apply.state, apply.scope, request.role_name())?;
     role.description = request.description.clone().or(role.description);
@@ -177,7 +177,7 @@ pub(super) fn update_role(apply: &mut Apply<'_>, request: &UpdateRoleRequest) ->
 pub(super) fn update_role_description(
     apply: &mut Apply<'_>,
     request: &UpdateRoleDescriptionRequest,
-) -> Result<UpdateRoleDescriptionResponse, EcsError> {
+) -> Result<UpdateRoleDescriptionResponse, AwsError> {
     check(request, &["roleName", "description"])?;
     let role =
         Role { description: request.description.clone(), ..role(apply.state, apply.scope, request.role_name())? };
@@ -188,7 +188,7 @@ pub(super) fn update_role_description(
 pub(super) fn update_assume_role_policy(
     apply: &mut Apply<'_>,
     request: &UpdateAssumeRolePolicyRequest,
-) -> Result<UpdateAssumeRolePolicyResponse, EcsError> {
+) -> Result<UpdateAssumeRolePolicyResponse, AwsError> {
     check(request, &["roleName", "policyDocument"])?;
     check_trust_policy(request.policy_document())?;
     let mut role = role(apply.state, apply.scope, request.role_name())?;
@@ -197,7 +197,7 @@ pub(super) fn update_assume_role_policy(
     Ok(UpdateAssumeRolePolicyResponse::default())
 }
 
-pub(super) fn delete_role(apply: &mut Apply<'_>, request: &DeleteRoleRequest) -> Result<DeleteRoleResponse, EcsError> {
+pub(super) fn delete_role(apply: &mut Apply<'_>, request: &DeleteRoleRequest) -> Result<DeleteRoleResponse, AwsError> {
     check(request, &["roleName"])?;
     let name = request.role_name();
     let role = role(apply.state, apply.scope, name)?;
@@ -217,7 +217,7 @@ pub(super) fn delete_role(apply: &mut Apply<'_>, request: &DeleteRoleRequest) ->
     Ok(DeleteRoleResponse::default())
 }
 
-pub(super) fn tag_role(apply: &mut Apply<'_>, request: &TagRoleRequest) -> Result<TagRoleResponse, EcsError> {
+pub(super) fn tag_role(apply: &mut Apply<'_>, request: &TagRoleRequest) -> Result<TagRoleResponse, AwsError> {
     check(request, &["roleName"])?;
     let mut role = role(apply.state, apply.scope, request.role_name())?;
     role.tags = tagged(role.tags, &request.tags, str::eq_ignore_ascii_case)?;
@@ -225,7 +225,7 @@ pub(super) fn tag_role(apply: &mut Apply<'_>, request: &TagRoleRequest) -> Resul
     Ok(TagRoleResponse::default())
 }
 
-pub(super) fn untag_role(apply: &mut Apply<'_>, request: &UntagRoleRequest) -> Result<UntagRoleResponse, EcsError> {
+pub(super) fn untag_role(apply: &mut Apply<'_>, request: &UntagRoleRequest) -> Result<UntagRoleResponse, AwsError> {
     check(request, &["roleName"])?;
     let mut role = role(apply.state, apply.scope, request.role_name())?;
     role.tags.retain(|tag| !request.tag_keys.iter().any(|key| key.eq_ignore_ascii_case(tag.key())));
@@ -236,7 +236,7 @@ pub(super) fn untag_role(apply: &mut Apply<'_>, request: &UntagRoleRequest) -> R
 pub(super) fn list_role_tags(
     query: &Query<'_>,
     request: &ListRoleTagsRequest,
-) -> Result<ListRoleTagsResponse, EcsError> {
+) -> Result<ListRoleTagsResponse, AwsError> {
     check(request, &["roleName"])?;
     let mut tags = role(query.state, query.scope, request.role_name())?.tags;
     tags.sort_by(|one, other| one.key().cmp(other.key()));

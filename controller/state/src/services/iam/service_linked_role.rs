@@ -1,6 +1,6 @@
 //! Service-linked roles. That of ECS is there from the start, and isn't listed.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::iam::{
     CreateRoleRequest, CreateServiceLinkedRoleRequest, CreateServiceLinkedRoleResponse, DeleteRoleRequest,
     DeleteServiceLinkedRoleRequest, DeleteServiceLinkedRoleResponse, DeletionTaskStatusType,
@@ -31,7 +31,7 @@ const NAMES: [(&str, &str); 7] = [
 pub(super) fn create_service_linked_role(
     apply: &mut Apply<'_>,
     request: &CreateServiceLinkedRoleRequest,
-) -> Result<CreateServiceLinkedRoleResponse, EcsError> {
+) -> Result<CreateServiceLinkedRoleResponse, AwsError> {
     check(request, &["aWSServiceName"])?;
     let (principal, suffix) = (request.aws_service_name(), request.custom_suffix());
     let invalid = |text: String| refused("InvalidInputException", text);
@@ -69,7 +69,7 @@ pub(super) fn create_service_linked_role(
 pub(super) fn delete_service_linked_role(
     apply: &mut Apply<'_>,
     request: &DeleteServiceLinkedRoleRequest,
-) -> Result<DeleteServiceLinkedRoleResponse, EcsError> {
+) -> Result<DeleteServiceLinkedRoleResponse, AwsError> {
     check(request, &["roleName"])?;
     let found = role(apply.state, apply.scope, request.role_name())?;
     if !found.path().starts_with(PATH) {
@@ -83,7 +83,7 @@ pub(super) fn delete_service_linked_role(
 pub(super) fn get_service_linked_role_deletion_status(
     _: &Query<'_>,
     request: &GetServiceLinkedRoleDeletionStatusRequest,
-) -> Result<GetServiceLinkedRoleDeletionStatusResponse, EcsError> {
+) -> Result<GetServiceLinkedRoleDeletionStatusResponse, AwsError> {
     check(request, &["deletionTaskId"])?;
     if !request.deletion_task_id().starts_with(&format!("task{PATH}")) {
         return Err(refused("NoSuchEntityException", "Cannot find deletion status for given id."));

@@ -1,6 +1,6 @@
 //! Application Auto Scaling: targets with their policies and scheduled actions. Nothing is scaled by them.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde_json::{Value, json};
 
 use super::declaration::{By, Does, Kind, Operation, Pages, Service, Tagging};
@@ -131,7 +131,7 @@ pub(super) const SERVICE: Service = Service {
 };
 
 /// Whoever names no role gets AWS's own for the service that is scaled.
-fn with_role(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+fn with_role(records: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
     let capacity = |name: &str| members.get(name).and_then(Value::as_i64);
     if let (Some(min), Some(max)) = (capacity("MinCapacity"), capacity("MaxCapacity"))
         && (min < 0 || max < min)
@@ -149,6 +149,6 @@ fn with_role(records: &Records<'_>, members: &mut Members) -> Result<(), EcsErro
     Ok(())
 }
 
-fn no_activities(_: &Records<'_>, _: &Members) -> Result<Members, EcsError> {
+fn no_activities(_: &Records<'_>, _: &Members) -> Result<Members, AwsError> {
     Ok(Members::from_iter([("ScalingActivities".to_owned(), json!([]))]))
 }

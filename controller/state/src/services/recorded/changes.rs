@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::ids;
 use drydock_proto::state::RecordedResource;
 use serde_json::Value;
@@ -35,16 +35,16 @@ impl Records<'_> {
     ///
     /// # Errors
     /// It has no name, or is too large.
-    pub(crate) fn put(&self, kind: &Kind, members: Members) -> Result<Change, EcsError> {
+    pub(crate) fn put(&self, kind: &Kind, members: Members) -> Result<Change, AwsError> {
         let name = self.name(kind, &members)?;
         Ok(Change::Put(name, self.bounded(kind, &Record { members, tags: BTreeMap::new() })?))
     }
 
-    fn bounded(&self, kind: &Kind, record: &Record) -> Result<RecordedResource, EcsError> {
+    fn bounded(&self, kind: &Kind, record: &Record) -> Result<RecordedResource, AwsError> {
         let row = record.row(kind);
         if row.json.len() > RESOURCE_BYTES_MAX {
             let text = format!("A {} can have at most {RESOURCE_BYTES_MAX} bytes here.", kind.name);
-            return Err(EcsError::new(ExceptionName::Own(self.service.limit), text));
+            return Err(AwsError::new(ExceptionName::Own(self.service.limit), text));
         }
         Ok(row)
     }
@@ -57,7 +57,7 @@ pub(crate) type Decided = (Vec<Change>, Members);
 ///
 /// # Errors
 /// AWS's exception.
-pub(crate) fn decide(records: Records<'_>, operation: &Operation, given: &Members) -> Result<Decided, EcsError> {
+pub(crate) fn decide(records: Records<'_>, operation: &Operation, given: &Members) -> Result<Decided, AwsError> {
     if let Does::Decide(decide) = operation.does {
         return decide(&records, given);
     }
@@ -93,7 +93,7 @@ struct Writing<'a, 'b> {
 
 impl Writing<'_, '_> {
     /// Carries out one item of the request. Gives the resource as the answer has it.
-    fn one(&mut self, mut given: Members) -> Result<Members, EcsError> {
+    fn one(&mut self, mut given: Members) -> Result<Members, AwsError> {
         let (records, kind) = (self.records, self.records.kind(self.operation.kind));
         match self.operation.does {
             Does::Tag | Does::Untag => return self.tag(&given),
@@ -135,7 +135,7 @@ impl Writing<'_, '_> {
     }
 
     /// What a new one of its kind is where this is given.
-    fn fresh(&self, kind: &Kind, given: &Members) -> Result<Members, EcsError> {
+    fn fresh(&self, kind: &Kind, given: &Members) -> Result<Members, AwsError> {
         let (records, mut id) = (&self.records, Members::new());
         if let Some((member, template)) = kind.id {
             id.insert(member.to_owned(), Value::String(records.filling(&[given]).text(template)));
@@ -153,7 +153,7 @@ impl Writing<'_, '_> {
     }
 
     /// With what follows from its members, and without those that a table sets to nothing.
-    fn completed(&self, kind: &Kind, mut members: Members) -> Result<Members, EcsError> {
+    fn completed(&self, kind: &Kind, mut members: Members) -> Result<Members, AwsError> {
         (kind.completed)(&self.records, &mut members)?;
         members.retain(|_, value| !value.is_null());
         Ok(members)
@@ -177,7 +177,7 @@ impl Writing<'_, '_> {
         if kind.unique.is_empty() { None } else { self.records.all(kind).into_iter().find(is_same) }
     }
 
-    fn change(&mut self, kind: &Kind, name: String, known: Record, mut given: Members) -> Result<Members, EcsError> {
+    fn change(&mut self, kind: &Kind, name: String, known: Record, mut given: Members) -> Result<Members, AwsError> {
         let sets = self.records.filling(&[&given, &known.members]).members(self.operation.sets);
         if !self.operation.within.is_empty() {
             given = match given.remove(self.operation.within) {
@@ -207,7 +207,7 @@ impl Writing<'_, '_> {
         self.put(kind, name, &Record { members, tags: known.tags })
     }
 
-    fn put(&mut self, kind: &Kind, name: String, record: &Record) -> Result<Members, EcsError> {
+    fn put(&mut self, kind: &Kind, name: String, record: &Record) -> Result<Members, AwsError> {
         let owner = kind.of.map(|name| self.records.kind(name));
         if let Some(owner) = owner.filter(|owner| owner.is_named(&record.members)) {
             self.records.named(owner, &record.members)?;
@@ -216,14 +216,14 @@ impl Writing<'_, '_> {
         let is_new = self.records.get(&name).is_none();
         if is_new && self.records.count(kind) + self.changes.len() >= RESOURCES_MAX {
             let text = format!("A region can have at most {RESOURCES_MAX} of this kind here: {}.", kind.name);
-            return Err(EcsError::new(limit, text));
+            return Err(AwsError::new(limit, text));
         }
         self.changes.push(Change::Put(name, row));
         Ok(self.records.shown(kind, record))
     }
 
     /// Removes one with what belongs to it, unless that holds it.
-    fn remove(&mut self, kind: &Kind, name: String, known: &Record) -> Result<Members, EcsError> {
+    fn remove(&mut self, kind: &Kind, name: String, known: &Record) -> Result<Members, AwsError> {
         for belonging in self.records.service.kinds.iter().filter(|other| other.of == Some(kind.name)) {
             for other in self.records.all(belonging) {
                 if self.records.name(kind, &other.members).ok().as_ref() != Some(&name) {
@@ -239,7 +239,7 @@ impl Writing<'_, '_> {
         Ok(self.records.shown(kind, known))
     }
 
-    fn tag(&mut self, given: &Members) -> Result<Members, EcsError> {
+    fn tag(&mut self, given: &Members) -> Result<Members, AwsError> {
         let (kind, name, mut record) = tagged(&self.records, self.operation, given)?;
         if matches!(self.operation.does, Does::Tag) {
             record.tags.extend(self.tags_of(&mut given.clone())?);
@@ -252,7 +252,7 @@ impl Writing<'_, '_> {
     }
 
     /// Takes the tags out of a request.
-    fn tags_of(&self, given: &mut Members) -> Result<BTreeMap<String, String>, EcsError> {
+    fn tags_of(&self, given: &mut Members) -> Result<BTreeMap<String, String>, AwsError> {
         let text = |value: Option<&Value>| value.and_then(Value::as_str).unwrap_or_default().to_owned();
         let taken: Vec<Value> = TAGS.iter().filter_map(|name| given.remove(*name)).collect();
         let mut tags = BTreeMap::new();
@@ -269,7 +269,7 @@ impl Writing<'_, '_> {
         Ok(tags)
     }
 
-    fn check_tags(&self, tags: &BTreeMap<String, String>) -> Result<(), EcsError> {
+    fn check_tags(&self, tags: &BTreeMap<String, String>) -> Result<(), AwsError> {
         let [key_max, value_max] = TAG_CHARS_MAX;
         let is_one = |(key, value): (&String, &String)| {
             (1..=key_max).contains(&key.chars().count()) && value.chars().count() <= value_max
@@ -278,7 +278,7 @@ impl Writing<'_, '_> {
             return Err(self.records.invalid(format!("The tag '{key}' is not valid.")));
         }
         let limit = ExceptionName::Own(self.records.service.limit);
-        let many = || EcsError::new(limit, format!("A resource can have at most {TAGS_MAX} tags."));
+        let many = || AwsError::new(limit, format!("A resource can have at most {TAGS_MAX} tags."));
         if tags.len() > TAGS_MAX { Err(many()) } else { Ok(()) }
     }
 }
@@ -301,7 +301,7 @@ pub(crate) fn tagged(
     records: &Records<'_>,
     operation: &Operation,
     given: &Members,
-) -> Result<(&'static Kind, String, Record), EcsError> {
+) -> Result<(&'static Kind, String, Record), AwsError> {
     if !operation.kind.is_empty() {
         let kind = records.kind(operation.kind);
         return records.named(kind, given).map(|(name, record)| (kind, name, record));

@@ -1,6 +1,6 @@
 //! CloudFront: distributions, their invalidations, and their access to buckets. No content is served.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde_json::{Value, json};
 
 use super::declaration::{Answered, Does, Kind, Operation, Pages, Service, Tagging};
@@ -129,7 +129,7 @@ const ONE_IDENTITY: &str = r#"{ "CloudFrontOriginAccessIdentity": "{*}", "ETag":
 const PAGE_MAX: u64 = 100;
 
 /// Moves the configuration and the lists of tags out of the structures that CloudFront wraps them in.
-fn flatten(_: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+fn flatten(_: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     if let Some(Value::Object(both)) = given.remove("DistributionConfigWithTags") {
         *given = both;
     }
@@ -141,7 +141,7 @@ fn flatten(_: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
 }
 
 /// A distribution without a certificate of its own has CloudFront's.
-fn with_certificate(_: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+fn with_certificate(_: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
     let certificate = members.get_mut("DistributionConfig").and_then(|config| config.get_mut("ViewerCertificate"));
     if let Some(Value::Object(certificate)) = certificate {
         let is_own = ["ACMCertificateArn", "IAMCertificateId"].iter().any(|name| !text(certificate, name).is_empty());
@@ -151,7 +151,7 @@ fn with_certificate(_: &Records<'_>, members: &mut Members) -> Result<(), EcsErr
 }
 
 /// The resource that a request names, if the request has its latest ETag.
-fn current(records: &Records<'_>, kind: &str, given: &mut Members) -> Result<Members, EcsError> {
+fn current(records: &Records<'_>, kind: &str, given: &mut Members) -> Result<Members, AwsError> {
     let known = records.named(records.kind(kind), given)?.1.members;
     match given.remove("IfMatch") {
         None => Err(refused("InvalidIfMatchVersion", "The If-Match version is missing or not valid for the resource.")),
@@ -160,7 +160,7 @@ fn current(records: &Records<'_>, kind: &str, given: &mut Members) -> Result<Mem
     }
 }
 
-fn check_update(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+fn check_update(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     let known = current(records, DISTRIBUTION, given)?;
     if text(&known, "CallerReference") != text(given, "DistributionConfig.CallerReference") {
         return Err(refused("IllegalUpdate", "The caller reference of a distribution can't be changed."));
@@ -168,7 +168,7 @@ fn check_update(records: &Records<'_>, given: &mut Members) -> Result<(), EcsErr
     Ok(())
 }
 
-fn disabled(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+fn disabled(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     if at(&current(records, DISTRIBUTION, given)?, "DistributionConfig.Enabled") == Some(&Value::Bool(true)) {
         let text = "The distribution you are trying to delete has not been disabled.";
         return Err(refused("DistributionNotDisabled", text));

@@ -1,6 +1,6 @@
 //! CloudWatch: alarms and dashboards. No metric comes, so that no alarm changes its state by itself.
 
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use serde_json::{Value, json};
 
 use super::declaration::{By, Does, Kind, Operation, Pages, Service, Tagging};
@@ -89,11 +89,11 @@ pub(super) const SERVICE: Service = Service {
 };
 
 /// A dashboard's body is JSON, kept as it came.
-fn with_size(_: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+fn with_size(_: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
     let body = members.get("DashboardBody").and_then(Value::as_str).unwrap_or_default();
     if !serde_json::from_str::<Value>(body).is_ok_and(|body| body.is_object()) {
         let invalid = ExceptionName::Own("DashboardInvalidInputError");
-        return Err(EcsError::new(invalid, "The field DashboardBody must be a valid JSON object"));
+        return Err(AwsError::new(invalid, "The field DashboardBody must be a valid JSON object"));
     }
     let size = body.len();
     members.insert("Size".to_owned(), json!(size));

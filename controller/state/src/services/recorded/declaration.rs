@@ -4,7 +4,7 @@
 //! table says is what `apply` does: once it was released, it changes behind a schema of the log alone, or replicas would differ.
 //! [`Operation::in_schema`] picks what an operation does in an entry of a given schema.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde_json::Value;
 
 use super::changes::Decided;
@@ -60,7 +60,7 @@ pub(crate) struct Kind {
     /// Members whose entries are changed one by one. An empty entry takes its default again.
     pub(crate) maps: &'static [&'static str],
     /// Sets what follows from other members, and refuses what can't be.
-    pub(crate) completed: fn(&Records<'_>, &mut Members) -> Result<(), EcsError>,
+    pub(crate) completed: fn(&Records<'_>, &mut Members) -> Result<(), AwsError>,
     /// The member with its ARN; empty where it has none.
     pub(crate) arn: &'static str,
     /// The member in which its tags are shown; empty where they have an operation of their own.
@@ -153,7 +153,7 @@ pub(crate) struct Operation {
 }
 
 /// Checks the members of a request, and may change them.
-pub(crate) type Prepare = fn(&Records<'_>, &mut Members) -> Result<(), EcsError>;
+pub(crate) type Prepare = fn(&Records<'_>, &mut Members) -> Result<(), AwsError>;
 
 const AS_GIVEN: Prepare = |_, _| Ok(());
 
@@ -186,11 +186,11 @@ pub(crate) enum Does {
     /// Answers by itself.
     Answer(fn(&Records<'_>, &Members) -> Answered),
     /// Says by itself what changes.
-    Decide(fn(&Records<'_>, &Members) -> Result<Decided, EcsError>),
+    Decide(fn(&Records<'_>, &Members) -> Result<Decided, AwsError>),
 }
 
 /// An answer, or AWS's exception.
-pub(crate) type Answered = Result<Members, EcsError>;
+pub(crate) type Answered = Result<Members, AwsError>;
 
 impl Does {
     /// Whether it changes something.

@@ -5,7 +5,7 @@ mod items;
 mod reserved;
 mod validation;
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde_json::{Value, json};
 
 use super::declaration::{Does, Kind, Operation, Pages, Service, Tagging};
@@ -100,7 +100,7 @@ const BACKUPS: &str = r#"{
     }
 }"#;
 
-fn check_unprotected(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+fn check_unprotected(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     let (_, table) = records.named(records.kind(TABLE), given)?;
     if table.members.get("DeletionProtectionEnabled") == Some(&Value::Bool(true)) {
         return Err(records.invalid(
@@ -111,7 +111,7 @@ fn check_unprotected(records: &Records<'_>, given: &mut Members) -> Result<(), E
 }
 
 /// What DynamoDB calls otherwise in its answers.
-fn described(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+fn described(records: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
     let get =
         |path: &str| members.get(path.split('.').next()?)?.pointer(&format!("/{}", path.split('.').nth(1)?)).cloned();
     let is_on = |path: &str| get(path) == Some(Value::Bool(true));

@@ -4,7 +4,7 @@ pub(super) mod images;
 mod lifecycle;
 mod manifest;
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 
 use super::declaration::{By, Does, Kind, Operation, Pages, Service, Tagging};
 use super::records::Records;
@@ -128,7 +128,7 @@ const fn in_registry(name: &'static str, does: Does, kind: &'static str, answer:
 }
 
 /// Refuses a request for another account's registry, or for a name that no repository can have.
-fn check_request(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+fn check_request(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     let mut names = ["repositoryName", "repositoryNames"].into_iter().flat_map(|member| texts(given.get(member)));
     names.try_for_each(|name| check_name(records, name))?;
     let (asked, own) = (text(given, "registryId"), &records.scope.account);
@@ -139,18 +139,18 @@ fn check_request(records: &Records<'_>, given: &mut Members) -> Result<(), EcsEr
     Err(refused("AccessDeniedException", why))
 }
 
-fn check_policy(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+fn check_policy(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     check_request(records, given)?;
     images::repository(records, text(given, "repositoryName"))?;
     lifecycle::check_members(text(given, "lifecyclePolicyText")).map_err(|why| invalid_policy(records, &why))
 }
 
-fn invalid_policy(records: &Records<'_>, why: &str) -> EcsError {
+fn invalid_policy(records: &Records<'_>, why: &str) -> AwsError {
     records.invalid(format!("Invalid parameter at 'LifecyclePolicyText' failed to satisfy constraint: '{why}'"))
 }
 
 /// Only what Docker takes for a name.
-fn check_name(records: &Records<'_>, name: &str) -> Result<(), EcsError> {
+fn check_name(records: &Records<'_>, name: &str) -> Result<(), AwsError> {
     let is_plain = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit();
     let is_joint = |joint: &str| matches!(joint, "." | "_" | "__") || joint.bytes().all(|byte| byte == b'-');
     let is_part =

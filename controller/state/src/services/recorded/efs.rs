@@ -1,7 +1,7 @@
 //! EFS: file systems with their mount targets and access points. Their files are in a folder of the agents.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::agent::RootCreation;
 use serde_json::{Value, json};
 
@@ -136,7 +136,7 @@ fn last(name: &str) -> String {
 }
 
 /// What is encrypted has AWS's own key unless there is another.
-fn with_key(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+fn with_key(records: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
     if members.get("Encrypted") == Some(&json!(true)) && !members.contains_key("KmsKeyId") {
         let key = records.filling(&[]).text("arn:{partition}:kms:{region}:{account}:key/{uuid}");
         members.insert("KmsKeyId".to_owned(), json!(key));
@@ -145,12 +145,12 @@ fn with_key(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError
 }
 
 /// What follows from the subnet: zone, VPC and, where none are given, its default security group.
-fn in_subnet(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+fn in_subnet(records: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
     let subnet = members.get("SubnetId").and_then(Value::as_str).unwrap_or_default().to_owned();
     let known = records.state.known_subnets(records.scope);
     let Some(found) = known.iter().find(|one| *one.id == *subnet) else {
         let missing = ExceptionName::Own("SubnetNotFound");
-        return Err(EcsError::new(missing, format!("The subnet ID '{subnet}' does not exist")));
+        return Err(AwsError::new(missing, format!("The subnet ID '{subnet}' does not exist")));
     };
     let vpc = records.state.vpc_of(&subnet);
     let group = records.state.default_group_of(&vpc);

@@ -1,6 +1,6 @@
 //! EventBridge: rules and their targets. No event comes, and no time either.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde_json::{Value, json};
 
 use super::declaration::{By, Does, Kind, Operation, Pages, Service, Tagging, WHOLE};
@@ -75,7 +75,7 @@ fn last(name: &str) -> String {
 }
 
 /// Rules of a bus of one's own have it in their ARNs.
-fn of_bus(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+fn of_bus(records: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
     if !members.contains_key("ScheduleExpression") && !members.contains_key("EventPattern") {
         return Err(records.invalid("Parameter(s) EventPattern or ScheduleExpression must be specified."));
     }

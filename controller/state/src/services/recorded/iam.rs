@@ -2,7 +2,7 @@
 //! policies are in [`crate::services::iam`].
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::iam::{AttachedPolicy, PolicyUser};
 use serde_json::json;
 
@@ -201,7 +201,7 @@ pub(in crate::services) fn users_with(state: &State, scope: &Scope, arn: &str, p
 }
 
 /// IAM requires the scheme, and returns the URL without it.
-fn without_scheme(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+fn without_scheme(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     let Some(rest) = text(given, "Url").strip_prefix("https://").filter(|rest| !rest.is_empty()) else {
         return Err(records.invalid("Invalid Open ID Connect Provider URL. The URL must begin with https://."));
     };
@@ -211,7 +211,7 @@ fn without_scheme(records: &Records<'_>, given: &mut Members) -> Result<(), EcsE
 }
 
 /// Replaces the request's single client id by the whole list that results.
-fn with_clients(records: &Records<'_>, given: &mut Members, adds: bool) -> Result<(), EcsError> {
+fn with_clients(records: &Records<'_>, given: &mut Members, adds: bool) -> Result<(), AwsError> {
     check_account(records, given)?;
     let (_, known) = records.named(records.kind(PROVIDER), given)?;
     let client = text(given, "ClientID").to_owned();
@@ -224,14 +224,14 @@ fn with_clients(records: &Records<'_>, given: &mut Members, adds: bool) -> Resul
 }
 
 /// A provider is found by its URL, so the rest of its ARN must be compared.
-fn check_account(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+fn check_account(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     let kind = records.kind(PROVIDER);
     let is_same = records.named(kind, given)?.1.members.get(kind.arn) == given.get(kind.arn);
     if is_same { Ok(()) } else { Err(records.refused(kind.missing, &[given])) }
 }
 
 /// An access key is found by its id, so the user that a request names must be compared.
-fn check_owner(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+fn check_owner(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     let kind = records.kind(KEY);
     let (_, key) = records.named(kind, given)?;
     let is_other = |user: &str| !user.eq_ignore_ascii_case(text(&key.members, "UserName"));
@@ -241,7 +241,7 @@ fn check_owner(records: &Records<'_>, given: &mut Members) -> Result<(), EcsErro
     Ok(())
 }
 
-fn check_user(_: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+fn check_user(_: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     check(given, &["userName"])?;
     path(given.get("Path").and_then(|path| path.as_str()))?;
     if given.contains_key("PermissionsBoundary") {
@@ -251,7 +251,7 @@ fn check_user(_: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
 }
 
 /// Stores the document in the encoding that responses have.
-fn check_inline(_: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+fn check_inline(_: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     check(given, &["userName", "policyName", "policyDocument"])?;
     let document = text(given, "PolicyDocument");
     check_permissions(document)?;
@@ -260,7 +260,7 @@ fn check_inline(_: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
     Ok(())
 }
 
-fn check_attached(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+fn check_attached(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     check(given, &["userName", "policyArn"])?;
     let name = attachable(records.state, records.scope, text(given, "PolicyArn"))?.to_owned();
     let path = text(given, "PolicyArn").split_once(":policy").and_then(|(_, rest)| rest.strip_suffix(&name));

@@ -1,6 +1,6 @@
 //! KMS: keys and their aliases. Nothing is encrypted by them, and a key that is to be deleted is gone at once.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde_json::{Value, json};
 
 use super::declaration::{By, Does, Kind, Operation, Pages, Service, Tagging};
@@ -121,7 +121,7 @@ fn key_id(records: &Records<'_>, name: &str) -> String {
     id.unwrap_or_else(|| name.to_owned())
 }
 
-fn with_key_id(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+fn with_key_id(records: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
     let name = members.get("AliasName").and_then(Value::as_str).unwrap_or_default();
     if !name.starts_with("alias/") {
         return Err(records.invalid("Alias must start with the prefix \"alias/\"."));
@@ -132,7 +132,7 @@ fn with_key_id(records: &Records<'_>, members: &mut Members) -> Result<(), EcsEr
 }
 
 /// Both names of the key's form say the same, and a key without a policy has the one that lets its account do all.
-fn with_policy(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+fn with_policy(records: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
     let form = members.get("KeySpec").or_else(|| members.get("CustomerMasterKeySpec")).cloned();
     let form = form.unwrap_or_else(|| json!(SYMMETRIC));
     if form == SYMMETRIC {

@@ -1,7 +1,7 @@
 //! CloudWatch Logs: the metric filters and subscription filters of log groups. No log event is matched against them.
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde_json::json;
 
 use super::changes::Change;
@@ -89,7 +89,7 @@ pub(crate) fn remove_log_filters(apply: &mut Apply<'_>, group: &str) {
     make(apply, scope, changes);
 }
 
-fn has_group(records: &Records<'_>, given: &Members) -> Result<(), EcsError> {
+fn has_group(records: &Records<'_>, given: &Members) -> Result<(), AwsError> {
     let group = records.state.log_group(records.scope, text(given, "logGroupName"));
     if group.is_none() && given.contains_key("logGroupName") {
         return Err(refused(MISSING, "The specified log group does not exist."));
@@ -98,7 +98,7 @@ fn has_group(records: &Records<'_>, given: &Members) -> Result<(), EcsError> {
 }
 
 /// Checks that a filter's log group exists and has room for the filter.
-fn fits(records: &Records<'_>, kind: &str, most: usize, given: &Members) -> Result<(), EcsError> {
+fn fits(records: &Records<'_>, kind: &str, most: usize, given: &Members) -> Result<(), AwsError> {
     has_group(records, given)?;
     if text(given, "filterName").is_empty() {
         return Err(records.invalid("filterName can't be empty."));
@@ -115,7 +115,7 @@ fn fits(records: &Records<'_>, kind: &str, most: usize, given: &Members) -> Resu
 }
 
 /// Repeats the metric's name and namespace at the top, where lists can select by them.
-fn with_metric(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+fn with_metric(records: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
     let all: Vec<&Members> = items(members, "metricTransformations").collect();
     let [metric] = all[..] else {
         return Err(records.invalid("metricTransformations must have exactly one item."));

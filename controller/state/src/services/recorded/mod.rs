@@ -40,7 +40,7 @@ mod wafv2;
 use changes::Change;
 use declaration::{Operation, Service};
 use drydock_model::arn::{Scope, partition};
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::recorded::{Answer, ReadResourceRequest, WriteResourceRequest};
 use drydock_proto::state::RecordedResource;
 pub use ec2::public_parameter;
@@ -99,19 +99,19 @@ fn service(name: &str) -> Option<&'static Service> {
 }
 
 /// An operation, if it is a write or isn't, as is asked.
-fn find(service_name: &str, name: &str, is_write: bool) -> Result<(&'static Service, &'static Operation), EcsError> {
+fn find(service_name: &str, name: &str, is_write: bool) -> Result<(&'static Service, &'static Operation), AwsError> {
     let is_it = |operation: &&Operation| operation.name == name && operation.does.is_write() == is_write;
     let all = |service: &'static Service| service.operations.iter().chain(stored::own_operations(service));
     let found = service(service_name).and_then(|service| Some((service, all(service).find(is_it)?)));
     found.ok_or_else(|| {
         let unknown = ExceptionName::Own("UnknownOperationException");
-        EcsError::new(unknown, format!("Nothing is recorded by {service_name}'s {name}."))
+        AwsError::new(unknown, format!("Nothing is recorded by {service_name}'s {name}."))
     })
 }
 
-fn members(request: &str) -> Result<Members, EcsError> {
+fn members(request: &str) -> Result<Members, AwsError> {
     let malformed =
-        |error: serde_json::Error| EcsError::new(ExceptionName::Own("SerializationException"), error.to_string());
+        |error: serde_json::Error| AwsError::new(ExceptionName::Own("SerializationException"), error.to_string());
     serde_json::from_str(request).map_err(malformed)
 }
 
@@ -119,11 +119,11 @@ fn answered(members: Members) -> Answer {
     Answer { json: Value::Object(members).to_string() }
 }
 
-fn write_resource(apply: &mut Apply<'_>, request: &WriteResourceRequest) -> Result<Answer, EcsError> {
+fn write_resource(apply: &mut Apply<'_>, request: &WriteResourceRequest) -> Result<Answer, AwsError> {
     let (service, operation) = find(&request.service, &request.operation, true)?;
     let operation = operation.in_schema(apply.schema).ok_or_else(|| {
         let text = "This operation is available once all controllers have this release: upgrade the others.";
-        EcsError::new(ExceptionName::Own("UnknownOperationException"), text)
+        AwsError::new(ExceptionName::Own("UnknownOperationException"), text)
     })?;
     let mut given = members(&request.request)?;
     let (bits, scope) = (apply.ids.bits(), &home(service, apply.scope));
@@ -145,7 +145,7 @@ pub(super) fn make(apply: &mut Apply<'_>, scope: &Scope, changes: Vec<Change>) {
     }
 }
 
-fn read_resource(query: &Query<'_>, request: &ReadResourceRequest) -> Result<Answer, EcsError> {
+fn read_resource(query: &Query<'_>, request: &ReadResourceRequest) -> Result<Answer, AwsError> {
     let (service, operation) = find(&request.service, &request.operation, false)?;
     let scope = &home(service, query.scope);
     let records = Records { service, state: query.state, scope, now: query.now, bits: 0 };
@@ -156,7 +156,7 @@ fn read_resource(query: &Query<'_>, request: &ReadResourceRequest) -> Result<Ans
 }
 
 /// A write as it enters the log: without what isn't kept, such as passwords.
-pub(super) fn read_ahead(request: &WriteResourceRequest) -> Result<WriteResourceRequest, EcsError> {
+pub(super) fn read_ahead(request: &WriteResourceRequest) -> Result<WriteResourceRequest, AwsError> {
     let (_, operation) = find(&request.service, &request.operation, true)?;
     let mut given = members(&request.request)?;
     given.retain(|name, _| !operation.forgets.contains(&name.as_str()));

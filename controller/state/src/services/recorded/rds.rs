@@ -1,6 +1,6 @@
 //! RDS: instances and the subnet groups that they are in. No database runs, and passwords aren't kept.
 
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use serde_json::{Value, json};
 
 use super::declaration::{By, Does, Kind, Operation, Pages, Service, Tagging};
@@ -123,13 +123,13 @@ fn texts<'a>(members: &'a Members, name: &str) -> Vec<&'a str> {
 }
 
 /// The subnets of a group with their zones, and its VPC.
-pub(super) fn with_subnets(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+pub(super) fn with_subnets(records: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
     let ids = texts(members, "SubnetIds");
     let known = records.state.known_subnets(records.scope);
     let zone = |id: &str| known.iter().find(|one| &*one.id == id).map(|one| one.availability_zone.to_string());
     if let Some(missing) = ids.iter().find(|id| zone(id).is_none()) {
         let text = format!("The requested subnet '{missing}' doesn't exist.");
-        return Err(EcsError::new(ExceptionName::Own("InvalidSubnet"), text));
+        return Err(AwsError::new(ExceptionName::Own("InvalidSubnet"), text));
     }
     let vpc = ids.first().map(|id| records.state.vpc_of(id));
     let subnet = |id: &&str| json!({ "SubnetIdentifier": id, "SubnetAvailabilityZone": { "Name": zone(id) }, "SubnetStatus": "Active" });
@@ -148,22 +148,22 @@ fn lowered(members: &mut Members, name: &str) {
 }
 
 /// RDS accepts the days of a maintenance window in any case, and returns them in lower case.
-fn lower_window(_: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+fn lower_window(_: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     lowered(given, "PreferredMaintenanceWindow");
     Ok(())
 }
 
-fn check_unprotected(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+fn check_unprotected(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     let (_, instance) = records.named(records.kind(INSTANCE), given)?;
     if instance.members.get("DeletionProtection") == Some(&Value::Bool(true)) {
         let text = "Cannot delete protected DB Instance, please disable deletion protection and try again.";
-        return Err(EcsError::new(ExceptionName::Own("InvalidParameterCombination"), text));
+        return Err(AwsError::new(ExceptionName::Own("InvalidParameterCombination"), text));
     }
     Ok(())
 }
 
 /// What follows from an instance's engine, groups and subnets.
-fn with_engine(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+fn with_engine(records: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
     if members.contains_key("NewDBInstanceIdentifier") {
         return Err(records.invalid("An instance can't have another name here."));
     }

@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde_json::{Value, json};
 
 use super::changes::tagged;
@@ -17,7 +17,7 @@ const PAGE_MAX: usize = 100;
 const ITEMS_MAX: usize = 1_000;
 
 /// Refuses a read whose lists are too long.
-pub(super) fn check_size(records: &Records<'_>, given: &Members) -> Result<(), EcsError> {
+pub(super) fn check_size(records: &Records<'_>, given: &Members) -> Result<(), AwsError> {
     fn items(value: &Value) -> usize {
         match value {
             Value::Array(all) => all.len() + all.iter().map(items).sum::<usize>(),
@@ -93,7 +93,7 @@ fn narrow(
     given: &Members,
     by: By,
     found: &mut Vec<Record>,
-) -> Result<(), EcsError> {
+) -> Result<(), AwsError> {
     let text = |record: &Record, member: &str| {
         let value = at(&record.members, member).and_then(Value::as_str).unwrap_or_default();
         (kind.canonical)(records, value)
@@ -145,7 +145,7 @@ pub(super) fn page(
     kind: &Kind,
     given: &Members,
     mut found: Vec<Record>,
-) -> Result<(Vec<Record>, Option<String>), EcsError> {
+) -> Result<(Vec<Record>, Option<String>), AwsError> {
     let pages = &records.service.pages;
     if let Some(token) = given.get(pages.from).and_then(Value::as_str) {
         let after = URL_SAFE_NO_PAD.decode(token).ok().and_then(|bytes| String::from_utf8(bytes).ok());

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use drydock_model::arn::Scope;
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::state::RecordedResource;
 use serde_json::{Value, json};
 
@@ -67,13 +67,13 @@ impl<'a> Records<'a> {
     }
 
     /// A refusal in AWS's words.
-    pub(crate) fn refused(&self, (exception, text): Refusal, members: &[&Members]) -> EcsError {
-        EcsError::new(ExceptionName::Own(exception), self.filling(members).text(text))
+    pub(crate) fn refused(&self, (exception, text): Refusal, members: &[&Members]) -> AwsError {
+        AwsError::new(ExceptionName::Own(exception), self.filling(members).text(text))
     }
 
     /// What a request lacks or has wrong.
-    pub(crate) fn invalid(&self, text: impl Into<String>) -> EcsError {
-        EcsError::new(ExceptionName::Own(self.service.invalid), text)
+    pub(crate) fn invalid(&self, text: impl Into<String>) -> AwsError {
+        AwsError::new(ExceptionName::Own(self.service.invalid), text)
     }
 
     /// What the names of a kind begin with in the state.
@@ -86,7 +86,7 @@ impl<'a> Records<'a> {
     ///
     /// # Errors
     /// A part of its key is missing, or can't be one.
-    pub(crate) fn name(&self, kind: &Kind, members: &Members) -> Result<String, EcsError> {
+    pub(crate) fn name(&self, kind: &Kind, members: &Members) -> Result<String, AwsError> {
         let mut parts = Vec::new();
         for names in kind.key {
             let given = names.split('|').find_map(|name| members.get(name)?.as_str());
@@ -131,7 +131,7 @@ impl<'a> Records<'a> {
     }
 
     /// The refusal where a kind has none of this name in the state. Its text has the last part of the key as `{key}`.
-    pub(crate) fn missing(&self, kind: &Kind, name: &str, members: &Members) -> EcsError {
+    pub(crate) fn missing(&self, kind: &Kind, name: &str, members: &Members) -> AwsError {
         let key = name.rsplit(BETWEEN).next().unwrap_or_default();
         let key = key.strip_prefix(&self.prefix(kind)).unwrap_or(key);
         let constants = kind.key.iter().filter_map(|name| Some(((*name).to_owned(), kind.constant(name)?)));
@@ -143,7 +143,7 @@ impl<'a> Records<'a> {
     ///
     /// # Errors
     /// There is none.
-    pub(crate) fn named(&self, kind: &Kind, members: &Members) -> Result<(String, Record), EcsError> {
+    pub(crate) fn named(&self, kind: &Kind, members: &Members) -> Result<(String, Record), AwsError> {
         let name = self.name(kind, members)?;
         match self.get(&name) {
             Some(found) => Ok((name, found)),
@@ -155,7 +155,7 @@ impl<'a> Records<'a> {
     ///
     /// # Errors
     /// There is none.
-    pub(crate) fn with_arn(&self, arn: &str) -> Result<(&'static Kind, String, Record), EcsError> {
+    pub(crate) fn with_arn(&self, arn: &str) -> Result<(&'static Kind, String, Record), AwsError> {
         let found = self.service.kinds.iter().filter(|kind| !kind.arn.is_empty()).find_map(|kind| {
             let is_it = |row: &RecordedResource| row.arn == arn || row.arn.rsplit('/').next() == Some(arn);
             let name = self.state.names_of(self.scope, &self.prefix(kind), is_it).into_iter().next()?;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use serde_json::{Value, json};
 
 use super::changes::{Change, Decided};
@@ -113,7 +113,7 @@ fn servers(zone: &str) -> Vec<String> {
 }
 
 /// What a request has in other places, and what follows from it.
-fn as_zone(_: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+fn as_zone(_: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
     let name = whole(text(members, "Name"));
     members.insert("Name".to_owned(), json!(name));
     let given = members.remove("HostedZoneConfig");
@@ -133,13 +133,13 @@ fn as_zone(_: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
     Ok(())
 }
 
-fn refused(problems: &[String]) -> EcsError {
+fn refused(problems: &[String]) -> AwsError {
     let text = format!("[{}]", problems.join(", "));
-    EcsError::new(ExceptionName::Own("InvalidChangeBatch"), text)
+    AwsError::new(ExceptionName::Own("InvalidChangeBatch"), text)
 }
 
 /// ChangeResourceRecordSets: all changes in their order, or none.
-fn change_records(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+fn change_records(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let (kind, zone_kind) = (records.kind(RECORD), records.kind(ZONE));
     let (_, zone) = records.named(zone_kind, given)?;
     let (zone_id, zone_name) = (last(text(&zone.members, "Id")), text(&zone.members, "Name"));

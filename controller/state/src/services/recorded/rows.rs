@@ -1,7 +1,7 @@
 //! What tables have too many of to read them all for each request, such as objects and images: rows with a type of their own, found
 //! by the beginnings of their names. Changes nothing by itself.
 
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::state::RecordedResource;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -90,6 +90,6 @@ pub(super) fn some(members: &Members, names: &[&str]) -> Members {
 }
 
 /// A refusal by AWS's name for it.
-pub(super) fn refused(exception: &'static str, message: impl Into<String>) -> EcsError {
-    EcsError::new(ExceptionName::Own(exception), message)
+pub(super) fn refused(exception: &'static str, message: impl Into<String>) -> AwsError {
+    AwsError::new(ExceptionName::Own(exception), message)
 }

@@ -1,6 +1,6 @@
 //! EventBridge Scheduler: schedules and their groups. Their times pass without them.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde_json::{Value, json};
 
 use super::declaration::{Answered, By, Does, Kind, Operation, Pages, Service, Tagging, WHOLE};
@@ -84,7 +84,7 @@ pub(super) const SERVICE: Service = Service {
 const ARN: &str = r#"{ "ScheduleArn": "{Arn}" }"#;
 
 /// What a target does again where nothing is said, and a group that must be there.
-fn in_its_group(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+fn in_its_group(records: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
     let group = members.get("GroupName").cloned().unwrap_or_default();
     if group != DEFAULT_GROUP {
         records.named(records.kind(GROUP), &Members::from_iter([("Name".to_owned(), group)]))?;

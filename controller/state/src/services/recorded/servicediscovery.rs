@@ -1,7 +1,7 @@
 //! Cloud Map: namespaces and their services. Their names lead nowhere yet. What takes AWS a while is done at once here, so that the id
 //! of such an operation says all that can be asked of it.
 
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use serde_json::{Value, json};
 
 use super::declaration::{By, Does, Kind, Operation, Pages, Service, Tagging};
@@ -121,7 +121,7 @@ fn last(name: &str) -> String {
 }
 
 /// The namespace may stand in either of two places, and is shown in both.
-fn with_namespace(_: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+fn with_namespace(_: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
     let within = members.get("DnsConfig").and_then(|config| config.get("NamespaceId"));
     let namespace = members.get("NamespaceId").or(within).and_then(Value::as_str).map(last);
     let Some(namespace) = namespace else { return Ok(()) };
@@ -138,7 +138,7 @@ fn with_namespace(_: &Records<'_>, members: &mut Members) -> Result<(), EcsError
 }
 
 /// GetOperation: `create-ns-…` is the making of that namespace.
-fn operation(records: &Records<'_>, given: &Members) -> Result<Members, EcsError> {
+fn operation(records: &Records<'_>, given: &Members) -> Result<Members, AwsError> {
     let id = given.get("OperationId").and_then(Value::as_str).unwrap_or_default();
     let (verb, target) = id.split_once('-').unwrap_or_default();
     let noun = match target.split('-').next() {
@@ -148,7 +148,7 @@ fn operation(records: &Records<'_>, given: &Members) -> Result<Members, EcsError
     };
     if noun.is_empty() || !["create", "update", "delete"].contains(&verb) {
         let missing = ExceptionName::Own("OperationNotFound");
-        return Err(EcsError::new(missing, format!("Can't find the operation with ID: {id}")));
+        return Err(AwsError::new(missing, format!("Can't find the operation with ID: {id}")));
     }
     let kind = format!("{}_{noun}", verb.to_uppercase());
     let told = Members::from_iter([("id", id), ("type", &kind), ("noun", noun), ("target", target)].map(text));

@@ -1,6 +1,6 @@
 //! SNS: topics and their subscriptions. Nothing is published.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde_json::{Value, json};
 
 use super::declaration::{By, Does, Kind, Operation, Pages, Service, Tagging};
@@ -110,7 +110,7 @@ const ACTIONS: [&str; 8] = [
     "SNS:Publish",
 ];
 
-fn with_policy(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+fn with_policy(records: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
     let arn = members.get("TopicArn").cloned().unwrap_or_default();
     let Some(Value::Object(attributes)) = members.get_mut("Attributes") else { return Ok(()) };
     let policy = json!({

@@ -1,6 +1,6 @@
 //! SQS: queues with their attributes. They take no messages.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde_json::{Value, json};
 
 use super::declaration::{By, Does, Kind, Operation, Pages, Service, Tagging};
@@ -72,7 +72,7 @@ pub(super) const SERVICE: Service = Service {
 const URL: &str = r#"{ "QueueUrl": "{QueueUrl}" }"#;
 
 /// A FIFO queue says so in its name, and has defaults of its own. Messages are encrypted by SQS's own key unless there is another.
-fn checked(records: &Records<'_>, members: &mut Members) -> Result<(), EcsError> {
+fn checked(records: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
     let name = members.get("QueueName").and_then(Value::as_str).unwrap_or_default().to_owned();
     let (plain, is_fifo) = name.strip_suffix(".fifo").map_or((&*name, false), |plain| (plain, true));
     let is_one = |letter: char| letter.is_ascii_alphanumeric() || "-_".contains(letter);

@@ -1,6 +1,6 @@
 //! WAF: web ACLs, the sets and groups that their rules name, and their associations. No request is inspected.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde_json::{Value, json};
 
 use super::declaration::{Answered, By, Does, Kind, Operation, Pages, Refusal, Service, Tagging};
@@ -150,7 +150,7 @@ const FIXED: [&str; 3] = ["ARN", "Capacity", "IPAddressVersion"];
 /// Characters of a name, as on AWS.
 const NAME_CHARS_MAX: usize = 128;
 
-fn with_arn(records: &Records<'_>, members: &mut Members, resource_type: &str) -> Result<(), EcsError> {
+fn with_arn(records: &Records<'_>, members: &mut Members, resource_type: &str) -> Result<(), AwsError> {
     let name = text(members, "Name");
     let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "_-".contains(letter);
     if !(1..=NAME_CHARS_MAX).contains(&name.len()) || !name.chars().all(is_allowed) {
@@ -168,14 +168,14 @@ fn with_arn(records: &Records<'_>, members: &mut Members, resource_type: &str) -
 }
 
 /// The resource with a request's id or ARN, if it has the name and scope that the request gives.
-fn found(records: &Records<'_>, kind: &str, given: &Members) -> Result<Members, EcsError> {
+fn found(records: &Records<'_>, kind: &str, given: &Members) -> Result<Members, AwsError> {
     let known = records.named(records.kind(kind), given)?.1.members;
     let differs = |name: &str| given.get(name).is_some_and(|value| known.get(name) != Some(value));
     if differs("Name") || differs("Scope") { Err(records.refused(MISSING, &[])) } else { Ok(known) }
 }
 
 /// The same, if the request has the latest lock token.
-fn current(records: &Records<'_>, kind: &str, given: &Members) -> Result<Members, EcsError> {
+fn current(records: &Records<'_>, kind: &str, given: &Members) -> Result<Members, AwsError> {
     let known = found(records, kind, given)?;
     if known.get("LockToken") != given.get("LockToken") {
         let text = "AWS WAF couldn't save your changes because someone changed the resource after you started to edit \
@@ -186,7 +186,7 @@ fn current(records: &Records<'_>, kind: &str, given: &Members) -> Result<Members
 }
 
 /// An update replaces the resource, so it unsets the fields that it omits.
-fn replacing(records: &Records<'_>, kind: &str, given: &mut Members) -> Result<(), EcsError> {
+fn replacing(records: &Records<'_>, kind: &str, given: &mut Members) -> Result<(), AwsError> {
     for (name, _) in current(records, kind, given)?.into_iter().filter(|(name, _)| !FIXED.contains(&name.as_str())) {
         given.entry(name).or_insert(Value::Null);
     }

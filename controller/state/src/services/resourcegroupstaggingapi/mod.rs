@@ -4,7 +4,7 @@ mod resources;
 
 use std::collections::BTreeSet;
 
-use drydock_model::error::{EcsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::pagination::Page;
 use drydock_proto::resourcegroupstaggingapi::{
     GetResourcesInput, GetResourcesOutput, GetTagKeysInput, GetTagKeysOutput, GetTagValuesInput, GetTagValuesOutput,
@@ -34,8 +34,8 @@ fn is_of(resource: &Tagged, wanted: &str) -> bool {
     resource.kind == wanted || resource.kind.split(':').next() == Some(wanted)
 }
 
-fn get_resources(query: &Query<'_>, request: &GetResourcesInput) -> Result<GetResourcesOutput, EcsError> {
-    let refused = |text: &str| Err(EcsError::new(ExceptionName::InvalidParameter, text));
+fn get_resources(query: &Query<'_>, request: &GetResourcesInput) -> Result<GetResourcesOutput, AwsError> {
+    let refused = |text: &str| Err(AwsError::new(ExceptionName::InvalidParameter, text));
     if request.include_compliance_details() || request.exclude_compliant_resources() {
         return refused("Drydock has no tag policies: leave compliance out.");
     }
@@ -71,20 +71,20 @@ fn get_resources(query: &Query<'_>, request: &GetResourcesInput) -> Result<GetRe
 }
 
 /// A page of texts, each once, in order.
-fn page(list: String, token: Option<&str>, all: BTreeSet<String>) -> Result<(Vec<String>, Option<String>), EcsError> {
+fn page(list: String, token: Option<&str>, all: BTreeSet<String>) -> Result<(Vec<String>, Option<String>), AwsError> {
     let page = Page::new(list, token, None, TAGS_MAX, TAGS_MAX)?;
     let behind = all.into_iter().filter(|text| page.after.as_ref().is_none_or(|after| text > after));
     let (found, token) = page.cut(behind, String::clone);
     Ok((found, Some(token.unwrap_or_default())))
 }
 
-fn get_tag_keys(query: &Query<'_>, request: &GetTagKeysInput) -> Result<GetTagKeysOutput, EcsError> {
+fn get_tag_keys(query: &Query<'_>, request: &GetTagKeysInput) -> Result<GetTagKeysOutput, AwsError> {
     let keys = all(query).into_iter().flat_map(|one| one.tags).map(|(key, _)| key).collect();
     let (tag_keys, pagination_token) = page("GetTagKeys".to_owned(), request.pagination_token.as_deref(), keys)?;
     Ok(GetTagKeysOutput { pagination_token, tag_keys })
 }
 
-fn get_tag_values(query: &Query<'_>, request: &GetTagValuesInput) -> Result<GetTagValuesOutput, EcsError> {
+fn get_tag_values(query: &Query<'_>, request: &GetTagValuesInput) -> Result<GetTagValuesOutput, AwsError> {
     let wanted = request.key();
     let tags = all(query).into_iter().flat_map(|one| one.tags);
     let values = tags.filter(|(key, _)| key == wanted).map(|(_, value)| value).collect();

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::ids;
 use drydock_model::status::InstanceStatus;
 use drydock_proto::ecs::{ManagedDraining, SchedulingStrategy};
@@ -81,12 +81,12 @@ impl Group {
     }
 
     /// The one that a request names.
-    pub(super) fn named(records: &Records<'_>, given: &Members) -> Result<Self, EcsError> {
+    pub(super) fn named(records: &Records<'_>, given: &Members) -> Result<Self, AwsError> {
         Ok(Self::read(records.named(records.kind(GROUP), given)?.1.members))
     }
 
     /// The change that keeps it as it is now.
-    pub(in crate::services) fn put(&self, records: &Records<'_>) -> Result<Change, EcsError> {
+    pub(in crate::services) fn put(&self, records: &Records<'_>) -> Result<Change, AwsError> {
         let mut members = self.members.clone();
         members.insert(FLEET.to_owned(), serde_json::to_value(&self.fleet).unwrap_or_default());
         records.put(records.kind(GROUP), members)

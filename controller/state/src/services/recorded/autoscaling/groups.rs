@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::ids;
 use serde_json::{Value, json};
 
@@ -46,7 +46,7 @@ const METRICS: [&str; 8] = [
 ];
 
 /// Keeps a group, after all that is due.
-pub(super) fn settled(records: &Records<'_>, mut group: Group) -> Result<Decided, EcsError> {
+pub(super) fn settled(records: &Records<'_>, mut group: Group) -> Result<Decided, AwsError> {
     group.settle(records);
     Ok((vec![group.put(records)?], Members::new()))
 }
@@ -58,7 +58,7 @@ pub(super) fn without_nulls(mut value: Value) -> Value {
     value
 }
 
-pub(super) fn create(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn create(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let mut plain = given.clone();
     let lists = ["Tags", "TrafficSources", "TargetGroupARNs", "LifecycleHookSpecificationList"];
     plain.retain(|name, _| !lists.contains(&name.as_str()));
@@ -77,14 +77,14 @@ pub(super) fn create(records: &Records<'_>, given: &Members) -> Result<Decided, 
     Ok((changes, answer))
 }
 
-pub(super) fn update(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn update(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let mut group = Group::named(records, given)?;
     change(records, &mut group, given)?;
     settled(records, group)
 }
 
 /// Takes over what is given, and checks the whole.
-pub(super) fn change(records: &Records<'_>, group: &mut Group, given: &Members) -> Result<(), EcsError> {
+pub(super) fn change(records: &Records<'_>, group: &mut Group, given: &Members) -> Result<(), AwsError> {
     let lacking = ["InstanceId", "LoadBalancerNames", "AvailabilityZoneIds"];
     if let Some(name) = lacking.into_iter().find(|name| !texts(given.get(*name)).concat().is_empty()) {
         return Err(records
@@ -134,11 +134,11 @@ pub(super) fn change(records: &Records<'_>, group: &mut Group, given: &Members) 
 }
 
 /// Gives its launch template both id and name, as answers have them.
-fn name_template(records: &Records<'_>, group: &mut Members) -> Result<(), EcsError> {
+fn name_template(records: &Records<'_>, group: &mut Members) -> Result<(), AwsError> {
     let Some(mut named) = launch::specification(group).cloned() else {
         return Err(records.invalid(ONE_WAY));
     };
-    let invalid = |error: EcsError| {
+    let invalid = |error: AwsError| {
         records.invalid(format!("You must use a valid fully-formed launch template. {}", error.message))
     };
     let version = version_of(records, &named).map_err(invalid)?;
@@ -163,7 +163,7 @@ fn name_template(records: &Records<'_>, group: &mut Members) -> Result<(), EcsEr
 }
 
 /// Its zones are those of its subnets.
-fn name_zones(records: &Records<'_>, group: &mut Members) -> Result<(), EcsError> {
+fn name_zones(records: &Records<'_>, group: &mut Members) -> Result<(), AwsError> {
     let known = records.state.known_subnets(records.scope);
     let subnets = text(group, "VPCZoneIdentifier").split(',').map(str::trim).filter(|id| !id.is_empty());
     let zones = subnets.map(|id| {
@@ -177,7 +177,7 @@ fn name_zones(records: &Records<'_>, group: &mut Members) -> Result<(), EcsError
     Ok(())
 }
 
-pub(super) fn delete(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn delete(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let group = Group::named(records, given)?;
     let is_forced = given.get("ForceDelete") == Some(&json!(true));
     let protection = text(&group.members, "DeletionProtection");
@@ -221,7 +221,7 @@ fn warm_pool(records: &Records<'_>, group: &Group) -> Option<(String, Value)> {
 }
 
 /// Whether a group has a tag that a filter asks for.
-fn has_tag(records: &Records<'_>, group: &Members, filter: &Members) -> Result<bool, EcsError> {
+fn has_tag(records: &Records<'_>, group: &Members, filter: &Members) -> Result<bool, AwsError> {
     let (name, values) = (text(filter, "Name"), texts(filter.get("Values")));
     let (key, member) = match (name, name.strip_prefix("tag:")) {
         ("tag-key", _) => (None, "Key"),
@@ -341,7 +341,7 @@ pub(super) fn describe_activities(records: &Records<'_>, given: &Members) -> Ans
     Ok(Members::from_iter([("Activities".to_owned(), found.collect())]))
 }
 
-pub(super) fn protect(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn protect(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let mut group = Group::named(records, given)?;
     for id in texts(given.get("InstanceIds")) {
         let name = group.name().to_owned();
@@ -353,7 +353,7 @@ pub(super) fn protect(records: &Records<'_>, given: &Members) -> Result<Decided,
     settled(records, group)
 }
 
-pub(super) fn terminate(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn terminate(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let id = text(given, "InstanceId");
     let found = Group::all(records).into_iter().find_map(|group| {
         let weight = group.staying().find(|machine| machine.id == id)?.launch.weight.unwrap_or(1);
@@ -391,13 +391,13 @@ fn edit(
     (list, key): (&str, &str),
     entries: Vec<Value>,
     adds: bool,
-) -> Result<Decided, EcsError> {
+) -> Result<Decided, AwsError> {
     let mut group = Group::named(records, given)?;
     set_entries(&mut group, list, key, entries, adds);
     settled(records, group)
 }
 
-fn processes(records: &Records<'_>, given: &Members, suspends: bool) -> Result<Decided, EcsError> {
+fn processes(records: &Records<'_>, given: &Members, suspends: bool) -> Result<Decided, AwsError> {
     let asked = Some(texts(given.get("ScalingProcesses"))).filter(|asked| !asked.is_empty());
     let asked = asked.unwrap_or_else(|| PROCESSES.to_vec());
     if let Some(other) = asked.iter().find(|name| !PROCESSES.contains(name)) {
@@ -409,15 +409,15 @@ fn processes(records: &Records<'_>, given: &Members, suspends: bool) -> Result<D
     edit(records, given, ("SuspendedProcesses", "ProcessName"), entries.collect(), suspends)
 }
 
-pub(super) fn suspend(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn suspend(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     processes(records, given, true)
 }
 
-pub(super) fn resume(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn resume(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     processes(records, given, false)
 }
 
-fn metrics(records: &Records<'_>, given: &Members, enables: bool) -> Result<Decided, EcsError> {
+fn metrics(records: &Records<'_>, given: &Members, enables: bool) -> Result<Decided, AwsError> {
     let group = Group::named(records, given)?;
     let mut asked = texts(given.get("Metrics"));
     if asked.is_empty() {
@@ -427,11 +427,11 @@ fn metrics(records: &Records<'_>, given: &Members, enables: bool) -> Result<Deci
     edit(records, given, ("EnabledMetrics", "Metric"), entries.collect(), enables)
 }
 
-pub(super) fn enable_metrics(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn enable_metrics(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     metrics(records, given, true)
 }
 
-pub(super) fn disable_metrics(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn disable_metrics(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     metrics(records, given, false)
 }
 
@@ -449,11 +449,11 @@ fn target_groups(group: &Group) -> impl Iterator<Item = &str> {
         .map(|one| text(one, "Identifier"))
 }
 
-pub(super) fn attach(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn attach(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     edit(records, given, ("TrafficSources", "Identifier"), sources(given), true)
 }
 
-pub(super) fn detach(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn detach(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     edit(records, given, ("TrafficSources", "Identifier"), sources(given), false)
 }
 
@@ -475,7 +475,7 @@ fn set_tags<'a>(
     group: &mut Group,
     tags: impl Iterator<Item = &'a Members>,
     adds: bool,
-) -> Result<(), EcsError> {
+) -> Result<(), AwsError> {
     let whole = |tag: &Members| {
         json!({
             "ResourceId": group.name(), "ResourceType": "auto-scaling-group", "Key": text(tag, "Key"), "Value": text(tag, "Value"),
@@ -492,7 +492,7 @@ fn set_tags<'a>(
 }
 
 /// Each tag names its group.
-fn tags(records: &Records<'_>, given: &Members, adds: bool) -> Result<Decided, EcsError> {
+fn tags(records: &Records<'_>, given: &Members, adds: bool) -> Result<Decided, AwsError> {
     let names: BTreeSet<&str> = items(given, "Tags").map(|tag| text(tag, "ResourceId")).collect();
     let changed = names.into_iter().map(|name| {
         let mut group = Group::named(records, &Members::from_iter([("AutoScalingGroupName".to_owned(), json!(name))]))?;
@@ -502,10 +502,10 @@ fn tags(records: &Records<'_>, given: &Members, adds: bool) -> Result<Decided, E
     Ok((changed.collect::<Result<_, _>>()?, Members::new()))
 }
 
-pub(super) fn tag(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn tag(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     tags(records, given, true)
 }
 
-pub(super) fn untag(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn untag(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     tags(records, given, false)
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -52,7 +52,7 @@ pub(super) fn specification(group: &Members) -> Option<&Members> {
 ///
 /// # Errors
 /// The launch configuration doesn't exist.
-pub(super) fn configuration(records: &Records<'_>, group: &Members) -> Result<Option<Members>, EcsError> {
+pub(super) fn configuration(records: &Records<'_>, group: &Members) -> Result<Option<Members>, AwsError> {
     let name = text(group, "LaunchConfigurationName");
     if name.is_empty() {
         return Ok(None);
@@ -62,7 +62,7 @@ pub(super) fn configuration(records: &Records<'_>, group: &Members) -> Result<Op
 }
 
 /// Refuses the deletion of a launch configuration that a group has.
-pub(super) fn check_unused(records: &Records<'_>, given: &Members) -> Result<(), EcsError> {
+pub(super) fn check_unused(records: &Records<'_>, given: &Members) -> Result<(), AwsError> {
     let (name, groups) = (text(given, "LaunchConfigurationName"), Group::all(records));
     let Some(group) = groups.iter().find(|group| text(&group.members, "LaunchConfigurationName") == name) else {
         return Ok(());
@@ -76,7 +76,7 @@ pub(super) fn check_unused(records: &Records<'_>, given: &Members) -> Result<(),
 ///
 /// # Errors
 /// Its launch template is gone.
-pub(super) fn next(records: &Records<'_>, group: &Members, missing: u64) -> Result<Launch, EcsError> {
+pub(super) fn next(records: &Records<'_>, group: &Members, missing: u64) -> Result<Launch, AwsError> {
     let nothing = Members::new();
     let mixed = at(group, "MixedInstancesPolicy.LaunchTemplate").and_then(Value::as_object).unwrap_or(&nothing);
     let weight = |choice: &Members| text(choice, "WeightedCapacity").parse::<u64>().ok().filter(|weight| *weight > 0);

@@ -1,7 +1,7 @@
 //! Instance refreshes: a group's machines are drained and replaced, batch by batch. Nothing that is launched here fails, and no alarm
 //! goes off, so none is ever rolled back.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::ids;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -118,7 +118,7 @@ fn answer(id: &str) -> Members {
     Members::from_iter([("InstanceRefreshId".to_owned(), json!(id))])
 }
 
-pub(super) fn start(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn start(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let mut group = Group::named(records, given)?;
     if group.fleet.refreshes.iter().any(|one| one.status == IN_PROGRESS) {
         let text = "An Instance Refresh is already in progress and blocks the execution of this Instance Refresh.";
@@ -164,7 +164,7 @@ pub(super) fn start(records: &Records<'_>, given: &Members) -> Result<Decided, E
     Ok((groups::settled(records, group)?.0, answer(&id)))
 }
 
-pub(super) fn cancel(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn cancel(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let mut group = Group::named(records, given)?;
     let Some(refresh) = group.fleet.refreshes.iter_mut().find(|one| one.status == IN_PROGRESS) else {
         let text = "No in progress or pending Instance Refresh found for Auto Scaling group {AutoScalingGroupName}";

@@ -1,6 +1,6 @@
 //! The items of DynamoDB's tables, one at a time and by their keys: what a lock needs.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde_json::{Value, json};
 
 use super::super::changes::{Change, Decided, RESOURCE_BYTES_MAX, RESOURCES_MAX};
@@ -25,7 +25,7 @@ struct ItemKey {
 
 impl ItemKey {
     /// `member`: the one with the item, or with its key.
-    fn of(records: &Records<'_>, given: &Members, member: &str) -> Result<Self, EcsError> {
+    fn of(records: &Records<'_>, given: &Members, member: &str) -> Result<Self, AwsError> {
         if let Some(legacy) = LEGACY.iter().find(|name| given.contains_key(**name)) {
             return Err(records.invalid(format!("{legacy} isn't supported here: use an expression.")));
         }
@@ -73,7 +73,7 @@ pub(super) fn get(records: &Records<'_>, given: &Members) -> Answered {
     Ok(set(json!({ "Item": item })))
 }
 
-pub(super) fn put(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn put(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let (place, kind) = (ItemKey::of(records, given, "Item")?, records.kind(ITEM));
     let answer = place.written(records, given)?;
     let mut members = place.members;
@@ -88,7 +88,7 @@ pub(super) fn put(records: &Records<'_>, given: &Members) -> Result<Decided, Ecs
     Ok((vec![Change::Put(place.name, row)], answer))
 }
 
-pub(super) fn delete(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn delete(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let place = ItemKey::of(records, given, "Key")?;
     let answer = place.written(records, given)?;
     Ok((vec![Change::Remove(place.name)], answer))

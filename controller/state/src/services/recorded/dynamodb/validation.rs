@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde_json::Value;
 
 use super::super::records::Records;
@@ -21,7 +21,7 @@ const SYNTAX: [&str; 6] = ["AND", "BETWEEN", "IN", "NOT", "OR", "SIZE"];
 const INVALID: &str = "One or more parameter values were invalid";
 
 /// Checks a request of PutItem, GetItem or DeleteItem.
-pub(super) fn check(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+pub(super) fn check(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     let maps = ["Item", "Key", "ExpressionAttributeValues"].into_iter().filter_map(|name| given.get(name)?.as_object());
     let values = maps.flat_map(Members::values).try_for_each(|value| check_value(value, 1));
     values.and_then(|()| check_expressions(given)).map_err(|why| records.invalid(why))

@@ -6,7 +6,7 @@ use std::net::Ipv4Addr;
 
 use drydock_model::arn::{Scope, partition};
 use drydock_model::cidr::Cidr;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::ids;
 use drydock_model::security_group::DEFAULT_GROUP;
 use drydock_proto::ec2::{ResourceType, Subnet, TagSpecification};
@@ -96,7 +96,7 @@ fn reservation(records: &Records<'_>, instances: &[Members]) -> Members {
     set(json!({ "ReservationId": id, "OwnerId": records.scope.account, "Groups": [], "Instances": instances }))
 }
 
-pub(super) fn run(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn run(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     no_trial(given)?;
     if let Some(member) = ["LaunchTemplate", "InstanceMarketOptions"].into_iter().find(|one| given.contains_key(*one)) {
         return Err(refused(
@@ -130,7 +130,7 @@ pub(super) fn run(records: &Records<'_>, given: &Members) -> Result<Decided, Ecs
 }
 
 /// How many a request starts, unless that is too much.
-fn count(records: &Records<'_>, given: &Members) -> Result<u32, EcsError> {
+fn count(records: &Records<'_>, given: &Members) -> Result<u32, AwsError> {
     let count = u32::try_from(number(given, "MaxCount")).unwrap_or(u32::MAX);
     let volumes = (count as usize).saturating_mul(items(given, "BlockDeviceMappings").count() + 1);
     if !(1..=AT_ONCE_MAX).contains(&volumes) || json!(given).to_string().len() > REQUEST_BYTES_MAX {
@@ -148,7 +148,7 @@ fn count(records: &Records<'_>, given: &Members) -> Result<u32, EcsError> {
 type Taken = BTreeSet<(String, String)>;
 
 /// One instance, with its volumes.
-fn launch(records: &Records<'_>, given: &Members, taken: &mut Taken) -> Result<Decided, EcsError> {
+fn launch(records: &Records<'_>, given: &Members, taken: &mut Taken) -> Result<Decided, AwsError> {
     const AS_GIVEN: &[&str] = &[
         "CpuOptions",
         "CreditSpecification",
@@ -188,7 +188,7 @@ fn launch(records: &Records<'_>, given: &Members, taken: &mut Taken) -> Result<D
 }
 
 /// The volumes of a new instance, and how it shows them.
-fn volumes(records: &Records<'_>, given: &Members, instance: &Members) -> Result<(Vec<Change>, Vec<Value>), EcsError> {
+fn volumes(records: &Records<'_>, given: &Members, instance: &Members) -> Result<(Vec<Change>, Vec<Value>), AwsError> {
     let (id, mut changes, mut mappings) = (text(instance, "InstanceId"), Vec::new(), Vec::new());
     let mut devices: Vec<&Members> =
         items(given, "BlockDeviceMappings").filter(|one| one.contains_key("Ebs")).collect();
@@ -213,13 +213,13 @@ fn volumes(records: &Records<'_>, given: &Members, instance: &Members) -> Result
     Ok((changes, mappings))
 }
 
-fn tags_for(given: &Members, kind: ResourceType) -> Result<Vec<TagSpecification>, EcsError> {
+fn tags_for(given: &Members, kind: ResourceType) -> Result<Vec<TagSpecification>, AwsError> {
     let all: Vec<TagSpecification> = typed(given, "TagSpecifications")?;
     Ok(all.into_iter().filter(|one| one.resource_type() == kind).collect())
 }
 
 /// Subnet, address and security groups of a new one, which a request names by itself or in its first interface.
-fn in_network(records: &Records<'_>, given: &Members, taken: &mut Taken) -> Result<Members, EcsError> {
+fn in_network(records: &Records<'_>, given: &Members, taken: &mut Taken) -> Result<Members, AwsError> {
     let interface = items(given, "NetworkInterfaces").next().cloned().unwrap_or_default();
     let named = |member| [text(given, member), text(&interface, member)].into_iter().find(|text| !text.is_empty());
     let zone = text(given, "Placement.AvailabilityZone");
@@ -257,7 +257,7 @@ fn in_network(records: &Records<'_>, given: &Members, taken: &mut Taken) -> Resu
 }
 
 /// Takes the address that is asked for, or the last free one: tasks get theirs from the beginning.
-fn address(subnet: &Subnet, asked: Option<&str>, taken: &mut Taken) -> Result<String, EcsError> {
+fn address(subnet: &Subnet, asked: Option<&str>, taken: &mut Taken) -> Result<String, AwsError> {
     let full = || refused("InsufficientFreeAddressesInSubnet", "There are not enough free addresses in the subnet.");
     let (first, last) = subnet.cidr_block().parse::<Cidr>().map_err(|_| full())?.usable();
     let mut take = |address: &str| taken.insert((subnet.vpc_id().to_owned(), address.to_owned()));
@@ -272,7 +272,7 @@ fn address(subnet: &Subnet, asked: Option<&str>, taken: &mut Taken) -> Result<St
 }
 
 /// Security groups as an instance shows them; its VPC's own where none is named.
-fn groups(records: &Records<'_>, vpc: &str, ids: &[&str], names: &[&str]) -> Result<Value, EcsError> {
+fn groups(records: &Records<'_>, vpc: &str, ids: &[&str], names: &[&str]) -> Result<Value, AwsError> {
     if ids.len() + names.len() > GROUPS_MAX {
         let text = format!("An instance can have at most {GROUPS_MAX} security groups.");
         return Err(refused("SecurityGroupsPerInstanceLimitExceeded", text));
@@ -351,7 +351,7 @@ const ATTRIBUTES: [&str; 7] = [
     "UserData",
 ];
 
-fn attribute(given: &Members) -> Result<&'static str, EcsError> {
+fn attribute(given: &Members) -> Result<&'static str, AwsError> {
     let asked = text(given, "Attribute");
     let found = ATTRIBUTES.into_iter().find(|name| name.eq_ignore_ascii_case(asked));
     found.ok_or_else(|| {
@@ -364,7 +364,7 @@ pub(super) fn describe_attribute(records: &Records<'_>, given: &Members) -> Answ
     Ok(set(json!({ "InstanceId": given["InstanceId"], name: set(json!({ "Value": found.members.get(name) })) })))
 }
 
-pub(super) fn modify_attribute(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn modify_attribute(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     no_trial(given)?;
     let mut members = records.named(&INSTANCE, given)?.1.members;
     let values =
@@ -385,7 +385,7 @@ pub(super) fn modify_attribute(records: &Records<'_>, given: &Members) -> Result
 }
 
 /// The instances that a request names.
-fn named(records: &Records<'_>, given: &Members) -> Result<Vec<Members>, EcsError> {
+fn named(records: &Records<'_>, given: &Members) -> Result<Vec<Members>, AwsError> {
     no_trial(given)?;
     let ids: BTreeSet<&str> = texts(given.get("InstanceIds")).into_iter().collect();
     if ids.len() > AT_ONCE_MAX {
@@ -403,7 +403,7 @@ pub(super) fn describe_credits(records: &Records<'_>, given: &Members) -> Answer
     Ok(answer("InstanceCreditSpecifications", named(records, given)?.iter().map(of).collect::<Value>()))
 }
 
-fn monitor_as(records: &Records<'_>, given: &Members, state: &str) -> Result<Decided, EcsError> {
+fn monitor_as(records: &Records<'_>, given: &Members, state: &str) -> Result<Decided, AwsError> {
     let (mut changes, mut told) = (Vec::new(), Vec::new());
     for mut one in named(records, given)? {
         one.insert("Monitoring".to_owned(), json!({ "State": state }));
@@ -413,16 +413,16 @@ fn monitor_as(records: &Records<'_>, given: &Members, state: &str) -> Result<Dec
     Ok((changes, answer("InstanceMonitorings", told)))
 }
 
-pub(super) fn monitor(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn monitor(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     monitor_as(records, given, "enabled")
 }
 
-pub(super) fn unmonitor(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn unmonitor(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     monitor_as(records, given, "disabled")
 }
 
 /// Puts an instance into a state, unless an attribute forbids that. Gives what answers say of it.
-fn move_to(instance: &mut Members, name: &str, unless: &str) -> Result<Value, EcsError> {
+fn move_to(instance: &mut Members, name: &str, unless: &str) -> Result<Value, AwsError> {
     if instance.get(unless) == Some(&json!(true)) {
         let id = text(instance, "InstanceId");
         return Err(refused(
@@ -434,7 +434,7 @@ fn move_to(instance: &mut Members, name: &str, unless: &str) -> Result<Value, Ec
     Ok(json!({ "InstanceId": instance["InstanceId"], "PreviousState": before, "CurrentState": state(name) }))
 }
 
-fn move_all(records: &Records<'_>, given: &Members, list: &str, name: &str, unless: &str) -> Result<Decided, EcsError> {
+fn move_all(records: &Records<'_>, given: &Members, list: &str, name: &str, unless: &str) -> Result<Decided, AwsError> {
     let (mut changes, mut told) = (Vec::new(), Vec::new());
     for mut one in named(records, given)? {
         told.push(move_to(&mut one, name, unless)?);
@@ -443,15 +443,15 @@ fn move_all(records: &Records<'_>, given: &Members, list: &str, name: &str, unle
     Ok((changes, answer(list, told)))
 }
 
-pub(super) fn start(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn start(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     move_all(records, given, "StartingInstances", "running", "")
 }
 
-pub(super) fn stop(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn stop(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     move_all(records, given, "StoppingInstances", "stopped", "DisableApiStop")
 }
 
-pub(super) fn terminate(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn terminate(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let forgotten = Terminated::under(records, "").filter(|(_, one)| one.at + TERMINATED_KEPT <= records.now);
     let mut changes: Vec<Change> = forgotten.map(|(id, _)| Terminated::remove(&id)).collect();
     // Asking twice is no error.

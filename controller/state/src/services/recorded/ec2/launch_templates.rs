@@ -1,6 +1,6 @@
 //! Launch templates with their versions. Auto Scaling groups read image, instance type and user data from them.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde_json::{Value, json};
 
 use super::super::changes::Decided;
@@ -44,7 +44,7 @@ pub(super) const VERSION: Kind = Kind {
 };
 
 /// The template that members name, by its id or its name.
-fn template(records: &Records<'_>, given: &Members) -> Result<Members, EcsError> {
+fn template(records: &Records<'_>, given: &Members) -> Result<Members, AwsError> {
     let name = text(given, "LaunchTemplateName");
     if name.is_empty() || given.contains_key("LaunchTemplateId") {
         return Ok(records.named(&TEMPLATE, given)?.1.members);
@@ -54,7 +54,7 @@ fn template(records: &Records<'_>, given: &Members) -> Result<Members, EcsError>
 }
 
 /// A version of a template, by its number, `$Latest` or `$Default`, as answers have it.
-fn version(records: &Records<'_>, template: &Members, which: &str) -> Result<Members, EcsError> {
+fn version(records: &Records<'_>, template: &Members, which: &str) -> Result<Members, AwsError> {
     let default = number(template, "DefaultVersionNumber").to_string();
     let which = match which {
         "" | "$Default" => default.clone(),
@@ -72,7 +72,7 @@ fn version(records: &Records<'_>, template: &Members, which: &str) -> Result<Mem
 ///
 /// # Errors
 /// EC2's exception: there is no such template or version.
-pub(in super::super) fn version_of(records: &Records<'_>, specification: &Members) -> Result<Members, EcsError> {
+pub(in super::super) fn version_of(records: &Records<'_>, specification: &Members) -> Result<Members, AwsError> {
     let records = Records { service: &SERVICE, ..*records };
     version(&records, &template(&records, specification)?, text(specification, "Version"))
 }
@@ -90,7 +90,7 @@ fn kept(template: &Members, number: u64, data: Value, given: &Members) -> Member
     version
 }
 
-pub(super) fn create_template(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn create_template(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let name = text(given, "LaunchTemplateName");
     let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "().-/_".contains(letter);
     if !(3..=128).contains(&name.len()) || !name.chars().all(is_allowed) {
@@ -109,7 +109,7 @@ pub(super) fn create_template(records: &Records<'_>, given: &Members) -> Result<
     Ok(within("LaunchTemplate", (changes, made)))
 }
 
-pub(super) fn create_version(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn create_version(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     super::no_trial(given)?;
     let mut template = template(records, given)?;
     let mut data = Members::new();
@@ -127,7 +127,7 @@ pub(super) fn create_version(records: &Records<'_>, given: &Members) -> Result<D
     Ok(within("LaunchTemplateVersion", (changes, made)))
 }
 
-pub(super) fn modify(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn modify(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     super::no_trial(given)?;
     let mut template = template(records, given)?;
     let default = version(records, &template, text(given, "DefaultVersion"))?;
@@ -135,7 +135,7 @@ pub(super) fn modify(records: &Records<'_>, given: &Members) -> Result<Decided, 
     Ok((vec![records.put(&TEMPLATE, template.clone())?], answer("LaunchTemplate", template)))
 }
 
-pub(super) fn delete_template(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn delete_template(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     super::no_trial(given)?;
     Ok(within("LaunchTemplate", delete(records, &TEMPLATE, template(records, given)?)?))
 }
@@ -180,5 +180,5 @@ pub(super) fn describe_versions(records: &Records<'_>, given: &Members) -> Answe
         let id = format!("{:020}", u64::MAX - number(&members, "VersionNumber"));
         Ok(Thing { id, members, tags: Vec::new() })
     };
-    describe(records, asked.iter().map(thing).collect::<Result<_, EcsError>>()?, &LISTING, given)
+    describe(records, asked.iter().map(thing).collect::<Result<_, AwsError>>()?, &LISTING, given)
 }

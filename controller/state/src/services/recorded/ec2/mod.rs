@@ -7,7 +7,7 @@ mod launch_templates;
 mod things;
 
 use drydock_model::arn::Scope;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::{Filter, Tag, TagSpecification};
 pub(super) use images::is_optimized_for_ecs;
 pub use images::public_parameter;
@@ -166,12 +166,12 @@ pub(crate) fn dhcp_options_of(state: &State, scope: &Scope, vpc: &str) -> Option
 }
 
 /// A list of a request, as one of the network's types.
-fn typed<T: DeserializeOwned>(given: &Members, member: &str) -> Result<Vec<T>, EcsError> {
+fn typed<T: DeserializeOwned>(given: &Members, member: &str) -> Result<Vec<T>, AwsError> {
     let Some(list) = given.get(member) else { return Ok(Vec::new()) };
     serde_json::from_value(list.clone()).map_err(|error| invalid(format!("{member}: {error}")))
 }
 
-fn no_trial(given: &Members) -> Result<(), EcsError> {
+fn no_trial(given: &Members) -> Result<(), AwsError> {
     in_earnest(given.get("DryRun") == Some(&json!(true)))
 }
 
@@ -181,14 +181,14 @@ fn answer(member: &str, value: impl Into<Value>) -> Members {
 }
 
 /// Does one of the plain things with a resource. Gives the resource.
-fn write(records: &Records<'_>, does: Does, kind: &Kind, mut given: Members) -> Result<Decided, EcsError> {
+fn write(records: &Records<'_>, does: Does, kind: &Kind, mut given: Members) -> Result<Decided, AwsError> {
     no_trial(&given)?;
     given.retain(|name, _| !["DryRun", "TagSpecifications"].contains(&name.as_str()));
     changes::decide(*records, &Operation::new("", does, kind.name, WHOLE), &given)
 }
 
 /// Makes one, with its tags; the same client token gives the same one again.
-fn create(records: &Records<'_>, kind: &Kind, given: Members) -> Result<Decided, EcsError> {
+fn create(records: &Records<'_>, kind: &Kind, given: Members) -> Result<Decided, AwsError> {
     let (member, token) = (kind.id.map_or("", |(member, _)| member), text(&given, "ClientToken"));
     if !token.is_empty()
         && let Some(known) =
@@ -205,7 +205,7 @@ fn create(records: &Records<'_>, kind: &Kind, given: Members) -> Result<Decided,
 }
 
 /// Removes one, with its tags.
-fn delete(records: &Records<'_>, kind: &Kind, given: Members) -> Result<Decided, EcsError> {
+fn delete(records: &Records<'_>, kind: &Kind, given: Members) -> Result<Decided, AwsError> {
     let (mut changes, members) = write(records, Does::Delete, kind, given)?;
     changes.push(Change::Ec2Tags(text(&members, kind.key[0]).to_owned(), Vec::new()));
     Ok((changes, members))

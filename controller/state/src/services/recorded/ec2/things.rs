@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_proto::ec2::Filter;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -98,7 +98,7 @@ fn done((changes, _): Decided) -> Decided {
     (changes, answer("Return", true))
 }
 
-pub(super) fn import_key_pair(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn import_key_pair(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let mut given = given.clone();
     let material = given.remove("PublicKeyMaterial").and_then(|material| STANDARD.decode(material.as_str()?).ok());
     let key = material.and_then(|material| String::from_utf8(material).ok()).unwrap_or_default();
@@ -126,7 +126,7 @@ pub(super) fn describe_key_pairs(records: &Records<'_>, given: &Members) -> Answ
 }
 
 /// One that isn't there is no error.
-pub(super) fn delete_key_pair(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn delete_key_pair(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     no_trial(given)?;
     let is_it =
         |thing: &Thing| ["KeyName", "KeyPairId"].iter().any(|name| given.get(*name) == thing.members.get(*name));
@@ -134,7 +134,7 @@ pub(super) fn delete_key_pair(records: &Records<'_>, given: &Members) -> Result<
     found.map_or_else(|| Ok(Decided::default()), |thing| delete(records, &KEY_PAIR, thing.members)).map(done)
 }
 
-pub(super) fn create_options(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn create_options(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let answered = |option: &Members| {
         let values: Value = texts(option.get("Values")).into_iter().map(|value| json!({ "Value": value })).collect();
         json!({ "Key": text(option, "Key"), "Values": values })
@@ -153,7 +153,7 @@ pub(super) fn describe_options(records: &Records<'_>, given: &Members) -> Answer
     describe(records, listed(records, &DHCP_OPTIONS), &LISTING, given)
 }
 
-pub(super) fn associate_options(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn associate_options(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     vpc(records.state, records.scope, text(given, "VpcId"))?;
     if text(given, "DhcpOptionsId") == "default" {
         return write(records, Does::Forget, &DHCP_ASSOCIATION, given.clone());
@@ -162,7 +162,7 @@ pub(super) fn associate_options(records: &Records<'_>, given: &Members) -> Resul
     write(records, Does::Put, &DHCP_ASSOCIATION, given.clone())
 }
 
-pub(super) fn delete_options(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn delete_options(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let (mut changes, answer) = delete(records, &DHCP_OPTIONS, given.clone())?;
     let all = records.all(&DHCP_ASSOCIATION).into_iter().map(|record| record.members);
     for association in all.filter(|one| one.get("DhcpOptionsId") == given.get("DhcpOptionsId")) {
@@ -176,7 +176,7 @@ pub(super) fn delete_options(records: &Records<'_>, given: &Members) -> Result<D
     Ok((changes, answer))
 }
 
-pub(super) fn create_customer(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn create_customer(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let mut gateway = given.clone();
     // Numbers in the request, texts in the answer.
     for name in ["BgpAsn", "BgpAsnExtended"] {
@@ -200,11 +200,11 @@ pub(super) fn describe_customers(records: &Records<'_>, given: &Members) -> Answ
     describe(records, listed(records, &CUSTOMER_GATEWAY), &LISTING, given)
 }
 
-pub(super) fn delete_customer(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn delete_customer(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     delete(records, &CUSTOMER_GATEWAY, given.clone())
 }
 
-pub(super) fn create_vpn(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn create_vpn(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     Ok(within("VpnGateway", create(records, &VPN_GATEWAY, given.clone())?))
 }
 
@@ -225,7 +225,7 @@ pub(super) fn describe_vpns(records: &Records<'_>, given: &Members) -> Answered 
     describe(records, listed(records, &VPN_GATEWAY), &LISTING, given)
 }
 
-pub(super) fn attach_vpn(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn attach_vpn(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     no_trial(given)?;
     vpc(records.state, records.scope, text(given, "VpcId"))?;
     let mut gateway = records.named(&VPN_GATEWAY, given)?.1.members;
@@ -239,7 +239,7 @@ pub(super) fn attach_vpn(records: &Records<'_>, given: &Members) -> Result<Decid
     Ok((vec![records.put(&VPN_GATEWAY, gateway)?], answer("VpcAttachment", attachment)))
 }
 
-pub(super) fn detach_vpn(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn detach_vpn(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     no_trial(given)?;
     let mut gateway = records.named(&VPN_GATEWAY, given)?.1.members;
     if items(&gateway, "VpcAttachments").all(|one| one.get("VpcId") != given.get("VpcId")) {
@@ -250,11 +250,11 @@ pub(super) fn detach_vpn(records: &Records<'_>, given: &Members) -> Result<Decid
     Ok((vec![records.put(&VPN_GATEWAY, gateway)?], Members::new()))
 }
 
-pub(super) fn delete_vpn(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn delete_vpn(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     delete(records, &VPN_GATEWAY, given.clone())
 }
 
-fn check_entries(list: &Members) -> Result<(), EcsError> {
+fn check_entries(list: &Members) -> Result<(), AwsError> {
     let most = usize::try_from(number(list, "MaxEntries")).unwrap_or(usize::MAX);
     if items(list, "Entries").count() > most {
         return Err(invalid(format!("The number of entries exceeds the maximum of the prefix list: {most}")));
@@ -262,12 +262,12 @@ fn check_entries(list: &Members) -> Result<(), EcsError> {
     Ok(())
 }
 
-pub(super) fn create_list(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn create_list(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     check_entries(given)?;
     Ok(within("PrefixList", create(records, &PREFIX_LIST, given.clone())?))
 }
 
-pub(super) fn modify_list(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn modify_list(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     no_trial(given)?;
     let mut list = records.named(&PREFIX_LIST, given)?.1.members;
     let version = number(&list, "Version");
@@ -311,11 +311,11 @@ pub(super) fn describe_lists(records: &Records<'_>, given: &Members) -> Answered
     describe(records, all, &LISTING, given)
 }
 
-pub(super) fn delete_list(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn delete_list(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     Ok(within("PrefixList", delete(records, &PREFIX_LIST, given.clone())?))
 }
 
-pub(super) fn create_reservation(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn create_reservation(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     Ok(within("CapacityReservation", create(records, &RESERVATION, given.clone())?))
 }
 
@@ -331,7 +331,7 @@ pub(super) fn describe_reservations(records: &Records<'_>, given: &Members) -> A
     describe(records, listed(records, &RESERVATION), &LISTING, given)
 }
 
-pub(super) fn cancel_reservation(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn cancel_reservation(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     delete(records, &RESERVATION, given.clone()).map(done)
 }
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -89,7 +89,7 @@ struct Repository<'a> {
 }
 
 /// The members of a repository.
-pub(in super::super) fn repository(records: &Records<'_>, name: &str) -> Result<Members, EcsError> {
+pub(in super::super) fn repository(records: &Records<'_>, name: &str) -> Result<Members, AwsError> {
     let named = set(json!({ "repositoryName": name }));
     Ok(records.named(records.kind(REPOSITORY), &named)?.1.members)
 }
@@ -100,7 +100,7 @@ fn within(repository: &str) -> String {
 }
 
 impl<'a> Repository<'a> {
-    fn of(records: &Records<'a>, given: &Members) -> Result<Self, EcsError> {
+    fn of(records: &Records<'a>, given: &Members) -> Result<Self, AwsError> {
         let name = text(given, "repositoryName").to_owned();
         let members = repository(records, &name)?;
         let images = Image::under(records, &within(&name)).map(|(_, image)| image).collect();
@@ -142,7 +142,7 @@ impl<'a> Repository<'a> {
         }
     }
 
-    fn ids<'b>(&self, given: &'b Members) -> Result<&'b [Value], EcsError> {
+    fn ids<'b>(&self, given: &'b Members) -> Result<&'b [Value], AwsError> {
         let ids = items(given, "imageIds");
         let many = || self.records.invalid(format!("imageIds can name at most {BATCH_MAX} images."));
         if ids.len() > BATCH_MAX { Err(many()) } else { Ok(ids) }
@@ -157,7 +157,7 @@ impl<'a> Repository<'a> {
     }
 
     /// The bytes that an image is made of, all of which must be here.
-    fn check_parts(&self, manifest: &Manifest) -> Result<(), EcsError> {
+    fn check_parts(&self, manifest: &Manifest) -> Result<(), AwsError> {
         let has =
             |blob: &&Blob| Layer::get(&self.records, &self.row(&blob.digest)).is_some_and(|one| one.blob == **blob);
         if let Some(Blob { digest, size }) = manifest.blobs.iter().find(|blob| !has(blob)) {
@@ -260,7 +260,7 @@ fn is_tag(tag: &str) -> bool {
     (1..=TAG_CHARS_MAX).contains(&tag.len()) && tag.bytes().all(is_fine) && !tag.starts_with(['.', '-'])
 }
 
-pub(super) fn put(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn put(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let mut repository = Repository::of(records, given)?;
     let manifest = Manifest::read(text(given, "imageManifest"), text(given, "imageManifestMediaType"));
     let manifest = manifest.map_err(|why| records.invalid(format!("Invalid parameter at 'ImageManifest': {why}")))?;
@@ -327,7 +327,7 @@ pub(super) fn get(records: &Records<'_>, given: &Members) -> Answered {
 }
 
 /// By a tag that goes, and the image with its last one; by a digest the image with all its tags.
-pub(super) fn delete(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn delete(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let mut repository = Repository::of(records, given)?;
     let (mut changes, mut gone, mut failures) = (Vec::new(), Vec::new(), Vec::new());
     for asked in repository.ids(given)? {
@@ -427,7 +427,7 @@ pub(super) fn check_layers(records: &Records<'_>, given: &Members) -> Answered {
     Ok(set(json!({ "layers": layers.collect::<Vec<_>>(), "failures": [] })))
 }
 
-pub(super) fn keep_layer(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn keep_layer(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let name = text(given, "repositoryName");
     repository(records, name)?;
     let blob: Blob = typed(given, "blob").ok_or_else(|| records.invalid("The request must have the member blob."))?;
@@ -438,7 +438,7 @@ pub(super) fn keep_layer(records: &Records<'_>, given: &Members) -> Result<Decid
     Ok((vec![Layer { blob, used: records.now }.put(&row)], Members::new()))
 }
 
-pub(super) fn forget_layer(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn forget_layer(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let (repository, digest) = (Repository::of(records, given)?, text(given, "digest"));
     let has = |image: &&Image| image.manifest.blobs.iter().any(|blob| blob.digest == digest);
     if let Some(image) = repository.images.iter().find(has) {
@@ -447,14 +447,14 @@ pub(super) fn forget_layer(records: &Records<'_>, given: &Members) -> Result<Dec
     Ok((vec![Layer::remove(&repository.row(digest))], Members::new()))
 }
 
-pub(super) fn keep_address(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn keep_address(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let all: Vec<(String, Address)> = Address::under(records, "").collect();
     let oldest = all.iter().min_by_key(|(_, address)| address.since).filter(|_| all.len() >= ADDRESSES_MAX);
     let new = Address { since: records.now }.put(&Address::name(text(given, "address")));
     Ok((oldest.map(|(name, _)| Address::remove(name)).into_iter().chain([new]).collect(), Members::new()))
 }
 
-pub(super) fn expire(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn expire(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     Ok((Repository::of(records, given)?.expire(), Members::new()))
 }
 
@@ -465,7 +465,7 @@ pub(in super::super) fn due(records: &Records<'_>) -> Vec<String> {
     all.filter_map(|one| Some(one.name.clone()).filter(|_| !one.expire().is_empty())).collect()
 }
 
-pub(super) fn put_policy(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn put_policy(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let mut repository = Repository::of(records, given)?;
     let policy = Policy::read(text(given, "lifecyclePolicyText"));
     let policy = policy.map_err(|why| invalid_policy(records, &format!("{INVALID}: {why}")))?;
@@ -475,7 +475,7 @@ pub(super) fn put_policy(records: &Records<'_>, given: &Members) -> Result<Decid
     Ok((changes, answer))
 }
 
-pub(super) fn delete_repository(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn delete_repository(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let repository = Repository::of(records, given)?;
     if !repository.images.is_empty() && typed(given, "force") != Some(true) {
         let text = format!(

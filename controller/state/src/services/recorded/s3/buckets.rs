@@ -1,6 +1,6 @@
 //! S3's buckets. They are of no region: controllers ask for all in their own, and say which one a new bucket is to name.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::ids;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -35,7 +35,7 @@ impl Row for Bucket {
 
 impl Bucket {
     /// The one that a request names.
-    pub(super) fn of(records: &Records<'_>, given: &Members) -> Result<Self, EcsError> {
+    pub(super) fn of(records: &Records<'_>, given: &Members) -> Result<Self, AwsError> {
         let found = Self::get(records, text(given, "Bucket"));
         found.ok_or_else(|| refused("NoSuchBucket", "The specified bucket does not exist"))
     }
@@ -60,7 +60,7 @@ fn is_name(name: &str) -> bool {
     (3..=63).contains(&name.len()) && name.split('.').all(is_label) && name.parse::<std::net::Ipv4Addr>().is_err()
 }
 
-pub(super) fn create(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn create(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let name = text(given, "Bucket");
     if !is_name(name) {
         return Err(refused("InvalidBucketName", "The specified bucket is not valid."));
@@ -86,7 +86,7 @@ pub(super) fn create(records: &Records<'_>, given: &Members) -> Result<Decided, 
     Ok((changes, answer))
 }
 
-pub(super) fn delete(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn delete(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let bucket = Bucket::of(records, given)?;
     if bucket.objects > 0 {
         return Err(refused("BucketNotEmpty", "The bucket you tried to delete is not empty"));

@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
@@ -39,7 +39,7 @@ pub(super) fn repeated(given: &Members, name: &str) -> Option<String> {
 }
 
 /// The keys that come after one.
-fn page(records: &Records<'_>, given: &Members, after: &str, has_owner: bool) -> Result<Page, EcsError> {
+fn page(records: &Records<'_>, given: &Members, after: &str, has_owner: bool) -> Result<Page, AwsError> {
     let bucket = Bucket::of(records, given)?;
     let size = given.get("MaxKeys").map_or(Some(PAGE_MAX), |_| typed(given, "MaxKeys"));
     let size = size.ok_or_else(|| records.invalid("max-keys can't be negative."))?.min(PAGE_MAX);

@@ -7,7 +7,7 @@ mod settings;
 mod tags;
 mod uploads;
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 
 use super::declaration::{Does, Kind, Operation, Pages, Service, Tagging};
 use super::records::Records;
@@ -148,7 +148,7 @@ pub(super) const OWN: &[Operation] = &[
     Operation::new(UNTAG_BUCKET, Does::Decide(tags::change_of_bucket), SETTING, "{}").formerly(None),
 ];
 
-fn unsupported(what: &str) -> EcsError {
+fn unsupported(what: &str) -> AwsError {
     refused("NotImplemented", format!("{what} isn't supported: Drydock has a part of S3 only."))
 }
 

@@ -1,7 +1,7 @@
 //! S3's objects: what is said of each, and the blobs that its bytes are in. The controller that took the bytes adds `Blobs`, `ETag`
 //! and `Checksum` to a request, and `Source` with the bucket and the key of a copy; it finds them in the answers of reads.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -63,7 +63,7 @@ impl Row for Object {
 
 impl Properties {
     /// As a request for a new object has them.
-    pub(super) fn of(records: &Records<'_>, given: &Members) -> Result<Self, EcsError> {
+    pub(super) fn of(records: &Records<'_>, given: &Members) -> Result<Self, AwsError> {
         if let Some(name) = given.keys().find(|name| REFUSED.iter().any(|refused| name.starts_with(refused))) {
             return Err(unsupported(name));
         }
@@ -81,7 +81,7 @@ impl Properties {
         some(&self.headers, &["BucketKeyEnabled", "SSEKMSKeyId", "ServerSideEncryption"])
     }
 
-    fn checked(self) -> Result<Self, EcsError> {
+    fn checked(self) -> Result<Self, AwsError> {
         if self.tags.len() > TAGS_MAX {
             return Err(refused("InvalidTag", format!("Object tags cannot be greater than {TAGS_MAX}")));
         }
@@ -93,12 +93,12 @@ impl Properties {
     }
 }
 
-fn no_such_key() -> EcsError {
+fn no_such_key() -> AwsError {
     refused("NoSuchKey", "The specified key does not exist.")
 }
 
 /// What a request names in a bucket, if it is there.
-fn find(records: &Records<'_>, bucket: &Bucket, given: &Members) -> Result<Option<Object>, EcsError> {
+fn find(records: &Records<'_>, bucket: &Bucket, given: &Members) -> Result<Option<Object>, AwsError> {
     if given.get("VersionId").is_some_and(|version| version != VERSION) {
         return Err(refused("NoSuchVersion", "The specified version does not exist: objects have no versions here."));
     }
@@ -106,7 +106,7 @@ fn find(records: &Records<'_>, bucket: &Bucket, given: &Members) -> Result<Optio
 }
 
 /// Whether a write may go on that names the ETag which it has seen.
-fn check_match(known: Option<&Object>, etag: &str) -> Result<(), EcsError> {
+fn check_match(known: Option<&Object>, etag: &str) -> Result<(), AwsError> {
     match known {
         _ if etag.is_empty() => Ok(()),
         None => Err(no_such_key()),
@@ -115,13 +115,13 @@ fn check_match(known: Option<&Object>, etag: &str) -> Result<(), EcsError> {
     }
 }
 
-fn precondition_failed() -> EcsError {
+fn precondition_failed() -> AwsError {
     refused("PreconditionFailed", "At least one of the pre-conditions you specified did not hold")
 }
 
 impl Object {
     /// The one that a request names, with the name of its row.
-    fn of(records: &Records<'_>, given: &Members) -> Result<(String, Self), EcsError> {
+    fn of(records: &Records<'_>, given: &Members) -> Result<(String, Self), AwsError> {
         let bucket = Bucket::of(records, given)?;
         Ok((bucket.row(text(given, "Key")), find(records, &bucket, given)?.ok_or_else(no_such_key)?))
     }
@@ -131,7 +131,7 @@ impl Object {
     }
 
     /// Keeps it where a request says, if its conditions hold.
-    pub(super) fn keep(&self, records: &Records<'_>, given: &Members) -> Result<Vec<Change>, EcsError> {
+    pub(super) fn keep(&self, records: &Records<'_>, given: &Members) -> Result<Vec<Change>, AwsError> {
         let mut bucket = Bucket::of(records, given)?;
         let known = find(records, &bucket, given)?;
         check_match(known.as_ref(), text(given, "IfMatch"))?;
@@ -148,7 +148,7 @@ impl Object {
     }
 }
 
-pub(super) fn put(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn put(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let object = Object {
         blobs: typed(given, "Blobs").ok_or_else(|| records.invalid("Objects are put at the AWS port."))?,
         etag: text(given, "ETag").to_owned(),
@@ -164,7 +164,7 @@ pub(super) fn put(records: &Records<'_>, given: &Members) -> Result<Decided, Ecs
 }
 
 /// Refuses a copy onto its own source that changes nothing, and invalid tags.
-pub(super) fn check_copy(records: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+pub(super) fn check_copy(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     let source: Members = typed(given, "Source").unwrap_or_default();
     let is_onto_itself = ["Bucket", "Key"].iter().all(|name| source.get(*name) == given.get(*name));
     let changes = text(given, "MetadataDirective") == "REPLACE"
@@ -177,7 +177,7 @@ pub(super) fn check_copy(records: &Records<'_>, given: &mut Members) -> Result<(
     if text(given, "TaggingDirective") == "REPLACE" { tags::check_of_object(records, given) } else { Ok(()) }
 }
 
-pub(super) fn copy(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn copy(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let source: Members = typed(given, "Source").unwrap_or_default();
     let (_, known) = Object::of(records, &source)?;
     check_match(Some(&known), text(&source, "ETag"))?;
@@ -207,7 +207,7 @@ pub(super) fn get(records: &Records<'_>, given: &Members) -> Answered {
     Ok(answer)
 }
 
-pub(super) fn delete(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn delete(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let mut bucket = Bucket::of(records, given)?;
     let Some(known) = find(records, &bucket, given)? else { return Ok(Decided::default()) };
     check_match(Some(&known), text(given, "IfMatch"))?;
@@ -215,7 +215,7 @@ pub(super) fn delete(records: &Records<'_>, given: &Members) -> Result<Decided, 
     Ok((vec![Object::remove(&bucket.row(text(given, "Key"))), bucket.put(&bucket.name)], Members::new()))
 }
 
-pub(super) fn delete_several(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn delete_several(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let mut bucket = Bucket::of(records, given)?;
     let asked = at(given, "Delete.Objects").and_then(Value::as_array).filter(|all| all.len() <= BATCH_MAX);
     let asked = asked.ok_or_else(|| refused("MalformedXML", format!("Name 1 to {BATCH_MAX} objects.")))?;
@@ -245,7 +245,7 @@ pub(super) fn tags(records: &Records<'_>, given: &Members) -> Answered {
 }
 
 /// Without any, it has none.
-pub(super) fn put_tags(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn put_tags(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let (row, mut object) = Object::of(records, given)?;
     let tags = at(given, "Tagging.TagSet").and_then(Value::as_array).cloned().unwrap_or_default();
     object.properties = Properties { tags, ..object.properties }.checked()?;
@@ -256,7 +256,7 @@ pub(super) fn acl(records: &Records<'_>, given: &Members) -> Answered {
     Ok(Object::of(records, given)?.1.properties.acl.unwrap_or_else(|| settings::canned(records, "private")))
 }
 
-pub(super) fn put_acl(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn put_acl(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let (row, mut object) = Object::of(records, given)?;
     object.properties = Properties { acl: settings::acl(records, given)?, ..object.properties }.checked()?;
     Ok((vec![object.put(&row)], Members::new()))

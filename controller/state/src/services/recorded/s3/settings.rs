@@ -1,6 +1,6 @@
 //! What can be set of a bucket: each is given back as it was put, and nothing comes of it.
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -78,7 +78,7 @@ impl Setting {
         Configuration(set(answer)).put(&self.row(bucket, ""))
     }
 
-    pub(super) fn put(&self, records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+    pub(super) fn put(&self, records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
         let bucket = Bucket::of(records, given)?;
         let value = given.get(self.member);
         let value = value.ok_or_else(|| refused("MissingRequestBodyError", "Request Body is empty"))?;
@@ -110,14 +110,14 @@ impl Setting {
         }
     }
 
-    pub(super) fn delete(&self, records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+    pub(super) fn delete(&self, records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
         let row = self.row(&Bucket::of(records, given)?, text(given, "Id"));
         Ok((vec![Configuration::remove(&row)], Members::new()))
     }
 }
 
 /// What CreateBucket sets.
-pub(super) fn of_new(records: &Records<'_>, bucket: &Bucket, given: &Members) -> Result<Vec<Change>, EcsError> {
+pub(super) fn of_new(records: &Records<'_>, bucket: &Bucket, given: &Members) -> Result<Vec<Change>, AwsError> {
     let mut changes = Vec::from_iter(acl(records, given)?.map(|acl| ACL.keep(bucket, acl.into())));
     if let Some(ownership) = given.get("ObjectOwnership") {
         changes.push(
@@ -135,7 +135,7 @@ pub(super) fn of_new(records: &Records<'_>, bucket: &Bucket, given: &Members) ->
 }
 
 /// The list of grants that a request gives a bucket or an object, as a whole or by the name of a canned one.
-pub(super) fn acl(records: &Records<'_>, given: &Members) -> Result<Option<Members>, EcsError> {
+pub(super) fn acl(records: &Records<'_>, given: &Members) -> Result<Option<Members>, AwsError> {
     if let Some(name) = given.keys().find(|name| name.starts_with("Grant")) {
         return Err(super::unsupported(name));
     }
@@ -161,7 +161,7 @@ pub(super) fn canned(records: &Records<'_>, name: &str) -> Members {
     set(json!({ "Owner": owner(records), "Grants": grants }))
 }
 
-pub(super) fn put_acl(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn put_acl(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let bucket = Bucket::of(records, given)?;
     let acl = acl(records, given)?.ok_or_else(|| refused("MissingSecurityHeader", "The request has no grants."))?;
     Ok((vec![ACL.keep(&bucket, acl.into())], Members::new()))

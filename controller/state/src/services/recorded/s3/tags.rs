@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 
@@ -32,7 +32,7 @@ fn of_body(given: &Members) -> &[Value] {
     places.into_iter().find_map(|path| at(given, path)?.as_array()).map_or(&[], Vec::as_slice)
 }
 
-fn check(tags: &[Value]) -> Result<(), EcsError> {
+fn check(tags: &[Value]) -> Result<(), AwsError> {
     let mut keys = BTreeSet::new();
     for tag in tags {
         let [key, value] = ["Key", "Value"].map(|name| tag[name].as_str().unwrap_or_default());
@@ -50,7 +50,7 @@ fn check(tags: &[Value]) -> Result<(), EcsError> {
     Ok(())
 }
 
-fn check_count(tags: &[Value]) -> Result<(), EcsError> {
+fn check_count(tags: &[Value]) -> Result<(), AwsError> {
     if tags.len() > BUCKET_TAGS_MAX {
         return Err(refused("InvalidTag", format!("Bucket tag count cannot be greater than {BUCKET_TAGS_MAX}")));
     }
@@ -58,17 +58,17 @@ fn check_count(tags: &[Value]) -> Result<(), EcsError> {
 }
 
 /// Checks the tags that a request gives an object.
-pub(super) fn check_of_object(_: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+pub(super) fn check_of_object(_: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     check(&of_header(given)).and_then(|()| check(of_body(given)))
 }
 
 /// Checks the tags that a request gives a bucket.
-pub(super) fn check_of_bucket(_: &Records<'_>, given: &mut Members) -> Result<(), EcsError> {
+pub(super) fn check_of_bucket(_: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     check_count(of_body(given)).and_then(|()| check(of_body(given)))
 }
 
 /// Adds or replaces the `Tags` of a request, removes its `TagKeys`, and keeps the bucket's other tags.
-pub(super) fn change_of_bucket(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn change_of_bucket(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let named = set(json!({ "Bucket": Bucket::of(records, given)?.name }));
     let known = TAGGING.get(records, &named).unwrap_or_default();
     let (added, removed) = (items(given, "Tags"), items(given, "TagKeys"));

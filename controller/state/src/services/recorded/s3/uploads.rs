@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use drydock_model::error::EcsError;
+use drydock_model::error::AwsError;
 use drydock_model::ids;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -63,7 +63,7 @@ impl Row for Part {
 
 impl Upload {
     /// The one that a request names, with the name of its row.
-    fn of(records: &Records<'_>, given: &Members) -> Result<(String, Self), EcsError> {
+    fn of(records: &Records<'_>, given: &Members) -> Result<(String, Self), AwsError> {
         let row = Bucket::of(records, given)?.row(text(given, "UploadId"));
         let found = Self::get(records, &row).filter(|upload| upload.key == text(given, "Key"));
         let missing =
@@ -94,7 +94,7 @@ fn end(records: &Records<'_>, row: &str) -> Vec<Change> {
 
 impl ChecksumMethod {
     /// The method that a request for a new upload names, if any.
-    fn of(given: &Members) -> Result<Option<Self>, EcsError> {
+    fn of(given: &Members) -> Result<Option<Self>, AwsError> {
         let (algorithm, asked) = (text(given, "ChecksumAlgorithm").to_ascii_uppercase(), text(given, "ChecksumType"));
         // The first is the default.
         let kinds: &[&str] = match algorithm.as_str() {
@@ -116,16 +116,16 @@ impl ChecksumMethod {
     }
 }
 
-pub(super) fn create(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn create(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     begin(records, given, ChecksumMethod::of(given)?)
 }
 
 /// What entries of schema 5 do: they ignore the checksum algorithm.
-pub(super) fn create_without_checksum(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn create_without_checksum(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     begin(records, given, None)
 }
 
-fn begin(records: &Records<'_>, given: &Members, checksum: Option<ChecksumMethod>) -> Result<Decided, EcsError> {
+fn begin(records: &Records<'_>, given: &Members, checksum: Option<ChecksumMethod>) -> Result<Decided, AwsError> {
     let (bucket, key, id) = (Bucket::of(records, given)?, text(given, "Key"), ids::hex32(records.bits, 0));
     if Upload::count(records, &bucket.row("")) >= UPLOADS_MAX {
         return Err(records.invalid(format!("A bucket can have at most {UPLOADS_MAX} unfinished uploads here.")));
@@ -138,7 +138,7 @@ fn begin(records: &Records<'_>, given: &Members, checksum: Option<ChecksumMethod
 }
 
 /// Also one that the controller has copied out of an object.
-pub(super) fn put_part(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn put_part(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let (row, upload) = Upload::of(records, given)?;
     let number = typed(given, "PartNumber").filter(|number| (1..=PARTS_MAX).contains(number));
     let number = number.ok_or_else(|| records.invalid(format!("Part number must be between 1 and {PARTS_MAX}")))?;
@@ -155,7 +155,7 @@ pub(super) fn put_part(records: &Records<'_>, given: &Members) -> Result<Decided
 
 /// The controller has verified the request's checksums, and adds the object's as `Checksum`. A repeated request gets the same answer
 /// for as long as the object is there.
-pub(super) fn complete(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn complete(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let id = text(given, "UploadId");
     let known = Object::get(records, &Bucket::of(records, given)?.row(text(given, "Key")));
     match known.filter(|known| known.upload.as_deref() == Some(id) && known.etag == text(given, "ETag")) {
@@ -165,11 +165,11 @@ pub(super) fn complete(records: &Records<'_>, given: &Members) -> Result<Decided
 }
 
 /// What entries of schema 5 do: the object has neither a checksum nor the id of its upload.
-pub(super) fn complete_without_checksum(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn complete_without_checksum(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     join(records, given, Members::new(), None)
 }
 
-fn join(records: &Records<'_>, given: &Members, checksum: Members, id: Option<String>) -> Result<Decided, EcsError> {
+fn join(records: &Records<'_>, given: &Members, checksum: Members, id: Option<String>) -> Result<Decided, AwsError> {
     let (row, upload) = Upload::of(records, given)?;
     let asked = at(given, "MultipartUpload.Parts").and_then(Value::as_array);
     let mut parts: Vec<Part> = Vec::new();
@@ -218,7 +218,7 @@ fn completed(given: &Members, object: &Object) -> Members {
     object.checksum.clone().into_iter().chain(object.properties.encryption()).chain(set(answer)).collect()
 }
 
-pub(super) fn abort(records: &Records<'_>, given: &Members) -> Result<Decided, EcsError> {
+pub(super) fn abort(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     Ok((end(records, &Upload::of(records, given)?.0), Members::new()))
 }
 
