@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Adds AWS's shapes to the packages under proto/drydock from botocore's own models of the services' APIs.
+"""Adds AWS's shapes to the packages under proto/drydock, here and in the crates of services, from botocore's own models of the services' APIs.
 
 Run it by hand after adding an operation to SERVICES, or to see what AWS added since: `python3 proto/from_botocore.py`
 (it needs `pip install botocore`, nothing else does). A field or enum value that is already in a .proto keeps its
@@ -144,7 +144,7 @@ RECORDED = {
     "cloudfront": {"title": "CloudFront", "model": ("cloudfront", "2020-05-31")},
     "codestar-connections": {"title": "CodeStar Connections", "model": ("codestar-connections", "2019-12-01")},
 }
-TABLES = os.path.join(HERE, "..", "controller", "state", "src", "services", "recorded")
+CRATES = os.path.join(HERE, "..", "controller", "services")
 # What operations that change nothing begin with.
 READS = ("BatchGet", "Describe", "Discover", "Filter", "Get", "List")
 # These are carried out by the leader all the same, as writes are: what they read is with the agents, whose sessions it has.
@@ -287,7 +287,7 @@ class Writer:
         model = load_model(*service["model"])
         self.package = package
         self.service = service
-        self.out = os.path.join(HERE, "drydock", package, "v1")
+        self.out = folder(package)
         self.shapes = model["shapes"]
         self.operations = model["operations"]
         self.numbers = self.read_numbers()
@@ -452,10 +452,18 @@ class Writer:
         return "\n".join(head) + "\n" + body + "\n"
 
 
+def folder(package):
+    """The folder of a package's files. A new package belongs to the crate of the same name."""
+    own = os.path.join("drydock", package, "v1")
+    found = glob.glob(os.path.join(HERE, own)) + glob.glob(os.path.join(CRATES, "*", "proto", own))
+    return found[0] if found else os.path.join(CRATES, package, "proto", own)
+
+
 def declared(package):
     """The operations in a service's table: a file, or a folder of them."""
-    table = os.path.join(TABLES, package.replace("-", "_"))
-    paths = glob.glob(table + ".rs") + glob.glob(os.path.join(table, "*.rs"))
+    sources = glob.glob(os.path.join(CRATES, "*", "src", "**", "*.rs"), recursive=True)
+    tables = [re.sub(r"(/mod)?\.rs$", "", path) for path in sources if 'Table {\n    name: "%s"' % package in open(path).read()]
+    paths = [path for table in tables for path in glob.glob(table + ".rs") + glob.glob(os.path.join(table, "*.rs"))]
     return [name for path in paths for name in re.findall(r'(?:Operation::new|Operation::added|in_registry)\(\s*"(\w+)"', open(path).read())]
 
 
@@ -479,7 +487,7 @@ def files():
         for name in EXTRA_VALUES.keys() & model["shapes"].keys():
             model["shapes"][name].get("enum", []).extend(EXTRA_VALUES[name])
         table = wire.table(model, [], declared(package))
-        yield os.path.join(HERE, "drydock", package, "v1", "wire.txt"), head + table + "\n"
+        yield os.path.join(folder(package), "wire.txt"), head + table + "\n"
 
 
 def main():

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use drydock_controller::RunError;
 use drydock_controller::config::{
-    AwsPort, Config as ControllerConfig, InitialController, LogStoreKind, check_beyond, check_keys, check_public_name,
+    AwsPort, Config as ControllerConfig, InitialController, LogStoreKind, check_fallback, check_keys, check_public_name,
 };
 use drydock_edge::config::{Config as EdgeConfig, Listen};
 use drydock_node_agent::AgentError;
@@ -117,8 +117,8 @@ pub struct AwsFlags {
     aws_throttling: bool,
     /// Another local cloud, such as moto's server or LocalStack, that gets the requests for services that Drydock doesn't have, as
     /// http://127.0.0.1:5000 [they are refused].
-    #[arg(long, value_name = "URL", value_parser = beyond)]
-    beyond: Option<String>,
+    #[arg(long, alias = "beyond", value_name = "URL", value_parser = fallback_endpoint)]
+    fallback_endpoint: Option<String>,
 }
 
 impl AwsFlags {
@@ -128,7 +128,7 @@ impl AwsFlags {
         AwsPort {
             require_signature: self.require_signature.clone().or(port.require_signature),
             throttling: self.aws_throttling || port.throttling,
-            beyond: self.beyond.clone().or(port.beyond),
+            fallback_endpoint: self.fallback_endpoint.clone().or(port.fallback_endpoint),
             ..port
         }
     }
@@ -142,7 +142,7 @@ impl AwsFlags {
     /// Whether anything is asked for.
     #[must_use]
     pub fn are_given(&self) -> bool {
-        self.require_signature.is_some() || self.aws_throttling || self.beyond.is_some()
+        self.require_signature.is_some() || self.aws_throttling || self.fallback_endpoint.is_some()
     }
 
     /// The same for processes that are started elsewhere.
@@ -433,8 +433,8 @@ pub fn public_name(text: &str) -> Result<String, String> {
     check_public_name(text).map(|()| text.to_owned()).map_err(|error| error.0)
 }
 
-fn beyond(text: &str) -> Result<String, String> {
-    check_beyond(text).map(|_| text.to_owned()).map_err(|error| error.0)
+fn fallback_endpoint(text: &str) -> Result<String, String> {
+    check_fallback(text).map(|_| text.to_owned()).map_err(|error| error.0)
 }
 
 fn initial(text: &str) -> Result<InitialController, String> {

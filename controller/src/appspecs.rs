@@ -1,17 +1,18 @@
 //! Reads the AppSpec of a CreateDeployment whose revision is an object of the cluster's own S3.
 
+use drydock_codedeploy::proto::codedeploy::{
+    AppSpecContent, BundleType, CreateDeploymentInput, RevisionLocationType, S3Location,
+};
 use drydock_model::error::{AwsError, ExceptionName};
-use drydock_proto::codedeploy::{AppSpecContent, BundleType, RevisionLocationType, S3Location};
-use drydock_proto::recorded::ReadResourceRequest;
-use drydock_state::services::recorded::stored::Blob;
+use drydock_requests::{Request, answer};
+use drydock_services::ALL;
+use drydock_storage::blobs::Blob;
 use futures_util::TryStreamExt as _;
 use serde_json::{Value, json};
 
 use crate::api::errors::ApiError;
 use crate::blobs::BlobError;
-use crate::calls;
 use crate::core::Core;
-use crate::request::{Request, codedeploy, recorded};
 
 /// A larger object is refused unread. The state has a lower limit for the text.
 const OBJECT_BYTES_MAX: u64 = 1_024 * 1_024;
@@ -23,15 +24,16 @@ fn invalid(text: String) -> ApiError {
 impl Core {
     /// The request with the text of its revision in `appSpecContent`; `None` if it has no revision in S3.
     pub(crate) async fn with_appspec(&self, request: &Request) -> Result<Option<Request>, ApiError> {
-        let Request::CodeDeploy(codedeploy::Request::CreateDeployment(asked)) = request else { return Ok(None) };
-        let mut asked = asked.clone();
-        let Some(revision) = asked.revision.as_mut().filter(|one| one.revision_type() == RevisionLocationType::S3)
-        else {
+        let Some(mut asked) = request.message::<CreateDeploymentInput>().map(|_| request.clone()) else {
+            return Ok(None);
+        };
+        let revision = asked.message_mut::<CreateDeploymentInput>().and_then(|asked| asked.revision.as_mut());
+        let Some(revision) = revision.filter(|one| one.revision_type() == RevisionLocationType::S3) else {
             return Ok(None);
         };
         let content = Some(self.read_appspec(&revision.s3_location.clone().unwrap_or_default()).await?);
         revision.app_spec_content = Some(AppSpecContent { content, sha256: None });
-        Ok(Some(Request::CodeDeploy(codedeploy::Request::CreateDeployment(asked))))
+        Ok(Some(asked))
     }
 
     async fn read_appspec(&self, location: &S3Location) -> Result<String, ApiError> {
@@ -43,10 +45,9 @@ impl Core {
         if let Some(version) = &location.version {
             members["VersionId"] = json!(version);
         }
-        let (service, operation) = ("s3".to_owned(), "GetObject".to_owned());
-        let get = recorded::Request::from(ReadResourceRequest { service, operation, request: members.to_string() });
+        let get = Request::by_name(&ALL, "s3", "GetObject", &members)?;
         let version = self.read_strong().await?;
-        let found = calls::read(&version.state, &self.scope, version.state.now(), &Request::Recorded(get));
+        let found = answer::read(&version.state, &self.scope, version.state.now(), &get, None);
         let found = found.map_err(|error| invalid(format!("The revision {name} can't be read: {error}")))?;
         let object: Value =
             found.to_json().ok().and_then(|json| serde_json::from_slice(&json).ok()).unwrap_or_default();

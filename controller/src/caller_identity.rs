@@ -4,10 +4,10 @@ use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::sts::{
     AssumeRoleRequest, AssumeRoleResponse, AssumedRoleUser, Credentials, GetCallerIdentityResponse,
 };
+use drydock_requests::sts::{Request, Response};
 use siphasher::sip128::SipHasher24;
 
 use crate::caller::Caller;
-use crate::request::sts::{Request, Response};
 
 /// Seconds that a session may last.
 const SESSION_SECONDS: std::ops::RangeInclusive<i32> = 900..=43_200;

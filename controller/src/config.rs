@@ -93,26 +93,27 @@ pub struct AwsPort {
     /// Address of another local cloud, as `http://127.0.0.1:5000`, that gets the requests for services that Drydock doesn't have.
     /// Absent: they are refused.
     #[serde(default)]
-    pub beyond: Option<String>,
+    #[serde(alias = "beyond")]
+    pub fallback_endpoint: Option<String>,
 }
 
 impl AwsPort {
     /// An address, and nothing else asked for.
     #[must_use]
     pub fn at(listen: SocketAddr) -> Self {
-        Self { listen, reset: false, require_signature: None, throttling: false, beyond: None }
+        Self { listen, reset: false, require_signature: None, throttling: false, fallback_endpoint: None }
     }
 
     fn check(&self) -> Result<(), ConfigError> {
-        let Some(url) = &self.beyond else { return Ok(()) };
-        let (host, port) = check_beyond(url)?;
+        let Some(url) = &self.fallback_endpoint else { return Ok(()) };
+        let (host, port) = check_fallback(url)?;
         let own = self.listen.ip();
         let is_own = host
             .parse::<IpAddr>()
             .map_or(host == "localhost", |ip| ip == own || (own.is_unspecified() && ip.is_loopback()));
         if is_own && port == self.listen.port() {
             return Err(ConfigError(format!(
-                "`aws.beyond` must be another cloud's address: {url} is that of `aws.listen`"
+                "`aws.fallback_endpoint` must be another cloud's address: {url} is that of `aws.listen`"
             )));
         }
         Ok(())
@@ -331,11 +332,11 @@ pub fn check_public_name(name: &str) -> Result<(), ConfigError> {
     Ok(())
 }
 
-/// Host and port of another cloud ([`AwsPort::beyond`]).
+/// Host and port of another cloud ([`AwsPort::fallback_endpoint`]).
 ///
 /// # Errors
 /// It isn't the address of one: it has another scheme, or a path.
-pub fn check_beyond(url: &str) -> Result<(String, u16), ConfigError> {
+pub fn check_fallback(url: &str) -> Result<(String, u16), ConfigError> {
     let wrong = || {
         ConfigError(format!("another cloud's address is one like http://127.0.0.1:5000, without a path, not {url:?}"))
     };

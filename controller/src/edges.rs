@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use drydock_elb::routing;
 use drydock_proto::control::{Edge, ListenerPlace};
 use drydock_proto::edge::{Hello, Served, Table};
 use drydock_state::balancing::target_name;
-use drydock_state::routing;
 
 use crate::peers::hex;
 use crate::view::Version;

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use drydock_consensus::RaftId;
 use drydock_model::arn::Scope;
 use drydock_proto::raft::{ForwardRequest, forward_response};
+use drydock_requests::Request;
 use tonic::{Code, Status};
 
 use crate::api::errors::ApiError;
@@ -16,7 +17,6 @@ use crate::invocations::Invocation;
 use crate::leadership::Where;
 use crate::limits::{FORWARD_GRACE, FORWARD_MAX};
 use crate::peers::link::client;
-use crate::request::Request;
 use crate::write::Answer;
 
 /// Prefix of the methods of the control plane's API.
@@ -47,7 +47,7 @@ impl Forwarded {
             return Ok((core.view.index(), body.into()));
         }
         let malformed = |message: String| ApiError::Refused { code: Code::InvalidArgument, message };
-        let decoded = Request::decode(&request.method, &request.body);
+        let decoded = Request::decode(&drydock_services::ALL, &request.method, &request.body);
         let decoded = decoded.ok_or_else(|| malformed(format!("there is no method {}", request.method)))?;
         let decoded = decoded.map_err(|error| malformed(error.to_string()))?;
         let scope = match request.region.is_empty() {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use drydock_model::error::{AwsError, ExceptionName};
-use drydock_state::services::recorded::stored::{self, Blob};
+use drydock_storage::blobs::Blob;
 use serde_json::{Value, json};
 
 use crate::api::errors::ApiError;
@@ -36,9 +36,9 @@ impl Repository {
     /// # Errors
     /// `RepositoryNotFoundException`, or as for a strong read.
     pub(crate) async fn at(core: &Arc<Core>, caller: &Caller, path: &str) -> Result<Self, ApiError> {
-        let mut found = stored::repository(&core.view.now().state, &core.scope, path);
+        let mut found = drydock_storage::blobs::repository(&core.view.now().state, &core.scope, path);
         if found.is_none() {
-            found = stored::repository(&core.read_strong().await?.state, &core.scope, path);
+            found = drydock_storage::blobs::repository(&core.read_strong().await?.state, &core.scope, path);
         }
         let (scope, name) = found.ok_or_else(|| {
             let text = format!("The repository with name '{path}' does not exist in the registry: create it first");

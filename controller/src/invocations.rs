@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use axum::http::HeaderMap;
+use drydock_requests::Request;
 use drydock_state::Outcome;
 use sha2::{Digest as _, Sha256};
 
 use crate::caller::Caller;
 use crate::limits::{INVOCATION_BYTES_MAX, INVOCATIONS_MAX};
 use crate::propose::Proposed;
-use crate::request::Request;
 
 /// The header with the id.
 const ID: &str = "amz-sdk-invocation-id";

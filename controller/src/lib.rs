@@ -7,7 +7,7 @@
 //! - `leader` is everything that only the leader does, as one object that owns its tasks.
 //! - `recovery` makes a new cluster of a folder or a backup, while nothing runs.
 //! - `peers` carries raft's messages, snapshots and forwarded requests; `membership` changes who the controllers are.
-//! - `references` refuses what requests name in other regions and accounts.
+//! - `extensions` has the steps that a few operations of pure services need from a controller.
 //! - `metrics` counts what happens and prints it to whoever watches.
 //! - `explain` tells what the deciders say of a service or a task.
 //! - `parameters` and `secrets` are the edges of their stores; `vault` seals their values, so that none is in the log.
@@ -18,7 +18,6 @@
 //! It may touch sockets, the clock, randomness and its data folder; none of what it calls may (ARCHITECTURE §2.1).
 #![forbid(unsafe_code)]
 
-mod answer;
 mod api;
 mod appspecs;
 mod aws;
@@ -26,7 +25,6 @@ mod blobs;
 mod browsers;
 mod caller;
 mod caller_identity;
-mod calls;
 mod certificates;
 mod clock;
 mod clock_watch;
@@ -38,6 +36,7 @@ mod edges;
 mod events;
 mod execs;
 pub mod explain;
+mod extensions;
 mod files;
 mod foreign;
 mod forward;
@@ -65,8 +64,6 @@ mod peers;
 mod propose;
 mod read;
 pub mod recovery;
-mod references;
-pub mod request;
 mod reset;
 mod run;
 mod run_error;

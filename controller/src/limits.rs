@@ -82,7 +82,7 @@ pub const BLOB_ROOM_BYTES_MIN: u64 = 4 * ROOM_BYTES_MIN;
 /// A blob stays for this long after it was written, and after the state last referred to it: a write or a read may be under way.
 pub const BLOB_GRACE: Duration = Duration::from_secs(10 * 60);
 const _: () = assert!(BLOB_KEEP_MAX.as_secs() + FORWARD_MAX.as_secs() < BLOB_GRACE.as_secs());
-/// Between two looks at which blobs are lacking or unwanted, and which images expire.
+/// Between two looks at which blobs are lacking or unwanted.
 pub const BLOBS_LOOK: Duration = Duration::from_secs(30);
 /// A controller that has been copying blobs for this long reports the rest as missing.
 pub const BLOBS_LATE: Duration = Duration::from_secs(2);
@@ -300,17 +300,17 @@ pub const FILES_WANTED: u64 = 65_536;
 pub const AWS_BODY_MAX: Duration = Duration::from_secs(30);
 /// Bytes of a body on the AWS wire that are read at most, to refuse it; then the connection is closed.
 pub const AWS_BODY_READ_MAX: usize = 64 * 1024 * 1024;
-/// Requests that are with another cloud (`aws.beyond`), and no more than an eighth of the files that the process may have open. One
+/// Requests that are with another cloud (`aws.fallback_endpoint`), and no more than an eighth of the files that the process may have open. One
 /// more is refused with `ThrottlingException`.
-pub const BEYOND_REQUESTS_MAX: usize = 1_000;
+pub const FALLBACK_REQUESTS_MAX: usize = 1_000;
 /// Wait for a connection to it; then the request is refused.
-pub const BEYOND_CONNECT_MAX: Duration = Duration::from_secs(5);
+pub const FALLBACK_CONNECT_MAX: Duration = Duration::from_secs(5);
 /// Wait for its answer, and for each further part of that: as long as a Lambda function may run. Then the request has failed, or its
 /// connection is closed.
-pub const BEYOND_ANSWER_MAX: Duration = Duration::from_mins(15);
+pub const FALLBACK_ANSWER_MAX: Duration = Duration::from_mins(15);
 /// Bytes of a body that is handed on, of which only what is under way is held: S3's largest object in one request, with the
 /// signatures of its parts. A longer one is refused or cut off.
-pub const BEYOND_BODY_BYTES_MAX: u64 = 6 * 1024 * 1024 * 1024;
+pub const FALLBACK_BODY_BYTES_MAX: u64 = 6 * 1024 * 1024 * 1024;
 /// Bytes of a file of keys. A larger one is refused at the start.
 pub const AWS_KEYS_FILE_BYTES_MAX: u64 = 1024 * 1024;
 /// Bytes of a file with the key for secrets that are read.

@@ -18,6 +18,7 @@ use drydock_proto::logs::{
     FilterLogEventsRequest, FilterLogEventsResponse, FilteredLogEvent, GetLogEventsRequest, GetLogEventsResponse,
     LogStream, OrderBy, OutputLogEvent, PutLogEventsRequest, PutLogEventsResponse, SearchedLogStream,
 };
+use drydock_requests::logs::{Request, Response};
 use drydock_state::command::LogChange;
 use drydock_state::query::{LOGS_PAGE_MAX, Query as StateQuery};
 use drydock_state::row::{LogGroupRow, LogStreamRow};
@@ -29,7 +30,6 @@ use crate::caller::Caller;
 use crate::core::Core;
 use crate::leader::Leader;
 use crate::limits::LOG_PLACES_TRIED_MAX;
-use crate::request::logs::{Request, Response};
 
 /// Bytes of the messages in one answer, each with [`EVENT_OVERHEAD`].
 const PAGE_BYTES_MAX: usize = 1_048_576;

@@ -3,12 +3,12 @@
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_model::requests::logs as requests;
+use drydock_requests::logs::{Request, Response};
 use drydock_state::command::LogChange;
 use drydock_state::query::Query;
 use drydock_state::{Command, Outcome, State};
 
 use crate::api::errors::ApiError;
-use crate::request::logs::{Request, Response};
 use crate::write::unexpected;
 
 /// What a write can be refused for without a look at the state.

@@ -85,7 +85,7 @@ impl Machine {
         metrics: Metrics,
     ) -> Self {
         Self {
-            state: State::default(),
+            state: State::default().with_services(&drydock_services::ALL),
             view,
             events,
             leaderships,
@@ -112,7 +112,9 @@ pub(crate) fn import(
     let mut broken = None;
     // A broken file ends the chunks, and is told instead of what the state says about their end.
     let whole = chunks.map_while(|chunk| chunk.map_err(|error| broken = Some(error.to_string())).ok());
-    let imported = State::import(whole).map_err(|error| error.to_string());
+    let imported = State::import(whole)
+        .map(|state| state.with_services(&drydock_services::ALL))
+        .map_err(|error| error.to_string());
     let state = match broken {
         Some(reason) => Err(reason),
         None => imported,

@@ -7,6 +7,7 @@ use drydock_model::arn::Scope;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests::parameters as requests;
 use drydock_proto::ssm::{self, ParameterType};
+use drydock_requests::ssm::{Request, Response};
 use drydock_state::command::{ParameterChange, PutParameter};
 use drydock_state::query::Query;
 use drydock_state::row::ParameterRow;
@@ -14,7 +15,6 @@ use drydock_state::{Command, Outcome, State};
 
 use crate::api::errors::ApiError;
 use crate::data_types;
-use crate::request::ssm::{Request, Response};
 use crate::vault::Vault;
 use crate::write::unexpected;
 

@@ -138,7 +138,8 @@ impl Core {
         caller: Caller,
         command: Command,
     ) -> Result<(Proposed, Arc<Version>), ApiError> {
-        if self.next_schema() < command.since() && self.can_finish_upgrade() {
+        let since = command.since(&self.view.now().state);
+        if self.next_schema() < since && self.can_finish_upgrade() {
             let by = if let Command::Call(call) = &command { &*call.operation } else { command.name() };
             self.finish_upgrade_here(by).await?;
         }
@@ -146,7 +147,7 @@ impl Core {
         {
             let _held = self.clock.hold();
             let schema = if matches!(command, Command::NewEpoch) { self.wanted_schema() } else { self.next_schema() };
-            if schema < command.since() {
+            if schema < since {
                 return Err(ApiError::Unavailable(UPGRADE_FIRST.to_owned()));
             }
             let envelope = Envelope {

@@ -2,18 +2,17 @@
 
 use std::sync::Arc;
 
+use drydock_requests::{Request, Response, answer, references};
 use drydock_state::command::SCHEMA_CALLS;
 
-use crate::answer;
 use crate::api::context::Freshness;
 use crate::api::errors::ApiError;
 use crate::caller::Caller;
 use crate::core::Core;
 use crate::limits::MIN_INDEX_WAIT_MAX;
-use crate::request::{Request, Response};
 use crate::view::Version;
 use crate::write::Answer;
-use crate::{caller_identity, calls, certificates, log_groups, parameters, references, secrets};
+use crate::{caller_identity, extensions, log_groups, parameters, secrets};
 
 impl Core {
     /// Answers a read. Whoever names something that isn't here yet may have made it through another controller a moment ago:
@@ -35,8 +34,7 @@ impl Core {
             });
         }
         references::check(&request, &caller.scope)?;
-        if matches!(request, Request::Ec2(_)) && self.next_schema() < SCHEMA_CALLS && self.can_finish_upgrade() {
-            // The first release has no default VPC.
+        if extensions::needs_upgrade(&request) && self.next_schema() < SCHEMA_CALLS && self.can_finish_upgrade() {
             self.finish_upgrade().await?;
         }
         let version = self.version(freshness).await?;
@@ -62,11 +60,10 @@ impl Core {
             Request::ExecuteCommand(request) => {
                 Response::ExecuteCommand(Box::new(self.execute_command(state, caller, request)?))
             }
-            request if calls::has(request) => {
-                let answer = calls::read(state, scope, self.clock.now_ms(), request)?;
-                certificates::complete(&self.vault, state, request, answer)?
+            request => {
+                let response = answer::read(state, scope, self.clock.now_ms(), request, self.aws_url.as_deref())?;
+                self.completed(state, request, response)?
             }
-            request => answer::read(state, scope, request, self.aws_url.as_deref())?,
         };
         Ok(Answer { response, index: version.index })
     }

@@ -16,7 +16,6 @@ use drydock_consensus::{
     EntryRef, Fatal, Halt, Identity, Membership, RaftId, Role, SnapshotError, SnapshotSource, StateMachine, StoreError,
 };
 use drydock_proto::control::BackupHeader;
-use drydock_state::services::recorded::stored;
 use drydock_state::{Millis, ScopeId, State};
 use prost::Message as _;
 
@@ -216,7 +215,7 @@ pub(crate) fn clear_unused(folder: &Path, by: RaftId) -> Result<bool, Fatal> {
 }
 
 fn missing_blobs(state: &State, folder: &Path) -> usize {
-    stored::digests(state).difference(&Folder::open(folder).digests()).count()
+    drydock_storage::blobs::digests(state).difference(&Folder::open(folder).digests()).count()
 }
 
 fn in_use(folder: &Path, error: Fatal) -> RecoveryError {

@@ -69,8 +69,9 @@ impl Listeners {
     ) -> Result<Self, RunError> {
         let aws = match &config.aws {
             Some(aws) => {
-                let beyond = aws.beyond.as_deref().map(|url| OtherCloud::at(url, files::limit())).transpose()?;
-                Some((listen("AWS", aws.listen)?, Gate::of(aws)?, beyond))
+                let fallback_endpoint =
+                    aws.fallback_endpoint.as_deref().map(|url| OtherCloud::at(url, files::limit())).transpose()?;
+                Some((listen("AWS", aws.listen)?, Gate::of(aws)?, fallback_endpoint))
             }
             None => None,
         };
@@ -358,8 +359,12 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let founds = matches!(start, Start::Bootstrap(_));
     let (directory, metrics) = (Directory::default(), Metrics::new());
     let links = Links::new(directory.clone(), tokio::runtime::Handle::current());
-    let (view, events, leaderships, dirty) =
-        (View::new(drydock_state::State::default(), 0), EventRing::new(0), Leaderships::new(), DirtyFeed::default());
+    let (view, events, leaderships, dirty) = (
+        View::new(drydock_state::State::default().with_services(&drydock_services::ALL), 0),
+        EventRing::new(0),
+        Leaderships::new(),
+        DirtyFeed::default(),
+    );
     links.let_speak(!founds);
     let told = (leaderships.clone(), directory.clone(), dirty.clone());
     let machine = Machine::new(view.clone(), events.clone(), told, metrics.clone());
@@ -395,7 +400,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         fingerprint: credentials.fingerprint,
         scope: Scope { region: config.region.clone(), account: config.account_id.clone() },
         aws_url: addresses.aws,
-        hands_on: config.aws.as_ref().is_some_and(|port| port.beyond.is_some()),
+        hands_on: config.aws.as_ref().is_some_and(|port| port.fallback_endpoint.is_some()),
         public_names: Arc::new(config.known_names()),
         settings: config.settings.clone(),
         handle: handle.clone(),

@@ -6,13 +6,13 @@ use drydock_model::error::AwsError;
 use drydock_model::ids;
 use drydock_model::requests::secrets as requests;
 use drydock_proto::secretsmanager as sm;
+use drydock_requests::secretsmanager::{Request, Response};
 use drydock_state::command::{NewSecretValue, SecretChange};
 use drydock_state::query::{Query, timestamp};
 use drydock_state::row::SecretVersionRow;
 use drydock_state::{Command, Outcome, State};
 
 use crate::api::errors::ApiError;
-use crate::request::secretsmanager::{Request, Response};
 use crate::vault::Vault;
 use crate::write::unexpected;
 

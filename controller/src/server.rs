@@ -10,6 +10,7 @@ use drydock_proto::control::control_server::ControlServer;
 use drydock_proto::edge::edge_control_server::EdgeControlServer;
 use drydock_proto::raft::blobs_server::BlobsServer;
 use drydock_proto::raft::peer_server::PeerServer;
+use drydock_services::ALL;
 use futures_util::TryStreamExt as _;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
@@ -34,7 +35,6 @@ use crate::limits::{
     PEER_SERVED_KEEPALIVE, PEER_WINDOW_BYTES,
 };
 use crate::peers::server::PeerService;
-use crate::request::PATHS;
 
 /// The services of the API port beside AWS's.
 const OWN_SERVICES: [&str; 7] = [
@@ -49,7 +49,7 @@ const OWN_SERVICES: [&str; 7] = [
 
 /// The services of the API port, as reflection lists them and the health service knows them.
 pub(crate) fn services() -> impl Iterator<Item = &'static str> {
-    PATHS.iter().map(|path| path.trim_matches('/')).chain(OWN_SERVICES)
+    drydock_requests::paths(&ALL).into_iter().map(|path| path.trim_matches('/')).chain(OWN_SERVICES)
 }
 
 /// A port could not be served.
@@ -77,8 +77,8 @@ pub(crate) async fn serve_clients(
     stop: CancellationToken,
 ) -> Result<(), ServeError> {
     let aws = async {
-        if let Some((listener, gate, beyond)) = aws {
-            crate::aws::serve(Arc::clone(&core), listener, gate, beyond, stop.clone()).await;
+        if let Some((listener, gate, fallback_endpoint)) = aws {
+            crate::aws::serve(Arc::clone(&core), listener, gate, fallback_endpoint, stop.clone()).await;
         }
         Ok(())
     };
@@ -111,8 +111,8 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
             .include_reflection_service(false)
             .register_encoded_file_descriptor_set(tonic_reflection::pb::v1::FILE_DESCRIPTOR_SET)
             .register_encoded_file_descriptor_set(tonic_reflection::pb::v1alpha::FILE_DESCRIPTOR_SET)
-            .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
-            .register_encoded_file_descriptor_set(drydock_proto::DESCRIPTORS);
+            .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET);
+        let builder = ALL.descriptors().fold(builder, |builder, set| builder.register_encoded_file_descriptor_set(set));
         // The peers' service is on another port.
         services().fold(builder, tonic_reflection::server::Builder::with_service_name)
     };

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use drydock_proto::control::exec_output::Item;
 use drydock_proto::logs::{CreateLogStreamRequest, InputLogEvent, PutLogEventsRequest};
+use drydock_requests::{Request, logs};
 use drydock_state::query::SessionLog;
 use futures_util::StreamExt as _;
 use tokio::sync::mpsc;
@@ -17,7 +18,6 @@ use crate::execs::Outputs;
 use crate::limits::{
     SESSION_LOG_BYTES_MAX, SESSION_LOG_DELAY, SESSION_LOG_EVENTS_MAX, SESSION_LOG_LINE_MAX, SESSION_LOG_PIECES_MAX,
 };
-use crate::request::{Request, logs};
 
 /// Logs what comes out of a session, under its id.
 pub(crate) fn keep(core: &Arc<Core>, log: SessionLog, session: String, outputs: Outputs) -> Outputs {

@@ -4,22 +4,20 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use drydock_consensus::{RaftId, Role};
+use drydock_kit::table;
 use drydock_leader::keys::Keys;
 use drydock_proto::control::{Controller, ControllerRole, StatusResponse};
 use drydock_proto::raft::{IdentifyRequest, IdentifyResponse, SecretsKeys};
-use drydock_state::services::recorded;
 
-use crate::blobs;
 use crate::clock::apart;
-use crate::clock_watch;
 use crate::core::Core;
-use crate::disk;
 use crate::key_watch::told_by;
 use crate::limits::STATUS_PEER_MAX;
 use crate::members::MemberInfo;
 use crate::peer_watch::PeerReport;
 use crate::peers::hex;
 use crate::peers::link::client;
+use crate::{blobs, clock_watch, disk};
 
 /// This build.
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -95,7 +93,7 @@ impl Core {
             other_regions: self.view.now().state.other_regions(&self.scope),
             can_go_back: self.can_go_back(),
             time_ahead_ms: self.clock.off().1,
-            recorded_resources: u32::try_from(recorded::count(&self.view.now().state)).unwrap_or(u32::MAX),
+            recorded_resources: u32::try_from(table::count(&self.view.now().state)).unwrap_or(u32::MAX),
         }
     }
 

@@ -1,8 +1,9 @@
 //! What edges say of targets that are no tasks. It is noted in the log, so that every controller can tell how they are.
 
 use drydock_consensus::Role;
+use drydock_elb::routing;
 use drydock_proto::edge::Checked;
-use drydock_state::{Outcome, routing};
+use drydock_state::Outcome;
 
 use crate::api::errors::ApiError;
 use crate::core::Core;

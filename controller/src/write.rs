@@ -5,13 +5,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use drydock_model::arn::Scope;
+use drydock_model::error::AwsError;
+use drydock_requests::{Request, Response, answer, references};
+use drydock_services::ALL;
 use drydock_state::command::{SCHEMA_CALLS, SCHEMA_STRICTER};
 use drydock_state::query::Query;
+use drydock_state::services::Services as _;
 use drydock_state::{CREATION_RACE_MS, Command, Outcome, State};
 use tokio::time::Instant;
 use tonic::Code;
 
-use crate::answer;
 use crate::api::errors::ApiError;
 use crate::caller::Caller;
 use crate::core::Core;
@@ -19,9 +22,8 @@ use crate::invocations::Invocation;
 use crate::leadership::Where;
 use crate::limits::{LEADER_RETRY, LEADER_WAIT_MAX, OWN_WRITE_WAIT_MAX, REBIND_MAX};
 use crate::propose::Proposed;
-use crate::request::{Request, Response};
 use crate::upgrade::UPGRADE_FIRST;
-use crate::{calls, certificates, log_groups, parameters, references, secrets};
+use crate::{log_groups, parameters, secrets};
 
 /// An answer and the index of the log that it has seen.
 #[derive(Debug)]
@@ -37,8 +39,7 @@ impl Core {
     /// ECS's exception; or nothing was written (no leader, too much under way); or its fate isn't known.
     pub(crate) async fn write(self: &Arc<Self>, request: Request, caller: &Caller) -> Result<Answer, ApiError> {
         let _admitted = self.admission.enter(request.encoded_len())?;
-        references::check(&request, &caller.scope)?;
-        answer::check(&request)?;
+        check(&request, &caller.scope)?;
         if let Request::Logs(asked) = &request
             && self.next_schema() < SCHEMA_CALLS
             && let Some(answered) = log_groups::described(&self.view.now().state, &caller.scope, asked)
@@ -57,7 +58,10 @@ impl Core {
                     done => return done,
                 },
                 // It would say that there is no such operation.
-                Some(Where::There(leader)) if calls::has(&request) && self.links.is_before(leader, SCHEMA_CALLS) => {
+                Some(Where::There(leader))
+                    if matches!(request, Request::Call(_))
+                        && self.links.is_before(leader, ALL.since(request.method())) =>
+                {
                     ApiError::Unavailable(UPGRADE_FIRST.to_owned())
                 }
                 Some(Where::There(leader)) => match self.forward(leader, &request, caller).await {
@@ -80,12 +84,6 @@ impl Core {
         {
             return Ok(Answer { response: Response::Logs(answered?), index: self.view.index() });
         }
-        let seals = matches!(request, Request::Ssm(_) | Request::SecretsManager(_)) || certificates::seals(request);
-        if seals && !self.vault.is_compared() {
-            return Err(ApiError::Unavailable(
-                "no controller leads yet whose key for secrets is known to be that of the others".to_owned(),
-            ));
-        }
         if caller.invocation.is_retry {
             // After it, all that an earlier leader got into the log is applied here.
             let version = self.read_strong().await?;
@@ -93,17 +91,10 @@ impl Core {
                 return Ok(answer);
             }
         }
-        self.prepare_authority(request, caller, term).await?;
-        let completed = Box::pin(self.with_appspec(request)).await?;
-        let request = completed.as_ref().unwrap_or(request);
+        let request = &*self.prepared(request, caller, term).await?;
         for _ in 0..REBIND_MAX {
             let stamp = self.stamp(term);
-            let decided = self.command(&self.view.now().state, request, caller, stamp.seed);
-            let command = match decided {
-                // One that no longer leads doesn't know it at once: what its state lacks may be there.
-                Err(ApiError::Aws(_)) => self.command(&self.read_strong().await?.state, request, caller, stamp.seed)?,
-                decided => decided?,
-            };
+            let command = self.decide(request, caller, stamp.seed).await?;
             if self.can_finish_upgrade() && self.is_new(&stamp, caller, &command)? {
                 self.finish_upgrade_here(request.operation()).await?;
                 continue;
@@ -118,7 +109,7 @@ impl Core {
                 }
                 outcome => {
                     self.outlast_race(request, &outcome).await;
-                    let response = answer::written(&version.state, &caller.scope, request, outcome)?;
+                    let response = written(&version.state, &caller.scope, request, outcome)?;
                     return Ok(Answer { response, index: proposed.index });
                 }
             }
@@ -126,11 +117,21 @@ impl Core {
         Err(ApiError::Overloaded("the instances chosen were taken by others again and again; retry".to_owned()))
     }
 
+    /// The command of a write that [`Self::prepared`] has completed.
+    pub(crate) async fn decide(&self, request: &Request, caller: &Caller, seed: u128) -> Result<Command, ApiError> {
+        let decided = self.command(&self.view.now().state, request, caller, seed);
+        match decided {
+            // One that no longer leads doesn't know it at once: what its state lacks may be there.
+            Err(ApiError::Aws(_)) => self.command(&self.read_strong().await?.state, request, caller, seed),
+            decided => decided,
+        }
+    }
+
     /// The answer to a retry of which an earlier attempt was carried out.
     fn earlier_attempt(&self, state: &State, request: &Request, caller: &Caller) -> Result<Option<Answer>, ApiError> {
         let earlier = caller.invocation.is_retry.then(|| self.invocations.find(caller.invocation.number)).flatten();
         let Some(Proposed { index, outcome }) = earlier else { return Ok(None) };
-        Ok(Some(Answer { response: answer::written(state, &caller.scope, request, outcome)?, index }))
+        Ok(Some(Answer { response: written(state, &caller.scope, request, outcome)?, index }))
     }
 
     /// Until an upgrade from an earlier release has ended, a quick repetition of CreateService is refused as a race. The delay keeps a
@@ -149,14 +150,12 @@ impl Core {
     /// The command of a write as it is decided by a version of the state, with all that must not be in the log in the clear sealed.
     fn command(&self, state: &State, request: &Request, caller: &Caller, seed: u128) -> Result<Command, ApiError> {
         let request = self.in_words_of_all(request, &caller.scope);
-        let command = match certificates::sealed(&self.vault, &caller.scope, request, seed)? {
+        match self.sealed(&caller.scope, request, seed)? {
             Request::Ssm(request) => parameters::command(&self.vault, state, &caller.scope, request, seed),
             Request::Logs(request) => log_groups::command(request),
             Request::SecretsManager(request) => secrets::command(&self.vault, state, &caller.scope, request, seed),
-            request if calls::has(&request) => calls::command(&request),
-            request => answer::command(request),
-        }?;
-        Ok(drydock_reconcile::command_for(state, &caller.scope, command, seed)?)
+            request => Ok(answer::command(state, &caller.scope, request, seed)?),
+        }
     }
 
     /// A write as every controller understands it: the first release finds deployments by their numbers alone.
@@ -180,6 +179,29 @@ impl Core {
         // Late or not, the write is done.
         let _ = self.view.at_least(answer.index, OWN_WRITE_WAIT_MAX).await;
         Ok(answer)
+    }
+}
+
+/// Refuses what is wrong regardless of the state, so that it never enters the log.
+pub(crate) fn check(request: &Request, scope: &Scope) -> Result<(), AwsError> {
+    references::check(request, scope)?;
+    match request {
+        Request::Ssm(request) => parameters::check(request),
+        Request::SecretsManager(request) => secrets::check(request),
+        Request::Logs(request) => log_groups::check(request),
+        request => answer::check(request),
+    }
+}
+
+/// The response to a write, from its outcome. `state` has seen its entry.
+fn written(state: &State, scope: &Scope, request: &Request, outcome: Outcome) -> Result<Response, ApiError> {
+    match (request, outcome) {
+        (Request::Ssm(request), outcome) => parameters::written(request, outcome).map(Response::Ssm),
+        (Request::Logs(request), outcome) => log_groups::written(request, &outcome).map(Response::Logs),
+        (Request::SecretsManager(request), outcome) => {
+            secrets::written(state, request, outcome).map(Response::SecretsManager)
+        }
+        (request, outcome) => Ok(answer::written(state, scope, request, outcome)?),
     }
 }
 

@@ -5,13 +5,13 @@ mod agents;
 mod answers;
 mod aws;
 mod aws_fuzz;
-mod beyond;
 mod clocks;
 mod cluster;
 mod credentials;
 mod disks;
 mod ec2;
 mod elb;
+mod fallback;
 mod rest;
 mod support;
 

@@ -30,17 +30,16 @@ mod wire;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::support::{Cluster, Member, eventually};
 use drydock_controller::config::make_secrets_key;
-use drydock_controller::request::{
-    Request, acm, codedeploy, ec2, elasticloadbalancingv2 as elb, iam, logs, resourcegroupstaggingapi as tagging,
-    secretsmanager, ssm, sts,
-};
+use drydock_requests::Request;
+use drydock_services::ALL;
 use serde_json::{Value, json};
 use table::{Line, Row, Table};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use wire::Wire;
+
+use crate::support::{Cluster, Member, eventually};
 
 /// What is asked of every operation. Nothing changes by a read, whose second answer is the first: `twice` is for writes.
 const KINDS: [&str; 5] = ["missing", "account", "region", "long", "twice"];
@@ -52,35 +51,24 @@ struct Service {
     /// That of its protos.
     package: &'static str,
     wire: Wire,
-    operations: &'static [(&'static str, bool)],
 }
 
-const fn service(
-    prefix: &'static str,
-    package: &'static str,
-    wire: Wire,
-    operations: &'static [(&'static str, bool)],
-) -> Service {
-    Service { prefix, package, wire, operations }
+const fn service(prefix: &'static str, package: &'static str, wire: Wire) -> Service {
+    Service { prefix, package, wire }
 }
 
 const SERVICES: [Service; 11] = [
-    service("", "ecs", Wire::Json("AmazonEC2ContainerServiceV20141113"), Request::OPERATIONS),
-    service("ssm:", "ssm", Wire::Json("AmazonSSM"), ssm::Request::OPERATIONS),
-    service("secretsmanager:", "secretsmanager", Wire::Json("secretsmanager"), secretsmanager::Request::OPERATIONS),
-    service("logs:", "logs", Wire::Json("Logs_20140328"), logs::Request::OPERATIONS),
-    service("sts:", "sts", Wire::Query("2011-06-15"), sts::Request::OPERATIONS),
-    service("iam:", "iam", Wire::Query("2010-05-08"), iam::Request::OPERATIONS),
-    service("ec2:", "ec2", Wire::Ec2("2016-11-15"), ec2::Request::OPERATIONS),
-    service(
-        "tagging:",
-        "resourcegroupstaggingapi",
-        Wire::Json("ResourceGroupsTaggingAPI_20170126"),
-        tagging::Request::OPERATIONS,
-    ),
-    service("acm:", "acm", Wire::Json("CertificateManager"), acm::Request::OPERATIONS),
-    service("codedeploy:", "codedeploy", Wire::Json("CodeDeploy_20141006"), codedeploy::Request::OPERATIONS),
-    service("elasticloadbalancing:", "elasticloadbalancingv2", Wire::Query("2015-12-01"), elb::Request::OPERATIONS),
+    service("", "ecs", Wire::Json("AmazonEC2ContainerServiceV20141113")),
+    service("ssm:", "ssm", Wire::Json("AmazonSSM")),
+    service("secretsmanager:", "secretsmanager", Wire::Json("secretsmanager")),
+    service("logs:", "logs", Wire::Json("Logs_20140328")),
+    service("sts:", "sts", Wire::Query("2011-06-15")),
+    service("iam:", "iam", Wire::Query("2010-05-08")),
+    service("ec2:", "ec2", Wire::Ec2("2016-11-15")),
+    service("tagging:", "resourcegroupstaggingapi", Wire::Json("ResourceGroupsTaggingAPI_20170126")),
+    service("acm:", "acm", Wire::Json("CertificateManager")),
+    service("codedeploy:", "codedeploy", Wire::Json("CodeDeploy_20141006")),
+    service("elasticloadbalancing:", "elasticloadbalancingv2", Wire::Query("2015-12-01")),
 ];
 
 /// The service of an operation, and its name there.
@@ -154,7 +142,7 @@ fn is_leaving(answer: &Answer) -> bool {
 fn members() -> BTreeMap<String, BTreeMap<String, Value>> {
     use prost::Message as _;
     use prost_types::field_descriptor_proto::{Label, Type};
-    let files = prost_types::FileDescriptorSet::decode(drydock_proto::DESCRIPTORS).unwrap().file;
+    let files = prost_types::FileDescriptorSet::decode(&*ALL.descriptors().collect::<Vec<_>>().concat()).unwrap().file;
     let (mut messages, mut inputs) = (BTreeMap::new(), BTreeMap::new());
     for file in &files {
         let all = file.message_type.iter().map(|message| (format!(".{}.{}", file.package(), message.name()), message));
@@ -166,9 +154,8 @@ fn members() -> BTreeMap<String, BTreeMap<String, Value>> {
     let is_list = |kind: &str| messages.get(kind).is_some_and(|m| m.field.len() == 1 && m.field[0].name() == "items");
     let mut found = BTreeMap::new();
     for service in &SERVICES {
-        for (operation, _) in service.operations {
-            let package = format!("drydock.{}.v1", service.package);
-            let name = inputs.get(&(package.as_str(), *operation)).unwrap_or_else(|| panic!("no {operation}"));
+        let package = format!("drydock.{}.v1", service.package);
+        for ((_, operation), name) in inputs.iter().filter(|((of, _), _)| *of == package) {
             let message = messages.get(*name).unwrap_or_else(|| panic!("no {name}"));
             // Members from 1000 on are none of AWS's.
             let empty = message.field.iter().filter(|field| field.number() < 1_000).filter_map(|field| {
@@ -207,7 +194,7 @@ fn lacking(tables: &[Table], members: &BTreeMap<String, BTreeMap<String, Value>>
             continue;
         };
         let (service, name) = find(operation);
-        let is_write = service.operations.iter().any(|(known, write)| *known == name && *write);
+        let is_write = Request::named(&ALL, service.package, name).is_some_and(|request| request.is_write());
         let kinds = KINDS.iter().copied().filter(|kind| is_write || *kind != "twice");
         let wanted = kinds.chain(members.keys().map(String::as_str)).filter(|one| !told.contains(one));
         let wanted: Vec<&str> = wanted.collect();

@@ -19,10 +19,7 @@ async fn boto3_reaches_every_operation() {
     make_secrets_key(&key).unwrap();
     // HTTPS needs certificates, whose authority is kept encrypted.
     let cluster = Cluster::start_with(1, |config| config.secrets_key = Some(key.clone())).await;
-    let names: Vec<&str> = drydock_controller::request::elasticloadbalancingv2::Request::OPERATIONS
-        .iter()
-        .map(|(name, _)| *name)
-        .collect();
+    let names = drydock_services::ALL.rpcs().filter(|rpc| rpc.package == "elasticloadbalancingv2").map(|rpc| rpc.name);
     let mut command = client("python3", &format!("http://{}", cluster.members[0].aws), cluster.folder.path());
     command.args(["-c", OPERATIONS]).args(names);
     says(command).await;

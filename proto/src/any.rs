@@ -17,7 +17,7 @@ pub trait Tabled {
 
 /// A message that is written, as protobuf or by serde.
 #[derive(Clone, Copy)]
-pub struct AnyMessage<'a>(pub(crate) View<'a>);
+pub struct AnyMessage<'a>(#[doc(hidden)] pub View<'a>);
 
 impl AnyMessage<'_> {
     /// How many bytes its protobuf form has.
@@ -42,7 +42,7 @@ impl Serialize for AnyMessage<'_> {
 }
 
 /// A message that is read, from protobuf or by serde.
-pub struct Blank<'a>(pub(crate) Slot<'a>);
+pub struct Blank<'a>(#[doc(hidden)] pub Slot<'a>);
 
 impl Blank<'_> {
     /// Reads its protobuf form.

@@ -25,14 +25,14 @@ trait Sink {
 }
 
 /// The bytes of a message's fields.
-pub(crate) fn encoded_len(message: View<'_>) -> usize {
+pub fn encoded_len(message: View<'_>) -> usize {
     let mut count = Count(0);
     fields(message, &mut count);
     count.0
 }
 
 /// Writes a message's fields.
-pub(crate) fn encode(message: View<'_>, out: &mut dyn BufMut) {
+pub fn encode(message: View<'_>, out: &mut dyn BufMut) {
     fields(message, &mut Writer(out));
 }
 
@@ -188,7 +188,7 @@ impl Sink for Writer<'_> {
 }
 
 /// Reads all fields that are in these bytes into a message.
-pub(crate) fn merge(mut message: Slot<'_>, mut from: &[u8]) -> Result<(), DecodeError> {
+pub fn merge(mut message: Slot<'_>, mut from: &[u8]) -> Result<(), DecodeError> {
     while !from.is_empty() {
         let (number, kind) = decode_key(&mut from)?;
         merge_field(message.reborrow(), number, kind, &mut from, DecodeContext::default())?;
@@ -198,7 +198,7 @@ pub(crate) fn merge(mut message: Slot<'_>, mut from: &[u8]) -> Result<(), Decode
 
 /// Reads the field of a message whose key was just read. One that it doesn't have is passed over. `depth` bounds only
 /// groups in such a field: messages nest no deeper than their types.
-pub(crate) fn merge_field(
+pub fn merge_field(
     message: Slot<'_>,
     number: u32,
     kind: WireType,

@@ -8,39 +8,39 @@ use prost::encoding::WireType;
 use prost_types::Timestamp;
 
 /// Number and spelling of an enum's values.
-pub(crate) type Spellings = &'static [(i32, &'static str)];
+pub type Spellings = &'static [(i32, &'static str)];
 
 /// The members of a message, in the order in which they are written.
-pub(crate) struct Table {
-    pub(crate) name: &'static str,
+pub struct Table {
+    pub name: &'static str,
     /// As JSON has them. At most 128, which the build sees to.
-    pub(crate) names: &'static [&'static str],
-    pub(crate) rules: &'static [Rule],
+    pub names: &'static [&'static str],
+    pub rules: &'static [Rule],
     /// As protobuf has them, in the order of their numbers.
-    pub(crate) fields: &'static [Field],
+    pub fields: &'static [Field],
 }
 
 /// A member in protobuf.
 #[derive(Clone, Copy)]
-pub(crate) struct Field {
-    pub(crate) number: u16,
+pub struct Field {
+    pub number: u16,
     /// Which member it is. Past the table's names stands the one that JSON doesn't have: [`Shape::given_empty`].
-    pub(crate) at: u8,
+    pub at: u8,
     /// Whether zero, false and the empty text are values of their own, and so are written.
-    pub(crate) has_presence: bool,
+    pub has_presence: bool,
 }
 
 /// What a member's type doesn't tell.
 #[derive(Clone, Copy)]
-pub(crate) struct Rule {
-    pub(crate) form: Form,
+pub struct Rule {
+    pub form: Form,
     /// Written even where it is absent or empty.
-    pub(crate) always: bool,
+    pub always: bool,
 }
 
 /// How a member's values are spelt.
 #[derive(Clone, Copy)]
-pub(crate) enum Form {
+pub enum Form {
     Plain,
     /// Numbers that stand for words. Where the member is always written, 0 is `null`; elsewhere it is an error.
     Enum(&'static Spellings),
@@ -53,7 +53,7 @@ pub(crate) enum Form {
 }
 
 /// A message with members.
-pub(crate) trait Shape {
+pub trait Shape {
     fn table(&self) -> &'static Table;
     fn member(&self, at: usize) -> &dyn Value;
     fn member_mut(&mut self, at: usize) -> &mut dyn Value;
@@ -71,13 +71,13 @@ pub(crate) trait Shape {
 }
 
 /// How the note about an empty list ends.
-pub(crate) const LIST: &str = "[]";
+pub const LIST: &str = "[]";
 /// The same of a map.
-pub(crate) const MAP: &str = "{}";
+pub const MAP: &str = "{}";
 
 /// Whatever a member, an item or an entry holds. A message's methods are never inlined: whoever made a `dyn` of it in another crate
 /// would compile its members' code there once more.
-pub(crate) trait Value {
+pub trait Value {
     fn view(&self) -> View<'_>;
     fn slot(&mut self) -> Slot<'_>;
 
@@ -92,7 +92,7 @@ pub(crate) trait Value {
 
 /// A value, to be looked at.
 #[derive(Clone, Copy)]
-pub(crate) enum View<'a> {
+pub enum View<'a> {
     Absent,
     Bool(bool),
     Int32(i32),
@@ -111,7 +111,7 @@ pub(crate) enum View<'a> {
 }
 
 /// A value, to be filled.
-pub(crate) enum Slot<'a> {
+pub enum Slot<'a> {
     Bool(&'a mut bool),
     Int32(&'a mut i32),
     Int64(&'a mut i64),
@@ -132,7 +132,7 @@ pub(crate) enum Slot<'a> {
 
 impl Slot<'_> {
     /// The same message, to be filled once more. Of anything else, a slot that takes nothing.
-    pub(crate) fn reborrow(&mut self) -> Slot<'_> {
+    pub fn reborrow(&mut self) -> Slot<'_> {
         match self {
             Self::Structure(shape) => Slot::Structure(*shape),
             Self::Bare(value, form) => Slot::Bare(*value, *form),
@@ -141,12 +141,13 @@ impl Slot<'_> {
     }
 }
 
-pub(crate) trait Optional {
+pub trait Optional {
     /// Makes it present, if it isn't.
     fn fill(&mut self) -> &mut dyn Value;
 }
 
-pub(crate) trait List {
+#[allow(clippy::len_without_is_empty, reason = "only generated code sees this trait")]
+pub trait List {
     fn len(&self) -> usize;
     fn item(&self, at: usize) -> &dyn Value;
     /// Appends an item.
@@ -155,7 +156,7 @@ pub(crate) trait List {
     fn packed_as(&self) -> Option<WireType>;
 }
 
-pub(crate) trait Map {
+pub trait Map {
     fn entries(&self) -> Vec<(&str, &dyn Value)>;
     /// Adds an entry, in place of one with the same key.
     fn add(&mut self, key: String) -> &mut dyn Value;
@@ -164,7 +165,7 @@ pub(crate) trait Map {
 }
 
 /// Fills an entry's key and value.
-pub(crate) type EntryReader<'a> = dyn FnMut(&mut String, &mut dyn Value) -> Result<(), DecodeError> + 'a;
+pub type EntryReader<'a> = dyn FnMut(&mut String, &mut dyn Value) -> Result<(), DecodeError> + 'a;
 
 macro_rules! leaves {
     ($($type:ty: $variant:ident($view:expr) $(packed as $packed:ident)?,)*) => {$(

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use drydock_proto::{ecs, elasticloadbalancingv2 as elb};
 use drydock_state::command::{Call, SCHEMA_CALLS};
-use drydock_state::{Command, State, services};
+use drydock_state::{Command, State};
 use prost::Message;
 
 use crate::client::subnet;
@@ -121,7 +121,7 @@ pub(crate) fn weights(state: &State, rule: &str) -> BTreeMap<String, i32> {
 /// What a read finds; nothing where it is refused.
 fn ask<A: Message + Default>(state: &State, operation: &str, request: &impl Message) -> A {
     let path = format!("{ELB}{operation}");
-    let answer = services::read(state, &scope(), state.now(), &path, &request.encode_to_vec());
+    let answer = state.read(&scope(), state.now(), &path, &request.encode_to_vec());
     answer.and_then(Result::ok).and_then(|answer| A::decode(answer.as_slice()).ok()).unwrap_or_default()
 }
 

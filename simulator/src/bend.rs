@@ -8,7 +8,8 @@ use drydock_model::arn::Scope;
 use drydock_model::status::{HealthStatus, TaskStatus};
 use drydock_proto::ecs::SchedulingStrategy;
 use drydock_proto::elasticloadbalancingv2::Rule;
-use drydock_proto::state::{Chunk, InstanceRow as InstanceInFile, Rows, TaskKey as KeyInFile, chunk::Chunk as Part};
+use drydock_proto::state::chunk::Chunk as Part;
+use drydock_proto::state::{Chunk, InstanceRow as InstanceInFile, Rows, TaskKey as KeyInFile};
 use drydock_state::command::{ReportTimes, SCHEMA, TaskReport};
 use drydock_state::plan::StopTask;
 use drydock_state::{Change, Command, Envelope, ImportError, InstanceKey, State, TaskKey};
@@ -159,7 +160,10 @@ fn edited(state: &State, change: impl Fn(&mut Rows)) -> Option<State> {
             change(rows);
         }
     }
-    let import = |chunks: &[Chunk]| State::import(chunks.iter().map(Chunk::encode_to_vec));
+    let import = |chunks: &[Chunk]| {
+        State::import(chunks.iter().map(Chunk::encode_to_vec))
+            .map(|state| state.with_services(&crate::machine::SERVICES))
+    };
     match import(&chunks) {
         // The trailer is that of the old rows; what the new ones' would be, the refusal says.
         Err(ImportError::Digest { rows, found, .. }) => {

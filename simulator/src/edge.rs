@@ -4,11 +4,11 @@
 use std::cell::RefCell;
 use std::net::{IpAddr, Ipv4Addr};
 
+use drydock_elb::routing;
 use drydock_proto::edge::Table;
 use drydock_proto::elasticloadbalancingv2::TargetHealthStateEnum as Health;
 use drydock_routing::listener::Outcome;
 use drydock_routing::{Chance, Request, Routes, Site, Speaks};
-use drydock_state::routing;
 use http::{HeaderMap, Method, Uri};
 
 use crate::EPOCH_MS;

@@ -10,6 +10,7 @@ use std::sync::mpsc::{Receiver, Sender};
 
 use drydock_consensus::snapshot::Walk;
 use drydock_consensus::{EntryRef, Halt, Membership, RaftId, Role, SnapshotError, SnapshotSource, StateMachine};
+use drydock_kit::Registry;
 use drydock_state::{Envelope, Key, Millis, Outcome, State, codec};
 
 use crate::aside::{Aside, Seen};
@@ -66,6 +67,9 @@ pub(crate) fn remember(history: &mut History, agreed: Agreed) {
     }
 }
 
+/// Simulations use no other service, so editing one never rebuilds the simulator.
+pub(crate) static SERVICES: Registry = Registry(&[&drydock_elb::SERVICE]);
+
 /// The state of one replica.
 pub(crate) struct Machine {
     state: Arc<State>,
@@ -81,7 +85,14 @@ pub(crate) struct Machine {
 impl Machine {
     /// One that is empty. `history` and `agreed` are what it may take over.
     pub(crate) fn new(told: Sender<Told>, bug: Option<Bug>, history: History, agreed: Receiver<Agreed>) -> Self {
-        Self { state: Arc::default(), aside: None, told, history, agreed, bent: bug.map(Bent::new) }
+        Self {
+            state: Arc::new(State::default().with_services(&SERVICES)),
+            aside: None,
+            told,
+            history,
+            agreed,
+            bent: bug.map(Bent::new),
+        }
     }
 
     /// The same, applied to on a thread of its own until it leads. Nobody hears of single entries until then.
@@ -171,7 +182,9 @@ impl StateMachine for Machine {
         chunks: &mut dyn Iterator<Item = Result<Vec<u8>, SnapshotError>>,
     ) -> Result<(), Halt> {
         let whole: Vec<Vec<u8>> = chunks.map_while(Result::ok).collect();
-        let state = State::import(whole).map_err(|error| Halt { index, reason: error.to_string() })?;
+        let state = State::import(whole)
+            .map(|state| state.with_services(&SERVICES))
+            .map_err(|error| Halt { index, reason: error.to_string() })?;
         // With all that isn't in a snapshot, and is made anew of it: later entries may be taken over, and with them that.
         if self.history().get(&index).is_some_and(|agreed| *agreed.entry.state != state) {
             return Err(Halt { index, reason: "a snapshot gives another state than its entry".to_owned() });

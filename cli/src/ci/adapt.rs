@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use drydock_kit::proto::recorded::ReadResourceRequest;
 use drydock_model::capacity::{FARGATE, FARGATE_SPOT};
 use drydock_model::functions::{Function, function};
 use drydock_proto::Operation;
@@ -12,7 +13,6 @@ use drydock_proto::ecs::{
 };
 use drydock_proto::elasticloadbalancingv2::DescribeTargetGroupsInput;
 use drydock_proto::logs::DescribeLogGroupsRequest;
-use drydock_proto::recorded::ReadResourceRequest;
 use drydock_proto::secretsmanager::DescribeSecretRequest;
 use drydock_proto::ssm::GetParameterRequest;
 use serde::Serialize;

@@ -5,8 +5,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use bollard::Docker;
+use drydock_ec2::proto::machines::{ListMachinesRequest, ListMachinesResponse, Machine, ReportMachinesRequest};
 use drydock_node_agent::leftovers;
-use drydock_proto::machines::{ListMachinesRequest, ListMachinesResponse, Machine, ReportMachinesRequest};
 use serde_json::json;
 
 use super::children::Children;
@@ -56,7 +56,7 @@ impl Machines {
                 started: self.start_all(children, client, listed, console),
                 ended: ended.clone(),
             };
-            if listed.wants_report || report != ReportMachinesRequest::default() {
+            if report != ReportMachinesRequest::default() {
                 is_told &= client.ask(Kind::Once, report).await.is_ok();
             }
         }

@@ -9,6 +9,7 @@
 //! - [`fleet::Fleet`] knows who is connected, and declares those disconnected that were silent for too long.
 //! - [`reports::Reports`] merges what all agents report.
 //! - [`reconciler::Reconciler`] asks the deciders, with one plan under way.
+//! - [`timers::Timers`] asks documents what is due.
 //! - [`Pace`] is the time that its proposals carry.
 //! - [`Standstill`] tells what may have waited while nobody ran.
 //! - [`keys::Keys`] says whose key for secrets may be used, [`level`] what all members can read.
@@ -35,6 +36,7 @@ pub mod reconciler;
 pub mod reports;
 pub mod session;
 mod standstill;
+pub mod timers;
 
 pub use pace::{Pace, agreed};
 pub use proposal::{Fate, Moment, Next, Proposal, Sight};

@@ -65,3 +65,12 @@ pub const CLOCK_LEAST_MS: Millis = 1_704_067_200_000;
 /// A leader that writes nothing for so long writes the time: less than [`CLOCK_OFF_MS`], so that whoever starts again soon, or leads
 /// next, finds it nearly right and needn't set it.
 pub const TIME_WRITTEN_EVERY_MS: Millis = 30_000;
+
+/// Documents whose timers are asked in one turn. Other work runs before the next turn.
+pub const TIMERS_PER_TURN: usize = 16;
+/// The pause before the timers look at a changed state, so that a stream of writes doesn't wake them for every entry.
+pub const TIMER_PAUSE_MS: u64 = 20;
+/// The wait before a call is repeated for a document that hasn't changed. It doubles with each repetition.
+pub const TIMER_RETRY_MS: u64 = 200;
+/// The longest such wait.
+pub const TIMER_RETRY_MAX_MS: u64 = 60_000;

@@ -7,7 +7,7 @@ use drydock_state::fleet::ClassId;
 use drydock_state::plan::{PLAN_BYTES_MAX, PLAN_CHANGES_MAX};
 use drydock_state::row::TaskRow;
 use drydock_state::{
-    Change, ClusterId, Command, InstanceKey, Key, Millis, Plan, ScalingKey, ServiceKey, State, TaskKey, code_deploy,
+    Change, ClusterId, Command, InstanceKey, Key, Millis, Plan, ScalingKey, ServiceKey, State, TaskKey,
 };
 
 use crate::capacity::{scaling, waiting};
@@ -22,8 +22,6 @@ pub struct Step {
     pub plan: Plan,
     /// Rows whose retention is over, at most [`REAP_MAX`].
     pub reap: Vec<Key>,
-    /// Steps of CodeDeploy's deployments, of which each stands by itself, at most [`code_deploy::STEPS_MAX`].
-    pub deploys: Vec<Command>,
     /// When to step again though nothing has become dirty: the earliest deadline after `now`.
     pub next_deadline: Option<Millis>,
     /// What the budget left over: dirty for the next step, which is to be made as soon as this plan is applied.
@@ -53,14 +51,13 @@ impl Step {
         if !self.reap.is_empty() {
             commands.push(Command::Reap(self.reap));
         }
-        commands.extend(self.deploys);
         commands
     }
 
     /// Whether it proposes nothing.
     #[must_use]
     pub fn is_quiet(&self) -> bool {
-        self.plan.changes.is_empty() && self.reap.is_empty() && self.deploys.is_empty()
+        self.plan.changes.is_empty() && self.reap.is_empty()
     }
 }
 
@@ -129,9 +126,7 @@ pub fn step(view: &State, dirty: &BTreeSet<Key>, now: Millis, seed: u128, budget
             step.remaining.insert(Key::Service(key));
         }
     }
-    step.deploys = code_deploy::due(view, now);
-    let deadline = view.deadlines().map(|(at, _)| at).find(|at| *at > now);
-    step.next_deadline = deadline.into_iter().chain(code_deploy::wakes_at(view, now)).min();
+    step.next_deadline = view.deadlines().map(|(at, _)| at).find(|at| *at > now);
     step.looked_at = desk.looked_at.get();
     step.plan = Plan { changes: desk.changes };
     step

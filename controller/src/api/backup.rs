@@ -9,7 +9,6 @@ use drydock_consensus::snapshot::Walk;
 use drydock_consensus::snapshot::archive::Packing;
 use drydock_proto::control::{BackupHeader, BackupPart};
 use drydock_state::query::timestamp;
-use drydock_state::services::recorded::stored;
 use futures_util::stream::{BoxStream, StreamExt as _};
 use prost::Message as _;
 use tokio::runtime::Handle;
@@ -17,13 +16,12 @@ use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
-use crate::blobs;
 use crate::core::Core;
 use crate::limits::{BACKUP_PARTS_AHEAD_MAX, BACKUP_STALL_MAX};
 use crate::peers::hex;
 use crate::status::VERSION;
-use crate::vault;
 use crate::view::Version;
+use crate::{blobs, vault};
 
 /// Parts as a client gets them.
 pub(crate) type Parts = BoxStream<'static, Result<BackupPart, Status>>;
@@ -65,7 +63,7 @@ impl Client {
 
 /// Sends the file, and returns how many blobs it lacks. Without blobs, the file has the format that earlier releases can restore.
 fn write(core: &Core, version: &Version, include_blobs: bool, client: &Client) -> Result<u64, Status> {
-    let (state, referenced) = (version.state.clone(), stored::digests(&version.state));
+    let (state, referenced) = (version.state.clone(), drydock_storage::blobs::digests(&version.state));
     let header = BackupHeader { blobs: Some(referenced.len() as u64), ..header(core, version) };
     let walk = Walk::begin(version.index, move |take| state.export().all(take));
     let mut packing = Packing::new(header.encode_to_vec(), Box::new(walk));

@@ -7,6 +7,8 @@ use std::sync::Arc;
 use axum::body::Body as Taken;
 use bytes::Bytes;
 use drydock_proto::Encoded;
+use drydock_requests::{Request as Operation, paths};
+use drydock_services::ALL;
 use http::{HeaderMap, HeaderValue};
 use tokio::time::Instant;
 use tonic::body::Body;
@@ -21,7 +23,6 @@ use crate::caller::Caller;
 use crate::core::Core;
 use crate::limits::{API_MESSAGE_BYTES_MAX, API_RESPONSE_BYTES_MAX};
 use crate::metrics::Face;
-use crate::request::{PATHS, Request as Operation};
 use crate::write::Answer;
 
 /// Answers the operations of all services.
@@ -41,7 +42,7 @@ impl Operations {
         });
         let mut routes = Routes::default();
         let router = std::mem::take(routes.axum_router_mut());
-        *routes.axum_router_mut() = PATHS
+        *routes.axum_router_mut() = paths(&ALL)
             .iter()
             .fold(router, |router, path| router.route_service(&format!("{path}{{*operation}}"), serve.clone()));
         routes
@@ -64,7 +65,7 @@ impl Operations {
     async fn call(&self, path: &str, request: Request<Bytes>) -> Result<Response<Vec<u8>>, Status> {
         let client = request.remote_addr();
         let (metadata, _, message) = request.into_parts();
-        let operation = Operation::decode(path, &message).ok_or_else(|| Status::unimplemented(""))?;
+        let operation = Operation::decode(&ALL, path, &message).ok_or_else(|| Status::unimplemented(""))?;
         let operation = operation.map_err(|error| Status::internal(error.to_string()))?;
         let (name, begun) = (operation.operation(), Instant::now());
         let answered = self.carry_out(operation, &metadata, client).await;

@@ -8,7 +8,6 @@ use drydock_proto::agent::store_server::Store;
 use drydock_proto::agent::{
     Blob, BlobBytes, FindImageRequest, FindImageResponse, FindObjectRequest, FindObjectResponse,
 };
-use drydock_state::services::recorded::stored;
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use serde_json::{Value, json};
@@ -75,7 +74,7 @@ impl Store for StoreApi {
         let (core, FindImageRequest { image, architecture }) = (&self.core, request.into_inner());
         let (host, caller) = (registry::host(&image).unwrap_or_default(), Caller::root(core.scope.clone()));
         let (path, reference) = split(image.split_once('/').map_or("", |(_, name)| name));
-        let found = if let Some(region) = stored::region_of(host, &core.scope) {
+        let found = if let Some(region) = drydock_storage::blobs::region_of(host, &core.scope) {
             let caller = Caller::root(Scope { region: region.to_owned(), ..caller.scope });
             let repository = Repository { core: Arc::clone(core), caller, name: path.to_owned() };
             match parts(&repository, reference, &architecture).await {
@@ -83,7 +82,7 @@ impl Store for StoreApi {
                 Err(status) if status.code() == tonic::Code::NotFound => FindImageResponse::default(),
                 found => found?,
             }
-        } else if stored::is_address(&core.view.now().state, &core.scope, host) {
+        } else if drydock_storage::blobs::is_address(&core.view.now().state, &core.scope, host) {
             let repository = Repository::at(core, &caller, path).await.map_err(status)?;
             parts(&repository, reference, &architecture).await?
         } else {
@@ -103,7 +102,11 @@ impl Store for StoreApi {
     async fn read_blob(&self, request: Request<Blob>) -> Result<Response<Self::ReadBlobStream>, Status> {
         let Blob { digest, size } = request.into_inner();
         let unavailable = |error: BlobError| Status::unavailable(error.to_string());
-        let parts = self.core.read_blobs(&[stored::Blob { digest, size }], 0..size).await.map_err(unavailable)?;
+        let parts = self
+            .core
+            .read_blobs(&[drydock_storage::blobs::Blob { digest, size }], 0..size)
+            .await
+            .map_err(unavailable)?;
         Ok(Response::new(parts.map_ok(|data| BlobBytes { data: data.into() }).map_err(unavailable).boxed()))
     }
 }

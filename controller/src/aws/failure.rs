@@ -87,7 +87,7 @@ impl Failure {
     /// Its service isn't here, and nobody was named who has it.
     pub(super) fn no_such_service(name: &str) -> Self {
         let text = format!(
-            "Drydock doesn't have the service {name}. With `--beyond URL`, `drydock up` and `drydock controller` hand requests for \
+            "Drydock doesn't have the service {name}. With `--fallback-endpoint URL`, `drydock up` and `drydock controller` hand requests for \
              such services to another local cloud, for example moto's server."
         );
         Self::new(StatusCode::BAD_REQUEST, "UnknownOperationException", text)
@@ -95,21 +95,24 @@ impl Failure {
 
     /// The other cloud can't be reached. Not a server's error, which clients would try again for minutes.
     pub(super) fn away(url: &str, why: &str) -> Self {
-        let text =
-            format!("{url}, which --beyond names for services that Drydock doesn't have, can't be reached: {why}");
+        let text = format!(
+            "{url}, which --fallback-endpoint names for services that Drydock doesn't have, can't be reached: {why}"
+        );
         Self::new(StatusCode::BAD_REQUEST, "ServiceUnavailable", text)
     }
 
     /// The other cloud has the request, and no whole answer came: nobody knows what became of it.
     pub(super) fn broken_off(url: &str, why: &str) -> Self {
-        let text = format!("{url}, which --beyond names for services that Drydock doesn't have, gave no answer: {why}");
+        let text = format!(
+            "{url}, which --fallback-endpoint names for services that Drydock doesn't have, gave no answer: {why}"
+        );
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, ExceptionName::Server.as_str(), text)
     }
 
     /// A request that a Drydock handed on came to one.
     pub(super) fn goes_round(url: &str) -> Self {
         let text = format!(
-            "--beyond leads from Drydock to Drydock here, which would hand this on to {url}: name another cloud."
+            "--fallback-endpoint leads from Drydock to Drydock here, which would hand this on to {url}: name another cloud."
         );
         Self::new(StatusCode::BAD_REQUEST, "UnknownOperationException", text)
     }
@@ -331,10 +334,10 @@ mod tests {
 
     use axum::http::StatusCode;
     use drydock_model::error::{AwsError, ExceptionName};
+    use drydock_requests::Request;
 
     use super::{Failure, member};
     use crate::api::errors::ApiError;
-    use crate::request::Request;
 
     #[test]
     fn members_are_named_as_aws_names_them() {

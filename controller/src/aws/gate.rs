@@ -8,6 +8,7 @@ use drydock_model::account_settings;
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_proto::ecs::ListAccountSettingsRequest;
+use drydock_requests::Request;
 use drydock_state::{Millis, State};
 
 use super::failure::Failure;
@@ -18,7 +19,6 @@ use super::throttle::{Buckets, Micros, Quota, fargate_wants};
 use crate::caller::Caller;
 use crate::config::AwsPort;
 use crate::invocations::Invocation;
-use crate::request::Request;
 
 /// Of one port.
 #[derive(Debug)]
@@ -159,10 +159,10 @@ mod tests {
 
     use drydock_model::arn::Scope;
     use drydock_model::error::ExceptionName;
+    use drydock_requests::Request;
 
     use super::as_of;
     use crate::caller::Caller;
-    use crate::request::Request;
 
     #[test]
     fn account_settings_are_the_caller_s() {

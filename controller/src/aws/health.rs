@@ -2,8 +2,7 @@
 
 use drydock_model::task_definition::{HEALTH_CHECK_SAID, WARNING};
 use drydock_proto::ecs::Task;
-
-use crate::request::Response;
+use drydock_requests::Response;
 
 /// Leaves such reasons out of an answer.
 pub(super) fn leave_out_words(response: &mut Response) {
@@ -24,9 +23,9 @@ fn leave_out(task: &mut Task) {
 #[cfg(test)]
 mod tests {
     use drydock_proto::ecs::{Container, DescribeTasksResponse, Task};
+    use drydock_requests::Response;
 
     use super::leave_out_words;
-    use crate::request::Response;
 
     #[test]
     fn only_warnings_and_what_health_checks_say_are_left_out() {

@@ -1,10 +1,8 @@
 //! What the front doors of the services beside ECS refuse before they look at a request: members that are shorter or longer than
 //! their models have them. (ECS's has no such bounds.) A member has the same in all operations of its service. Pure functions.
 
+use drydock_kit::Bounds;
 use serde_json::Value;
-
-/// A member as the texts call it, which is as JSON has it but for its first letter; its least and its greatest length.
-pub(super) type Bounds = (&'static str, usize, usize);
 
 /// Of Systems Manager.
 pub(super) const SSM: &[Bounds] = &[
@@ -52,9 +50,6 @@ pub(super) const LOGS: &[Bounds] = &[
     ("sequenceToken", 1, usize::MAX),
     ("tagKeys", 0, 50),
 ];
-/// Of the Resource Groups Tagging API.
-pub(super) const TAGGING: &[Bounds] =
-    &[("key", 1, 128), ("paginationToken", 0, 2_048), ("resourceARNList", 1, 100), ("tagFilters", 0, 50)];
 
 /// AWS's text where a member is too short or too long; `None` where all fit.
 pub(super) fn wrong(body: &[u8], bounds: &[Bounds]) -> Option<String> {

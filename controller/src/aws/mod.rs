@@ -1,15 +1,14 @@
 //! The AWS wire: ECS, and the services beside it ([`services`]), over HTTP, for the AWS CLI, the SDKs and whatever is made of them,
 //! each in the protocol that it speaks (`drydock_protocols`). A face of the same requests as gRPC: it decodes, hands on to the core,
 //! and words answers and errors as AWS does. It decides nothing. One port serves all services and regions: which are meant is said
-//! by each request ([`address`]). Those for other services go elsewhere ([`elsewhere`]); browsers get the [`dashboard`].
+//! by each request ([`address`]). Those for other services go to the [`fallback`] endpoint; browsers get the [`dashboard`].
 
 mod address;
-mod beyond;
 mod connections;
 mod dashboard;
 mod destination;
-mod elsewhere;
 mod failure;
+mod fallback;
 pub(crate) mod gate;
 mod health;
 mod hearing;
@@ -32,9 +31,11 @@ mod stalling;
 mod streams;
 mod suites;
 mod throttle;
+mod unsupported;
 
 use std::sync::Arc;
 
+use address::{Address, Operation};
 use axum::body::Body;
 use axum::extract::{FromRef, Request, State};
 use axum::http::request::Parts;
@@ -42,29 +43,27 @@ use axum::http::{HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use connections::Bounds;
+use destination::Destination;
 use drydock_protocols::{Answer, Protocol, Sent};
+use failure::{Failure, with_id, with_protocol};
 use futures_util::StreamExt as _;
+use gate::Gate;
+pub(crate) use held::PortCounters;
+use held::Share;
+use other_cloud::OtherCloud;
+use signature::{Payload, Received};
 use tokio::net::TcpListener;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::api::context::Freshness;
 use crate::api::errors::ApiError;
-use crate::browsers;
 use crate::caller::Caller;
 use crate::core::Core;
-use crate::files;
 use crate::limits::{API_MESSAGE_BYTES_MAX, AWS_BODY_MAX, AWS_BODY_READ_MAX};
 use crate::metrics::{self, Face};
-use address::{Address, Operation};
-use connections::Bounds;
-use destination::Destination;
-use failure::{Failure, with_id, with_protocol};
-use gate::Gate;
-pub(crate) use held::PortCounters;
-use held::Share;
-use other_cloud::OtherCloud;
-use signature::{Payload, Received};
+use crate::{browsers, files};
 
 /// Where Amazon's own agent asks for its session, at the endpoint that DiscoverPollEndpoint names.
 const AGENT_PATH: &str = "/ws";
@@ -77,7 +76,7 @@ struct Port {
     core: Arc<Core>,
     gate: Arc<Gate>,
     /// Who has the services that aren't here.
-    beyond: Option<Arc<OtherCloud>>,
+    fallback_endpoint: Option<Arc<OtherCloud>>,
     /// Open pages of the dashboard.
     streams: dashboard::Streams,
 }
@@ -93,19 +92,24 @@ pub(crate) async fn serve(
     core: Arc<Core>,
     listener: TcpListener,
     gate: Gate,
-    beyond: Option<OtherCloud>,
+    fallback_endpoint: Option<OtherCloud>,
     stop: CancellationToken,
 ) {
     let (bounds, held) = (Bounds::of(files::limit()), Arc::clone(&core.held));
     let streams = dashboard::Streams::new(stop.clone());
-    let port = Port { core: Arc::clone(&core), gate: Arc::new(gate), beyond: beyond.map(Arc::new), streams };
+    let port = Port {
+        core: Arc::clone(&core),
+        gate: Arc::new(gate),
+        fallback_endpoint: fallback_endpoint.map(Arc::new),
+        streams,
+    };
     let router = suites::routes()
         .route("/metrics", get(figures))
         .route(session::PATH, get(session::open))
         .fallback(any)
         .with_state(port.clone())
         .layer(from_fn_with_state(port.clone(), streams::first))
-        .layer(from_fn_with_state(port.clone(), elsewhere::first))
+        .layer(from_fn_with_state(port.clone(), fallback::first))
         .layer(from_fn_with_state(Arc::clone(&core), no_stale))
         .layer(from_fn_with_state(port, no_pages));
     let taken = |client| core.standstill.connected(&core.clock, client);
@@ -134,9 +138,13 @@ async fn no_stale(State(core): State<Arc<Core>>, request: Request, next: Next) -
 }
 
 /// Before any route: health and figures are nobody else's either, and a page may open a WebSocket anywhere.
-async fn no_pages(State(Port { core, beyond, .. }): State<Port>, mut request: Request, next: Next) -> Response {
+async fn no_pages(
+    State(Port { core, fallback_endpoint, .. }): State<Port>,
+    mut request: Request,
+    next: Next,
+) -> Response {
     // Only the host name of such a link is checked. Another cloud's objects have no sandbox, so they are no exception.
-    if beyond.is_none() && s3::is_link(&request) {
+    if fallback_endpoint.is_none() && s3::is_link(&request) {
         request.headers_mut().remove("sec-fetch-site");
     }
     let Err(refusal) = browsers::check(&core.public_names, request.uri(), request.headers()) else {
@@ -177,8 +185,8 @@ async fn any(State(port): State<Port>, request: Request) -> Response {
     if let Some(asked) = dashboard::DashboardRequest::of(&request) {
         return Box::pin(dashboard::answer(&port, asked, request)).await;
     }
-    if port.beyond.is_some() && is_anybody_s(&request) {
-        return elsewhere::answer(&port, "", request).await;
+    if port.fallback_endpoint.is_some() && is_anybody_s(&request) {
+        return fallback::answer(&port, "", request).await;
     }
     let (head, body) = request.into_parts();
     let (id, begun) = (request_id(&port.core), Instant::now());
@@ -224,10 +232,9 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     let sent = Sent { path: uri.path(), query, headers: &headers, body: &bytes };
     let request = service.request(protocol, operation, &sent).map_err(|failure| service.words(failure))?;
     let document = call(port, request, operation, head, &caller).await;
-    let mut document = document.map_err(|failure| service.words(failure))?;
-    if service.signing == "ecr" {
-        document = Box::pin(registry::completed(port, (&operation.name, document), &head.headers, &caller)).await?;
-    }
+    let document = document.map_err(|failure| service.words(failure))?;
+    let completed = registry::completed(port, service.signing, (&operation.name, document), &head.headers, &caller);
+    let document = Box::pin(completed).await?;
     let answer = protocol.answer(service.model(), &operation.name, document, id);
     let answer = answer.map_err(|error| service.words(Failure::internal(error.to_string())))?;
     Ok(rendered(core, answer, protocol))
@@ -277,7 +284,7 @@ async fn body_of(body: Body, core: &Core, share: &mut Share) -> Result<Vec<u8>, 
 /// The JSON document of the answer.
 async fn call(
     port: &Port,
-    request: crate::request::Request,
+    request: drydock_requests::Request,
     operation: &Operation,
     head: &Parts,
     caller: &Caller,

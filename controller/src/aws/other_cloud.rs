@@ -1,4 +1,4 @@
-//! Another local cloud (`aws.beyond`), such as moto's server: what it is asked as a client asked it, and its answer as it is. One
+//! Another local cloud (`aws.fallback_endpoint`), such as moto's server: what it is asked as a client asked it, and its answer as it is. One
 //! connection a request: it is on this machine or next to it. Knows no service.
 
 use std::error::Error;
@@ -19,8 +19,10 @@ use super::failure::Failure;
 use super::hearing::Hearing;
 use super::passage::{Download, Interrupted, Upload};
 use super::stalling::Stalling;
-use crate::config::{ConfigError, check_beyond};
-use crate::limits::{AWS_HEAD_BYTES_MAX, AWS_STALL_MAX, BEYOND_ANSWER_MAX, BEYOND_CONNECT_MAX, BEYOND_REQUESTS_MAX};
+use crate::config::{ConfigError, check_fallback};
+use crate::limits::{
+    AWS_HEAD_BYTES_MAX, AWS_STALL_MAX, FALLBACK_ANSWER_MAX, FALLBACK_CONNECT_MAX, FALLBACK_REQUESTS_MAX,
+};
 
 /// What `Via` says of a request that was handed on.
 const VIA: &str = "1.1 drydock";
@@ -51,8 +53,8 @@ impl OtherCloud {
     /// # Errors
     /// It is none.
     pub(crate) fn at(url: &str, files: usize) -> Result<Self, ConfigError> {
-        let (host, port) = check_beyond(url)?;
-        let room = Arc::new(Semaphore::new(BEYOND_REQUESTS_MAX.min(files / 8).max(1)));
+        let (host, port) = check_fallback(url)?;
+        let room = Arc::new(Semaphore::new(FALLBACK_REQUESTS_MAX.min(files / 8).max(1)));
         Ok(Self { url: url.to_owned(), host, port, room })
     }
 
@@ -69,7 +71,7 @@ impl OtherCloud {
         };
         let request = onward(parts, body)?;
         let connect = TcpStream::connect((self.host.as_str(), self.port));
-        let stream = match tokio::time::timeout(BEYOND_CONNECT_MAX, connect).await {
+        let stream = match tokio::time::timeout(FALLBACK_CONNECT_MAX, connect).await {
             Ok(connected) => connected.map_err(|error| Failure::away(&self.url, &error.to_string()))?,
             Err(_) => return Err(Failure::away(&self.url, "no connection in time")),
         };
@@ -80,7 +82,7 @@ impl OtherCloud {
         let shaken = http.max_buf_size(AWS_HEAD_BYTES_MAX).handshake(io).await;
         let (mut sender, connection) = shaken.map_err(|error| self.broken(&error))?;
         let connection = AbortOnDropHandle::new(tokio::spawn(async move { drop(connection.await) }));
-        let answered = tokio::time::timeout(BEYOND_ANSWER_MAX, sender.send_request(request)).await;
+        let answered = tokio::time::timeout(FALLBACK_ANSWER_MAX, sender.send_request(request)).await;
         let late = |_| Failure::broken_off(&self.url, "no answer in time");
         let answer = answered.map_err(late)?.map_err(|error| self.broken(&error))?;
         let (mut head, body) = answer.into_parts();

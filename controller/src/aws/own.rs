@@ -2,9 +2,8 @@
 //! way, and members that Drydock's own clients may leave out.
 
 use drydock_model::error::AwsError;
+use drydock_requests::{JsonError, Request};
 use serde_json::Value;
-
-use crate::request::{JsonError, Request};
 
 /// A launch type that there isn't, to lists and to all else.
 const LAUNCH_TYPES: [&str; 2] = ["EC2,FARGATE,EXTERNAL,FMI,MANAGED_INSTANCES", "EC2,FARGATE,EXTERNAL"];
@@ -70,8 +69,9 @@ pub(super) fn check(request: &Request) -> Result<(), AwsError> {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests")]
 
+    use drydock_requests::Request;
+
     use super::refusal;
-    use crate::request::Request;
 
     #[test]
     fn ecs_has_words_of_its_own_for_some_values() {

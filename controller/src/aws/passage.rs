@@ -14,7 +14,7 @@ use tokio::runtime::Handle;
 use tokio::time::Sleep;
 
 use super::forget;
-use crate::limits::{AWS_BODY_MAX, BEYOND_ANSWER_MAX, BEYOND_BODY_BYTES_MAX};
+use crate::limits::{AWS_BODY_MAX, FALLBACK_ANSWER_MAX, FALLBACK_BODY_BYTES_MAX};
 
 /// Why a body didn't get through.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -25,7 +25,7 @@ pub(super) enum Interrupted {
     /// Its sender went away, or what it sent is no body.
     #[error("The body ended before it was whole.")]
     CutOff,
-    /// It is longer than [`BEYOND_BODY_BYTES_MAX`].
+    /// It is longer than [`FALLBACK_BODY_BYTES_MAX`].
     #[error("The body is too large.")]
     TooLarge,
     /// It isn't what was signed.
@@ -97,7 +97,7 @@ impl Upload {
         };
         let length = part.data_ref().map_or(0, Bytes::len);
         self.length = self.length.saturating_add(u64::try_from(length).unwrap_or(u64::MAX));
-        if self.length > BEYOND_BODY_BYTES_MAX {
+        if self.length > FALLBACK_BODY_BYTES_MAX {
             return Err(Interrupted::TooLarge);
         }
         match (&mut self.signed, part.into_data()) {
@@ -168,7 +168,7 @@ pub(super) struct Download<T> {
 
 impl<T> Download<T> {
     pub(super) fn of(body: Body, with: T) -> Self {
-        Self { parts: Prompt { body, patience: BEYOND_ANSWER_MAX, waiting: None }, _with: with }
+        Self { parts: Prompt { body, patience: FALLBACK_ANSWER_MAX, waiting: None }, _with: with }
     }
 }
 

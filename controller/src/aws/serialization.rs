@@ -40,8 +40,9 @@ pub(super) fn wrong_type(found: &str, path: &str) -> Option<String> {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests")]
 
+    use drydock_requests::Request;
+
     use super::wrong_type;
-    use crate::request::Request;
 
     fn said(operation: &str, body: &str) -> (String, Option<String>) {
         let error = Request::from_json(operation, body.as_bytes()).unwrap().unwrap_err();

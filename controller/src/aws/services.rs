@@ -1,274 +1,70 @@
-//! The AWS services that share this port. Each has a row here, and its operations in [`crate::request`]; what they have in common
-//! (signatures, ids, protocols, errors, figures, the way to the leader) knows none of them. Texts and tables only.
+//! The APIs that share this port: those of the controller's own operations, and those that services export. Everything that they have in
+//! common (signatures, ids, protocols, errors, metrics, the way to the leader) names none of them.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use drydock_kit::Api;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_protocols::{Model, NO_WIRE, Protocol, Sent};
-use drydock_state::services::recorded::{has_no_effect, only_remembers};
+use drydock_requests::{Request, call};
+use drydock_services::ALL;
 
 use super::address::Operation;
-use super::beyond::beyond;
 use super::failure::Failure;
+use super::unsupported::unsupported;
 use super::{members, own, recorded};
-use crate::request::{
-    JsonError, Request, acm, codedeploy, ec2, elasticloadbalancingv2, iam, logs, resourcegroupstaggingapi as tagging,
-    secretsmanager, ssm, sts,
-};
 
-/// Reads the request of an operation from its JSON; `None` where there is no such operation.
-type Read = fn(&str, &[u8]) -> Option<Result<Request, JsonError>>;
-
-/// One service.
+/// One API.
 #[derive(Debug)]
-pub(super) struct Service {
-    /// As people call it.
-    title: &'static str,
-    /// That of its protos.
-    package: &'static str,
-    /// What its clients speak, of all versions.
-    protocols: &'static [Protocol],
-    /// What `X-Amz-Target` begins with; empty where it has none.
-    target: &'static str,
-    /// Its name in credential scopes, and what its host's name begins with.
-    pub(super) signing: &'static str,
-    read: Read,
-    /// How long its front door lets members be.
-    bounds: &'static [members::Bounds],
-    /// What an operation is counted as.
-    name_of: fn(&str) -> Option<&'static str>,
-    /// What it calls a member with a value that isn't one of its enum.
-    invalid: ExceptionName,
-    /// What it calls an operation that isn't here.
-    unsupported: ExceptionName,
-    /// What it calls a fault that isn't the client's.
-    fault: &'static str,
+pub(super) struct Service(Api);
+
+impl std::ops::Deref for Service {
+    type Target = Api;
+
+    fn deref(&self) -> &Api {
+        &self.0
+    }
 }
 
 /// Characters of an operation's name that an answer repeats.
 const REPEATED_CHARS_MAX: usize = 128;
 
 /// ECS first: what has no target is counted and answered as if it were for it.
-static SERVICES: [Service; 31] = [
-    Service {
-        title: "ECS",
-        package: "ecs",
-        protocols: &[Protocol::Json11],
-        target: "AmazonEC2ContainerServiceV20141113.",
-        signing: "ecs",
-        read: Request::from_json,
-        bounds: &[],
-        name_of: |operation| Request::name_of(operation).or_else(|| Some(beyond(operation)?.0)),
+const OWN: [Api; 5] = [
+    Api {
         invalid: ExceptionName::InvalidParameter,
         unsupported: ExceptionName::UnsupportedFeature,
         fault: "ServerException",
+        ..Api::new("ECS", "ecs", &[Protocol::Json11], "ecs", "AmazonEC2ContainerServiceV20141113.")
     },
-    Service {
-        title: "Systems Manager",
-        package: "ssm",
-        protocols: &[Protocol::Json11],
-        target: "AmazonSSM.",
-        signing: "ssm",
-        read: |operation, body| Some(ssm::Request::from_json(operation, body)?.map(Request::Ssm)),
+    Api {
         bounds: members::SSM,
-        name_of: ssm::Request::name_of,
-        invalid: ExceptionName::Validation,
         unsupported: ExceptionName::UnsupportedOperation,
         fault: "InternalServerError",
+        ..Api::new("Systems Manager", "ssm", &[Protocol::Json11], "ssm", "AmazonSSM.")
     },
-    Service {
-        title: "Secrets Manager",
-        package: "secretsmanager",
-        protocols: &[Protocol::Json11],
-        target: "secretsmanager.",
-        signing: "secretsmanager",
-        read: |operation, body| Some(secretsmanager::Request::from_json(operation, body)?.map(Request::SecretsManager)),
+    Api {
         bounds: members::SECRETS_MANAGER,
-        name_of: secretsmanager::Request::name_of,
-        invalid: ExceptionName::Validation,
         unsupported: ExceptionName::InvalidRequest,
         fault: "InternalServiceError",
+        ..Api::new("Secrets Manager", "secretsmanager", &[Protocol::Json11], "secretsmanager", "secretsmanager.")
     },
-    Service {
-        title: "CloudWatch Logs",
-        package: "logs",
-        protocols: &[Protocol::Json11],
-        target: "Logs_20140328.",
-        signing: "logs",
-        read: |operation, body| Some(logs::Request::from_json(operation, body)?.map(Request::Logs)),
+    Api {
         bounds: members::LOGS,
-        name_of: logs::Request::name_of,
         invalid: ExceptionName::InvalidParameter,
         unsupported: ExceptionName::InvalidOperation,
         fault: "ServiceUnavailableException",
+        ..Api::new("CloudWatch Logs", "logs", &[Protocol::Json11], "logs", "Logs_20140328.")
     },
-    Service {
-        title: "STS",
-        package: "sts",
-        protocols: &[Protocol::Query],
-        target: "",
-        signing: "sts",
-        read: |operation, body| Some(sts::Request::from_json(operation, body)?.map(Request::Sts)),
-        bounds: &[],
-        name_of: sts::Request::name_of,
-        invalid: ExceptionName::Own("ValidationError"),
-        unsupported: ExceptionName::Own("InvalidAction"),
-        fault: "InternalFailure",
-    },
-    Service {
-        title: "IAM",
-        package: "iam",
-        protocols: &[Protocol::Query],
-        target: "",
-        signing: "iam",
-        read: |operation, body| Some(iam::Request::from_json(operation, body)?.map(Request::Iam)),
-        bounds: &[],
-        name_of: iam::Request::name_of,
-        invalid: ExceptionName::Own("ValidationError"),
-        unsupported: ExceptionName::Own("InvalidAction"),
-        fault: "ServiceFailure",
-    },
-    Service {
-        title: "EC2",
-        package: "ec2",
-        protocols: &[Protocol::Ec2],
-        target: "",
-        signing: "ec2",
-        read: |operation, body| Some(ec2::Request::from_json(operation, body)?.map(Request::Ec2)),
-        bounds: &[],
-        name_of: ec2::Request::name_of,
-        invalid: ExceptionName::Own("InvalidParameterValue"),
-        unsupported: ExceptionName::Own("UnsupportedOperation"),
-        fault: "InternalError",
-    },
-    Service {
-        title: "Elastic Load Balancing",
-        package: "elasticloadbalancingv2",
-        protocols: &[Protocol::Query],
-        target: "",
-        signing: "elasticloadbalancing",
-        read: |operation, body| {
-            Some(elasticloadbalancingv2::Request::from_json(operation, body)?.map(Request::LoadBalancing))
-        },
-        bounds: &[],
-        name_of: elasticloadbalancingv2::Request::name_of,
-        invalid: ExceptionName::Own("ValidationError"),
-        unsupported: ExceptionName::Own("InvalidAction"),
-        fault: "InternalFailure",
-    },
-    Service {
-        title: "the Resource Groups Tagging API",
-        package: "resourcegroupstaggingapi",
-        protocols: &[Protocol::Cbor, Protocol::Json11],
-        target: "ResourceGroupsTaggingAPI_20170126.",
-        signing: "tagging",
-        read: |operation, body| Some(tagging::Request::from_json(operation, body)?.map(Request::Tagging)),
-        bounds: members::TAGGING,
-        name_of: tagging::Request::name_of,
-        invalid: ExceptionName::InvalidParameter,
-        unsupported: ExceptionName::InvalidParameter,
-        fault: "InternalServiceException",
-    },
-    Service {
-        title: "Certificate Manager",
-        package: "acm",
-        protocols: &[Protocol::Json11],
-        target: "CertificateManager.",
-        signing: "acm",
-        read: |operation, body| Some(acm::Request::from_json(operation, body)?.map(Request::Acm)),
-        bounds: &[],
-        name_of: acm::Request::name_of,
-        invalid: ExceptionName::Validation,
-        unsupported: ExceptionName::Validation,
-        fault: "InternalServiceException",
-    },
-    Service {
-        title: "CodeDeploy",
-        package: "codedeploy",
-        protocols: &[Protocol::Cbor, Protocol::Json11],
-        target: "CodeDeploy_20141006.",
-        signing: "codedeploy",
-        read: |operation, body| Some(codedeploy::Request::from_json(operation, body)?.map(Request::CodeDeploy)),
-        bounds: &[],
-        name_of: codedeploy::Request::name_of,
-        invalid: ExceptionName::Validation,
-        unsupported: ExceptionName::Own("InvalidInputException"),
-        fault: "InternalFailure",
-    },
-    Service::recorded(
-        "Application Auto Scaling",
-        "application-autoscaling",
-        &[Protocol::Json11],
-        ("application-autoscaling", "AnyScaleFrontendService."),
-        "ValidationException",
-    ),
-    Service::recorded("EC2 Auto Scaling", "autoscaling", &[Protocol::Query], ("autoscaling", ""), "ValidationError"),
-    Service::recorded(
-        "Cloud Map",
-        "servicediscovery",
-        &[Protocol::Cbor, Protocol::Json11],
-        ("servicediscovery", "Route53AutoNaming_v20170314."),
-        "InvalidInput",
-    ),
-    Service::recorded(
-        "CloudWatch",
-        "cloudwatch",
-        &[Protocol::Cbor, Protocol::Json10, Protocol::Query],
-        ("monitoring", "GraniteServiceVersion20100801."),
-        "InvalidParameterValueException",
-    ),
-    Service::recorded("EventBridge", "events", &[Protocol::Json11], ("events", "AWSEvents."), "ValidationException"),
-    Service::recorded(
-        "SQS",
-        "sqs",
-        &[Protocol::Json10, Protocol::Query],
-        ("sqs", "AmazonSQS."),
-        "InvalidParameterValueException",
-    ),
-    Service::recorded("SNS", "sns", &[Protocol::Query], ("sns", ""), "InvalidParameterException"),
-    Service::recorded("KMS", "kms", &[Protocol::Json11], ("kms", "TrentService."), "ValidationException"),
-    Service::recorded(
-        "ECR",
-        "ecr",
-        &[Protocol::Json11],
-        ("ecr", "AmazonEC2ContainerRegistry_V20150921."),
-        "InvalidParameterException",
-    ),
-    Service::recorded("ElastiCache", "elasticache", &[Protocol::Query], ("elasticache", ""), "InvalidParameterValue"),
-    Service::recorded("Redshift", "redshift", &[Protocol::Query], ("redshift", ""), "InvalidParameterValue"),
-    Service::recorded("RDS", "rds", &[Protocol::Query], ("rds", ""), "InvalidParameterValue"),
-    Service::recorded(
-        "DynamoDB",
-        "dynamodb",
-        &[Protocol::Json10],
-        ("dynamodb", "DynamoDB_20120810."),
-        "ValidationException",
-    ),
-    Service::recorded("S3", "s3", &[Protocol::RestXml], ("s3", ""), "InvalidArgument"),
-    Service::recorded("Route 53", "route53", &[Protocol::RestXml], ("route53", ""), "InvalidInput"),
-    Service::recorded("EFS", "efs", &[Protocol::RestJson], ("elasticfilesystem", ""), "BadRequest"),
-    Service::recorded(
-        "EventBridge Scheduler",
-        "scheduler",
-        &[Protocol::RestJson],
-        ("scheduler", ""),
-        "ValidationException",
-    ),
-    Service::recorded("WAF", "wafv2", &[Protocol::Json11], ("wafv2", "AWSWAF_20190729."), "ValidationException"),
-    Service::recorded("CloudFront", "cloudfront", &[Protocol::RestXml], ("cloudfront", ""), "InvalidArgument"),
-    Service::recorded(
-        "CodeStar Connections",
-        "codestar-connections",
-        &[Protocol::Json10],
-        ("codestar-connections", "CodeStar_connections_20191201."),
-        "ValidationException",
-    ),
+    Api::new("STS", "sts", &[Protocol::Query], "sts", ""),
 ];
+
+static SERVICES: LazyLock<Vec<Service>> = LazyLock::new(|| OWN.into_iter().chain(ALL.apis()).map(Service).collect());
 
 /// What the wires of services are that don't speak JSON alone, by package.
 static MODELS: LazyLock<BTreeMap<&'static str, Model<'static>>> = LazyLock::new(|| {
-    let read = drydock_proto::WIRES.iter().filter_map(|(package, table)| Some((*package, Model::read(table).ok()?)));
+    let read = ALL.wires().filter_map(|(package, table)| Some((package, Model::read(table).ok()?)));
     read.collect()
 });
 
@@ -320,40 +116,14 @@ pub(super) fn of_rest(signing: &str) -> Option<(Protocol, &'static Service)> {
 }
 
 impl Service {
-    /// One that is declared by a table. `names`: in credential scopes, and what its targets begin with. `invalid`: its
-    /// exception for a request that isn't right.
-    const fn recorded(
-        title: &'static str,
-        package: &'static str,
-        protocols: &'static [Protocol],
-        names: (&'static str, &'static str),
-        invalid: &'static str,
-    ) -> Self {
-        let is_query = matches!(protocols, [Protocol::Query, ..]);
-        let unsupported = if is_query { "InvalidAction" } else { "UnknownOperationException" };
-        Self {
-            title,
-            package,
-            protocols,
-            target: names.1,
-            signing: names.0,
-            read: |_, _| None,
-            bounds: &[],
-            name_of: |_| None,
-            invalid: ExceptionName::Own(invalid),
-            unsupported: ExceptionName::Own(unsupported),
-            fault: "InternalFailure",
-        }
-    }
-
     /// Whether all its resources are only remembered.
     pub(super) fn is_recorded(&self) -> bool {
-        has_no_effect(self.package)
+        ALL.table(self.package).is_some_and(|table| table.has_no_effect())
     }
 
     /// Whether those are that an operation is about.
     pub(super) fn only_remembers(&self, operation: &str) -> bool {
-        only_remembers(self.package, operation)
+        ALL.table(self.package).is_some_and(|table| table.only_records(operation))
     }
 
     /// Whether it is ECS itself.
@@ -373,7 +143,10 @@ impl Service {
 
     /// What an operation is counted as; `None` where there is no such operation.
     pub(super) fn name_of(&self, operation: &str) -> Option<&'static str> {
-        (self.name_of)(operation).or_else(|| recorded::name_of(self.package, operation))
+        let typed = Request::named(&ALL, self.package, operation).map(|request| request.operation());
+        typed
+            .or_else(|| recorded::name_of(self.package, operation))
+            .or_else(|| Some(unsupported(operation).filter(|_| self.is_ecs())?.0))
     }
 
     /// The request that was sent.
@@ -393,10 +166,10 @@ impl Service {
         if recorded::name_of(self.package, &asked.name).is_some() {
             let held = self.model().held(&asked.name, &document);
             let held = held.map_err(|misfit| Failure::misfit(misfit, self.invalid))?;
-            return recorded::request(self.package, &asked.name, &held).ok_or_else(|| self.lacks(asked));
+            return call::of_table(&ALL, self.package, &asked.name, &held).ok_or_else(|| self.lacks(asked));
         }
-        let request = (self.read)(&asked.name, &document).ok_or_else(|| self.lacks(asked))?;
-        let request = request.map_err(|error| {
+        let request = Request::named(&ALL, self.package, &asked.name).ok_or_else(|| self.lacks(asked))?;
+        let request = request.with_json(&document).map_err(|error| {
             let in_own_words = self.is_ecs().then(|| own::refusal(&asked.name, &error, &document)).flatten();
             in_own_words.map_or_else(|| Failure::malformed(&error, self.invalid), Failure::from)
         })?;
@@ -409,7 +182,7 @@ impl Service {
 
     fn lacks(&self, asked: &Operation) -> Failure {
         if self.is_ecs() {
-            return match beyond(&asked.name) {
+            return match unsupported(&asked.name) {
                 Some((name, what)) => {
                     AwsError::unsupported(format!("{name} isn't supported: Drydock has no part in {what}.")).into()
                 }
@@ -440,7 +213,7 @@ mod tests {
 
     use drydock_protocols::{Protocol, Sent};
 
-    use super::{MODELS, SERVICES};
+    use super::{ALL, MODELS, SERVICES};
     use crate::aws::address::Operation;
 
     #[test]
@@ -454,12 +227,12 @@ mod tests {
 
     #[test]
     fn whoever_speaks_more_than_json_has_a_wire() {
-        assert_eq!(MODELS.len(), drydock_proto::WIRES.len(), "one can't be read");
-        for service in &SERVICES {
+        assert_eq!(MODELS.len(), ALL.wires().count(), "one can't be read");
+        for service in &*SERVICES {
             let is_json = |protocol: &Protocol| matches!(protocol, Protocol::Json10 | Protocol::Json11);
             let has_wire = MODELS.contains_key(service.package);
             let speaks_more = !service.protocols.iter().all(is_json);
-            let has_table = drydock_state::services::recorded::operations(service.package).next().is_some();
+            let has_table = ALL.table(service.package).is_some();
             assert_eq!(has_wire, speaks_more || has_table, "{}", service.title);
         }
     }

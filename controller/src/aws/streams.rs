@@ -20,7 +20,7 @@ pub(super) async fn first(State(port): State<Port>, request: Request, next: Next
     match Destination::of(request.uri(), request.headers(), true) {
         Destination::Elsewhere(service) if service == "s3" => Box::pin(s3::answer(&port, request)).await,
         Destination::Here | Destination::Unsaid if is_registry_s => Box::pin(registry::answer(&port, request)).await,
-        Destination::Unsaid if port.beyond.is_none() && s3::is_form(request.method(), request.headers()) => {
+        Destination::Unsaid if port.fallback_endpoint.is_none() && s3::is_form(request.method(), request.headers()) => {
             Box::pin(s3::answer(&port, request)).await
         }
         _ => next.run(request).await,

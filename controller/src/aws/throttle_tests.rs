@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 
 use drydock_model::arn::Scope;
 use drydock_proto::ecs::RunTaskRequest;
+use drydock_requests::Request;
 use drydock_state::command::{Envelope, SCHEMA};
 use drydock_state::{Command, State};
 use proptest::prelude::*;
 
 use super::{Buckets, FARGATE_CALLS, FARGATE_SPOT_TASKS, FARGATE_TASKS, Micros, QUOTAS, Quota, fargate_wants};
 use crate::limits::AWS_THROTTLED_REGIONS_MAX;
-use crate::request::Request;
 
 const SECOND: Micros = 1_000_000;
 

@@ -9,7 +9,6 @@ use drydock_leader::copies::Missing;
 use drydock_proto::raft::ListMissingRequest;
 use drydock_proto::raft::blobs_client::BlobsClient;
 use drydock_state::command::SCHEMA_STRICTER;
-use drydock_state::services::recorded::stored;
 use futures_util::future::join_all;
 use futures_util::{StreamExt as _, stream};
 use tokio::sync::oneshot;
@@ -26,7 +25,8 @@ use crate::peers::hex;
 /// The blobs that this controller lacks, once it has applied an entry of the log. `None` if it doesn't get that far in time.
 pub(super) async fn missing_here(core: &Core, min_index: u64) -> Option<BTreeSet<String>> {
     let version = core.view.at_least(min_index, BLOB_AUDIT_MAX).await?;
-    let missing = core.blobs.in_folder(move |folder| Ok(&stored::digests(&version.state) - &folder.digests()));
+    let missing =
+        core.blobs.in_folder(move |folder| Ok(&drydock_storage::blobs::digests(&version.state) - &folder.digests()));
     let missing = missing.await.ok()?;
     if !missing.is_empty() {
         core.blobs.folder.needs_repair.notify_one();
@@ -75,7 +75,7 @@ struct Audit {
 impl Audit {
     async fn begin(core: &Core) -> Result<Self, ApiError> {
         let (members, version) = (core.directory.now(), core.read_strong().await?);
-        let referenced = blocking(move || Ok(stored::digests(&version.state))).await;
+        let referenced = blocking(move || Ok(drydock_storage::blobs::digests(&version.state))).await;
         Ok(Self { members, referenced: referenced.map_err(|error| ApiError::Unavailable(error.to_string()))? })
     }
 

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
-use drydock_state::services::recorded::stored::{BLOB_BYTES_MAX, Blob};
+use drydock_storage::blobs::{BLOB_BYTES_MAX, Blob};
 use rustix::io::Errno;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::Notify;

@@ -20,13 +20,13 @@ use std::sync::{Arc, Mutex, Weak};
 
 use bytes::Bytes;
 use drydock_consensus::RaftId;
-use drydock_state::services::recorded::stored::{BLOB_BYTES_MAX, Blob};
+use drydock_storage::blobs::{BLOB_BYTES_MAX, Blob};
+use folder::{Folder, Incoming};
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use tokio::sync::RwLock;
 
 use crate::core::Core;
 use crate::limits::{BLOB_PART_BYTES, BLOB_ROOM_BYTES_MIN};
-use folder::{Folder, Incoming};
 
 /// Why bytes aren't kept, or can't be had.
 #[derive(Debug, thiserror::Error)]

@@ -1,19 +1,16 @@
 //! What every controller does about blobs by itself: it fetches those that it lacks, removes those to which the state no longer refers,
-//! and slowly verifies the rest. The leader also has images expire.
+//! and slowly verifies the rest.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use drydock_consensus::{RaftId, Role};
-use drydock_state::services::recorded::stored::{self, EXPIRE};
+use drydock_consensus::RaftId;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use serde_json::json;
 use tokio::time::Instant;
 
 use super::{BlobError, peers};
-use crate::caller::Caller;
 use crate::core::Core;
 use crate::limits::{
     BLOB_AUDIT_PAUSE_MIN, BLOB_FETCHES_MAX, BLOB_GRACE, BLOB_SCRUB_PAUSE, BLOB_SCRUB_REST, BLOBS_LATE, BLOBS_LOOK,
@@ -50,26 +47,18 @@ async fn look(
     version: Arc<Version>,
     referenced: &mut Arc<BTreeSet<String>>,
 ) -> Result<(), BlobError> {
-    let (before, now) = (Arc::clone(referenced), core.clock.now_ms());
-    let leads = core.leaderships.now().role == Role::Leader;
+    let before = Arc::clone(referenced);
     let found = core.blobs.in_folder(move |folder| {
-        let due = if leads { stored::due(&version.state, now) } else { Vec::new() };
-        let (here, referenced) = (folder.digests(), stored::digests(&version.state));
+        let (here, referenced) = (folder.digests(), drydock_storage::blobs::digests(&version.state));
         // The grace period counts from the last reference, so that reads and backups that are under way still find the blob.
         before.difference(&referenced).try_for_each(|digest| folder.renew(digest))?;
         let missing = &referenced - &here;
         folder.remove_damaged(&missing)?;
-        Ok((&here - &referenced, missing, referenced, due))
+        Ok((&here - &referenced, missing, referenced))
     });
-    let (garbage, missing, now_referenced, due) = found.await?;
+    let (garbage, missing, now_referenced) = found.await?;
     *referenced = Arc::new(now_referenced);
     core.blobs.is_in_use.fetch_or(!referenced.is_empty(), Ordering::Relaxed);
-    for (scope, name) in due {
-        if let Err(error) = core.ask_table(&Caller::root(scope), "ecr", EXPIRE, json!({ "repositoryName": name })).await
-        {
-            tracing::info!(repository = name, %error, "images didn't expire this time");
-        }
-    }
     let swept = sweep(core, garbage).await;
     fetch(core, missing).await.and(swept)
 }
@@ -109,7 +98,7 @@ async fn sweep(core: &Core, garbage: BTreeSet<String>) -> Result<(), BlobError> 
     let Ok(newest) = core.read_strong().await else { return Ok(()) };
     let Ok(no_backup) = Arc::clone(&core.blobs.garbage).try_write_owned() else { return Ok(()) };
     let swept = core.blobs.in_folder(move |folder| {
-        let (_no_backup, referenced) = (no_backup, stored::digests(&newest.state));
+        let (_no_backup, referenced) = (no_backup, drydock_storage::blobs::digests(&newest.state));
         Ok(garbage.difference(&referenced).try_for_each(|digest| folder.remove_if_older(digest, BLOB_GRACE))?)
     });
     swept.await

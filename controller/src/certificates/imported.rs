@@ -1,9 +1,9 @@
 //! Imported certificates: looked at before their keys are sealed, and opened for the edges.
 
+use drydock_elb::proto::acm::ImportCertificateRequest;
+use drydock_elb::proto::state::CertificateRow;
 use drydock_model::arn::Scope;
 use drydock_model::error::{AwsError, ExceptionName};
-use drydock_proto::acm::ImportCertificateRequest;
-use drydock_proto::state::CertificateRow;
 use drydock_state::row::Sealed;
 use rustls::crypto::ring::sign::any_supported_type;
 use rustls::pki_types::pem::PemObject as _;

@@ -9,18 +9,22 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use authority::{Authority, CertificateContents, Issued, SEED_BYTES};
+use drydock_elb::issuing as certificates;
+use drydock_elb::proto::acm::{
+    GetCertificateRequest, GetCertificateResponse, ImportCertificateRequest, RequestCertificateRequest,
+};
+use drydock_elb::proto::state::{CertificateAuthority, CertificateRow};
 use drydock_model::arn::Scope;
 use drydock_model::error::{AwsError, ExceptionName};
-use drydock_proto::acm::GetCertificateResponse;
 use drydock_proto::edge::{Certificate, Table};
-use drydock_proto::state::{CertificateAuthority, CertificateRow};
+use drydock_proto::elasticloadbalancingv2::{AddListenerCertificatesInput, CreateListenerInput, ModifyListenerInput};
+use drydock_requests::{Request, Response};
+use drydock_state::State;
 use drydock_state::row::Sealed;
-use drydock_state::{State, certificates};
 
 use crate::api::errors::ApiError;
 use crate::caller::Caller;
 use crate::core::Core;
-use crate::request::{Request, Response, acm, elasticloadbalancingv2 as elb};
 use crate::vault::Vault;
 
 /// For what the seed is sealed.
@@ -32,31 +36,26 @@ pub(crate) struct Certificates(Mutex<BTreeMap<String, Issued>>);
 
 /// Whether a request needs the authority.
 fn needs_authority(request: &Request) -> bool {
-    match request {
-        Request::Acm(acm::Request::RequestCertificate(_)) => true,
-        Request::LoadBalancing(elb::Request::CreateListener(request)) => !request.certificates.is_empty(),
-        Request::LoadBalancing(elb::Request::ModifyListener(request)) => !request.certificates.is_empty(),
-        Request::LoadBalancing(elb::Request::AddListenerCertificates(_)) => true,
-        _ => false,
-    }
+    request.message::<RequestCertificateRequest>().is_some()
+        || request.message::<AddListenerCertificatesInput>().is_some()
+        || request.message::<CreateListenerInput>().is_some_and(|request| !request.certificates.is_empty())
+        || request.message::<ModifyListenerInput>().is_some_and(|request| !request.certificates.is_empty())
 }
 
 /// Whether a request brings something that is to be sealed.
 pub(crate) fn seals(request: &Request) -> bool {
-    needs_authority(request) || matches!(request, Request::Acm(acm::Request::ImportCertificate(_)))
+    needs_authority(request) || request.message::<ImportCertificateRequest>().is_some()
 }
 
 /// An import as it goes into the log.
 ///
 /// # Errors
 /// ACM's exception.
-pub(crate) fn sealed(vault: &Vault, scope: &Scope, request: Request, seed: u128) -> Result<Request, AwsError> {
-    match request {
-        Request::Acm(acm::Request::ImportCertificate(request)) => {
-            Ok(Request::Acm(imported::sealed(vault, scope, *request, seed)?.into()))
-        }
-        other => Ok(other),
+pub(crate) fn sealed(vault: &Vault, scope: &Scope, mut request: Request, seed: u128) -> Result<Request, AwsError> {
+    if let Some(import) = request.message_mut::<ImportCertificateRequest>() {
+        *import = imported::sealed(vault, scope, std::mem::take(import), seed)?;
     }
+    Ok(request)
 }
 
 fn failed(error: impl std::fmt::Display) -> AwsError {
@@ -114,21 +113,17 @@ pub(crate) fn complete(
     vault: &Vault,
     state: &State,
     request: &Request,
-    response: Response,
+    mut response: Response,
 ) -> Result<Response, AwsError> {
-    let (Request::Acm(acm::Request::GetCertificate(asked)), Response::Acm(acm::Response::GetCertificate(given))) =
-        (request, &response)
-    else {
-        return Ok(response);
-    };
-    if given.certificate.is_some() {
-        return Ok(response);
+    if let Some(asked) = request.message::<GetCertificateRequest>()
+        && let Some(given) = response.message_mut::<GetCertificateResponse>()
+        && given.certificate.is_none()
+    {
+        let authority = authority(vault, state)?;
+        given.certificate = Some(issue(&authority, state, asked.certificate_arn(), &[]).map_err(failed)?.certificate);
+        given.certificate_chain = Some(authority.root().map_err(failed)?);
     }
-    let authority = authority(vault, state)?;
-    let issued = issue(&authority, state, asked.certificate_arn(), &[]).map_err(failed)?;
-    let (certificate, certificate_chain) = (Some(issued.certificate), Some(authority.root().map_err(failed)?));
-    let answer = GetCertificateResponse { certificate, certificate_chain };
-    Ok(Response::Acm(acm::Response::GetCertificate(Box::new(answer))))
+    Ok(response)
 }
 
 /// From when on a certificate is valid.

@@ -5,9 +5,9 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use drydock_codedeploy::hooks::{Question, questions};
 use drydock_leader::{Fate, Proposal};
 use drydock_state::State;
-use drydock_state::code_deploy::{Question, questions};
 use serde_json::Value;
 
 use super::Leader;

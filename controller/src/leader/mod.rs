@@ -9,34 +9,35 @@ pub(crate) mod logs;
 mod parts;
 pub(crate) mod reports;
 pub(crate) mod sessions;
+mod timers;
 mod usages;
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use deployment_functions::OpenQuestions;
 use drydock_consensus::Role;
 use drydock_leader::checkpoints::Checkpoints;
 use drydock_leader::opening::{Given, Opening, Quotas};
 use drydock_leader::reconciler::Reconciler;
 use drydock_leader::{Fate, Moment, Proposal, Sight};
 use drydock_state::command::SCHEMA_CALLS;
-use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
-
-use crate::api::errors::ApiError;
-use crate::core::Core;
-use crate::leadership::Leadership;
-use crate::machine::Dirty;
-use crate::propose::{Proposed, Stamp};
-use deployment_functions::OpenQuestions;
 use functions::Functions;
 use log_queries::LogQueries;
 use logs::LogBroker;
 use parts::{Liveness, Merging, PartContext, Reconciling};
 use reports::SharedReports;
 use sessions::registry::Sessions;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 use usages::Meters;
+
+use crate::api::errors::ApiError;
+use crate::core::Core;
+use crate::leadership::Leadership;
+use crate::machine::Dirty;
+use crate::propose::{Proposed, Stamp};
 
 /// What the leader's parts share, for as long as it leads one term.
 #[derive(Debug)]
@@ -148,6 +149,7 @@ impl Scope {
         begin(core, &leader, Merging);
         begin(core, &leader, Checkpoints::new(leader.now()));
         leader.spawn(with_this_release(Arc::clone(core), Arc::clone(&leader), given));
+        leader.spawn(timers::run(Arc::clone(core), term));
         leader.spawn(crate::blobs::audit::promote_learners(Arc::clone(core)));
         functions::ask_open(core, &leader, &version.state);
         core.leader.store(Some(Arc::clone(&leader)));

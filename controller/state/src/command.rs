@@ -11,6 +11,8 @@ use drydock_proto::{ecs, logs, secretsmanager as sm, ssm};
 use crate::key::{InstanceKey, Key, Millis, TaskKey};
 use crate::plan::Plan;
 use crate::row::{AttachmentRow, BindingRow, InterfaceRow, Names, Sealed, Settings, TargetRow};
+use crate::tables::State;
+use crate::timer::ForDocument;
 
 /// The version of the command encoding that this build writes, and the highest that it reads. Since 2, ids of new tasks sort by
 /// their age; entries of 1 give the ids that they gave when they were written. Since 3, rules that were obeyed
@@ -142,6 +144,8 @@ pub enum Command {
     Secret(SecretChange),
     /// A write of one of [`crate::services`].
     Call(Call),
+    /// A write whose result reaches the document that asked for it. Since [`SCHEMA_STRICTER`].
+    ForDocument(Box<ForDocument>),
     /// Sets the state's time, in milliseconds since 1970: the only one that may set it back, or far ahead. Since
     /// [`SCHEMA_ACCOUNTS`]. What waits goes on waiting for as long as it had left.
     SetClock(Millis),
@@ -149,7 +153,7 @@ pub enum Command {
     NewEpoch,
 }
 
-/// A write as the client sent it, or as [`crate::services::command`] has read it.
+/// A write as the client sent it, or as its service has prepared it for the log.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Call {
     /// The path of its rpc: `/drydock.iam.v1.Iam/CreateRole`.
@@ -394,11 +398,13 @@ impl LogChange {
 impl Command {
     /// The first schema that has it: before all controllers read that, it can't be written.
     #[must_use]
-    pub const fn since(&self) -> u32 {
+    pub fn since(&self, state: &State) -> u32 {
         match self {
             Self::SetClock(_) => SCHEMA_ACCOUNTS,
-            // An operation that comes later has a line of its own here.
-            Self::Call(_) => SCHEMA_CALLS,
+            Self::Call(call) => state.other_services().map_or(SCHEMA_CALLS, |services| services.since(&call.operation)),
+            Self::ForDocument(call) => {
+                call.command.as_ref().map_or(0, |command| command.since(state)).max(SCHEMA_STRICTER)
+            }
             _ => SCHEMA_FIRST_RELEASE,
         }
     }
@@ -474,6 +480,7 @@ impl Command {
                 SecretChange::Stage(_) => "UpdateSecretVersionStage",
             },
             Self::Call(_) => "Call",
+            Self::ForDocument(_) => "ForDocument",
             Self::SetClock(_) => "SetClock",
             Self::NewEpoch => "NewEpoch",
         }

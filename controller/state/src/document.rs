@@ -1,36 +1,91 @@
-//! Documents: things of a service that only its own operations look at, kept as messages under their names. Another kind of them needs
-//! no table: it says what it is called, and no more.
+//! Documents: the resources of services, stored as messages under their names. A new kind of documents needs no table of its own.
 
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
 
-use crate::apply::Apply;
+use crate::apply::{Apply, ClockShift};
 use crate::key::DocumentKey;
 use crate::row::DocumentRow;
+use crate::table::Table;
 use crate::tables::State;
+use crate::timer::Timer;
+
+/// Computes the secondary keys of a document.
+pub type Keys<D> = fn(&D) -> Vec<String>;
 
 /// A kind of documents.
-pub(crate) trait Document: prost::Message + Default {
-    /// What it is called in snapshots, for ever: the service and the noun.
+pub trait Document: prost::Message + Default {
+    /// The kind's name in snapshots, which can never change: the service and the noun, as in `iam:role`.
     const KIND: &'static str;
+    /// The secondary keys by which [`State::documents_by`] finds a document. They are derived, so a release may change them.
+    const KEYS: Option<Keys<Self>> = None;
+
+    /// Moves the document's times when the cluster's clock is set.
+    fn shift_times(&mut self, _shift: &ClockShift) {}
+}
+
+/// A kind of documents, as a service exports it.
+#[derive(Clone, Copy)]
+pub struct DocumentKind {
+    /// The [`Document::KIND`].
+    pub name: &'static str,
+    /// Returns the encoded document with its times moved.
+    pub(crate) shifted: fn(&DocumentRow, &ClockShift) -> Vec<u8>,
+    keys: fn(&DocumentRow) -> Vec<String>,
+}
+
+impl DocumentKind {
+    /// The kind of `D`.
+    #[must_use]
+    pub const fn of<D: Document>() -> Self {
+        Self {
+            name: D::KIND,
+            shifted: |row, shift| {
+                let mut document = read::<D>(row);
+                document.shift_times(shift);
+                document.encode_to_vec()
+            },
+            keys: keys_of::<D>,
+        }
+    }
+}
+
+fn keys_of<D: Document>(row: &DocumentRow) -> Vec<String> {
+    D::KEYS.map(|keys| keys(&read(row))).unwrap_or_default()
+}
+
+/// An entry of the index of secondary keys: the document's key with the secondary key in place of the name, and the name.
+fn indexed(document: &DocumentKey, key: String) -> (DocumentKey, Arc<str>) {
+    (DocumentKey { name: key.into(), ..document.clone() }, Arc::clone(&document.name))
+}
+
+/// All documents of one version of the state, for comparison with a later version. Cloning takes constant time.
+#[derive(Debug, Clone, Default)]
+pub struct Documents(Table<DocumentRow>);
+
+impl Documents {
+    /// The documents that were added, changed or removed since an earlier version. The cost follows their number.
+    pub fn changed_since<'a>(&'a self, earlier: &'a Self) -> impl Iterator<Item = &'a DocumentKey> {
+        self.0.changed_since(&earlier.0)
+    }
 }
 
 impl State {
-    /// One by its name.
-    pub(crate) fn document<D: Document>(&self, scope: &Scope, name: &str) -> Option<D> {
+    /// A document by its name.
+    pub fn document<D: Document>(&self, scope: &Scope, name: &str) -> Option<D> {
         self.documents.get(&self.document_key::<D>(scope, name)?).map(|row| read(row))
     }
 
-    /// All of a kind whose names begin so, by name.
-    pub(crate) fn documents<D: Document>(&self, scope: &Scope, prefix: &str) -> Vec<D> {
+    /// All documents of a kind whose names start with `prefix`, ordered by name.
+    pub fn documents<D: Document>(&self, scope: &Scope, prefix: &str) -> Vec<D> {
         let Some(first) = self.document_key::<D>(scope, prefix) else { return Vec::new() };
         self.rows_from(first).map(|row| read(row)).collect()
     }
 
     /// Those of a kind whose names begin with `prefix` and go on with `first` or what comes after it, each with its name. None is
     /// read before it is asked for.
-    pub(crate) fn documents_from<'a, D: Document>(
+    pub fn documents_from<'a, D: Document>(
         &'a self,
         scope: &Scope,
         prefix: &str,
@@ -45,21 +100,85 @@ impl State {
         rows.into_iter().flatten().map(|row| (&*row.key.name, read(row)))
     }
 
-    /// The names of those of a kind that begin so and are so.
-    pub(crate) fn names_of<D: Document>(
-        &self,
-        scope: &Scope,
-        prefix: &str,
-        is_so: impl Fn(&D) -> bool,
-    ) -> Vec<Arc<str>> {
+    /// The names that start with `prefix`, of the documents that satisfy a condition.
+    pub fn names_of<D: Document>(&self, scope: &Scope, prefix: &str, is_so: impl Fn(&D) -> bool) -> Vec<Arc<str>> {
         let Some(first) = self.document_key::<D>(scope, prefix) else { return Vec::new() };
         let rows = self.rows_from(first).filter(|row| is_so(&read(row)));
         rows.map(|row| Arc::clone(&row.key.name)).collect()
     }
 
-    /// How many of a kind have names that begin so.
-    pub(crate) fn count_documents<D: Document>(&self, scope: &Scope, prefix: &str) -> usize {
+    /// The number of documents of a kind whose names start with `prefix`.
+    pub fn count_documents<D: Document>(&self, scope: &Scope, prefix: &str) -> usize {
         self.document_key::<D>(scope, prefix).map_or(0, |first| self.rows_from(first).count())
+    }
+
+    /// The documents that have a secondary key (see [`Document::KEYS`]), each with its name, ordered by name.
+    pub fn documents_by<D: Document>(&self, scope: &Scope, key: &str) -> Vec<(&str, D)> {
+        let Some(key) = self.document_key::<D>(scope, key) else { return Vec::new() };
+        let found = self.index.document_keys.range((key.clone(), Arc::from(""))..).take_while(|(at, _)| *at == key);
+        let rows =
+            found.filter_map(|(_, name)| self.documents.get(&DocumentKey { name: Arc::clone(name), ..key.clone() }));
+        rows.map(|row| (&*row.key.name, read(row))).collect()
+    }
+
+    /// An encoded document.
+    #[must_use]
+    pub fn document_row(&self, key: &DocumentKey) -> Option<&Arc<DocumentRow>> {
+        self.documents.get(key)
+    }
+
+    /// All documents of this version.
+    #[must_use]
+    pub fn all_documents(&self) -> Documents {
+        Documents(self.documents.clone())
+    }
+
+    /// The timers of the attached services.
+    #[must_use]
+    pub fn timers(&self) -> Vec<&'static Timer> {
+        self.other_services().map(|services| services.timers()).unwrap_or_default()
+    }
+
+    /// The documents that have a timer, in all regions.
+    #[must_use]
+    pub fn timed_documents(&self) -> Vec<DocumentKey> {
+        let first = |timer: &'static Timer| {
+            self.scopes.keys().map(|scope| DocumentKey {
+                scope: *scope,
+                kind: timer.kind.into(),
+                name: timer.prefix.into(),
+            })
+        };
+        self.timers()
+            .into_iter()
+            .flat_map(first)
+            .flat_map(|first| self.rows_from(first))
+            .map(|row| row.key.clone())
+            .collect()
+    }
+
+    /// Derives the index of secondary keys from all documents.
+    pub(crate) fn index_documents(&mut self, kinds: &[&DocumentKind]) {
+        let entries = self.documents.iter().flat_map(|row| {
+            let kind = kinds.iter().find(|kind| *kind.name == *row.key.kind);
+            kind.into_iter().flat_map(|kind| (kind.keys)(row)).map(|key| indexed(&row.key, key))
+        });
+        self.index.document_keys = entries.collect();
+    }
+
+    /// Replaces or removes a document, and updates its secondary keys.
+    pub(crate) fn store_document(&mut self, key: &DocumentKey, body: Option<Vec<u8>>, kind: &DocumentKind) {
+        let new = body.map(|body| Arc::new(DocumentRow { key: key.clone(), body: body.into() }));
+        let old = match &new {
+            Some(row) => self.documents.put(Arc::clone(row)),
+            None => self.documents.remove(key),
+        };
+        for secondary in old.iter().flat_map(|row| (kind.keys)(row)) {
+            self.index.document_keys.remove(&indexed(key, secondary));
+        }
+        self.index
+            .document_keys
+            .extend(new.iter().flat_map(|row| (kind.keys)(row)).map(|secondary| indexed(key, secondary)));
     }
 
     /// The rows of a kind whose names begin as this key's does.
@@ -80,16 +199,16 @@ pub(crate) fn read<D: Document>(row: &DocumentRow) -> D {
 }
 
 impl Apply<'_> {
-    /// Keeps one, in place of that of the same name.
-    pub(crate) fn put_document<D: Document>(&mut self, scope: &Scope, name: &str, document: &D) {
+    /// Stores a document, replacing any document of the same kind and name.
+    pub fn put_document<D: Document>(&mut self, scope: &Scope, name: &str, document: &D) {
         let key = DocumentKey { scope: self.number_of(scope), kind: D::KIND.into(), name: name.into() };
-        self.state.documents.put(Arc::new(DocumentRow { key, body: document.encode_to_vec().into() }));
+        self.state.store_document(&key, Some(document.encode_to_vec()), &DocumentKind::of::<D>());
     }
 
-    /// Removes one, if it is there.
-    pub(crate) fn remove_document<D: Document>(&mut self, scope: &Scope, name: &str) {
+    /// Removes a document if it exists.
+    pub fn remove_document<D: Document>(&mut self, scope: &Scope, name: &str) {
         if let Some(key) = self.state.document_key::<D>(scope, name) {
-            self.state.documents.remove(&key);
+            self.state.store_document(&key, None, &DocumentKind::of::<D>());
         }
     }
 }

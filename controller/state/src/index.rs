@@ -9,7 +9,8 @@ use crate::addresses::Addresses;
 use crate::census::Census;
 use crate::fleet::Fleet;
 use crate::key::{
-    ClusterId, DefinitionKey, DeploymentKey, InstanceKey, Key, Millis, ScopeId, ServiceKey, TaskId, TaskKey, TokenKey,
+    ClusterId, DefinitionKey, DeploymentKey, DocumentKey, InstanceKey, Key, Millis, ScopeId, ServiceKey, TaskId,
+    TaskKey, TokenKey,
 };
 use crate::network::Network;
 use crate::posts::Posts;
@@ -50,6 +51,8 @@ impl<K: Ord + Clone + std::fmt::Debug> Groups<K> {
 /// All indices. Cloning is O(1).
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Indices {
+    /// Documents by their secondary keys: the scope, the kind and the secondary key, then the name.
+    pub(crate) document_keys: OrdSet<(DocumentKey, Arc<str>)>,
     pub(crate) scope_ids: OrdMap<Arc<Scope>, ScopeId>,
     pub(crate) cluster_names: OrdMap<(ScopeId, Arc<str>), ClusterId>,
     /// Clusters whose figures somebody wants to see.

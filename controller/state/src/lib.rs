@@ -19,8 +19,6 @@ pub mod balancing;
 pub mod billing;
 pub mod capacity;
 mod census;
-pub mod certificates;
-pub mod code_deploy;
 pub mod codec;
 pub mod command;
 mod document;
@@ -31,13 +29,12 @@ pub mod hosts;
 mod index;
 pub mod key;
 pub mod machines;
-mod network;
+pub mod network;
 pub mod outcome;
 pub mod plan;
 mod posts;
 pub mod query;
 pub mod quotas;
-pub mod routing;
 pub mod row;
 pub mod services;
 mod snapshot;
@@ -47,29 +44,30 @@ pub mod subnets;
 mod table;
 mod tables;
 mod texts;
+pub mod timer;
 mod vpc;
 mod write;
 
 pub use apply::{
-    CHECKPOINT_EVERY, CHECKPOINTS_MAX, CREATION_RACE_MS, DEPLOYMENTS_KEPT_MAX, PARAMETER_VERSIONS_MAX, PARAMETERS_MAX,
-    SECRET_VERSIONS_MAX, SECRETS_MAX, TASK_SETS_MAX,
+    Answer, Apply, CHECKPOINT_EVERY, CHECKPOINTS_MAX, CREATION_RACE_MS, ClockShift, DEPLOYMENTS_KEPT_MAX, Fail,
+    LOG_GROUPS_MAX, LOG_STREAMS_MAX, PARAMETER_VERSIONS_MAX, PARAMETERS_MAX, SECRET_VERSIONS_MAX, SECRETS_MAX,
+    TASK_SETS_MAX,
 };
-pub use apply::{LOG_GROUPS_MAX, LOG_STREAMS_MAX};
 pub use census::Census;
 pub use command::{Command, Envelope};
+pub use document::{Document, DocumentKind, Documents, Keys};
 pub use event::{Event, EventKind};
 pub use index::{ClusterCounts, TaskCounts};
 pub use key::{
-    CapacityProviderKey, ClusterId, DefinitionKey, DeploymentKey, FamilyKey, InstanceKey, Key, Millis, ParameterKey,
-    RevisionKey, ScalingKey, ScopeId, SecretKey, ServiceKey, SubnetKey, TaskId, TaskKey, TaskSetKey, TokenKey,
-    TokenKind,
+    CapacityProviderKey, ClusterId, DefinitionKey, DeploymentKey, DocumentKey, FamilyKey, InstanceKey, Key,
+    LogGroupKey, LogStreamKey, Millis, ParameterKey, RevisionKey, ScalingKey, ScopeId, SecretKey, ServiceKey,
+    SubnetKey, TaskId, TaskKey, TaskSetKey, TokenKey, TokenKind,
 };
-pub use key::{LogGroupKey, LogStreamKey};
+pub use network::WaysOut;
 pub use outcome::{Applied, Halt, Outcome};
 pub use plan::{Change, Plan};
 pub use posts::Posts;
 pub use row::Settings;
-pub use services::ec2::for_tasks::WaysOut;
 pub use snapshot::{CHUNK_BYTES, FORMAT, ImportError};
 pub use subjects::InstanceSubjects;
 pub use tables::State;

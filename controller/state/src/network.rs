@@ -1,16 +1,55 @@
 //! The network that tasks are in: what somebody described ([`Names`]), and what EC2's operations made. Both are one here, so that whoever
 //! checks a request, places a task or tells an agent asks in one place. Derived, as all indices are.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-use drydock_model::security_group::DEFAULT_GROUP;
+use drydock_model::cidr::Cidr;
+use drydock_model::security_group::{DEFAULT_GROUP, Ingress};
 use drydock_proto::ecs;
 
 use crate::apply::Apply;
+use crate::key::ScopeId;
 use crate::row::{AttachmentRow, Names, Subnet, TaskRow};
-use crate::services::ec2::for_tasks::{Made, WaysOut, made};
 use crate::tables::State;
+
+/// A subnet that was made here.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MadeSubnet {
+    /// The region and account that it is of.
+    pub scope: ScopeId,
+    /// The id of its VPC.
+    pub vpc: Arc<str>,
+    /// The name of its zone.
+    pub availability_zone: Arc<str>,
+    /// Its addresses.
+    pub cidr: Cidr,
+}
+
+/// All that was made, of all regions.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Made {
+    /// By id.
+    pub subnets: BTreeMap<Arc<str>, MadeSubnet>,
+    /// What security groups let in, by id. One that lets nothing in is here, too.
+    pub ingress: BTreeMap<Arc<str>, Vec<Ingress>>,
+    /// The security groups of tasks that name none, by VPC, but for the default VPC's.
+    pub default_groups: BTreeMap<Arc<str>, Arc<str>>,
+    /// Addresses that no task can have: those of gateways and endpoints.
+    pub addresses: BTreeSet<Ipv4Addr>,
+    /// By subnet.
+    pub ways_out: Arc<BTreeMap<Arc<str>, WaysOut>>,
+}
+
+/// The destinations of a subnet's routes that lead outside.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct WaysOut {
+    /// By a NAT gateway that has a way out itself: for all tasks.
+    pub by_nat: Vec<Cidr>,
+    /// By an internet gateway: for tasks with a public address.
+    pub by_gateway: Vec<Cidr>,
+}
 
 /// See the file's header.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -28,15 +67,16 @@ impl State {
     }
 
     /// The former alone.
-    pub(crate) fn described(&self) -> &Names {
+    pub fn described(&self) -> &Names {
         &self.names
     }
 
     /// Brings the network up to what is described and made now. Whether groups let in something else, or routes lead elsewhere.
     pub(crate) fn settle_network(&mut self) -> bool {
-        let (mut made, before) = (made(self), Arc::clone(&self.index.network));
+        let (mut made, before) =
+            (self.ask(|service| service.network(self)).unwrap_or_default(), Arc::clone(&self.index.network));
         let mut names = (*self.names).clone();
-        let subnet = |(id, one): (&Arc<str>, &crate::services::ec2::for_tasks::MadeSubnet)| {
+        let subnet = |(id, one): (&Arc<str>, &MadeSubnet)| {
             let subnet = Subnet { availability_zone: Arc::clone(&one.availability_zone), cidr: Some(one.cidr) };
             (Arc::clone(id), subnet)
         };
@@ -74,18 +114,18 @@ impl State {
     }
 
     /// The id of the group that what names none is in, in a VPC.
-    pub(crate) fn default_group_of(&self, vpc: &str) -> String {
+    pub fn default_group_of(&self, vpc: &str) -> String {
         let made = &self.index.network.made.default_groups;
         made.get(vpc).map_or_else(|| self.default_group(), ToString::to_string)
     }
 
     /// What agents call a security group: the default VPC's own has one name there, whichever a client used.
-    pub(crate) fn group_name<'a>(&self, id: &'a str) -> &'a str {
+    pub fn group_name<'a>(&self, id: &'a str) -> &'a str {
         if id == self.default_group() { DEFAULT_GROUP } else { id }
     }
 
     /// The ids of the security groups that a task is in.
-    pub(crate) fn groups_of(&self, row: &TaskRow) -> Vec<String> {
+    pub fn groups_of(&self, row: &TaskRow) -> Vec<String> {
         let network = row.launch.network_configuration.as_ref();
         let named = network.and_then(ecs_groups).unwrap_or_default();
         if named.is_empty() {
@@ -104,7 +144,7 @@ fn ecs_groups(network: &ecs::NetworkConfiguration) -> Option<&[String]> {
 
 impl Apply<'_> {
     /// Called by each write after which something else is described or made. Agents are told where their tasks feel it.
-    pub(crate) fn network_changed(&mut self) {
+    pub fn network_changed(&mut self) {
         if self.state.settle_network() {
             self.touch_connected();
         }

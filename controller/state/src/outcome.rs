@@ -87,6 +87,8 @@ pub enum Outcome {
     ParametersDeleted(ssm::DeleteParametersResult),
     /// A call: the answer's message.
     Answered(Vec<u8>),
+    /// ForDocument: the document has changed since it asked, so nothing was done.
+    Stale,
     /// Checkpoint: whether this replica knew the digest of that index.
     Checked(bool),
 }

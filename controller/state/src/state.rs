@@ -9,12 +9,11 @@ use drydock_model::billing::Usage;
 use drydock_proto::ecs::SettingName;
 
 use crate::census::Census;
-use crate::certificates;
 use crate::command::{SCHEMA, SCHEMA_FIRST_RELEASE};
 use crate::index::{ClusterCounts, TaskCounts};
 use crate::key::{
-    ClusterId, DefinitionKey, DeploymentKey, FamilyKey, InstanceKey, Key, Millis, RevisionKey, ScopeId, ServiceKey,
-    TaskKey, TaskSetKey, TokenKey,
+    ClusterId, DefinitionKey, DeploymentKey, FamilyKey, InstanceKey, Key, Millis, RevisionKey, ScalingKey, ScopeId,
+    ServiceKey, TaskKey, TaskSetKey, TokenKey,
 };
 use crate::posts::Posts;
 use crate::row::{
@@ -73,6 +72,18 @@ impl State {
     #[must_use]
     pub fn scope(&self, id: ScopeId) -> Option<&Arc<Scope>> {
         self.scopes.get(&id)
+    }
+
+    /// Every region and account in which something was created.
+    pub fn scopes(&self) -> impl Iterator<Item = &Arc<Scope>> {
+        self.scopes.values()
+    }
+
+    /// The minimum size of a capacity provider's Auto Scaling group, or 0 if the group wasn't created here.
+    #[must_use]
+    pub fn least_instances(&self, key: &ScalingKey, group: &str) -> u32 {
+        let scope = self.cluster(key.cluster).and_then(|cluster| self.scope(cluster.scope));
+        self.ask(|service| service.least_instances(self, scope?, group)).unwrap_or(0)
     }
 
     /// The number of a region and account; `None` where nothing was ever made in it.
@@ -428,7 +439,7 @@ impl State {
             .chain(past)
             .chain(self.secret_versions.iter().map(|row| &row.value))
             .cloned()
-            .chain(certificates::sealed(self))
+            .chain(self.integrations().into_iter().flat_map(|service| service.sealed(self)))
     }
 
     /// All deadlines, earliest first.

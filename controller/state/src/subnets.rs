@@ -26,7 +26,7 @@ pub(crate) const DEFAULT_SUBNET_PREFIX: u8 = 20;
 const LETTERS: [char; 3] = ['a', 'b', 'c'];
 
 /// The zones of a region in which nothing is yet.
-pub(crate) fn letters(region: &str) -> impl Iterator<Item = Arc<str>> {
+pub fn letters(region: &str) -> impl Iterator<Item = Arc<str>> {
     LETTERS.iter().map(move |letter| Arc::from(format!("{region}{letter}")))
 }
 
@@ -57,7 +57,7 @@ impl State {
     }
 
     /// Subnets with their zones, in the same way: whoever names them first settles where they are.
-    pub(crate) fn locate(&self, scope: &Scope, ids: &[String]) -> Located {
+    pub fn locate(&self, scope: &Scope, ids: &[String]) -> Located {
         let number = self.scope_id(scope);
         let known = |id: &Arc<str>| match number {
             Some(scope) => self.known_zone(&SubnetKey { scope, id: Arc::clone(id) }),
@@ -118,7 +118,7 @@ impl State {
     }
 
     /// The same without a cluster.
-    pub(crate) fn remember_in(&mut self, scope: ScopeId, located: &Located) {
+    pub fn remember_in(&mut self, scope: ScopeId, located: &Located) {
         for (id, zone) in located {
             let key = SubnetKey { scope, id: Arc::clone(id) };
             if self.known_zone(&key).is_none() && self.subnets(scope).count() < SUBNETS_MAX {
@@ -188,12 +188,12 @@ impl State {
     }
 
     /// An address of a subnet that no live task has; `None` where the subnet is full.
-    pub(crate) fn free_address(&self, subnet: Cidr, seed: u128) -> Option<Ipv4Addr> {
+    pub fn free_address(&self, subnet: Cidr, seed: u128) -> Option<Ipv4Addr> {
         self.index.addresses.free(subnet, seed)
     }
 
     /// Whether a subnet has an address, and nothing else has it.
-    pub(crate) fn is_free_address(&self, subnet: Cidr, address: Ipv4Addr) -> bool {
+    pub fn is_free_address(&self, subnet: Cidr, address: Ipv4Addr) -> bool {
         let at = address.to_bits().checked_sub(subnet.usable().0.to_bits());
         at.and_then(|at| self.free_address(subnet, at.into())) == Some(address)
     }

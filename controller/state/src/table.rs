@@ -10,6 +10,7 @@ use std::ops::RangeBounds;
 use std::sync::Arc;
 
 use imbl::OrdMap;
+use imbl::ordmap::DiffItem;
 use prost::Message as _;
 use siphasher::sip::SipHasher13;
 
@@ -84,6 +85,13 @@ impl<R: Row> Table<R> {
         self.rows.range(range).map(|(_, slot)| &slot.row)
     }
 
+    /// The keys of the rows that differ from those of an earlier version.
+    pub(crate) fn changed_since<'a>(&'a self, earlier: &'a Self) -> impl Iterator<Item = &'a R::Key> {
+        earlier.rows.diff(&self.rows).map(|item| match item {
+            DiffItem::Add(key, _) | DiffItem::Remove(key, _) | DiffItem::Update { new: (key, _), .. } => key,
+        })
+    }
+
     pub(crate) const fn digest(&self) -> u64 {
         self.digest
     }
@@ -124,16 +132,16 @@ macro_rules! row {
 mod rows {
     use super::Row;
     use crate::key::{
-        CapacityProviderKey, ClusterId, DefinitionKey, DeploymentKey, DocumentKey, FamilyKey, InstanceKey,
-        ParameterKey, RevisionKey, ScalingKey, SecretKey, ServiceKey, SubnetKey, TaskKey, TaskSetKey, TokenKey,
+        CapacityProviderKey, ClusterId, DefinitionKey, DeploymentKey, DocumentKey, FamilyKey, InstanceKey, LogGroupKey,
+        LogStreamKey, ParameterKey, RevisionKey, ScalingKey, SecretKey, ServiceKey, SubnetKey, TaskKey, TaskSetKey,
+        TokenKey,
     };
-    use crate::key::{LogGroupKey, LogStreamKey};
     use crate::row::{
         AccountSettingKey, AccountSettingRow, CapacityProviderRow, ClusterRow, CostKey, CostRow, DefinitionRow,
-        DeploymentRow, DocumentRow, FamilyRow, InstanceRow, ParameterRow, PastParameterRow, RevisionRow, ScalingRow,
-        SecretRow, SecretVersionRow, ServiceEventsRow, ServiceRow, SubnetRow, TaskRow, TaskSetRow, TokenRow,
+        DeploymentRow, DocumentRow, FamilyRow, InstanceRow, LogGroupRow, LogStreamRow, ParameterRow, PastParameterRow,
+        RevisionRow, ScalingRow, SecretRow, SecretVersionRow, ServiceEventsRow, ServiceRow, SubnetRow, TaskRow,
+        TaskSetRow, TokenRow,
     };
-    use crate::row::{LogGroupRow, LogStreamRow};
 
     row!(AccountSettingRow, AccountSettingKey, |row| row.key.clone());
     row!(CostRow, CostKey, |row| row.key);

@@ -18,6 +18,7 @@ use crate::row::{
     FamilyRow, InstanceRow, LogGroupRow, LogStreamRow, Names, ParameterRow, PastParameterRow, RevisionRow, ScalingRow,
     SecretRow, SecretVersionRow, ServiceEventsRow, ServiceRow, Settings, SubnetRow, TaskRow, TaskSetRow, TokenRow,
 };
+use crate::services::Attached;
 use crate::table::{Row, Table};
 
 /// Writes a table's next row, as [`wire::Rows`] with it alone, at the end of a chunk; `false` where there is none.
@@ -52,6 +53,7 @@ macro_rules! tables {
             pub(crate) checkpoints: OrdMap<u64, u64>,
             /// Derived from the tables: not part of snapshots or digests.
             pub(crate) index: Indices,
+            pub(crate) attached: Attached,
         }
 
         impl State {

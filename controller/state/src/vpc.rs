@@ -41,7 +41,7 @@ impl State {
     }
 
     /// A number for something of the VPC's own, the same on each replica.
-    pub(crate) fn of_vpc(&self, what: &str) -> u64 {
+    pub fn of_vpc(&self, what: &str) -> u64 {
         SipHasher13::new_with_keys(self.counters.vpc, 0).hash(what.as_bytes())
     }
 

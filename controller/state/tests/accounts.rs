@@ -7,9 +7,8 @@ use drydock_state::command::SCHEMA;
 use drydock_state::plan::SetDeployment;
 use drydock_state::row::{HookAction, HookRow, HookStage, HookStatus};
 use drydock_state::{Change, Command, Plan};
+use drydock_world::{World, definition, scope};
 use serde::de::DeserializeOwned;
-
-use crate::common::{World, definition, scope};
 
 /// The last schema of the first release.
 const FIRST: u32 = 3;
@@ -19,7 +18,7 @@ fn json<T: DeserializeOwned>(text: &str) -> T {
 }
 
 fn world(schema: u32) -> World {
-    let mut world = World::of_schema(schema);
+    let mut world = World::default().at_schema(schema);
     world.cluster("default");
     let strategy = r#"{"clusterName":"fargate","capacityProviders":["FARGATE"],
         "defaultCapacityProviderStrategy":[{"capacityProvider":"FARGATE","weight":1}]}"#;

@@ -5,12 +5,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::common::World;
-use crate::common::script::{check_replay, step};
 use drydock_model::security_group::Ingress;
 use drydock_state::query::{Query, agent};
 use drydock_state::row::{Names, Subnet, TaskRow};
 use drydock_state::{Command, Outcome, TaskKey};
+use drydock_world::World;
+use drydock_world::script::{check_replay, step};
 
 fn world(cidr: &str) -> World {
     let mut world = World::default();
@@ -72,7 +72,7 @@ fn a_subnet_s_addresses_are_given_once_and_come_back() {
 fn an_attachment_tells_its_subnet_first_and_all_once_the_agent_has_it() {
     let mut world = world("10.0.0.0/28");
     let task = run(&mut world, "subnet-1");
-    let scope = crate::common::scope();
+    let scope = drydock_world::scope();
     let shown = |world: &World, row: &TaskRow| Query::new(&world.state, &scope).render_task(row).attachments[0].clone();
     let first = shown(&world, &task);
     assert_eq!((first.status(), details(&first)), ("PRECREATED", vec![("subnetId", "subnet-1")]));
@@ -102,7 +102,7 @@ fn subnets_that_nobody_describes_have_parts_of_the_default_vpc() {
     for at in 0..15 {
         let subnet = format!("subnet-new{at}");
         let address = run(&mut world, &subnet).private_ipv4.unwrap();
-        let scope = world.state.scope_id(&crate::common::scope()).unwrap();
+        let scope = world.state.scope_id(&drydock_world::scope()).unwrap();
         let range = world.state.subnet_range(scope, &subnet.into()).unwrap();
         assert!(range.contains(address));
         assert!(ranges.insert(range.to_string()), "{range} twice");
@@ -140,7 +140,7 @@ fn agents_are_told_what_the_groups_of_a_task_let_in() {
 #[test]
 fn the_vpc_has_a_subnet_in_each_zone() {
     let mut world = world("10.0.0.0/24");
-    let scope = crate::common::scope();
+    let scope = drydock_world::scope();
     let known = |world: &World| world.state.known_subnets(&scope);
     let own = |world: &World| known(world).into_iter().filter(|subnet| subnet.is_default).collect::<Vec<_>>();
     let before = own(&world);
@@ -163,7 +163,7 @@ fn the_vpc_has_a_subnet_in_each_zone() {
     put(&mut world, Names { strict: true, ..Names::default() });
     assert_eq!((known(&world), world.state.described_groups().len()), (Vec::new(), 0));
     // The first release knows of none, and gives a zone to whatever it meets.
-    let mut world = World::of_schema(3);
+    let mut world = World::default().at_schema(3);
     assert_eq!(world.apply(Command::NewEpoch), Outcome::Done);
     world.cluster("default");
     assert_eq!(known(&world), []);
@@ -173,7 +173,7 @@ fn the_vpc_has_a_subnet_in_each_zone() {
 #[test]
 fn a_zone_keeps_its_subnet_when_its_last_instance_leaves() {
     let mut world = world("10.0.0.0/24");
-    let scope = crate::common::scope();
+    let scope = drydock_world::scope();
     let own = |world: &World| -> Vec<_> {
         world.state.known_subnets(&scope).into_iter().filter(|subnet| subnet.is_default).collect()
     };

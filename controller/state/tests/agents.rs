@@ -7,14 +7,14 @@ use drydock_proto::ecs;
 use drydock_state::command::{SCHEMA, TaskReport};
 use drydock_state::row::AttachmentRow;
 use drydock_state::{Command, Outcome, TaskKey};
+use drydock_world::World;
+use drydock_world::script::check_replay;
 
-use crate::common::World;
-use crate::common::script::check_replay;
 use crate::hosts::{host, register};
 
 /// A world with one task on Fargate.
 fn world(schema: u32) -> (World, TaskKey) {
-    let mut world = World::of_schema(schema);
+    let mut world = World::default().at_schema(schema);
     world.cluster("default");
     let host = host(&mut world, "default", "x");
     register(
@@ -88,7 +88,7 @@ fn nobody_else_speaks_for_a_task_on_fargate() {
 #[test]
 fn a_deleted_cluster_may_be_deleted_again() {
     for (schema, expected) in [(3, "ClusterNotFoundException: The referenced cluster was inactive."), (SCHEMA, "")] {
-        let mut world = World::of_schema(schema);
+        let mut world = World::default().at_schema(schema);
         world.cluster("old");
         let delete = || Command::DeleteCluster(ecs::DeleteClusterRequest { cluster: Some("old".into()) });
         let first = world.apply(delete());

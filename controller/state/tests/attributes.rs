@@ -1,14 +1,14 @@
 //! Attributes of container instances, and the classes that they make (rule 2.4).
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-use crate::common::World;
-use crate::common::script::{check_replay, step};
 use drydock_model::capacity::Serves;
 use drydock_model::resources::Available;
 use drydock_proto::ecs;
 use drydock_state::command::RegisterInstance;
 use drydock_state::fleet::SHARED_VALUES_MAX;
 use drydock_state::{Command, Outcome};
+use drydock_world::World;
+use drydock_world::script::{check_replay, step};
 
 fn world(instances: usize) -> World {
     let mut world = World::default();
@@ -59,7 +59,7 @@ fn answer(outcome: Outcome) -> String {
 
 /// The attributes of an instance, as ListAttributes gives them page by page.
 fn listed(world: &World, page: i32, name: Option<&str>, value: Option<&str>) -> Vec<String> {
-    let scope = crate::common::scope();
+    let scope = drydock_world::scope();
     let query = drydock_state::query::Query::new(&world.state, &scope);
     let (mut found, mut next_token) = (Vec::new(), None);
     loop {

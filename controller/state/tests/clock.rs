@@ -1,14 +1,10 @@
 //! The state's time is set: whatever waits goes on waiting for as long as it had left, and nothing has happened later than now.
 
-use drydock_proto::elasticloadbalancingv2::TargetHealthStateEnum;
 use drydock_proto::secretsmanager as sm;
 use drydock_state::command::SecretChange;
 use drydock_state::{Command, Key, Millis, Outcome, State};
-use serde_json::json;
-
-use crate::common::World;
-use crate::common::script::{check_replay, step};
-use crate::{acm, balancing, elb};
+use drydock_world::World;
+use drydock_world::script::{check_replay, step};
 
 const DAY_MS: Millis = 86_400_000;
 
@@ -86,40 +82,4 @@ fn times_that_were_stamped_by_a_wrong_clock_become_now() {
     assert_eq!(newest(&world.state), Some(right + 40 * DAY_MS));
     set(&mut world, right + 5_000);
     assert_eq!(newest(&world.state), Some(right + 5_000));
-}
-
-/// A service whose targets were found healthy by a wrong clock would wait until then for them to be so for a while.
-#[test]
-fn what_load_balancers_wait_for_goes_on_too() {
-    let mut world = balancing::world();
-    world.now = 1_000 * DAY_MS;
-    let (owner, group) = (elb::load_balancer(&mut world, "web"), elb::target_group(&mut world, "web"));
-    elb::listener(&mut world, &owner, &group);
-    balancing::create(&mut world, "web", json!({ "loadBalancers": [balancing::balancer(&group)] })).unwrap();
-    let task = balancing::start(&mut world, "web");
-    balancing::tell(&mut world, task, &group, TargetHealthStateEnum::Healthy, "");
-    let target = json!([{ "Id": "192.168.0.9", "AvailabilityZone": "all" }]);
-    let named = json!({ "TargetGroupArn": group, "Targets": target });
-    elb::done(&mut world, "RegisterTargets", named.clone());
-    elb::done(&mut world, "DeregisterTargets", named.clone());
-    let certificate = acm::request(&mut world, &acm::asks("shop.example", &[])).unwrap();
-
-    let health = |world: &mut World| {
-        let answer = elb::done(world, "DescribeTargetHealth", named.clone());
-        elb::text(&answer, "/TargetHealthDescriptions/0/TargetHealth/Reason")
-    };
-    world.now += 299_000;
-    world.apply(Command::NewEpoch);
-    let right = world.now;
-    for to in [right + 40 * DAY_MS, right - 40 * DAY_MS] {
-        assert_eq!(world.apply(Command::SetClock(to)), Outcome::Done);
-        world.now = to;
-        assert_eq!(health(&mut world), "Target.DeregistrationInProgress", "{to}");
-        let since = world.state.task(task).unwrap().targets[0].since;
-        assert!(since <= to, "healthy since {since} at {to}");
-        let valid = acm::describe(&mut world, &certificate).unwrap().not_before.unwrap();
-        assert!(valid.seconds <= i64::try_from(to / 1_000).unwrap(), "{valid:?}");
-    }
-    world.now += 1_000;
-    assert_eq!(health(&mut world), "Target.NotRegistered");
 }

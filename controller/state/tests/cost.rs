@@ -11,11 +11,11 @@
 
 use std::sync::Arc;
 
-use crate::common::{World, definition};
 use drydock_model::resources::Available;
 use drydock_model::status::TaskStatus;
 use drydock_proto::ecs;
 use drydock_state::{Command, Outcome, codec};
+use drydock_world::{World, definition};
 
 const INSTANCES: u32 = 1_000;
 

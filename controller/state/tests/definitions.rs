@@ -8,10 +8,9 @@ use drydock_proto::ecs;
 use drydock_state::query::Query;
 use drydock_state::query::agent::assigned_task;
 use drydock_state::{Command, Outcome, State};
+use drydock_world::script::check_replay;
+use drydock_world::{World, definition, scope};
 use serde_json::{Value, json};
-
-use super::common::script::check_replay;
-use super::common::{World, definition, scope};
 
 /// Schemas of entries that the first release reads.
 const FIRST: u32 = 3;
@@ -47,7 +46,7 @@ fn empty_members_outlive_log_and_snapshot() {
         assert_eq!(shown["linuxParameters"], linux);
     }
     // The first release keeps no notes of them: its members and ours must have the same state.
-    let (mut noted, mut bare) = (World::of_schema(FIRST), World::of_schema(FIRST));
+    let (mut noted, mut bare) = (World::default().at_schema(FIRST), World::default().at_schema(FIRST));
     register(&mut noted, &unused);
     register(&mut bare, &json!({"linuxParameters": {"capabilities": {"drop": ["ALL"]}}}));
     assert_eq!(noted.state.digest(), bare.state.digest());
@@ -60,13 +59,13 @@ fn entries_of_the_first_release_do_what_they_did() {
         [(cap, true, false), (json!({"healthCheck": {"command": ["/healthcheck"]}}), false, true)]
     {
         for (schema, taken) in [(FIRST, then), (FIRST + 1, now)] {
-            let outcome = register(&mut World::of_schema(schema), &container);
+            let outcome = register(&mut World::default().at_schema(schema), &container);
             assert_eq!(outcome.refused().is_none(), taken, "{schema} {container}");
         }
     }
     // A deleted revision that nothing uses went at once.
     for (schema, shown_ms) in [(FIRST, 0), (FIRST + 1, 5 * 60 * 1_000)] {
-        let mut world = World::of_schema(schema);
+        let mut world = World::default().at_schema(schema);
         register(&mut world, &json!({}));
         let task_definition = Some("web:1".to_owned());
         world.apply(Command::DeregisterTaskDefinition(ecs::DeregisterTaskDefinitionRequest { task_definition }));

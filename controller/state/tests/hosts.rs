@@ -9,9 +9,8 @@ use drydock_state::command::RegisterInstance;
 use drydock_state::query::Query;
 use drydock_state::query::agent::assigned_task;
 use drydock_state::{Command, InstanceKey, Outcome};
-
-use crate::common::script::{check_replay, step};
-use crate::common::{World, scope};
+use drydock_world::script::{check_replay, step};
+use drydock_world::{World, scope};
 
 pub(crate) fn register(world: &mut World, definition: &str) {
     let request = serde_json::from_str(definition).unwrap();
@@ -112,7 +111,7 @@ fn hosts_go_with_their_cluster_and_not_with_the_tasks_of_others() {
 
 #[test]
 fn an_old_log_leaves_the_hosts_of_a_deleted_cluster() {
-    let mut world = World::of_schema(2);
+    let mut world = World::default().at_schema(2);
     world.cluster("hosts");
     let host = host(&mut world, "hosts", "idle");
     delete(&mut world, "hosts");

@@ -4,15 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::common::World;
-use crate::common::script::{check_replay, step};
 use drydock_model::billing::Usage;
 use drydock_model::status::{
     ClusterStatus, DesiredStatus, InstanceStatus, ServiceDeploymentStatus, ServiceStatus, TaskStatus,
 };
 use drydock_state::row::{CostKey, InstanceRow, Names, Subnet, TaskRow};
-use drydock_state::{Command, Event, EventKind, InstanceKey, State, TaskKey};
-use drydock_state::{TASK_SETS_MAX, billing};
+use drydock_state::{Command, Event, EventKind, InstanceKey, State, TASK_SETS_MAX, TaskKey, billing};
+use drydock_world::World;
+use drydock_world::script::{check_replay, step};
 use proptest::prelude::*;
 
 /// A line of a script, with numbers that are turned into what there is then.
@@ -20,7 +19,7 @@ fn fill(world: &World, template: &str, a: usize, b: usize) -> Option<String> {
     let instances: Vec<&String> = world.instances.keys().collect();
     let task = |at: usize| (!world.tasks.is_empty()).then(|| format!("t{}", at % world.tasks.len() + 1));
     let instance = |at: usize| (!instances.is_empty()).then(|| instances[at % instances.len()].clone());
-    let id = world.state.scope_id(&crate::common::scope())?;
+    let id = world.state.scope_id(&drydock_world::scope())?;
     let cluster = world.state.cluster_by_name(id, "default")?.id;
     let services: Vec<String> = world.state.services(cluster, None).map(|row| row.name.to_string()).collect();
     let mut line = template.to_owned();
@@ -157,7 +156,7 @@ fn check_census(world: &World) {
         let counted = all.filter(|row| row.status == *status).count();
         assert_eq!(usize::try_from(census.deployments(*status)).unwrap(), counted, "{status}");
     }
-    let scope = world.state.scope_id(&crate::common::scope());
+    let scope = world.state.scope_id(&drydock_world::scope());
     for status in ClusterStatus::ALL {
         let all = scope.into_iter().flat_map(|scope| world.state.clusters(scope, None));
         let counted = all.filter(|row| row.status == *status).count();
@@ -188,7 +187,7 @@ fn check_addresses(world: &World) {
         };
         assert!(!task.is_stopped(), "{task:?} keeps its address");
         assert!(taken.insert(address), "{address} has two tasks");
-        let scope = world.state.scope_id(&crate::common::scope()).unwrap();
+        let scope = world.state.scope_id(&drydock_world::scope()).unwrap();
         let range = world.state.subnet_range(scope, &subnet.unwrap()).unwrap();
         assert!(range.contains(address), "{address} isn't of {range}");
         assert!(shown.clone().any(|(_, value)| **value == *address.to_string()));

@@ -1,9 +1,6 @@
 //! The log's encoding, what halts a replica, epochs, checkpoints, snapshots.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-use crate::common::script::step;
-use crate::common::stores::of_the_stores;
-use crate::common::{EPOCH_MS, World, definition, scope, stop_code};
 use drydock_model::capacity::Serves;
 use drydock_model::resources::Available;
 use drydock_model::security_group::Ingress;
@@ -29,8 +26,12 @@ use drydock_state::{
     InstanceKey, Key, Outcome, Plan, ScalingKey, ScopeId, ServiceKey, Settings, State, TaskKey, TokenKey, TokenKind,
     codec,
 };
+use drydock_world::script::step;
+use drydock_world::{EPOCH_MS, World, definition, scope, stop_code};
 use expect_test::expect_file;
 use prost::Message as _;
+
+use crate::stores::of_the_stores;
 
 const CLUSTER: ClusterId = ClusterId(3);
 const TASK: TaskKey = TaskKey { cluster: CLUSTER, id: 0x0123_4567_89ab_cdef_0123_4567_89ab_cdef };
@@ -450,7 +451,7 @@ fn the_digest_of_a_state_stays_as_it_is() {
     for (schema, digest) in
         [(1, "6050685dc57d1684"), (3, "d8bfae821a993e1c"), (4, "d8bfae821a993e1c"), (SCHEMA, "d8bfae821a993e1c")]
     {
-        let mut world = World::of_schema(schema);
+        let mut world = World::default().at_schema(schema);
         world.cluster("default");
         let lines =
             ["register web", "join a", "service web td=web desired=1", "plan create web on=a", "report t1 RUNNING"];

@@ -4,7 +4,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::common::{World, scope};
 use drydock_model::arn::Scope;
 use drydock_model::resources::Available;
 use drydock_model::status::{ContainerStatus, HealthStatus, TaskStatus};
@@ -13,6 +12,7 @@ use drydock_state::command::{ContainerReport, LogChange};
 use drydock_state::query::Query;
 use drydock_state::query::agent::assigned_task;
 use drydock_state::{Command, LOG_STREAMS_MAX, Outcome, State};
+use drydock_world::{World, scope};
 
 fn change(world: &mut World, change: LogChange) -> Result<(), String> {
     match world.apply(Command::Logs(change)) {
@@ -48,7 +48,7 @@ fn run(world: &mut World, group: &str, creates: &str) -> drydock_state::TaskKey 
     ]
     .map(|(name, value)| (name.to_owned(), value.to_owned()))
     .into();
-    let mut definition = crate::common::definition("web", 10, 10);
+    let mut definition = drydock_world::definition("web", 10, 10);
     definition.container_definitions[0].log_configuration =
         Some(ecs::LogConfiguration { log_driver: Some(ecs::LogDriver::Awslogs.into()), options, ..Default::default() });
     world.apply(Command::RegisterTaskDefinition(Box::new(definition)));

@@ -1,12 +1,12 @@
 //! Scale-in protection as state: what UpdateTaskProtection sets and refuses, and when it ends (rule 2.3).
 #![allow(clippy::unwrap_used, clippy::panic, clippy::needless_pass_by_value, reason = "tests read better so")]
 
-use crate::common::World;
-use crate::common::script::step;
 use drydock_proto::ecs;
 use drydock_state::plan::EndTaskProtection;
 use drydock_state::query::Query;
 use drydock_state::{Change, Command, Outcome, Plan};
+use drydock_world::World;
+use drydock_world::script::step;
 use expect_test::{Expect, expect};
 
 const MINUTE: u64 = 60_000;
@@ -148,7 +148,7 @@ fn protection_ends_by_itself_and_never_before_its_time() {
             cluster: Some("default".to_owned()),
             tasks: vec![world.task("t1").to_string()],
         };
-        let scope = crate::common::scope();
+        let scope = drydock_world::scope();
         let answer = Query::new(&world.state, &scope).get_task_protection(&request).unwrap();
         answer.protected_tasks[0].protection_enabled()
     };
@@ -159,5 +159,5 @@ fn protection_ends_by_itself_and_never_before_its_time() {
     assert!(!enabled(&world), "told as over from its very time on");
     assert_eq!(end(&mut world, until), 1);
     assert_eq!(world.state.task(world.task("t1")).unwrap().protected_until, None);
-    crate::common::script::check_replay(&world);
+    drydock_world::script::check_replay(&world);
 }

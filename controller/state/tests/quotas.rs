@@ -1,13 +1,13 @@
 //! Quotas of an account (rule 2.7).
 #![allow(clippy::unwrap_used, clippy::panic, reason = "tests")]
 
-use crate::common::{World, definition};
 use drydock_model::capacity::Serves;
 use drydock_model::resources::Available;
 use drydock_proto::ecs;
 use drydock_state::command::RegisterInstance;
 use drydock_state::quotas::{CLUSTERS_MAX, INSTANCES_A_CLUSTER_MAX};
 use drydock_state::{Command, Envelope, Outcome, Settings};
+use drydock_world::{World, definition};
 
 fn refused(outcome: &Outcome) -> String {
     outcome.refused().map(ToString::to_string).unwrap_or_default()

@@ -1,10 +1,10 @@
 //! The rules of apply as short fixtures: what each command answers, and what there is afterwards.
 #![allow(clippy::unwrap_used)]
 
-use crate::common::World;
-use crate::common::script::{check, step};
 use drydock_model::status::TaskStatus;
 use drydock_state::{Command, Outcome};
+use drydock_world::World;
+use drydock_world::script::{check, step};
 use expect_test::expect;
 
 // rule: 2.1/states-in-order, 2.1/version-counter, 2.1/stop-code-user, 2.1/reason-stop-task

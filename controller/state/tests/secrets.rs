@@ -2,12 +2,12 @@
 //! a command a line, and what the stores hold afterwards. The values are sealed elsewhere; here they are just bytes.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::needless_pass_by_value, reason = "tests read better so")]
 
-use crate::common::{World, scope};
 use drydock_proto::{secretsmanager as sm, ssm};
 use drydock_state::command::{NewSecretValue, ParameterChange, PutParameter, SCHEMA, SecretChange};
 use drydock_state::query::Query;
 use drydock_state::row::Sealed;
 use drydock_state::{Command, Key, Outcome, PARAMETER_VERSIONS_MAX, SECRET_VERSIONS_MAX, State};
+use drydock_world::{World, scope};
 use expect_test::{Expect, expect};
 use proptest::prelude::*;
 
@@ -187,7 +187,7 @@ fn a_deleted_secret_can_be_restored_until_its_time_is_over() {
 #[test]
 fn the_oldest_version_without_a_label_goes_once_it_is_a_day_old() {
     let fill = |schema: u32| {
-        let mut world = World::of_schema(schema);
+        let mut world = World::default().at_schema(schema);
         world.apply(secret("create db v000=0"));
         for number in 1..SECRET_VERSIONS_MAX {
             world.now += 1;
@@ -264,7 +264,7 @@ fn data_types_are_kept_and_some_need_the_advanced_tier() {
         (3, "integer", None, Err("The following data type is not supported: integer")),
         (3, "text", None, Ok("text")),
     ] {
-        let mut world = World::of_schema(schema);
+        let mut world = World::default().at_schema(schema);
         let outcome = world.apply(typed(data_type, tier));
         let document = world.state.parameter(&scope(), "/a").map(|row| row.document.clone());
         match expected {

@@ -1,7 +1,7 @@
 //! The rules of services, deployments and plans, each as a script with what must come of it (rule 2.3).
 #![allow(clippy::unwrap_used)]
 
-use crate::common::script::check;
+use drydock_world::script::check;
 use expect_test::expect;
 
 // rule: 2.2/text-not-idempotent

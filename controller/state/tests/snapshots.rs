@@ -1,9 +1,8 @@
 //! Snapshots: what is written is read, whole or not at all.
 
 use drydock_state::{ImportError, State};
-
-use crate::common::World;
-use crate::common::script::step;
+use drydock_world::World;
+use drydock_world::script::step;
 
 fn filled() -> World {
     let mut world = World::default();

@@ -2,7 +2,7 @@
 //! Controllers).
 #![allow(clippy::unwrap_used)]
 
-use crate::common::script::check;
+use drydock_world::script::check;
 use expect_test::expect;
 
 // rule: 2.3/task-sets-instead, 2.3/task-set-external-only, 2.3/external-update

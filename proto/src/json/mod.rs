@@ -1,9 +1,11 @@
 //! How AWS's shapes look as JSON: members by AWS's names, enums by its spelling, times as epoch seconds (the AWS wire) or ISO 8601 (what
 //! people read), `null` as absent. The build gives each message a table ([`crate::shape`]), and serde's traits by it. No IO.
 
-pub(crate) mod read;
+#[doc(hidden)]
+pub mod read;
 mod time;
-pub(crate) mod write;
+#[doc(hidden)]
+pub mod write;
 
 pub use time::{TimeFormat, with_times};
 

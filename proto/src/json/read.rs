@@ -12,14 +12,14 @@ use super::{STRUCTURES_MAX, number, time};
 use crate::shape::{Form, LIST, List, MAP, Map, Optional, Shape, Slot, Spellings, Value};
 
 /// Reads a message.
-pub(crate) fn message<'de, T: Value + Default, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
+pub fn message<'de, T: Value + Default, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
     let mut message = T::default();
     fill(message.slot(), from)?;
     Ok(message)
 }
 
 /// Reads into a message that is empty.
-pub(crate) fn fill<'de, D: Deserializer<'de>>(message: Slot<'_>, from: D) -> Result<(), D::Error> {
+pub fn fill<'de, D: Deserializer<'de>>(message: Slot<'_>, from: D) -> Result<(), D::Error> {
     value(message, Form::Plain, None, from)
 }
 

@@ -10,12 +10,12 @@ use super::{spelling, time};
 use crate::shape::{Form, LIST, MAP, Shape, View};
 
 /// Writes a message.
-pub(crate) fn write<S: Serializer>(view: View<'_>, out: S) -> Result<S::Ok, S::Error> {
+pub fn write<S: Serializer>(view: View<'_>, out: S) -> Result<S::Ok, S::Error> {
     Written { view, form: Form::Plain, given: &[] }.serialize(out)
 }
 
 /// Shows a message in tests and logs, with the members that it has.
-pub(crate) fn debug(view: View<'_>, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+pub fn debug(view: View<'_>, out: &mut fmt::Formatter<'_>) -> fmt::Result {
     fmt::Debug::fmt(&Written { view, form: Form::Plain, given: &[] }, out)
 }
 

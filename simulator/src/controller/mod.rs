@@ -15,8 +15,7 @@ use drydock_consensus::core::{Core, Input, PeerMessage, Resolved, Tag};
 use drydock_consensus::log_store::memory::{MemoryDisk, MemoryStore};
 use drydock_consensus::log_store::{Identity, LogStore, StoreError, WriteBatch};
 use drydock_consensus::{Config, MemberChange, Membership, ProposeError, RaftId, Role, SnapshotMeta};
-use drydock_leader::session::End;
-use drydock_leader::session::Input as SessionInput;
+use drydock_leader::session::{End, Input as SessionInput};
 use drydock_leader::{Fate, Moment, Pace, Sight, Standstill};
 use drydock_model::arn::Scope;
 use drydock_proto::agent::controller_message::Message as Down;
@@ -334,7 +333,7 @@ impl Controller {
     /// lack what the command needs.
     fn write(&mut self, call: Call, command: Command, term: u64, confirmed: bool, now: Moment) {
         let seed = self.random.wide();
-        if self.next_schema() < command.since() {
+        if self.next_schema() < command.since(&self.state) {
             let why = "not all controllers have this release".to_owned();
             return self.out.push(Out::Answer(call, Fate::Unavailable(why)));
         }

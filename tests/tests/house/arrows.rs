@@ -19,6 +19,22 @@ struct Row {
 /// Where bytes rest, how replicas agree, where containers run, what people type: each is the business of one crate.
 const OUTSIDE: &[&str] = &["sled", "raft", "raft-engine", "bollard", "clap"];
 
+/// Stands for every service crate in `controller/services`. A service depends on no other service: it calls them by name.
+const SERVICE: &str = "a service";
+const OF_SERVICES: &[&str] = &[
+    "base64",
+    "flate2",
+    "percent-encoding",
+    "prost",
+    "prost-types",
+    "serde",
+    "serde-saphyr",
+    "serde_json",
+    "sha2",
+    "siphasher",
+    "x509-cert",
+];
+
 /// The pure crates name everything they use: no IO, clock, randomness, thread or runtime comes in unseen. `tonic` and
 /// with it `tokio` are behind `drydock-proto` (the generated services); only `ours → proto` reaches them.
 const TABLE: &[Row] = &[
@@ -40,18 +56,14 @@ const TABLE: &[Row] = &[
         others: Some(&[
             "base64",
             "crc32c",
-            "flate2",
             "imbl",
-            "percent-encoding",
             "prost",
             "prost-types",
             "serde",
-            "serde-saphyr",
             "serde_json",
             "sha2",
             "siphasher",
             "thiserror",
-            "x509-cert",
         ]),
         never: OUTSIDE,
     },
@@ -61,6 +73,22 @@ const TABLE: &[Row] = &[
         others: Some(&["imbl", "prost-types", "thiserror"]),
         never: OUTSIDE,
     },
+    Row { krate: "drydock-proto-build", ours: &[], others: None, never: OUTSIDE },
+    Row {
+        krate: "drydock-kit",
+        ours: &["drydock-state", "drydock-protocols"],
+        others: Some(&["base64", "prost", "serde", "serde_json"]),
+        never: OUTSIDE,
+    },
+    Row { krate: SERVICE, ours: &["drydock-kit"], others: Some(OF_SERVICES), never: OUTSIDE },
+    Row { krate: "drydock-services", ours: &[SERVICE], others: Some(&[]), never: OUTSIDE },
+    Row {
+        krate: "drydock-requests",
+        ours: &["drydock-kit", "drydock-reconcile"],
+        others: Some(&["prost", "serde", "serde_json", "serde_path_to_error"]),
+        never: OUTSIDE,
+    },
+    Row { krate: "drydock-world", ours: &["drydock-requests", "drydock-leader"], others: None, never: OUTSIDE },
     Row {
         krate: "drydock-engine",
         ours: &["drydock-model"],
@@ -102,7 +130,7 @@ const TABLE: &[Row] = &[
     Row { krate: "drydock-consensus", ours: &[], others: None, never: &["bollard", "tonic", "tokio", "clap"] },
     Row {
         krate: "drydock-controller",
-        ours: &["drydock-leader", "drydock-consensus", "drydock-protocols", "drydock-dashboard"],
+        ours: &["drydock-leader", "drydock-consensus", "drydock-dashboard", "drydock-requests", "drydock-services"],
         others: None,
         never: &["bollard", "clap"],
     },
@@ -122,7 +150,14 @@ const TABLE: &[Row] = &[
     Row { krate: "drydock-linearizable", ours: &[], others: Some(&[]), never: OUTSIDE },
     Row {
         krate: "drydock-simulator",
-        ours: &["drydock-leader", "drydock-consensus", "drydock-engine", "drydock-linearizable", "drydock-routing"],
+        ours: &[
+            "drydock-leader",
+            "drydock-consensus",
+            "drydock-engine",
+            "drydock-linearizable",
+            "drydock-routing",
+            SERVICE,
+        ],
         // Files alone of all that is outside: a crowd's snapshots don't fit into memory.
         others: Some(&["http", "prost", "serde", "tempfile"]),
         never: &["bollard", "clap"],
@@ -135,8 +170,10 @@ const TABLE: &[Row] = &[
     },
     Row { krate: "drydock-tests", ours: &["drydock-cli"], others: None, never: &[] },
     Row { krate: "drydock-sdk-tests", ours: &["drydock-tests"], others: None, never: &[] },
-    Row { krate: "drydock-features", ours: &["drydock-tests"], others: None, never: &[] },
+    Row { krate: "drydock-features", ours: &["drydock-tests", "drydock-proto-build"], others: None, never: &[] },
 ];
+
+const FOR_TESTS: [&str; 4] = ["drydock-world", "drydock-kit", "drydock-leader", SERVICE];
 
 struct Workspace {
     /// Crate → (dependency, is it for tests alone), both by name, direct and not for build scripts.
@@ -144,7 +181,7 @@ struct Workspace {
     /// Package id → ids that it links.
     linked: BTreeMap<String, Vec<String>>,
     names: BTreeMap<String, String>,
-    members: BTreeMap<String, String>,
+    members: BTreeMap<String, Vec<String>>,
 }
 
 fn text(value: &Value) -> String {
@@ -164,14 +201,21 @@ fn read() -> Workspace {
         names: BTreeMap::new(),
         members: BTreeMap::new(),
     };
+    let is_service = |package: &&Value| {
+        text(&package["manifest_path"]).contains("controller/services/")
+            && TABLE.iter().all(|row| package["name"] != row.krate)
+    };
+    let services: Vec<&Value> =
+        list(&metadata, "packages").iter().filter(is_service).map(|package| &package["name"]).collect();
+    let row_of = |name: &Value| if services.contains(&name) { SERVICE.to_owned() } else { text(name) };
     for package in list(&metadata, "packages") {
-        let (id, name) = (text(&package["id"]), text(&package["name"]));
+        let (id, name) = (text(&package["id"]), row_of(&package["name"]));
         if ids.contains(&id) {
             let dependencies = list(package, "dependencies").iter();
             let kept = dependencies.filter(|d| d["kind"].as_str() != Some("build"));
-            let named = kept.map(|d| (text(&d["name"]), d["kind"].as_str() == Some("dev")));
-            found.direct.insert(name.clone(), named.collect());
-            found.members.insert(name.clone(), id.clone());
+            let named = kept.map(|d| (row_of(&d["name"]), d["kind"].as_str() == Some("dev")));
+            found.direct.entry(name.clone()).or_default().extend(named);
+            found.members.entry(name.clone()).or_default().push(id.clone());
         }
         found.names.insert(id, name);
     }
@@ -212,7 +256,8 @@ fn no_arrow_that_the_design_lacks() {
         for (dependency, for_tests) in workspace.direct.get(row.krate).into_iter().flatten() {
             let is_ours = workspace.direct.contains_key(dependency);
             let fine = if is_ours {
-                ours.contains(dependency.as_str())
+                // Tests may use the world, and the services that they put into it.
+                ours.contains(dependency.as_str()) || (*for_tests && FOR_TESTS.contains(&dependency.as_str()))
             } else {
                 *for_tests || row.others.is_none_or(|others| others.contains(&dependency.as_str()))
             };
@@ -232,7 +277,7 @@ fn what_a_crate_never_knows_is_out_of_its_reach() {
         let Some(start) = workspace.members.get(row.krate) else { continue };
         // Each package that is linked, with the one it was first reached from.
         let mut from: BTreeMap<&str, &str> = BTreeMap::new();
-        let mut open = vec![start.as_str()];
+        let mut open = start.iter().map(String::as_str).collect::<Vec<_>>();
         while let Some(id) = open.pop() {
             for next in workspace.linked.get(id).into_iter().flatten() {
                 if !from.contains_key(next.as_str()) {

@@ -135,7 +135,8 @@ fn read_table(paragraph: &str, told: &mut Told) {
 type Protos = (BTreeMap<String, DescriptorProto>, BTreeMap<String, String>);
 
 fn read_protos(book: Book) -> Protos {
-    let set = FileDescriptorSet::decode(drydock_proto::DESCRIPTORS).expect("our own descriptors");
+    let set = FileDescriptorSet::decode(&*drydock_services::ALL.descriptors().collect::<Vec<_>>().concat())
+        .expect("our own descriptors");
     let files: Vec<_> = set.file.into_iter().filter(|file| file.package() == book.package()).collect();
     let messages = files.iter().flat_map(|f| &f.message_type).map(|m| (m.name().to_owned(), m.clone())).collect();
     let methods = files.iter().flat_map(|f| &f.service).flat_map(|s| &s.method);

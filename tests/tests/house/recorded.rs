@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use drydock_state::services::recorded::{declared, operations};
+use drydock_services::ALL;
 use drydock_tests::workspace;
 
 const RESOURCES: &str = "| service | resource | verdict | what to expect |\n|---|---|---|---|\n";
@@ -21,12 +21,12 @@ fn every_recorded_resource_is_told() {
     let path = workspace::root().join("docs/recorded.md");
     let page = std::fs::read_to_string(&path).expect("docs/recorded.md");
     let (mut resources, mut all) = (String::new(), String::new());
-    for service in declared() {
-        for (kind, acts, promises) in &service.kinds {
-            let verdict = if *acts { "acts" } else { "recorded" };
-            let _ = writeln!(resources, "| {} | {kind} | {verdict} | {promises} |", service.title);
+    for service in ALL.tables() {
+        for kind in service.kinds {
+            let verdict = if kind.acts { "acts" } else { "recorded" };
+            let _ = writeln!(resources, "| {} | {} | {verdict} | {} |", service.title, kind.name, kind.promises);
         }
-        let names: Vec<&str> = operations(service.name).map(|(name, _)| name).collect();
+        let names: Vec<&str> = service.public_operations().map(|operation| operation.name).collect();
         let _ = writeln!(all, "| {} | {} |", service.title, names.join(", "));
     }
     let expected = with_table(&with_table(&page, RESOURCES, &resources), OPERATIONS, &all);
@@ -39,11 +39,11 @@ fn every_recorded_resource_is_told() {
 
 #[test]
 fn every_operation_is_of_aws_s_model() {
-    for service in declared() {
-        let (_, wire) = drydock_proto::WIRES.iter().find(|(package, _)| *package == service.name).expect(service.name);
+    for service in ALL.tables() {
+        let (_, wire) = ALL.wires().find(|(package, _)| *package == service.name).expect(service.name);
         let lines = wire.lines().filter_map(|line| line.strip_prefix("operation ")?.split(' ').next());
         let modelled: BTreeSet<&str> = lines.collect();
-        for (name, _) in operations(service.name) {
+        for name in service.public_operations().map(|operation| operation.name) {
             assert!(modelled.contains(name), "{} has no wire for {name}: run proto/from_botocore.py", service.name);
         }
     }

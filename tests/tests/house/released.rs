@@ -25,8 +25,7 @@ fn every_label_of_each_release_is_obeyed() -> Result<()> {
 
 #[test]
 fn every_field_and_rpc_of_each_release_is_there() -> Result<()> {
-    let mut now = BTreeSet::new();
-    declarations(&workspace::root().join("proto/drydock"), &mut now)?;
+    let now = current()?;
     for release in releases::all()? {
         let mut before = BTreeSet::new();
         declarations(&release.folder.join("proto"), &mut before)?;
@@ -40,8 +39,8 @@ fn every_field_and_rpc_of_each_release_is_there() -> Result<()> {
 /// A released controller would drop a field or refuse a write that it doesn't know, and its state would differ from that of the others.
 #[test]
 fn a_new_write_or_stored_field_needs_a_new_schema() -> Result<()> {
-    let (mut stored, mut released) = (BTreeSet::new(), BTreeSet::new());
-    declarations(&workspace::root().join("proto/drydock/state"), &mut stored)?;
+    let (mut stored, mut released) = (current()?, BTreeSet::new());
+    stored.retain(|declaration| declaration.starts_with("drydock.state.v1."));
     for release in releases::all()? {
         declarations(&release.folder.join("proto"), &mut released)?;
     }
@@ -51,6 +50,15 @@ fn a_new_write_or_stored_field_needs_a_new_schema() -> Result<()> {
     let new: Vec<&str> = stored.difference(&released).map(String::as_str).chain(new_writes).collect();
     assert!(released.is_empty() || new.is_empty() || SCHEMA > SCHEMA_RELEASED, "raise SCHEMA for these: {new:#?}");
     Ok(())
+}
+
+/// The declarations of all packages in the tree.
+fn current() -> Result<BTreeSet<String>> {
+    let mut found = BTreeSet::new();
+    ["proto/drydock", "controller/services"]
+        .iter()
+        .try_for_each(|folder| declarations(&workspace::root().join(folder), &mut found))?;
+    Ok(found)
 }
 
 /// Every line of the protos below a folder that declares something, behind the package, messages and enums that it is in.

@@ -21,6 +21,7 @@ const PURE: &[&str] = &[
     "controller/state",
     "controller/reconcile",
     "controller/leader",
+    "controller/requests",
     "controller/words",
     "controller/dashboard",
     "node-agent/engine",

@@ -1,4 +1,4 @@
-//! `SetClock` moves the times of the kinds that `apply/clock.rs` lists. No compiler misses one there, so this does.
+//! `SetClock` moves the times of the documents that implement `shift_times`. The compiler doesn't miss that method, so this test does.
 
 use drydock_tests::workspace;
 use prost::Message as _;
@@ -22,24 +22,34 @@ fn has_time(set: &FileDescriptorSet, name: &str) -> bool {
     name == ".google.protobuf.Timestamp" || fields.any(|field| has_time(set, field.type_name()))
 }
 
+/// The folder in which the messages of a package are made documents. Several packages have a message of the same name.
+fn folder(package: &str) -> &str {
+    match package.split('.').nth(1).unwrap_or_default() {
+        "state" => "",
+        "elasticloadbalancingv2" => "balancing",
+        name => name,
+    }
+}
+
 #[test]
 fn every_kind_with_a_time_moves_with_the_clock() {
-    let set = FileDescriptorSet::decode(drydock_proto::DESCRIPTORS).expect("our own descriptors");
-    let clock =
-        std::fs::read_to_string(workspace::root().join("controller/state/src/apply/clock.rs")).expect("clock.rs");
+    let set = FileDescriptorSet::decode(&*drydock_services::ALL.descriptors().collect::<Vec<_>>().concat())
+        .expect("our own descriptors");
     let (mut timed, mut missing) = (0, Vec::new());
     for file in workspace::files(&[".rs"]).expect("the tree can be read") {
-        let service = file.path.strip_prefix("controller/state/src/services/").and_then(|rest| rest.split_once('/'));
-        let Some((service, _)) = service else { continue };
-        for kind in file.text.lines().filter_map(|line| line.strip_prefix("impl Document for ")?.strip_suffix(" {")) {
-            if [service, "state"].iter().any(|package| has_time(&set, &format!(".drydock.{package}.v1.{kind}"))) {
+        for implementation in file.text.split("\nimpl Document for ").skip(1) {
+            let (kind, body) =
+                implementation.split("\n}").next().and_then(|all| all.split_once(" {")).expect("a block");
+            if set.file.iter().any(|proto| {
+                has_time(&set, &format!(".{}.{kind}", proto.package())) && file.path.contains(folder(proto.package()))
+            }) {
                 timed += 1;
-                if !clock.contains(&format!("document::<{kind}>")) && !UNTIMED.contains(&kind) {
+                if !body.contains("fn shift_times") && !UNTIMED.contains(&kind) {
                     missing.push(kind.to_owned());
                 }
             }
         }
     }
     assert!(timed > 0, "no kind with a time was found");
-    assert!(missing.is_empty(), "apply/clock.rs needs `timed!` and a place in `kinds` for {missing:?}");
+    assert!(missing.is_empty(), "these documents need `shift_times`: {missing:?}");
 }

@@ -8,7 +8,6 @@ use drydock_proto::elasticloadbalancingv2::{
     DescribeRulesInput, DescribeRulesOutput, DescribeTargetGroupsInput, DescribeTargetGroupsOutput,
     DescribeTargetHealthInput, DescribeTargetHealthOutput,
 };
-use drydock_state::services;
 use drydock_words::address::{Targets, leads_to, target_groups};
 use prost::Message;
 
@@ -26,8 +25,7 @@ drydock_proto::elasticloadbalancingv2_operations! { its_path! }
 
 /// An empty answer where what is named is gone.
 fn read<A: Message + Default>(sight: &PageContext<'_>, operation: &str, request: &impl Message) -> A {
-    let answer =
-        services::read(sight.state, sight.scope, sight.now, &format!("{PATH}{operation}"), &request.encode_to_vec());
+    let answer = sight.state.read(sight.scope, sight.now, &format!("{PATH}{operation}"), &request.encode_to_vec());
     answer.and_then(Result::ok).and_then(|answer| A::decode(answer.as_slice()).ok()).unwrap_or_default()
 }
 

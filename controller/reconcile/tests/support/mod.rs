@@ -73,12 +73,14 @@ pub struct Report {
     pub stop_code: Option<StopCode>,
 }
 
+static SERVICES: drydock_kit::Registry = drydock_kit::Registry(&[&drydock_elb::SERVICE]);
+
 impl World {
     /// Cluster `default`, task definition `app` with one revision of 256 CPU units and 512 MiB.
     pub fn new() -> Self {
         let scope = Scope { region: "us-east-1".to_owned(), account: "000000000000".to_owned() };
         let mut world = Self {
-            state: State::default(),
+            state: State::default().with_services(&SERVICES),
             now: 1_000_000,
             dirty: BTreeSet::new(),
             scope,

@@ -11,14 +11,14 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header}
 use axum::response::{IntoResponse as _, Response};
 use drydock_dashboard::action::{self, Write};
 use drydock_dashboard::{ASSETS, Address, CONTENT_SECURITY_POLICY, Page, Refusal, Screen};
+use drydock_requests::Request as Operation;
+pub(super) use live::Streams;
+use viewer::Viewer;
 
 use super::destination::Destination;
 use super::{Port, body_of, forget};
 use crate::api::errors::ApiError;
 use crate::caller::Caller;
-use crate::request::Request as Operation;
-pub(super) use live::Streams;
-use viewer::Viewer;
 
 const HTML: &str = "text/html; charset=utf-8";
 const EVENT_STREAM: &str = "text/event-stream";

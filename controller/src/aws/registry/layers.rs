@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use axum::body::Body;
 use axum::http::{Method, StatusCode};
 use axum::response::Response;
-use drydock_state::services::recorded::stored::{BLOB_BYTES_MAX, Blob, FORGET_LAYER, KEEP_LAYER};
+use drydock_storage::blobs::{BLOB_BYTES_MAX, Blob, FORGET_LAYER, KEEP_LAYER};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use serde_json::json;
 use tokio::sync::OwnedMutexGuard;

@@ -9,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use ctutils::CtEq as _;
 use drydock_state::Millis;
 use drydock_state::command::SCHEMA_CALLS;
-use drydock_state::services::recorded::stored::{self, KEEP_ADDRESS};
+use drydock_storage::blobs::KEEP_ADDRESS;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use serde_json::{Value, json};
 use sha2::Sha256;
@@ -61,7 +61,7 @@ pub(super) async fn address<'a>(core: &Arc<Core>, headers: &'a HeaderMap) -> Res
     let Some(host) = header(headers, "host").filter(|host| host.len() <= REGISTRY_ADDRESS_BYTES_MAX) else {
         return Ok(None);
     };
-    if !stored::is_address(&core.view.now().state, &core.scope, host) {
+    if !drydock_storage::blobs::is_address(&core.view.now().state, &core.scope, host) {
         core.ask_table(&Caller::root(core.scope.clone()), "ecr", KEEP_ADDRESS, json!({ "address": host })).await?;
     }
     Ok(Some(host))
@@ -70,11 +70,16 @@ pub(super) async fn address<'a>(core: &Arc<Core>, headers: &'a HeaderMap) -> Res
 /// An answer of ECR's with what only this controller knows.
 pub(in super::super) async fn completed(
     port: &Port,
+    signing: &str,
     (operation, document): (&str, Vec<u8>),
     headers: &HeaderMap,
     caller: &Caller,
 ) -> Result<Vec<u8>, Failure> {
-    if !matches!(operation, "CreateRepository" | "DescribeRepositories" | "DeleteRepository" | "GetAuthorizationToken")
+    if signing != "ecr"
+        || !matches!(
+            operation,
+            "CreateRepository" | "DescribeRepositories" | "DeleteRepository" | "GetAuthorizationToken"
+        )
     {
         return Ok(document);
     }

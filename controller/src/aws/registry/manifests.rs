@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use axum::body::{Body, to_bytes};
 use axum::http::StatusCode;
 use axum::response::Response;
-use drydock_state::services::recorded::stored::MANIFEST_BYTES_MAX;
+use drydock_storage::blobs::MANIFEST_BYTES_MAX;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 

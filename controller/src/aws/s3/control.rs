@@ -8,7 +8,7 @@ use axum::http::HeaderValue;
 use axum::http::request::Parts;
 use axum::response::Response;
 use drydock_protocols::{Model, NO_WIRE, Protocol};
-use drydock_state::services::recorded::stored::{TAG_BUCKET, UNTAG_BUCKET};
+use drydock_storage::blobs::{TAG_BUCKET, UNTAG_BUCKET};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 

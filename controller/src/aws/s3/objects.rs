@@ -6,7 +6,7 @@ use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use bytes::Bytes;
-use drydock_state::services::recorded::stored::{BLOB_BYTES_MAX, Blob};
+use drydock_storage::blobs::{BLOB_BYTES_MAX, Blob};
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _};
 use percent_encoding::percent_decode_str;
 use serde::Deserialize as _;

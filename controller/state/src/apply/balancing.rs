@@ -16,13 +16,13 @@ use prost::Message as _;
 
 use super::{Answer, Apply};
 use crate::balancing;
+use crate::balancing::groups::{load_balancer_of, misplaced, target_group};
+use crate::balancing::shares::is_there;
 use crate::command::{SCHEMA_CALLS, SCHEMA_STRICTER};
 use crate::key::{Millis, ServiceKey, TaskKey};
 use crate::outcome::{Halt, Outcome};
 use crate::plan::PutServiceEvent;
 use crate::row::{TargetRow, TaskRow, list};
-use crate::services::elasticloadbalancingv2::for_ecs::{load_balancer_of, misplaced, target_group};
-use crate::services::elasticloadbalancingv2::shares::is_there;
 
 /// Targets that came and went with one entry of the log, by service: it is said once how many.
 #[derive(Debug, Default)]

@@ -5,50 +5,42 @@ use std::cell::Cell;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use drydock_proto::codedeploy::DeploymentConfigInfo;
-use drydock_proto::ec2::{FlowLog, NatGateway, VpcEndpoint};
-use drydock_proto::elasticloadbalancingv2::LoadBalancer;
-use drydock_proto::iam::{InstanceProfile, Policy, PolicyVersion, Role};
-use drydock_proto::state::{
-    CertificateAuthority, CertificateRow, CodeDeployApplication, CodeDeployOpen, CodeDeployment, RegisteredTarget,
-};
-
 use super::Apply;
-use crate::document::{Document, read};
 use crate::key::Millis;
 use crate::outcome::Outcome;
 use crate::query::{millis, timestamp};
 use crate::row::{
-    CapacityProviderRow, ClusterRow, DefinitionRow, DeploymentRow, DocumentRow, HookRow, InstanceRow, LogGroupRow,
-    LogStreamRow, ParameterRow, PastParameterRow, RevisionRow, RollbackRow, ScalingRow, SecretRow, SecretVersionRow,
+    CapacityProviderRow, ClusterRow, DefinitionRow, DeploymentRow, HookRow, InstanceRow, LogGroupRow, LogStreamRow,
+    ParameterRow, PastParameterRow, RevisionRow, RollbackRow, ScalingRow, SecretRow, SecretVersionRow,
     ServiceEventsRow, ServiceProgress, ServiceRow, TaskRow, TaskSetRow, TokenRow, list,
 };
 
-/// From which time to which.
-struct Step {
+/// A change of the cluster's clock, which moves the times that are stored.
+pub struct ClockShift {
     from: Millis,
     to: Millis,
     /// A time of the row in hand is another one now.
     moved: Cell<bool>,
 }
 
-impl Step {
+impl ClockShift {
     fn set(&self, at: &mut Millis, new: Millis) {
         self.moved.set(self.moved.get() || *at != new);
         *at = new;
     }
 
-    /// Something is to happen then.
-    fn due(&self, at: &mut Millis) {
+    /// Moves a deadline, so that the same wait remains.
+    pub fn due(&self, at: &mut Millis) {
         self.set(at, at.saturating_add(self.to).saturating_sub(self.from));
     }
 
-    fn may_be_due(&self, at: &mut Option<Millis>) {
+    /// Like [`Self::due`], for an optional deadline.
+    pub fn may_be_due(&self, at: &mut Option<Millis>) {
         at.iter_mut().for_each(|at| self.due(at));
     }
 
-    /// Something happened then.
-    fn past(&self, at: &mut Millis) {
+    /// Limits the time of an event to the new present.
+    pub fn past(&self, at: &mut Millis) {
         self.set(at, (*at).min(self.to));
     }
 
@@ -61,7 +53,8 @@ impl Step {
         at.is_some_and(|at| millis(at) > self.to)
     }
 
-    fn in_document(&self, at: &mut Option<prost_types::Timestamp>) {
+    /// Like [`Self::past`], for a timestamp.
+    pub fn in_document(&self, at: &mut Option<prost_types::Timestamp>) {
         if self.is_ahead(at.as_ref()) {
             self.moved.set(true);
             *at = Some(timestamp(self.to));
@@ -70,14 +63,14 @@ impl Step {
 }
 
 /// A row with times in it.
-trait Timed: Clone {
-    fn step(&mut self, step: &Step);
+trait HasTimes: Clone {
+    fn step(&mut self, step: &ClockShift);
 }
 
 macro_rules! timed {
     ($row:ty, |$it:ident, $step:ident| $body:expr) => {
-        impl Timed for $row {
-            fn step(&mut self, $step: &Step) {
+        impl HasTimes for $row {
+            fn step(&mut self, $step: &ClockShift) {
                 let $it = self;
                 $body
             }
@@ -207,80 +200,8 @@ timed!(SecretRow, |row, step| {
 });
 timed!(SecretVersionRow, |row, step| step.past(&mut row.created_at));
 
-timed!(RegisteredTarget, |row, step| {
-    step.past(&mut row.since);
-    // Its drain ends so long after it began.
-    step.may_be_due(&mut row.draining_since);
-});
-timed!(CertificateAuthority, |row, step| step.past(&mut row.created_at));
-timed!(CertificateRow, |row, step| {
-    step.past(&mut row.created_at);
-    step.past(&mut row.imported_at);
-});
-timed!(LoadBalancer, |row, step| step.in_document(&mut row.created_time));
-timed!(VpcEndpoint, |row, step| step.in_document(&mut row.creation_timestamp));
-timed!(FlowLog, |row, step| step.in_document(&mut row.creation_time));
-timed!(NatGateway, |row, step| {
-    step.in_document(&mut row.create_time);
-    step.in_document(&mut row.delete_time);
-});
-timed!(Role, |row, step| step.in_document(&mut row.create_date));
-timed!(InstanceProfile, |row, step| step.in_document(&mut row.create_date));
-timed!(Policy, |row, step| {
-    step.in_document(&mut row.create_date);
-    step.in_document(&mut row.update_date);
-});
-timed!(PolicyVersion, |row, step| step.in_document(&mut row.create_date));
-timed!(DeploymentConfigInfo, |row, step| step.in_document(&mut row.create_time));
-timed!(CodeDeployApplication, |row, step| {
-    row.info.iter_mut().for_each(|info| step.in_document(&mut info.create_time));
-});
-timed!(CodeDeployOpen, |row, step| step.may_be_due(&mut row.until));
-timed!(CodeDeployment, |row, step| {
-    step.may_be_due(&mut row.until);
-    step.past(&mut row.updated_at);
-    if let Some(info) = &mut row.info {
-        let times = [&mut info.create_time, &mut info.start_time, &mut info.complete_time];
-        times.into_iter().for_each(|at| step.in_document(at));
-    }
-    for event in &mut row.events {
-        step.in_document(&mut event.start_time);
-        step.in_document(&mut event.end_time);
-    }
-});
-
-timed!(DocumentRow, |row, step| {
-    let kinds = [
-        document::<RegisteredTarget>,
-        document::<CertificateAuthority>,
-        document::<CertificateRow>,
-        document::<LoadBalancer>,
-        document::<VpcEndpoint>,
-        document::<FlowLog>,
-        document::<NatGateway>,
-        document::<Role>,
-        document::<InstanceProfile>,
-        document::<Policy>,
-        document::<PolicyVersion>,
-        document::<DeploymentConfigInfo>,
-        document::<CodeDeployApplication>,
-        document::<CodeDeployOpen>,
-        document::<CodeDeployment>,
-    ];
-    if let Some(body) = kinds.iter().find_map(|stepped| stepped(row, step)) {
-        row.body = body;
-    }
-});
-
-/// What a document of this kind is with other times; `None` where they stay, and of another kind.
-fn document<D: Document + Timed>(row: &DocumentRow, step: &Step) -> Option<Arc<[u8]>> {
-    let mut document: D = (*row.key.kind == *D::KIND).then(|| read(row))?;
-    document.step(step);
-    step.moved.get().then(|| document.encode_to_vec().into())
-}
-
 /// The row with other times; `None` where they stay.
-fn stepped<R: Timed>(row: &R, step: &Step) -> Option<R> {
+fn stepped<R: HasTimes>(row: &R, step: &ClockShift) -> Option<R> {
     step.moved.set(false);
     let mut row = row.clone();
     row.step(step);
@@ -299,7 +220,7 @@ macro_rules! step_all {
 impl Apply<'_> {
     /// Sets the state's time, also back.
     pub(super) fn set_clock(&mut self, to: Millis) -> Outcome {
-        let step = &Step { from: self.now, to, moved: Cell::default() };
+        let step = &ClockShift { from: self.now, to, moved: Cell::default() };
         let old = self.state.clone();
         let state = &mut *self.state;
         step_all! { old, step,
@@ -321,9 +242,18 @@ impl Apply<'_> {
             past_parameters => |row| state.past_parameters.put(Arc::new(row));
             secrets => |row| state.put_secret(row);
             secret_versions => |row| state.secret_versions.put(Arc::new(row));
-            documents => |row| state.documents.put(Arc::new(row));
+        }
+        let kinds = old.other_services().map(|services| services.kinds()).unwrap_or_default();
+        for row in old.documents.iter() {
+            let Some(kind) = kinds.iter().find(|kind| *kind.name == *row.key.kind) else { continue };
+            step.moved.set(false);
+            let body = (kind.shifted)(row, step);
+            if step.moved.get() {
+                state.store_document(&row.key, Some(body), kind);
+            }
         }
         state.counters.last_now = to;
+        old.integrations().into_iter().for_each(|service| service.clock_set(self, step));
         Outcome::Done
     }
 }

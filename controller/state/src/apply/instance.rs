@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use drydock_model::arn::Resource;
-use drydock_model::arn::short_name;
+use drydock_model::arn::{Resource, short_name};
 use drydock_model::capacity::Serves;
 use drydock_model::error::AwsError;
 use drydock_model::requests::container_instances as requests;
@@ -123,7 +122,8 @@ impl Apply<'_> {
         }
         let cluster = self.cluster_to_join(&register.cluster)?;
         let known = self.state.instance_by_token(cluster.id, &register.token).cloned();
-        let of_group = self.provider_of_machine(&register.ec2_instance_id);
+        let of_group =
+            self.state.ask(|service| service.provider_of_machine(self.state, self.scope, &register.ec2_instance_id));
         let whole = |info: InstanceInfo| {
             Arc::new(more.with(InstanceInfo { capacity_provider: info.capacity_provider.clone().or(of_group), ..info }))
         };
@@ -200,7 +200,7 @@ impl Apply<'_> {
     }
 
     /// Puts an instance that its Auto Scaling group has changed.
-    pub(crate) fn follow_machine(&mut self, row: InstanceRow) -> Result<(), Halt> {
+    pub fn follow_machine(&mut self, row: InstanceRow) -> Result<(), Halt> {
         self.mark_services_on(row.key);
         self.mark(Key::Cluster(row.key.cluster));
         self.put_changed_instance(row).map(drop)
@@ -237,7 +237,7 @@ impl Apply<'_> {
     }
 
     /// By force its tasks are orphans: they are declared STOPPED here, whatever goes on on the machine.
-    pub(crate) fn deregister_instance(&mut self, request: &ecs::DeregisterContainerInstanceRequest) -> Answer {
+    pub fn deregister_instance(&mut self, request: &ecs::DeregisterContainerInstanceRequest) -> Answer {
         requests::deregister_container_instance(request)?;
         let cluster = self.active_cluster(request.cluster.as_deref())?;
         let named = request.container_instance();

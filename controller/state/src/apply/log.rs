@@ -15,7 +15,6 @@ use crate::command::LogChange;
 use crate::key::{InstanceKey, LogGroupKey, LogStreamKey};
 use crate::outcome::Outcome;
 use crate::row::{ContainerRow, LogGroupRow, LogStreamRow, TaskRow};
-use crate::services::recorded::remove_log_filters;
 
 /// Log groups of one region and account.
 pub const LOG_GROUPS_MAX: usize = 10_000;
@@ -108,7 +107,7 @@ impl Apply<'_> {
             self.state.log_streams.remove(&key);
         }
         self.state.log_groups.remove(&row.key);
-        remove_log_filters(self, &row.key.name);
+        self.state.integrations().into_iter().for_each(|service| service.log_group_deleted(self, &row.key.name));
         Ok(())
     }
 

@@ -39,6 +39,7 @@ mod traffic;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+pub use clock::ClockShift;
 pub use deployment::DEPLOYMENTS_KEPT_MAX;
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
@@ -68,7 +69,7 @@ pub const CHECKPOINT_EVERY: u64 = 256;
 pub const CHECKPOINTS_MAX: usize = 64;
 
 /// Why a command isn't carried out.
-pub(crate) enum Fail {
+pub enum Fail {
     /// A business error: an outcome.
     Refused(AwsError),
     /// The state contradicts itself.
@@ -88,18 +89,23 @@ impl From<Halt> for Fail {
 }
 
 /// What a handler answers.
-pub(crate) type Answer = Result<Outcome, Fail>;
+pub type Answer = Result<Outcome, Fail>;
 
 /// One entry being applied. A handler checks all that can be refused before it changes anything.
-pub(crate) struct Apply<'a> {
-    pub(crate) state: &'a mut State,
+pub struct Apply<'a> {
+    /// The state. Services change it only through the methods of this type.
+    pub state: &'a mut State,
     pub(crate) index: u64,
-    pub(crate) now: Millis,
-    pub(crate) ids: Ids,
+    /// The entry's time.
+    pub now: Millis,
+    /// Ids drawn from the entry's seed.
+    pub ids: Ids,
     /// [`Envelope::schema`].
-    pub(crate) schema: u32,
-    pub(crate) scope: &'a Scope,
-    pub(crate) caller: &'a str,
+    pub schema: u32,
+    /// The request's region and account.
+    pub scope: &'a Scope,
+    /// [`Envelope::caller`].
+    pub caller: &'a str,
     pub(crate) texts: Texts,
     events: Vec<Event>,
     dirty: BTreeSet<Key>,
@@ -183,7 +189,7 @@ impl State {
 }
 
 impl Apply<'_> {
-    fn command(&mut self, command: &Command) -> Answer {
+    pub(crate) fn command(&mut self, command: &Command) -> Answer {
         match command {
             Command::CreateCluster(request) => self.create_cluster(request),
             Command::DeleteCluster(request) => self.delete_cluster(request),
@@ -237,6 +243,7 @@ impl Apply<'_> {
             Command::Parameter(change) => self.change_parameter(change),
             Command::Secret(change) => self.change_secret(change),
             Command::Call(call) => self.call(call),
+            Command::ForDocument(call) => self.for_document(call),
             Command::SetClock(to) => Ok(self.set_clock(*to)),
             Command::NewEpoch => Ok(self.new_epoch()),
         }
@@ -264,8 +271,8 @@ impl Apply<'_> {
         self.number_of(self.scope)
     }
 
-    /// The same of any scope.
-    pub(crate) fn number_of(&mut self, scope: &Scope) -> ScopeId {
+    /// The number of any scope, which is assigned now if the scope has none.
+    pub fn number_of(&mut self, scope: &Scope) -> ScopeId {
         if let Some(id) = self.state.scope_id(scope) {
             return id;
         }
@@ -276,7 +283,7 @@ impl Apply<'_> {
     }
 
     /// Carries out a part of an entry in another region, where it looks up what has a name.
-    pub(crate) fn in_scope<T>(&mut self, scope: &Scope, act: impl FnOnce(&mut Apply<'_>) -> T) -> T {
+    pub fn in_scope<T>(&mut self, scope: &Scope, act: impl FnOnce(&mut Apply<'_>) -> T) -> T {
         let mut inner = Apply {
             state: &mut *self.state,
             index: self.index,
@@ -297,7 +304,8 @@ impl Apply<'_> {
         done
     }
 
-    pub(crate) fn mark(&mut self, key: Key) {
+    /// Tells the reconcilers to look at a row.
+    pub fn mark(&mut self, key: Key) {
         self.dirty.insert(key);
     }
 
@@ -318,7 +326,8 @@ impl Apply<'_> {
         Ok(())
     }
 
-    pub(crate) fn contradiction(&self, what: impl Into<String>) -> Halt {
+    /// The halt for a state that contradicts itself.
+    pub fn contradiction(&self, what: impl Into<String>) -> Halt {
         Halt::Contradiction { index: self.index, what: what.into() }
     }
 }

@@ -14,7 +14,6 @@ use crate::index::Remembered;
 use crate::key::Key;
 use crate::outcome::Outcome;
 use crate::row::{InstanceRow, Names, TaskRow};
-use crate::services::is_role;
 
 impl Apply<'_> {
     /// Replaces all of them, but for what IAM's and EC2's operations made.
@@ -22,7 +21,7 @@ impl Apply<'_> {
         let mut names = names.clone();
         self.leave_out_made(&mut names).map_err(AwsError::invalid_parameter)?;
         names.check().map_err(AwsError::invalid_parameter)?;
-        let made = self.state.names.roles.iter().filter(|arn| is_role(self.state, arn));
+        let made = self.state.names.roles.iter().filter(|arn| self.state.is_role(arn));
         names.roles.extend(made.cloned());
         self.state.names = Arc::new(names);
         self.network_changed();

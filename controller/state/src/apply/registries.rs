@@ -5,7 +5,6 @@ use drydock_proto::ecs;
 
 use super::Apply;
 use crate::command::SCHEMA_CALLS;
-use crate::services::recorded::{is_namespace, records_of_registry};
 
 /// Registries of a service.
 const REGISTRIES_MAX: usize = 1;
@@ -42,7 +41,7 @@ impl Apply<'_> {
             let text = "serviceConnectConfiguration.enabled: true isn't supported: there is no Service Connect yet.";
             return Err(AwsError::unsupported(text));
         }
-        if !is_namespace(self.state, self.scope, connect.namespace()) {
+        if self.state.ask(|service| service.is_namespace(self.state, self.scope, connect.namespace())) != Some(true) {
             let text = format!("Failed to retrieve namespace for {}", connect.namespace());
             return Err(AwsError::new(ExceptionName::Own("NamespaceNotFoundException"), text));
         }
@@ -61,7 +60,8 @@ impl Apply<'_> {
         registry: &ecs::ServiceRegistry,
         definition: &ecs::TaskDefinition,
     ) -> Result<(), AwsError> {
-        let Some(records) = records_of_registry(self.state, self.scope, registry.registry_arn()) else {
+        let arn = registry.registry_arn();
+        let Some(records) = self.state.ask(|service| service.records_of_registry(self.state, self.scope, arn)) else {
             let text = "The service registry could not be validated. Route 53 error: \"ServiceNotFound.\"";
             return Err(AwsError::client(text));
         };

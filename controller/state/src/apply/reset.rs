@@ -12,7 +12,6 @@ use super::{Answer, Apply};
 use crate::key::{CapacityProviderKey, Key};
 use crate::outcome::Outcome;
 use crate::row::{ClusterRow, InstanceInfo, InstanceRow};
-use crate::services::is_role;
 use crate::tables::State;
 
 impl Apply<'_> {
@@ -21,9 +20,10 @@ impl Apply<'_> {
     /// task definitions begin at 1 again.
     pub(super) fn reset(&mut self) -> Answer {
         let old = std::mem::take(self.state);
+        self.state.attached = old.attached;
         self.state.settings = old.settings;
         let mut names = (*old.names).clone();
-        names.roles.retain(|arn| !is_role(&old, arn));
+        names.roles.retain(|arn| !old.is_role(arn));
         self.state.names = Arc::new(names);
         self.state.settle_network();
         self.state.counters = old.counters;

@@ -76,7 +76,7 @@ impl Apply<'_> {
     }
 
     /// Makes the task set of a request, where all that it names is there.
-    pub(crate) fn add_task_set(
+    pub fn add_task_set(
         &mut self,
         service: &ServiceRow,
         request: &ecs::CreateTaskSetRequest,
@@ -191,7 +191,8 @@ impl Apply<'_> {
         Ok(Outcome::TaskSet(self.make_primary(&service, &row)))
     }
 
-    pub(crate) fn make_primary(&mut self, service: &ServiceRow, row: &TaskSetRow) -> Arc<TaskSetRow> {
+    /// Makes a task set the service's primary task set.
+    pub fn make_primary(&mut self, service: &ServiceRow, row: &TaskSetRow) -> Arc<TaskSetRow> {
         let row = TaskSetRow { updated_at: self.now, version: row.version + 1, ..row.clone() };
         let row = self.state.put_task_set(row);
         // It may have changed with the entry that makes the task set, too.
@@ -258,7 +259,8 @@ impl Apply<'_> {
         Ok(row)
     }
 
-    pub(crate) fn drain_task_set(&mut self, row: &TaskSetRow, service: &ServiceRow) -> Result<Arc<TaskSetRow>, Halt> {
+    /// Scales a task set to zero and marks it for removal.
+    pub fn drain_task_set(&mut self, row: &TaskSetRow, service: &ServiceRow) -> Result<Arc<TaskSetRow>, Halt> {
         let now = self.now;
         self.rescale(row, service, service.desired_count, |row| {
             row.draining = true;
@@ -292,7 +294,7 @@ impl Apply<'_> {
     }
 
     /// A change by the API: what was decided before it is void.
-    pub(crate) fn touch_service(&mut self, service: &ServiceRow, change: impl FnOnce(&mut ServiceRow)) {
+    pub fn touch_service(&mut self, service: &ServiceRow, change: impl FnOnce(&mut ServiceRow)) {
         let mut row = service.clone();
         change(&mut row);
         row.version += 1;

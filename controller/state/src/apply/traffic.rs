@@ -13,11 +13,11 @@ use drydock_proto::ecs;
 use super::Apply;
 use super::deployment::is_monitored;
 use super::service_config::Config;
+use crate::balancing::shares::{is_same_rule, share_rule, shares};
 use crate::command::SCHEMA_STRICTER;
 use crate::key::{ClusterId, Key};
 use crate::plan::PutServiceEvent;
 use crate::row::{DeploymentRow, LifecycleStage, MonitorStatus, RevisionRow, RolloutState, ServiceRow};
-use crate::services::elasticloadbalancingv2::shares::{is_same_rule, share_rule, shares};
 
 /// `statusReason` of a deployment whose rule somebody else has changed.
 const OVERRULED: &str = "Service deployment stopped because its production listener rule was changed outside of it.";
@@ -138,7 +138,7 @@ impl Apply<'_> {
     /// A client has changed a rule that had these weights. Services whose deployments shift traffic by it hear who has that now:
     /// Terraform and the CDK put it back on a target group that may be empty. A deployment that goes on is stopped where it is, with
     /// the tasks of both revisions, since its next steps rest on weights that are gone.
-    pub(crate) fn note_rule_changed(&mut self, rule: &str, before: &BTreeMap<String, i32>) {
+    pub fn note_rule_changed(&mut self, rule: &str, before: &BTreeMap<String, i32>) {
         let (state, scope) = (&*self.state, self.scope);
         let now = shares(state, scope, rule);
         if percents(&now) == percents(before) {

@@ -3,20 +3,21 @@
 use drydock_model::capacity::Serves;
 use drydock_model::status::{ContainerStatus, HealthStatus, StopCode, TaskStatus};
 use drydock_proto::state as wire;
+use prost::Message as _;
 use wire::envelope::Command as Wire;
 
 use super::account_row::{from_names, names};
-use super::log;
 use super::parts::{
     any_key, attachment, available, binding, code, from_any_key, from_attachment, from_available, from_binding,
     from_id, from_instance_key, from_interface, from_settings, from_task_key, id, instance_key, interface, need,
     settings, task_key,
 };
 use super::target::{from_target, target};
-use super::{Bad, parameter, plan, secret};
+use super::{Bad, log, parameter, plan, secret};
 use crate::command::{
     Call, Command, ContainerReport, InterruptTask, Placement, RegisterInstance, ReportTimes, RunTask, TaskReport,
 };
+use crate::timer::{ForDocument, Refusal};
 
 pub(super) fn to_wire(command: &Command) -> Wire {
     match command {
@@ -79,6 +80,7 @@ pub(super) fn to_wire(command: &Command) -> Wire {
         Command::Call(call) => {
             Wire::Call(wire::Call { operation: call.operation.clone(), request: call.request.clone() })
         }
+        Command::ForDocument(call) => Wire::ForDocument(for_document(call)),
         Command::SetClock(now_ms) => Wire::SetClock(wire::SetClock { now_ms: *now_ms }),
         Command::NewEpoch => Wire::NewEpoch(wire::NewEpoch {}),
     }
@@ -142,9 +144,31 @@ pub(super) fn from_wire(command: Wire) -> Result<Command, Bad> {
         Wire::Parameter(change) => Command::Parameter(parameter::from_change(change)?),
         Wire::Secret(change) => Command::Secret(secret::from_change(change)?),
         Wire::Call(wire::Call { operation, request }) => Command::Call(Call { operation, request }),
+        Wire::ForDocument(call) => Command::ForDocument(Box::new(from_for_document(call)?)),
         Wire::SetClock(wire::SetClock { now_ms }) => Command::SetClock(now_ms),
         Wire::NewEpoch(wire::NewEpoch {}) => Command::NewEpoch,
     })
+}
+
+fn for_document(call: &ForDocument) -> wire::ForDocument {
+    let (kind, name, version) = (call.kind.clone(), call.name.clone(), call.version);
+    let mut encoded = wire::ForDocument { kind, name, version, ..Default::default() };
+    match &call.command {
+        Ok(command) => {
+            encoded.command = wire::Envelope { command: Some(to_wire(command)), ..Default::default() }.encode_to_vec();
+        }
+        Err(refusal) => (encoded.exception, encoded.message) = (refusal.exception.clone(), refusal.message.clone()),
+    }
+    encoded
+}
+
+fn from_for_document(call: wire::ForDocument) -> Result<ForDocument, Bad> {
+    let command = match wire::Envelope::decode(&*call.command).map_err(|error| Bad(error.to_string()))?.command {
+        Some(Wire::ForDocument(_)) => return Err(Bad("calls for documents can't be nested".to_owned())),
+        Some(command) => Ok(from_wire(command)?),
+        None => Err(Refusal { exception: call.exception, message: call.message }),
+    };
+    Ok(ForDocument { kind: call.kind, name: call.name, version: call.version, command })
 }
 
 fn run_task(run: &RunTask) -> wire::RunTask {

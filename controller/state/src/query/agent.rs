@@ -15,7 +15,6 @@ use super::{Arns, Query, definition, task, time};
 use crate::balancing;
 use crate::key::{ClusterId, DefinitionKey, InstanceKey};
 use crate::row::{AttachmentRow, DefinitionRow, TaskRow};
-use crate::services::recorded::root_of_access_point;
 use crate::tables::State;
 
 /// Bits of the range that is told of an address whose subnet isn't known any more.
@@ -130,7 +129,8 @@ fn access_points(
     let volumes = state.definition(&row.definition).into_iter().flat_map(|row| &row.document.volumes);
     let root = move |volume: &ecs::Volume| {
         let id = volume.efs_volume_configuration.as_ref()?.authorization_config.as_ref()?.access_point_id.as_ref()?;
-        Some((volume.name().to_owned(), root_of_access_point(state, state.scope(row.definition.scope)?, id)?))
+        let scope = state.scope(row.definition.scope)?;
+        Some((volume.name().to_owned(), state.ask(|service| service.root_of_access_point(state, scope, id))?))
     };
     volumes.filter_map(root)
 }

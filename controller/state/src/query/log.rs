@@ -17,7 +17,6 @@ use drydock_proto::logs::{
 use super::Query;
 use crate::key::{InstanceKey, LogGroupKey, LogStreamKey, ScopeId};
 use crate::row::{LogGroupRow, LogStreamRow};
-use crate::services::recorded::metric_filter_count;
 use crate::tables::State;
 
 /// Groups and streams in one answer.
@@ -106,7 +105,7 @@ impl Query<'_> {
             log_group_name: Some(row.key.name.to_string()),
             creation_time: i64::try_from(row.created_at).ok(),
             retention_in_days: row.retention_days.and_then(|days| i32::try_from(days).ok()),
-            metric_filter_count: i32::try_from(metric_filter_count(self.state, self.scope, &row.key.name)).ok(),
+            metric_filter_count: i32::try_from(self.metric_filter_count(&row.key.name)).ok(),
             arn: Some(format!("{arn}:*")),
             log_group_class: Some(LogGroupClass::Standard.into()),
             log_group_arn: Some(arn),
@@ -123,5 +122,11 @@ impl Query<'_> {
         let name = requests::by_arn(request.resource_arn.as_deref().unwrap_or_default(), self.scope)?;
         let row = self.state.log_group(self.scope, name).ok_or_else(requests::no_group)?;
         Ok(ListTagsForResourceResponse { tags: (*row.tags).clone() })
+    }
+}
+
+impl Query<'_> {
+    fn metric_filter_count(&self, group: &str) -> usize {
+        self.state.ask(|service| service.metric_filter_count(self.state, self.scope, group)).unwrap_or(0)
     }
 }

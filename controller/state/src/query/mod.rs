@@ -9,6 +9,7 @@ pub mod agent;
 mod arns;
 mod attribute;
 mod capacity_provider;
+pub mod catalog;
 mod cluster;
 mod cost;
 mod definition;
@@ -27,21 +28,17 @@ mod secret;
 mod service;
 mod survey;
 mod tag;
+mod tagged;
 mod task;
 mod task_set;
 mod time;
 
 use std::sync::Arc;
 
-use drydock_model::arn::Scope;
-use drydock_model::error::AwsError;
-
-use crate::key::{Millis, ScopeId};
-use crate::row::{ClusterRow, ServiceRow, TaskRow};
-use crate::tables::State;
-
 pub use arns::Arns;
 pub use cost::COSTS_NAMED_MAX;
+use drydock_model::arn::Scope;
+use drydock_model::error::AwsError;
 pub use event_filter::EventFilter;
 pub use exec::{ExecPlace, SessionLog, not_connected};
 pub use hook::hook_event;
@@ -50,10 +47,14 @@ pub use parameter::Open;
 pub use secret::OpenSecret;
 pub use service::rollout_state;
 pub use survey::Survey;
+pub use tagged::Tagged;
 pub use task::health;
 pub(crate) use task::tags as tags_of_task;
-pub(crate) use time::millis;
-pub use time::timestamp;
+pub use time::{millis, timestamp};
+
+use crate::key::{Millis, ScopeId};
+use crate::row::{ClusterRow, ServiceRow, TaskRow};
+use crate::tables::State;
 
 /// Reads of one region and account.
 ///
@@ -61,10 +62,12 @@ pub use time::timestamp;
 /// missing are `failures[]` with reason MISSING; an unknown cluster is `ClusterNotFoundException` (rule 2.2).
 #[derive(Debug, Clone, Copy)]
 pub struct Query<'a> {
-    pub(crate) state: &'a State,
-    pub(crate) scope: &'a Scope,
+    /// A version of the state.
+    pub state: &'a State,
+    /// The caller's region and account.
+    pub scope: &'a Scope,
     /// The log's time. Where nobody says otherwise it is that of the last entry.
-    pub(crate) now: Millis,
+    pub now: Millis,
 }
 
 impl<'a> Query<'a> {
@@ -74,11 +77,19 @@ impl<'a> Query<'a> {
         Self { state, scope, now: state.now() }
     }
 
+    /// Like [`Self::new`], at a time that may be later than the last entry.
+    #[must_use]
+    pub fn at(state: &'a State, scope: &'a Scope, now: Millis) -> Self {
+        Self { state, scope, now: now.max(state.now()) }
+    }
+
     fn scope_id(&self) -> Option<ScopeId> {
         self.state.scope_id(self.scope)
     }
 
-    pub(crate) fn arns(&self, cluster: &'a ClusterRow) -> Arns<'a> {
+    /// The ARNs of the resources in a cluster.
+    #[must_use]
+    pub fn arns(&self, cluster: &'a ClusterRow) -> Arns<'a> {
         Arns::new(self.scope, &cluster.name)
     }
 

@@ -67,7 +67,8 @@ impl<'a> Query<'a> {
 
     /// One of those that AWS has for everybody.
     fn public_parameter(&self, name: &str) -> Option<ssm::Parameter> {
-        let (value, region) = (crate::services::recorded::public_parameter(self.scope, name)?, &self.scope.region);
+        let (value, region) =
+            (self.state.ask(|service| service.public_parameter(self.scope, name))?, &self.scope.region);
         Some(ssm::Parameter {
             name: Some(name.to_owned()),
             r#type: Some(ssm::ParameterType::String.into()),

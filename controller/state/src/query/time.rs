@@ -12,7 +12,7 @@ pub fn timestamp(at: Millis) -> prost_types::Timestamp {
 }
 
 /// A protobuf timestamp as milliseconds since 1970; times before that are 0.
-pub(crate) fn millis(at: &prost_types::Timestamp) -> Millis {
+pub fn millis(at: &prost_types::Timestamp) -> Millis {
     let seconds = u64::try_from(at.seconds).unwrap_or_default();
     seconds.saturating_mul(1_000).saturating_add(u64::try_from(at.nanos).unwrap_or_default() / 1_000_000)
 }

@@ -12,3 +12,11 @@ pub struct DocumentRow {
     /// The message.
     pub body: Arc<[u8]>,
 }
+
+impl DocumentRow {
+    /// A digest of the message, which changes whenever the document does.
+    #[must_use]
+    pub fn version(&self) -> u64 {
+        crate::table::digest_of(0, &self.body)
+    }
+}

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use drydock_proto::ecs::{AdvancedConfiguration, LoadBalancer, NetworkMode};
 use drydock_proto::elasticloadbalancingv2 as elb;
 use drydock_state::command::Call;
-use drydock_state::{Command, Outcome, services};
+use drydock_state::{Command, Outcome};
 use prost::Message;
 
 use super::Director;
@@ -128,7 +128,7 @@ impl Director<'_> {
         let request = elb::DescribeRulesInput { listener_arn, ..Default::default() };
         let (state, operation) = (self.state(), format!("{PATH}DescribeRules"));
         let now = EPOCH_MS + self.world.now;
-        let answer = services::read(&state, &scope(), now, &operation, &request.encode_to_vec());
+        let answer = state.read(&scope(), now, &operation, &request.encode_to_vec());
         let answer = answer.ok_or("ELB has no rules")?.map_err(|error| error.to_string())?;
         let found = elb::DescribeRulesOutput::decode(&*answer).map_err(|error| error.to_string())?;
         found.rules.into_iter().next().and_then(|rule| rule.rule_arn).ok_or_else(|| "a listener has no rule".to_owned())

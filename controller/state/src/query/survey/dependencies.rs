@@ -6,8 +6,8 @@ use drydock_proto::control::RecordedDependency;
 use super::mentions::{Mention, mentions};
 use super::rules::{Interface, opens};
 use super::{Survey, WARNINGS_MAX};
+use crate::query::catalog::{Entry, Reference};
 use crate::row::{RevisionRow, ServiceRow};
-use crate::services::recorded::catalog::{Entry, Reference};
 
 impl Survey<'_> {
     /// Each recorded resource that a service depends on, with the first sign of that.

@@ -15,9 +15,9 @@ use drydock_proto::control::{
     LocateRequest, LocateResponse, Location, MissingRule, SurveyRequest, SurveyResponse, SurveyedService,
 };
 
+use super::catalog::{self, Catalog};
 use crate::key::ServiceKey;
 use crate::row::{ClusterRow, RevisionRow, ServiceRow};
-use crate::services::recorded::catalog::{self, Catalog};
 use crate::tables::State;
 
 /// Clusters, and services, that Locate lists if it is given no name. The others are left out.

@@ -9,16 +9,15 @@ use drydock_model::arn::Scope;
 use drydock_model::cidr::Cidr;
 use drydock_model::security_group::{DEFAULT_GROUP, Ingress, Protocol, Source};
 use drydock_proto::control::{MissingRule, NamedGroup};
-use drydock_proto::ec2::SecurityGroup;
 use drydock_proto::ecs::TransportProtocol;
 use drydock_proto::elasticloadbalancingv2::{ProtocolEnum, TargetGroup};
 
 use super::mentions::mentions;
 use super::{Survey, WARNINGS_MAX};
+use crate::balancing::groups::{load_balancer_of, target_group};
 use crate::key::ServiceKey;
+use crate::query::catalog::Reference;
 use crate::row::{RevisionRow, ServiceRow, TaskRow};
-use crate::services::elasticloadbalancingv2::for_ecs::{load_balancer_of, target_group};
-use crate::services::recorded::catalog::Reference;
 use crate::tables::State;
 
 /// The network interface that the tasks of a revision get.
@@ -72,8 +71,8 @@ impl<'a> Interface<'a> {
             if self.state.group_name(group) == DEFAULT_GROUP {
                 return NamedGroup { id: self.state.default_group(), name: DEFAULT_GROUP.to_owned() };
             }
-            let found = self.state.document::<SecurityGroup>(self.scope, group);
-            NamedGroup { id: group.clone(), name: found.and_then(|found| found.group_name).unwrap_or_default() }
+            let found = self.state.ask(|service| service.security_group_name(self.state, self.scope, group));
+            NamedGroup { id: group.clone(), name: found.unwrap_or_default() }
         };
         groups.iter().map(named).collect()
     }

@@ -1,0 +1,143 @@
+//! The timers of documents (`drydock_state::timer`): asks each document what is due when the document has changed, and again at the time
+//! that it named. The schedule isn't replicated: a new leader asks every timed document once.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use drydock_model::arn::Scope;
+use drydock_state::command::SCHEMA_STRICTER;
+use drydock_state::query::Query;
+use drydock_state::timer::{ForDocument, Next, Refusal};
+use drydock_state::{Command, DocumentKey, Documents, Millis, State};
+
+use crate::limits::{TIMER_RETRY_MAX_MS, TIMER_RETRY_MS, TIMERS_PER_TURN};
+
+/// When each document is asked next.
+#[derive(Debug, Default)]
+pub struct Timers {
+    /// The documents and the state's time at the previous turn.
+    seen: Option<(Documents, Millis)>,
+    queue: BTreeSet<(Millis, DocumentKey)>,
+    queued: BTreeMap<DocumentKey, Millis>,
+    /// The latest call of each document that has been due ever since.
+    attempts: BTreeMap<DocumentKey, Attempt>,
+}
+
+#[derive(Debug)]
+struct Attempt {
+    version: u64,
+    at: Millis,
+    /// The wait before the same version may call again.
+    wait: Millis,
+}
+
+/// What the leader should do.
+#[derive(Debug)]
+pub enum Turn {
+    /// Propose a document's call, wait for the result, and ask again.
+    Call(Due),
+    /// Ask again, but let others run first.
+    Again,
+    /// Ask again at this time of the state, or when the state has changed.
+    Until(Option<Millis>),
+}
+
+/// A call that is due.
+#[derive(Debug)]
+pub struct Due {
+    /// The region and account in which to propose the call.
+    pub scope: Arc<Scope>,
+    /// A [`Next::Call`] or a [`Next::Write`].
+    pub action: Next,
+    key: DocumentKey,
+    version: u64,
+}
+
+impl Due {
+    /// The command to propose, given the action's own command or the reason why the action is refused.
+    #[must_use]
+    pub fn command(&self, state: &State, command: Result<Command, Refusal>) -> Command {
+        match command {
+            // Controllers of the previous release must be able to read the entry. The only timers that exist then are idempotent.
+            Ok(command) if state.schema() < SCHEMA_STRICTER => command,
+            command => {
+                let (kind, name) = (self.key.kind.to_string(), self.key.name.to_string());
+                Command::ForDocument(Box::new(ForDocument { kind, name, version: self.version, command }))
+            }
+        }
+    }
+}
+
+impl Timers {
+    /// Asks the documents that have changed or whose time has come, until one has a call.
+    pub fn next(&mut self, state: &State, now: Millis) -> Turn {
+        let (timers, now) = (state.timers(), now.max(state.now()));
+        self.note_changes(state, now);
+        for _ in 0..TIMERS_PER_TURN {
+            let first = self.queue.first().cloned();
+            let Some((_, key)) = first.clone().filter(|(at, _)| *at <= now) else {
+                return Turn::Until(first.map(|(at, _)| at));
+            };
+            self.schedule(&key, None);
+            let attempt = self.attempts.remove(&key);
+            let timer = timers.iter().find(|timer| timer.is_for(&key));
+            let Some(((timer, row), scope)) = timer.zip(state.document_row(&key)).zip(state.scope(key.scope)) else {
+                continue;
+            };
+            let action = match (timer.next)(row, &Query::at(state, scope, now)) {
+                Next::Idle => continue,
+                Next::At(at) => {
+                    self.schedule(&key, Some(at.max(now + 1)));
+                    continue;
+                }
+                action => action,
+            };
+            let version = row.version();
+            let wait = match attempt.filter(|attempt| attempt.version == version) {
+                // The call changed nothing, or never reached the log.
+                Some(attempt) if now < attempt.at + attempt.wait => {
+                    self.schedule(&key, Some(attempt.at + attempt.wait));
+                    self.attempts.insert(key, attempt);
+                    continue;
+                }
+                Some(attempt) => (attempt.wait * 2).min(TIMER_RETRY_MAX_MS),
+                None => TIMER_RETRY_MS,
+            };
+            self.attempts.insert(key.clone(), Attempt { version, at: now, wait });
+            self.schedule(&key, Some(now));
+            return Turn::Call(Due { scope: Arc::clone(scope), action, key, version });
+        }
+        Turn::Again
+    }
+
+    /// Makes the documents due that have changed since the previous turn.
+    fn note_changes(&mut self, state: &State, now: Millis) {
+        let documents = state.all_documents();
+        let changed = match self.seen.replace((documents.clone(), state.now())) {
+            Some((earlier, then)) if then <= state.now() => {
+                let timers = state.timers();
+                let changed = documents.changed_since(&earlier);
+                changed.filter(|key| timers.iter().any(|timer| timer.is_for(key))).cloned().collect()
+            }
+            // This is the first turn, or the clock was set back.
+            _ => {
+                self.attempts.clear();
+                state.timed_documents()
+            }
+        };
+        for key in &changed {
+            let at = self.queued.get(key).map_or(now, |at| now.min(*at));
+            self.schedule(key, Some(at));
+        }
+    }
+
+    fn schedule(&mut self, key: &DocumentKey, at: Option<Millis>) {
+        if let Some(old) = self.queued.remove(key) {
+            self.queue.remove(&(old, key.clone()));
+        }
+        if let Some(at) = at {
+            self.queued.insert(key.clone(), at);
+            self.queue.insert((at, key.clone()));
+        }
+    }
+}

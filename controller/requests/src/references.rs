@@ -1,0 +1,154 @@
+//! What requests refer to by ARN or by a cluster's name: whatever can be of no use in this region and account is refused before
+//! anything is looked for, by reads and writes alike, in ECS's words. Pure functions of the request.
+
+use drydock_model::arn::{Arn, Resource, Scope, check_scope};
+use drydock_model::error::AwsError;
+use drydock_model::requests::capacity_providers;
+use drydock_model::requests::clusters::check_reference;
+use drydock_proto::ecs::{AttachmentStateChange, Attribute, CapacityProviderStrategyItem};
+
+use crate::Request;
+
+/// Refuses a request that refers to another region or account, or to a cluster by what can't be a name.
+///
+/// # Errors
+/// `InvalidParameterException`.
+pub fn check(request: &Request, scope: &Scope) -> Result<(), AwsError> {
+    let References { cluster, others } = of(request);
+    let providers = providers(request);
+    let all = cluster.into_iter().chain(others).chain(within(request)).chain(providers.iter().copied());
+    all.into_iter().try_for_each(|text| check_scope(scope, text))?;
+    cluster.map_or(Ok(()), check_reference)?;
+    // Else it would be taken for the provider that has its name.
+    match providers.into_iter().any(is_something_else) {
+        true => Err(no_provider(request)),
+        false => Ok(()),
+    }
+}
+
+/// Whether it is an ARN, and no capacity provider's.
+fn is_something_else(text: &str) -> bool {
+    text.starts_with("arn:") && !matches!(text.parse(), Ok(Arn { resource: Resource::CapacityProvider(_), .. }))
+}
+
+/// The refusal of a capacity provider that isn't there.
+fn no_provider(request: &Request) -> AwsError {
+    match request {
+        Request::UpdateCapacityProvider(_) => capacity_providers::none_to_update(),
+        Request::DeleteCapacityProvider(_) => capacity_providers::none_to_delete(),
+        _ => capacity_providers::none_to_use(),
+    }
+}
+
+/// What one request refers to.
+#[derive(Default)]
+struct References<'a> {
+    /// The cluster in which it looks for the others.
+    cluster: Option<&'a str>,
+    others: Vec<&'a str>,
+}
+
+/// Takes the members of each request that name something: `OPERATION: cluster, TEXTS; LISTS`.
+macro_rules! references {
+    ($asked:expr; $($operation:ident: $($cluster:ident)?, $($text:ident)*; $($list:ident)*,)+) => {
+        match $asked {
+            $(Request::$operation(request) => {
+                let others: &[Vec<&str>] = &[
+                    $(request.$text.as_deref().into_iter().collect(),)*
+                    $(request.$list.iter().map(String::as_str).collect(),)*
+                ];
+                References { cluster: None$(.or(request.$cluster.as_deref()))?, others: others.concat() }
+            })+
+            _ => References::default(),
+        }
+    };
+}
+
+/// Tags are another matter: TagResource and its like take nothing but ARNs, and say so themselves where one is of no use.
+fn of(request: &Request) -> References<'_> {
+    references! { request;
+        DeleteCluster: cluster, ; ,
+        UpdateCluster: cluster, ; ,
+        UpdateClusterSettings: cluster, ; ,
+        PutClusterCapacityProviders: cluster, ; ,
+        DescribeCapacityProviders: cluster, ; capacity_providers,
+        DeregisterTaskDefinition: , task_definition; ,
+        DeleteTaskDefinitions: , ; task_definitions,
+        DescribeTaskDefinition: , task_definition; ,
+        RunTask: cluster, task_definition; ,
+        StartTask: cluster, task_definition; container_instances,
+        StopTask: cluster, task; ,
+        DescribeClusters: , ; clusters,
+        DescribeTasks: cluster, ; tasks,
+        ListTasks: cluster, container_instance service_name; ,
+        ExecuteCommand: cluster, task; ,
+        GetTaskProtection: cluster, ; tasks,
+        UpdateTaskProtection: cluster, ; tasks,
+        CreateService: cluster, task_definition; ,
+        UpdateService: cluster, service task_definition; ,
+        DeleteService: cluster, service; ,
+        DescribeServices: cluster, ; services,
+        ListServices: cluster, ; ,
+        ListServiceDeployments: cluster, service; ,
+        DescribeServiceDeployments: , ; service_deployment_arns,
+        DescribeServiceRevisions: , ; service_revision_arns,
+        StopServiceDeployment: , service_deployment_arn; ,
+        ContinueServiceDeployment: , service_deployment_arn; ,
+        CreateTaskSet: cluster, service task_definition; ,
+        UpdateTaskSet: cluster, service task_set; ,
+        DeleteTaskSet: cluster, service task_set; ,
+        DescribeTaskSets: cluster, service; task_sets,
+        UpdateServicePrimaryTaskSet: cluster, service primary_task_set; ,
+        RegisterContainerInstance: cluster, container_instance_arn; ,
+        DeregisterContainerInstance: cluster, container_instance; ,
+        DescribeContainerInstances: cluster, ; container_instances,
+        ListContainerInstances: cluster, ; ,
+        UpdateContainerInstancesState: cluster, ; container_instances,
+        UpdateContainerAgent: cluster, container_instance; ,
+        DiscoverPollEndpoint: cluster, container_instance; ,
+        ListAttributes: cluster, ; ,
+        SubmitTaskStateChange: cluster, task; ,
+        SubmitContainerStateChange: cluster, task; ,
+        SubmitAttachmentStateChanges: cluster, ; ,
+        PutAttributes: cluster, ; ,
+        DeleteAttributes: cluster, ; ,
+    }
+}
+
+/// What the structures of a request's lists refer to.
+fn within(request: &Request) -> Vec<&str> {
+    fn targets(all: &[Attribute]) -> Vec<&str> {
+        all.iter().map(Attribute::target_id).collect()
+    }
+    fn attachments(all: &[AttachmentStateChange]) -> Vec<&str> {
+        all.iter().map(AttachmentStateChange::attachment_arn).collect()
+    }
+    match request {
+        Request::PutAttributes(request) => targets(&request.attributes),
+        Request::DeleteAttributes(request) => targets(&request.attributes),
+        Request::SubmitTaskStateChange(request) => attachments(&request.attachments),
+        Request::SubmitAttachmentStateChanges(request) => attachments(&request.attachments),
+        _ => Vec::new(),
+    }
+}
+
+/// The capacity providers that a request changes or uses.
+fn providers(request: &Request) -> Vec<&str> {
+    let (named, strategy): (&[String], &[CapacityProviderStrategyItem]) = match request {
+        Request::UpdateCapacityProvider(request) => return vec![request.name()],
+        Request::DeleteCapacityProvider(request) => return vec![request.capacity_provider()],
+        Request::CreateCluster(request) => (&request.capacity_providers, &request.default_capacity_provider_strategy),
+        Request::PutClusterCapacityProviders(request) => {
+            (&request.capacity_providers, &request.default_capacity_provider_strategy)
+        }
+        Request::RunTask(request) => (&[], &request.capacity_provider_strategy),
+        Request::CreateService(request) => (&[], &request.capacity_provider_strategy),
+        Request::CreateTaskSet(request) => (&[], &request.capacity_provider_strategy),
+        Request::UpdateService(request) => {
+            (&[], request.capacity_provider_strategy.as_ref().map(|list| &list.items[..]).unwrap_or_default())
+        }
+        _ => (&[], &[]),
+    };
+    let used = strategy.iter().map(CapacityProviderStrategyItem::capacity_provider);
+    named.iter().map(String::as_str).chain(used).collect()
+}

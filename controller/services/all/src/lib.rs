@@ -1,0 +1,14 @@
+//! The list of all services beside ECS.
+
+use drydock_kit::Registry;
+
+/// Every service that a controller has.
+pub static ALL: Registry = Registry(&[
+    &drydock_iam::SERVICE,
+    &drydock_ec2::SERVICE,
+    &drydock_elb::SERVICE,
+    &drydock_codedeploy::SERVICE,
+    &drydock_storage::SERVICE,
+    &drydock_recorded::SERVICE,
+    &drydock_tagging::SERVICE,
+]);

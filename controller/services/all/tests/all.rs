@@ -1,0 +1,17 @@
+//! All tests of this crate, as one program.
+#![allow(clippy::unwrap_used, clippy::needless_pass_by_value, reason = "tests")]
+
+#[path = "../../../../proto/tests/dice.rs"]
+#[allow(clippy::disallowed_types, reason = "prost-reflect takes a HashMap")]
+mod dice;
+mod messages;
+mod registries;
+mod replay;
+mod stricter;
+mod survey;
+mod tables;
+mod together;
+
+fn world() -> drydock_world::World {
+    drydock_world::World::with(drydock_services::ALL.0)
+}

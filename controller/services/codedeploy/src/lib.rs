@@ -1,0 +1,69 @@
+//! CodeDeploy, for services of ECS alone: applications, deployment groups and deployments are documents. A deployment replaces a
+//! service's task set and shifts the traffic of a listener to the new one. Each of its steps follows from the state and the time:
+//! [`steps`] says which step is due and tells the deployment's timer, and [`moves`] carries the step out.
+
+mod applications;
+mod appspec;
+mod batches;
+mod configurations;
+mod deployments;
+mod endings;
+mod functions;
+mod group_checks;
+mod groups;
+pub mod hooks;
+mod moves;
+mod names;
+mod refusals;
+mod starting;
+mod steps;
+mod tags;
+mod targets;
+
+/// The types that are generated from this crate's .proto files.
+pub mod proto {
+    include!(concat!(env!("OUT_DIR"), "/proto.rs"));
+}
+
+use applications::*;
+use batches::*;
+use configurations::*;
+use deployments::*;
+use drydock_kit::{Api, DocumentKind, ExceptionName, Protocol, Rpc, SCHEMA_CALLS, Service, Timer, convert, operations};
+use drydock_proto::Operation as _;
+use functions::*;
+use groups::*;
+pub(crate) use moves::{STEP, take_step};
+use proto::{codedeploy, state};
+use starting::*;
+use tags::*;
+use targets::*;
+
+const OPERATIONS: &[Rpc] = proto::codedeploy_operations!(operations!);
+
+/// CodeDeploy.
+pub static SERVICE: Service = Service {
+    apis: &[Api {
+        unsupported: ExceptionName::Own("InvalidInputException"),
+        ..Api::new(
+            "CodeDeploy",
+            "codedeploy",
+            &[Protocol::Cbor, Protocol::Json11],
+            "codedeploy",
+            "CodeDeploy_20141006.",
+        )
+    }],
+    operations: &[OPERATIONS],
+    internal: &[(STEP, take_step)],
+    prepared: &[(codedeploy::CreateDeploymentInput::PATH, |request| convert(request, appspec::prepare))],
+    kinds: &[
+        DocumentKind::of::<state::CodeDeployApplication>(),
+        DocumentKind::of::<codedeploy::DeploymentConfigInfo>(),
+        DocumentKind::of::<state::CodeDeployment>(),
+        DocumentKind::of::<state::CodeDeployGroup>(),
+        DocumentKind::of::<state::CodeDeployOpen>(),
+    ],
+    timers: &[Timer::of::<state::CodeDeployment>()],
+    tagged: all_tagged,
+    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
+};

@@ -1,0 +1,129 @@
+//! Between Auto Scaling groups, ECS and whoever starts machines: which there should be, and what their container instances feel of it.
+
+use std::sync::Arc;
+
+use drydock_kit::table::{Records, make};
+use drydock_kit::{Apply, AwsError, Millis, Next, Query, Rpc, Scope, Timer, operations, table};
+use drydock_model::ids;
+use drydock_model::status::InstanceStatus;
+use drydock_proto::ecs::DeregisterContainerInstanceRequest;
+use drydock_state::Fail;
+use drydock_state::row::{InstanceInfo, InstanceRow};
+
+use super::fleet::{Group, Phase, cluster_of, instance_of};
+use super::{launch, records};
+use crate::proto::machines;
+use crate::proto::machines::{
+    ListMachinesRequest, ListMachinesResponse, Machine, ReportMachinesRequest, ReportMachinesResponse,
+};
+
+pub(crate) const OPERATIONS: &[Rpc] = crate::proto::machines_operations!(operations!);
+
+/// Between two looks at a group. Its next step depends on ECS's tasks and scaling decisions, which don't change the group's record.
+const CHECK_MS: Millis = 1_000;
+
+/// Moves a group on, by a report without news.
+pub(crate) const TIMER: Timer = table::timer("autoscaling/group/", |row, query| {
+    let records = records(query.state, query.scope, query.now, 0);
+    match records.get(&row.key.name).is_some_and(|record| is_due(&records, &Group::read(record.members))) {
+        true => Next::call("machines", "ReportMachines", serde_json::json!({})),
+        false => Next::At(query.now + CHECK_MS),
+    }
+});
+
+/// Whether a report would change a group or its container instances.
+fn is_due(records: &Records<'_>, group: &Group) -> bool {
+    let mut settled = group.clone();
+    settled.settle(records);
+    settled != *group || !behind(records, group).is_empty()
+}
+
+/// The container instances of a group that aren't as it has them, as they should be: of its capacity provider, and draining with
+/// their machines.
+fn behind(records: &Records<'_>, group: &Group) -> Vec<InstanceRow> {
+    let provider = group.provider(records).map(|row| Arc::clone(&row.key.name));
+    let changed = group.fleet.machines.iter().filter_map(|machine| {
+        let row = instance_of(records, machine)?;
+        let status = if machine.phase == Phase::Draining { InstanceStatus::Draining } else { row.status };
+        (status != row.status || row.info.capacity_provider != provider).then(|| {
+            let info = InstanceInfo { capacity_provider: provider.clone(), ..(*row.info).clone() };
+            InstanceRow { status, info: Arc::new(info), ..(**row).clone() }
+        })
+    });
+    changed.collect()
+}
+
+fn list_machines(query: &Query<'_>, _: &ListMachinesRequest) -> Result<ListMachinesResponse, AwsError> {
+    let records = records(query.state, query.scope, query.now, 0);
+    let mut answer = ListMachinesResponse::default();
+    let others = query.state.scopes().filter(|scope| scope.account == query.scope.account && ***scope != *query.scope);
+    let has_machines = |scope: &&Arc<Scope>| {
+        let mut clusters = query.state.scope_id(scope).into_iter().flat_map(|id| query.state.clusters(id, None));
+        // The machines of a group that is gone have yet to be deregistered.
+        clusters.any(|row| query.state.cluster_counts(row.id).registered_instances > 0)
+            || !Group::all(&self::records(query.state, scope, query.now, 0)).is_empty()
+    };
+    answer.other_regions = others.filter(has_machines).map(|scope| scope.region.clone()).collect();
+    for group in Group::all(&records) {
+        answer.wants_report |= is_due(&records, &group);
+        for machine in &group.fleet.machines {
+            let Some(agent) = &machine.launch.agent else { continue };
+            let (vcpus, memory_mib) = launch::size(&machine.launch.instance_type);
+            answer.machines.push(Machine {
+                instance_id: machine.id.clone(),
+                group: group.name().to_owned(),
+                availability_zone: machine.zone.clone(),
+                instance_type: machine.launch.instance_type.clone(),
+                cpu: vcpus * 1_024,
+                memory_mib,
+                cluster: cluster_of(&records, machine).map(|row| row.name.to_string()).unwrap_or_default(),
+                attributes: agent.attributes.clone(),
+                is_pending: machine.phase == Phase::Pending,
+            });
+        }
+    }
+    Ok(answer)
+}
+
+fn report_machines(apply: &mut Apply<'_>, request: &ReportMachinesRequest) -> Result<ReportMachinesResponse, Fail> {
+    let (bits, mut changes) = (apply.ids.bits(), Vec::new());
+    for (at, known) in (0_u32..).zip(Group::all(&records(apply.state, apply.scope, apply.now, 0))) {
+        let records = records(apply.state, apply.scope, apply.now, ids::hash(bits, at));
+        let mut group = known.clone();
+        group.start(&request.started, apply.now);
+        group.settle(&records);
+        if group != known {
+            changes.push(group.put(&records)?);
+        }
+    }
+    make(apply, apply.scope, changes);
+    tell_ecs(apply, &request.ended)?;
+    Ok(ReportMachinesResponse {})
+}
+
+/// Makes container instances follow their machines. It can halt, but never refuses.
+fn tell_ecs(apply: &mut Apply<'_>, ended: &[String]) -> Result<(), Fail> {
+    let records = records(apply.state, apply.scope, apply.now, 0);
+    let changed: Vec<InstanceRow> = Group::all(&records).iter().flat_map(|group| behind(&records, group)).collect();
+    for row in changed {
+        apply.follow_machine(row)?;
+    }
+    let state = &*apply.state;
+    let clusters = state.scope_id(apply.scope).into_iter().flat_map(|scope| state.clusters(scope, None));
+    let all = clusters
+        .filter(|_| !ended.is_empty())
+        .flat_map(|cluster| state.instances(cluster.id).map(move |row| (cluster, row)));
+    let is_gone = |row: &InstanceRow| ended.iter().any(|id| row.info.ec2_instance_id.as_deref() == Some(id));
+    let gone = all.filter(|(_, row)| row.status != InstanceStatus::Inactive && is_gone(row));
+    let gone = gone.map(|(cluster, row)| DeregisterContainerInstanceRequest {
+        cluster: Some(cluster.name.to_string()),
+        container_instance: Some(row.key.to_string()),
+        force: Some(true),
+    });
+    for request in gone.collect::<Vec<_>>() {
+        if let Err(Fail::Halt(halt)) = apply.deregister_instance(&request) {
+            return Err(halt.into());
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,347 @@
+//! VPC endpoints. Tasks reach AWS's services, or Drydock's, without one; they are kept and given back. Those with interfaces have an
+//! address in each of their subnets, which no task gets.
+
+use drydock_kit::{Apply, AwsError, ClockShift, Document, Query, Scope, State, refused, timestamp};
+use drydock_proto::json::WireEnum as _;
+
+use crate::filters::{Field, text};
+use crate::groups::group;
+use crate::lists::{Listed as _, ask, find, listed, one};
+use crate::prefix_lists::GATEWAY_SERVICES;
+use crate::proto::ec2::{
+    CreateVpcEndpointRequest, CreateVpcEndpointResult, DeleteVpcEndpointsRequest, DeleteVpcEndpointsResult,
+    DescribeVpcEndpointsRequest, DescribeVpcEndpointsResult, DnsEntry, DnsOptions, DnsOptionsSpecification,
+    DnsRecordIpType, IpAddressType, ModifyVpcEndpointRequest, ModifyVpcEndpointResult, NetworkInterface, ResourceType,
+    SecurityGroupIdentifier, State as EndpointState, SubnetConfiguration, UnsuccessfulItem, UnsuccessfulItemError,
+    VpcEndpoint, VpcEndpointType,
+};
+use crate::ranges::range;
+use crate::route_tables::kept_table;
+use crate::subnets::subnet_of;
+use crate::tags::{forget, keep_tags, new_tags, tags_of};
+use crate::tokens::{made_before, note_made};
+use crate::vpcs::vpc;
+use crate::{check_room, in_earnest, invalid, missing, new_id, refuse_named};
+
+/// Endpoints of a region: as many as AWS gives to who asks.
+const ENDPOINTS_MAX: usize = 500;
+/// What an endpoint lets through where nobody says.
+const POLICY: &str = r#"{"Statement":[{"Action":"*","Effect":"Allow","Principal":"*","Resource":"*"}]}"#;
+
+/// Under its id.
+impl Document for VpcEndpoint {
+    const KIND: &'static str = "ec2:vpc-endpoint";
+
+    fn shift_times(&mut self, shift: &ClockShift) {
+        shift.in_document(&mut self.creation_timestamp);
+    }
+}
+
+listed!(VpcEndpoint, vpc_endpoint_id, tags, ("InvalidVpcEndpointId.NotFound", "Vpc Endpoint Id"), FIELDS);
+
+const FIELDS: &[Field<VpcEndpoint>] = &[
+    (&["ip-address-type"], |_| vec!["ipv4".to_owned()]),
+    (&["service-name"], |endpoint| text(endpoint.service_name.as_ref())),
+    (&["vpc-id"], |endpoint| text(endpoint.vpc_id.as_ref())),
+    (&["vpc-endpoint-id"], |endpoint| text(endpoint.vpc_endpoint_id.as_ref())),
+    (&["vpc-endpoint-state"], |_| vec!["available".to_owned()]),
+    (&["vpc-endpoint-type"], |endpoint| {
+        vec![VpcEndpointType::spelling(endpoint.vpc_endpoint_type().into()).unwrap_or_default().to_owned()]
+    }),
+];
+
+/// All of a region.
+pub(super) fn endpoints(state: &State, scope: &Scope) -> Vec<VpcEndpoint> {
+    state.documents(scope, "")
+}
+
+/// The service that an endpoint leads to: any of AWS's of this region, as far as the type allows.
+fn check_service(scope: &Scope, name: &str, kind: VpcEndpointType) -> Result<(), AwsError> {
+    let service = name.strip_prefix(&format!("com.amazonaws.{}.", scope.region));
+    let is_there = service.is_some_and(|service| {
+        let is_word = |word: &str| !word.is_empty() && word.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
+        kind != VpcEndpointType::Gateway && service.split('.').all(is_word) || GATEWAY_SERVICES.contains(&service)
+    });
+    if is_there {
+        return Ok(());
+    }
+    Err(refused("InvalidServiceName", format!("The Vpc Endpoint Service '{name}' does not exist")))
+}
+
+fn policy(text: &str) -> Result<String, AwsError> {
+    match text {
+        "" => Ok(POLICY.to_owned()),
+        text if serde_json::from_str::<serde_json::Map<String, serde_json::Value>>(text).is_ok() => Ok(text.to_owned()),
+        _ => Err(refused("InvalidPolicyDocument", "Invalid policy: the document is not valid JSON.")),
+    }
+}
+
+fn check_tables(state: &State, scope: &Scope, of: &VpcEndpoint, ids: &[String]) -> Result<(), AwsError> {
+    for id in ids {
+        if kept_table(state, scope, id)?.vpc_id != of.vpc_id {
+            let text = format!("Route table {id} and endpoint belong to different networks");
+            return Err(refused("InvalidRouteTableId.NotFound", text));
+        }
+    }
+    Ok(())
+}
+
+fn groups(state: &State, scope: &Scope, ids: &[String]) -> Result<Vec<SecurityGroupIdentifier>, AwsError> {
+    let identify = |id: &String| {
+        let found = group(state, scope, id, "")?;
+        Ok(SecurityGroupIdentifier { group_id: found.group_id, group_name: found.group_name })
+    };
+    ids.iter().map(identify).collect()
+}
+
+/// New interfaces in subnets, each with an address.
+fn new_interfaces(
+    apply: &mut Apply<'_>,
+    of: &VpcEndpoint,
+    subnets: &[String],
+    addresses: &[SubnetConfiguration],
+) -> Result<Vec<NetworkInterface>, AwsError> {
+    let mut all = Vec::new();
+    for id in subnets {
+        let subnet = subnet_of(apply.state, apply.scope, id)?;
+        if subnet.vpc_id != of.vpc_id {
+            return Err(refused("InvalidSubnetID.NotFound", format!("The subnet ID '{id}' does not exist in the VPC")));
+        }
+        let bits = apply.ids.bits();
+        let range = range(subnet.cidr_block());
+        let free = match addresses.iter().find(|one| one.subnet_id() == id).and_then(|one| one.ipv4.as_ref()) {
+            Some(wanted) => {
+                let is_free = |address: &_| range.is_some_and(|range| apply.state.is_free_address(range, *address));
+                let taken = || invalid(format!("The address {wanted} isn't a free one of the subnet '{id}'."));
+                Some(wanted.parse().ok().filter(is_free).ok_or_else(taken)?)
+            }
+            None => range.and_then(|range| apply.state.free_address(range, bits)),
+        };
+        let full = || {
+            let text = format!("The specified subnet '{id}' does not have enough free addresses");
+            refused("InsufficientFreeAddressesInSubnet", text)
+        };
+        all.push(NetworkInterface {
+            network_interface_id: Some(new_id(apply, "eni")),
+            subnet_id: subnet.subnet_id,
+            private_ip_address: Some(free.ok_or_else(full)?.to_string()),
+            ..NetworkInterface::default()
+        });
+    }
+    Ok(all)
+}
+
+/// Names by which an endpoint with interfaces would be found on AWS.
+fn dns_entries(of: &VpcEndpoint, region: &str) -> Vec<DnsEntry> {
+    let service = of.service_name().rsplit('.').next().unwrap_or_default().to_owned();
+    let own = format!("{}-{:08x}.{service}.{region}.vpce.amazonaws.com", of.vpc_endpoint_id(), own_number(of));
+    let private = of.private_dns_enabled().then(|| format!("{service}.{region}.amazonaws.com"));
+    let entry = |name| DnsEntry { dns_name: Some(name), hosted_zone_id: Some("Z7HUB22UULQXV".to_owned()) };
+    std::iter::once(own).chain(private).map(entry).collect()
+}
+
+fn own_number(of: &VpcEndpoint) -> u64 {
+    siphasher::sip::SipHasher13::new().hash(of.vpc_endpoint_id().as_bytes()) >> 32
+}
+
+fn dns_options(wanted: Option<&DnsOptionsSpecification>) -> DnsOptions {
+    let wanted = wanted.cloned().unwrap_or_default();
+    DnsOptions {
+        dns_record_ip_type: wanted.dns_record_ip_type.or(Some(DnsRecordIpType::Ipv4.into())),
+        private_dns_only_for_inbound_resolver_endpoint: wanted.private_dns_only_for_inbound_resolver_endpoint,
+        private_dns_preference: wanted.private_dns_preference,
+        private_dns_specified_domains: wanted.private_dns_specified_domains,
+    }
+}
+
+fn check_request(scope: &Scope, request: &CreateVpcEndpointRequest) -> Result<VpcEndpointType, AwsError> {
+    let kind = match request.vpc_endpoint_type() {
+        VpcEndpointType::Unspecified | VpcEndpointType::Gateway => VpcEndpointType::Gateway,
+        kind => kind,
+    };
+    refuse_named(&[
+        (
+            "a VpcEndpointType but Gateway and Interface",
+            !matches!(kind, VpcEndpointType::Gateway | VpcEndpointType::Interface),
+        ),
+        (
+            "an IpAddressType but ipv4",
+            !matches!(request.ip_address_type(), IpAddressType::Unspecified | IpAddressType::Ipv4),
+        ),
+        ("SubnetConfiguration.Ipv6", request.subnet_configurations.iter().any(|one| one.ipv6.is_some())),
+        ("ServiceNetworkArn", !request.service_network_arn().is_empty()),
+        ("ResourceConfigurationArn", !request.resource_configuration_arn().is_empty()),
+        (
+            "a ServiceRegion but the own one",
+            !matches!(request.service_region(), "") && request.service_region() != scope.region,
+        ),
+    ])?;
+    let is_gateway = kind == VpcEndpointType::Gateway;
+    if is_gateway && !(request.subnet_ids.is_empty() && request.security_group_ids.is_empty()) {
+        return Err(invalid("Subnets and security groups can only be given for endpoints of the type Interface"));
+    }
+    if !is_gateway && !request.route_table_ids.is_empty() {
+        return Err(invalid("Route table IDs are only supported for Gateway type VPC Endpoint."));
+    }
+    if request.service_name().is_empty() {
+        return Err(missing("ServiceName"));
+    }
+    check_service(scope, request.service_name(), kind)?;
+    Ok(kind)
+}
+
+pub(super) fn create_vpc_endpoint(
+    apply: &mut Apply<'_>,
+    request: &CreateVpcEndpointRequest,
+) -> Result<CreateVpcEndpointResult, AwsError> {
+    in_earnest(request.dry_run())?;
+    let scope = apply.scope;
+    let client_token = request.client_token.clone();
+    if let Some(id) = made_before(apply, request.client_token(), request)? {
+        let tags = tags_of(apply.state, scope, &id);
+        let vpc_endpoint = apply.state.document(scope, &id).map(|known| VpcEndpoint { tags, ..known });
+        return Ok(CreateVpcEndpointResult { vpc_endpoint, client_token });
+    }
+    let kind = check_request(scope, request)?;
+    let is_gateway = kind == VpcEndpointType::Gateway;
+    let vpc = vpc(apply.state, scope, request.vpc_id())?;
+    let tags = new_tags(&request.tag_specifications, ResourceType::VpcEndpoint)?;
+    check_room(endpoints(apply.state, scope).len(), ENDPOINTS_MAX, "VpcEndpointLimitExceeded", "VPC endpoints")?;
+    let default_group = apply.state.default_group_of(vpc.vpc_id());
+    let wanted = if request.security_group_ids.is_empty() && !is_gateway {
+        vec![default_group]
+    } else {
+        request.security_group_ids.clone()
+    };
+    let id = new_id(apply, "vpce");
+    let mut made = VpcEndpoint {
+        creation_timestamp: Some(timestamp(apply.now)),
+        dns_options: (!is_gateway).then(|| dns_options(request.dns_options.as_ref())),
+        groups: groups(apply.state, scope, &wanted)?,
+        ip_address_type: (!is_gateway).then(|| IpAddressType::Ipv4.into()),
+        owner_id: Some(scope.account.clone()),
+        policy_document: Some(policy(request.policy_document())?),
+        private_dns_enabled: Some(!is_gateway && request.private_dns_enabled.unwrap_or(true)),
+        requester_managed: Some(false),
+        route_table_ids: request.route_table_ids.clone(),
+        service_name: request.service_name.clone(),
+        service_region: Some(scope.region.clone()),
+        state: Some(EndpointState::Available.into()),
+        subnet_ids: request.subnet_ids.clone(),
+        vpc_endpoint_id: Some(id.clone()),
+        vpc_endpoint_type: Some(kind.into()),
+        vpc_id: vpc.vpc_id,
+        ..VpcEndpoint::default()
+    };
+    check_tables(apply.state, scope, &made, &request.route_table_ids)?;
+    let interfaces = new_interfaces(apply, &made, &request.subnet_ids, &request.subnet_configurations)?;
+    if !is_gateway {
+        made.dns_entries = dns_entries(&made, &scope.region);
+    }
+    put(apply, &mut made, &interfaces);
+    keep_tags(apply, &id, &tags);
+    note_made(apply, request.client_token(), request, &id);
+    Ok(CreateVpcEndpointResult { vpc_endpoint: Some(VpcEndpoint { tags, ..made }), client_token })
+}
+
+/// Keeps an endpoint with some more interfaces.
+fn put(apply: &mut Apply<'_>, endpoint: &mut VpcEndpoint, more: &[NetworkInterface]) {
+    for interface in more {
+        apply.put_document(apply.scope, interface.network_interface_id(), interface);
+        endpoint.network_interface_ids.extend(interface.network_interface_id.clone());
+    }
+    apply.put_document(apply.scope, endpoint.vpc_endpoint_id(), endpoint);
+    apply.network_changed();
+}
+
+pub(super) fn describe_vpc_endpoints(
+    query: &Query<'_>,
+    request: &DescribeVpcEndpointsRequest,
+) -> Result<DescribeVpcEndpointsResult, AwsError> {
+    let all = endpoints(query.state, query.scope);
+    let (vpc_endpoints, next_token) = find(query, all, ask!(request, vpc_endpoint_ids, "VpcEndpointIds"))?;
+    Ok(DescribeVpcEndpointsResult { vpc_endpoints, next_token })
+}
+
+/// Things without some, and with some more.
+fn changed(known: &[String], without: &[String], more: &[String]) -> Vec<String> {
+    let mut all: Vec<String> = known.iter().filter(|id| !without.contains(id)).cloned().collect();
+    all.extend(more.iter().filter(|id| !known.contains(id)).cloned());
+    all
+}
+
+pub(super) fn modify_vpc_endpoint(
+    apply: &mut Apply<'_>,
+    request: &ModifyVpcEndpointRequest,
+) -> Result<ModifyVpcEndpointResult, AwsError> {
+    in_earnest(request.dry_run())?;
+    refuse_named(&[
+        (
+            "an IpAddressType but ipv4",
+            !matches!(request.ip_address_type(), IpAddressType::Unspecified | IpAddressType::Ipv4),
+        ),
+        ("SubnetConfiguration", !request.subnet_configurations.is_empty()),
+    ])?;
+    let scope = apply.scope;
+    let mut found = one(endpoints(apply.state, scope), request.vpc_endpoint_id(), "VpcEndpointId")?;
+    if request.reset_policy() || !request.policy_document().is_empty() {
+        found.policy_document = Some(policy(request.policy_document())?);
+    }
+    found.private_dns_enabled = request.private_dns_enabled.or(found.private_dns_enabled);
+    if let Some(options) = &request.dns_options {
+        found.dns_options = Some(dns_options(Some(options)));
+    }
+    check_tables(apply.state, scope, &found, &request.add_route_table_ids)?;
+    found.route_table_ids =
+        changed(&found.route_table_ids, &request.remove_route_table_ids, &request.add_route_table_ids);
+    let known: Vec<String> = found.groups.iter().filter_map(|one| one.group_id.clone()).collect();
+    let wanted = changed(&known, &request.remove_security_group_ids, &request.add_security_group_ids);
+    found.groups = groups(apply.state, scope, &wanted)?;
+    let new = changed(&[], &found.subnet_ids, &request.add_subnet_ids);
+    let new: Vec<String> = new.into_iter().filter(|id| !found.subnet_ids.contains(id)).collect();
+    let more = new_interfaces(apply, &found, &new, &[])?;
+    found.subnet_ids = changed(&found.subnet_ids, &request.remove_subnet_ids, &new);
+    if found.vpc_endpoint_type() == VpcEndpointType::Interface {
+        found.dns_entries = dns_entries(&found, &scope.region);
+    }
+    for id in found.network_interface_ids.clone() {
+        let kept: Option<NetworkInterface> = apply.state.document(scope, &id);
+        if kept.is_none_or(|kept| request.remove_subnet_ids.iter().any(|gone| gone == kept.subnet_id())) {
+            apply.remove_document::<NetworkInterface>(scope, &id);
+            found.network_interface_ids.retain(|known| *known != id);
+        }
+    }
+    put(apply, &mut found, &more);
+    Ok(ModifyVpcEndpointResult { r#return: Some(true) })
+}
+
+/// Those that aren't there are told, and the others go.
+pub(super) fn delete_vpc_endpoints(
+    apply: &mut Apply<'_>,
+    request: &DeleteVpcEndpointsRequest,
+) -> Result<DeleteVpcEndpointsResult, AwsError> {
+    in_earnest(request.dry_run())?;
+    let scope = apply.scope;
+    if request.vpc_endpoint_ids.is_empty() {
+        return Err(missing("VpcEndpointId"));
+    }
+    let mut unsuccessful = Vec::new();
+    for id in &request.vpc_endpoint_ids {
+        let Some(found) = apply.state.document::<VpcEndpoint>(scope, id) else {
+            let (code, what) = VpcEndpoint::UNKNOWN;
+            unsuccessful.push(UnsuccessfulItem {
+                error: Some(UnsuccessfulItemError {
+                    code: Some(code.to_owned()),
+                    message: Some(format!("The {what} '{id}' does not exist")),
+                }),
+                resource_id: Some(id.clone()),
+            });
+            continue;
+        };
+        found.network_interface_ids.iter().for_each(|id| apply.remove_document::<NetworkInterface>(scope, id));
+        apply.remove_document::<VpcEndpoint>(scope, id);
+        forget(apply, id);
+    }
+    apply.network_changed();
+    Ok(DeleteVpcEndpointsResult { unsuccessful })
+}

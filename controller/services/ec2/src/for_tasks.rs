@@ -1,0 +1,75 @@
+//! What tasks feel of the network that is made here: in which subnets they can be, where routes lead from there, and what their
+//! security groups let in. All else is only kept.
+
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+
+use drydock_kit::{Scope, State};
+use drydock_model::security_group::{ALL_PORTS, DEFAULT_GROUP, Ingress, Protocol, Source};
+use drydock_state::key::ScopeId;
+use drydock_state::network::{Made, MadeSubnet};
+
+use crate::proto::ec2::{NatGateway, NetworkInterface, SecurityGroup, SecurityGroupRule, Subnet};
+use crate::ways_out::ways_out;
+
+/// Reads it from the documents.
+pub(crate) fn made(state: &State) -> Made {
+    let mut made = Made::default();
+    for scope in state.scopes() {
+        let Some(id) = state.scope_id(scope) else { continue };
+        read_subnets(state, id, scope, &mut made);
+        read_groups(state, scope, &mut made);
+        Arc::make_mut(&mut made.ways_out).extend(ways_out(state, scope));
+        let gateways: Vec<NatGateway> = state.documents(scope, "");
+        let of_gateways =
+            gateways.iter().filter(|one| one.delete_time.is_none()).flat_map(|one| &one.nat_gateway_addresses);
+        made.addresses.extend(of_gateways.filter_map(|one| one.private_ip().parse::<Ipv4Addr>().ok()));
+        let of_endpoints: Vec<NetworkInterface> = state.documents(scope, "");
+        made.addresses.extend(of_endpoints.iter().filter_map(|one| one.private_ip_address().parse::<Ipv4Addr>().ok()));
+    }
+    made
+}
+
+fn read_subnets(state: &State, scope: ScopeId, of: &Scope, made: &mut Made) {
+    for subnet in state.documents::<Subnet>(of, "") {
+        // One without a range wasn't made here.
+        let Ok(cidr) = subnet.cidr_block().parse() else { continue };
+        let (vpc, availability_zone) = (subnet.vpc_id().into(), subnet.availability_zone().into());
+        made.subnets.insert(subnet.subnet_id().into(), MadeSubnet { scope, vpc, availability_zone, cidr });
+    }
+}
+
+fn read_groups(state: &State, scope: &Scope, made: &mut Made) {
+    for group in state.documents::<SecurityGroup>(scope, "") {
+        let id = group.group_id();
+        let rules: Vec<SecurityGroupRule> = state.documents(scope, &format!("{id}/"));
+        made.ingress
+            .insert(state.group_name(id).into(), rules.iter().filter_map(|rule| ingress(state, rule)).collect());
+        if group.group_name() == DEFAULT_GROUP && group.vpc_id() != state.vpc_id() {
+            made.default_groups.insert(group.vpc_id().into(), id.into());
+        }
+    }
+}
+
+/// What a rule lets in to tasks: `None` where that is nothing. They have no IPv6, and of prefix lists nobody knows the addresses. Of ICMP
+/// all types are one.
+fn ingress(state: &State, rule: &SecurityGroupRule) -> Option<Ingress> {
+    let protocol = match rule.ip_protocol() {
+        _ if rule.is_egress() => return None,
+        "-1" => Protocol::All,
+        "tcp" => Protocol::Tcp,
+        "udp" => Protocol::Udp,
+        "icmp" => Protocol::Icmp,
+        _ => return None,
+    };
+    let ports = match protocol {
+        Protocol::Tcp | Protocol::Udp => (u16::try_from(rule.from_port()).ok()?, u16::try_from(rule.to_port()).ok()?),
+        Protocol::All | Protocol::Icmp => ALL_PORTS,
+    };
+    let source = match (&rule.cidr_ipv4, &rule.referenced_group_info) {
+        (Some(range), _) => Source::Range(range.parse().ok()?),
+        (None, Some(group)) => Source::Group(state.group_name(group.group_id()).into()),
+        (None, None) => return None,
+    };
+    Some(Ingress { protocol, ports, source })
+}

@@ -1,0 +1,57 @@
+//! EC2's answers to the questions of ECS and other services.
+
+use std::sync::Arc;
+
+use drydock_kit::{Apply, ClockShift, Integration, SCHEMA_STRICTER, Scope, State, table};
+use drydock_state::network::Made;
+
+use crate::autoscaling::fleet::Group;
+use crate::autoscaling::records;
+use crate::proto::ec2::{Address, SecurityGroup};
+use crate::{for_tasks, recorded};
+
+pub(crate) struct Ec2;
+
+impl Integration for Ec2 {
+    fn public_parameter(&self, scope: &Scope, name: &str) -> Option<String> {
+        recorded::public_parameter(scope, name)
+    }
+
+    fn provider_of_machine(&self, state: &State, scope: &Scope, id: &str) -> Option<Arc<str>> {
+        let records = records(state, scope, state.now(), 0);
+        let groups = if id.is_empty() { Vec::new() } else { Group::all(&records) };
+        let group = groups.into_iter().find(|group| group.fleet.machines.iter().any(|machine| machine.id == id))?;
+        group.provider(&records).map(|row| Arc::clone(&row.key.name))
+    }
+
+    fn least_instances(&self, state: &State, scope: &Scope, group: &str) -> Option<u32> {
+        let found = Group::all(&records(state, scope, state.now(), 0)).into_iter().find(|one| one.is_called(group))?;
+        Some(u32::try_from(found.least()).unwrap_or(u32::MAX))
+    }
+
+    fn zone_of_instance(&self, state: &State, scope: &Scope, id: &str) -> Option<String> {
+        recorded::zone_of_instance(state, scope, id)
+    }
+
+    fn elastic_ip(&self, state: &State, scope: &Scope, allocation: &str) -> Option<String> {
+        state.document::<Address>(scope, allocation)?.public_ip
+    }
+
+    fn security_group_name(&self, state: &State, scope: &Scope, id: &str) -> Option<String> {
+        state.document::<SecurityGroup>(scope, id)?.group_name
+    }
+
+    fn network(&self, state: &State) -> Option<Made> {
+        Some(for_tasks::made(state))
+    }
+
+    fn clock_set(&self, apply: &mut Apply<'_>, shift: &ClockShift) {
+        let scopes: Vec<_> = apply.state.scopes().filter(|_| apply.schema >= SCHEMA_STRICTER).cloned().collect();
+        for scope in &scopes {
+            let records = records(apply.state, scope, apply.now, 0);
+            let changes = Group::all(&records).into_iter().filter_map(|group| group.shifted(shift).put(&records).ok());
+            let changes = changes.collect();
+            table::make(apply, scope, changes);
+        }
+    }
+}

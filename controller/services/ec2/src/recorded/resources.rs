@@ -1,0 +1,370 @@
+//! Things of EC2 that only have to be there: key pairs, DHCP options, gateways of VPNs, prefix lists, capacity reservations.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use drydock_kit::AwsError;
+use drydock_kit::table::template::{items, number, text, texts};
+use drydock_kit::table::{Answered, Decided, Does, Kind, Members, Records};
+use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
+
+use super::{Listing, Resource, answer, create, delete, describe, listed, no_trial, typed, within, write};
+use crate::invalid;
+use crate::prefix_lists::{GATEWAY_SERVICES, prefix_lists};
+use crate::proto::ec2::Filter;
+use crate::vpcs::vpc;
+
+pub(super) const KEY_PAIR: Kind = Kind {
+    name: "key pair",
+    key: &["KeyPairId"],
+    id: Some(("KeyPairId", "key-0{hex16}")),
+    made: r#"{ "CreateTime": "{now}" }"#,
+    unique: &["KeyName"],
+    missing: ("InvalidKeyPair.NotFound", "The key pair '{key}' does not exist"),
+    exists: ("InvalidKeyPair.Duplicate", "The keypair already exists"),
+    promises: "there is no machine to log in to",
+    ..Kind::PLAIN
+};
+
+pub(super) const DHCP_OPTIONS: Kind = Kind {
+    name: "DHCP options",
+    key: &["DhcpOptionsId"],
+    id: Some(("DhcpOptionsId", "dopt-0{hex16}")),
+    made: r#"{ "OwnerId": "{account}" }"#,
+    missing: ("InvalidDhcpOptionID.NotFound", "The dhcpOption ID '{key}' does not exist"),
+    promises: "tasks keep Docker's name servers",
+    ..Kind::PLAIN
+};
+
+pub(super) const DHCP_ASSOCIATION: Kind =
+    Kind { name: "DHCP options of a VPC", key: &["VpcId"], promises: "DescribeVpcs shows them", ..Kind::PLAIN };
+
+pub(super) const CUSTOMER_GATEWAY: Kind = Kind {
+    name: "customer gateway",
+    key: &["CustomerGatewayId"],
+    id: Some(("CustomerGatewayId", "cgw-0{hex16}")),
+    made: r#"{ "State": "available" }"#,
+    missing: ("InvalidCustomerGatewayID.NotFound", "The customerGateway ID '{key}' does not exist"),
+    promises: "there is no VPN",
+    ..Kind::PLAIN
+};
+
+pub(super) const VPN_GATEWAY: Kind = Kind {
+    name: "VPN gateway",
+    key: &["VpnGatewayId"],
+    id: Some(("VpnGatewayId", "vgw-0{hex16}")),
+    made: r#"{ "State": "available" }"#,
+    defaults: r#"{ "AmazonSideAsn": 64512, "VpcAttachments": [] }"#,
+    missing: ("InvalidVpnGatewayID.NotFound", "The vpnGateway ID '{key}' does not exist"),
+    promises: "no route can lead to it",
+    ..Kind::PLAIN
+};
+
+pub(super) const PREFIX_LIST: Kind = Kind {
+    name: "managed prefix list",
+    key: &["PrefixListId"],
+    id: Some(("PrefixListId", "pl-0{hex16}")),
+    made: r#"{
+        "OwnerId": "{account}", "PrefixListArn": "arn:{partition}:ec2:{region}:{account}:prefix-list/{PrefixListId}"
+    }"#,
+    defaults: r#"{ "State": "create-complete", "Version": 1, "Entries": [] }"#,
+    missing: ("InvalidPrefixListID.NotFound", "The prefix list ID '{key}' does not exist"),
+    promises: "a rule that names it lets nothing in",
+    ..Kind::PLAIN
+};
+
+pub(super) const RESERVATION: Kind = Kind {
+    name: "capacity reservation",
+    key: &["CapacityReservationId"],
+    id: Some(("CapacityReservationId", "cr-0{hex16}")),
+    made: r#"{
+        "OwnerId": "{account}", "State": "active", "CreateDate": "{now}", "StartDate": "{now}",
+        "CapacityReservationArn": "arn:{partition}:ec2:{region}:{account}:capacity-reservation/{CapacityReservationId}",
+        "TotalInstanceCount": "{InstanceCount}", "AvailableInstanceCount": "{InstanceCount}"
+    }"#,
+    defaults: r#"{
+        "Tenancy": "default", "EbsOptimized": false, "EphemeralStorage": false, "EndDateType": "unlimited",
+        "InstanceMatchCriteria": "open"
+    }"#,
+    missing: ("InvalidCapacityReservationId.NotFound", "The capacity reservation ID '{key}' does not exist"),
+    promises: "nothing is reserved",
+    ..Kind::PLAIN
+};
+
+/// With an answer that only says so.
+fn done((changes, _): Decided) -> Decided {
+    (changes, answer("Return", true))
+}
+
+pub(super) fn import_key_pair(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    let mut given = given.clone();
+    let material = given.remove("PublicKeyMaterial").and_then(|material| STANDARD.decode(material.as_str()?).ok());
+    let key = material.and_then(|material| String::from_utf8(material).ok()).unwrap_or_default();
+    let kind = match key.split(' ').next() {
+        Some("ssh-ed25519") => "ed25519",
+        Some("ssh-rsa") => "rsa",
+        _ => return Err(records.refused(("InvalidKey.Format", "Key is not in valid OpenSSH public key format"), &[])),
+    };
+    given.insert("KeyType".to_owned(), json!(kind));
+    given.insert("KeyFingerprint".to_owned(), json!(STANDARD.encode(Sha256::digest(&key))));
+    given.insert("PublicKey".to_owned(), json!(key));
+    create(records, &KEY_PAIR, given)
+}
+
+pub(super) fn describe_key_pairs(records: &Records<'_>, given: &Members) -> Answered {
+    const LISTING: Listing = Listing {
+        list: "KeyPairs",
+        named: &[("KeyNames", "KeyName", KEY_PAIR.missing), ("KeyPairIds", "KeyPairId", KEY_PAIR.missing)],
+        fields: &[
+            (&["key-name"], |thing| thing.values("KeyName")),
+            (&["key-pair-id"], |thing| thing.values("KeyPairId")),
+        ],
+    };
+    describe(records, listed(records, &KEY_PAIR), &LISTING, given)
+}
+
+/// One that isn't there is no error.
+pub(super) fn delete_key_pair(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    no_trial(given)?;
+    let is_it =
+        |thing: &Resource| ["KeyName", "KeyPairId"].iter().any(|name| given.get(*name) == thing.members.get(*name));
+    let found = listed(records, &KEY_PAIR).into_iter().find(is_it);
+    found.map_or_else(|| Ok(Decided::default()), |thing| delete(records, &KEY_PAIR, thing.members)).map(done)
+}
+
+pub(super) fn create_options(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    let answered = |option: &Members| {
+        let values: Value = texts(option.get("Values")).into_iter().map(|value| json!({ "Value": value })).collect();
+        json!({ "Key": text(option, "Key"), "Values": values })
+    };
+    let mut options = given.clone();
+    options.insert("DhcpConfigurations".to_owned(), items(given, "DhcpConfigurations").map(answered).collect());
+    Ok(within("DhcpOptions", create(records, &DHCP_OPTIONS, options)?))
+}
+
+pub(super) fn describe_options(records: &Records<'_>, given: &Members) -> Answered {
+    const LISTING: Listing = Listing {
+        list: "DhcpOptions",
+        named: &[("DhcpOptionsIds", "DhcpOptionsId", DHCP_OPTIONS.missing)],
+        fields: &[(&["dhcp-options-id"], |thing| thing.values("DhcpOptionsId"))],
+    };
+    describe(records, listed(records, &DHCP_OPTIONS), &LISTING, given)
+}
+
+pub(super) fn associate_options(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    vpc(records.state, records.scope, text(given, "VpcId"))?;
+    if text(given, "DhcpOptionsId") == "default" {
+        return write(records, Does::Forget, &DHCP_ASSOCIATION, given.clone());
+    }
+    records.named(&DHCP_OPTIONS, given)?;
+    write(records, Does::Put, &DHCP_ASSOCIATION, given.clone())
+}
+
+pub(super) fn delete_options(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    let (mut changes, answer) = delete(records, &DHCP_OPTIONS, given.clone())?;
+    let all = records.all(&DHCP_ASSOCIATION).into_iter().map(|record| record.members);
+    for association in all.filter(|one| one.get("DhcpOptionsId") == given.get("DhcpOptionsId")) {
+        if vpc(records.state, records.scope, text(&association, "VpcId")).is_ok() {
+            let held =
+                ("DependencyViolation", "The dhcpOptions '{DhcpOptionsId}' has dependencies and cannot be deleted.");
+            return Err(records.refused(held, &[given]));
+        }
+        changes.extend(write(records, Does::Forget, &DHCP_ASSOCIATION, association)?.0);
+    }
+    Ok((changes, answer))
+}
+
+pub(super) fn create_customer(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    let mut gateway = given.clone();
+    // Numbers in the request, texts in the answer.
+    for name in ["BgpAsn", "BgpAsnExtended"] {
+        gateway.entry(name).and_modify(|value| *value = json!(value.to_string()));
+    }
+    let address = gateway.remove("PublicIp");
+    gateway.extend(address.map(|address| ("IpAddress".to_owned(), address)));
+    Ok(within("CustomerGateway", create(records, &CUSTOMER_GATEWAY, gateway)?))
+}
+
+pub(super) fn describe_customers(records: &Records<'_>, given: &Members) -> Answered {
+    const LISTING: Listing = Listing {
+        list: "CustomerGateways",
+        named: &[("CustomerGatewayIds", "CustomerGatewayId", CUSTOMER_GATEWAY.missing)],
+        fields: &[
+            (&["customer-gateway-id"], |thing| thing.values("CustomerGatewayId")),
+            (&["ip-address"], |thing| thing.values("IpAddress")),
+            (&["state"], |thing| thing.values("State")),
+        ],
+    };
+    describe(records, listed(records, &CUSTOMER_GATEWAY), &LISTING, given)
+}
+
+pub(super) fn delete_customer(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    delete(records, &CUSTOMER_GATEWAY, given.clone())
+}
+
+pub(super) fn create_vpn(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    Ok(within("VpnGateway", create(records, &VPN_GATEWAY, given.clone())?))
+}
+
+pub(super) fn describe_vpns(records: &Records<'_>, given: &Members) -> Answered {
+    fn attached(thing: &Resource, member: &str) -> Vec<String> {
+        items(&thing.members, "VpcAttachments").map(|one| text(one, member).to_owned()).collect()
+    }
+    const LISTING: Listing = Listing {
+        list: "VpnGateways",
+        named: &[("VpnGatewayIds", "VpnGatewayId", VPN_GATEWAY.missing)],
+        fields: &[
+            (&["attachment.state"], |thing| attached(thing, "State")),
+            (&["attachment.vpc-id"], |thing| attached(thing, "VpcId")),
+            (&["state"], |thing| thing.values("State")),
+            (&["vpn-gateway-id"], |thing| thing.values("VpnGatewayId")),
+        ],
+    };
+    describe(records, listed(records, &VPN_GATEWAY), &LISTING, given)
+}
+
+pub(super) fn attach_vpn(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    no_trial(given)?;
+    vpc(records.state, records.scope, text(given, "VpcId"))?;
+    let mut gateway = records.named(&VPN_GATEWAY, given)?.1.members;
+    if items(&gateway, "VpcAttachments").any(|one| one.get("VpcId") != given.get("VpcId")) {
+        let taken =
+            ("VpnGatewayAttachmentLimitExceeded", "The vpnGateway '{VpnGatewayId}' is attached to another VPC.");
+        return Err(records.refused(taken, &[given]));
+    }
+    let attachment = json!({ "VpcId": text(given, "VpcId"), "State": "attached" });
+    gateway.insert("VpcAttachments".to_owned(), json!([attachment]));
+    Ok((vec![records.put(&VPN_GATEWAY, gateway)?], answer("VpcAttachment", attachment)))
+}
+
+pub(super) fn detach_vpn(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    no_trial(given)?;
+    let mut gateway = records.named(&VPN_GATEWAY, given)?.1.members;
+    if items(&gateway, "VpcAttachments").all(|one| one.get("VpcId") != given.get("VpcId")) {
+        let loose = ("InvalidVpnGatewayAttachment.NotFound", "'{VpnGatewayId}' is not attached to '{VpcId}'");
+        return Err(records.refused(loose, &[given]));
+    }
+    gateway.insert("VpcAttachments".to_owned(), json!([]));
+    Ok((vec![records.put(&VPN_GATEWAY, gateway)?], Members::new()))
+}
+
+pub(super) fn delete_vpn(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    delete(records, &VPN_GATEWAY, given.clone())
+}
+
+fn check_entries(list: &Members) -> Result<(), AwsError> {
+    let most = usize::try_from(number(list, "MaxEntries")).unwrap_or(usize::MAX);
+    if items(list, "Entries").count() > most {
+        return Err(invalid(format!("The number of entries exceeds the maximum of the prefix list: {most}")));
+    }
+    Ok(())
+}
+
+pub(super) fn create_list(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    check_entries(given)?;
+    Ok(within("PrefixList", create(records, &PREFIX_LIST, given.clone())?))
+}
+
+pub(super) fn modify_list(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    no_trial(given)?;
+    let mut list = records.named(&PREFIX_LIST, given)?.1.members;
+    let version = number(&list, "Version");
+    if given.contains_key("CurrentVersion") && number(given, "CurrentVersion") != version {
+        return Err(
+            records.refused(("PrefixListVersionMismatch", "The prefix list has the version {Version}."), &[&list])
+        );
+    }
+    let changed: Vec<&Members> = items(given, "AddEntries").chain(items(given, "RemoveEntries")).collect();
+    if !changed.is_empty() {
+        let stays = |entry: &&Members| changed.iter().all(|other| other.get("Cidr") != entry.get("Cidr"));
+        let entries = items(&list, "Entries").filter(stays).chain(items(given, "AddEntries")).cloned().collect();
+        list.extend([("Entries".to_owned(), entries), ("Version".to_owned(), json!(version + 1))]);
+    }
+    list.extend(
+        given.clone().into_iter().filter(|(name, _)| ["PrefixListName", "MaxEntries"].contains(&name.as_str())),
+    );
+    list.insert("State".to_owned(), json!("modify-complete"));
+    check_entries(&list)?;
+    Ok((vec![records.put(&PREFIX_LIST, list.clone())?], answer("PrefixList", list)))
+}
+
+/// With AWS's own.
+pub(super) fn describe_lists(records: &Records<'_>, given: &Members) -> Answered {
+    const LISTING: Listing = Listing {
+        list: "PrefixLists",
+        named: &[("PrefixListIds", "PrefixListId", PREFIX_LIST.missing)],
+        fields: &[
+            (&["owner-id"], |thing| thing.values("OwnerId")),
+            (&["prefix-list-id"], |thing| thing.values("PrefixListId")),
+            (&["prefix-list-name"], |thing| thing.values("PrefixListName")),
+        ],
+    };
+    let mut all = listed(records, &PREFIX_LIST);
+    for list in prefix_lists(records.scope) {
+        let mut members = answer("PrefixListId", list.prefix_list_id());
+        let more = [("PrefixListName", list.prefix_list_name()), ("OwnerId", "AWS"), ("AddressFamily", "IPv4")];
+        members.extend(more.map(|(name, value)| (name.to_owned(), json!(value))));
+        all.push(Resource { id: list.prefix_list_id().to_owned(), members, tags: Vec::new() });
+    }
+    describe(records, all, &LISTING, given)
+}
+
+pub(super) fn delete_list(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    Ok(within("PrefixList", delete(records, &PREFIX_LIST, given.clone())?))
+}
+
+pub(super) fn create_reservation(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    Ok(within("CapacityReservation", create(records, &RESERVATION, given.clone())?))
+}
+
+pub(super) fn describe_reservations(records: &Records<'_>, given: &Members) -> Answered {
+    const LISTING: Listing = Listing {
+        list: "CapacityReservations",
+        named: &[("CapacityReservationIds", "CapacityReservationId", RESERVATION.missing)],
+        fields: &[
+            (&["instance-type"], |thing| thing.values("InstanceType")),
+            (&["state"], |thing| thing.values("State")),
+        ],
+    };
+    describe(records, listed(records, &RESERVATION), &LISTING, given)
+}
+
+pub(super) fn cancel_reservation(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    delete(records, &RESERVATION, given.clone()).map(done)
+}
+
+/// Endpoints can be made for any service of the region, so any that is asked for by name is there.
+pub(super) fn describe_endpoint_services(records: &Records<'_>, given: &Members) -> Answered {
+    const LISTING: Listing = Listing {
+        list: "ServiceDetails",
+        named: &[(
+            "ServiceNames",
+            "ServiceName",
+            ("InvalidServiceName", "The Vpc Endpoint Service '{key}' does not exist"),
+        )],
+        fields: &[
+            (&["service-name"], |thing| thing.values("ServiceName")),
+            (&["service-type"], |thing| thing.values("Type")),
+        ],
+    };
+    let prefix = format!("com.amazonaws.{}.", records.scope.region);
+    let filters: Vec<Filter> = typed(given, "Filters")?;
+    let by_filter = filters.iter().filter(|filter| filter.name() == "service-name").flat_map(|filter| &filter.values);
+    let asked = texts(given.get("ServiceNames")).into_iter().chain(by_filter.map(String::as_str));
+    let asked = asked.filter_map(|name| name.strip_prefix(&prefix)).filter(|name| !name.contains(['*', '?']));
+    let services: std::collections::BTreeSet<&str> = asked.chain(GATEWAY_SERVICES).collect();
+    let thing = |service: &str, kind: &str| {
+        let mut members = records.filling(&[&answer("Type", kind)]).members(
+            r#"{ "Type": "{Type}", "ServiceType": [{ "ServiceType": "{Type}" }], "Owner": "amazon", "AcceptanceRequired": false,
+                 "ManagesVpcEndpoints": false, "VpcEndpointPolicySupported": true }"#,
+        );
+        members.insert("ServiceName".to_owned(), json!(format!("{prefix}{service}")));
+        Resource { id: format!("{service} {kind}"), members, tags: Vec::new() }
+    };
+    let gateways = GATEWAY_SERVICES.into_iter().map(|service| thing(service, "Gateway"));
+    let all = services.into_iter().map(|service| thing(service, "Interface")).chain(gateways).collect();
+    let mut found = describe(records, all, &LISTING, given)?;
+    let names = items(&found, "ServiceDetails").map(|one| text(one, "ServiceName")).collect();
+    found.insert("ServiceNames".to_owned(), names);
+    Ok(found)
+}

@@ -1,0 +1,12 @@
+//! All tests of this crate, as one program.
+#![allow(clippy::unwrap_used, clippy::needless_pass_by_value, reason = "tests")]
+
+mod auto_scaling;
+mod groups;
+mod lists;
+mod network;
+mod resources;
+
+fn world() -> drydock_world::World {
+    drydock_world::World::with(&[&drydock_ec2::SERVICE])
+}

@@ -1,0 +1,219 @@
+//! Where a load balancer is: subnets with their zones, and security groups. They are those that tasks have, by the same rules: what nobody
+//! has described is taken where it is well formed.
+
+use std::sync::Arc;
+
+use drydock_kit::{Apply, AwsError, Scope, State, refused};
+use drydock_model::outside::{is_security_group, is_subnet};
+use drydock_proto::elasticloadbalancingv2::{
+    AvailabilityZone, EnablePrefixForIpv6SourceNatEnum, EnforceSecurityGroupInboundRulesOnPrivateLinkTrafficEnum,
+    IpAddressType, LoadBalancer, LoadBalancerAddress, LoadBalancerTypeEnum, SetIpAddressTypeInput,
+    SetIpAddressTypeOutput, SetSecurityGroupsInput, SetSecurityGroupsOutput, SetSubnetsInput, SetSubnetsOutput,
+    SubnetMapping,
+};
+use drydock_proto::json::WireEnum as _;
+use drydock_state::subnets::Located;
+
+use crate::load_balancers::load_balancer;
+use crate::refusals::{invalid, missing, unfit};
+
+/// The subnets of a request with their zones.
+///
+/// # Errors
+/// There are none, one isn't there, or a load balancer of this type can't be in them.
+pub(super) fn located(
+    state: &State,
+    scope: &Scope,
+    kind: LoadBalancerTypeEnum,
+    subnets: &[String],
+    mappings: &[SubnetMapping],
+) -> Result<Located, AwsError> {
+    if !subnets.is_empty() && !mappings.is_empty() {
+        return Err(invalid("You must specify either subnets or subnet mappings, but not both"));
+    }
+    let mapped =
+        mappings.iter().map(|mapping| subnet_of(state, scope, kind, mapping)).collect::<Result<Vec<_>, _>>()?;
+    let ids: Vec<String> = subnets.iter().cloned().chain(mapped).collect();
+    let names = state.names();
+    let is_there = |id: &str| is_subnet(id) && (!names.strict || names.subnets.contains_key(id));
+    if let Some(id) = ids.iter().find(|id| !is_there(id)) {
+        return Err(refused("SubnetNotFoundException", format!("The subnet ID '{id}' does not exist")));
+    }
+    let located = state.locate(scope, &ids);
+    check_zones(state, scope, kind, &located)?;
+    Ok(located)
+}
+
+/// Refuses too few zones, and zones that come twice.
+fn check_zones(state: &State, scope: &Scope, kind: LoadBalancerTypeEnum, located: &Located) -> Result<(), AwsError> {
+    // AWS has no region with one zone. Here there may be one machine, which shall have load balancers, too.
+    let has_zones = state.known_zones(scope).len() > 1;
+    let least = if kind == LoadBalancerTypeEnum::Application && has_zones { 2 } else { 1 };
+    if located.len() < least {
+        return Err(invalid(match least {
+            2 => "At least two subnets in two different Availability Zones must be specified",
+            _ => "At least one subnet must be specified",
+        }));
+    }
+    // Where the others are was settled here, and not by whoever names them: that is no reason to refuse them.
+    let known = state.known_subnets(scope);
+    let has_own = |id: &Arc<str>| {
+        state.names().subnets.contains_key(id) || known.iter().any(|one| one.is_default && one.id == *id)
+    };
+    let is_twice = |at: usize| {
+        let (id, zone) = &located[at];
+        let mut before = located[..at].iter();
+        before.any(|(other, of)| other == id || (of == zone && has_own(other) && has_own(id)))
+    };
+    if has_zones && (0..located.len()).any(is_twice) {
+        return Err(unfit("A load balancer cannot be attached to multiple subnets in the same Availability Zone"));
+    }
+    Ok(())
+}
+
+/// The subnet of a mapping. A network load balancer can have an Elastic IP address there, and no other one that is chosen.
+fn subnet_of(
+    state: &State,
+    scope: &Scope,
+    kind: LoadBalancerTypeEnum,
+    mapping: &SubnetMapping,
+) -> Result<String, AwsError> {
+    let allocation = mapping.allocation_id();
+    if !allocation.is_empty() && kind != LoadBalancerTypeEnum::Network {
+        return Err(unfit("Allocation IDs are not supported for application load balancers"));
+    }
+    if !allocation.is_empty() && state.ask(|service| service.elastic_ip(state, scope, allocation)).is_none() {
+        let text = format!("The allocation IDs '{allocation}' do not exist");
+        return Err(refused("AllocationIdNotFoundException", text));
+    }
+    let chosen = [mapping.private_i_pv4_address(), mapping.i_pv6_address(), mapping.source_nat_ipv6_prefix()];
+    match chosen.iter().find(|address| !address.is_empty()) {
+        Some(address) => Err(unfit(format!("The address '{address}' is not available for load balancers"))),
+        None => Ok(mapping.subnet_id().to_owned()),
+    }
+}
+
+pub(super) fn availability_zones(
+    state: &State,
+    scope: &Scope,
+    located: &Located,
+    mappings: &[SubnetMapping],
+) -> Vec<AvailabilityZone> {
+    let addresses = |subnet: &str| {
+        let given = mappings.iter().filter(|mapping| mapping.subnet_id() == subnet);
+        let address = |mapping: &SubnetMapping| {
+            let ip_address = Some(state.ask(|service| service.elastic_ip(state, scope, mapping.allocation_id()))?);
+            Some(LoadBalancerAddress { ip_address, allocation_id: mapping.allocation_id.clone(), ..Default::default() })
+        };
+        given.filter_map(address).collect()
+    };
+    let zone = |(subnet, zone): &(Arc<str>, Arc<str>)| AvailabilityZone {
+        zone_name: Some(zone.to_string()),
+        subnet_id: Some(subnet.to_string()),
+        load_balancer_addresses: addresses(subnet),
+        ..AvailabilityZone::default()
+    };
+    located.iter().map(zone).collect()
+}
+
+/// The security groups of a request. An application load balancer always has one: the VPC's own where none is named.
+///
+/// # Errors
+/// One isn't there.
+pub(super) fn security_groups(
+    state: &State,
+    kind: LoadBalancerTypeEnum,
+    asked: &[String],
+) -> Result<Vec<String>, AwsError> {
+    let (names, default) = (state.names(), state.default_group());
+    let is_there =
+        |id: &str| id == default || (is_security_group(id) && (!names.strict || names.security_groups.contains(id)));
+    if let Some(id) = asked.iter().find(|id| !is_there(id)) {
+        return Err(refused("InvalidSecurityGroupException", format!("The security group '{id}' does not exist")));
+    }
+    let is_bare = asked.is_empty() && kind == LoadBalancerTypeEnum::Application;
+    Ok(if is_bare { vec![default] } else { asked.to_vec() })
+}
+
+/// Refuses IPv6, which no subnet here has.
+pub(super) fn check_address_type(wanted: IpAddressType) -> Result<(), AwsError> {
+    match wanted {
+        IpAddressType::Unspecified | IpAddressType::Ipv4 => Ok(()),
+        _ => Err(invalid("You must specify subnets with an associated IPv6 CIDR block.")),
+    }
+}
+
+/// Refuses what only load balancers with IPv6 have.
+pub(super) fn check_source_nat(wanted: EnablePrefixForIpv6SourceNatEnum) -> Result<(), AwsError> {
+    match wanted {
+        EnablePrefixForIpv6SourceNatEnum::On => {
+            Err(unfit("You can only enable a prefix for IPv6 source NAT if the IP address type is 'dualstack'"))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Subnets that nobody knew before stay in their zones.
+pub(super) fn remember(apply: &mut Apply<'_>, located: &Located) {
+    let scope = apply.number_of(apply.scope);
+    apply.state.remember_in(scope, located);
+}
+
+fn put(apply: &mut Apply<'_>, load_balancer: &LoadBalancer) {
+    apply.put_document(apply.scope, load_balancer.load_balancer_arn(), load_balancer);
+}
+
+pub(super) fn set_subnets(apply: &mut Apply<'_>, request: &SetSubnetsInput) -> Result<SetSubnetsOutput, AwsError> {
+    let mut found = load_balancer(apply.state, apply.scope, request.load_balancer_arn())?;
+    check_address_type(request.ip_address_type())?;
+    check_source_nat(request.enable_prefix_for_ipv6_source_nat())?;
+    let located = located(apply.state, apply.scope, found.r#type(), &request.subnets, &request.subnet_mappings)?;
+    remember(apply, &located);
+    found.availability_zones = availability_zones(apply.state, apply.scope, &located, &request.subnet_mappings);
+    put(apply, &found);
+    Ok(SetSubnetsOutput {
+        availability_zones: found.availability_zones,
+        ip_address_type: found.ip_address_type,
+        enable_prefix_for_ipv6_source_nat: found.enable_prefix_for_ipv6_source_nat,
+    })
+}
+
+pub(super) fn set_security_groups(
+    apply: &mut Apply<'_>,
+    request: &SetSecurityGroupsInput,
+) -> Result<SetSecurityGroupsOutput, AwsError> {
+    let mut found = load_balancer(apply.state, apply.scope, request.load_balancer_arn())?;
+    if request.security_groups.is_empty() {
+        return Err(invalid("A security group must be specified"));
+    }
+    if found.security_groups.is_empty() {
+        let text = "You cannot set security groups on a Network Load Balancer that was created without security groups";
+        return Err(unfit(text));
+    }
+    found.security_groups = security_groups(apply.state, found.r#type(), &request.security_groups)?;
+    let enforce = request.enforce_security_group_inbound_rules_on_private_link_traffic;
+    if let Some(enforced) = enforce {
+        if found.r#type() != LoadBalancerTypeEnum::Network {
+            return Err(unfit("Traffic through AWS PrivateLink reaches Network Load Balancers alone"));
+        }
+        let spelling = EnforceSecurityGroupInboundRulesOnPrivateLinkTrafficEnum::spelling(enforced);
+        found.enforce_security_group_inbound_rules_on_private_link_traffic = spelling.map(str::to_owned);
+    }
+    put(apply, &found);
+    Ok(SetSecurityGroupsOutput {
+        security_group_ids: found.security_groups,
+        enforce_security_group_inbound_rules_on_private_link_traffic: enforce,
+    })
+}
+
+pub(super) fn set_ip_address_type(
+    apply: &mut Apply<'_>,
+    request: &SetIpAddressTypeInput,
+) -> Result<SetIpAddressTypeOutput, AwsError> {
+    let found = load_balancer(apply.state, apply.scope, request.load_balancer_arn())?;
+    if request.ip_address_type() == IpAddressType::Unspecified {
+        return Err(missing("ipAddressType"));
+    }
+    check_address_type(request.ip_address_type())?;
+    Ok(SetIpAddressTypeOutput { ip_address_type: found.ip_address_type })
+}

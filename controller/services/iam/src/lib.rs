@@ -1,0 +1,62 @@
+//! IAM: roles with their policies, and instance profiles. They are kept and given back as they came; nothing is decided by them.
+
+mod documents;
+mod instance_profiles;
+mod managed;
+mod names;
+mod parameters;
+mod policies;
+mod recorded;
+mod role_policies;
+mod roles;
+mod service_linked_role;
+
+/// The types that are generated from this crate's .proto files.
+pub mod proto {
+    include!(concat!(env!("OUT_DIR"), "/proto.rs"));
+}
+
+pub(crate) use documents::{check_permissions, written};
+use drydock_kit::{Api, DocumentKind, Integration, Protocol, Rpc, SCHEMA_CALLS, Scope, Service, State, operations};
+use instance_profiles::*;
+pub(crate) use names::path;
+pub(crate) use parameters::check;
+pub(crate) use policies::attachable;
+use policies::*;
+use proto::iam;
+use role_policies::*;
+use roles::*;
+use service_linked_role::*;
+
+const OPERATIONS: &[Rpc] = proto::iam_operations!(operations!);
+
+/// IAM.
+pub static SERVICE: Service = Service {
+    apis: &[Api { fault: "ServiceFailure", ..Api::new("IAM", "iam", &[Protocol::Query], "iam", "") }],
+    operations: &[OPERATIONS],
+    tables: &[&recorded::TABLE],
+    kinds: &[
+        DocumentKind::of::<iam::InstanceProfile>(),
+        DocumentKind::of::<iam::Policy>(),
+        DocumentKind::of::<iam::PolicyVersion>(),
+        DocumentKind::of::<iam::CreatePolicyVersionResponse>(),
+        DocumentKind::of::<iam::GetRolePolicyResponse>(),
+        DocumentKind::of::<iam::AttachedPolicy>(),
+        DocumentKind::of::<iam::Role>(),
+    ],
+    integration: Some(&Iam),
+    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
+};
+
+struct Iam;
+
+impl Integration for Iam {
+    fn is_role(&self, state: &State, arn: &str) -> Option<bool> {
+        Some(is_role(state, arn))
+    }
+}
+
+/// IAM's things are of no region.
+fn everywhere(scope: &Scope) -> Scope {
+    Scope { region: "aws-global".to_owned(), account: scope.account.clone() }
+}

@@ -1,0 +1,118 @@
+//! A list of services, and everything that is looked up in it.
+
+use std::any::Any;
+
+use drydock_state::query::catalog::{Entry, Selection};
+use drydock_state::services::Services;
+use drydock_state::{Answer, Command};
+
+use crate::table::{self, Table};
+use crate::{
+    Api, Apply, AwsError, Call, DocumentKind, Handler, Integration, Query, Rpc, SCHEMA_CALLS, Scope, Service, State,
+    Timer,
+};
+
+/// A list of services. The service that carries the operations of tables is always part of it.
+pub struct Registry(pub &'static [&'static Service]);
+
+impl Registry {
+    /// The registry that is attached to a state, or an empty one.
+    #[must_use]
+    pub fn of(state: &State) -> &'static Self {
+        state.other_services().and_then(|services| (services as &dyn Any).downcast_ref()).unwrap_or(&Self(&[]))
+    }
+
+    /// The services.
+    pub fn services(&self) -> impl Iterator<Item = &'static Service> + use<> {
+        self.0.iter().copied().chain([&table::SERVICE])
+    }
+
+    /// All operations with generated types.
+    pub fn rpcs(&self) -> impl Iterator<Item = &'static Rpc> + use<> {
+        self.services().flat_map(|service| service.operations).copied().flatten()
+    }
+
+    /// An operation by its gRPC method.
+    #[must_use]
+    pub fn rpc(&self, path: &str) -> Option<&'static Rpc> {
+        self.rpcs().find(|rpc| rpc.path == path)
+    }
+
+    /// All tables.
+    pub fn tables(&self) -> impl Iterator<Item = &'static Table> + use<> {
+        self.services().flat_map(|service| service.tables).copied()
+    }
+
+    /// The table of a package.
+    #[must_use]
+    pub fn table(&self, package: &str) -> Option<&'static Table> {
+        self.tables().find(|table| table.name == package)
+    }
+
+    /// All APIs for AWS's clients.
+    pub fn apis(&self) -> impl Iterator<Item = Api> + use<> {
+        self.services().flat_map(|service| service.apis).copied().chain(self.tables().filter_map(Table::api))
+    }
+
+    /// The encoded descriptors of all .proto files, one set for each crate.
+    pub fn descriptors(&self) -> impl Iterator<Item = &'static [u8]> + use<> {
+        self.services().map(|service| service.descriptors).chain([drydock_proto::DESCRIPTORS])
+    }
+
+    /// The text of every `wire.txt`, with its package.
+    pub fn wires(&self) -> impl Iterator<Item = (&'static str, &'static str)> + use<> {
+        self.services().flat_map(|service| service.wires).chain(drydock_proto::WIRES).copied()
+    }
+
+    /// The command for a write, by the path of its rpc.
+    ///
+    /// # Errors
+    /// AWS's exception if the service can't prepare the request for the log.
+    pub fn command(&self, path: &str, request: Vec<u8>) -> Result<Command, AwsError> {
+        let request = match self.services().flat_map(|service| service.prepared).find(|(known, _)| *known == path) {
+            Some((_, prepare)) => prepare(&request)?,
+            None if path == table::WRITE => crate::convert(&request, |request| table::prepare(self, request))?,
+            None => request,
+        };
+        Ok(Command::Call(Call { operation: path.to_owned(), request }))
+    }
+}
+
+impl Services for Registry {
+    fn write(&self, apply: &mut Apply<'_>, call: &Call) -> Option<Answer> {
+        let write = match self.rpc(&call.operation).map(|rpc| rpc.handler) {
+            Some(Handler::Write(write)) => write,
+            _ => self.services().flat_map(|service| service.internal).find(|(path, _)| *path == call.operation)?.1,
+        };
+        Some(write(apply, &call.request))
+    }
+
+    fn read(&self, query: &Query<'_>, path: &str, request: &[u8]) -> Option<Result<Vec<u8>, AwsError>> {
+        let Handler::Read(read) = self.rpc(path)?.handler else { return None };
+        Some(read(query, request))
+    }
+
+    fn since(&self, path: &str) -> u32 {
+        let has_it = |service: &&Service| {
+            service.operations.iter().copied().flatten().any(|rpc| rpc.path == path)
+                || service.internal.iter().any(|(known, _)| *known == path)
+        };
+        self.services().find(has_it).map_or(SCHEMA_CALLS, |service| (service.since)(path))
+    }
+
+    fn kinds(&self) -> Vec<&'static DocumentKind> {
+        self.services().flat_map(|service| service.kinds).collect()
+    }
+
+    fn timers(&self) -> Vec<&'static Timer> {
+        self.services().flat_map(|service| service.timers).collect()
+    }
+
+    fn integrations(&self) -> Vec<&'static dyn Integration> {
+        self.services().filter_map(|service| service.integration).collect()
+    }
+
+    fn recorded(&self, state: &State, scope: &Scope, selection: Selection, limit: usize) -> Vec<Entry> {
+        table::describe(self, state, scope, selection, limit)
+    }
+}

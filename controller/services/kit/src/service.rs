@@ -1,0 +1,112 @@
+//! The one value that a service exports. Data only.
+
+use drydock_state::Answer;
+
+use crate::table::{Described, Table};
+use crate::{Apply, AwsError, DocumentKind, ExceptionName, Integration, Protocol, Query, Rpc, Tagged, Timer};
+
+/// A write that no client can make: the name that it has in the log, and its function, which takes the encoded request.
+type Internal = (&'static str, fn(&mut Apply<'_>, &[u8]) -> Answer);
+/// A write's name in the log, and a function that rewrites its encoded request.
+type Prepare = (&'static str, fn(&[u8]) -> Result<Vec<u8>, AwsError>);
+
+/// Everything that Drydock needs to know about a crate's services.
+pub struct Service {
+    /// How AWS's clients reach the `operations`.
+    pub apis: &'static [Api],
+    /// The operations with generated types, one list for each package.
+    pub operations: &'static [&'static [Rpc]],
+    /// The operations that tables declare.
+    pub tables: &'static [&'static Table],
+    /// Writes that only controllers make.
+    pub internal: &'static [Internal],
+    /// Writes that the leader rewrites before they enter the log, so that no replica depends on a parser's version.
+    pub prepared: &'static [Prepare],
+    /// The first schema of the log that has a write, by the write's path. Older controllers never get an entry that they don't know.
+    pub since: fn(&str) -> u32,
+    /// Every kind of documents that the service stores.
+    pub kinds: &'static [DocumentKind],
+    /// The timers of its documents.
+    pub timers: &'static [Timer],
+    /// Its answers to the questions of ECS and other services.
+    pub integration: Option<&'static dyn Integration>,
+    /// The region's resources, for the Resource Groups Tagging API.
+    pub tagged: fn(&Query<'_>) -> Vec<Tagged>,
+    /// The recorded resources that applications rely on.
+    pub described: &'static [Described],
+    /// The crate's `proto::DESCRIPTORS`.
+    pub descriptors: &'static [u8],
+    /// The crate's `proto::WIRES`.
+    pub wires: &'static [(&'static str, &'static str)],
+}
+
+impl Service {
+    /// A service with nothing in it but the crate's `proto::DESCRIPTORS` and `proto::WIRES`, and [`Self::since`].
+    #[must_use]
+    pub const fn new(
+        descriptors: &'static [u8],
+        wires: &'static [(&'static str, &'static str)],
+        since: fn(&str) -> u32,
+    ) -> Self {
+        Self {
+            apis: &[],
+            operations: &[],
+            tables: &[],
+            internal: &[],
+            prepared: &[],
+            since,
+            kinds: &[],
+            timers: &[],
+            integration: None,
+            tagged: |_| Vec::new(),
+            described: &[],
+            descriptors,
+            wires,
+        }
+    }
+}
+
+/// A request's field with a lower-case first letter, and its minimum and maximum length.
+pub type Bounds = (&'static str, usize, usize);
+
+/// How AWS's clients reach a service.
+#[derive(Debug, Clone, Copy)]
+pub struct Api {
+    /// The name that people use: `Elastic Load Balancing`.
+    pub title: &'static str,
+    /// The package of its .proto files or its `wire.txt`.
+    pub package: &'static str,
+    /// The protocols that its clients speak, in all their versions. Any protocol but JSON needs a `wire.txt`.
+    pub protocols: &'static [Protocol],
+    /// Its name in credential scopes, which also starts its host name.
+    pub signing: &'static str,
+    /// The start of `X-Amz-Target`, with the dot. Empty if its protocols have no such header.
+    pub target: &'static str,
+    /// Lengths that are checked before a request is looked at.
+    pub bounds: &'static [Bounds],
+    /// The exception for a field that has the wrong form.
+    pub invalid: ExceptionName,
+    /// The exception for an operation that Drydock doesn't have.
+    pub unsupported: ExceptionName,
+    /// The exception for a fault of the server.
+    pub fault: &'static str,
+}
+
+impl Api {
+    /// An API with the exceptions that are usual for its first protocol.
+    #[must_use]
+    pub const fn new(
+        title: &'static str,
+        package: &'static str,
+        protocols: &'static [Protocol],
+        signing: &'static str,
+        target: &'static str,
+    ) -> Self {
+        let (invalid, unsupported) = match protocols {
+            [Protocol::Query, ..] => (ExceptionName::Own("ValidationError"), "InvalidAction"),
+            _ => (ExceptionName::Validation, "UnknownOperationException"),
+        };
+        let unsupported = ExceptionName::Own(unsupported);
+        Self { title, package, protocols, signing, target, bounds: &[], invalid, unsupported, fault: "InternalFailure" }
+    }
+}

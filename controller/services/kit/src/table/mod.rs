@@ -1,0 +1,119 @@
+//! Services whose operations a [`Table`] declares. A table gives back what was created, changes it and deletes it, which is all that a
+//! recorded resource needs. An operation can also have a function of its own, as those of S3, ECR and Auto Scaling do.
+//!
+//! These requests have no types. Two rpcs carry the operation's name with its JSON document, and a write enters the log in that form.
+//! The AWS port checks the document against AWS's model first.
+
+pub mod changes;
+mod declaration;
+mod inventory;
+pub mod reads;
+mod records;
+pub mod rows;
+pub mod template;
+
+pub use changes::{Change, Decided};
+pub use declaration::{Answered, By, Does, Endpoint, Kind, Operation, Pages, Prepare, Refusal, Table, Tagging, WHOLE};
+use drydock_model::arn::partition;
+use drydock_proto::Operation as _;
+pub(crate) use inventory::describe;
+pub use inventory::{Described, count};
+pub use records::{Record, Records};
+pub use rows::Row;
+use serde_json::Value;
+pub use template::{Filling, Members};
+
+use crate::proto::recorded::{self, Answer, ReadResourceRequest, WriteResourceRequest};
+use crate::proto::state::RecordedResource;
+use crate::{
+    Apply, AwsError, Document, DocumentKind, Next, Query, Registry, Rpc, SCHEMA_CALLS, Scope, Service, Timer,
+    operations, proto, refused,
+};
+
+/// The path of the rpc that carries every write of a table.
+pub const WRITE: &str = WriteResourceRequest::PATH;
+const OPERATIONS: &[Rpc] = proto::recorded_operations!(operations!);
+
+pub(crate) static SERVICE: Service = Service {
+    operations: &[OPERATIONS],
+    kinds: &[DocumentKind::of::<RecordedResource>()],
+    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
+};
+
+/// The timer of the resources whose names start with `prefix` (see [`Table::prefix`]). Its writes must be idempotent.
+#[must_use]
+pub const fn timer(prefix: &'static str, next: fn(&drydock_state::row::DocumentRow, &Query<'_>) -> Next) -> Timer {
+    Timer { kind: RecordedResource::KIND, prefix, next, complete: |_, _, _| {} }
+}
+
+/// The region in which a table keeps the resources that are requested from `scope`.
+#[must_use]
+pub fn home(table: &Table, scope: &Scope) -> Scope {
+    let is_global = table.endpoint.is_global && partition(&scope.region) == "aws";
+    Scope { region: if is_global { "us-east-1".to_owned() } else { scope.region.clone() }, ..scope.clone() }
+}
+
+/// Finds a write or a read.
+fn find(
+    registry: &Registry,
+    package: &str,
+    name: &str,
+    is_write: bool,
+) -> Result<(&'static Table, &'static Operation), AwsError> {
+    let found = registry.table(package).and_then(|table| Some((table, table.operation(name)?)));
+    let found = found.filter(|(_, operation)| operation.does.is_write() == is_write);
+    found.ok_or_else(|| refused("UnknownOperationException", format!("Nothing is recorded by {package}'s {name}.")))
+}
+
+fn members(request: &str) -> Result<Members, AwsError> {
+    let malformed = |error: serde_json::Error| refused("SerializationException", error.to_string());
+    serde_json::from_str(request).map_err(malformed)
+}
+
+fn answered(members: Members) -> Answer {
+    Answer { json: Value::Object(members).to_string() }
+}
+
+fn write_resource(apply: &mut Apply<'_>, request: &WriteResourceRequest) -> Result<Answer, AwsError> {
+    let (service, operation) = find(Registry::of(apply.state), &request.service, &request.operation, true)?;
+    let operation = operation.in_schema(apply.schema).ok_or_else(|| {
+        let text = "This operation is available once all controllers have this release: upgrade the others.";
+        refused("UnknownOperationException", text)
+    })?;
+    let mut given = members(&request.request)?;
+    let (bits, scope) = (apply.ids.bits(), &home(service, apply.scope));
+    let records = Records { service, state: apply.state, scope, now: apply.now, bits };
+    (operation.prepare)(&records, &mut given)?;
+    let (changes, answer) = changes::decide(records, &operation, &given)?;
+    make(apply, scope, changes);
+    Ok(answered(answer))
+}
+
+/// Carries out what is decided.
+pub fn make(apply: &mut Apply<'_>, scope: &Scope, changes: Vec<Change>) {
+    for change in changes {
+        match change {
+            Change::Put(name, row) => apply.put_document(scope, &name, &row),
+            Change::Remove(name) => apply.remove_document::<RecordedResource>(scope, &name),
+            Change::Other(change) => change(apply),
+        }
+    }
+}
+
+fn read_resource(query: &Query<'_>, request: &ReadResourceRequest) -> Result<Answer, AwsError> {
+    let (service, operation) = find(Registry::of(query.state), &request.service, &request.operation, false)?;
+    let scope = &home(service, query.scope);
+    let records = Records { service, state: query.state, scope, now: query.now, bits: 0 };
+    let mut given = members(&request.request)?;
+    reads::check_size(&records, &given)?;
+    (operation.prepare)(&records, &mut given)?;
+    reads::answer(&records, operation, &given).map(answered)
+}
+
+/// A write as it enters the log: without what isn't kept, such as passwords.
+pub(crate) fn prepare(registry: &Registry, request: &WriteResourceRequest) -> Result<WriteResourceRequest, AwsError> {
+    let (_, operation) = find(registry, &request.service, &request.operation, true)?;
+    let mut given = members(&request.request)?;
+    given.retain(|name, _| !operation.forgets.contains(&name.as_str()));
+    Ok(WriteResourceRequest { request: Value::Object(given).to_string(), ..request.clone() })
+}

@@ -1,0 +1,195 @@
+//! CloudFront: distributions, their invalidations, and their access to buckets. No content is served.
+
+use drydock_kit::table::reads::page;
+use drydock_kit::table::rows::set;
+use drydock_kit::table::template::{at, text};
+use drydock_kit::table::{Answered, Does, Endpoint, Kind, Members, Operation, Pages, Record, Records, Table, Tagging};
+use drydock_kit::{AwsError, Protocol, refused};
+use serde_json::{Value, json};
+
+const DISTRIBUTION: &str = "distribution";
+const INVALIDATION: &str = "invalidation";
+const CONTROL: &str = "origin access control";
+const IDENTITY: &str = "origin access identity";
+
+/// The part that all kinds with an id and an ETag share.
+const VERSIONED: Kind = Kind {
+    key: &["Id"],
+    id: Some(("Id", "E{HEX16}")),
+    changed: r#"{ "ETag": "ET{HEX16}" }"#,
+    promises: "no request is signed with it",
+    ..Kind::PLAIN
+};
+
+pub(super) const TABLE: Table = Table {
+    name: "cloudfront",
+    title: "CloudFront",
+    endpoint: Endpoint::new(&[Protocol::RestXml], "cloudfront", "").global(),
+    kinds: &[
+        Kind {
+            name: DISTRIBUTION,
+            key: &["DistributionId|Id"],
+            made: r#"{
+                "ARN": "arn:{partition}:cloudfront::{account}:distribution/{Id}", "DomainName": "d{hex16}.cloudfront.net",
+                "Status": "Deployed", "InProgressInvalidationBatches": 0,
+                "CallerReference": "{DistributionConfig.CallerReference}",
+                "ActiveTrustedSigners": { "Enabled": false, "Quantity": 0 },
+                "ActiveTrustedKeyGroups": { "Enabled": false, "Quantity": 0 }
+            }"#,
+            defaults: r#"{ "DistributionConfig": {
+                "Aliases": { "Quantity": 0 }, "OriginGroups": { "Quantity": 0 }, "CacheBehaviors": { "Quantity": 0 },
+                "CustomErrorResponses": { "Quantity": 0 }, "DefaultRootObject": "", "WebACLId": "", "Staging": false,
+                "PriceClass": "PriceClass_All", "HttpVersion": "http2", "IsIPV6Enabled": true,
+                "Logging": { "Enabled": false, "IncludeCookies": false, "Bucket": "", "Prefix": "" },
+                "Restrictions": { "GeoRestriction": { "RestrictionType": "none", "Quantity": 0 } },
+                "ViewerCertificate": { "MinimumProtocolVersion": "TLSv1" }
+            } }"#,
+            changed: r#"{ "ETag": "ET{HEX16}", "LastModifiedTime": "{now}" }"#,
+            completed: with_certificate,
+            arn: "ARN",
+            unique: &["CallerReference"],
+            missing: ("NoSuchDistribution", "The specified distribution does not exist."),
+            exists: ("DistributionAlreadyExists", "The caller reference is associated with another distribution."),
+            promises: "nothing answers at its domain name; the ids of its policies and functions aren't checked",
+            ..VERSIONED
+        },
+        Kind {
+            name: INVALIDATION,
+            key: &["DistributionId", "Id"],
+            id: Some(("Id", "I{HEX16}")),
+            made: r#"{ "Status": "Completed", "CreateTime": "{now}" }"#,
+            missing: ("NoSuchInvalidation", "The specified invalidation does not exist."),
+            of: Some(DISTRIBUTION),
+            promises: "there is no cache",
+            ..Kind::PLAIN
+        },
+        Kind {
+            name: CONTROL,
+            changed: r#"{ "ETag": "ET{HEX16}", "Name": "{OriginAccessControlConfig.Name}" }"#,
+            unique: &["Name"],
+            missing: ("NoSuchOriginAccessControl", "The origin access control does not exist."),
+            exists: ("OriginAccessControlAlreadyExists", "An origin access control with the same name already exists."),
+            ..VERSIONED
+        },
+        Kind {
+            name: IDENTITY,
+            made: r#"{ "S3CanonicalUserId": "{hex32}{hex32}{hex32}" }"#,
+            missing: ("NoSuchCloudFrontOriginAccessIdentity", "The specified origin access identity does not exist."),
+            ..VERSIONED
+        },
+    ],
+    operations: &[
+        Operation::added("CreateDistribution", Does::Create, DISTRIBUTION, ONE_DISTRIBUTION),
+        Operation::added("CreateDistributionWithTags", Does::Create, DISTRIBUTION, ONE_DISTRIBUTION).prepared(flatten),
+        Operation::new("GetDistribution", Does::Get, DISTRIBUTION, ONE_DISTRIBUTION),
+        Operation::new(
+            "GetDistributionConfig",
+            Does::Get,
+            DISTRIBUTION,
+            r#"{ "DistributionConfig": "{DistributionConfig}", "ETag": "{ETag}" }"#,
+        ),
+        Operation::added("UpdateDistribution", Does::Change, DISTRIBUTION, ONE_DISTRIBUTION).prepared(check_update),
+        Operation::added("DeleteDistribution", Does::Delete, DISTRIBUTION, "{}").prepared(disabled),
+        Operation::new("ListDistributions", Does::Answer(list_distributions), DISTRIBUTION, ""),
+        Operation::added("CreateInvalidation", Does::Create, INVALIDATION, ONE_INVALIDATION),
+        Operation::new("GetInvalidation", Does::Get, INVALIDATION, ONE_INVALIDATION),
+        Operation::added("CreateOriginAccessControl", Does::Create, CONTROL, ONE_CONTROL),
+        Operation::new("GetOriginAccessControl", Does::Get, CONTROL, ONE_CONTROL),
+        Operation::added("UpdateOriginAccessControl", Does::Change, CONTROL, ONE_CONTROL)
+            .prepared(|records, given| current(records, CONTROL, given).map(drop)),
+        Operation::added("DeleteOriginAccessControl", Does::Delete, CONTROL, "{}")
+            .prepared(|records, given| current(records, CONTROL, given).map(drop)),
+        Operation::added("CreateCloudFrontOriginAccessIdentity", Does::Create, IDENTITY, ONE_IDENTITY),
+        Operation::new("GetCloudFrontOriginAccessIdentity", Does::Get, IDENTITY, ONE_IDENTITY),
+        Operation::added("UpdateCloudFrontOriginAccessIdentity", Does::Change, IDENTITY, ONE_IDENTITY)
+            .prepared(|records, given| current(records, IDENTITY, given).map(drop)),
+        Operation::added("DeleteCloudFrontOriginAccessIdentity", Does::Delete, IDENTITY, "{}")
+            .prepared(|records, given| current(records, IDENTITY, given).map(drop)),
+        Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "Tags": { "Items": "{tags}" } }"#),
+        Operation::added("TagResource", Does::Tag, "", "{}").prepared(flatten),
+        Operation::added("UntagResource", Does::Untag, "", "{}").prepared(flatten),
+    ],
+    tagging: Tagging {
+        arn: "Resource",
+        pair: Some(("Key", "Value")),
+        keys: "TagKeys",
+        missing: ("NoSuchResource", "The specified resource does not exist."),
+    },
+    pages: Pages { size: "MaxItems", from: "Marker", next: "NextMarker" },
+    invalid: "InvalidArgument",
+    limit: "TooManyDistributions",
+};
+
+const ONE_DISTRIBUTION: &str = r#"{ "Distribution": "{*}", "ETag": "{ETag}" }"#;
+const ONE_INVALIDATION: &str = r#"{ "Invalidation": "{*}" }"#;
+const ONE_CONTROL: &str = r#"{ "OriginAccessControl": "{*}", "ETag": "{ETag}" }"#;
+const ONE_IDENTITY: &str = r#"{ "CloudFrontOriginAccessIdentity": "{*}", "ETag": "{ETag}" }"#;
+/// Distributions of a page, unless the request asks for fewer.
+const PAGE_MAX: u64 = 100;
+
+/// Moves the configuration and the lists of tags out of the structures that CloudFront wraps them in.
+fn flatten(_: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+    if let Some(Value::Object(both)) = given.remove("DistributionConfigWithTags") {
+        *given = both;
+    }
+    for name in ["Tags", "TagKeys"] {
+        let items = given.remove(name).and_then(|list| list.get("Items").cloned());
+        given.extend(items.map(|items| (name.to_owned(), items)));
+    }
+    Ok(())
+}
+
+/// A distribution without a certificate of its own has CloudFront's.
+fn with_certificate(_: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
+    let certificate = members.get_mut("DistributionConfig").and_then(|config| config.get_mut("ViewerCertificate"));
+    if let Some(Value::Object(certificate)) = certificate {
+        let is_own = ["ACMCertificateArn", "IAMCertificateId"].iter().any(|name| !text(certificate, name).is_empty());
+        certificate.entry("CloudFrontDefaultCertificate").or_insert(Value::Bool(!is_own));
+    }
+    Ok(())
+}
+
+/// The resource that a request names, if the request has its latest ETag.
+fn current(records: &Records<'_>, kind: &str, given: &mut Members) -> Result<Members, AwsError> {
+    let known = records.named(records.kind(kind), given)?.1.members;
+    match given.remove("IfMatch") {
+        None => Err(refused("InvalidIfMatchVersion", "The If-Match version is missing or not valid for the resource.")),
+        Some(version) if known.get("ETag") == Some(&version) => Ok(known),
+        Some(_) => Err(refused("PreconditionFailed", "The request failed because it didn't meet the preconditions.")),
+    }
+}
+
+fn check_update(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+    let known = current(records, DISTRIBUTION, given)?;
+    if text(&known, "CallerReference") != text(given, "DistributionConfig.CallerReference") {
+        return Err(refused("IllegalUpdate", "The caller reference of a distribution can't be changed."));
+    }
+    Ok(())
+}
+
+fn disabled(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+    if at(&current(records, DISTRIBUTION, given)?, "DistributionConfig.Enabled") == Some(&Value::Bool(true)) {
+        let text = "The distribution you are trying to delete has not been disabled.";
+        return Err(refused("DistributionNotDisabled", text));
+    }
+    Ok(())
+}
+
+/// A summary has the fields of the configuration beside those of the distribution.
+fn list_distributions(records: &Records<'_>, given: &Members) -> Answered {
+    let (kind, size) = (records.kind(DISTRIBUTION), text(given, "MaxItems").parse().unwrap_or(PAGE_MAX));
+    let asked = set(json!({ "Marker": given.get("Marker"), "MaxItems": size }));
+    let (found, next) = page(records, kind, &asked, records.all(kind))?;
+    let summary = |Record { mut members, .. }: Record| {
+        if let Some(Value::Object(config)) = members.remove("DistributionConfig") {
+            members.extend(config);
+        }
+        members
+    };
+    let items: Vec<Members> = found.into_iter().map(summary).collect();
+    let list = set(json!({
+        "Marker": text(given, "Marker"), "IsTruncated": next.is_some(), "NextMarker": next,
+        "MaxItems": size.min(PAGE_MAX), "Quantity": items.len(), "Items": items,
+    }));
+    Ok(Members::from_iter([("DistributionList".to_owned(), list.into())]))
+}

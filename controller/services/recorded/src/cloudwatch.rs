@@ -1,0 +1,104 @@
+//! CloudWatch: alarms and dashboards. No metric comes, so that no alarm changes its state by itself.
+
+use drydock_kit::table::{By, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging};
+use drydock_kit::{AwsError, Protocol};
+use drydock_model::error::ExceptionName;
+use serde_json::{Value, json};
+
+const ALARM: &str = "alarm";
+const DASHBOARD: &str = "dashboard";
+
+pub(super) const TABLE: Table = Table {
+    name: "cloudwatch",
+    title: "CloudWatch",
+    endpoint: Endpoint::new(
+        &[Protocol::Cbor, Protocol::Json10, Protocol::Query],
+        "monitoring",
+        "GraniteServiceVersion20100801.",
+    ),
+    kinds: &[
+        Kind {
+            name: ALARM,
+            key: &["AlarmName"],
+            made: r#"{
+                "AlarmArn": "arn:{partition}:cloudwatch:{region}:{account}:alarm:{AlarmName}",
+                "StateValue": "INSUFFICIENT_DATA",
+                "StateReason": "Unchecked: Initial alarm creation",
+                "StateUpdatedTimestamp": "{now}",
+                "StateTransitionedTimestamp": "{now}"
+            }"#,
+            defaults: r#"{
+                "ActionsEnabled": true, "OKActions": [], "AlarmActions": [], "InsufficientDataActions": [],
+                "Dimensions": []
+            }"#,
+            changed: r#"{ "AlarmConfigurationUpdatedTimestamp": "{now}" }"#,
+            arn: "AlarmArn",
+            missing: ("ResourceNotFound", "There is no alarm {key}."),
+            promises: "it has no data, and calls nobody",
+            ..Kind::PLAIN
+        },
+        Kind {
+            name: DASHBOARD,
+            key: &["DashboardName"],
+            made: r#"{ "DashboardArn": "arn:{partition}:cloudwatch::{account}:dashboard/{DashboardName}" }"#,
+            changed: r#"{ "LastModified": "{now}" }"#,
+            completed: with_size,
+            arn: "DashboardArn",
+            missing: ("DashboardNotFoundError", "Dashboard {key} does not exist"),
+            promises: "there is nothing to see on it",
+            ..Kind::PLAIN
+        },
+    ],
+    operations: &[
+        Operation::new("PutMetricAlarm", Does::Put, ALARM, "{}"),
+        Operation::new("DescribeAlarms", Does::List, ALARM, r#"{ "MetricAlarms": ["{*}"], "CompositeAlarms": [] }"#)
+            .by(&[
+                By::Is("AlarmNames", "AlarmName"),
+                By::Begins("AlarmNamePrefix", "AlarmName"),
+                By::Is("StateValue", "StateValue"),
+            ]),
+        Operation::new("DeleteAlarms", Does::Forget, ALARM, "{}").each("AlarmNames", "AlarmName"),
+        Operation::new("EnableAlarmActions", Does::Change, ALARM, "{}")
+            .each("AlarmNames", "AlarmName")
+            .sets(r#"{ "ActionsEnabled": true }"#),
+        Operation::new("DisableAlarmActions", Does::Change, ALARM, "{}")
+            .each("AlarmNames", "AlarmName")
+            .sets(r#"{ "ActionsEnabled": false }"#),
+        Operation::new("SetAlarmState", Does::Change, ALARM, "{}")
+            .sets(r#"{ "StateUpdatedTimestamp": "{now}", "StateTransitionedTimestamp": "{now}" }"#),
+        Operation::new("PutDashboard", Does::Put, DASHBOARD, r#"{ "DashboardValidationMessages": [] }"#),
+        Operation::new(
+            "GetDashboard",
+            Does::Get,
+            DASHBOARD,
+            r#"{ "DashboardArn": "{DashboardArn}", "DashboardBody": "{DashboardBody}", "DashboardName": "{DashboardName}" }"#,
+        ),
+        Operation::new("ListDashboards", Does::List, DASHBOARD, r#"{ "DashboardEntries": ["{*}"] }"#)
+            .by(&[By::Begins("DashboardNamePrefix", "DashboardName")]),
+        Operation::new("DeleteDashboards", Does::Forget, DASHBOARD, "{}").each("DashboardNames", "DashboardName"),
+        Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "Tags": "{tags}" }"#),
+        Operation::new("TagResource", Does::Tag, "", "{}"),
+        Operation::new("UntagResource", Does::Untag, "", "{}"),
+    ],
+    tagging: Tagging {
+        arn: "ResourceARN",
+        pair: Some(("Key", "Value")),
+        keys: "TagKeys",
+        missing: ("ResourceNotFoundException", "The resource {arn} doesn't exist."),
+    },
+    pages: Pages { size: "MaxRecords", from: "NextToken", next: "NextToken" },
+    invalid: "InvalidParameterValueException",
+    limit: "LimitExceededFault",
+};
+
+/// A dashboard's body is JSON, kept as it came.
+fn with_size(_: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
+    let body = members.get("DashboardBody").and_then(Value::as_str).unwrap_or_default();
+    if !serde_json::from_str::<Value>(body).is_ok_and(|body| body.is_object()) {
+        let invalid = ExceptionName::Own("DashboardInvalidInputError");
+        return Err(AwsError::new(invalid, "The field DashboardBody must be a valid JSON object"));
+    }
+    let size = body.len();
+    members.insert("Size".to_owned(), json!(size));
+    Ok(())
+}

@@ -1,0 +1,104 @@
+//! Describes the recorded resources that applications rely on: their names, what an application will miss, and how a service can refer
+//! to them. Only explanations read this; no write depends on it.
+
+use drydock_kit::table::template::{at, items, text};
+use drydock_kit::table::{Described, Members, Records};
+use drydock_state::query::catalog::{Entry, Reference};
+use serde_json::Value;
+
+use crate::{
+    application_autoscaling, cloudfront, events, kms, rds, route53, scheduler, servicediscovery, sns, sqs, wafv2,
+};
+
+pub(crate) const DESCRIBED: &[Described] = &[
+    Described { service: &rds::TABLE, kind: "database instance", is_notable: true, describe: database },
+    Described { service: &servicediscovery::TABLE, kind: "service", is_notable: true, describe: registry },
+    Described { service: &servicediscovery::TABLE, kind: "namespace", is_notable: false, describe: namespace },
+    Described { service: &sqs::TABLE, kind: "queue", is_notable: true, describe: queue },
+    Described { service: &sns::TABLE, kind: "topic", is_notable: true, describe: topic },
+    Described { service: &kms::TABLE, kind: "key", is_notable: false, describe: key },
+    Described { service: &route53::TABLE, kind: "record set", is_notable: false, describe: record_set },
+    Described {
+        service: &application_autoscaling::TABLE,
+        kind: "scalable target",
+        is_notable: false,
+        describe: scalable_target,
+    },
+    Described { service: &scheduler::TABLE, kind: "schedule", is_notable: true, describe: trigger },
+    Described { service: &events::TABLE, kind: "rule", is_notable: true, describe: trigger },
+    Described { service: &cloudfront::TABLE, kind: "distribution", is_notable: true, describe: distribution },
+    Described { service: &wafv2::TABLE, kind: "web ACL association", is_notable: true, describe: firewall },
+];
+
+fn database(_: &Records<'_>, members: &Members) -> Entry {
+    let host = text(members, "Endpoint.Address").to_lowercase();
+    let consequence = format!("no database answers at {host}");
+    let references = vec![Reference::Host(host), arn(members, "DBInstanceArn")];
+    let port = at(members, "Endpoint.Port").and_then(Value::as_u64).and_then(|port| u16::try_from(port).ok());
+    let groups = items(members, "VpcSecurityGroups").map(|group| text(group, "VpcSecurityGroupId").to_owned());
+    let listens = port.map(|port| (port, groups.collect()));
+    let mut entry = Entry::new(text(members, "DBInstanceIdentifier"), consequence, references);
+    entry.listens = listens;
+    entry
+}
+
+fn registry(records: &Records<'_>, members: &Members) -> Entry {
+    let name = text(members, "Name");
+    let Ok((_, namespace)) = records.named(records.kind("namespace"), members) else {
+        return Entry::new(name, "no task is registered in it", vec![arn(members, "Arn")]);
+    };
+    let host = format!("{name}.{}", text(&namespace.members, "Name")).to_lowercase();
+    let consequence = "no task is registered in it, and the name won't resolve";
+    Entry::new(&host, consequence, vec![Reference::Host(host.clone()), arn(members, "Arn")])
+}
+
+fn namespace(_: &Records<'_>, members: &Members) -> Entry {
+    let name = text(members, "Name");
+    Entry::new(name, "its names won't resolve", vec![Reference::Namespace(name.to_owned()), arn(members, "Arn")])
+}
+
+fn queue(_: &Records<'_>, members: &Members) -> Entry {
+    let name = text(members, "QueueName");
+    let references = vec![Reference::Queue(name.to_owned()), arn(members, "Attributes.QueueArn")];
+    Entry::new(name, "messages can't be sent or received", references)
+}
+
+fn topic(_: &Records<'_>, members: &Members) -> Entry {
+    Entry::new(text(members, "Name"), "messages can't be published", vec![arn(members, "TopicArn")])
+}
+
+fn key(_: &Records<'_>, members: &Members) -> Entry {
+    Entry::new(text(members, "KeyId"), "it can't encrypt or decrypt", vec![arn(members, "Arn")])
+}
+
+/// A name in a public zone is usually the application's own address, which it prints but doesn't call.
+fn record_set(records: &Records<'_>, members: &Members) -> Entry {
+    let name = text(members, "Name").trim_end_matches('.');
+    let zone = records.named(records.kind("hosted zone"), members).ok();
+    let is_private = zone.is_some_and(|(_, zone)| at(&zone.members, "Config.PrivateZone") == Some(&Value::Bool(true)));
+    let references = is_private.then(|| Reference::Host(name.to_owned()));
+    Entry::new(name, "the name won't resolve", references.into_iter().collect())
+}
+
+fn scalable_target(_: &Records<'_>, members: &Members) -> Entry {
+    let id = text(members, "ResourceId");
+    Entry::new(id, "nothing is scaled automatically", vec![Reference::Scaled(id.to_owned())])
+}
+
+fn trigger(_: &Records<'_>, members: &Members) -> Entry {
+    Entry::new(text(members, "Name"), "it will never run its targets", Vec::new())
+}
+
+fn distribution(_: &Records<'_>, members: &Members) -> Entry {
+    let host = text(members, "DomainName");
+    Entry::new(text(members, "Id"), format!("nothing answers at {host}"), vec![Reference::Host(host.to_owned())])
+}
+
+fn firewall(_: &Records<'_>, members: &Members) -> Entry {
+    let name = text(members, "WebACLArn").rsplit('/').nth(1).unwrap_or_default();
+    Entry::new(name, "no request is inspected or blocked", Vec::new())
+}
+
+fn arn(members: &Members, path: &str) -> Reference {
+    Reference::Arn(text(members, path).to_owned())
+}

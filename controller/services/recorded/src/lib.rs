@@ -1,0 +1,79 @@
+//! Services whose resources are only recorded, so that whole stacks apply: what is created is given back exactly, changed and deleted,
+//! and has no other effect. Each service is a table (`drydock_kit::table`).
+
+mod application_autoscaling;
+mod cloudfront;
+mod cloudwatch;
+mod codestar_connections;
+mod descriptions;
+mod efs;
+mod elasticache;
+mod events;
+mod kms;
+mod logs;
+mod rds;
+mod redshift;
+mod route53;
+mod scheduler;
+mod servicediscovery;
+mod sns;
+mod sqs;
+mod wafv2;
+
+/// The types that are generated from this crate's .proto files.
+pub mod proto {
+    include!(concat!(env!("OUT_DIR"), "/proto.rs"));
+}
+
+use drydock_kit::{Apply, Integration, SCHEMA_CALLS, Scope, Service, State};
+use drydock_proto::agent::RootCreation;
+
+/// The recorded services.
+pub static SERVICE: Service = Service {
+    tables: &[
+        &elasticache::TABLE,
+        &redshift::TABLE,
+        &application_autoscaling::TABLE,
+        &servicediscovery::TABLE,
+        &cloudwatch::TABLE,
+        &events::TABLE,
+        &sqs::TABLE,
+        &sns::TABLE,
+        &kms::TABLE,
+        &rds::TABLE,
+        &route53::TABLE,
+        &efs::TABLE,
+        &scheduler::TABLE,
+        &wafv2::TABLE,
+        &cloudfront::TABLE,
+        &codestar_connections::TABLE,
+        &logs::TABLE,
+    ],
+    integration: Some(&Recorded),
+    described: descriptions::DESCRIBED,
+    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
+};
+
+struct Recorded;
+
+impl Integration for Recorded {
+    fn is_namespace(&self, state: &State, scope: &Scope, name: &str) -> Option<bool> {
+        Some(servicediscovery::is_namespace(state, scope, name))
+    }
+
+    fn records_of_registry(&self, state: &State, scope: &Scope, arn: &str) -> Option<Vec<String>> {
+        servicediscovery::records_of_registry(state, scope, arn)
+    }
+
+    fn root_of_access_point(&self, state: &State, scope: &Scope, id: &str) -> Option<(String, Option<RootCreation>)> {
+        efs::root_of_access_point(state, scope, id)
+    }
+
+    fn metric_filter_count(&self, state: &State, scope: &Scope, group: &str) -> Option<usize> {
+        Some(logs::metric_filter_count(state, scope, group))
+    }
+
+    fn log_group_deleted(&self, apply: &mut Apply<'_>, group: &str) {
+        logs::remove_log_filters(apply, group);
+    }
+}

@@ -1,0 +1,232 @@
+//! Route 53: hosted zones and their record sets. No name is resolved by them.
+
+use std::collections::BTreeMap;
+
+use drydock_kit::table::{
+    Answered, Change, Decided, Does, Endpoint, Kind, Members, Operation, Pages, Record, Records, Table, Tagging,
+};
+use drydock_kit::{AwsError, Protocol};
+use drydock_model::error::ExceptionName;
+use serde_json::{Value, json};
+
+const ZONE: &str = "hosted zone";
+const RECORD: &str = "record set";
+/// Record sets of a page.
+const PAGE_MAX: usize = 300;
+/// Record sets of a zone.
+const RECORDS_MAX: usize = 10_000;
+
+pub(super) const TABLE: Table = Table {
+    name: "route53",
+    title: "Route 53",
+    endpoint: Endpoint::new(&[Protocol::RestXml], "route53", ""),
+    kinds: &[
+        Kind {
+            name: ZONE,
+            key: &["HostedZoneId|Id|ResourceId"],
+            canonical: |_, name| last(name),
+            id: Some(("Id", "/hostedzone/Z0{HEX16}")),
+            made: r#"{ "CallerReference": "{CallerReference}", "ResourceRecordSetCount": 2 }"#,
+            defaults: r#"{ "Config": { "PrivateZone": false } }"#,
+            completed: as_zone,
+            unique: &["CallerReference"],
+            missing: ("NoSuchHostedZone", "No hosted zone found with ID: {key}"),
+            exists: (
+                "HostedZoneAlreadyExists",
+                "A hosted zone has already been created with the specified caller reference.",
+            ),
+            promises: "its names aren't resolved",
+            ..Kind::PLAIN
+        },
+        Kind {
+            name: RECORD,
+            key: &["HostedZoneId", "Name", "Type", "SetIdentifier"],
+            defaults: r#"{ "SetIdentifier": "" }"#,
+            of: Some(ZONE),
+            holds: Some((
+                "HostedZoneNotEmpty",
+                "The specified hosted zone contains non-required resource record sets and so cannot be deleted.",
+            )),
+            promises: "its name isn't resolved",
+            ..Kind::PLAIN
+        },
+    ],
+    operations: &[
+        Operation::new("CreateHostedZone", Does::Create, ZONE, CREATED),
+        Operation::new("GetHostedZone", Does::Get, ZONE, ONE_ZONE),
+        Operation::new(
+            "ListHostedZones",
+            Does::List,
+            ZONE,
+            r#"{ "HostedZones": ["{*}"], "IsTruncated": false, "MaxItems": "100" }"#,
+        ),
+        Operation::new("UpdateHostedZoneComment", Does::Change, ZONE, r#"{ "HostedZone": "{*}" }"#),
+        Operation::new("DeleteHostedZone", Does::Delete, ZONE, CHANGE),
+        Operation::new("ChangeResourceRecordSets", Does::Decide(change_records), RECORD, "{}"),
+        Operation::new("ListResourceRecordSets", Does::Answer(list_records), "", "{}"),
+        Operation::new("GetChange", Does::Answer(change), "", "{}"),
+        Operation::new("ListTagsForResource", Does::ListTags, ZONE, TAGS),
+        Operation::new("ChangeTagsForResource", Does::Tag, ZONE, "{}"),
+    ],
+    tagging: Tagging {
+        arn: "",
+        pair: Some(("Key", "Value")),
+        keys: "RemoveTagKeys",
+        missing: ("NoSuchHostedZone", "No hosted zone found with ID: {arn}"),
+    },
+    pages: Pages { size: "", from: "Marker", next: "NextMarker" },
+    invalid: "InvalidInput",
+    limit: "TooManyHostedZones",
+};
+
+const CREATED: &str = r#"{
+    "HostedZone": "{*}", "VPC": "{VPC}", "DelegationSet": "{DelegationSet}",
+    "Location": "https://route53.amazonaws.com/2013-04-01{Id}",
+    "ChangeInfo": { "Id": "/change/C{HEX16}", "Status": "INSYNC", "SubmittedAt": "{now}" }
+}"#;
+const ONE_ZONE: &str = r#"{ "HostedZone": "{*}", "DelegationSet": "{DelegationSet}", "VPCs": "{VPCs}" }"#;
+const CHANGE: &str = r#"{ "ChangeInfo": { "Id": "/change/C{HEX16}", "Status": "INSYNC", "SubmittedAt": "{now}" } }"#;
+const TAGS: &str = r#"{
+    "ResourceTagSet": { "ResourceType": "{ResourceType}", "ResourceId": "{ResourceId}", "Tags": "{tags}" }
+}"#;
+
+/// Ids come with what they are of before them: `/hostedzone/Z1`.
+fn last(name: &str) -> String {
+    name.rsplit('/').next().unwrap_or_default().to_owned()
+}
+
+/// Names are whole, in small letters, and have `*` as its number.
+fn whole(name: &str) -> String {
+    let name = name.to_lowercase().replace('*', "\\052");
+    if name.ends_with('.') { name } else { name + "." }
+}
+
+fn text<'a>(members: &'a Members, name: &str) -> &'a str {
+    members.get(name).and_then(Value::as_str).unwrap_or_default()
+}
+
+/// The name servers of a zone that everybody can ask.
+fn servers(zone: &str) -> Vec<String> {
+    let number = zone.bytes().fold(0_u32, |sum, byte| (sum * 31 + u32::from(byte)) % 512);
+    let all = [("com", 0), ("net", 512), ("org", 1_024), ("co.uk", 1_536)];
+    all.map(|(end, from)| format!("ns-{}.awsdns-{:02}.{end}", number + from, number % 64)).to_vec()
+}
+
+/// What a request has in other places, and what follows from it.
+fn as_zone(_: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
+    let name = whole(text(members, "Name"));
+    members.insert("Name".to_owned(), json!(name));
+    let given = members.remove("HostedZoneConfig");
+    let comment = members.remove("Comment").or_else(|| given?.get("Comment").cloned());
+    let vpc = members.get("VPC").cloned();
+    if let Some(Value::Object(config)) = members.get_mut("Config") {
+        config.extend(comment.map(|comment| ("Comment".to_owned(), comment)));
+        config.insert("PrivateZone".to_owned(), json!(vpc.is_some()));
+    }
+    match vpc {
+        Some(vpc) => members.insert("VPCs".to_owned(), json!([vpc])),
+        None => {
+            let servers = servers(text(members, "Id"));
+            members.insert("DelegationSet".to_owned(), json!({ "NameServers": servers }))
+        }
+    };
+    Ok(())
+}
+
+fn refused(problems: &[String]) -> AwsError {
+    let text = format!("[{}]", problems.join(", "));
+    AwsError::new(ExceptionName::Own("InvalidChangeBatch"), text)
+}
+
+/// ChangeResourceRecordSets: all changes in their order, or none.
+fn change_records(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    let (kind, zone_kind) = (records.kind(RECORD), records.kind(ZONE));
+    let (_, zone) = records.named(zone_kind, given)?;
+    let (zone_id, zone_name) = (last(text(&zone.members, "Id")), text(&zone.members, "Name"));
+    let changes = given.get("ChangeBatch").and_then(|batch| batch.get("Changes")?.as_array());
+    let (mut decided, mut problems) = (BTreeMap::new(), Vec::new());
+    for change in changes.into_iter().flatten() {
+        let Some(Value::Object(mut set)) = change.get("ResourceRecordSet").cloned() else { continue };
+        let (name, kind_of_record) = (whole(text(&set, "Name")), text(&set, "Type").to_owned());
+        set.insert("Name".to_owned(), json!(name));
+        set.insert("HostedZoneId".to_owned(), json!(zone_id));
+        let key = records.name(kind, &set)?;
+        let is_there = match decided.get(&key) {
+            Some(change) => Option::is_some(change),
+            None => records.get(&key).is_some(),
+        };
+        let action = change.get("Action").and_then(Value::as_str).unwrap_or_default();
+        let called = format!("[name='{name}', type='{kind_of_record}']");
+        if name != *zone_name && !name.ends_with(&format!(".{zone_name}")) {
+            problems.push(format!("RRSet with DNS name {name} is not permitted in zone {zone_name}"));
+        } else if action == "CREATE" && is_there {
+            problems.push(format!("Tried to create resource record set {called} but it already exists"));
+        } else if action == "DELETE" && !is_there {
+            problems.push(format!("Tried to delete resource record set {called} but it was not found"));
+        }
+        decided.insert(key, (action != "DELETE").then_some(set));
+    }
+    if !problems.is_empty() {
+        return Err(refused(&problems));
+    }
+    if records.count(kind) + decided.len() > RECORDS_MAX {
+        return Err(refused(&[format!("There can't be more than {RECORDS_MAX} record sets here.")]));
+    }
+    let changes = decided.into_iter().map(|(key, set)| match set {
+        Some(members) => Change::Put(key, Record { members, ..Record::default() }.row(kind)),
+        None => Change::Remove(key),
+    });
+    Ok((changes.collect(), records.filling(&[]).members(CHANGE)))
+}
+
+/// The order of Route 53: by the labels of names, the last one first.
+fn place(set: &Members) -> (Vec<String>, String, String) {
+    let labels = text(set, "Name").split('.').rev().map(str::to_owned).collect();
+    (labels, text(set, "Type").to_owned(), text(set, "SetIdentifier").to_owned())
+}
+
+/// ListResourceRecordSets: with the two that each zone has from its beginning on.
+fn list_records(records: &Records<'_>, given: &Members) -> Answered {
+    let (zone_name, zone) = records.named(records.kind(ZONE), given)?;
+    let name = text(&zone.members, "Name").to_owned();
+    let servers = servers(text(&zone.members, "Id"));
+    let values = |all: &[String]| -> Value { all.iter().map(|value| json!({ "Value": value })).collect() };
+    let authority = format!("{}. awsdns-hostmaster.amazon.com. 1 7200 900 1209600 86400", servers[0]);
+    let servers: Vec<String> = servers.iter().map(|server| format!("{server}.")).collect();
+    let own = [("NS", 172_800, values(&servers)), ("SOA", 900, values(&[authority]))];
+    let own =
+        own.map(|(kind, ttl, values)| json!({ "Name": name, "Type": kind, "TTL": ttl, "ResourceRecords": values }));
+    let mut sets: Vec<Members> = own.into_iter().filter_map(|set| serde_json::from_value(set).ok()).collect();
+    for record in records.all(records.kind(RECORD)) {
+        let mut set = record.members;
+        if records.name(records.kind(ZONE), &set).ok().as_ref() == Some(&zone_name) {
+            // One that was changed takes the place of the zone's own.
+            sets.retain(|own| place(own) != place(&set));
+            set.remove("HostedZoneId");
+            sets.push(set);
+        }
+    }
+    sets.sort_by_cached_key(place);
+    if given.contains_key("StartRecordName") {
+        let start =
+            [("Name", json!(whole(text(given, "StartRecordName")))), ("Type", json!(text(given, "StartRecordType")))];
+        let start = place(&start.into_iter().map(|(name, value)| (name.to_owned(), value)).collect());
+        sets.retain(|set| place(set) >= start);
+    }
+    let size = text(given, "MaxItems").parse().unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX);
+    let next = sets.get(size).cloned();
+    sets.truncate(size);
+    let mut answer = json!({ "ResourceRecordSets": sets, "IsTruncated": next.is_some(), "MaxItems": size.to_string() });
+    if let Some(next) = next {
+        answer["NextRecordName"] = json!(text(&next, "Name"));
+        answer["NextRecordType"] = json!(text(&next, "Type"));
+    }
+    serde_json::from_value(answer).map_err(|error| records.invalid(error.to_string()))
+}
+
+/// GetChange: what was asked for is there at once.
+fn change(records: &Records<'_>, given: &Members) -> Answered {
+    let id = format!("/change/{}", last(text(given, "Id")));
+    let template = r#"{ "ChangeInfo": { "Id": "{id}", "Status": "INSYNC", "SubmittedAt": "{now}" } }"#;
+    Ok(records.filling(&[&Members::from_iter([("id".to_owned(), json!(id))])]).members(template))
+}

@@ -1,0 +1,84 @@
+//! What controllers ask the state about images and objects, whose bytes they keep outside of it: which bytes are still wanted, and what
+//! an image's name means. Changes nothing.
+
+use std::collections::BTreeSet;
+
+use drydock_kit::table::{Records, Row};
+use drydock_kit::{Scope, State};
+use drydock_model::registry;
+use serde::{Deserialize, Serialize};
+
+use crate::ecr::images::{Address, Layer};
+use crate::{ecr, s3};
+
+/// Writes of ECR's that only controllers make. A repository has a layer from now on: `repositoryName`, `blob`.
+pub const KEEP_LAYER: &str = "KeepLayer";
+/// It has one no more: `repositoryName`, `digest`.
+pub const FORGET_LAYER: &str = "ForgetLayer";
+/// What is due in a repository goes: `repositoryName`.
+pub const EXPIRE: &str = "Expire";
+/// The registry is known by a host and port: `address`.
+pub const KEEP_ADDRESS: &str = "KeepAddress";
+
+/// S3 Control's TagResource adds tags to a bucket: `Bucket`, `Tags`.
+pub const TAG_BUCKET: &str = "TagResource";
+/// S3 Control's UntagResource removes tags from a bucket: `Bucket`, `TagKeys`.
+pub const UNTAG_BUCKET: &str = "UntagResource";
+
+/// Bytes of a manifest.
+pub const MANIFEST_BYTES_MAX: usize = 128 * 1_024;
+/// Bytes of an object, and of a layer.
+pub const BLOB_BYTES_MAX: u64 = 5 * 1_024 * 1_024 * 1_024;
+
+/// Bytes that the controllers keep.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Blob {
+    /// `sha256:` and 64 digits.
+    pub digest: String,
+    /// How many.
+    pub size: u64,
+}
+
+fn of_ecr<'a>(state: &'a State, scope: &'a Scope) -> Records<'a> {
+    Records::new(&ecr::TABLE, state, scope)
+}
+
+/// The digests of all bytes that something is made of.
+#[must_use]
+pub fn digests(state: &State) -> BTreeSet<String> {
+    let mut all = BTreeSet::new();
+    for scope in state.scopes() {
+        let records = of_ecr(state, scope);
+        all.extend(Layer::under(&records, "").map(|(_, layer)| layer.blob.digest));
+        all.extend(s3::blobs(&records).map(|blob| blob.digest));
+    }
+    all
+}
+
+/// Whether the registry was given out, or pushed to, under a host and port. `own`: the controllers' region.
+#[must_use]
+pub fn is_address(state: &State, own: &Scope, address: &str) -> bool {
+    Address::get(&of_ecr(state, own), &Address::name(address)).is_some()
+}
+
+/// The region and the name of the repository that a path of the registry means: `REGION/NAME`, or `NAME` in the controllers' own
+/// region or else in the only one that has it.
+#[must_use]
+pub fn repository(state: &State, own: &Scope, path: &str) -> Option<(Scope, String)> {
+    let found = |scope: &Scope, name: &str| {
+        ecr::images::repository(&of_ecr(state, scope), name).ok().map(|_| (scope.clone(), name.to_owned()))
+    };
+    let in_region = |(region, name): (&str, &str)| found(&Scope { region: region.to_owned(), ..own.clone() }, name);
+    let anywhere = || {
+        let mut all = state.scopes().filter_map(|scope| found(scope, path));
+        all.next().filter(|_| all.next().is_none())
+    };
+    path.split_once('/').and_then(in_region).or_else(|| found(own, path)).or_else(anywhere)
+}
+
+/// The region of a host that is ECR's name for a registry of this account.
+#[must_use]
+pub fn region_of<'a>(host: &'a str, own: &Scope) -> Option<&'a str> {
+    let rest = host.strip_prefix(&own.account).filter(|_| registry::is_ecr(host))?;
+    rest.split('.').find(|label| !label.is_empty() && !label.starts_with("dkr") && !label.starts_with("ecr"))
+}

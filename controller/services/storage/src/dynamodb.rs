@@ -1,0 +1,190 @@
+//! DynamoDB: tables, and as much of their items as a lock needs.
+
+mod expression;
+mod items;
+mod reserved;
+mod validation;
+
+use drydock_kit::table::template::join;
+use drydock_kit::table::{Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging};
+use drydock_kit::{AwsError, Protocol};
+use serde_json::{Value, json};
+
+const TABLE_KIND: &str = "table";
+const ITEM: &str = "item";
+const UPDATES: &str = "GlobalSecondaryIndexUpdates";
+
+pub(super) const TABLE: Table = Table {
+    name: "dynamodb",
+    title: "DynamoDB",
+    endpoint: Endpoint::new(&[Protocol::Json10], "dynamodb", "DynamoDB_20120810."),
+    kinds: &[
+        Kind {
+            name: TABLE_KIND,
+            key: &["TableName"],
+            canonical: |_, name| name.rsplit('/').next().unwrap_or_default().to_owned(),
+            made: r#"{
+            "TableArn": "arn:{partition}:dynamodb:{region}:{account}:table/{TableName}",
+            "TableId": "{uuid}",
+            "CreationDateTime": "{now}"
+        }"#,
+            defaults: r#"{
+            "TableStatus": "ACTIVE", "ItemCount": 0, "TableSizeBytes": 0, "DeletionProtectionEnabled": false,
+            "BillingMode": "PROVISIONED",
+            "ProvisionedThroughput": { "ReadCapacityUnits": 0, "WriteCapacityUnits": 0, "NumberOfDecreasesToday": 0 },
+            "TimeToLiveSpecification": { "Enabled": false },
+            "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": false }
+        }"#,
+            maps: &["ProvisionedThroughput"],
+            completed: described,
+            arn: "TableArn",
+            needs: &["KeySchema", "AttributeDefinitions"],
+            missing: ("ResourceNotFoundException", "Requested resource not found: Table: {key} not found"),
+            exists: ("ResourceInUseException", "Table already exists: {TableName}"),
+            acts: true,
+            promises: "it holds items; indices, streams, backups and times to live have no effect",
+            ..Kind::PLAIN
+        },
+        Kind {
+            name: ITEM,
+            key: &["TableName", "Key"],
+            of: Some(TABLE_KIND),
+            acts: true,
+            promises: "it is put, read and deleted by its key, [as locks are](s3.md#dynamodb)",
+            ..Kind::PLAIN
+        },
+    ],
+    operations: &[
+        Operation::new("CreateTable", Does::Create, TABLE_KIND, DESCRIPTION),
+        Operation::new("DescribeTable", Does::Get, TABLE_KIND, r#"{ "Table": "{*}" }"#),
+        Operation::new("UpdateTable", Does::Change, TABLE_KIND, DESCRIPTION),
+        Operation::new("DeleteTable", Does::Delete, TABLE_KIND, DESCRIPTION).prepared(check_unprotected),
+        Operation::new("ListTables", Does::List, TABLE_KIND, r#"{ "TableNames": ["{TableName}"] }"#),
+        Operation::new("DescribeContinuousBackups", Does::Get, TABLE_KIND, BACKUPS),
+        Operation::new("UpdateContinuousBackups", Does::Change, TABLE_KIND, BACKUPS),
+        Operation::new(
+            "DescribeTimeToLive",
+            Does::Get,
+            TABLE_KIND,
+            r#"{ "TimeToLiveDescription": "{TimeToLiveDescription}" }"#,
+        ),
+        Operation::new(
+            "UpdateTimeToLive",
+            Does::Change,
+            TABLE_KIND,
+            r#"{ "TimeToLiveSpecification": "{TimeToLiveSpecification}" }"#,
+        ),
+        Operation::new("PutItem", Does::Decide(items::put), ITEM, "{}").prepared(validation::check),
+        Operation::new("GetItem", Does::Answer(items::get), ITEM, "{}").prepared(validation::check),
+        Operation::new("DeleteItem", Does::Decide(items::delete), ITEM, "{}").prepared(validation::check),
+        Operation::new("ListTagsOfResource", Does::ListTags, "", r#"{ "Tags": "{tags}" }"#),
+        Operation::new("TagResource", Does::Tag, "", "{}"),
+        Operation::new("UntagResource", Does::Untag, "", "{}"),
+    ],
+    tagging: Tagging {
+        arn: "ResourceArn",
+        pair: Some(("Key", "Value")),
+        keys: "TagKeys",
+        missing: ("ResourceNotFoundException", "Requested resource not found: ResourcArn: {arn} not found"),
+    },
+    pages: Pages { size: "Limit", from: "ExclusiveStartTableName", next: "LastEvaluatedTableName" },
+    invalid: "ValidationException",
+    limit: "LimitExceededException",
+};
+
+const DESCRIPTION: &str = r#"{ "TableDescription": "{*}" }"#;
+const BACKUPS: &str = r#"{
+    "ContinuousBackupsDescription": {
+        "ContinuousBackupsStatus": "ENABLED", "PointInTimeRecoveryDescription": "{PointInTimeRecoveryDescription}"
+    }
+}"#;
+
+fn check_unprotected(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+    let (_, table) = records.named(records.kind(TABLE_KIND), given)?;
+    if table.members.get("DeletionProtectionEnabled") == Some(&Value::Bool(true)) {
+        return Err(records.invalid(
+            "Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first.",
+        ));
+    }
+    Ok(())
+}
+
+/// What DynamoDB calls otherwise in its answers.
+fn described(records: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {
+    let get =
+        |path: &str| members.get(path.split('.').next()?)?.pointer(&format!("/{}", path.split('.').nth(1)?)).cloned();
+    let is_on = |path: &str| get(path) == Some(Value::Bool(true));
+    let word = |is_on: bool| if is_on { "ENABLED" } else { "DISABLED" };
+    let lives = json!({
+        "TimeToLiveStatus": word(is_on("TimeToLiveSpecification.Enabled")),
+        "AttributeName": get("TimeToLiveSpecification.AttributeName"),
+    });
+    let recovery = word(is_on("PointInTimeRecoverySpecification.PointInTimeRecoveryEnabled"));
+    let (encrypted, streams) = (is_on("SSESpecification.Enabled"), is_on("StreamSpecification.StreamEnabled"));
+    let key = get("SSESpecification.KMSMasterKeyId");
+    let sealed = json!({ "Status": "ENABLED", "SSEType": "KMS", "KMSMasterKeyArn": key });
+    let class = members.get("TableClass").map(|class| json!({ "TableClass": class }));
+    let billing = json!({ "BillingMode": members.get("BillingMode") });
+    // The time at which it was made stands for the stream's own.
+    let label = members.get("CreationDateTime").map(ToString::to_string).unwrap_or_default();
+    let stream = records.filling(&[members]).text("{TableArn}/stream/") + &label;
+    for (name, value) in [
+        ("TimeToLiveDescription", lives),
+        ("PointInTimeRecoveryDescription", json!({ "PointInTimeRecoveryStatus": recovery })),
+        ("SSEDescription", if encrypted { sealed } else { Value::Null }),
+        ("LatestStreamLabel", if streams { json!(label) } else { Value::Null }),
+        ("LatestStreamArn", if streams { json!(stream) } else { Value::Null }),
+        ("TableClassSummary", json!(class)),
+        ("BillingModeSummary", billing),
+    ] {
+        members.insert(name.to_owned(), without_nulls(value));
+    }
+    with_indices(records, members);
+    Ok(())
+}
+
+/// An unset member is left out.
+fn without_nulls(mut value: Value) -> Value {
+    if let Value::Object(members) = &mut value {
+        members.retain(|_, value| !value.is_null());
+    }
+    value
+}
+
+/// The indices of a table, with the changes that an update asks for.
+fn with_indices(records: &Records<'_>, members: &mut Members) {
+    let updates = members.remove(UPDATES).unwrap_or_default();
+    for name in ["GlobalSecondaryIndexes", "LocalSecondaryIndexes"] {
+        let is_global = name.starts_with("Global");
+        let Some(Value::Array(mut indices)) = members.remove(name).or_else(|| is_global.then(|| json!([]))) else {
+            continue;
+        };
+        for update in updates.as_array().into_iter().flatten().filter(|_| is_global) {
+            let changed = |verb: &str| update.get(verb).cloned();
+            let named = |one: &Value, other: &Value| one.get("IndexName") == other.get("IndexName");
+            if let Some(gone) = changed("Delete") {
+                indices.retain(|index| !named(index, &gone));
+            }
+            if let Some(Value::Object(more)) = changed("Update") {
+                let other = Value::Object(more.clone());
+                if let Some(Value::Object(index)) = indices.iter_mut().find(|index| named(index, &other)) {
+                    join(index, more);
+                }
+            }
+            indices.extend(changed("Create"));
+        }
+        for index in indices.iter_mut().filter_map(Value::as_object_mut) {
+            let mut whole = records.filling(&[index, members]).members(
+                r#"{
+                    "IndexArn": "{TableArn}/index/{IndexName}", "IndexStatus": "ACTIVE", "ItemCount": 0, "IndexSizeBytes": 0,
+                    "ProvisionedThroughput": { "ReadCapacityUnits": 0, "WriteCapacityUnits": 0, "NumberOfDecreasesToday": 0 }
+                }"#,
+            );
+            join(&mut whole, std::mem::take(index));
+            *index = whole;
+        }
+        if !indices.is_empty() {
+            members.insert(name.to_owned(), Value::Array(indices));
+        }
+    }
+}

@@ -1,0 +1,178 @@
+//! ECR: repositories with their images and policies.
+
+pub(super) mod images;
+mod lifecycle;
+mod manifest;
+
+use drydock_kit::table::rows::text;
+use drydock_kit::table::template::texts;
+use drydock_kit::table::{By, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging};
+use drydock_kit::{AwsError, Protocol, refused};
+
+use crate::blobs::{EXPIRE, FORGET_LAYER, KEEP_ADDRESS, KEEP_LAYER};
+
+const REPOSITORY: &str = "repository";
+const IMAGE: &str = "image";
+const LIFECYCLE: &str = "lifecycle policy";
+const POLICY: &str = "repository policy";
+
+pub(super) const TABLE: Table = Table {
+    name: "ecr",
+    title: "ECR",
+    endpoint: Endpoint::new(&[Protocol::Json11], "ecr", "AmazonEC2ContainerRegistry_V20150921."),
+    kinds: &[
+        Kind {
+            name: REPOSITORY,
+            key: &["repositoryName"],
+            made: r#"{
+                "repositoryArn": "arn:{partition}:ecr:{region}:{account}:repository/{repositoryName}",
+                "registryId": "{account}",
+                "repositoryUri": "{account}.dkr.ecr.{region}.amazonaws.com/{repositoryName}",
+                "createdAt": "{now}"
+            }"#,
+            defaults: r#"{
+                "imageTagMutability": "MUTABLE",
+                "imageScanningConfiguration": { "scanOnPush": false },
+                "encryptionConfiguration": { "encryptionType": "AES256" }
+            }"#,
+            completed: |records, members| check_name(records, text(members, "repositoryName")),
+            arn: "repositoryArn",
+            missing: (
+                "RepositoryNotFoundException",
+                "The repository with name '{key}' does not exist in the registry with id '{account}'",
+            ),
+            exists: (
+                "RepositoryAlreadyExistsException",
+                "The repository with name '{repositoryName}' already exists in the registry with id '{account}'",
+            ),
+            acts: true,
+            promises: "it [holds images](images.md), which are neither scanned nor encrypted",
+            ..Kind::PLAIN
+        },
+        Kind { name: IMAGE, acts: true, promises: "tasks run it", ..Kind::PLAIN },
+        Kind {
+            name: LIFECYCLE,
+            key: &["repositoryName"],
+            made: r#"{ "registryId": "{account}" }"#,
+            changed: r#"{ "lastEvaluatedAt": "{now}" }"#,
+            missing: (
+                "LifecyclePolicyNotFoundException",
+                "Lifecycle policy does not exist for the repository with name '{key}' in the registry with id '{account}'",
+            ),
+            of: Some(REPOSITORY),
+            acts: true,
+            promises: "images expire by its rules",
+            ..Kind::PLAIN
+        },
+        Kind {
+            name: POLICY,
+            key: &["repositoryName"],
+            made: r#"{ "registryId": "{account}" }"#,
+            missing: (
+                "RepositoryPolicyNotFoundException",
+                "Repository policy does not exist for the repository with name '{key}' in the registry with id '{account}'",
+            ),
+            of: Some(REPOSITORY),
+            promises: "nobody is kept out",
+            ..Kind::PLAIN
+        },
+    ],
+    operations: &[
+        in_registry("CreateRepository", Does::Create, REPOSITORY, r#"{ "repository": "{*}" }"#),
+        in_registry("DescribeRepositories", Does::List, REPOSITORY, r#"{ "repositories": ["{*}"] }"#)
+            .by(&[By::Named("repositoryNames", "repositoryName")]),
+        in_registry("DeleteRepository", Does::Decide(images::delete_repository), REPOSITORY, "{}"),
+        in_registry("PutImageTagMutability", Does::Change, REPOSITORY, CHANGED),
+        in_registry("PutImageScanningConfiguration", Does::Change, REPOSITORY, CHANGED),
+        // The controller that is asked has the keys, and knows by which name it was asked.
+        Operation::new("GetAuthorizationToken", Does::Answer(|_, _| Ok(Members::new())), REPOSITORY, "{}"),
+        in_registry("PutImage", Does::Decide(images::put), IMAGE, "{}"),
+        in_registry("BatchGetImage", Does::Answer(images::get), IMAGE, "{}"),
+        in_registry("BatchDeleteImage", Does::Decide(images::delete), IMAGE, "{}"),
+        in_registry("BatchCheckLayerAvailability", Does::Answer(images::check_layers), IMAGE, "{}"),
+        in_registry("DescribeImages", Does::Answer(images::describe), IMAGE, "{}"),
+        in_registry("ListImages", Does::Answer(images::list), IMAGE, "{}"),
+        in_registry("ListImageReferrers", Does::Answer(images::list_referrers), IMAGE, "{}"),
+        Operation::new("PutLifecyclePolicy", Does::Decide(images::put_policy), LIFECYCLE, "{}").prepared(check_policy),
+        in_registry("GetLifecyclePolicy", Does::Get, LIFECYCLE, POLICY_TEXT),
+        in_registry("DeleteLifecyclePolicy", Does::Delete, LIFECYCLE, POLICY_TEXT),
+        in_registry("SetRepositoryPolicy", Does::Put, POLICY, POLICY_TEXT),
+        in_registry("GetRepositoryPolicy", Does::Get, POLICY, POLICY_TEXT),
+        in_registry("DeleteRepositoryPolicy", Does::Delete, POLICY, POLICY_TEXT),
+        Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "tags": "{tags}" }"#),
+        Operation::new("TagResource", Does::Tag, "", "{}"),
+        Operation::new("UntagResource", Does::Untag, "", "{}"),
+        Operation::new(KEEP_LAYER, Does::Decide(images::keep_layer), IMAGE, "{}").internal(),
+        Operation::new(FORGET_LAYER, Does::Decide(images::forget_layer), IMAGE, "{}").internal(),
+        Operation::new(EXPIRE, Does::Decide(images::expire), IMAGE, "{}").internal(),
+        Operation::new(KEEP_ADDRESS, Does::Decide(images::keep_address), IMAGE, "{}").internal(),
+    ],
+    tagging: Tagging {
+        arn: "resourceArn",
+        pair: Some(("Key", "Value")),
+        keys: "tagKeys",
+        missing: ("RepositoryNotFoundException", "The repository with the ARN '{arn}' does not exist"),
+    },
+    pages: Pages { size: "maxResults", from: "nextToken", next: "nextToken" },
+    invalid: "InvalidParameterException",
+    limit: "LimitExceededException",
+};
+
+/// An operation whose request names a registry and repositories in it.
+const fn in_registry(name: &'static str, does: Does, kind: &'static str, answer: &'static str) -> Operation {
+    Operation::new(name, does, kind, answer).prepared(check_request)
+}
+
+/// Refuses a request for another account's registry, or for a name that no repository can have.
+fn check_request(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+    let mut names = ["repositoryName", "repositoryNames"].into_iter().flat_map(|member| texts(given.get(member)));
+    names.try_for_each(|name| check_name(records, name))?;
+    let (asked, own) = (text(given, "registryId"), &records.scope.account);
+    if asked.is_empty() || asked == own {
+        return Ok(());
+    }
+    let why = format!("The account {own} is not authorized to use the registry with id '{asked}'.");
+    Err(refused("AccessDeniedException", why))
+}
+
+fn check_policy(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+    check_request(records, given)?;
+    images::repository(records, text(given, "repositoryName"))?;
+    lifecycle::check_members(text(given, "lifecyclePolicyText")).map_err(|why| invalid_policy(records, &why))
+}
+
+fn invalid_policy(records: &Records<'_>, why: &str) -> AwsError {
+    records.invalid(format!("Invalid parameter at 'LifecyclePolicyText' failed to satisfy constraint: '{why}'"))
+}
+
+/// Only what Docker takes for a name.
+fn check_name(records: &Records<'_>, name: &str) -> Result<(), AwsError> {
+    let is_plain = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit();
+    let is_joint = |joint: &str| matches!(joint, "." | "_" | "__") || joint.bytes().all(|byte| byte == b'-');
+    let is_part =
+        |part: &str| part.starts_with(is_plain) && part.ends_with(is_plain) && part.split(is_plain).all(is_joint);
+    let constraint = if !name.split('/').all(is_part) {
+        r"must satisfy regular expression '[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*(/[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*)*'"
+    } else if !(2..=256).contains(&name.len()) {
+        "must have 2 to 256 characters"
+    } else {
+        return Ok(());
+    };
+    Err(records.invalid(format!("Invalid parameter at 'repositoryName' failed to satisfy constraint: '{constraint}'")))
+}
+
+/// What changing one answers.
+const CHANGED: &str = r#"{
+    "registryId": "{registryId}",
+    "repositoryName": "{repositoryName}",
+    "imageTagMutability": "{imageTagMutability}",
+    "imageScanningConfiguration": "{imageScanningConfiguration}"
+}"#;
+/// A policy, of either kind.
+const POLICY_TEXT: &str = r#"{
+    "registryId": "{registryId}",
+    "repositoryName": "{repositoryName}",
+    "lifecyclePolicyText": "{lifecyclePolicyText}",
+    "policyText": "{policyText}",
+    "lastEvaluatedAt": "{lastEvaluatedAt}"
+}"#;

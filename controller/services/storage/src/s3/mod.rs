@@ -1,0 +1,155 @@
+//! S3: buckets with their settings, and objects, whose bytes the controllers keep outside of the state.
+
+mod buckets;
+mod listing;
+mod objects;
+mod settings;
+mod tags;
+mod uploads;
+
+use drydock_kit::table::{Does, Endpoint, Kind, Operation, Pages, Records, Row, Table, Tagging};
+use drydock_kit::{AwsError, Protocol, refused};
+
+use crate::blobs::{Blob, TAG_BUCKET, UNTAG_BUCKET};
+
+const BUCKET: &str = "bucket";
+const OBJECT: &str = "object";
+const SETTING: &str = "bucket setting";
+const GRANTS: &str = "access control list";
+
+/// What the three operations of a setting do.
+macro_rules! put {
+    ($setting:ident) => {
+        Does::Decide(|records, given| settings::$setting.put(records, given))
+    };
+}
+macro_rules! get {
+    ($setting:ident) => {
+        Does::Answer(|records, given| settings::$setting.get(records, given))
+    };
+}
+macro_rules! delete {
+    ($setting:ident) => {
+        Does::Decide(|records, given| settings::$setting.delete(records, given))
+    };
+}
+
+pub(super) const TABLE: Table = Table {
+    name: "s3",
+    title: "S3",
+    endpoint: Endpoint::new(&[Protocol::RestXml], "s3", ""),
+    kinds: &[
+        Kind { name: BUCKET, acts: true, promises: "it [holds objects](s3.md)", ..Kind::PLAIN },
+        Kind { name: OBJECT, acts: true, promises: "its bytes are kept, in one version", ..Kind::PLAIN },
+        Kind {
+            name: SETTING,
+            promises: "no policy, versioning, lifecycle rule, encryption, website or other setting has an effect",
+            ..Kind::PLAIN
+        },
+        Kind { name: GRANTS, promises: "nobody is let in or kept out", ..Kind::PLAIN },
+    ],
+    operations: &[
+        Operation::new("CreateBucket", Does::Decide(buckets::create), BUCKET, "{}").prepared(tags::check_of_bucket),
+        Operation::new("HeadBucket", Does::Answer(buckets::head), BUCKET, "{}"),
+        Operation::new("GetBucketLocation", Does::Answer(buckets::location), BUCKET, "{}"),
+        Operation::new("ListBuckets", Does::Answer(buckets::list), BUCKET, "{}"),
+        Operation::new("DeleteBucket", Does::Decide(buckets::delete), BUCKET, "{}"),
+        Operation::new("PutObject", Does::Decide(objects::put), OBJECT, "{}").prepared(tags::check_of_object),
+        Operation::new("CopyObject", Does::Decide(objects::copy), OBJECT, "{}").prepared(objects::check_copy),
+        Operation::new("GetObject", Does::Answer(objects::get), OBJECT, "{}"),
+        Operation::new("HeadObject", Does::Answer(objects::get), OBJECT, "{}"),
+        Operation::new("DeleteObject", Does::Decide(objects::delete), OBJECT, "{}"),
+        Operation::new("DeleteObjects", Does::Decide(objects::delete_several), OBJECT, "{}"),
+        Operation::new("ListObjects", Does::Answer(listing::by_markers), OBJECT, "{}"),
+        Operation::new("ListObjectsV2", Does::Answer(listing::by_tokens), OBJECT, "{}"),
+        Operation::new("ListObjectVersions", Does::Answer(listing::versions), OBJECT, "{}"),
+        Operation::new("PutObjectTagging", Does::Decide(objects::put_tags), OBJECT, "{}")
+            .prepared(tags::check_of_object),
+        Operation::new("GetObjectTagging", Does::Answer(objects::tags), OBJECT, "{}"),
+        Operation::new("DeleteObjectTagging", Does::Decide(objects::put_tags), OBJECT, "{}"),
+        Operation::new("CreateMultipartUpload", Does::Decide(uploads::create), OBJECT, "{}")
+            .prepared(tags::check_of_object)
+            .formerly(Some(Does::Decide(uploads::create_without_checksum))),
+        Operation::new("UploadPart", Does::Decide(uploads::put_part), OBJECT, "{}"),
+        Operation::new("UploadPartCopy", Does::Decide(uploads::put_part), OBJECT, "{}"),
+        Operation::new("CompleteMultipartUpload", Does::Decide(uploads::complete), OBJECT, "{}")
+            .formerly(Some(Does::Decide(uploads::complete_without_checksum))),
+        Operation::new("AbortMultipartUpload", Does::Decide(uploads::abort), OBJECT, "{}"),
+        Operation::new("ListParts", Does::Answer(uploads::parts), OBJECT, "{}"),
+        Operation::new("ListMultipartUploads", Does::Answer(uploads::list), OBJECT, "{}"),
+        Operation::new("PutObjectAcl", Does::Decide(objects::put_acl), GRANTS, "{}"),
+        Operation::new("GetObjectAcl", Does::Answer(objects::acl), GRANTS, "{}"),
+        Operation::new("PutBucketAcl", Does::Decide(settings::put_acl), GRANTS, "{}"),
+        Operation::new("GetBucketAcl", Does::Answer(settings::get_acl), GRANTS, "{}"),
+        Operation::new("PutBucketAccelerateConfiguration", put!(ACCELERATE), SETTING, "{}"),
+        Operation::new("GetBucketAccelerateConfiguration", get!(ACCELERATE), SETTING, "{}"),
+        Operation::new("PutBucketAnalyticsConfiguration", put!(ANALYTICS), SETTING, "{}"),
+        Operation::new("GetBucketAnalyticsConfiguration", get!(ANALYTICS), SETTING, "{}"),
+        Operation::new("DeleteBucketAnalyticsConfiguration", delete!(ANALYTICS), SETTING, "{}"),
+        Operation::new("PutBucketCors", put!(CORS), SETTING, "{}"),
+        Operation::new("GetBucketCors", get!(CORS), SETTING, "{}"),
+        Operation::new("DeleteBucketCors", delete!(CORS), SETTING, "{}"),
+        Operation::new("PutBucketEncryption", put!(ENCRYPTION), SETTING, "{}"),
+        Operation::new("GetBucketEncryption", get!(ENCRYPTION), SETTING, "{}"),
+        Operation::new("DeleteBucketEncryption", delete!(ENCRYPTION), SETTING, "{}"),
+        Operation::new("PutBucketIntelligentTieringConfiguration", put!(TIERING), SETTING, "{}"),
+        Operation::new("GetBucketIntelligentTieringConfiguration", get!(TIERING), SETTING, "{}"),
+        Operation::new("DeleteBucketIntelligentTieringConfiguration", delete!(TIERING), SETTING, "{}"),
+        Operation::new("PutBucketInventoryConfiguration", put!(INVENTORY), SETTING, "{}"),
+        Operation::new("GetBucketInventoryConfiguration", get!(INVENTORY), SETTING, "{}"),
+        Operation::new("DeleteBucketInventoryConfiguration", delete!(INVENTORY), SETTING, "{}"),
+        Operation::new("PutBucketLifecycleConfiguration", put!(LIFECYCLE), SETTING, "{}"),
+        Operation::new("GetBucketLifecycleConfiguration", get!(LIFECYCLE), SETTING, "{}"),
+        Operation::new("DeleteBucketLifecycle", delete!(LIFECYCLE), SETTING, "{}"),
+        Operation::new("PutBucketLogging", put!(LOGGING), SETTING, "{}"),
+        Operation::new("GetBucketLogging", get!(LOGGING), SETTING, "{}"),
+        Operation::new("PutBucketMetricsConfiguration", put!(METRICS), SETTING, "{}"),
+        Operation::new("GetBucketMetricsConfiguration", get!(METRICS), SETTING, "{}"),
+        Operation::new("DeleteBucketMetricsConfiguration", delete!(METRICS), SETTING, "{}"),
+        Operation::new("PutBucketNotificationConfiguration", put!(NOTIFICATION), SETTING, "{}"),
+        Operation::new("GetBucketNotificationConfiguration", get!(NOTIFICATION), SETTING, "{}"),
+        Operation::new("PutBucketOwnershipControls", put!(OWNERSHIP), SETTING, "{}"),
+        Operation::new("GetBucketOwnershipControls", get!(OWNERSHIP), SETTING, "{}"),
+        Operation::new("DeleteBucketOwnershipControls", delete!(OWNERSHIP), SETTING, "{}"),
+        Operation::new("PutBucketPolicy", put!(POLICY), SETTING, "{}"),
+        Operation::new("GetBucketPolicy", get!(POLICY), SETTING, "{}"),
+        Operation::new("DeleteBucketPolicy", delete!(POLICY), SETTING, "{}"),
+        Operation::new("PutBucketReplication", put!(REPLICATION), SETTING, "{}"),
+        Operation::new("GetBucketReplication", get!(REPLICATION), SETTING, "{}"),
+        Operation::new("DeleteBucketReplication", delete!(REPLICATION), SETTING, "{}"),
+        Operation::new("PutBucketRequestPayment", put!(PAYMENT), SETTING, "{}"),
+        Operation::new("GetBucketRequestPayment", get!(PAYMENT), SETTING, "{}"),
+        Operation::new("PutBucketTagging", put!(TAGGING), SETTING, "{}").prepared(tags::check_of_bucket),
+        Operation::new("GetBucketTagging", get!(TAGGING), SETTING, "{}"),
+        Operation::new("DeleteBucketTagging", delete!(TAGGING), SETTING, "{}"),
+        Operation::new("PutBucketVersioning", put!(VERSIONING), SETTING, "{}"),
+        Operation::new("GetBucketVersioning", get!(VERSIONING), SETTING, "{}"),
+        Operation::new("PutBucketWebsite", put!(WEBSITE), SETTING, "{}"),
+        Operation::new("GetBucketWebsite", get!(WEBSITE), SETTING, "{}"),
+        Operation::new("DeleteBucketWebsite", delete!(WEBSITE), SETTING, "{}"),
+        Operation::new("PutObjectLockConfiguration", put!(LOCK), SETTING, "{}"),
+        Operation::new("GetObjectLockConfiguration", get!(LOCK), SETTING, "{}"),
+        Operation::new("PutPublicAccessBlock", put!(PUBLIC), SETTING, "{}"),
+        Operation::new("GetPublicAccessBlock", get!(PUBLIC), SETTING, "{}"),
+        Operation::new("DeletePublicAccessBlock", delete!(PUBLIC), SETTING, "{}"),
+        Operation::new(TAG_BUCKET, Does::Decide(tags::change_of_bucket), SETTING, "{}")
+            .prepared(tags::check_of_bucket)
+            .formerly(None)
+            .internal(),
+        Operation::new(UNTAG_BUCKET, Does::Decide(tags::change_of_bucket), SETTING, "{}").formerly(None).internal(),
+    ],
+    tagging: Tagging { arn: "", pair: None, keys: "", missing: Kind::PLAIN.missing },
+    pages: Pages { size: "", from: "", next: "" },
+    invalid: "InvalidArgument",
+    limit: "InvalidArgument",
+};
+
+fn unsupported(what: &str) -> AwsError {
+    refused("NotImplemented", format!("{what} isn't supported: Drydock has a part of S3 only."))
+}
+
+/// The blobs of all objects, and of the parts that are to become some.
+pub(super) fn blobs(records: &Records<'_>) -> impl Iterator<Item = Blob> {
+    let of_objects = objects::Object::under(records, "").flat_map(|(_, object)| object.blobs);
+    of_objects.chain(uploads::Part::under(records, "").map(|(_, part)| part.blob))
+}

@@ -1,0 +1,102 @@
+//! Requests for services that aren't here: with `aws.fallback_endpoint` another cloud gets them as they came, without it they are refused at
+//! once, in the form that their clients read. Whose a request is, [`Destination`] says.
+
+use axum::body::Body;
+use axum::extract::{Request, State};
+use axum::http::{HeaderMap, Uri, header};
+use axum::middleware::Next;
+use axum::response::Response;
+use drydock_protocols::{NO_WIRE, Protocol};
+use tokio::time::Instant;
+
+use super::destination::Destination;
+use super::failure::{Failure, with_id};
+use super::other_cloud::OtherCloud;
+use super::passage::{Interrupted, Upload};
+use super::signature::{Payload, Received};
+use super::{Port, address, body_of, forget, request_id};
+use crate::metrics::{Face, UNKNOWN};
+
+/// What requests are counted as that were handed on.
+const HANDED_ON: &str = "Beyond";
+/// Where a body says what of it is signed.
+const DIGEST: &str = "x-amz-content-sha256";
+/// Services other than S3 that speak REST XML.
+const SPEAK_XML: [&str; 2] = ["cloudfront", "route53"];
+
+/// Before any route: a bucket may be called `metrics`.
+pub(super) async fn first(State(port): State<Port>, request: Request, next: Next) -> Response {
+    match Destination::of(request.uri(), request.headers(), port.fallback_endpoint.is_some()) {
+        Destination::Elsewhere(service) => answer(&port, &service, request).await,
+        Destination::Here | Destination::Unsaid => next.run(request).await,
+    }
+}
+
+/// What another cloud answers, or why none does.
+pub(super) async fn answer(port: &Port, service: &str, request: Request) -> Response {
+    let (id, begun) = (request_id(&port.core), Instant::now());
+    let form = Form::of(request.uri(), request.headers(), service);
+    let (counted, answered) = match &port.fallback_endpoint {
+        Some(cloud) => (HANDED_ON, hand_on(port, cloud, request).await),
+        None => {
+            forget(request.into_body()).await;
+            (UNKNOWN, Err(Failure::no_such_service(service)))
+        }
+    };
+    let exception = answered.as_ref().err().map(Failure::exception);
+    port.core.metrics.requests.answered(Face::Aws, counted, exception, begun.elapsed());
+    answered.unwrap_or_else(|failure| {
+        let refused = match form {
+            Form::Protocol(protocol) => failure.told(protocol, &NO_WIRE, &id),
+            Form::S3 => failure.told_by_s3(&id),
+        };
+        with_id(refused, &id)
+    })
+}
+
+/// Where signatures are required, it has to have one: of its head alone where that says what the body is.
+async fn hand_on(port: &Port, cloud: &OtherCloud, request: Request) -> Result<Response, Failure> {
+    let (parts, body) = request.into_parts();
+    if !port.gate.wants_signatures() {
+        return cloud.answer(parts, Upload::of(body, None)).await;
+    }
+    let now = port.core.clock.wall_ms();
+    let received =
+        |payload| Received { method: parts.method.as_str(), uri: &parts.uri, headers: &parts.headers, payload };
+    let digest = parts.headers.get(DIGEST).and_then(|digest| digest.to_str().ok());
+    let upload = if let Some(digest) = digest {
+        let upload = Upload::of(body, Some(digest));
+        port.gate.let_by(&received(Payload::Declared(digest)), now)?;
+        if upload.is_missing() {
+            return Err(Interrupted::NotAsSigned.into());
+        }
+        upload
+    } else {
+        let mut share = port.core.held.share();
+        let whole = body_of(body, &port.core, &mut share).await?;
+        port.gate.let_by(&received(Payload::Whole(&whole)), now)?;
+        Upload::of(Body::from(port.core.held.answer(whole)), None)
+    };
+    cloud.answer(parts, upload).await
+}
+
+/// In which a client reads that it is refused.
+enum Form {
+    Protocol(Protocol),
+    S3,
+}
+
+impl Form {
+    fn of(uri: &Uri, headers: &HeaderMap, service: &str) -> Self {
+        let content = headers.get(header::CONTENT_TYPE).and_then(|content| content.to_str().ok()).unwrap_or_default();
+        Self::Protocol(match content {
+            _ if address::rpc(uri).is_some() => Protocol::Cbor,
+            _ if content.starts_with(Protocol::Json10.content_type()) => Protocol::Json10,
+            _ if headers.contains_key("x-amz-target") => Protocol::Json11,
+            _ if content.starts_with(address::FORM) => Protocol::Query,
+            _ if SPEAK_XML.contains(&service) => Protocol::RestXml,
+            _ if service.starts_with("s3") => return Self::S3,
+            _ => Protocol::RestJson,
+        })
+    }
+}

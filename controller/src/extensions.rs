@@ -1,0 +1,57 @@
+//! The steps that a few operations need from a controller, because services are pure: keys, randomness and the bytes of objects. The
+//! paths of reads and writes call these functions for every request, and name no service themselves.
+
+use std::borrow::Cow;
+
+use drydock_model::arn::Scope;
+use drydock_model::error::AwsError;
+use drydock_requests::{Request, Response};
+use drydock_state::State;
+
+use crate::api::errors::ApiError;
+use crate::caller::Caller;
+use crate::certificates;
+use crate::core::Core;
+
+/// Whether a read needs the end of an upgrade from the first release, which has no default VPC.
+pub(crate) fn needs_upgrade(request: &Request) -> bool {
+    matches!(request, Request::Call(call) if call.rpc.package == "ec2")
+}
+
+impl Core {
+    /// Completes a write on the leader, before its command is made.
+    ///
+    /// # Errors
+    /// AWS's exception; or the controller can't seal or read what the write needs yet.
+    pub(crate) async fn prepared<'a>(
+        &self,
+        request: &'a Request,
+        caller: &Caller,
+        term: u64,
+    ) -> Result<Cow<'a, Request>, ApiError> {
+        let seals = matches!(request, Request::Ssm(_) | Request::SecretsManager(_)) || certificates::seals(request);
+        if seals && !self.vault.is_compared() {
+            return Err(ApiError::Unavailable(
+                "no controller leads yet whose key for secrets is known to be that of the others".to_owned(),
+            ));
+        }
+        self.prepare_authority(request, caller, term).await?;
+        Ok(Box::pin(self.with_appspec(request)).await?.map_or(Cow::Borrowed(request), Cow::Owned))
+    }
+
+    /// Seals the parts of a write that must not enter the log in the clear.
+    ///
+    /// # Errors
+    /// AWS's exception.
+    pub(crate) fn sealed(&self, scope: &Scope, request: Request, seed: u128) -> Result<Request, AwsError> {
+        certificates::sealed(&self.vault, scope, request, seed)
+    }
+
+    /// Adds to a read's response what only a controller knows.
+    ///
+    /// # Errors
+    /// AWS's exception.
+    pub(crate) fn completed(&self, state: &State, request: &Request, response: Response) -> Result<Response, AwsError> {
+        certificates::complete(&self.vault, state, request, response)
+    }
+}

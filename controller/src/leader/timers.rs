@@ -1,0 +1,75 @@
+//! Runs the timers of documents: a call that is due takes the same path as a client's write, and enters the log with its document.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use drydock_leader::limits::TIMER_PAUSE_MS;
+use drydock_leader::timers::{Due, Timers, Turn};
+use drydock_model::error::AwsError;
+use drydock_requests::Request;
+use drydock_services::ALL;
+use drydock_state::Command;
+use drydock_state::timer::Next;
+
+use crate::api::errors::ApiError;
+use crate::caller::Caller;
+use crate::core::Core;
+use crate::propose::Stamp;
+
+/// Runs until the leader's scope drops it.
+pub(super) async fn run(core: Arc<Core>, term: u64) {
+    let (mut timers, mut applied) = (Timers::default(), core.view.subscribe());
+    loop {
+        applied.mark_unchanged();
+        let now = core.clock.now_ms();
+        let turn = timers.next(&core.view.now().state, now);
+        match turn {
+            Turn::Call(due) => {
+                if let Err(error) = call(&core, term, &due).await {
+                    tracing::debug!(%error, "a timer's call will be repeated");
+                }
+            }
+            Turn::Again => tokio::task::yield_now().await,
+            Turn::Until(at) => {
+                let wait = at.map_or(Duration::MAX, |at| Duration::from_millis(at.saturating_sub(now)));
+                let changed = async {
+                    // The view lives as long as the core.
+                    drop(applied.changed().await);
+                    tokio::time::sleep(Duration::from_millis(TIMER_PAUSE_MS)).await;
+                };
+                drop(tokio::time::timeout(wait, changed).await);
+            }
+        }
+    }
+}
+
+async fn call(core: &Core, term: u64, due: &Due) -> Result<(), ApiError> {
+    let (caller, stamp) = (Caller::root((*due.scope).clone()), core.stamp(term));
+    let command = match decide(core, &due.action, &caller, &stamp).await {
+        Ok(command) => Ok(command),
+        Err(ApiError::Aws(error)) => Err(error.into()),
+        Err(error) => return Err(error),
+    };
+    let command = due.command(&core.view.now().state, command);
+    match core.propose_for(stamp.clone(), caller.clone(), command).await {
+        // The request is too large for an entry.
+        Err(ApiError::Aws(error)) => {
+            let refusal = due.command(&core.view.now().state, Err(error.into()));
+            core.propose_for(stamp, caller, refusal).await.map(drop)
+        }
+        proposed => proposed.map(drop),
+    }
+}
+
+async fn decide(core: &Core, action: &Next, caller: &Caller, stamp: &Stamp) -> Result<Command, ApiError> {
+    let request = match action {
+        Next::Write(call) => return Ok(Command::Call(call.clone())),
+        Next::Call { service, operation, request } => Some(Request::by_name(&ALL, service, operation, request)?),
+        Next::Idle | Next::At(_) => None,
+    };
+    let request =
+        request.filter(Request::is_write).ok_or_else(|| AwsError::client("A timer can only call a write."))?;
+    crate::write::check(&request, &caller.scope)?;
+    let request = core.prepared(&request, caller, stamp.term).await?;
+    core.decide(&request, caller, stamp.seed).await
+}

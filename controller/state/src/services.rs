@@ -1,0 +1,191 @@
+//! How the state reaches the services beside ECS, which are crates above this one. The state names none of them: it hands their calls
+//! to the [`Services`] that it was given, and asks them the questions of [`Integration`].
+
+use std::any::Any;
+use std::sync::Arc;
+
+use drydock_model::arn::Scope;
+use drydock_model::error::AwsError;
+use drydock_proto::agent::RootCreation;
+
+use crate::apply::{Answer, Apply, ClockShift};
+use crate::command::Call;
+use crate::document::DocumentKind;
+use crate::key::Millis;
+use crate::network::Made;
+use crate::query::Query;
+use crate::query::catalog::{Entry, Selection};
+use crate::row::Sealed;
+use crate::tables::State;
+use crate::timer::Timer;
+
+/// A list of services. Every replica of a cluster must have the same list.
+pub trait Services: Any + Sync {
+    /// Applies a write. Returns `None` if no service has the operation.
+    fn write(&self, apply: &mut Apply<'_>, call: &Call) -> Option<Answer>;
+    /// Answers a read, by the path of its rpc, with the encoded response. Returns `None` if no service has the operation.
+    fn read(&self, query: &Query<'_>, path: &str, request: &[u8]) -> Option<Result<Vec<u8>, AwsError>>;
+    /// The first schema of the log that has a write.
+    fn since(&self, path: &str) -> u32;
+    /// The kinds of documents that the services store.
+    fn kinds(&self) -> Vec<&'static DocumentKind>;
+    /// The timers of their documents.
+    fn timers(&self) -> Vec<&'static Timer>;
+    /// The services that answer ECS's questions.
+    fn integrations(&self) -> Vec<&'static dyn Integration>;
+    /// Describes up to `limit` resources of a region that are only recorded.
+    fn recorded(&self, state: &State, scope: &Scope, selection: Selection, limit: usize) -> Vec<Entry>;
+}
+
+/// The questions that ECS and other services ask, and the changes that they announce. A service implements the methods that concern
+/// its own resources. The first service that returns `Some` has answered.
+#[allow(unused_variables, reason = "the defaults ignore their arguments")]
+pub trait Integration: Sync {
+    /// Whether IAM's operations created the role with this ARN.
+    fn is_role(&self, state: &State, arn: &str) -> Option<bool> {
+        None
+    }
+
+    /// Whether Cloud Map has a namespace with this name or ARN.
+    fn is_namespace(&self, state: &State, scope: &Scope, name: &str) -> Option<bool> {
+        None
+    }
+
+    /// The types of the DNS records of a Cloud Map service.
+    fn records_of_registry(&self, state: &State, scope: &Scope, arn: &str) -> Option<Vec<String>> {
+        None
+    }
+
+    /// The root directory of an EFS access point, and how to create that directory.
+    fn root_of_access_point(&self, state: &State, scope: &Scope, id: &str) -> Option<(String, Option<RootCreation>)> {
+        None
+    }
+
+    /// The value of a parameter that AWS publishes.
+    fn public_parameter(&self, scope: &Scope, name: &str) -> Option<String> {
+        None
+    }
+
+    /// The number of a log group's metric filters.
+    fn metric_filter_count(&self, state: &State, scope: &Scope, group: &str) -> Option<usize> {
+        None
+    }
+
+    /// The capacity provider of the Auto Scaling group that has an EC2 instance.
+    fn provider_of_machine(&self, state: &State, scope: &Scope, id: &str) -> Option<Arc<str>> {
+        None
+    }
+
+    /// The minimum size of the Auto Scaling group with this name or ARN.
+    fn least_instances(&self, state: &State, scope: &Scope, group: &str) -> Option<u32> {
+        None
+    }
+
+    /// The availability zone of a recorded EC2 instance.
+    fn zone_of_instance(&self, state: &State, scope: &Scope, id: &str) -> Option<String> {
+        None
+    }
+
+    /// The Elastic IP address with this allocation id.
+    fn elastic_ip(&self, state: &State, scope: &Scope, allocation: &str) -> Option<String> {
+        None
+    }
+
+    /// The name of a security group.
+    fn security_group_name(&self, state: &State, scope: &Scope, id: &str) -> Option<String> {
+        None
+    }
+
+    /// The subnets, security groups and routes that EC2's operations created, in all regions.
+    fn network(&self, state: &State) -> Option<Made> {
+        None
+    }
+
+    /// The sealed values in the service's documents. Every service is asked.
+    fn sealed(&self, state: &State) -> Vec<Sealed> {
+        Vec::new()
+    }
+
+    /// Announces that a log group is being deleted.
+    fn log_group_deleted(&self, apply: &mut Apply<'_>, group: &str) {}
+
+    /// Announces that the clock was set, for times that [`crate::Document::shift_times`] can't reach.
+    fn clock_set(&self, apply: &mut Apply<'_>, shift: &ClockShift) {}
+}
+
+/// A state's services. They are code rather than data, so they take no part in comparisons, digests or snapshots.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Attached(pub(crate) Option<&'static dyn Services>);
+
+impl PartialEq for Attached {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl std::fmt::Debug for Attached {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.write_str("Services")
+    }
+}
+
+impl State {
+    /// Attaches services to a new or imported state, and derives the indices of their documents. A state without services halts at the
+    /// first [`Call`].
+    #[must_use]
+    pub fn with_services(mut self, services: &'static dyn Services) -> Self {
+        self.attached = Attached(Some(services));
+        self.index_documents(&services.kinds());
+        self.settle_network();
+        self
+    }
+
+    /// The attached services.
+    #[must_use]
+    pub fn other_services(&self) -> Option<&'static dyn Services> {
+        self.attached.0
+    }
+
+    /// Answers a read of a service at the time `now`, by the path of its rpc. Returns `None` if no service has the operation.
+    #[must_use]
+    pub fn read(&self, scope: &Scope, now: Millis, path: &str, request: &[u8]) -> Option<Result<Vec<u8>, AwsError>> {
+        self.other_services()?.read(&Query::at(self, scope, now), path, request)
+    }
+
+    /// The first answer that a service has to a question.
+    pub fn ask<T>(&self, question: impl FnMut(&'static dyn Integration) -> Option<T>) -> Option<T> {
+        self.integrations().into_iter().find_map(question)
+    }
+
+    pub(crate) fn integrations(&self) -> Vec<&'static dyn Integration> {
+        self.other_services().map(Services::integrations).unwrap_or_default()
+    }
+
+    /// Whether IAM's operations created the role with this ARN.
+    pub(crate) fn is_role(&self, arn: &str) -> bool {
+        self.ask(|service| service.is_role(self, arn)) == Some(true)
+    }
+}
+
+impl Apply<'_> {
+    /// Applies a write of a service.
+    pub(crate) fn call(&mut self, call: &Call) -> Answer {
+        if call.operation == crate::balancing::DRAINED {
+            return self.end_drains(&call.request);
+        }
+        self.state.other_services().and_then(|services| services.write(self, call)).unwrap_or_else(|| {
+            Err(self.contradiction(format!("a call of {}, which this build doesn't know", call.operation)).into())
+        })
+    }
+
+    /// Adds a role to the names that task definitions may use, or removes it.
+    pub fn set_role_exists(&mut self, arn: &str, exists: bool) {
+        let roles = &mut Arc::make_mut(&mut self.state.names).roles;
+        if exists {
+            roles.insert(arn.into());
+        } else {
+            roles.remove(arn);
+        }
+        self.network_changed();
+    }
+}

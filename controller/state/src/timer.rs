@@ -1,0 +1,140 @@
+//! Timers of documents, and the calls that they make exactly once.
+//!
+//! The leader asks a document what is due next whenever the document changes, and again at the time that the document names. A call
+//! for a document travels in the log with the document's version. `apply` runs the call and gives the result to the document in the
+//! same entry, or does neither if the document has changed. A new leader can therefore repeat any proposal safely.
+
+use drydock_model::error::AwsError;
+use serde_json::Value;
+
+use crate::apply::{Answer, Apply, Fail};
+use crate::command::{Call, Command};
+use crate::document::{Document, read};
+use crate::key::{DocumentKey, Millis};
+use crate::outcome::Outcome;
+use crate::query::Query;
+use crate::row::DocumentRow;
+
+/// What a document wants next.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Next {
+    /// Nothing, until the document changes.
+    Idle,
+    /// To be asked again at this time. Asking writes nothing, so a document may poll for a change elsewhere in the state.
+    At(Millis),
+    /// A write of any service, which is validated like a client's request.
+    Call {
+        /// The service's package: `ecs`.
+        service: String,
+        /// AWS's name of the operation: `UpdateService`.
+        operation: String,
+        /// The request, in AWS's JSON.
+        request: Value,
+    },
+    /// A write of the document's own service, which enters the log as it is.
+    Write(Call),
+}
+
+impl Next {
+    /// A [`Self::Call`].
+    #[must_use]
+    pub fn call(service: &str, operation: &str, request: Value) -> Self {
+        Self::Call { service: service.to_owned(), operation: operation.to_owned(), request }
+    }
+}
+
+/// Why a call for a document was refused.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Refusal {
+    /// AWS's name of the exception: `ServiceNotFoundException`.
+    pub exception: String,
+    /// The exception's message.
+    pub message: String,
+}
+
+impl From<AwsError> for Refusal {
+    fn from(error: AwsError) -> Self {
+        Self { exception: error.name.as_str().to_owned(), message: error.message }
+    }
+}
+
+/// A kind of documents that act by themselves.
+pub trait Timed: Document {
+    /// What is due for the document `name` at `query.now`.
+    fn next(&self, name: &str, query: &Query<'_>) -> Next;
+
+    /// Takes the result of the call that [`Self::next`] asked for. Store or remove the document here: a document that stays unchanged
+    /// asks again, and the call is repeated. The default suits calls that change the document themselves, or that are idempotent.
+    fn complete(self, _name: &str, _apply: &mut Apply<'_>, _result: Result<&Outcome, &Refusal>) {}
+}
+
+/// The timer of some documents, as a service exports it.
+#[derive(Clone, Copy)]
+pub struct Timer {
+    /// The [`Document::KIND`].
+    pub kind: &'static str,
+    /// The timer is for the documents whose names start with this prefix.
+    pub prefix: &'static str,
+    /// See [`Timed::next`].
+    pub next: fn(&DocumentRow, &Query<'_>) -> Next,
+    /// See [`Timed::complete`].
+    pub complete: fn(&DocumentRow, &mut Apply<'_>, Result<&Outcome, &Refusal>),
+}
+
+impl Timer {
+    /// The timer of all documents of a kind.
+    #[must_use]
+    pub const fn of<D: Timed>() -> Self {
+        Self {
+            kind: D::KIND,
+            prefix: "",
+            next: |row, query| read::<D>(row).next(&row.key.name, query),
+            complete: |row, apply, result| read::<D>(row).complete(&row.key.name, apply, result),
+        }
+    }
+
+    /// Whether the timer is for this document.
+    #[must_use]
+    pub fn is_for(&self, key: &DocumentKey) -> bool {
+        *key.kind == *self.kind && key.name.starts_with(self.prefix)
+    }
+}
+
+/// A write that a document asked for. The document is in the envelope's region and account.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ForDocument {
+    /// The [`Document::KIND`].
+    pub kind: String,
+    /// The document's name.
+    pub name: String,
+    /// The [`DocumentRow::version`] that asked.
+    pub version: u64,
+    /// The write, or the reason why the leader refused the request.
+    pub command: Result<Command, Refusal>,
+}
+
+impl Apply<'_> {
+    pub(crate) fn for_document(&mut self, call: &ForDocument) -> Answer {
+        let Some(scope) = self.state.scope_id(self.scope) else { return Ok(Outcome::Stale) };
+        let key = DocumentKey { scope, kind: call.kind.as_str().into(), name: call.name.as_str().into() };
+        if self.state.document_row(&key).is_none_or(|row| row.version() != call.version) {
+            return Ok(Outcome::Stale);
+        }
+        let timers = self.state.timers();
+        let timer = timers.into_iter().find(|timer| timer.is_for(&key));
+        let timer = timer.ok_or_else(|| self.contradiction(format!("a call for {}, which has no timer", call.kind)))?;
+        let result = match call.command.as_ref().map(|command| self.command(command)) {
+            // Nothing has happened, and the leader places the tasks again.
+            Ok(Ok(outcome @ Outcome::Rebind(_))) => return Ok(outcome),
+            Ok(Ok(outcome)) => Ok(outcome),
+            Ok(Err(Fail::Halt(halt))) => return Err(halt.into()),
+            Ok(Err(Fail::Refused(error))) => Err(error.into()),
+            Err(refusal) => Err(refusal.clone()),
+        };
+        // The write may have changed or removed the document.
+        if let Some(row) = self.state.document_row(&key).cloned() {
+            (timer.complete)(&row, self, result.as_ref());
+        }
+        Ok(Outcome::Done)
+    }
+}
