@@ -85,7 +85,7 @@ impl Machine {
         metrics: Metrics,
     ) -> Self {
         Self {
-            state: State::default().with_services(&drydock_services::ALL),
+            state: empty_state(),
             view,
             events,
             leaderships,
@@ -99,6 +99,11 @@ impl Machine {
             last_led: None,
         }
     }
+}
+
+/// The state before the first entry of the log.
+pub(crate) fn empty_state() -> State {
+    State::default().with_services(&drydock_services::ALL)
 }
 
 /// The state that a snapshot of `index` holds.

@@ -22,7 +22,7 @@ use prost::Message as _;
 use crate::blobs::folder::Folder;
 use crate::config::LogStoreKind;
 use crate::identity::{self, NoRandomness};
-use crate::machine::import;
+use crate::machine::{empty_state, import};
 use crate::members::{encode_context, member_name};
 use crate::peers::from_hex;
 use crate::run::store_of;
@@ -94,7 +94,7 @@ impl Remains {
     /// There is nothing in it, a controller runs on it, or it is damaged.
     pub fn read(folder: &Path) -> Result<Self, RecoveryError> {
         let nothing = || RecoveryError::Nothing { path: folder.to_owned() };
-        let read = offline::read(folder, Replay::default()).map_err(|error| in_use(folder, error))?;
+        let read = offline::read(folder, Replay(empty_state())).map_err(|error| in_use(folder, error))?;
         // A controller that never heard of its cluster has no members.
         let remains = read.filter(|remains| !remains.membership.is_empty()).ok_or_else(nothing)?;
         Ok(Self(remains, folder.to_owned()))
@@ -171,7 +171,7 @@ impl<R: Read> Backup<R> {
     fn unpack(mut self, folder: &Path, log_store: LogStoreKind) -> Result<usize, RecoveryError> {
         let mut broken = None;
         let whole = self.chunks.by_ref().map_while(|chunk| chunk.map_err(|error| broken = Some(error)).ok());
-        let imported = State::import(whole);
+        let imported = State::import(whole).map(|state| state.with_services(&drydock_services::ALL));
         if let Some(error) = broken {
             return Err(error.into());
         }
@@ -206,7 +206,7 @@ pub(crate) fn is_unwritten(state: &State) -> bool {
 /// # Errors
 /// The folder is damaged, or the disk failed.
 pub(crate) fn clear_unused(folder: &Path, by: RaftId) -> Result<bool, Fatal> {
-    let Some(remains) = offline::read(folder, Replay::default())? else { return Ok(true) };
+    let Some(remains) = offline::read(folder, Replay(empty_state()))? else { return Ok(true) };
     let nothing_decided = remains.index <= 1;
     if !is_unwritten(&remains.state_machine.0) || (remains.peers.contains(&by) && !nothing_decided) {
         return Ok(false);
@@ -241,7 +241,6 @@ fn keys(state: &State) -> Vec<String> {
 }
 
 /// The state alone: nobody reads it while the log is applied.
-#[derive(Default)]
 struct Replay(State);
 
 impl StateMachine for Replay {

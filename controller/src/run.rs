@@ -34,7 +34,7 @@ use crate::identity::{self, Seeds};
 use crate::joining::{self, NotTaken};
 use crate::leadership::Leaderships;
 use crate::limits::{DISK_LOOK, JOIN_RETRY, RUNTIME_BLOCKING_THREADS_MAX, RUNTIME_WORKERS, STOP_GRACE, UNACCEPTED_MAX};
-use crate::machine::{DirtyFeed, Machine};
+use crate::machine::{DirtyFeed, Machine, empty_state};
 use crate::members::{Directory, encode_context};
 use crate::metrics::Metrics;
 use crate::peers::server::PeerService;
@@ -359,12 +359,8 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let founds = matches!(start, Start::Bootstrap(_));
     let (directory, metrics) = (Directory::default(), Metrics::new());
     let links = Links::new(directory.clone(), tokio::runtime::Handle::current());
-    let (view, events, leaderships, dirty) = (
-        View::new(drydock_state::State::default().with_services(&drydock_services::ALL), 0),
-        EventRing::new(0),
-        Leaderships::new(),
-        DirtyFeed::default(),
-    );
+    let (view, events) = (View::new(empty_state(), 0), EventRing::new(0));
+    let (leaderships, dirty) = (Leaderships::new(), DirtyFeed::default());
     links.let_speak(!founds);
     let told = (leaderships.clone(), directory.clone(), dirty.clone());
     let machine = Machine::new(view.clone(), events.clone(), told, metrics.clone());

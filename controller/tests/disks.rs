@@ -2,6 +2,7 @@
 //! that isn't a member yet answers nobody.
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
+use crate::aws::raw;
 use crate::support::{Cluster, Member, PATIENCE, eventually};
 use drydock_controller::recovery::Remains;
 use drydock_controller::{Config, RunError};
@@ -139,6 +140,20 @@ async fn of_two_that_were_recovered_one_goes_on() {
     votes(&mut cluster, 1, 2).await;
     cluster.members.truncate(2);
     cluster.stop().await;
+}
+
+/// No snapshot exists yet, so recovery applies the write of IAM from the log.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn recovery_applies_the_writes_of_services() {
+    let mut cluster = Cluster::start(1).await;
+    let member = &mut cluster.members[0];
+    create(member, "before").await;
+    let body = "Action=CreateInstanceProfile&Version=2010-05-08&InstanceProfileName=web";
+    let head = "POST / HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Type: application/x-www-form-urlencoded";
+    let response = raw(member, format!("{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).as_bytes()).await;
+    assert_eq!(response.status, 200, "{}", response.body);
+    member.stop().await;
+    Remains::read(&member.config.data_dir).unwrap().recover().unwrap();
 }
 
 /// It founds a cluster, is told that one runs without it, and starts over to join that one.
