@@ -54,17 +54,16 @@ pub struct Due {
 }
 
 impl Due {
-    /// The command to propose, given the action's own command or the reason why the action is refused.
+    /// The command to propose, given the action's own command or the reason why the action is refused. Returns `None` if
+    /// the log's schema can't carry the refusal.
     #[must_use]
-    pub fn command(&self, state: &State, command: Result<Command, Refusal>) -> Command {
-        match command {
-            // Controllers of the previous release must be able to read the entry. The only timers that exist then are idempotent.
-            Ok(command) if state.schema() < SCHEMA_STRICTER => command,
-            command => {
-                let (kind, name) = (self.key.kind.to_string(), self.key.name.to_string());
-                Command::ForDocument(Box::new(ForDocument { kind, name, version: self.version, command }))
-            }
+    pub fn command(&self, state: &State, command: Result<Command, Refusal>) -> Option<Command> {
+        // Controllers of the previous release must be able to read the entry. The only timers that exist then are idempotent.
+        if state.schema() < SCHEMA_STRICTER {
+            return command.ok();
         }
+        let (kind, name) = (self.key.kind.to_string(), self.key.name.to_string());
+        Some(Command::ForDocument(Box::new(ForDocument { kind, name, version: self.version, command })))
     }
 }
 

@@ -50,14 +50,14 @@ async fn call(core: &Core, term: u64, due: &Due) -> Result<(), ApiError> {
         Err(ApiError::Aws(error)) => Err(error.into()),
         Err(error) => return Err(error),
     };
-    let command = due.command(&core.view.now().state, command);
-    match core.propose_for(stamp.clone(), caller.clone(), command).await {
+    let propose = async |command| {
+        let Some(command) = due.command(&core.view.now().state, command) else { return Ok(()) };
+        core.propose_for(stamp.clone(), caller.clone(), command).await.map(drop)
+    };
+    match propose(command).await {
         // The request is too large for an entry.
-        Err(ApiError::Aws(error)) => {
-            let refusal = due.command(&core.view.now().state, Err(error.into()));
-            core.propose_for(stamp, caller, refusal).await.map(drop)
-        }
-        proposed => proposed.map(drop),
+        Err(ApiError::Aws(error)) => propose(Err(error.into())).await,
+        proposed => proposed,
     }
 }
 

@@ -85,7 +85,7 @@ impl World {
             }
             other => panic!("{other:?} is no call"),
         };
-        due.command(&self.state, command.map_err(Into::into))
+        due.command(&self.state, command.map_err(Into::into)).expect("the schema carries refusals")
     }
 
     /// Makes all calls that timers have due at `self.now`, as the leader does. Returns their number.
