@@ -117,7 +117,7 @@ pub struct AwsFlags {
     aws_throttling: bool,
     /// Another local cloud, such as moto's server or LocalStack, that gets the requests for services that Drydock doesn't have, as
     /// http://127.0.0.1:5000 [they are refused].
-    #[arg(long, alias = "beyond", value_name = "URL", value_parser = fallback_endpoint)]
+    #[arg(long, visible_alias = "beyond", value_name = "URL", value_parser = fallback_endpoint)]
     fallback_endpoint: Option<String>,
 }
 

@@ -11,6 +11,8 @@ use drydock_tests::workspace;
 fn dependencies(selection: &str) -> Result<BTreeSet<String>> {
     let mut tree = Command::new(env!("CARGO"));
     tree.current_dir(workspace::root()).args(["tree", "--locked", "--prefix=none", "--format={p} {f}", selection]);
+    // Without a target, Cargo prints a crate only once if both a build script and a program use it.
+    tree.arg("--target=host-tuple");
     let printed = Run::of(&mut tree)?.ok()?;
     let others = printed.lines().filter(|line| !line.is_empty() && !line.starts_with("drydock-"));
     Ok(others.map(|line| line.trim_end_matches("(*)").trim_end().to_owned()).collect())

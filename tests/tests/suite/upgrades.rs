@@ -191,7 +191,15 @@ fn take_commands(release: &Release) -> Result<()> {
             help.is_ok_and(|help| help.stdout.contains(&format!("[{name}]")))
         })
     };
-    let gone: Vec<&str> = before.lines().filter(|line| !now.contains(line) && !is_optional(line)).collect();
+    // It also leaves out the aliases of flags.
+    let is_alias = |line: &str| {
+        line.split_once(" --").is_some_and(|(command, name)| {
+            let help = Run::of(Command::new(drydock_tests::binary()).args(command.split(' ')).arg("--help"));
+            help.is_ok_and(|help| help.stdout.contains(&format!("[aliases: --{name}]")))
+        })
+    };
+    let is_taken = |line: &str| now.contains(line) || is_optional(line) || is_alias(line);
+    let gone: Vec<&str> = before.lines().filter(|line| !is_taken(line)).collect();
     ensure!(gone.is_empty(), "the command line has no more: {gone:#?}");
     Ok(())
 }
