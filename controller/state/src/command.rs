@@ -20,7 +20,7 @@ use crate::timer::ForDocument;
 /// the first release did something else: whatever is behind [`SCHEMA_ACCOUNTS`]. Since 5, there are [`Command::Call`] and documents.
 /// Since 6, more requests behave as on AWS: whatever is behind [`SCHEMA_STRICTER`].
 ///
-/// A release that has another operation of [`crate::services`] than the one before has another schema.
+/// A release that adds a write to any service has a new schema.
 pub const SCHEMA: u32 = 6;
 /// The first whose tasks have such ids.
 pub(crate) const SCHEMA_AGED_IDS: u32 = 2;
@@ -142,7 +142,7 @@ pub enum Command {
     Parameter(ParameterChange),
     /// Changes the secrets store.
     Secret(SecretChange),
-    /// A write of one of [`crate::services`].
+    /// A write of a service beside ECS, which the attached [`crate::services::Services`] apply.
     Call(Call),
     /// A write whose result reaches the document that asked for it. Since [`SCHEMA_STRICTER`].
     ForDocument(Box<ForDocument>),

@@ -2,7 +2,8 @@
 //!
 //! The leader asks a document what is due next whenever the document changes, and again at the time that the document names. A call
 //! for a document travels in the log with the document's version. `apply` runs the call and gives the result to the document in the
-//! same entry, or does neither if the document has changed. A new leader can therefore repeat any proposal safely.
+//! same entry, or does neither if the document has changed. A new leader can therefore repeat any proposal safely, provided that the
+//! call or [`Timed::complete`] changes the document.
 
 use drydock_model::error::AwsError;
 use serde_json::Value;
