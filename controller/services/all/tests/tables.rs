@@ -173,7 +173,9 @@ fn a_namespace_is_there_at_once_and_stays_while_it_has_services() {
     let update = json!({
         "Id": made["Arn"], "Service": { "Description": "d", "DnsConfig": { "DnsRecords": [{ "Type": "A", "TTL": 20 }] } },
     });
-    done(&mut world, "servicediscovery:UpdateService", update);
+    let updated = done(&mut world, "servicediscovery:UpdateService", update);
+    let updated = done(&mut world, "servicediscovery:GetOperation", updated)["Operation"].take();
+    assert_eq!((&updated["Type"], &updated["Targets"]["SERVICE"]), (&json!("UPDATE_SERVICE"), &made["Id"]));
     let found = done(&mut world, "servicediscovery:GetService", json!({ "Id": made["Id"] }))["Service"].take();
     assert_eq!((&found["DnsConfig"]["DnsRecords"][0]["TTL"], &found["NamespaceId"]), (&json!(20), &id), "{found}");
     done(&mut world, "servicediscovery:DeleteService", json!({ "Id": made["Id"] }));

@@ -143,7 +143,7 @@ fn operation(records: &Records<'_>, given: &Members) -> Result<Members, AwsError
     let (verb, target) = id.split_once('-').unwrap_or_default();
     let noun = match target.split('-').next() {
         Some("ns") => "NAMESPACE",
-        Some("srv") => "TABLE",
+        Some("srv") => "SERVICE",
         _ => "",
     };
     if noun.is_empty() || !["create", "update", "delete"].contains(&verb) {
