@@ -149,8 +149,10 @@ async fn recovery_applies_the_writes_of_services() {
     let member = &mut cluster.members[0];
     create(member, "before").await;
     let body = "Action=CreateInstanceProfile&Version=2010-05-08&InstanceProfileName=web";
-    let head = "POST / HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Type: application/x-www-form-urlencoded";
-    let response = raw(member, format!("{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).as_bytes()).await;
+    let head = "POST / HTTP/1.1\r\nHost: iam.us-east-1.localhost\r\nContent-Type: application/x-www-form-urlencoded";
+    let response =
+        raw(member, format!("{head}\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}", body.len()).as_bytes())
+            .await;
     assert_eq!(response.status, 200, "{}", response.body);
     member.stop().await;
     Remains::read(&member.config.data_dir).unwrap().recover().unwrap();
