@@ -195,7 +195,7 @@ fn take_commands(release: &Release) -> Result<()> {
     let is_alias = |line: &str| {
         line.split_once(" --").is_some_and(|(command, name)| {
             let help = Run::of(Command::new(drydock_tests::binary()).args(command.split(' ')).arg("--help"));
-            help.is_ok_and(|help| help.stdout.contains(&format!("[aliases: --{name}]")))
+            help.is_ok_and(|help| help.stdout.contains(&format!("[alias: --{name}]")))
         })
     };
     let is_taken = |line: &str| now.contains(line) || is_optional(line) || is_alias(line);
