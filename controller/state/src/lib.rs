@@ -35,7 +35,6 @@ pub mod plan;
 mod posts;
 pub mod query;
 pub mod quotas;
-pub mod registries;
 pub mod row;
 pub mod services;
 mod snapshot;

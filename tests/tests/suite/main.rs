@@ -21,7 +21,6 @@ mod credentials;
 mod dashboard;
 mod definitions;
 mod deployments;
-mod discovery;
 mod documents;
 mod drivers;
 mod durability;
