@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use drydock_engine::{EffectId, JournalWrite, Restored};
 use drydock_proto::agent::{AssignedTask, Report};
@@ -23,6 +23,10 @@ use crate::error::AgentError;
 const QUEUE_MAX: usize = 256;
 /// So often is tried whether a disk that took nothing takes what waits.
 const AGAIN_AFTER: Duration = Duration::from_secs(1);
+/// The wait for sled's lock, and the time between two tries. After a journal is closed, sled's own threads or a child process that is
+/// just starting can hold its file for a moment. A journal that stays locked is an error, but isn't damaged.
+const LOCK_MAX: Duration = Duration::from_secs(3);
+const LOCK_RETRY: Duration = Duration::from_millis(10);
 /// sled's page cache, bytes: the journal is read at start only.
 const CACHE_BYTES: u64 = 256 * 1_024;
 
@@ -63,6 +67,7 @@ impl Journal {
             Ok(opened) => opened,
             // Nothing is wrong with it.
             Err(why) if is_full(&why) => return Err(AgentError::disk(&path)(why.kind().into())),
+            Err(why) if why.kind() == io::ErrorKind::WouldBlock => return Err(AgentError::Journal(why.to_string())),
             Err(why) => {
                 let aside = aside(folder);
                 tracing::warn!(%why, aside = %aside.display(), "the journal can't be read: it is moved aside, the controllers and the runtime know the rest");
@@ -218,9 +223,21 @@ impl Store {
     fn open(path: &Path) -> io::Result<(Self, Restored)> {
         let settings =
             sled::Config::new().path(path).cache_capacity(CACHE_BYTES).flush_every_ms(None).mode(sled::Mode::LowSpace);
-        // sled panics on some damages.
-        let opened = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| settings.open()));
-        let db = opened.map_err(|_| io::Error::other("sled panicked"))??;
+        let deadline = Instant::now() + LOCK_MAX;
+        let db = loop {
+            // sled panics on some damages.
+            let opened = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| settings.open()));
+            match opened.map_err(|_| io::Error::other("sled panicked"))? {
+                // Only the text tells this error from others.
+                Err(sled::Error::Io(error)) if error.to_string().contains("could not acquire lock") => {
+                    if Instant::now() >= deadline {
+                        return Err(io::Error::new(io::ErrorKind::WouldBlock, error));
+                    }
+                    std::thread::sleep(LOCK_RETRY);
+                }
+                opened => break opened?,
+            }
+        };
         let store = Self { db, path: path.to_owned() };
         let restored = store.read()?;
         Ok((store, restored))
@@ -298,6 +315,17 @@ mod tests {
     async fn write(journal: &mut Journal, id: u64, writes: Vec<JournalWrite>) {
         journal.write(EffectId(id), writes).await.unwrap();
         assert_eq!(journal.synced.recv().await.unwrap().unwrap(), EffectId(id));
+    }
+
+    #[tokio::test]
+    async fn a_locked_journal_is_not_taken_for_damaged() {
+        let temp = tempfile::tempdir().unwrap();
+        let (mut journal, _) = Journal::open(temp.path()).unwrap();
+        write(&mut journal, 1, vec![JournalWrite::Sequence(3)]).await;
+        let refused = Journal::open(temp.path()).unwrap_err();
+        assert!(refused.to_string().contains("could not acquire lock"), "{refused}");
+        journal.close().await;
+        assert_eq!(Journal::open(temp.path()).unwrap().1.sequence, 3);
     }
 
     #[tokio::test]
