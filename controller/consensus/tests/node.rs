@@ -96,9 +96,9 @@ fn a_node_far_behind_is_brought_up_by_a_snapshot_file() {
             cluster.handle(cluster.wait_leader(LONG)).status().first_index > 500
         });
         cluster.start(away);
-        // A status may be a tick old: what counts is what was applied.
+        // The status is published once a tick, so it can lag behind the applied entries.
         wait_for(LONG, || cluster.payloads(away) == cluster.payloads(leader));
-        assert!(cluster.handle(away).status().snapshot_index > 1);
+        wait_for(LONG, || cluster.handle(away).status().snapshot_index > 1);
         // And it starts again from that snapshot.
         cluster.kill(away);
         cluster.start(away);
