@@ -1,9 +1,8 @@
 //! The command line: every noun, verb and option, and what each command is about. No behaviour.
 
-use std::any::TypeId;
 use std::path::PathBuf;
 
-use clap::builder::NonEmptyStringValueParser;
+use clap::builder::{NonEmptyStringValueParser, ValueParser};
 use clap::{Arg, Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use crate::commands::locate::Subject;
@@ -89,7 +88,8 @@ Options of every command:
 /// Refuses empty names, of all its subcommands, too.
 fn named(command: clap::Command) -> clap::Command {
     let is_name = |argument: &Arg| {
-        let is_text = argument.get_value_parser().type_id() == TypeId::of::<String>();
+        // A flag with a parser of its own keeps that parser. Only clap's debug output tells parsers of one type apart.
+        let is_text = format!("{:?}", argument.get_value_parser()) == format!("{:?}", ValueParser::string());
         is_text && !MAY_BE_EMPTY.contains(&argument.get_id().as_str())
     };
     // An empty variable of the environment is none.
@@ -308,6 +308,17 @@ impl Command {
 #[cfg(test)]
 mod tests {
     use super::read_from;
+
+    #[test]
+    fn a_flag_with_its_own_parser_refuses_bad_text() {
+        for (flag, good, bad) in
+            [("--fallback-endpoint", "http://127.0.0.1:5000", "nonsense"), ("--public-name", "ecs.test", "a b")]
+        {
+            let read = |value| read_from(["drydock", "up", flag, value].into_iter().map(Into::into));
+            assert!(read(good).is_ok(), "{flag} {good}");
+            assert!(read(bad).is_err_and(|error| error.to_string().contains(flag)), "{flag} {bad}");
+        }
+    }
 
     #[test]
     fn what_names_something_is_never_empty() {
