@@ -9,7 +9,7 @@ use drydock_model::error::AwsError;
 use drydock_requests::Request;
 use drydock_services::ALL;
 use drydock_state::Command;
-use drydock_state::timer::Next;
+use drydock_state::timer::{Next, Refusal};
 
 use crate::api::errors::ApiError;
 use crate::caller::Caller;
@@ -45,11 +45,14 @@ pub(super) async fn run(core: Arc<Core>, term: u64) {
 
 async fn call(core: &Core, term: u64, due: &Due) -> Result<(), ApiError> {
     let (caller, stamp) = (Caller::root((*due.scope).clone()), core.stamp(term));
-    let command = match decide(core, &due.action, &caller, &stamp).await {
+    let command: Result<Command, Refusal> = match decide(core, &due.action, &caller, &stamp).await {
         Ok(command) => Ok(command),
         Err(ApiError::Aws(error)) => Err(error.into()),
         Err(error) => return Err(error),
     };
+    if let Err(refusal) = &command {
+        tracing::debug!(?refusal, "a timer's call was refused");
+    }
     let propose = async |command| {
         let Some(command) = due.command(&core.view.now().state, command) else { return Ok(()) };
         core.propose_for(stamp.clone(), caller.clone(), command).await.map(drop)
