@@ -7,8 +7,8 @@ use clap::{Arg, Args, CommandFactory as _, FromArgMatches as _, Parser, Subcomma
 
 use crate::commands::locate::Subject;
 use crate::commands::{
-    account_setting, attribute, capacity_provider, cluster, container_instance, controller, edge, events, exec,
-    listener, load_balancer, logs, names, parameter, secret, service, service_deployment, target_group, task,
+    account_setting, attribute, capacity_provider, cluster, container_instance, controller, discover, edge, events,
+    exec, listener, load_balancer, logs, names, parameter, secret, service, service_deployment, target_group, task,
     task_definition, task_set,
 };
 use crate::hello;
@@ -250,6 +250,8 @@ pub enum Command {
     /// Subnets with their zones, security groups and roles, which tasks name and which aren't here.
     #[command(subcommand)]
     Names(names::Verb),
+    /// Shows the DNS records that a task gets for a name of Cloud Map or Route 53.
+    Discover(discover::Arguments),
     /// Shows what happens: task, instance and service events.
     Events(events::Arguments),
     /// Rehearses a scenario in virtual time: deployments, outages and load on a pretended fleet.
@@ -278,6 +280,12 @@ pub enum Command {
     /// The web server of the built-in example image.
     #[command(hide = true)]
     ServeHello(hello::Arguments),
+    /// The process in the container that an agent starts to serve the networks of its tasks.
+    #[command(hide = true)]
+    NetworkHelper {
+        /// The folder for the socket on which the agent reaches it.
+        folder: PathBuf,
+    },
 }
 
 impl Command {

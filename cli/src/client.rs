@@ -41,7 +41,7 @@ const PAUSE_MIN: Duration = Duration::from_millis(50);
 /// Longest wait between two rounds.
 const PAUSE_MAX: Duration = Duration::from_millis(800);
 /// Bytes of one answer. A page of 100 described tasks of ten containers each stays far below.
-const ANSWER_BYTES_MAX: usize = 32 * 1024 * 1024;
+pub const ANSWER_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Endpoints of one client. More is refused.
 const ENDPOINTS_MAX: usize = 32;
 
@@ -192,7 +192,8 @@ impl Client {
         .await
     }
 
-    async fn call<Q: Clone, A>(
+    /// Like [`Self::open`], for any service of the controllers.
+    pub(crate) async fn call<Q: Clone, A>(
         &self,
         kind: Kind,
         request: Q,

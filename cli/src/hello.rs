@@ -11,7 +11,7 @@ use crate::failure::Failure;
 use crate::output;
 use crate::processes::stop_signal;
 
-/// Bytes of a request that are read; the rest is ignored.
+/// Bytes of a request or a response that are read; the rest is ignored.
 const REQUEST_BYTES_MAX: usize = 4_096;
 /// Wait for a request, and for its answer to be taken.
 const EXCHANGE_MAX: Duration = Duration::from_secs(5);
@@ -19,11 +19,17 @@ const EXCHANGE_MAX: Duration = Duration::from_secs(5);
 const CONNECTIONS_MAX: usize = 64;
 
 /// Arguments of the command.
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Args)]
 pub struct Arguments {
     /// The port, on all addresses.
     #[arg(long, default_value_t = 80)]
     port: u16,
+    /// What the server calls itself in its responses.
+    #[arg(long, default_value = "Drydock")]
+    name: String,
+    /// Another server, whose response is added to each response of this one.
+    #[arg(long, value_name = "HOST:PORT")]
+    call: Option<String>,
 }
 
 /// Serves until SIGTERM or Ctrl-C. (A process with id 1 has no default action for signals.)
@@ -48,8 +54,9 @@ pub async fn run(arguments: &Arguments) -> Result<(), Failure> {
             () = &mut stop => return output::print("stopping\n"),
             accepted = listener.accept() => {
                 let Ok((connection, peer)) = accepted else { continue };
+                let arguments = arguments.clone();
                 tokio::spawn(async move {
-                    if let Ok(Ok(path)) = tokio::time::timeout(EXCHANGE_MAX, answer(connection)).await {
+                    if let Ok(Ok(path)) = tokio::time::timeout(EXCHANGE_MAX, answer(connection, &arguments)).await {
                         // The log is what `drydock logs` shows of the example; without a reader there is nothing to do.
                         let _ = output::print(&format!("{peer} GET {path}\n"));
                     }
@@ -60,15 +67,34 @@ pub async fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
 }
 
-async fn answer(mut connection: TcpStream) -> std::io::Result<String> {
+async fn answer(mut connection: TcpStream, arguments: &Arguments) -> std::io::Result<String> {
     let mut request = vec![0; REQUEST_BYTES_MAX];
     let length = connection.read(&mut request).await?;
     let text = String::from_utf8_lossy(&request[..length]);
     let path = text.split_ascii_whitespace().nth(1).unwrap_or("/").to_owned();
     let host = std::fs::read_to_string("/etc/hostname").unwrap_or_default();
-    let body = format!("Hello from Drydock, container {}\n", host.trim());
-    let head = format!("HTTP/1.1 200 OK\r\ncontent-type: text/plain\r\ncontent-length: {}\r\n", body.len());
+    let (status, more) = match &arguments.call {
+        None => ("200 OK", String::new()),
+        Some(server) => match call(server).await {
+            Ok(body) => ("200 OK", body),
+            Err(error) => ("502 Bad Gateway", format!("{server}: {error}\n")),
+        },
+    };
+    let body = format!("Hello from {}, container {}\n{more}", arguments.name, host.trim());
+    let head = format!("HTTP/1.1 {status}\r\ncontent-type: text/plain\r\ncontent-length: {}\r\n", body.len());
     connection.write_all(format!("{head}connection: close\r\n\r\n{body}").as_bytes()).await?;
     connection.shutdown().await?;
     Ok(path)
+}
+
+/// The body of another such server's response.
+async fn call(server: &str) -> std::io::Result<String> {
+    let mut connection = TcpStream::connect(server).await?;
+    connection.write_all(format!("GET / HTTP/1.1\r\nhost: {server}\r\nconnection: close\r\n\r\n").as_bytes()).await?;
+    let mut response = String::new();
+    connection.take(REQUEST_BYTES_MAX as u64).read_to_string(&mut response).await?;
+    match response.split_once("\r\n\r\n") {
+        Some((head, body)) if head.starts_with("HTTP/1.1 200") => Ok(body.to_owned()),
+        other => Err(std::io::Error::other(other.map_or("no response", |(_, body)| body.trim_end()))),
+    }
 }

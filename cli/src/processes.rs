@@ -380,6 +380,17 @@ pub fn agent(flags: AgentFlags, options: &Options) -> Result<(), Failure> {
     })
 }
 
+/// Runs an agent's network helper until nobody needs it.
+///
+/// # Errors
+/// Its socket can't be opened.
+pub fn network_helper(folder: &std::path::Path) -> Result<(), Failure> {
+    log_to_stderr();
+    on_one_thread(async {
+        drydock_node_agent::helper::run(folder).await.map_err(Failure::system("the network helper can't run"))
+    })
+}
+
 /// Runs an edge until it is stopped.
 ///
 /// # Errors
@@ -500,6 +511,7 @@ fn agent_config(flags: AgentFlags, options: &Options) -> Result<AgentConfig, Fai
     if config.controllers.is_empty() {
         config.controllers = options.endpoints().split(',').map(|address| address.trim().to_owned()).collect();
     }
+    config.program = std::env::current_exe().ok();
     config.data_dir = flags.data_dir.unwrap_or(config.data_dir);
     config.name = flags.name.or(config.name);
     config.machine = flags.machine.or(config.machine);

@@ -257,7 +257,9 @@ pub const JOIN_RETRY: Duration = Duration::from_millis(500);
 pub const DISK_LOOK: Duration = Duration::from_secs(1);
 /// Wait for the first message of an edge.
 pub const EDGE_HELLO_MAX: Duration = Duration::from_secs(5);
-/// Time between two tables for an edge: what changes meanwhile is in the next one.
+/// Entries of the directory in one message to a resolver. Further entries follow in the next message.
+pub const DIRECTORY_ENTRIES_MAX: usize = 2_000;
+/// Time between two updates for an edge or a resolver: what changes meanwhile is in the next one.
 pub const EDGE_TABLE_PAUSE: Duration = Duration::from_millis(50);
 /// Time without a leader after which edges are sent to another controller.
 pub const EDGE_LEADERLESS_MAX: Duration = Duration::from_secs(10);

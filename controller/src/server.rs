@@ -10,6 +10,7 @@ use drydock_proto::control::control_server::ControlServer;
 use drydock_proto::edge::edge_control_server::EdgeControlServer;
 use drydock_proto::raft::blobs_server::BlobsServer;
 use drydock_proto::raft::peer_server::PeerServer;
+use drydock_proto::resolver::directory_server::DirectoryServer;
 use drydock_services::ALL;
 use futures_util::TryStreamExt as _;
 use tokio::net::TcpListener;
@@ -19,6 +20,7 @@ use tonic::transport::server::TcpIncoming;
 
 use crate::api::agents::AgentApi;
 use crate::api::control::ControlApi;
+use crate::api::directory::DirectoryApi;
 use crate::api::edges::EdgeApi;
 use crate::api::operations::Operations;
 use crate::api::store::StoreApi;
@@ -37,11 +39,12 @@ use crate::limits::{
 use crate::peers::server::PeerService;
 
 /// The services of the API port beside AWS's.
-const OWN_SERVICES: [&str; 7] = [
+const OWN_SERVICES: [&str; 8] = [
     "drydock.control.v1.Control",
     "drydock.agent.v1.AgentControl",
     "drydock.agent.v1.Store",
     "drydock.edge.v1.EdgeControl",
+    "drydock.resolver.v1.Directory",
     "grpc.health.v1.Health",
     "grpc.reflection.v1.ServerReflection",
     "grpc.reflection.v1alpha.ServerReflection",
@@ -96,6 +99,7 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
         .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
     let edges = EdgeControlServer::new(EdgeApi { core: Arc::clone(&core), stop: stop.clone() })
         .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
+    let directory = DirectoryServer::new(DirectoryApi { core: Arc::clone(&core), stop: stop.clone() });
     let store = StoreServer::new(StoreApi { core: Arc::clone(&core) });
     let watched = Arc::clone(&core);
     let clients = incoming(listener).inspect_ok(move |stream| {
@@ -129,6 +133,7 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
         .add_service(agents)
         .add_service(store)
         .add_service(edges)
+        .add_service(directory)
         .add_service(health_server)
         .add_service(reflection().build_v1().map_err(refused)?)
         .add_service(reflection().build_v1alpha().map_err(refused)?)

@@ -266,6 +266,7 @@ async fn reflection_lists_what_the_port_serves() {
         "drydock.edge.v1.EdgeControl",
         "drydock.ecs.v1.Ecs",
         "drydock.logs.v1.Logs",
+        "drydock.resolver.v1.Directory",
         "drydock.secretsmanager.v1.SecretsManager",
         "drydock.ssm.v1.Ssm",
         "grpc.health.v1.Health",

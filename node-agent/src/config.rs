@@ -73,6 +73,9 @@ pub struct Config {
     pub simulated: SimulatedConfig,
     /// Pretends many container instances in place of one, each with these settings, by the simulated runtime alone.
     pub fleet: Option<FleetConfig>,
+    /// The `drydock` program, which the network helper runs. There is no helper without it.
+    #[serde(skip)]
+    pub program: Option<PathBuf>,
 }
 
 /// Container instances that one process pretends. Nothing of their containers outlives it.
@@ -152,6 +155,8 @@ pub struct DockerConfig {
     /// Docker network of your own that awsvpc tasks are in. Its range must hold those of their subnets. Default: one for the
     /// VPC's range, made by the first agent that needs it.
     pub awsvpc_network: Option<String>,
+    /// Whether the agent starts its network helper, a container that may enter the network namespaces of tasks.
+    pub network_helper: bool,
     /// Addresses of this machine for tasks that ask for a public one (`assignPublicIp`), as a range. Default: there are none.
     #[serde(deserialize_with = "range")]
     pub public_addresses: Option<Cidr>,
@@ -247,6 +252,7 @@ impl Default for Config {
             docker: DockerConfig::default(),
             simulated: SimulatedConfig::default(),
             fleet: None,
+            program: None,
         }
     }
 }
@@ -270,6 +276,7 @@ impl Default for DockerConfig {
             image_pull_behavior: PullBehavior::default(),
             image_cleanup: true,
             awsvpc_network: None,
+            network_helper: true,
             public_addresses: None,
             bind_ip: "0.0.0.0".into(),
             port_forwarder: None,

@@ -3,8 +3,8 @@
 //! One loop (`agent.rs`) feeds the pure engine (`drydock-engine`) and does what it returns. Around it: the session with
 //! the leading controller (`session.rs`), the journal (`journal.rs`), the runtimes ([`runtime`]), log reads
 //! (`log_read.rs`), the room on the disk (`disk.rs`), commands in containers (`exec.rs`), the log streams of `awslogs` (`logs/`), the endpoint that containers ask
-//! (`endpoint/`), and what both it and security groups do inside a task's network namespace (`namespace.rs`, `netfilter.rs`). A
-//! pretended fleet is many of them (`fleet.rs`).
+//! (`endpoint/`), and what both it and security groups do inside a task's network namespace (`namespace.rs`, `netfilter.rs`). The
+//! network [`helper`] serves DNS there. A pretended fleet is many of them (`fleet.rs`).
 //!
 //! Architecture invariants:
 //! - No decision about a task is taken here: it is the engine's, or it is in a runtime's mapping of ECS's words.
@@ -24,6 +24,7 @@ pub mod error;
 mod exec;
 mod fetch;
 mod fleet;
+pub mod helper;
 mod identity;
 mod journal;
 pub mod leftovers;
@@ -52,6 +53,7 @@ use crate::config::{Awslogs as AwslogsChoice, RuntimeChoice, ServesChoice};
 use crate::disk::Disk;
 use crate::endpoint::{Endpoint, Question, credentials};
 use crate::fetch::Fetcher;
+use crate::helper::Helper;
 use crate::identity::{DataDir, Identity};
 use crate::journal::Journal;
 use crate::logs::Awslogs;
@@ -102,10 +104,13 @@ async fn run_until(config: Config, mut shutdown: Shutdown<'_>) -> Result<(), Age
         Some(docker) => {
             let config = Config { machine: config.machine.clone().or_else(attributes::machine_name), ..config };
             credentials::check(&config.credentials);
+            let helper = Helper::new(&config, docker.docker.clone(), &identity.instance_token, &data.path);
+            let helper = helper.filter(|_| docker.is_local());
             let (endpoint, questions) =
-                Endpoint::open(&config, docker.docker.clone(), clock, &data, &mut identity).await?;
+                Endpoint::open(&config, docker.docker.clone(), helper.clone(), clock, &data, &mut identity).await?;
             let docker = docker
                 .with_endpoint(endpoint)
+                .with_helper(helper)
                 .with_credentials(config.credentials.clone())
                 .on_ec2_instance(config.ec2_instance_id.clone())
                 .kept_in(&data.path);

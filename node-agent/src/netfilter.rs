@@ -3,6 +3,7 @@
 //!
 //! The numbers are those of `linux/netfilter/nf_tables.h` and `nfnetlink.h`.
 
+use std::borrow::Cow;
 use std::io;
 use std::net::Ipv4Addr;
 
@@ -10,6 +11,7 @@ use drydock_model::cidr::Cidr;
 use rustix::net::netlink::{NETFILTER, SocketAddrNetlink};
 use rustix::net::sockopt::{set_socket_send_buffer_size, set_socket_send_buffer_size_force};
 use rustix::net::{AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, recv, sendto, socket_with};
+use serde::{Deserialize, Serialize};
 
 /// Addresses in one message: an attribute has at most 64 KiB.
 const ELEMENTS_A_MESSAGE: usize = 1_000;
@@ -24,9 +26,9 @@ const NEW_SET: u16 = 9;
 const NEW_SET_ELEMENT: u16 = 12;
 
 /// A table with one chain.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Table {
-    pub(crate) name: &'static str,
+    pub(crate) name: Cow<'static, str>,
     pub(crate) chain: Chain,
     /// Sets of addresses by name, for [`Match::From`].
     pub(crate) sets: Vec<(String, Vec<Ipv4Addr>)>,
@@ -34,7 +36,7 @@ pub(crate) struct Table {
 }
 
 /// Where packets are looked at.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Chain {
     /// What arrives, IPv6 too: what no rule accepts is dropped.
     Input,
@@ -45,13 +47,13 @@ pub(crate) enum Chain {
 }
 
 /// What is done with packets that match all.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Rule {
     pub(crate) matches: Vec<Match>,
     pub(crate) verdict: Verdict,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Match {
     /// Answers, and what belongs to a connection that was let in or begun here.
     Established,
@@ -61,18 +63,34 @@ pub(crate) enum Match {
     ToLoopback,
     Ipv4,
     /// IPv4 alone from here on.
-    Source(Cidr),
+    Source(#[serde(with = "range")] Cidr),
     /// From an address of a set.
     From(String),
     Destination(Ipv4Addr),
     /// To an address of a range.
-    Towards(Cidr),
+    Towards(#[serde(with = "range")] Cidr),
     Protocol(u8),
     /// TCP and UDP: to a port from the first to the second.
     Ports(u16, u16),
+    /// From a socket with this mark.
+    Mark(u32),
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// A range as its text, for the network helper.
+mod range {
+    use drydock_model::cidr::Cidr;
+    use serde::{Deserialize as _, Deserializer, Serializer};
+
+    pub(super) fn serialize<S: Serializer>(range: &Cidr, to: S) -> Result<S::Ok, S::Error> {
+        to.collect_str(range)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Cidr, D::Error> {
+        String::deserialize(from)?.parse().map_err(serde::de::Error::custom)
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Verdict {
     Accept,
     /// To this port of the own machine.
@@ -161,6 +179,7 @@ impl Bytes {
     }
 
     fn matching(&mut self, one: &Match) {
+        const MARK: u32 = 3;
         const INTERFACE: u32 = 4;
         const OUTGOING_INTERFACE: u32 = 5;
         const FAMILY: u32 = 15;
@@ -205,6 +224,10 @@ impl Bytes {
             Match::Protocol(protocol) => {
                 self.meta(PROTOCOL);
                 self.compare(EQUAL, &[*protocol]);
+            }
+            Match::Mark(mark) => {
+                self.meta(MARK);
+                self.compare(EQUAL, &mark.to_ne_bytes());
             }
             Match::Ports(first, last) => {
                 self.payload(2, 2, 2);
@@ -288,7 +311,7 @@ const CHAIN: &str = "all";
 fn transaction(table: &Table) -> Batch {
     const INET: u8 = 1;
     const IPV4: u8 = 2;
-    let name = table.name;
+    let name = &*table.name;
     let mut batch = Batch::new(if table.chain == Chain::OutputNat { IPV4 } else { INET });
     let named = |it: &mut Bytes| {
         it.text(1, name);
@@ -331,15 +354,15 @@ fn transaction(table: &Table) -> Batch {
 fn chain(it: &mut Bytes, table: &Table) {
     const DROP: u32 = 0;
     const ACCEPT: u32 = 1;
-    /// Hooks and priorities: input, filter; output, destination NAT.
+    /// Hooks and priorities: input, filter; output, just before the destination NAT that leads to Docker's own resolver.
     const INPUT: (u32, i32) = (1, 0);
-    const OUTPUT: (u32, i32) = (3, -100);
+    const OUTPUT: (u32, i32) = (3, -110);
     let ((hook, priority), policy, kind) = match table.chain {
         Chain::Input => (INPUT, DROP, "filter"),
         Chain::Output => ((OUTPUT.0, 0), DROP, "filter"),
         Chain::OutputNat => (OUTPUT, ACCEPT, "nat"),
     };
-    it.text(1, table.name).text(3, CHAIN);
+    it.text(1, &table.name).text(3, CHAIN);
     it.nested(4, |place| {
         place.number(1, hook).attribute(2, &priority.to_be_bytes());
     });

@@ -89,7 +89,7 @@ def others():
     kms = Service("kms")
     key = kms.create_key(Description="left")["KeyMetadata"]
     assert key["CreationDate"].year > 2000, key
-    names = Service("servicediscovery")
+    names = boto3.client("servicediscovery", endpoint_url=next(ENDPOINTS))
     operation = names.create_http_namespace(Name="left")["OperationId"]
     assert names.get_operation(OperationId=operation)["Operation"]["Status"] == "SUCCESS"
 

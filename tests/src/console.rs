@@ -2,11 +2,12 @@
 //! that end in `\` or stand between single quotes, and what follows is its output.
 
 /// Pages whose commands the suite `documents` runs, from the first to the last, against a cluster of their own.
-pub const PAGES_RUN: [&str; 11] = [
+pub const PAGES_RUN: [&str; 12] = [
     "README.md",
     "docs/ci.md",
     "docs/cli.md",
     "docs/aws.md",
+    "docs/discovery.md",
     "docs/load-balancing.md",
     "docs/logs.md",
     "docs/names.md",

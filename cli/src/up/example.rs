@@ -10,10 +10,11 @@ use drydock_proto::ecs::{
     CreateServiceRequest, DescribeTaskDefinitionRequest, ListTasksRequest, RegisterTaskDefinitionRequest,
     RunTaskRequest, Service, Task, UpdateServiceRequest,
 };
+use drydock_proto::elasticloadbalancingv2::TargetTypeEnum;
 use serde::de::DeserializeOwned;
 
 use super::console::Console;
-use super::{example_address, image};
+use super::{example_address, example_shop, image};
 use crate::client::{Kind, client_token};
 use crate::commands::service::{event_for_people, event_line};
 use crate::commands::{Context, pages, task, task_definition, wait};
@@ -33,6 +34,8 @@ const POLL: Duration = Duration::from_millis(200);
 pub enum Example {
     /// A service of three web servers.
     Web,
+    /// Three services that find each other by name, behind a load balancer.
+    Shop,
     /// A service whose worker waits for two other containers of its task.
     Worker,
     /// Two tasks that do their work and end.
@@ -40,11 +43,12 @@ pub enum Example {
 }
 
 impl Example {
-    /// Its name: that of its folder and of what it creates.
+    /// The name of the service or the task definition that it is about.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
             Example::Web => "web",
+            Example::Shop => "front",
             Example::Worker => "worker",
             Example::Job => "job",
         }
@@ -53,6 +57,7 @@ impl Example {
     fn task_definition(self) -> &'static str {
         match self {
             Example::Web => include_str!("../../../examples/web/task-definition.json"),
+            Example::Shop => include_str!("../../../examples/shop/front.json"),
             Example::Worker => include_str!("../../../examples/worker/task-definition.json"),
             Example::Job => include_str!("../../../examples/job/task-definition.json"),
         }
@@ -61,6 +66,7 @@ impl Example {
     fn service(self) -> Option<&'static str> {
         match self {
             Example::Web => Some(include_str!("../../../examples/web/service.json")),
+            Example::Shop => Some(include_str!("../../../examples/shop/service.json")),
             Example::Worker => Some(include_str!("../../../examples/worker/service.json")),
             Example::Job => None,
         }
@@ -69,7 +75,7 @@ impl Example {
 
 const JOB_RUN: &str = include_str!("../../../examples/job/run-task.json");
 
-fn embedded<T: DeserializeOwned>(text: &str, shape: Shape) -> Result<T, Failure> {
+pub(super) fn embedded<T: DeserializeOwned>(text: &str, shape: Shape) -> Result<T, Failure> {
     Ok(from_text(&format!("the built-in {} file", shape.wrapper), text, shape)?.request)
 }
 
@@ -89,6 +95,9 @@ pub async fn show(
         register(context, console, example, docker).await?;
         return job(context, console).await.map(|()| None);
     };
+    if example == Example::Shop {
+        example_shop::start_backends(context, console, service, docker).await?;
+    }
     let (found, _) = pages::services(&context.client, &context.cluster, &[name.to_owned()]).await?;
     match found.into_iter().find(|service| service.status.as_deref() == Some("ACTIVE")) {
         Some(kept) => keep(context, console, example, docker, &kept).await?,
@@ -97,8 +106,14 @@ pub async fn show(
             let mut request: CreateServiceRequest = embedded(service, SERVICE)?;
             request.cluster = context.in_cluster();
             request.client_token = Some(client_token()?);
-            if example == Example::Web {
-                request.load_balancers = vec![example_address::prepare(context, name).await?];
+            (request.service_name, request.task_definition) = (Some(name.to_owned()), Some(name.to_owned()));
+            let target_type = match example {
+                Example::Web => Some(TargetTypeEnum::Instance),
+                Example::Shop => Some(TargetTypeEnum::Ip),
+                Example::Worker | Example::Job => None,
+            };
+            if let Some(target_type) = target_type {
+                request.load_balancers = vec![example_address::prepare(context, name, target_type).await?];
             }
             context.client.ask(Kind::Idempotent, request).await?;
             console.line(&format!("created service {name}"));
@@ -169,11 +184,11 @@ async fn register(
         images(docker, console, example, &mut request).await?;
     }
     let answer = task_definition::register(context, request).await?;
-    console.line(&format!(
-        "{} (examples/{}/task-definition.json)",
-        task_definition::registered(&answer),
-        example.name()
-    ));
+    let file = match example {
+        Example::Shop => "shop/front".to_owned(),
+        _ => format!("{}/task-definition", example.name()),
+    };
+    console.line(&format!("{} (examples/{file}.json)", task_definition::registered(&answer)));
     Ok(())
 }
 
@@ -206,7 +221,7 @@ async fn images(
     Ok(())
 }
 
-async fn watch(context: &Context, console: &Console, name: &str) -> Result<(Service, Vec<Task>), Failure> {
+pub(super) async fn watch(context: &Context, console: &Console, name: &str) -> Result<(Service, Vec<Task>), Failure> {
     let deadline = Instant::now() + EXAMPLE_MAX;
     let client = context.client.patient(EXAMPLE_MAX);
     let mut seen = BTreeSet::new();

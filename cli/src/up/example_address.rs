@@ -1,4 +1,4 @@
-//! The address of the web example: a load balancer before its tasks, as one would make it by hand.
+//! The address of an example: a load balancer before its tasks, as one would make it by hand.
 
 use std::time::{Duration, Instant};
 
@@ -23,7 +23,11 @@ const POLL: Duration = Duration::from_millis(200);
 ///
 /// # Errors
 /// Those of the calls.
-pub(super) async fn prepare(context: &Context, name: &str) -> Result<ecs::LoadBalancer, Failure> {
+pub(super) async fn prepare(
+    context: &Context,
+    name: &str,
+    target_type: TargetTypeEnum,
+) -> Result<ecs::LoadBalancer, Failure> {
     let request = CreateLoadBalancerInput {
         name: Some(name.to_owned()),
         subnets: ["subnet-1", "subnet-2", "subnet-3"].map(str::to_owned).into(),
@@ -35,7 +39,7 @@ pub(super) async fn prepare(context: &Context, name: &str) -> Result<ecs::LoadBa
         name: Some(name.to_owned()),
         protocol: Some(ProtocolEnum::Http.into()),
         port: Some(PORT),
-        target_type: Some(TargetTypeEnum::Instance.into()),
+        target_type: Some(target_type.into()),
         vpc_id: balancer.vpc_id.clone(),
         ..Default::default()
     };

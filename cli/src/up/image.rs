@@ -9,6 +9,7 @@ use std::time::Duration;
 use bollard::Docker;
 use bollard::query_parameters::CreateImageOptionsBuilder;
 use bytes::Bytes;
+use drydock_node_agent::helper::shared_libraries;
 use drydock_node_agent::runtime::docker::{connect, stored_login};
 use futures_util::StreamExt as _;
 use tokio::sync::mpsc;
@@ -84,7 +85,7 @@ pub async fn make_hello(docker: &Docker) -> Result<(), Failure> {
     {
         return Ok(());
     }
-    let libraries = libraries().await?;
+    let libraries = shared_libraries().await.map_err(Failure::system("can't list the libraries of this program"))?;
     let mut folders: Vec<String> =
         libraries.iter().filter_map(|path| path.parent()).map(|folder| folder.display().to_string()).collect();
     folders.sort();
@@ -114,25 +115,6 @@ pub async fn make_hello(docker: &Docker) -> Result<(), Failure> {
     tokio::time::timeout(IMPORT_MAX, import).await.map_err(|_| late())??;
     let written = writer.await.map_err(|error| Failure::Other(error.to_string()))?;
     written.map_err(Failure::system(format!("can't make the image {HELLO}")))
-}
-
-/// The shared libraries that this program needs, with the loader itself. The loader lists them when it finds this
-/// variable; a program without a loader (linked statically) takes no notice and prints its version.
-async fn libraries() -> Result<Vec<PathBuf>, Failure> {
-    let mut command = tokio::process::Command::new("/proc/self/exe");
-    command.arg("version").env("LD_TRACE_LOADED_OBJECTS", "1").stdin(std::process::Stdio::null());
-    let output = command.output().await.map_err(Failure::system("can't list the libraries of this program"))?;
-    Ok(parse_libraries(&String::from_utf8_lossy(&output.stdout)))
-}
-
-/// Lines such as `libc.so.6 => /lib/x86_64-linux-gnu/libc.so.6 (0x…)` and `/lib64/ld-linux-x86-64.so.2 (0x…)`.
-fn parse_libraries(listed: &str) -> Vec<PathBuf> {
-    let path = |line: &str| {
-        let (found, _) = line.trim().rsplit_once(" (0x")?;
-        let found = found.split_once(" => ").map_or(found, |(_, path)| path);
-        found.starts_with('/').then(|| PathBuf::from(found))
-    };
-    listed.lines().filter_map(path).collect()
 }
 
 fn write_tar(parts: Parts, program: &Path, libraries: &[PathBuf]) -> std::io::Result<()> {
@@ -167,21 +149,5 @@ impl Write for Parts {
         let part = Bytes::from(std::mem::take(&mut self.part));
         let gone = |_| std::io::Error::new(std::io::ErrorKind::BrokenPipe, "the engine stopped reading");
         self.sender.blocking_send(Ok(part)).map_err(gone)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::parse_libraries;
-    use std::path::Path;
-
-    #[test]
-    fn the_loaders_list_is_read() {
-        let listed = "\tlinux-vdso.so.1 (0x00007ffd)\n\tlibgcc_s.so.1 => /lib/x86_64-linux-gnu/libgcc_s.so.1 (0x00007f)\n\
-                      \tlibc.so.6 => /lib/x86_64-linux-gnu/libc.so.6 (0x00007f)\n\t/lib64/ld-linux-x86-64.so.2 (0x00007f)\n";
-        let expected =
-            ["/lib/x86_64-linux-gnu/libgcc_s.so.1", "/lib/x86_64-linux-gnu/libc.so.6", "/lib64/ld-linux-x86-64.so.2"];
-        assert_eq!(parse_libraries(listed), expected.map(Path::new));
-        assert!(parse_libraries("drydock 0.1.0\n").is_empty());
     }
 }

@@ -6,6 +6,7 @@ pub mod console;
 pub mod detours;
 pub mod example;
 mod example_address;
+mod example_shop;
 pub mod forwarder;
 pub mod image;
 pub mod layout;

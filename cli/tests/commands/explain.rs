@@ -117,7 +117,7 @@ fn every_wait_of_a_service_has_its_sentence() {
             - 2 tasks of an old revision, kept until new ones are healthy.
             - 2 tasks on instances that take no tasks any more, until others are healthy.
             - 2 tasks failing health checks, until others are healthy.
-            - 2 tasks ending requests of the load balancer: SIGTERM in 38 s, after the deregistration delay of the target group.
+            - 2 tasks draining: SIGTERM in 38 s, after the target group's deregistration delay or the TTL in Cloud Map.
             - 2 tasks stopping.
             - 2 tasks on 1 instance whose agent isn't connected; given up in 38 s.
             - 2 tasks on 9 instances whose agent isn't connected; so many that replacement pauses for 38 s.

@@ -315,11 +315,6 @@ pub const CREATE_TASK_SET: &[Refusal<CreateTaskSetRequest>] = &[
         given: |request| is_classic(&request.load_balancers),
     },
     Refusal {
-        field: "serviceRegistries",
-        reason: "there is no service discovery yet",
-        given: |request| !request.service_registries.is_empty(),
-    },
-    Refusal {
         field: "launchType: MANAGED_INSTANCES",
         reason: NO_MANAGED_INSTANCES,
         given: |request| request.launch_type() == LaunchType::ManagedInstances,

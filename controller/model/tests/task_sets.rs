@@ -182,8 +182,6 @@ fn creation_of_a_task_set() {
     );
     for (patch, field) in [
         (r#"{"loadBalancers": [{"loadBalancerName": "c"}]}"#, "loadBalancers: loadBalancerName"),
-        // rule: 2.6/registries-refused
-        (r#"{"serviceRegistries": [{"registryArn": "a"}]}"#, "serviceRegistries"),
         (r#"{"launchType": "MANAGED_INSTANCES"}"#, "launchType: MANAGED_INSTANCES"),
     ] {
         let base = json!({"service": "web", "taskDefinition": "web"});

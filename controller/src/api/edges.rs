@@ -114,7 +114,7 @@ async fn send_tables(core: &Core, to: &mpsc::Sender<Result<Table, Status>>) {
 }
 
 /// Completes where nobody has led for a while: another controller may know more.
-async fn leaderless(core: &Core) {
+pub(super) async fn leaderless(core: &Core) {
     let mut changes = core.leaderships.subscribe();
     loop {
         if changes.wait_for(|now| now.leader.is_none()).await.is_err() {

@@ -5,6 +5,7 @@ pub(crate) mod agents;
 mod backup;
 pub(crate) mod context;
 pub(crate) mod control;
+pub(crate) mod directory;
 pub(crate) mod edges;
 pub(crate) mod errors;
 pub(crate) mod exec;

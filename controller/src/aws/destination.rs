@@ -10,7 +10,7 @@ use super::{address, scope, services};
 const NAME_CHARS_MAX: usize = 64;
 
 /// Services of which something acts here, and another cloud has more.
-const IN_PART: [&str; 2] = ["dynamodb", "s3"];
+const IN_PART: [&str; 4] = ["dynamodb", "route53", "s3", "servicediscovery"];
 
 /// Recorded services that are never handed on, because their resources name Drydock's subnets and security groups.
 const IN_SUBNETS: [&str; 1] = ["rds"];

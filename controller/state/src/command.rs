@@ -402,6 +402,7 @@ impl Command {
         match self {
             Self::SetClock(_) => SCHEMA_ACCOUNTS,
             Self::Call(call) => state.other_services().map_or(SCHEMA_CALLS, |services| services.since(&call.operation)),
+            Self::CreateTaskSet(request) if !request.service_registries.is_empty() => SCHEMA_STRICTER,
             Self::ForDocument(call) => {
                 call.command.as_ref().map_or(0, |command| command.since(state)).max(SCHEMA_STRICTER)
             }

@@ -9,8 +9,8 @@ use crate::addresses::Addresses;
 use crate::census::Census;
 use crate::fleet::Fleet;
 use crate::key::{
-    ClusterId, DefinitionKey, DeploymentKey, DocumentKey, InstanceKey, Key, Millis, ScopeId, ServiceKey, TaskId,
-    TaskKey, TokenKey,
+    ClusterId, DefinitionKey, DeploymentKey, DocumentKey, InstanceKey, Key, Millis, RevisionKey, ScopeId, ServiceKey,
+    TaskId, TaskKey, TokenKey,
 };
 use crate::network::Network;
 use crate::posts::Posts;
@@ -85,6 +85,8 @@ pub(crate) struct Indices {
     pub(crate) network: Arc<Network>,
     /// Live tasks by the ARNs of the target groups that they are in.
     pub(crate) targets: OrdSet<(Arc<str>, TaskKey)>,
+    /// Revisions by the id of the Cloud Map service in which their tasks are registered.
+    pub(crate) registries: OrdMap<Arc<str>, OrdSet<RevisionKey>>,
     /// The entry since which agents must be told of targets anew; 0 where there was none since the start.
     pub(crate) balancing_at: Remembered,
 }

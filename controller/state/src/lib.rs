@@ -35,6 +35,7 @@ pub mod plan;
 mod posts;
 pub mod query;
 pub mod quotas;
+pub mod registries;
 pub mod row;
 pub mod services;
 mod snapshot;

@@ -113,6 +113,12 @@ impl State {
         self.index.network.made.subnets.get(subnet).map_or_else(|| self.vpc_id(), |one| one.vpc.to_string())
     }
 
+    /// Whether this is the default VPC, or a VPC that EC2's operations created.
+    #[must_use]
+    pub fn has_vpc(&self, id: &str) -> bool {
+        self.index.network.made.default_groups.contains_key(id) || id == self.vpc_id()
+    }
+
     /// The id of the group that what names none is in, in a VPC.
     pub fn default_group_of(&self, vpc: &str) -> String {
         let made = &self.index.network.made.default_groups;

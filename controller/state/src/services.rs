@@ -15,6 +15,7 @@ use crate::key::Millis;
 use crate::network::Made;
 use crate::query::Query;
 use crate::query::catalog::{Entry, Selection};
+use crate::registries::Registry;
 use crate::row::Sealed;
 use crate::tables::State;
 use crate::timer::Timer;
@@ -51,8 +52,8 @@ pub trait Integration: Sync {
         None
     }
 
-    /// The types of the DNS records of a Cloud Map service.
-    fn records_of_registry(&self, state: &State, scope: &Scope, arn: &str) -> Option<Vec<String>> {
+    /// The Cloud Map service with this ARN.
+    fn registry(&self, state: &State, scope: &Scope, arn: &str) -> Option<Registry> {
         None
     }
 
@@ -108,6 +109,9 @@ pub trait Integration: Sync {
 
     /// Announces that a log group is being deleted.
     fn log_group_deleted(&self, apply: &mut Apply<'_>, group: &str) {}
+
+    /// Announces that a task was registered in the Cloud Map service with this id, or has left it.
+    fn registration_changed(&self, apply: &mut Apply<'_>, scope: &Scope, id: &str) {}
 
     /// Announces that the clock was set, for times that [`crate::Document::shift_times`] can't reach.
     fn clock_set(&self, apply: &mut Apply<'_>, shift: &ClockShift) {}

@@ -305,7 +305,9 @@ impl State {
 
     pub(crate) fn put_revision(&mut self, row: RevisionRow) {
         let row = Arc::new(row);
-        match self.revisions.put(Arc::clone(&row)) {
+        let old = self.revisions.put(Arc::clone(&row));
+        self.index_registries(row.key, old.as_deref(), Some(&row));
+        match old {
             Some(old) if old.definition == row.definition => {}
             Some(old) => {
                 self.use_definition(&old.definition, -1);
@@ -317,6 +319,7 @@ impl State {
 
     pub(crate) fn remove_revision(&mut self, key: RevisionKey) {
         if let Some(old) = self.revisions.remove(&key) {
+            self.index_registries(key, Some(&old), None);
             self.use_definition(&old.definition, -1);
         }
     }

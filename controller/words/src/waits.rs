@@ -44,7 +44,7 @@ pub fn wait_line(wait: &Wait, now: Option<&Timestamp>) -> String {
             Leaver::Unspecified => format!("{who} to be replaced."),
         },
         WaitKind::Draining => format!(
-            "{who} ending requests of the load balancer: SIGTERM in {left}, after the deregistration delay of the target group."
+            "{who} draining: SIGTERM in {left}, after the target group's deregistration delay or the TTL in Cloud Map."
         ),
         WaitKind::Stopping if is_far(wait, now) => format!("{who} stopping."),
         WaitKind::Stopping => format!("{who} stopping; what isn't STOPPED in {left} is declared so."),

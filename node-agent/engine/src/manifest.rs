@@ -131,6 +131,9 @@ impl Engine {
         if task.spec.assigned.targets != assigned.targets {
             task.retarget(assigned.targets.clone(), now);
         }
+        if task.spec.assigned.registry_drain_s != assigned.registry_drain_s {
+            Arc::make_mut(&mut task.spec).assigned.registry_drain_s = assigned.registry_drain_s;
+        }
         if desired(&assigned) == DesiredStatus::Stopped && task.desired == DesiredStatus::Running {
             task.desired = DesiredStatus::Stopped;
             task.touched = true;

@@ -169,9 +169,9 @@ impl Task {
         checked.map(|(_, registered)| registered.deadline()).chain(self.drained_at()).min()
     }
 
-    /// Notes that it leaves its load balancers, where it is told to stop while it serves.
+    /// Notes that it leaves its load balancers and its registry, where it is told to stop while it serves.
     pub(crate) fn leave_targets(&mut self, now: Millis) {
-        let serves = self.status == TaskStatus::Running && !self.spec.assigned.targets.is_empty();
+        let serves = self.status == TaskStatus::Running && self.drain_s().is_some();
         if serves && self.desired == DesiredStatus::Stopped && self.times.deactivating_at.is_none() {
             self.times.deactivating_at = Some(now);
         }
@@ -179,8 +179,14 @@ impl Task {
 
     /// When what was under way has had its time.
     fn drained_at(&self) -> Option<Millis> {
-        let delay = self.spec.assigned.targets.iter().map(|told| seconds(told.deregistration_delay_s)).max()?;
-        Some(self.times.deactivating_at? + delay.max(limits::DRAIN_MIN_MS))
+        Some(self.times.deactivating_at? + seconds(self.drain_s()?).max(limits::DRAIN_MIN_MS))
+    }
+
+    /// The longest time that a target group or the registry gives to its clients, in seconds. `None` if the task has neither.
+    fn drain_s(&self) -> Option<u32> {
+        let assigned = &self.spec.assigned;
+        let cached = Some(assigned.registry_drain_s).filter(|seconds| *seconds > 0);
+        assigned.targets.iter().map(|told| told.deregistration_delay_s).chain(cached).max()
     }
 
     /// Whether it still ends what was under way: told to stop, with all of it running.

@@ -29,13 +29,13 @@ impl AwsPort {
         Some(self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()).filter(|url| !url.is_empty())
     }
 
-    /// What the containers of a task are told. Only root can serve a namespace of their own.
-    pub(crate) fn url_for(&self, task: &TaskSpec) -> Option<String> {
+    /// What the containers of a task are told. Only root or the helper can open a socket in a namespace of their own.
+    pub(crate) fn url_for(&self, task: &TaskSpec, has_helper: bool) -> Option<String> {
         let url = self.url()?;
         match task.network_mode() {
             NetworkMode::None => None,
             NetworkMode::Host => Some(url),
-            _ => rustix::process::geteuid().is_root().then(|| format!("http://{ADDRESS}:{AWS_PORT}")),
+            _ => (has_helper || rustix::process::geteuid().is_root()).then(|| format!("http://{ADDRESS}:{AWS_PORT}")),
         }
     }
 

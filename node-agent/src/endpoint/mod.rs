@@ -13,7 +13,7 @@ pub(crate) mod credentials;
 mod drift;
 mod ids;
 pub(crate) mod marks;
-mod namespace;
+pub(crate) mod namespace;
 mod protection;
 mod render;
 #[cfg(test)]
@@ -37,6 +37,7 @@ use tokio::task::AbortHandle;
 use crate::clock::Clock;
 use crate::config::{Config, CredentialsConfig};
 use crate::error::AgentError;
+use crate::helper::{Helper, Process};
 use crate::identity::{DataDir, Identity};
 
 pub(crate) use render::Facts;
@@ -108,6 +109,8 @@ pub(crate) struct Endpoint {
     host_port: Option<u16>,
     /// It was told that namespaces can't be entered.
     told: AtomicBool,
+    /// Opens the sockets if this process may not.
+    helper: Option<Arc<Helper>>,
 }
 
 impl Endpoint {
@@ -118,6 +121,7 @@ impl Endpoint {
     pub(crate) async fn open(
         config: &Config,
         docker: Docker,
+        helper: Option<Arc<Helper>>,
         clock: Clock,
         data: &DataDir,
         identity: &mut Identity,
@@ -149,7 +153,7 @@ impl Endpoint {
             let serving = tokio::spawn(serve::run(listener, Arc::clone(&desk), None)).abort_handle();
             served.insert(String::new(), Served { pid: 0, serving: Some(serving) });
         }
-        let endpoint = Self { desk, served: Mutex::new(served), host_port, told: AtomicBool::new(false) };
+        let endpoint = Self { desk, served: Mutex::new(served), host_port, told: AtomicBool::new(false), helper };
         Ok((Arc::new(endpoint), questions))
     }
 
@@ -207,7 +211,10 @@ impl Endpoint {
     }
 
     async fn listen(&self, id: &str, pid: i64) -> std::io::Result<TcpListener> {
-        TcpListener::from_std(namespace::listen(id, pid).await?)
+        TcpListener::from_std(match (namespace::listen(id, pid).await, &self.helper) {
+            (Err(_), Some(helper)) => helper.listen(Process { container: id.to_owned(), pid }).await?,
+            (opened, _) => opened?,
+        })
     }
 
     /// Unless it was forgotten meanwhile.
@@ -225,7 +232,7 @@ impl Endpoint {
             tracing::debug!(%error, container = id, "169.254.170.2 isn't served");
             return;
         }
-        let text = "169.254.170.2 can't be served to containers (it takes root on Docker's own machine): they run without their metadata, credentials and task protection";
+        let text = "169.254.170.2 can't be served to containers (it takes the network helper, or root on Docker's own machine): they run without their metadata, credentials and task protection";
         tracing::warn!(%error, container = id, "{text}");
     }
 
@@ -246,7 +253,7 @@ impl Endpoint {
 }
 
 /// The process of a container that runs in a namespace of its own with a way out of it.
-fn pid_of_owner(seen: &ContainerInspectResponse) -> Option<i64> {
+pub(crate) fn pid_of_owner(seen: &ContainerInspectResponse) -> Option<i64> {
     let mode = seen.host_config.as_ref()?.network_mode.as_deref().unwrap_or_default();
     if matches!(mode, "host" | "none") || mode.starts_with("container:") {
         return None;

@@ -87,7 +87,7 @@ fn redirect() -> io::Result<()> {
     const TCP: u8 = 6;
     let matches = |port| vec![Match::Destination(ADDRESS), Match::Protocol(TCP), Match::Ports(port, port)];
     let rules = LED.map(|port| Rule { matches: matches(port), verdict: Verdict::Redirect(PORT) }).into();
-    let table = Table { name: "drydock", chain: Chain::OutputNat, sets: Vec::new(), rules };
+    let table = Table { name: "drydock".into(), chain: Chain::OutputNat, sets: Vec::new(), rules };
     // A kernel without nf_tables has what iptables was made for.
     netfilter::replace(&table).or_else(|kernel| {
         let led = LED.into_iter().try_for_each(by_iptables);

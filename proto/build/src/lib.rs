@@ -16,8 +16,15 @@ use protox::prost_reflect::{
 };
 
 /// Packages whose messages have no JSON form: none but Drydock itself reads them. All others are AWS's or people's.
-const INNER_PACKAGES: [&str; 6] =
-    ["drydock.agent.v1", "drydock.edge.v1", "drydock.raft.v1", "drydock.state.v1", "drydock.wire", "google.protobuf"];
+const INNER_PACKAGES: [&str; 7] = [
+    "drydock.agent.v1",
+    "drydock.edge.v1",
+    "drydock.raft.v1",
+    "drydock.resolver.v1",
+    "drydock.state.v1",
+    "drydock.wire",
+    "google.protobuf",
+];
 
 /// The descriptors of one crate's own packages. Imported packages belong to `drydock-proto`.
 struct Protos {

@@ -136,7 +136,7 @@ const TABLE: &[Row] = &[
     },
     Row {
         krate: "drydock-node-agent",
-        ours: &["drydock-engine", "drydock-edge"],
+        ours: &["drydock-engine", "drydock-edge", "drydock-resolver"],
         others: None,
         never: &["raft", "raft-engine", "clap"],
     },
@@ -146,6 +146,7 @@ const TABLE: &[Row] = &[
         others: Some(&["base64", "bytes", "hmac", "http", "prost-types", "sha2"]),
         never: OUTSIDE,
     },
+    Row { krate: "drydock-resolver", ours: &["drydock-model"], others: Some(&["hickory-proto"]), never: OUTSIDE },
     Row { krate: "drydock-edge", ours: &["drydock-routing", "drydock-model"], others: None, never: OUTSIDE },
     Row { krate: "drydock-linearizable", ours: &[], others: Some(&[]), never: OUTSIDE },
     Row {
@@ -173,7 +174,7 @@ const TABLE: &[Row] = &[
     Row { krate: "drydock-features", ours: &["drydock-tests", "drydock-proto-build"], others: None, never: &[] },
 ];
 
-const FOR_TESTS: [&str; 4] = ["drydock-world", "drydock-kit", "drydock-leader", SERVICE];
+const FOR_TESTS: [&str; 5] = ["drydock-resolver", "drydock-world", "drydock-kit", "drydock-leader", SERVICE];
 
 struct Workspace {
     /// Crate → (dependency, is it for tests alone), both by name, direct and not for build scripts.

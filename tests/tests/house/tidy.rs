@@ -26,6 +26,7 @@ const PURE: &[&str] = &[
     "controller/dashboard",
     "node-agent/engine",
     "node-agent/edge/routing",
+    "node-agent/resolver",
     "simulator",
 ];
 /// What each pure crate's clippy.toml bans at least.

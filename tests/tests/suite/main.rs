@@ -21,6 +21,7 @@ mod credentials;
 mod dashboard;
 mod definitions;
 mod deployments;
+mod discovery;
 mod documents;
 mod drivers;
 mod durability;

@@ -9,6 +9,7 @@ pub static ALL: Registry = Registry(&[
     &drydock_elb::SERVICE,
     &drydock_codedeploy::SERVICE,
     &drydock_storage::SERVICE,
+    &drydock_discovery::SERVICE,
     &drydock_recorded::SERVICE,
     &drydock_tagging::SERVICE,
 ]);

@@ -1,4 +1,4 @@
-//! Service registries: a service may name a service of Cloud Map, which is only remembered.
+//! Service registries: a service may name a service of Cloud Map. `drydock-discovery` tests what follows from that.
 
 use drydock_state::Command;
 use drydock_world::elb::{create, with_instance};

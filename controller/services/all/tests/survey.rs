@@ -128,7 +128,8 @@ fn each_recorded_resource_that_a_service_refers_to_is_named() {
         ("TOPIC", topic.as_str().unwrap()),
     ];
     stack.service("api", &other, &variables, registry);
-    stack.service("front", &other, &[("API", "http://API.shop.internal/v1")], json!({}));
+    let connect = json!({ "serviceConnectConfiguration": { "enabled": true, "namespace": "shop.internal" } });
+    stack.service("front", &other, &[("API", "http://API.shop.internal/v1")], connect);
     stack.service("plain", &other, &[("API", "http://myapi.shop.internal"), ("NAME", "jobs")], json!({}));
     stack.service("worker", &group, &[], json!({}));
     stack.allow(&of_database, 5_432, &group);
@@ -139,14 +140,16 @@ fn each_recorded_resource_that_a_service_refers_to_is_named() {
     let mut found = stack.dependencies("api");
     found.sort();
     let expected = [
-        "Cloud Map service api.shop.internal: serviceRegistries",
         "RDS database instance shop: the variable DATABASE_URL",
         "SNS topic orders: the variable TOPIC",
         "SQS queue jobs: the variable JOBS",
         "SQS queue mail: the variable MAIL_QUEUE",
     ];
     assert_eq!(found, expected);
-    assert_eq!(stack.dependencies("front"), ["Cloud Map service api.shop.internal: the variable API"]);
+    assert_eq!(
+        stack.dependencies("front"),
+        ["Service Connect in namespace shop.internal: serviceConnectConfiguration"]
+    );
     assert_eq!(stack.dependencies("plain"), [""; 0]);
     let expected = [
         "RDS database instance shop: a rule of its security group",
@@ -160,7 +163,7 @@ fn each_recorded_resource_that_a_service_refers_to_is_named() {
         assert_eq!(services, ["api", "front", "worker", "plain"], "those with a warning come first");
         survey.recorded_resources.into_iter().map(|resource| resource.name).collect()
     };
-    assert_eq!(listed(false), ["shop", "api.shop.internal", "jobs", "mail", "shop", "orders"]);
+    assert_eq!(listed(false), ["shop", "jobs", "mail", "shop", "orders"]);
     assert_eq!(listed(true).len(), drydock_kit::table::count(&stack.world.state));
 }
 

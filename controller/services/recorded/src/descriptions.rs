@@ -6,18 +6,13 @@ use drydock_kit::table::{Described, Members, Records};
 use drydock_state::query::catalog::{Entry, Reference};
 use serde_json::Value;
 
-use crate::{
-    application_autoscaling, cloudfront, events, kms, rds, route53, scheduler, servicediscovery, sns, sqs, wafv2,
-};
+use crate::{application_autoscaling, cloudfront, events, kms, rds, scheduler, sns, sqs, wafv2};
 
 pub(crate) const DESCRIBED: &[Described] = &[
     Described { service: &rds::TABLE, kind: "database instance", is_notable: true, describe: database },
-    Described { service: &servicediscovery::TABLE, kind: "service", is_notable: true, describe: registry },
-    Described { service: &servicediscovery::TABLE, kind: "namespace", is_notable: false, describe: namespace },
     Described { service: &sqs::TABLE, kind: "queue", is_notable: true, describe: queue },
     Described { service: &sns::TABLE, kind: "topic", is_notable: true, describe: topic },
     Described { service: &kms::TABLE, kind: "key", is_notable: false, describe: key },
-    Described { service: &route53::TABLE, kind: "record set", is_notable: false, describe: record_set },
     Described {
         service: &application_autoscaling::TABLE,
         kind: "scalable target",
@@ -42,21 +37,6 @@ fn database(_: &Records<'_>, members: &Members) -> Entry {
     entry
 }
 
-fn registry(records: &Records<'_>, members: &Members) -> Entry {
-    let name = text(members, "Name");
-    let Ok((_, namespace)) = records.named(records.kind("namespace"), members) else {
-        return Entry::new(name, "no task is registered in it", vec![arn(members, "Arn")]);
-    };
-    let host = format!("{name}.{}", text(&namespace.members, "Name")).to_lowercase();
-    let consequence = "no task is registered in it, and the name won't resolve";
-    Entry::new(&host, consequence, vec![Reference::Host(host.clone()), arn(members, "Arn")])
-}
-
-fn namespace(_: &Records<'_>, members: &Members) -> Entry {
-    let name = text(members, "Name");
-    Entry::new(name, "its names won't resolve", vec![Reference::Namespace(name.to_owned()), arn(members, "Arn")])
-}
-
 fn queue(_: &Records<'_>, members: &Members) -> Entry {
     let name = text(members, "QueueName");
     let references = vec![Reference::Queue(name.to_owned()), arn(members, "Attributes.QueueArn")];
@@ -69,15 +49,6 @@ fn topic(_: &Records<'_>, members: &Members) -> Entry {
 
 fn key(_: &Records<'_>, members: &Members) -> Entry {
     Entry::new(text(members, "KeyId"), "it can't encrypt or decrypt", vec![arn(members, "Arn")])
-}
-
-/// A name in a public zone is usually the application's own address, which it prints but doesn't call.
-fn record_set(records: &Records<'_>, members: &Members) -> Entry {
-    let name = text(members, "Name").trim_end_matches('.');
-    let zone = records.named(records.kind("hosted zone"), members).ok();
-    let is_private = zone.is_some_and(|(_, zone)| at(&zone.members, "Config.PrivateZone") == Some(&Value::Bool(true)));
-    let references = is_private.then(|| Reference::Host(name.to_owned()));
-    Entry::new(name, "the name won't resolve", references.into_iter().collect())
 }
 
 fn scalable_target(_: &Records<'_>, members: &Members) -> Entry {

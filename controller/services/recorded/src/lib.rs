@@ -13,9 +13,7 @@ mod kms;
 mod logs;
 mod rds;
 mod redshift;
-mod route53;
 mod scheduler;
-mod servicediscovery;
 mod sns;
 mod sqs;
 mod wafv2;
@@ -34,14 +32,12 @@ pub static SERVICE: Service = Service {
         &elasticache::TABLE,
         &redshift::TABLE,
         &application_autoscaling::TABLE,
-        &servicediscovery::TABLE,
         &cloudwatch::TABLE,
         &events::TABLE,
         &sqs::TABLE,
         &sns::TABLE,
         &kms::TABLE,
         &rds::TABLE,
-        &route53::TABLE,
         &efs::TABLE,
         &scheduler::TABLE,
         &wafv2::TABLE,
@@ -57,14 +53,6 @@ pub static SERVICE: Service = Service {
 struct Recorded;
 
 impl Integration for Recorded {
-    fn is_namespace(&self, state: &State, scope: &Scope, name: &str) -> Option<bool> {
-        Some(servicediscovery::is_namespace(state, scope, name))
-    }
-
-    fn records_of_registry(&self, state: &State, scope: &Scope, arn: &str) -> Option<Vec<String>> {
-        servicediscovery::records_of_registry(state, scope, arn)
-    }
-
     fn root_of_access_point(&self, state: &State, scope: &Scope, id: &str) -> Option<(String, Option<RootCreation>)> {
         efs::root_of_access_point(state, scope, id)
     }

@@ -153,11 +153,12 @@ impl Apply<'_> {
         Ok(())
     }
 
-    /// Notes that a task came to its load balancers, or left them.
+    /// Notes that a task came to its load balancers and its registry, or left them.
     pub(super) fn note_registration(&mut self, old: &TaskRow, new: &TaskRow) {
         let serves =
             |row: &TaskRow| row.last_status == TaskStatus::Running && row.desired_status == DesiredStatus::Running;
         let Some(owner) = new.service.filter(|_| serves(old) != serves(new)) else { return };
+        self.announce_registration(new);
         let groups: Vec<Arc<str>> = balancing::groups_of(self.state, new);
         if groups.is_empty() {
             return;
@@ -210,10 +211,10 @@ impl Apply<'_> {
         Ok(Outcome::Done)
     }
 
-    /// How long a task that is told to stop may go on with what its load balancers have sent it, in milliseconds.
+    /// How long a task that is told to stop may go on serving its load balancers and the clients of its registry, in milliseconds.
     pub(super) fn drain_ms(&self, row: &TaskRow) -> Millis {
         let delays = balancing::targets(self.state, row).into_iter().map(|target| target.deregistration_delay_s);
-        Millis::from(delays.max().unwrap_or_default()) * 1_000
+        Millis::from(delays.fold(self.state.registry_drain_s(row, self.schema), u32::max)) * 1_000
     }
 }
 

@@ -1,10 +1,12 @@
-//! Service registries and Service Connect: what of Cloud Map a service may name. It is kept and given back; no name leads to a task.
+//! Service registries and Service Connect: what of Cloud Map a service may name. Service Connect is only stored.
 
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::ecs;
 
 use super::Apply;
-use crate::command::SCHEMA_CALLS;
+use crate::command::{SCHEMA_CALLS, SCHEMA_STRICTER};
+use crate::registries::{Registry, id_of};
+use crate::row::TaskRow;
 
 /// Registries of a service.
 const REGISTRIES_MAX: usize = 1;
@@ -55,13 +57,23 @@ impl Apply<'_> {
         }
     }
 
+    /// Tells Cloud Map that a task has entered or left its registry.
+    pub(super) fn announce_registration(&mut self, task: &TaskRow) {
+        let Some(registry) = self.state.registry_of(task).filter(|_| self.schema >= SCHEMA_STRICTER) else { return };
+        let id = id_of(registry).to_owned();
+        let scope = self.state.cluster(task.key.cluster).and_then(|cluster| self.state.scope(cluster.scope));
+        let Some(scope) = scope.cloned() else { return };
+        self.state.integrations().into_iter().for_each(|service| service.registration_changed(self, &scope, &id));
+    }
+
     fn check_registry(
         &self,
         registry: &ecs::ServiceRegistry,
         definition: &ecs::TaskDefinition,
     ) -> Result<(), AwsError> {
         let arn = registry.registry_arn();
-        let Some(records) = self.state.ask(|service| service.records_of_registry(self.state, self.scope, arn)) else {
+        let Some(Registry { records, .. }) = self.state.ask(|service| service.registry(self.state, self.scope, arn))
+        else {
             let text = "The service registry could not be validated. Route 53 error: \"ServiceNotFound.\"";
             return Err(AwsError::client(text));
         };
@@ -72,7 +84,10 @@ impl Apply<'_> {
                  specified from the task definition.",
             ));
         }
-        if registry.container_port.is_some() && !records.is_empty() && !records.iter().any(|kind| kind == WITH_PORT) {
+        if registry.container_port.is_some()
+            && !records.is_empty()
+            && !records.iter().any(|(kind, _)| kind == WITH_PORT)
+        {
             return Err(AwsError::invalid_parameter(
                 "The values specified for serviceRegistries do not require a value for 'containerPort'. Remove the value and \
                  retry.",

@@ -63,6 +63,10 @@ impl Apply<'_> {
             return Ok(Outcome::TaskSet(row.cloned().ok_or_else(not_idempotent)?));
         }
         let service = self.external_service(&cluster, request.service.as_deref())?;
+        if !request.service_registries.is_empty() {
+            let definition = self.usable_definition(request.task_definition())?;
+            self.check_registries(&request.service_registries, &definition.document)?;
+        }
         let row = self.add_task_set(&service, request)?;
         if let Some(key) = token {
             self.state.put_token(TokenRow {

@@ -56,10 +56,11 @@ impl State {
     }
 }
 
-/// When a task that was told to stop has had the time that its target groups give to requests under way; `None` where it is in none.
+/// When a task that was told to stop has had the time that its target groups and its registry give to its clients; `None` if it has neither.
 #[must_use]
 pub fn drained_at(state: &State, row: &TaskRow) -> Option<Millis> {
-    let delay = targets(state, row).into_iter().map(|target| target.deregistration_delay_s).max()?;
+    let cached = Some(state.registry_drain_s(row, state.schema())).filter(|seconds| *seconds > 0);
+    let delay = targets(state, row).into_iter().map(|target| target.deregistration_delay_s).chain(cached).max()?;
     Some(row.times.stopping_at?.saturating_add(Millis::from(delay) * 1_000))
 }
 

@@ -114,6 +114,7 @@ fn assigned(state: &State, arns: Arns<'_>, row: &TaskRow) -> agent::AssignedTask
         gpus: gpus(row, definition.map(|row| &**row)),
         blocks_on_logs: blocks_on_logs(state, row),
         targets: balancing::targets(state, row),
+        registry_drain_s: state.registry_drain_s(row, state.schema()),
         access_point_roots: access_points(state, row).map(|(volume, (root, _))| (volume, root)).collect(),
         access_point_creations: access_points(state, row)
             .filter_map(|(volume, (_, how))| Some((volume, how?)))
@@ -226,6 +227,14 @@ fn ingress(state: &State, row: &TaskRow) -> Option<agent::Ingress> {
     let unique: BTreeSet<&Ingress> = rules.into_iter().flatten().collect();
     let from_balancers = by_balancers(state, row, &unique);
     Some(agent::Ingress { rules: unique.into_iter().chain(&from_balancers).map(rule).collect(), reachable: Vec::new() })
+}
+
+/// What these security groups of a load balancer allow together. `None` means everything: there is no group, or one has no known rules.
+#[must_use]
+pub fn ingress_of_groups(state: &State, groups: &[String]) -> Option<agent::Ingress> {
+    let known = groups.iter().map(|group| state.names().ingress.get(state.group_name(group)));
+    let rules = known.collect::<Option<Vec<_>>>()?.into_iter().flatten().map(rule).collect();
+    (!groups.is_empty()).then_some(agent::Ingress { rules, reachable: Vec::new() })
 }
 
 /// What rules for a security group mean for load balancers that are in it: their requests come from the machine, whose address is the

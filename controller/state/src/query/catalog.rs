@@ -30,8 +30,6 @@ pub enum Reference {
     Arn(String),
     /// The name of a queue.
     Queue(String),
-    /// The name of a Cloud Map namespace.
-    Namespace(String),
     /// `service/CLUSTER/NAME`, as Application Auto Scaling has it.
     Scaled(String),
 }

@@ -17,6 +17,7 @@ use futures_util::{Stream, StreamExt as _};
 use tokio::task::AbortHandle;
 
 use super::{LABEL_CONTAINER, PAUSE, connection, error, failed};
+use crate::helper::{Helper, Process};
 use crate::namespace::within;
 use crate::netfilter::{self, Chain, Match, Rule, Table, Verdict};
 
@@ -89,6 +90,8 @@ pub(crate) struct Gate {
     known: Mutex<Known>,
     /// One filter is written at a time, so that the newest is the last.
     writing: tokio::sync::Mutex<()>,
+    /// Writes the filters if this process may not.
+    helper: Option<Arc<Helper>>,
 }
 
 impl Drop for Gate {
@@ -98,6 +101,19 @@ impl Drop for Gate {
 }
 
 impl Gate {
+    pub(crate) fn new(helper: Option<Arc<Helper>>) -> Self {
+        Self { known: Mutex::default(), writing: Default::default(), helper }
+    }
+
+    /// Replaces tables in the namespace of a container's process.
+    async fn replace(&self, container: &str, pid: i64, tables: Vec<Table>) -> std::io::Result<()> {
+        let own = tables.clone();
+        match (within(container, pid, move || own.iter().try_for_each(netfilter::replace)).await, &self.helper) {
+            (Err(_), Some(helper)) => helper.filter(Process { container: container.to_owned(), pid }, tables).await,
+            (written, _) => written,
+        }
+    }
+
     fn locked(&self) -> std::sync::MutexGuard<'_, Known> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -126,8 +142,8 @@ impl Gate {
         written.map_err(|cause| {
             self.forget(task.task_arn());
             failed(format!(
-                "the task's security groups can't be enforced: {cause} (it takes root on Docker's own machine, and a \
-                 kernel with nf_tables)"
+                "the task's security groups can't be enforced: {cause} (it takes a kernel with nf_tables, and the \
+                 network helper or root on Docker's own machine)"
             ))
         })
     }
@@ -137,8 +153,8 @@ impl Gate {
         let _turn = self.writing.lock().await;
         self.forget(task_arn);
         let all = Rule { matches: Vec::new(), verdict: Verdict::Accept };
-        let table = Table { name: TABLE, chain: Chain::Input, sets: Vec::new(), rules: vec![all] };
-        within(container, pid, move || netfilter::replace(&table).and_then(|()| netfilter::replace(&egress(&[])))).await
+        let table = Table { name: TABLE.into(), chain: Chain::Input, sets: Vec::new(), rules: vec![all] };
+        self.replace(container, pid, vec![table, egress(&[])]).await
     }
 
     /// The task's namespace is gone, or about to go.
@@ -157,9 +173,7 @@ impl Gate {
                 .then(|| (task.container.clone(), task.pid, table, egress(&task.ingress.reachable)))
         };
         let Some((container, pid, table, egress)) = due else { return Ok(()) };
-        let written = table.clone();
-        within(&container, pid, move || netfilter::replace(&written).and_then(|()| netfilter::replace(&egress)))
-            .await?;
+        self.replace(&container, pid, vec![table.clone(), egress]).await?;
         if let Some(task) = self.locked().guarded.get_mut(task_arn).filter(|task| task.pid == pid) {
             task.table = Some(table);
         }
@@ -278,7 +292,7 @@ fn table<'a>(ingress: &Ingress, vpc: &str, members: impl Iterator<Item = &'a Mem
     let accept = |matches| Rule { matches, verdict: Verdict::Accept };
     let always = [accept(vec![Match::Established]), accept(vec![Match::Loopback])];
     Table {
-        name: TABLE,
+        name: TABLE.into(),
         chain: Chain::Input,
         sets: sets.into_iter().map(|(group, set)| (group.to_owned(), set.into_iter().collect())).collect(),
         rules: always.into_iter().chain(rules.iter().filter_map(|rule| Some(accept(matches(rule)?)))).collect(),
@@ -299,7 +313,7 @@ fn egress(reachable: &[String]) -> Table {
     let ranges = reachable.iter().filter_map(|range| Some(vec![Match::Ipv4, Match::Towards(range.parse().ok()?)]));
     let all = if reachable.is_empty() { vec![Vec::new()] } else { always.into_iter().chain(ranges).collect() };
     let rules = all.into_iter().map(|matches| Rule { matches, verdict: Verdict::Accept }).collect();
-    Table { name: "drydock-egress", chain: Chain::Output, sets: Vec::new(), rules }
+    Table { name: "drydock-egress".into(), chain: Chain::Output, sets: Vec::new(), rules }
 }
 
 /// What a rule lets in. `None` where it can't be read: then it lets in nothing.

@@ -27,6 +27,7 @@ pub(crate) mod connection;
 mod create;
 mod ecr;
 mod efs;
+mod events;
 mod exec;
 mod failures;
 mod firelens;
@@ -42,7 +43,7 @@ mod network;
 mod observe;
 mod open_files;
 mod own_registry;
-mod pause;
+pub(crate) mod pause;
 mod ports;
 mod processes;
 mod public;
@@ -62,7 +63,7 @@ use std::time::Duration;
 use bollard::Docker;
 use bollard::models::ContainerCreateBody;
 use bollard::query_parameters::{
-    CreateContainerOptionsBuilder, EventsOptionsBuilder, ListContainersOptionsBuilder, RemoveContainerOptionsBuilder,
+    CreateContainerOptionsBuilder, ListContainersOptionsBuilder, RemoveContainerOptionsBuilder,
     StopContainerOptionsBuilder,
 };
 use drydock_engine::limits::Millis;
@@ -73,7 +74,7 @@ use drydock_engine::{
 use drydock_model::arn::short_name;
 use drydock_proto::agent::Usage;
 use drydock_proto::control::ExecCommand;
-use futures_util::StreamExt as _;
+use drydock_proto::ecs::NetworkMode;
 use tokio::sync::mpsc;
 
 pub(crate) use self::failures::{error, failed, gone_is_fine, initialization};
@@ -82,6 +83,7 @@ use crate::clock::Clock;
 use crate::config::{CredentialsConfig, DockerConfig};
 use crate::endpoint::Endpoint;
 use crate::endpoint::marks::Ids;
+use crate::helper::Helper;
 use crate::leftovers;
 use crate::runtime::{ContainerRuntime, EVENTS_MAX, ExecIo, LogLine, LogQuery, RuntimeEvent};
 
@@ -117,8 +119,6 @@ pub(crate) const LABEL_PORT_RANGES: &str = "drydock.port-ranges";
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
 /// Docker must answer a ping within this to be taken for reachable.
 const PING_TIMEOUT: Duration = Duration::from_secs(2);
-/// Between two tries to listen to Docker's events.
-const EVENTS_RETRY: Duration = Duration::from_secs(1);
 
 /// Of a container that Docker lost.
 const LOST: &str = "Docker was killed while it started the container";
@@ -150,6 +150,8 @@ pub struct DockerRuntime {
     pub(crate) place: String,
     /// What containers ask; `None` where nobody answers them.
     pub(crate) endpoint: Option<Arc<Endpoint>>,
+    /// Serves DNS in the tasks' namespaces.
+    pub(crate) helper: Option<Arc<Helper>>,
     /// The agent's own, with its whole path; `None` where it has none.
     pub(crate) folder: Option<PathBuf>,
     /// Networks that are known to be there.
@@ -206,6 +208,7 @@ impl DockerRuntime {
             clock: Clock::start(),
             place: String::new(),
             endpoint: None,
+            helper: None,
             folder: None,
             vpcs: Arc::default(),
             gate: Arc::default(),
@@ -242,10 +245,16 @@ impl DockerRuntime {
         Self { endpoint: Some(endpoint), ..self }
     }
 
+    /// Has the helper do the work in namespaces that this process may not enter, and serve DNS.
+    #[must_use]
+    pub(crate) fn with_helper(self, helper: Option<Arc<Helper>>) -> Self {
+        Self { gate: Arc::new(Gate::new(helper.clone())), helper, ..self }
+    }
+
     /// The same for what needs no endpoint, and must not keep one's sockets open.
     #[must_use]
     pub(crate) fn without_endpoint(&self) -> Self {
-        Self { endpoint: None, gate: Arc::default(), ..self.clone() }
+        Self { endpoint: None, helper: None, gate: Arc::default(), ..self.clone() }
     }
 
     /// One cycle of the cleaning of images, as if it were a time (milliseconds since 1970); gives what was removed.
@@ -285,11 +294,15 @@ impl DockerRuntime {
         if let (Some(endpoint), Some(task_arn)) = (&self.endpoint, task_arn) {
             endpoint.follow(task_arn, seen).await;
         }
+        if let Some(helper) = &self.helper {
+            helper.follow(seen).await;
+        }
     }
 
     /// Closes the socket in a namespace whose container is to be removed.
     pub(crate) fn forget(&self, runtime_id: &str) {
         ports::forget(self, runtime_id);
+        self.helper.iter().for_each(|helper| helper.forget(runtime_id));
         if let Some(endpoint) = &self.endpoint {
             endpoint.forget(runtime_id);
         }
@@ -394,6 +407,7 @@ impl ContainerRuntime for DockerRuntime {
 
     fn session(&self, controller: &str, aws_url: &str) {
         self.own_registry.is_at(controller);
+        self.helper.iter().for_each(|helper| helper.session(controller));
         self.endpoint.iter().for_each(|endpoint| endpoint.aws_port().is_at(controller, aws_url));
     }
 
@@ -431,6 +445,10 @@ impl ContainerRuntime for DockerRuntime {
 
     async fn start(&self, spec: &ContainerSpec, runtime_id: &str) -> Result<Observation, RuntimeError> {
         self.cgroups.restore(&spec.task);
+        if let Some(helper) = self.helper.as_ref().filter(|_| spec.task.network_mode() == NetworkMode::Bridge) {
+            // The namespace begins with the container, so the helper must be ready before. It has logged why it isn't.
+            drop(helper.connect().await);
+        }
         let started = ports::start(self, runtime_id).await?;
         self.observe(&started).await
     }
@@ -497,6 +515,9 @@ impl ContainerRuntime for DockerRuntime {
     }
 
     async fn leave(&self) {
+        if let Some(helper) = &self.helper {
+            helper.leave().await;
+        }
         vpc::leave(&self.docker).await;
         cgroup::leave(&self.docker).await;
     }
@@ -517,7 +538,7 @@ impl ContainerRuntime for DockerRuntime {
         let runtime = self.without_endpoint();
         tokio::spawn(async move {
             tokio::select! {
-                () = listen(&runtime, &to) => {}
+                () = events::listen(&runtime, &to) => {}
                 () = to.closed() => {}
             }
         });
@@ -530,52 +551,6 @@ impl ContainerRuntime for DockerRuntime {
 
     async fn exec(&self, runtime_id: &str, command: ExecCommand, io: ExecIo) -> Result<i32, RuntimeError> {
         exec::run(self, runtime_id, command, io).await
-    }
-}
-
-/// Passes Docker's events on, for ever: a broken stream is opened again, and all is listed anew.
-async fn listen(runtime: &DockerRuntime, to: &mpsc::Sender<RuntimeEvent>) {
-    let mut filters = runtime.mine();
-    filters.insert("type".to_owned(), vec!["container".to_owned()]);
-    let wanted = ["start", "oom", "health_status"].into_iter().chain(connection::ENDED).chain(connection::REMOVED);
-    filters.insert("event".to_owned(), wanted.map(str::to_owned).collect());
-    let mut since: Option<String> = None;
-    loop {
-        let mut options = EventsOptionsBuilder::default().filters(&filters);
-        if let Some(since) = &since {
-            options = options.since(since);
-        }
-        let mut stream = runtime.docker.events(Some(options.build()));
-        while let Some(event) = stream.next().await {
-            match event {
-                Ok(event) => {
-                    let id = event.actor.and_then(|actor| actor.id);
-                    let Some(runtime_id) = id else { continue };
-                    if to.send(RuntimeEvent::Changed { runtime_id }).await.is_err() {
-                        return;
-                    }
-                }
-                Err(error) => {
-                    tracing::warn!(%error, "Docker's events broke off");
-                    break;
-                }
-            }
-        }
-        since = Some(back_again(runtime).await);
-        if to.send(RuntimeEvent::Resync).await.is_err() {
-            return;
-        }
-    }
-}
-
-/// Waits until Docker answers. Returns from when on events are wanted, in Docker's seconds.
-async fn back_again(runtime: &DockerRuntime) -> String {
-    loop {
-        tokio::time::sleep(EVENTS_RETRY).await;
-        if runtime.docker.ping().await.is_ok() {
-            let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-            return now.saturating_sub(EVENTS_RETRY).as_secs().to_string();
-        }
     }
 }
 

@@ -26,7 +26,7 @@ const DEFAULT_NETWORK: &str = "bridge";
 /// Creates and starts a task's pause container, or finds it; says what address it has. Returns once nothing gets in that the
 /// task's security groups don't let in.
 pub(crate) async fn provide(runtime: &DockerRuntime, task: &Arc<TaskSpec>) -> Result<ProvidedNetwork, RuntimeError> {
-    let image = pause::ensure(runtime).await?;
+    let image = pause::ensure(&runtime.docker).await?;
     let address = given_address(task);
     let network = match &address {
         Some(address) => vpc::ensure(runtime, address.subnet).await?,

@@ -2,8 +2,10 @@
 //! is, so that no registry, compiler or binary in the repository is needed. It holds a task's namespaces; it reaps
 //! nothing, so a task that shares its processes gets Docker's init before it.
 
-use super::{DockerRuntime, image};
+use bollard::Docker;
 use drydock_engine::RuntimeError;
+
+use super::image;
 
 /// Its name.
 pub const IMAGE: &str = "drydock/pause:1";
@@ -22,18 +24,18 @@ const AARCH64: &[u8] = &[
 ];
 
 /// Makes the image where it isn't there yet.
-pub(crate) async fn ensure(runtime: &DockerRuntime) -> Result<String, RuntimeError> {
-    if runtime.docker.inspect_image(IMAGE).await.is_ok() {
+pub(crate) async fn ensure(docker: &Docker) -> Result<String, RuntimeError> {
+    if docker.inspect_image(IMAGE).await.is_ok() {
         return Ok(IMAGE.to_owned());
     }
-    let info = runtime.docker.info().await.map_err(|cause| super::error(&cause))?;
+    let info = docker.info().await.map_err(|cause| super::error(&cause))?;
     let program = match info.architecture.as_deref() {
         Some("x86_64" | "amd64") | None => elf(0x3e, X86_64),
         Some("aarch64" | "arm64") => elf(0xb7, AARCH64),
         Some(other) => return Err(super::failed(format!("there's no pause image for {other}"))),
     };
     let (repository, tag) = IMAGE.split_once(':').unwrap_or((IMAGE, "latest"));
-    image::import(&runtime.docker, repository, tag, tarball(PROGRAM.trim_start_matches('/'), &program)).await?;
+    image::import(docker, repository, tag, tarball(PROGRAM.trim_start_matches('/'), &program)).await?;
     Ok(IMAGE.to_owned())
 }
 

@@ -18,7 +18,7 @@ fn has_any(env: Option<&Vec<String>>, names: &[&str]) -> bool {
 pub(super) async fn tell_defaults(runtime: &DockerRuntime, spec: &ContainerSpec, body: &mut ContainerCreateBody) {
     let region = spec.task.task_arn().split(':').nth(3).map(str::to_owned);
     let endpoint = runtime.endpoint.as_ref().filter(|_| runtime.is_local());
-    let url = endpoint.and_then(|endpoint| endpoint.aws_port().url_for(&spec.task));
+    let url = endpoint.and_then(|endpoint| endpoint.aws_port().url_for(&spec.task, runtime.helper.is_some()));
     let all: [(&[&str], _); 2] = [(&REGION, region), (&ENDPOINT, url)];
     let lacking = all.into_iter().filter(|(names, _)| !has_any(body.env.as_ref(), names));
     let lacking: Vec<(&[&str], String)> = lacking.filter_map(|(names, value)| Some((names, value?))).collect();

@@ -1,7 +1,7 @@
 //! The recorded resources that a service depends on, as far as its configuration shows.
 
 use drydock_model::security_group::{Protocol, Source};
-use drydock_proto::control::RecordedDependency;
+use drydock_proto::control::{RecordedDependency, RecordedSummary};
 
 use super::mentions::{Mention, mentions};
 use super::rules::{Interface, opens};
@@ -14,10 +14,12 @@ impl Survey<'_> {
     #[must_use]
     pub fn recorded_dependencies(&self, service: &ServiceRow) -> Vec<RecordedDependency> {
         let (catalog, revisions) = (self.catalog(), self.revisions(service));
-        if catalog.entries.is_empty() || revisions.is_empty() {
-            return Vec::new();
-        }
         let location = self.location(service);
+        let connect = revisions.iter().find_map(|revision| service_connect(revision, &location.region));
+        let mut dependencies: Vec<RecordedDependency> = connect.into_iter().collect();
+        if catalog.entries.is_empty() || revisions.is_empty() {
+            return dependencies;
+        }
         let find = |reference: &Reference| catalog.find(&location.region, reference);
         let mut found: Vec<(&Entry, String)> = Vec::new();
         for revision in revisions {
@@ -26,15 +28,11 @@ impl Survey<'_> {
                 let entry = references(&mention, &self.home.account).iter().find_map(find);
                 found.extend(entry.map(|entry| (entry, mention.source())));
             }
-            for (reference, source) in configured(revision) {
-                found.extend(find(&reference).map(|entry| (entry, source.to_owned())));
-            }
             let databases = self.databases_open_to(revision);
             found.extend(databases.into_iter().map(|entry| (entry, "a rule of its security group".to_owned())));
         }
         let scaled = find(&Reference::Scaled(format!("service/{}/{}", location.cluster, location.service)));
         found.extend(scaled.map(|entry| (entry, String::new())));
-        let mut dependencies: Vec<RecordedDependency> = Vec::new();
         for (entry, source) in found {
             let is_new = dependencies.iter().all(|known| known.resource.as_ref() != Some(&entry.summary));
             if is_new && dependencies.len() < WARNINGS_MAX {
@@ -77,14 +75,14 @@ fn references(mention: &Mention<'_>, account: &str) -> Vec<Reference> {
     queue.into_iter().chain([Reference::Host(mention.endpoint().0)]).collect()
 }
 
-/// What a revision names outside its task definition, and in which field.
-fn configured(revision: &RevisionRow) -> Vec<(Reference, &'static str)> {
-    let registries = revision.document.service_registries.iter();
-    let registries = registries.map(|one| (Reference::Arn(one.registry_arn().to_owned()), "serviceRegistries"));
-    let connect = revision.document.service_connect_configuration.as_ref().filter(|connect| connect.enabled());
-    let namespace = connect.map(|connect| match connect.namespace() {
-        arn if arn.starts_with("arn:") => Reference::Arn(arn.to_owned()),
-        name => Reference::Namespace(name.to_owned()),
-    });
-    registries.chain(namespace.map(|namespace| (namespace, "serviceConnectConfiguration"))).collect()
+/// Service Connect is only recorded, although its namespace works.
+fn service_connect(revision: &RevisionRow, region: &str) -> Option<RecordedDependency> {
+    let connect = revision.document.service_connect_configuration.as_ref().filter(|connect| connect.enabled())?;
+    let resource = RecordedSummary {
+        region: region.to_owned(),
+        kind: "Service Connect in namespace".to_owned(),
+        name: connect.namespace().to_owned(),
+        consequence: "its names won't resolve, but those of serviceRegistries do".to_owned(),
+    };
+    Some(RecordedDependency { resource: Some(resource), source: "serviceConnectConfiguration".to_owned() })
 }

@@ -16,7 +16,6 @@ use super::mentions::mentions;
 use super::{Survey, WARNINGS_MAX};
 use crate::balancing::groups::{load_balancer_of, target_group};
 use crate::key::ServiceKey;
-use crate::query::catalog::Reference;
 use crate::row::{RevisionRow, ServiceRow, TaskRow};
 use crate::tables::State;
 
@@ -213,8 +212,8 @@ impl<'a> Survey<'a> {
         for service in self.services() {
             let region = self.state.region_of(service.key.cluster);
             for registry in self.revisions(service).iter().flat_map(|revision| &revision.document.service_registries) {
-                if let Some(entry) = self.catalog().find(region, &Reference::Arn(registry.registry_arn().to_owned())) {
-                    callees.by_name.entry((region, entry.summary.name.clone())).or_default().push(service);
+                if let Some(entry) = self.state.registry(service.key.cluster, registry) {
+                    callees.by_name.entry((region, entry.host)).or_default().push(service);
                 }
             }
         }

@@ -1,4 +1,4 @@
-//! Route 53: hosted zones and their record sets. No name is resolved by them.
+//! Route 53: hosted zones and their record sets.
 
 use std::collections::BTreeMap;
 
@@ -9,14 +9,16 @@ use drydock_kit::{AwsError, Protocol};
 use drydock_model::error::ExceptionName;
 use serde_json::{Value, json};
 
-const ZONE: &str = "hosted zone";
-const RECORD: &str = "record set";
+use crate::last;
+
+pub(crate) const ZONE: &str = "hosted zone";
+pub(crate) const RECORD: &str = "record set";
 /// Record sets of a page.
 const PAGE_MAX: usize = 300;
 /// Record sets of a zone.
 const RECORDS_MAX: usize = 10_000;
 
-pub(super) const TABLE: Table = Table {
+pub(crate) const TABLE: Table = Table {
     name: "route53",
     title: "Route 53",
     endpoint: Endpoint::new(&[Protocol::RestXml], "route53", ""),
@@ -35,7 +37,8 @@ pub(super) const TABLE: Table = Table {
                 "HostedZoneAlreadyExists",
                 "A hosted zone has already been created with the specified caller reference.",
             ),
-            promises: "its names aren't resolved",
+            acts: true,
+            promises: "tasks [resolve its names](discovery.md#route-53)",
             ..Kind::PLAIN
         },
         Kind {
@@ -47,7 +50,8 @@ pub(super) const TABLE: Table = Table {
                 "HostedZoneNotEmpty",
                 "The specified hosted zone contains non-required resource record sets and so cannot be deleted.",
             )),
-            promises: "its name isn't resolved",
+            acts: true,
+            promises: "tasks resolve it. Health checks, latencies and locations are only stored",
             ..Kind::PLAIN
         },
     ],
@@ -89,11 +93,6 @@ const CHANGE: &str = r#"{ "ChangeInfo": { "Id": "/change/C{HEX16}", "Status": "I
 const TAGS: &str = r#"{
     "ResourceTagSet": { "ResourceType": "{ResourceType}", "ResourceId": "{ResourceId}", "Tags": "{tags}" }
 }"#;
-
-/// Ids come with what they are of before them: `/hostedzone/Z1`.
-fn last(name: &str) -> String {
-    name.rsplit('/').next().unwrap_or_default().to_owned()
-}
 
 /// Names are whole, in small letters, and have `*` as its number.
 fn whole(name: &str) -> String {

@@ -1,0 +1,183 @@
+//! The directory that resolvers get: zones, records, instances and load balancers, each as one entry. An entry follows from one row of
+//! the state, so the difference between two versions costs as much as the rows that changed.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use drydock_kit::table::template::{at, items, number, text};
+use drydock_kit::table::{Members, Records};
+use drydock_kit::{Document as _, Scope, State};
+use drydock_proto::elasticloadbalancingv2 as elb;
+use drydock_proto::resolver::entry::Kind;
+use drydock_proto::resolver::{Entry, Instance, Listener, LoadBalancer, RecordSet, Service, Zone};
+use drydock_state::query::agent::ingress_of_groups;
+use drydock_state::{DocumentKey, TaskKey, registries};
+use serde_json::Value;
+
+use crate::servicediscovery::instances::{self, ALIAS, CNAME, IPV4, IPV6, PORT};
+use crate::servicediscovery::{INSTANCE, NAMESPACE, SERVICE, dns_records};
+use crate::{last, route53, servicediscovery};
+
+/// How long clients may remember that a name is missing, unless a namespace says otherwise. It is Cloud Map's default, in seconds.
+const NEGATIVE_TTL_S: u32 = 15;
+
+/// The entries that differ between two versions of the state, by key. A removed entry has no kind. With an empty state as `earlier`,
+/// this is the whole directory.
+#[must_use]
+pub fn changes(earlier: &State, now: &State) -> BTreeMap<String, Entry> {
+    let (old_documents, documents) = (earlier.all_documents(), now.all_documents());
+    let mut keys: Vec<DocumentKey> = documents.changed_since(&old_documents).cloned().collect();
+    if !Arc::ptr_eq(&earlier.names().ingress, &now.names().ingress) {
+        keys.extend(load_balancers(now));
+    }
+    let tasks: Vec<TaskKey> = now.changed_registrations(earlier).collect();
+    let entries = |state: &State| -> BTreeMap<String, Kind> {
+        let of_documents = keys.iter().filter_map(|key| of_document(state, key));
+        of_documents.chain(tasks.iter().filter_map(|key| of_task(state, *key))).collect()
+    };
+    let (old, new) = (entries(earlier), entries(now));
+    let removed = old.keys().filter(|key| !new.contains_key(*key)).map(|key| (key.clone(), Entry::default()));
+    let changed = new.iter().filter(|(key, kind)| old.get(*key) != Some(kind));
+    removed.chain(changed.map(|(key, kind)| (key.clone(), Entry { kind: Some(kind.clone()) }))).collect()
+}
+
+fn load_balancers(state: &State) -> impl Iterator<Item = DocumentKey> {
+    let scopes = state.scopes().filter_map(|scope| Some((scope, state.scope_id(scope)?)));
+    scopes.flat_map(|(scope, id)| {
+        let names = state.names_of::<elb::LoadBalancer>(scope, "", |_| true).into_iter();
+        names.map(move |name| DocumentKey { scope: id, kind: elb::LoadBalancer::KIND.into(), name })
+    })
+}
+
+fn of_document(state: &State, key: &DocumentKey) -> Option<(String, Kind)> {
+    let (scope, name) = (&**state.scope(key.scope)?, &*key.name);
+    if *key.kind == *elb::LoadBalancer::KIND {
+        return Some((name.to_owned(), load_balancer(state, &state.document(scope, name)?)));
+    }
+    if *key.kind == *elb::Listener::KIND {
+        return Some((name.to_owned(), listener(&state.document(scope, name)?)?));
+    }
+    let (table, rest) = name.split_once('/')?;
+    let table = [&servicediscovery::TABLE, &route53::TABLE].into_iter().find(|known| known.name == table)?;
+    let (records, (kind, rest)) = (Records::new(table, state, scope), rest.split_once('/')?);
+    if kind == INSTANCE {
+        let (service, id) = rest.split_once('\0')?;
+        return Some(instance(
+            service,
+            instances::find(&records, service, id, || instances::task(state, service, id))?,
+        ));
+    }
+    let row = records.get(name)?.members;
+    let kind = match kind {
+        NAMESPACE => namespace(state, scope, &row)?,
+        SERVICE => service(&row)?,
+        route53::ZONE => hosted_zone(state, &row),
+        route53::RECORD => record_set(&row),
+        _ => return None,
+    };
+    Some((name.to_owned(), kind))
+}
+
+fn of_task(state: &State, key: TaskKey) -> Option<(String, Kind)> {
+    let task = state.task(key)?;
+    let service = registries::id_of(state.registry_of(task)?);
+    let records = Records::new(&servicediscovery::TABLE, state, state.scope(state.cluster(key.cluster)?.scope)?);
+    let found = instances::find(&records, service, &key.to_string(), || task.is_running().then_some(&**task))?;
+    Some(instance(service, found))
+}
+
+/// A name as the directory has it. Route 53 stores `*` by its number.
+fn dns_name(name: &str) -> String {
+    name.trim_end_matches('.').to_lowercase().replace("\\052", "*")
+}
+
+fn seconds(members: &Members, path: &str) -> u32 {
+    u32::try_from(number(members, path)).unwrap_or(u32::MAX)
+}
+
+/// A stack may name the VPC of an AWS account, which stands for every VPC here.
+fn known_vpc(state: &State, id: &str) -> String {
+    if state.has_vpc(id) { id.to_owned() } else { String::new() }
+}
+
+fn namespace(state: &State, scope: &Scope, row: &Members) -> Option<Kind> {
+    const TTL: &str = "Properties.DnsProperties.SOA.TTL";
+    let zone = Zone {
+        id: text(row, "Id").to_owned(),
+        name: dns_name(text(row, "Name")),
+        is_public: text(row, "Type") == "DNS_PUBLIC",
+        region: scope.region.clone(),
+        vpc_id: known_vpc(state, text(row, "Vpc")),
+        negative_ttl_s: at(row, TTL).map_or(NEGATIVE_TTL_S, |_| seconds(row, TTL)),
+    };
+    (text(row, "Type") != "HTTP").then_some(Kind::Zone(zone))
+}
+
+fn hosted_zone(state: &State, row: &Members) -> Kind {
+    Kind::Zone(Zone {
+        id: last(text(row, "Id")),
+        name: dns_name(text(row, "Name")),
+        is_public: at(row, "Config.PrivateZone") != Some(&Value::Bool(true)),
+        region: text(row, "VPC.VPCRegion").to_owned(),
+        vpc_id: known_vpc(state, text(row, "VPC.VPCId")),
+        negative_ttl_s: NEGATIVE_TTL_S,
+    })
+}
+
+fn record_set(row: &Members) -> Kind {
+    let is_standby = text(row, "Failover") == "SECONDARY";
+    Kind::RecordSet(RecordSet {
+        zone_id: text(row, "HostedZoneId").to_owned(),
+        name: dns_name(text(row, "Name")),
+        r#type: text(row, "Type").to_owned(),
+        ttl_s: seconds(row, "TTL"),
+        values: items(row, "ResourceRecords").map(|record| text(record, "Value").to_owned()).collect(),
+        alias: dns_name(text(row, "AliasTarget.DNSName")),
+        weight: if row.contains_key("Weight") { seconds(row, "Weight") } else { (!is_standby).into() },
+    })
+}
+
+fn service(row: &Members) -> Option<Kind> {
+    let service = Service {
+        id: text(row, "Id").to_owned(),
+        zone_id: text(row, "NamespaceId").to_owned(),
+        name: dns_name(text(row, "Name")),
+        ttls_s: dns_records(row).into_iter().collect(),
+        is_weighted: text(row, "DnsConfig.RoutingPolicy") == "WEIGHTED",
+    };
+    (!service.ttls_s.is_empty() && text(row, "Type") != "HTTP").then_some(Kind::Service(service))
+}
+
+fn instance(service: &str, found: instances::Instance) -> (String, Kind) {
+    let attribute = |name: &str| found.attributes.get(name).cloned();
+    let instance = Instance {
+        service_id: service.to_owned(),
+        ipv4: attribute(IPV4).or_else(|| attribute(ALIAS)).unwrap_or_default(),
+        ipv6: attribute(IPV6).unwrap_or_default(),
+        port: attribute(PORT).and_then(|port| port.parse().ok()).unwrap_or_default(),
+        cname: dns_name(&attribute(CNAME).unwrap_or_default()),
+        is_healthy: found.is_healthy,
+        id: found.id,
+        machine: found.machine,
+    };
+    (format!("{service}/{}", instance.id), Kind::Instance(instance))
+}
+
+fn load_balancer(state: &State, found: &elb::LoadBalancer) -> Kind {
+    Kind::LoadBalancer(LoadBalancer {
+        arn: found.load_balancer_arn().to_owned(),
+        address: found.dns_name().to_owned(),
+        is_internal: found.scheme() == elb::LoadBalancerSchemeEnum::Internal,
+        vpc_id: known_vpc(state, found.vpc_id()),
+        ingress: ingress_of_groups(state, &found.security_groups),
+    })
+}
+
+fn listener(found: &elb::Listener) -> Option<Kind> {
+    let listener = Listener {
+        arn: found.listener_arn().to_owned(),
+        load_balancer_arn: found.load_balancer_arn().to_owned(),
+        port: u32::try_from(found.port()).ok()?,
+    };
+    (found.protocol() != elb::ProtocolEnum::Udp).then_some(Kind::Listener(listener))
+}

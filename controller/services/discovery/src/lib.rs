@@ -1,0 +1,50 @@
+//! How tasks find each other: Cloud Map, Route 53, and the [`directory`] that resolvers get from both.
+
+pub mod directory;
+mod route53;
+mod servicediscovery;
+
+/// The wires of this crate's services.
+pub mod proto {
+    include!(concat!(env!("OUT_DIR"), "/proto.rs"));
+}
+
+use drydock_kit::{Apply, Integration, SCHEMA_CALLS, Scope, Service, State};
+use drydock_state::registries::Registry;
+
+/// Cloud Map and Route 53.
+pub static SERVICE: Service = Service {
+    tables: &[&servicediscovery::TABLE, &route53::TABLE],
+    timers: &[servicediscovery::SETTLING],
+    integration: Some(&Discovery),
+    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
+};
+
+struct Discovery;
+
+impl Integration for Discovery {
+    fn is_namespace(&self, state: &State, scope: &Scope, name: &str) -> Option<bool> {
+        Some(servicediscovery::is_namespace(state, scope, name))
+    }
+
+    fn registry(&self, state: &State, scope: &Scope, arn: &str) -> Option<Registry> {
+        servicediscovery::registry(state, scope, arn)
+    }
+
+    fn registration_changed(&self, apply: &mut Apply<'_>, scope: &Scope, id: &str) {
+        servicediscovery::note_registration(apply, scope, id);
+    }
+}
+
+/// The id at the end of an ARN or of `/hostedzone/Z1`.
+fn last(name: &str) -> String {
+    name.rsplit('/').next().unwrap_or_default().to_owned()
+}
+
+/// A response, from a JSON object.
+fn object(value: serde_json::Value) -> drydock_kit::table::Members {
+    match value {
+        serde_json::Value::Object(members) => members,
+        _ => Default::default(),
+    }
+}

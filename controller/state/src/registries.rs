@@ -1,0 +1,83 @@
+//! Tasks as instances of Cloud Map's services. A task is registered for exactly as long as it is RUNNING and isn't told to stop. No row
+//! records that, so a registration can't outlive its task.
+
+use std::sync::Arc;
+
+use drydock_model::arn::short_name;
+use drydock_proto::ecs;
+
+use crate::command::SCHEMA_STRICTER;
+use crate::key::{ClusterId, RevisionKey, TaskKey};
+use crate::row::{RevisionRow, TaskRow};
+use crate::tables::State;
+
+/// The longest time for which a task keeps running after it has left its registry, in seconds.
+const DRAIN_MAX_S: u32 = 60;
+
+/// What ECS needs to know about a service of Cloud Map.
+#[derive(Debug, Clone, Default)]
+pub struct Registry {
+    /// The service's name with that of its namespace, in lower case.
+    pub host: String,
+    /// The types of its DNS records, each with its TTL in seconds.
+    pub records: Vec<(String, u32)>,
+}
+
+/// The id of the Cloud Map service that a registry names.
+#[must_use]
+pub fn id_of(registry: &ecs::ServiceRegistry) -> &str {
+    short_name(registry.registry_arn())
+}
+
+impl State {
+    /// The registry that a task's revision names, whether or not the task is registered now.
+    #[must_use]
+    pub fn registry_of(&self, task: &TaskRow) -> Option<&ecs::ServiceRegistry> {
+        self.revision(task.revision_key()?)?.document.service_registries.first()
+    }
+
+    /// The tasks that are registered in a service of Cloud Map, by the service's id.
+    pub fn registered_tasks(&self, id: &str) -> impl Iterator<Item = &Arc<TaskRow>> + use<'_> {
+        let revisions = self.index.registries.get(id).into_iter().flatten();
+        revisions.flat_map(move |revision| {
+            let tasks = self.live_tasks_of(revision.service);
+            tasks.filter(move |task| task.is_running() && task.revision_key() == Some(*revision))
+        })
+    }
+
+    /// The tasks that differ from those of an earlier version, unless neither version has a registry. The cost follows their number.
+    pub fn changed_registrations<'a>(&'a self, earlier: &'a Self) -> impl Iterator<Item = TaskKey> {
+        let has_any = !(self.index.registries.is_empty() && earlier.index.registries.is_empty());
+        has_any.then(|| self.tasks.changed_since(&earlier.tasks)).into_iter().flatten().copied()
+    }
+
+    /// A service of Cloud Map in the region of a cluster.
+    pub(crate) fn registry(&self, cluster: ClusterId, registry: &ecs::ServiceRegistry) -> Option<Registry> {
+        let scope = self.scope(self.cluster(cluster)?.scope)?;
+        self.ask(|service| service.registry(self, scope, registry.registry_arn()))
+    }
+
+    /// The seconds for which a task keeps running after it has left its registry, because clients may have cached its address.
+    pub(crate) fn registry_drain_s(&self, task: &TaskRow, schema: u32) -> u32 {
+        let named = self.registry_of(task).filter(|_| schema >= SCHEMA_STRICTER);
+        let records = named.and_then(|registry| self.registry(task.key.cluster, registry)).unwrap_or_default().records;
+        records.into_iter().map(|(_, ttl)| ttl.min(DRAIN_MAX_S)).max().unwrap_or_default()
+    }
+
+    /// Updates the index of revisions by their registries.
+    pub(crate) fn index_registries(&mut self, key: RevisionKey, old: Option<&RevisionRow>, new: Option<&RevisionRow>) {
+        let index = &mut self.index.registries;
+        for id in old.iter().flat_map(|row| &row.document.service_registries).map(id_of) {
+            let is_empty = index.get_mut(id).is_some_and(|revisions| {
+                revisions.remove(&key);
+                revisions.is_empty()
+            });
+            if is_empty {
+                index.remove(id);
+            }
+        }
+        for id in new.iter().flat_map(|row| &row.document.service_registries).map(id_of) {
+            index.entry(id.into()).or_default().insert(key);
+        }
+    }
+}

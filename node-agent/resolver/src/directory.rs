@@ -1,0 +1,95 @@
+//! A copy of the controllers' directory, indexed for lookups. An update costs as much as the entries that it changes.
+
+use std::collections::BTreeMap;
+
+use drydock_proto::resolver::entry::Kind;
+use drydock_proto::resolver::{Entry, Instance, Listener, LoadBalancer, RecordSet, Service, Zone};
+
+/// Entries in groups, each group ordered by the entries' keys.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Index<T>(BTreeMap<String, Vec<(String, T)>>);
+
+impl<T> Default for Index<T> {
+    fn default() -> Self {
+        Self(BTreeMap::new())
+    }
+}
+
+impl<T: Clone> Index<T> {
+    pub(crate) fn group(&self, name: &str) -> &[(String, T)] {
+        self.0.get(name).map_or(&[], Vec::as_slice)
+    }
+
+    pub(crate) fn all(&self, name: &str) -> impl Iterator<Item = &T> + Clone + use<'_, T> {
+        self.group(name).iter().map(|(_, entry)| entry)
+    }
+
+    /// Adds an entry to a group, or removes it if `is_added` is false.
+    fn file(&mut self, name: &str, key: &str, entry: &T, is_added: bool) {
+        let group = self.0.entry(name.to_owned()).or_default();
+        match group.binary_search_by(|(known, _)| known.as_str().cmp(key)) {
+            Ok(at) if !is_added => drop(group.remove(at)),
+            Err(at) if is_added => group.insert(at, (key.to_owned(), entry.clone())),
+            _ => {}
+        }
+        if group.is_empty() {
+            self.0.remove(name);
+        }
+    }
+}
+
+/// Everything that a name or an address inside a task can lead to.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Directory {
+    entries: BTreeMap<String, Kind>,
+    /// By name.
+    pub(crate) zones: Index<Zone>,
+    /// By [`in_zone`] of the whole name.
+    pub(crate) record_sets: Index<RecordSet>,
+    /// By [`in_zone`] of the name without the zone's.
+    pub(crate) services: Index<Service>,
+    /// By the id of their service.
+    pub(crate) instances: Index<Instance>,
+    /// The machines of instances that are relayed, by `address:port`.
+    pub(crate) machines: Index<String>,
+    /// By address.
+    pub(crate) load_balancers: Index<LoadBalancer>,
+    /// By the ARN of their load balancer.
+    pub(crate) listeners: Index<Listener>,
+}
+
+/// The group of a name in a zone.
+pub(crate) fn in_zone(zone_id: &str, name: &str) -> String {
+    [zone_id, name].join(" ")
+}
+
+impl Directory {
+    /// Adds, replaces and removes entries. An entry without a kind is removed, and so is a kind that only newer controllers know.
+    pub fn update(&mut self, entries: impl IntoIterator<Item = (String, Entry)>) {
+        for (key, entry) in entries {
+            if let Some(old) = self.entries.remove(&key) {
+                self.file(&key, &old, false);
+            }
+            if let Some(new) = entry.kind {
+                self.file(&key, &new, true);
+                self.entries.insert(key, new);
+            }
+        }
+    }
+
+    fn file(&mut self, key: &str, kind: &Kind, is_added: bool) {
+        match kind {
+            Kind::Zone(zone) => self.zones.file(&zone.name, key, zone, is_added),
+            Kind::RecordSet(set) => self.record_sets.file(&in_zone(&set.zone_id, &set.name), key, set, is_added),
+            Kind::Service(one) => self.services.file(&in_zone(&one.zone_id, &one.name), key, one, is_added),
+            Kind::Instance(instance) => {
+                self.instances.file(&instance.service_id, key, instance, is_added);
+                if let Some(machine) = &instance.machine {
+                    self.machines.file(&format!("{}:{}", instance.ipv4, instance.port), key, machine, is_added);
+                }
+            }
+            Kind::LoadBalancer(one) => self.load_balancers.file(&one.address, key, one, is_added),
+            Kind::Listener(one) => self.listeners.file(&one.load_balancer_arn, key, one, is_added),
+        }
+    }
+}

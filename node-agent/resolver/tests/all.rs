@@ -1,0 +1,126 @@
+//! DNS messages, from bytes to bytes. `drydock-discovery` tests which records a name has.
+#![allow(clippy::unwrap_used, reason = "tests")]
+
+use drydock_proto::resolver::entry::Kind;
+use drydock_proto::resolver::{Entry, RecordSet, Zone};
+use drydock_resolver::{Client, Directory, Name, Record, RecordType, Reply, Transport};
+use hickory_proto::op::{Edns, Message, MessageType, OpCode, Query, ResponseCode};
+use hickory_proto::rr::RData;
+use proptest::prelude::*;
+
+fn directory() -> Directory {
+    let zone = Zone { id: "z".into(), name: "corp.test".into(), negative_ttl_s: 15, ..Zone::default() };
+    let set = |name: &str, kind: &str, values| {
+        let name = format!("{name}.corp.test");
+        Kind::RecordSet(RecordSet {
+            zone_id: "z".into(),
+            name,
+            r#type: kind.into(),
+            ttl_s: 30,
+            values,
+            ..RecordSet::default()
+        })
+    };
+    let many = (1..=50).map(|host| format!("10.0.0.{host}")).collect();
+    let kinds = [Kind::Zone(zone), set("many", "A", many), set("out", "CNAME", vec!["example.org".into()])];
+    let mut directory = Directory::default();
+    directory.update(kinds.into_iter().enumerate().map(|(at, kind)| (at.to_string(), Entry { kind: Some(kind) })));
+    directory
+}
+
+fn query(name: &str) -> Message {
+    let mut query = Message::new(77, MessageType::Query, OpCode::Query);
+    query.add_query(Query::query(Name::from_ascii(name).unwrap(), RecordType::A));
+    query
+}
+
+fn reply(bytes: &[u8], transport: Transport) -> Reply {
+    directory().reply(&Client::default(), bytes, transport, 0)
+}
+
+fn response(bytes: &[u8], transport: Transport) -> Message {
+    match reply(bytes, transport) {
+        Reply::Send(bytes) => Message::from_vec(&bytes).unwrap(),
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn a_response_that_exceeds_a_datagram_is_truncated() {
+    let mut query = query("MANY.corp.test.");
+    let summary = |query: &Message, transport| {
+        let response = response(&query.to_vec().unwrap(), transport);
+        assert!(response.metadata.authoritative && response.queries[0].name.eq_case(&query.queries[0].name));
+        (response.metadata.id, response.metadata.truncation, response.answers.len())
+    };
+    assert_eq!([summary(&query, Transport::Udp), summary(&query, Transport::Tcp)], [(77, true, 0), (77, false, 50)]);
+    let mut edns = Edns::new();
+    edns.set_max_payload(4_096);
+    query.set_edns(edns);
+    assert_eq!(summary(&query, Transport::Udp), (77, false, 50));
+}
+
+#[test]
+fn a_missing_name_says_how_long_to_remember_that() {
+    let response = response(&query("none.corp.test.").to_vec().unwrap(), Transport::Udp);
+    let soa = &response.authorities[0];
+    assert_eq!(
+        (response.metadata.response_code, soa.record_type(), soa.ttl),
+        (ResponseCode::NXDomain, RecordType::SOA, 15)
+    );
+}
+
+#[test]
+fn other_names_are_forwarded_unchanged_and_cnames_are_completed() {
+    let forward = |name: &str| match reply(&query(name).to_vec().unwrap(), Transport::Udp) {
+        Reply::Forward(forward) => forward,
+        other => panic!("{other:?}"),
+    };
+    let outside = query("example.org.");
+    let mut upstream = outside.clone().into_response();
+    upstream.add_answer(Record::from_rdata(outside.queries[0].name.clone(), 5, RData::A("192.0.2.1".parse().unwrap())));
+    let upstream = upstream.to_vec().unwrap();
+    assert_eq!(
+        [forward("example.org.").query, forward("out.corp.test.").query],
+        [(); 2].map(|()| outside.to_vec().unwrap())
+    );
+    assert_eq!(forward("example.org.").complete(Some(upstream.clone())), upstream);
+
+    let completed = Message::from_vec(&forward("out.corp.test.").complete(Some(upstream))).unwrap();
+    assert_eq!(
+        completed.answers.iter().map(|record| record.data.to_string()).collect::<Vec<_>>(),
+        ["example.org.", "192.0.2.1"]
+    );
+    let failed = Message::from_vec(&forward("example.org.").complete(None)).unwrap();
+    assert_eq!((failed.metadata.id, failed.metadata.response_code), (77, ResponseCode::ServFail));
+}
+
+#[test]
+fn bad_queries_are_refused() {
+    let good = query("many.corp.test.").to_vec().unwrap();
+    let with = |at: usize, byte: u8| [&good[..at], &[byte], &good[at + 1..]].concat();
+    for (bytes, expected) in [
+        (good[..20].to_vec(), ResponseCode::FormErr),
+        (with(5, 2), ResponseCode::FormErr),
+        (with(6, 0xff), ResponseCode::FormErr),
+        ([&good[..], &[0; 2_000]].concat(), ResponseCode::FormErr),
+        (with(2, 5 << 3), ResponseCode::NotImp),
+    ] {
+        assert_eq!(response(&bytes, Transport::Udp).metadata.response_code, expected);
+    }
+    assert!([&good[..5], &with(2, 0x80)].iter().all(|bytes| matches!(reply(bytes, Transport::Udp), Reply::Ignore)));
+}
+
+proptest! {
+    #[test]
+    fn a_damaged_query_gets_a_valid_response_or_none(damage in prop::collection::vec((0..32_usize, any::<u8>()), 1..4)) {
+        let mut bytes = query("many.corp.test.").to_vec().unwrap();
+        damage.into_iter().for_each(|(at, byte)| bytes[at] = byte);
+        let response = match reply(&bytes, Transport::Udp) {
+            Reply::Ignore => return Ok(()),
+            Reply::Send(response) => response,
+            Reply::Forward(forward) => forward.complete(None),
+        };
+        prop_assert!(response.len() <= 512 && response[..2] == bytes[..2] && Message::from_vec(&response).is_ok());
+    }
+}

@@ -1,0 +1,110 @@
+//! What an agent asks of its helper. Each request has a connection of its own, and is one line of JSON. The response is a line of text,
+//! which may carry a socket. Both sides are the same build, so the format is free to change, except that [`Request::Session`] from
+//! another build must fail.
+
+use std::fs::File;
+use std::io::{self, IoSlice, IoSliceMut, Write as _};
+use std::mem::MaybeUninit;
+use std::net::{IpAddr, Ipv4Addr};
+use std::os::fd::{AsFd, AsRawFd as _, OwnedFd};
+use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use rustix::net::{
+    RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer, SendAncillaryMessage, SendFlags,
+};
+use serde::{Deserialize, Serialize};
+
+use crate::netfilter::Table;
+
+/// The wait for a response. The helper is taken for broken after this.
+const RESPONSE_MAX: Duration = Duration::from_secs(10);
+/// Bytes of a response. A longer error message is cut.
+const RESPONSE_BYTES_MAX: usize = 4_096;
+
+/// The process that holds a network namespace.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Process {
+    /// The id of its container.
+    pub(crate) container: String,
+    pub(crate) pid: i64,
+}
+
+/// A namespace to serve, and the task that it belongs to.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Attachment {
+    pub(super) process: Process,
+    pub(super) region: String,
+    pub(super) vpc_id: String,
+    pub(super) address: Option<Ipv4Addr>,
+    pub(super) groups: Vec<String>,
+    /// The task definition has `dnsServers`, whose queries are left alone.
+    pub(super) has_own_servers: bool,
+}
+
+/// The agent's machine.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Machine {
+    /// As other machines know it.
+    pub(super) name: String,
+    /// Where the ports of its tasks in bridge mode are published.
+    pub(super) ports_address: IpAddr,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum Request {
+    /// The agent keeps this connection open for as long as it runs.
+    Session { build: String, machine: Machine },
+    /// Serves a namespace until its process ends. Idempotent.
+    Attach { attachment: Attachment, controllers: Vec<String> },
+    /// Replaces packet filter tables of a namespace.
+    Filter(Process, Vec<Table>),
+    /// Opens the socket of 169.254.170.2 in a namespace, and returns that socket.
+    Listen(Process),
+}
+
+/// The path of the socket in an open folder. The folder's own path may be too long for the address of a socket.
+pub(super) fn socket_in(folder: &File) -> PathBuf {
+    format!("/proc/self/fd/{}/socket", folder.as_raw_fd()).into()
+}
+
+/// Sends a request and blocks until the response comes. Returns the connection, and the socket that came with the response.
+pub(super) fn ask(folder: &Path, request: &Request) -> io::Result<(UnixStream, Option<OwnedFd>)> {
+    let mut stream = UnixStream::connect(socket_in(&File::open(folder)?))?;
+    stream.set_read_timeout(Some(RESPONSE_MAX))?;
+    stream.set_write_timeout(Some(RESPONSE_MAX))?;
+    stream.write_all(&[serde_json::to_vec(request)?, vec![b'\n']].concat())?;
+    let (mut line, mut space) = ([0; RESPONSE_BYTES_MAX], [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))]);
+    let mut control = RecvAncillaryBuffer::new(&mut space);
+    let received =
+        rustix::net::recvmsg(&stream, &mut [IoSliceMut::new(&mut line)], &mut control, RecvFlags::CMSG_CLOEXEC)?;
+    let socket = control.drain().find_map(|message| match message {
+        RecvAncillaryMessage::ScmRights(mut sockets) => sockets.next(),
+        _ => None,
+    });
+    match line.get(..received.bytes).unwrap_or_default() {
+        b"\n" => Ok((stream, socket)),
+        [] => Err(io::Error::other("the network helper has ended")),
+        problem => Err(io::Error::other(String::from_utf8_lossy(problem).trim_end().to_owned())),
+    }
+}
+
+/// Sends a response: an empty line, or the text of an error.
+pub(super) fn respond(stream: impl AsFd, result: &io::Result<Option<OwnedFd>>) -> io::Result<()> {
+    let line = result.as_ref().map_or_else(|error| format!("{error}\n"), |_| "\n".to_owned());
+    let sockets: Vec<_> = result.iter().flatten().map(AsFd::as_fd).collect();
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+    let mut control = SendAncillaryBuffer::new(&mut space);
+    if !sockets.is_empty() {
+        control.push(SendAncillaryMessage::ScmRights(&sockets));
+    }
+    rustix::net::sendmsg(stream, &[IoSlice::new(line.as_bytes())], &mut control, SendFlags::NOSIGNAL)?;
+    Ok(())
+}
+
+/// Tells builds of this program apart.
+pub(super) fn build() -> String {
+    let found = std::fs::metadata("/proc/self/exe").ok();
+    format!("{:?}", found.map(|found| (found.len(), found.modified().ok())))
+}

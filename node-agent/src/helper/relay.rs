@@ -1,0 +1,70 @@
+//! Copies a task's connections to load balancers and machines, whose addresses are on the machine's loopback device.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::{SocketAddr, SocketAddrV4};
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use drydock_proto::control::DescribeEdgesRequest;
+use drydock_proto::control::control_client::ControlClient;
+use drydock_resolver::Route;
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use super::server::Shared;
+use super::task_network::TaskNetwork;
+
+/// The wait for a connection to the destination. The task's connection is reset after this.
+const CONNECT_MAX: Duration = Duration::from_secs(10);
+/// The wait for the controllers to say where a listener answers. Its own port is tried after this.
+const PLACES_MAX: Duration = Duration::from_secs(3);
+
+/// Where listeners answer on this machine, by ARN. An edge uses another port if it can't open a listener's own.
+#[derive(Debug, Default)]
+pub(super) struct Listeners(Mutex<BTreeMap<String, SocketAddr>>);
+
+/// Relays a connection that the task made to `meant`. A connection that leads nowhere, or isn't allowed, is reset.
+pub(super) async fn serve(network: &TaskNetwork, mut stream: TcpStream, meant: SocketAddrV4) -> io::Result<()> {
+    let route = network.shared.copy.directory().route(&network.client, meant);
+    let connecting = async {
+        match (route, network.shared.machine.get()) {
+            (Some(Route::Listener(arn)), _) => to_listener(&network.shared, &arn, meant).await,
+            (Some(Route::Machine(name)), Some(own)) if name == own.name => {
+                TcpStream::connect((own.ports_address, meant.port())).await
+            }
+            (Some(Route::Machine(name)), _) => TcpStream::connect((name, meant.port())).await,
+            (None, _) => Err(io::ErrorKind::ConnectionRefused.into()),
+        }
+    };
+    let Ok(Ok(mut destination)) = timeout(CONNECT_MAX, connecting).await else {
+        return socket2::SockRef::from(&stream).set_linger(Some(Duration::ZERO));
+    };
+    destination.set_nodelay(true)?;
+    tokio::io::copy_bidirectional(&mut stream, &mut destination).await.map(drop)
+}
+
+async fn to_listener(shared: &Shared, arn: &str, meant: SocketAddrV4) -> io::Result<TcpStream> {
+    let places = || shared.listeners.0.lock().unwrap_or_else(PoisonError::into_inner);
+    let known = places().get(arn).copied();
+    if let Some(place) = known
+        && let Ok(stream) = TcpStream::connect(place).await
+    {
+        return Ok(stream);
+    }
+    if let Ok(Some(found)) = timeout(PLACES_MAX, ask_places(shared)).await {
+        *places() = found;
+    }
+    let place = places().get(arn).copied().unwrap_or(meant.into());
+    TcpStream::connect(place).await
+}
+
+async fn ask_places(shared: &Shared) -> Option<BTreeMap<String, SocketAddr>> {
+    let response =
+        ControlClient::new(shared.copy.controller()?).describe_edges(DescribeEdgesRequest { own: false }).await;
+    let mut edges = response.ok()?.into_inner().edges;
+    // The edge of this machine comes last, and so has the last word. An agent and an edge may name their machine differently.
+    edges.sort_by_key(|edge| shared.machine.get().is_some_and(|own| own.name == edge.machine));
+    let places = edges.into_iter().flat_map(|edge| edge.listeners);
+    Some(places.filter_map(|place| Some((place.listener_arn, place.address.parse().ok()?))).collect())
+}
