@@ -1,7 +1,7 @@
 //! `drydock discover`: what a task would get if it looked up a name. It asks the tasks' own resolver, with the same directory.
 
 use clap::Args;
-use drydock_proto::resolver::WatchRequest;
+use drydock_proto::resolver::{Endpoint, WatchRequest};
 use drydock_proto::resolver::directory_client::DirectoryClient;
 use drydock_resolver::{Client, Directory, Ending, Name, Record, RecordType};
 use serde_json::{Value, json};
@@ -18,7 +18,7 @@ const USUAL_TYPES: [RecordType; 3] = [RecordType::A, RecordType::AAAA, RecordTyp
 /// Arguments of the command.
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// A DNS name, such as api.shop.internal.
+    /// A DNS name, such as api.shop.internal, or a name of Service Connect.
     name: String,
     /// The type of the records [A, AAAA and SRV].
     #[arg(long = "type", value_name = "TYPE", value_parser = record_type)]
@@ -41,6 +41,10 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
     let mut name = Name::from_ascii(&text).map_err(|_| Failure::Usage(format!("{text:?} is no DNS name")))?;
     name.set_fqdn(true);
     let directory = directory(context).await?;
+    let endpoints: Vec<&Endpoint> = directory.endpoints(&text.to_ascii_lowercase()).filter(|_| kind.is_none()).collect();
+    if !endpoints.is_empty() {
+        return show_endpoints(context, &directory, &text, &endpoints);
+    }
     let region = context.client.region().unwrap_or_default().to_owned();
     let client = Client { region, vpc_id: vpc.unwrap_or_default(), ..Client::default() };
     let (mut records, mut ending): (Vec<Record>, _) = (Vec::new(), Ending::Broken);
@@ -72,6 +76,19 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
     context.screen.answer(&json!({ "records": records.iter().map(shown).collect::<Value>() }), || {
         let mut table = Table::new(&["NAME", "TYPE", "TTL", "VALUE"]);
         records.iter().for_each(|record| table.row(row(record)));
+        table
+    })
+}
+
+/// A name of Service Connect is in the tasks' /etc/hosts, so it comes before DNS.
+fn show_endpoints(context: &Context, directory: &Directory, name: &str, all: &[&Endpoint]) -> Result<(), Failure> {
+    let targets = |one: &Endpoint| directory.targets(one).iter().map(ToString::to_string).collect::<Vec<_>>();
+    let shown = |one: &&Endpoint| json!({ "name": name, "port": one.port, "namespace": one.namespace_name, "targets": targets(one) });
+    context.screen.answer(&json!({ "endpoints": all.iter().map(shown).collect::<Value>() }), || {
+        let mut table = Table::new(&["ENDPOINT", "SERVICE CONNECT NAMESPACE", "TARGETS"]);
+        for one in all {
+            table.row([format!("{name}:{}", one.port), one.namespace_name.clone(), targets(one).join(" ")]);
+        }
         table
     })
 }

@@ -3,7 +3,7 @@
 //! One table a request: a member, when it counts as given, and why it is refused. Whoever builds what a row names deletes
 //! the row. docs/compatibility.md is checked against [`all`].
 
-use drydock_proto::ecs::{ClusterConfiguration, ClusterServiceConnectDefaultsRequest, ClusterSetting};
+use drydock_proto::ecs::{ClusterConfiguration, ClusterSetting};
 use drydock_proto::ecs::{
     Compatibility, ContainerDefinition, CreateCapacityProviderRequest, CreateClusterRequest, CreateServiceRequest,
     CreateTaskSetRequest, DeploymentConfiguration, ExecuteCommandConfiguration, IsolationMode, LaunchType,
@@ -74,7 +74,7 @@ pub fn all() -> Vec<Row> {
 const NO_MANAGED_INSTANCES: &str = "there are no ECS Managed Instances";
 const NO_EBS: &str = "there are no EBS volumes";
 const NO_CLASSIC: &str = "there are no Classic Load Balancers";
-const NO_CONNECT: &str = "there is no Service Connect yet";
+const NO_PROXY_CONTAINER: &str = "the proxy of Service Connect has no container";
 const NO_LATTICE: &str = "there is no VPC Lattice";
 const NO_KMS_FOR_SESSIONS: &str = "there is no KMS whose key could encrypt a session or its log";
 const NO_S3_FOR_SESSIONS: &str = "the log of a session isn't written to a bucket";
@@ -107,11 +107,6 @@ pub const CREATE_CLUSTER: &[Refusal<CreateClusterRequest>] = &[
         given: |request| has_managed_storage(request.configuration.as_ref()),
     },
     Refusal {
-        field: "serviceConnectDefaults",
-        reason: NO_CONNECT,
-        given: |request| has_namespace(request.service_connect_defaults.as_ref()),
-    },
-    Refusal {
         field: "settings: containerInsights enhanced",
         reason: NO_INSIGHTS,
         given: |request| has_enhanced_insights(&request.settings),
@@ -134,11 +129,6 @@ pub const UPDATE_CLUSTER: &[Refusal<UpdateClusterRequest>] = &[
         field: "configuration.managedStorageConfiguration",
         reason: "there is no managed storage",
         given: |request| has_managed_storage(request.configuration.as_ref()),
-    },
-    Refusal {
-        field: "serviceConnectDefaults",
-        reason: NO_CONNECT,
-        given: |request| has_namespace(request.service_connect_defaults.as_ref()),
     },
     Refusal {
         field: "settings: containerInsights enhanced",
@@ -247,7 +237,7 @@ pub const CREATE_SERVICE: &[Refusal<CreateServiceRequest>] = &[
     },
     Refusal {
         field: "serviceConnectConfiguration.containerConfigurations",
-        reason: NO_CONNECT,
+        reason: NO_PROXY_CONTAINER,
         given: |request| {
             let connect = request.service_connect_configuration.as_ref();
             connect.is_some_and(|connect| !connect.container_configurations.is_empty())
@@ -289,7 +279,7 @@ pub const UPDATE_SERVICE: &[Refusal<UpdateServiceRequest>] = &[
     },
     Refusal {
         field: "serviceConnectConfiguration.containerConfigurations",
-        reason: NO_CONNECT,
+        reason: NO_PROXY_CONTAINER,
         given: |request| {
             let connect = request.service_connect_configuration.as_ref();
             connect.is_some_and(|connect| !connect.container_configurations.is_empty())
@@ -407,11 +397,6 @@ fn asks(containers: &[ContainerDefinition], is_it: fn(&ResourceRequirement) -> b
 
 fn has_managed_storage(configuration: Option<&ClusterConfiguration>) -> bool {
     configuration.is_some_and(|configuration| configuration.managed_storage_configuration.is_some())
-}
-
-/// An empty one takes the cluster's namespace away, which there isn't.
-fn has_namespace(defaults: Option<&ClusterServiceConnectDefaultsRequest>) -> bool {
-    defaults.and_then(|defaults| defaults.namespace.as_ref()).is_some_and(|namespace| !namespace.is_empty())
 }
 
 fn overrides_ask(overrides: &TaskOverride, is_it: fn(&ResourceRequirement) -> bool) -> bool {

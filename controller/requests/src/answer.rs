@@ -97,10 +97,10 @@ pub fn command(state: &State, scope: &Scope, request: Request, seed: u128) -> Re
     if let Request::Call(_) = request {
         return Registry::of(state).command(request.method(), request.encode());
     }
-    drydock_reconcile::command_for(state, scope, command_of_ecs(request)?, seed)
+    drydock_reconcile::command_for(state, scope, command_of_ecs(request, state.schema())?, seed)
 }
 
-fn command_of_ecs(request: Request) -> Result<Command, AwsError> {
+fn command_of_ecs(request: Request, schema: u32) -> Result<Command, AwsError> {
     Ok(match request {
         Request::CreateCluster(mut request) => {
             leave_out_nothing(&mut request.service_connect_defaults);
@@ -108,7 +108,10 @@ fn command_of_ecs(request: Request) -> Result<Command, AwsError> {
         }
         Request::DeleteCluster(request) => Command::DeleteCluster(*request),
         Request::UpdateCluster(mut request) => {
-            leave_out_nothing(&mut request.service_connect_defaults);
+            // In later schemas, an empty namespace removes the cluster's default.
+            if schema < drydock_state::command::SCHEMA_STRICTER {
+                leave_out_nothing(&mut request.service_connect_defaults);
+            }
             Command::UpdateCluster(request)
         }
         Request::UpdateClusterSettings(request) => Command::UpdateClusterSettings(*request),

@@ -85,7 +85,7 @@ pub(crate) struct Indices {
     pub(crate) network: Arc<Network>,
     /// Live tasks by the ARNs of the target groups that they are in.
     pub(crate) targets: OrdSet<(Arc<str>, TaskKey)>,
-    /// Revisions by the id of the Cloud Map service in which their tasks are registered.
+    /// Revisions by the id of the Cloud Map service in which their tasks are registered, and by their Service Connect namespace.
     pub(crate) registries: OrdMap<Arc<str>, OrdSet<RevisionKey>>,
     /// The entry since which agents must be told of targets anew; 0 where there was none since the start.
     pub(crate) balancing_at: Remembered,

@@ -36,6 +36,7 @@ mod posts;
 pub mod query;
 pub mod quotas;
 pub mod registries;
+pub mod service_connect;
 pub mod row;
 pub mod services;
 mod snapshot;

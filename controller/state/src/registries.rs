@@ -9,6 +9,7 @@ use drydock_proto::ecs;
 use crate::command::SCHEMA_STRICTER;
 use crate::key::{ClusterId, RevisionKey, TaskKey};
 use crate::row::{RevisionRow, TaskRow};
+use crate::service_connect;
 use crate::tables::State;
 
 /// The longest time for which a task keeps running after it has left its registry, in seconds.
@@ -27,6 +28,12 @@ pub struct Registry {
 #[must_use]
 pub fn id_of(registry: &ecs::ServiceRegistry) -> &str {
     short_name(registry.registry_arn())
+}
+
+/// The keys under which the index has a revision.
+fn index_keys(revision: &RevisionRow) -> impl Iterator<Item = String> {
+    let namespace = service_connect::configuration(revision).map(|connect| service_connect::index_key(connect.namespace()));
+    revision.document.service_registries.iter().map(|registry| id_of(registry).to_owned()).chain(namespace)
 }
 
 impl State {
@@ -57,26 +64,29 @@ impl State {
         self.ask(|service| service.registry(self, scope, registry.registry_arn()))
     }
 
-    /// The seconds for which a task keeps running after it has left its registry, because clients may have cached its address.
+    /// The seconds for which a task keeps running after it has left its registry and its endpoints, because clients may still use it.
     pub(crate) fn registry_drain_s(&self, task: &TaskRow, schema: u32) -> u32 {
-        let named = self.registry_of(task).filter(|_| schema >= SCHEMA_STRICTER);
-        let records = named.and_then(|registry| self.registry(task.key.cluster, registry)).unwrap_or_default().records;
-        records.into_iter().map(|(_, ttl)| ttl.min(DRAIN_MAX_S)).max().unwrap_or_default()
+        if schema < SCHEMA_STRICTER {
+            return 0;
+        }
+        let registry = self.registry_of(task).and_then(|registry| self.registry(task.key.cluster, registry));
+        let cached = registry.unwrap_or_default().records.into_iter().map(|(_, ttl)| ttl.min(DRAIN_MAX_S));
+        cached.chain(self.connect_drain_s(task)).max().unwrap_or_default()
     }
 
     /// Updates the index of revisions by their registries.
     pub(crate) fn index_registries(&mut self, key: RevisionKey, old: Option<&RevisionRow>, new: Option<&RevisionRow>) {
         let index = &mut self.index.registries;
-        for id in old.iter().flat_map(|row| &row.document.service_registries).map(id_of) {
-            let is_empty = index.get_mut(id).is_some_and(|revisions| {
+        for id in old.into_iter().flat_map(index_keys) {
+            let is_empty = index.get_mut(id.as_str()).is_some_and(|revisions| {
                 revisions.remove(&key);
                 revisions.is_empty()
             });
             if is_empty {
-                index.remove(id);
+                index.remove(id.as_str());
             }
         }
-        for id in new.iter().flat_map(|row| &row.document.service_registries).map(id_of) {
+        for id in new.into_iter().flat_map(index_keys) {
             index.entry(id.into()).or_default().insert(key);
         }
     }

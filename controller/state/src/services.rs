@@ -17,6 +17,7 @@ use crate::query::Query;
 use crate::query::catalog::{Entry, Selection};
 use crate::registries::Registry;
 use crate::row::Sealed;
+use crate::service_connect::Namespace;
 use crate::tables::State;
 use crate::timer::Timer;
 
@@ -47,9 +48,17 @@ pub trait Integration: Sync {
         None
     }
 
-    /// Whether Cloud Map has a namespace with this name or ARN.
-    fn is_namespace(&self, state: &State, scope: &Scope, name: &str) -> Option<bool> {
+    /// The namespace of Cloud Map with this name or ARN.
+    fn namespace(&self, state: &State, scope: &Scope, name: &str) -> Option<Namespace> {
         None
+    }
+
+    /// Creates an HTTP namespace in Cloud Map. Every service is asked.
+    ///
+    /// # Errors
+    /// Those of CreateHttpNamespace.
+    fn create_namespace(&self, apply: &mut Apply<'_>, name: &str) -> Result<(), AwsError> {
+        Ok(())
     }
 
     /// The Cloud Map service with this ARN.

@@ -24,6 +24,7 @@ mod proxy_protocol;
 mod relay;
 mod serving;
 mod session;
+pub mod sidecar;
 mod simulated;
 mod stream;
 mod tcp;

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use drydock_routing::group::{Live, UnderWay, Version};
+use futures_util::future::BoxFuture;
 use http::{Method, Request, Response};
 use hyper::body::{Body as _, Incoming};
 use hyper::client::conn::http2;
@@ -37,6 +38,16 @@ pub(crate) struct Link {
     sockets: Mutex<Vec<Weak<std::net::TcpStream>>>,
     /// How often all was ended.
     cuts: AtomicU32,
+    dial: Option<Dial>,
+}
+
+/// Opens the connections to a target that isn't reached from this process's own network.
+pub(crate) struct Dial(pub(crate) Box<dyn Fn() -> BoxFuture<'static, std::io::Result<TcpStream>> + Send + Sync>);
+
+impl std::fmt::Debug for Dial {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.write_str("Dial")
+    }
 }
 
 #[derive(Debug)]
@@ -66,6 +77,9 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 pub(crate) async fn connect(live: &Live<Link>) -> Result<TcpStream, Failed> {
     let address = live.address.as_str();
     let opened = async {
+        if let Some(Dial(dial)) = &live.link.dial {
+            return dial().await;
+        }
         match (&live.tunnel, Simulated::at(address)) {
             (Some(way), _) => tunnel::connect(way).await,
             (None, Some(simulated)) => simulated.connect().await,
@@ -111,7 +125,23 @@ async fn connect_by(live: &Live<Link>, way: Way) -> Result<Stream, Failed> {
     }
 }
 
+/// Makes sure that a connection is ready, so that a request which can't be repeated isn't spent on a target that is down.
+pub(crate) async fn have_connection(live: &Live<Link>, way: Way) -> Result<(), Failed> {
+    if way.version != Version::Http1 {
+        return live.link.share(live, way).await.map(drop);
+    }
+    live.link.tidy(Duration::MAX);
+    if lock(&live.link.idle).is_empty() {
+        live.link.put(live.link.open(live, way).await?);
+    }
+    Ok(())
+}
+
 impl Link {
+    pub(crate) fn with_dial(dial: Dial) -> Self {
+        Self { dial: Some(dial), ..Self::default() }
+    }
+
     /// The connection that was used last: the others may end. Whether this one has ended is found out by using it.
     fn take(&self) -> Option<Idle> {
         lock(&self.idle).pop()
@@ -287,7 +317,7 @@ fn repeated(request: &Request<Upward>) -> Option<Box<Request<Upward>>> {
     if !is_idempotent || !request.body().is_end_stream() {
         return None;
     }
-    let mut again = Box::new(Request::new(Upward { inner: None, watch: Arc::clone(&request.body().watch) }));
+    let mut again = Box::new(Request::new(Upward::new(None, &request.body().watch)));
     *again.method_mut() = request.method().clone();
     *again.uri_mut() = request.uri().clone();
     *again.headers_mut() = request.headers().clone();

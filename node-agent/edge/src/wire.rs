@@ -147,7 +147,7 @@ impl Wire {
         let (answer, Edited { stream, .. }) = self.driven.take().ok_or(Failed::Broken)?;
         let stream = Edited { stream, edit: Some(Box::new(Edit::Discard(answer))) };
         (self.sender, self.driven) = Driven::begin(stream, Some(ANSWER_HEADER_LINES_MAX)).ok_or(Failed::Broken)?;
-        let mut request = Request::new(Upward { inner: None, watch: Arc::clone(&patience.watch) });
+        let mut request = Request::new(Upward::new(None, &patience.watch));
         // The method tells hyper whether the answer has a body.
         *request.method_mut() = method;
         let Self { sender, driven, .. } = self;

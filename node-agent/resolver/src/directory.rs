@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use drydock_proto::resolver::entry::Kind;
-use drydock_proto::resolver::{Entry, Instance, Listener, LoadBalancer, RecordSet, Service, Zone};
+use drydock_proto::resolver::{Endpoint, Entry, Instance, Listener, LoadBalancer, RecordSet, Service, Zone};
 
 /// Entries in groups, each group ordered by the entries' keys.
 #[derive(Debug, Clone, PartialEq)]
@@ -52,6 +52,8 @@ pub struct Directory {
     pub(crate) instances: Index<Instance>,
     /// The machines of instances that are relayed, by `address:port`.
     pub(crate) machines: Index<String>,
+    /// By each of their names.
+    pub(crate) endpoints: Index<Endpoint>,
     /// By address.
     pub(crate) load_balancers: Index<LoadBalancer>,
     /// By the ARN of their load balancer.
@@ -88,6 +90,7 @@ impl Directory {
                     self.machines.file(&format!("{}:{}", instance.ipv4, instance.port), key, machine, is_added);
                 }
             }
+            Kind::Endpoint(one) => one.names.iter().for_each(|name| self.endpoints.file(name, key, one, is_added)),
             Kind::LoadBalancer(one) => self.load_balancers.file(&one.address, key, one, is_added),
             Kind::Listener(one) => self.listeners.file(&one.load_balancer_arn, key, one, is_added),
         }

@@ -3,6 +3,7 @@
 #![forbid(unsafe_code)]
 
 mod directory;
+mod endpoints;
 mod lookup;
 mod message;
 mod relay;

@@ -19,6 +19,7 @@ use tokio::time::Instant;
 
 use super::container;
 use super::protocol::{self, Attachment, Machine, Process, Request};
+use super::service_connect::{self, Membership};
 use crate::config::Config;
 use crate::endpoint::pid_of_owner;
 use crate::netfilter::Table;
@@ -232,7 +233,9 @@ async fn replace(helper: Weak<Helper>) {
 fn attachment(seen: &ContainerInspectResponse) -> Option<Attachment> {
     let labels = seen.config.as_ref()?.labels.as_ref()?;
     let label = |name: &str| labels.get(name).map_or("", String::as_str);
+    let hosts = seen.host_config.as_ref()?.extra_hosts.as_deref().unwrap_or_default();
     Some(Attachment {
+        service_connect: Membership::read(label(service_connect::LABEL), hosts),
         process: Process { container: seen.id.clone()?, pid: pid_of_owner(seen)? },
         region: label(LABEL_TASK).split(':').nth(3)?.to_owned(),
         vpc_id: label(LABEL_VPC).to_owned(),

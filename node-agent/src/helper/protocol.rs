@@ -16,6 +16,7 @@ use rustix::net::{
 };
 use serde::{Deserialize, Serialize};
 
+use super::service_connect::Membership;
 use crate::netfilter::Table;
 
 /// The wait for a response. The helper is taken for broken after this.
@@ -41,6 +42,7 @@ pub(super) struct Attachment {
     pub(super) groups: Vec<String>,
     /// The task definition has `dnsServers`, whose queries are left alone.
     pub(super) has_own_servers: bool,
+    pub(super) service_connect: Option<Membership>,
 }
 
 /// The agent's machine.

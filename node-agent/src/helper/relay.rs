@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use drydock_proto::control::DescribeEdgesRequest;
 use drydock_proto::control::control_client::ControlClient;
-use drydock_resolver::Route;
-use tokio::net::TcpStream;
+use drydock_resolver::{RELAYED, Route};
+use socket2::Type;
+use tokio::net::{TcpSocket, TcpStream};
 use tokio::time::timeout;
 
 use super::server::Shared;
@@ -24,24 +25,29 @@ const PLACES_MAX: Duration = Duration::from_secs(3);
 #[derive(Debug, Default)]
 pub(super) struct Listeners(Mutex<BTreeMap<String, SocketAddr>>);
 
-/// Relays a connection that the task made to `meant`. A connection that leads nowhere, or isn't allowed, is reset.
-pub(super) async fn serve(network: &TaskNetwork, mut stream: TcpStream, meant: SocketAddrV4) -> io::Result<()> {
-    let route = network.shared.copy.directory().route(&network.client, meant);
-    let connecting = async {
-        match (route, network.shared.machine.get()) {
-            (Some(Route::Listener(arn)), _) => to_listener(&network.shared, &arn, meant).await,
-            (Some(Route::Machine(name)), Some(own)) if name == own.name => {
-                TcpStream::connect((own.ports_address, meant.port())).await
-            }
-            (Some(Route::Machine(name)), _) => TcpStream::connect((name, meant.port())).await,
-            (None, _) => Err(io::ErrorKind::ConnectionRefused.into()),
-        }
-    };
-    let Ok(Ok(mut destination)) = timeout(CONNECT_MAX, connecting).await else {
-        return socket2::SockRef::from(&stream).set_linger(Some(Duration::ZERO));
+/// Relays a connection to the address `to`. A connection that leads nowhere, or isn't allowed, is reset.
+pub(super) async fn serve(network: &TaskNetwork, mut stream: TcpStream, to: SocketAddrV4) -> io::Result<()> {
+    let Ok(Ok(mut destination)) = timeout(CONNECT_MAX, connect(network, to)).await else {
+        return stream.set_zero_linger();
     };
     destination.set_nodelay(true)?;
     tokio::io::copy_bidirectional(&mut stream, &mut destination).await.map(drop)
+}
+
+/// Connects to an address for a task. Other tasks see the connection as the task's own, so their security groups apply.
+pub(super) async fn connect(network: &TaskNetwork, to: SocketAddrV4) -> io::Result<TcpStream> {
+    if !RELAYED.iter().any(|range| range.contains(*to.ip())) {
+        return TcpSocket::from_std_stream(network.socket(Type::STREAM).await?.into()).connect(to.into()).await;
+    }
+    let route = network.shared.copy.directory().route(&network.client, to);
+    match (route, network.shared.machine.get()) {
+        (Some(Route::Listener(arn)), _) => to_listener(&network.shared, &arn, to).await,
+        (Some(Route::Machine(name)), Some(own)) if name == own.name => {
+            TcpStream::connect((own.ports_address, to.port())).await
+        }
+        (Some(Route::Machine(name)), _) => TcpStream::connect((name, to.port())).await,
+        (None, _) => Err(io::ErrorKind::ConnectionRefused.into()),
+    }
 }
 
 async fn to_listener(shared: &Shared, arn: &str, meant: SocketAddrV4) -> io::Result<TcpStream> {

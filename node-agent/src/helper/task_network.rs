@@ -9,21 +9,22 @@ use std::sync::Arc;
 
 use drydock_model::cidr::Cidr;
 use drydock_resolver::{Client, RELAYED};
+use futures_util::future::{OptionFuture, join_all};
 use rustix::process::{Pid, PidfdFlags, pidfd_open};
 use socket2::{Domain, Socket, Type};
-use tokio::io::Interest;
-use tokio::io::unix::AsyncFd;
+use tokio::net::unix::pipe::Receiver;
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::task::JoinSet;
 
 use super::protocol::{Attachment, Process};
 use super::server::{ACCEPT_RETRY, Shared};
+use super::service_connect::{NAMES, Proxies};
 use super::{dns, relay};
 use crate::namespace::within;
 use crate::netfilter::{self, Chain, Match, Rule, Table, Verdict};
 
 pub(super) const DNS_PORT: u16 = 53;
-/// Marks the helper's own queries to other resolvers, which the rules leave alone.
+/// Marks the helper's own traffic, which the rules leave alone.
 const MARK: u32 = 0x4452;
 /// Connections of one namespace. Further ones wait until one ends.
 const CONNECTIONS_MAX: usize = 4_096;
@@ -37,8 +38,10 @@ pub(super) struct TaskNetwork {
     pub(super) client: Client,
     /// The resolvers for names that the directory doesn't have.
     pub(super) upstreams: Vec<Ipv4Addr>,
-    /// The namespace from which they are asked, unless that is the helper's own.
-    asks_from: Option<Process>,
+    /// They are asked from the helper's own namespace if the task has name servers of its own.
+    has_own_servers: bool,
+    process: Process,
+    proxies: Option<Proxies>,
 }
 
 impl TaskNetwork {
@@ -47,57 +50,92 @@ impl TaskNetwork {
         attachment: Attachment,
         shared: Arc<Shared>,
     ) -> io::Result<impl Future<Output = ()> + Send> {
-        let Attachment { process, region, vpc_id, address, groups, has_own_servers } = attachment;
+        let Attachment { process, region, vpc_id, address, groups, has_own_servers, service_connect } = attachment;
         let pid = i32::try_from(process.pid).ok().and_then(Pid::from_raw).ok_or(io::ErrorKind::InvalidInput)?;
-        let ended = AsyncFd::with_interest(pidfd_open(pid, PidfdFlags::NONBLOCK)?, Interest::READABLE)?;
+        // The descriptor becomes readable when the process ends. Tokio's type for pipes can wait for that without unsafe code.
+        let ended = Receiver::from_owned_fd_unchecked(pidfd_open(pid, PidfdFlags::NONBLOCK)?)?;
         // A task's own servers may include the VPC's resolver, so they can't also be that resolver's upstreams.
         let root = if has_own_servers { String::new() } else { format!("/proc/{}/root", process.pid) };
         let upstreams = name_servers(&format!("{root}/etc/resolv.conf"));
         let of_vpc = address.map(|address| Ipv4Addr::from_bits(Cidr::around(address, 32).vpc().first().to_bits() + 2));
         let servers: Vec<Ipv4Addr> = upstreams.iter().copied().filter(|_| !has_own_servers).chain(of_vpc).collect();
-        let (udp, tcp) = within(&process.container, process.pid, move || bind(&servers)).await?;
-        let (udp, tcp) = (UdpSocket::from_std(udp)?, TcpListener::from_std(tcp)?);
-        let (client, asks_from) = (Client { region, vpc_id, address, groups }, (!has_own_servers).then_some(process));
-        let network = Arc::new(Self { shared, client, upstreams, asks_from });
+        let relayed: Vec<Cidr> = RELAYED.into_iter().chain(service_connect.as_ref().map(|_| NAMES)).collect();
+        let (udp, tcp) = within(&process.container, process.pid, move || bind(&servers, &relayed)).await?;
+        let udp = UdpSocket::from_std(udp)?;
+        let mut listeners = vec![(TcpListener::from_std(tcp)?, None)];
+        for (outer, inner) in service_connect.iter().flat_map(|connect| connect.ingress_ports.iter().copied()) {
+            match within(&process.container, process.pid, move || listen((Ipv4Addr::UNSPECIFIED, outer))).await {
+                Ok(listener) => listeners.push((TcpListener::from_std(listener)?, Some(inner))),
+                Err(error) => tracing::warn!(%error, port = outer, "an ingressPortOverride can't be opened"),
+            }
+        }
+        let (client, proxies) = (Client { region, vpc_id, address, groups }, service_connect.map(Proxies::new));
+        let network = Arc::new(Self { shared, client, upstreams, has_own_servers, process, proxies });
         Ok(async move {
+            let tidying = OptionFuture::from(network.proxies.as_ref().map(Proxies::tidy));
             tokio::select! {
                 () = dns::serve_datagrams(&network, udp) => {}
-                () = network.accept(tcp) => {}
+                _ = join_all(listeners.iter().map(|(listener, inner)| network.accept(listener, *inner))) => {}
+                Some(()) = tidying => {}
                 _ = ended.readable() => {}
             }
         })
     }
 
-    async fn accept(self: &Arc<Self>, listener: TcpListener) {
+    /// Takes the task's own connections, or those of other tasks to an ingress port that leads to the container port `inner`.
+    async fn accept(self: &Arc<Self>, listener: &TcpListener, inner: Option<u16>) {
         let mut connections = JoinSet::new();
         loop {
             tokio::select! {
                 Some(_) = connections.join_next() => {}
                 accepted = listener.accept(), if connections.len() < CONNECTIONS_MAX => match accepted {
-                    Ok((stream, _)) => drop(connections.spawn(Arc::clone(self).connection(stream))),
+                    Ok((stream, _)) => drop(connections.spawn(Arc::clone(self).connection(stream, inner))),
                     Err(_) => tokio::time::sleep(ACCEPT_RETRY).await,
                 },
             }
         }
     }
 
-    async fn connection(self: Arc<Self>, stream: TcpStream) -> io::Result<()> {
-        let meant: SocketAddrV4 = rustix::net::sockopt::ip_original_dst(&stream)?;
+    async fn connection(self: Arc<Self>, stream: TcpStream, inner: Option<u16>) -> io::Result<()> {
         stream.set_nodelay(true)?;
+        if let Some(port) = inner {
+            return relay::serve(&self, stream, SocketAddrV4::new(Ipv4Addr::LOCALHOST, port)).await;
+        }
+        let meant: SocketAddrV4 = rustix::net::sockopt::ip_original_dst(&stream)?;
         if RELAYED.iter().any(|range| range.contains(*meant.ip())) {
             return relay::serve(&self, stream, meant).await;
         }
-        dns::serve_connection(&self, stream).await
+        if !NAMES.contains(*meant.ip()) {
+            return dns::serve_connection(&self, stream).await;
+        }
+        let Some(proxy) = self.proxies.as_ref().and_then(|proxies| proxies.find(&self, meant)) else {
+            return stream.set_zero_linger();
+        };
+        proxy.serve(stream).await;
+        Ok(())
     }
 
-    /// A socket for asking the upstreams. It is made in the task's namespace, so that they answer as they would answer the task.
-    pub(super) async fn upstream_socket(&self, kind: Type) -> io::Result<Socket> {
-        let make = move || Socket::new(Domain::IPV4, kind.nonblocking(), None);
-        let Some(process) = &self.asks_from else { return make() };
-        let socket = within(&process.container, process.pid, make).await?;
+    /// A socket in the task's namespace, whose traffic the rules leave alone.
+    pub(super) async fn socket(&self, kind: Type) -> io::Result<Socket> {
+        let socket = within(&self.process.container, self.process.pid, move || new_socket(kind)).await?;
         socket.set_mark(MARK)?;
         Ok(socket)
     }
+
+    /// A socket for asking the upstreams. In the task's namespace, they answer as they would answer the task.
+    pub(super) async fn upstream_socket(&self, kind: Type) -> io::Result<Socket> {
+        if self.has_own_servers { new_socket(kind) } else { self.socket(kind).await }
+    }
+}
+
+fn new_socket(kind: Type) -> io::Result<Socket> {
+    Socket::new(Domain::IPV4, kind.nonblocking(), None)
+}
+
+fn listen(address: (Ipv4Addr, u16)) -> io::Result<std::net::TcpListener> {
+    let listener = std::net::TcpListener::bind(address)?;
+    listener.set_nonblocking(true)?;
+    Ok(listener)
 }
 
 /// The IPv4 name servers of a resolv.conf. A container controls the file, so reading it is bounded and never waits.
@@ -110,14 +148,13 @@ fn name_servers(path: &str) -> Vec<Ipv4Addr> {
     text.lines().filter_map(|line| line.strip_prefix("nameserver")?.trim().parse().ok()).collect()
 }
 
-/// Opens the sockets in the calling thread's namespace, and leads the traffic for these name servers and for [`RELAYED`] to them.
-fn bind(servers: &[Ipv4Addr]) -> io::Result<(std::net::UdpSocket, std::net::TcpListener)> {
+/// Opens the sockets in the calling thread's namespace, and leads the traffic for these name servers and these ranges to them.
+fn bind(servers: &[Ipv4Addr], relayed: &[Cidr]) -> io::Result<(std::net::UdpSocket, std::net::TcpListener)> {
     const TCP: u8 = 6;
     const UDP: u8 = 17;
     let any_port = (Ipv4Addr::LOCALHOST, 0);
-    let (udp, tcp) = (std::net::UdpSocket::bind(any_port)?, std::net::TcpListener::bind(any_port)?);
+    let (udp, tcp) = (std::net::UdpSocket::bind(any_port)?, listen(any_port)?);
     udp.set_nonblocking(true)?;
-    tcp.set_nonblocking(true)?;
     let ports = [(UDP, udp.local_addr()?.port()), (TCP, tcp.local_addr()?.port())];
     let redirect = |matches, port| Rule { matches, verdict: Verdict::Redirect(port) };
     let mut rules = vec![Rule { matches: vec![Match::Mark(MARK)], verdict: Verdict::Accept }];
@@ -126,7 +163,7 @@ fn bind(servers: &[Ipv4Addr]) -> io::Result<(std::net::UdpSocket, std::net::TcpL
             |server| vec![Match::Destination(server), Match::Protocol(protocol), Match::Ports(DNS_PORT, DNS_PORT)];
         rules.extend(servers.iter().map(|server| redirect(query(*server), port)));
     }
-    rules.extend(RELAYED.map(|range| redirect(vec![Match::Towards(range), Match::Protocol(TCP)], ports[1].1)));
+    rules.extend(relayed.iter().map(|range| redirect(vec![Match::Towards(*range), Match::Protocol(TCP)], ports[1].1)));
     netfilter::replace(&Table { name: "drydock-helper".into(), chain: Chain::OutputNat, sets: Vec::new(), rules })?;
     Ok((udp, tcp))
 }

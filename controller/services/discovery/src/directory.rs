@@ -1,17 +1,17 @@
-//! The directory that resolvers get: zones, records, instances and load balancers, each as one entry. An entry follows from one row of
+//! The directory that resolvers get: zones, records, instances, endpoints and load balancers, each as one entry. An entry follows from one row of
 //! the state, so the difference between two versions costs as much as the rows that changed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use drydock_kit::table::template::{at, items, number, text};
 use drydock_kit::table::{Members, Records};
 use drydock_kit::{Document as _, Scope, State};
-use drydock_proto::elasticloadbalancingv2 as elb;
+use drydock_proto::{ecs, elasticloadbalancingv2 as elb};
 use drydock_proto::resolver::entry::Kind;
-use drydock_proto::resolver::{Entry, Instance, Listener, LoadBalancer, RecordSet, Service, Zone};
+use drydock_proto::resolver::{Endpoint, Entry, Instance, Listener, LoadBalancer, RecordSet, Service, Zone};
 use drydock_state::query::agent::ingress_of_groups;
-use drydock_state::{DocumentKey, TaskKey, registries};
+use drydock_state::{DocumentKey, ServiceKey, TaskKey, registries, service_connect};
 use serde_json::Value;
 
 use crate::servicediscovery::instances::{self, ALIAS, CNAME, IPV4, IPV6, PORT};
@@ -30,10 +30,22 @@ pub fn changes(earlier: &State, now: &State) -> BTreeMap<String, Entry> {
     if !Arc::ptr_eq(&earlier.names().ingress, &now.names().ingress) {
         keys.extend(load_balancers(now));
     }
-    let tasks: Vec<TaskKey> = now.changed_registrations(earlier).collect();
+    let mut tasks: Vec<TaskKey> = now.changed_registrations(earlier).collect();
+    let mut services: BTreeSet<ServiceKey> = now.changed_offers(earlier).collect();
+    // Services may name their namespace by its name, which now leads to another namespace or to none.
+    let namespaces = servicediscovery::TABLE.prefix(servicediscovery::TABLE.kind(NAMESPACE));
+    if keys.iter().any(|key| key.name.starts_with(&namespaces)) {
+        services.extend(now.discoverable_services());
+        tasks.extend(services.iter().flat_map(|service| now.live_tasks_of(*service)).map(|task| task.key));
+    }
+    // A revision stops offering its endpoints when its last task ends.
+    services.extend(tasks.iter().filter_map(|key| Some(now.task(*key).or_else(|| earlier.task(*key))?.service?.service)));
     let entries = |state: &State| -> BTreeMap<String, Kind> {
-        let of_documents = keys.iter().filter_map(|key| of_document(state, key));
-        of_documents.chain(tasks.iter().filter_map(|key| of_task(state, *key))).collect()
+        let mut all: BTreeMap<String, Kind> = keys.iter().filter_map(|key| of_document(state, key)).collect();
+        all.extend(tasks.iter().filter_map(|key| of_task(state, *key)));
+        all.extend(tasks.iter().filter_map(|key| targets(state, *key)).flatten());
+        all.extend(services.iter().filter_map(|key| endpoints(state, *key)).flatten());
+        all
     };
     let (old, new) = (entries(earlier), entries(now));
     let removed = old.keys().filter(|key| !new.contains_key(*key)).map(|key| (key.clone(), Entry::default()));
@@ -84,6 +96,33 @@ fn of_task(state: &State, key: TaskKey) -> Option<(String, Kind)> {
     let records = Records::new(&servicediscovery::TABLE, state, state.scope(state.cluster(key.cluster)?.scope)?);
     let found = instances::find(&records, service, &key.to_string(), || task.is_running().then_some(&**task))?;
     Some(instance(service, found))
+}
+
+/// The endpoints that a service offers by Service Connect.
+fn endpoints(state: &State, key: ServiceKey) -> Option<impl Iterator<Item = (String, Kind)>> {
+    let entry = move |endpoint: Endpoint| {
+        (format!("endpoint/{}/{}/{}", key.number, endpoint.namespace_id, endpoint.discovery_name), Kind::Endpoint(endpoint))
+    };
+    Some(state.endpoints(state.service(key)?).into_iter().map(entry))
+}
+
+/// A running task as a target of each endpoint that its revision offers.
+fn targets(state: &State, key: TaskKey) -> Option<Vec<(String, Kind)>> {
+    let task = state.task(key).filter(|task| task.is_running())?;
+    let (revision, definition) = (state.revision(task.revision_key()?)?, &state.definition(&task.definition)?.document);
+    let namespace = state.connect_namespace(revision)?;
+    let target = |offer: &ecs::ServiceConnectService| {
+        let (container, port) = service_connect::port_of(offer, definition)?;
+        let own_port = offer.ingress_port_override.filter(|_| definition.network_mode() == ecs::NetworkMode::Awsvpc);
+        let registry = ecs::ServiceRegistry {
+            container_name: container.name.clone(),
+            container_port: own_port.or(port.container_port),
+            ..Default::default()
+        };
+        let service = format!("{}/{}", namespace.id(), service_connect::discovery_name(offer));
+        Some(instance(&service, instances::of_task_at(state, task, &registry)?))
+    };
+    Some(service_connect::configuration(revision)?.services.iter().filter_map(target).collect())
 }
 
 /// A name as the directory has it. Route 53 stores `*` by its number.

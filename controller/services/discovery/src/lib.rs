@@ -9,8 +9,9 @@ pub mod proto {
     include!(concat!(env!("OUT_DIR"), "/proto.rs"));
 }
 
-use drydock_kit::{Apply, Integration, SCHEMA_CALLS, Scope, Service, State};
+use drydock_kit::{Apply, AwsError, Integration, SCHEMA_CALLS, Scope, Service, State};
 use drydock_state::registries::Registry;
+use drydock_state::service_connect::Namespace;
 
 /// Cloud Map and Route 53.
 pub static SERVICE: Service = Service {
@@ -23,8 +24,12 @@ pub static SERVICE: Service = Service {
 struct Discovery;
 
 impl Integration for Discovery {
-    fn is_namespace(&self, state: &State, scope: &Scope, name: &str) -> Option<bool> {
-        Some(servicediscovery::is_namespace(state, scope, name))
+    fn namespace(&self, state: &State, scope: &Scope, name: &str) -> Option<Namespace> {
+        servicediscovery::namespace(state, scope, name)
+    }
+
+    fn create_namespace(&self, apply: &mut Apply<'_>, name: &str) -> Result<(), AwsError> {
+        servicediscovery::create_namespace(apply, name)
     }
 
     fn registry(&self, state: &State, scope: &Scope, arn: &str) -> Option<Registry> {

@@ -59,7 +59,11 @@ impl Apply<'_> {
             self.cluster_capacity(&request.capacity_providers, &request.default_capacity_provider_strategy)?;
         let mut settings = settings(self.insights_by_account());
         merge_settings(&mut settings, &request.settings);
+        // Nothing may fail once the namespace has been created.
+        self.check_clusters()?;
+        let defaults = request.service_connect_defaults.as_ref().map(|given| self.connect_defaults(given));
         let document = ecs::Cluster {
+            service_connect_defaults: defaults.transpose()?.flatten(),
             configuration: request.configuration.clone(),
             settings,
             capacity_providers,
@@ -79,6 +83,7 @@ impl Apply<'_> {
             && request.settings.iter().all(|setting| document.settings.contains(setting))
             && (providers.is_empty() || providers == document.capacity_providers)
             && (strategy.is_empty() || strategy == document.default_capacity_provider_strategy)
+            && request.service_connect_defaults.iter().all(|given| self.has_connect_default(document, given.namespace()))
             && (request.tags.is_empty() || row.tags == request.tags.clone().into()))
     }
 
@@ -165,7 +170,11 @@ impl Apply<'_> {
     pub(super) fn update_cluster(&mut self, request: &ecs::UpdateClusterRequest) -> Answer {
         requests::update_cluster(request)?;
         let row = self.cluster_to_change(request.cluster.as_deref())?;
+        let defaults = request.service_connect_defaults.as_ref().map(|given| self.connect_defaults(given)).transpose()?;
         Ok(Outcome::Cluster(self.change_cluster(&row, |document| {
+            if let Some(defaults) = defaults {
+                document.service_connect_defaults = defaults;
+            }
             merge_settings(&mut document.settings, &request.settings);
             if request.configuration.is_some() {
                 document.configuration.clone_from(&request.configuration);

@@ -29,6 +29,7 @@ mod run_task;
 mod secret;
 mod service;
 mod service_config;
+mod service_connect;
 mod service_deployment;
 mod spot;
 mod system;

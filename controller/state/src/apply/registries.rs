@@ -1,6 +1,6 @@
-//! Service registries and Service Connect: what of Cloud Map a service may name. Service Connect is only stored.
+//! Service registries: the services of Cloud Map that a service of ECS may name.
 
-use drydock_model::error::{AwsError, ExceptionName};
+use drydock_model::error::AwsError;
 use drydock_proto::ecs;
 
 use super::Apply;
@@ -29,32 +29,6 @@ impl Apply<'_> {
             return Err(AwsError::invalid_parameter("serviceRegistries can have at most 1 items."));
         }
         registries.iter().try_for_each(|registry| self.check_registry(registry, definition))
-    }
-
-    /// Whether a service could offer and use the names that it asks for.
-    pub(super) fn check_service_connect(
-        &self,
-        connect: Option<&ecs::ServiceConnectConfiguration>,
-        definition: &ecs::TaskDefinition,
-    ) -> Result<(), AwsError> {
-        let Some(connect) = connect.filter(|connect| connect.enabled()) else { return Ok(()) };
-        if self.schema < SCHEMA_CALLS {
-            // As with registries.
-            let text = "serviceConnectConfiguration.enabled: true isn't supported: there is no Service Connect yet.";
-            return Err(AwsError::unsupported(text));
-        }
-        if self.state.ask(|service| service.is_namespace(self.state, self.scope, connect.namespace())) != Some(true) {
-            let text = format!("Failed to retrieve namespace for {}", connect.namespace());
-            return Err(AwsError::new(ExceptionName::Own("NamespaceNotFoundException"), text));
-        }
-        let ports = || definition.container_definitions.iter().flat_map(|container| &container.port_mappings);
-        match connect.services.iter().find(|service| ports().all(|port| port.name != service.port_name)) {
-            Some(service) => Err(AwsError::invalid_parameter(format!(
-                "portName({}) does not refer to any named PortMapping in the container definitions.",
-                service.port_name()
-            ))),
-            None => Ok(()),
-        }
     }
 
     /// Tells Cloud Map that a task has entered or left its registry.

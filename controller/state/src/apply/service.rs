@@ -107,14 +107,13 @@ impl Apply<'_> {
         let launch_type = launch_type.or(daemon.then_some(ecs::LaunchType::Ec2));
         let capacity = self.state.capacity_for(cluster, launch_type, &request.capacity_provider_strategy)?;
         self.check_network(request.network_configuration.as_ref(), capacity.launch_type)?;
-        let config = Config::of_create(request, definition, &capacity)?;
+        let mut config = Config::of_create(request, definition, &capacity)?;
         self.check_load_balancers(&config.document.load_balancers, &config.definition.document)?;
         self.check_registries(&config.document.service_registries, &config.definition.document)?;
-        self.check_service_connect(request.service_connect_configuration.as_ref(), &config.definition.document)?;
+        self.settle_service_connect(cluster, request.service_name(), &mut config)?;
         if is_code_deploy(request.deployment_controller.as_ref()) {
             return Ok(Blueprint::CodeDeploy(Box::new(External::of_create(request)), Box::new(config)));
         }
-        self.check_service_connect(request.service_connect_configuration.as_ref(), &config.definition.document)?;
         self.check_strategy(&config.document)?;
         Ok(Blueprint::Ecs(Box::new(config)))
     }
@@ -190,13 +189,16 @@ impl Apply<'_> {
             }
         };
         self.check_new_strategy(&cluster, &row, request)?;
-        let config = Config::of_update(&row, &revision, request, definition)?;
+        let mut config = Config::of_update(&row, &revision, request, definition)?;
         self.check_network(request.network_configuration.as_ref(), launch_type_of(&config.document))?;
         if request.load_balancers.is_some() || request.task_definition.is_some() {
             self.check_load_balancers(&config.document.load_balancers, &config.definition.document)?;
         }
         if request.service_registries.is_some() {
             self.check_registries(&config.document.service_registries, &config.definition.document)?;
+        }
+        if self.schema >= SCHEMA_STRICTER && request.service_connect_configuration.is_some() {
+            self.settle_service_connect(&cluster, &row.name, &mut config)?;
         }
         let deploys = request.force_new_deployment() || config.differs(&row, &revision, self.schema);
         // A rollback may have restored load balancers that don't suit the strategy. Such a service must still be able to scale.

@@ -115,6 +115,7 @@ fn assigned(state: &State, arns: Arns<'_>, row: &TaskRow) -> agent::AssignedTask
         blocks_on_logs: blocks_on_logs(state, row),
         targets: balancing::targets(state, row),
         registry_drain_s: state.registry_drain_s(row, state.schema()),
+        service_connect: state.service_connect_of(row),
         access_point_roots: access_points(state, row).map(|(volume, (root, _))| (volume, root)).collect(),
         access_point_creations: access_points(state, row)
             .filter_map(|(volume, (_, how))| Some((volume, how?)))

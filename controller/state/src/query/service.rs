@@ -1,5 +1,6 @@
 //! Services: DescribeServices, ListServices. `deployments[]` is derived from the ServiceDeployments underneath.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use drydock_model::error::{AwsError, ExceptionName};
@@ -40,17 +41,25 @@ impl<'a> Query<'a> {
         Ok(response)
     }
 
-    /// ListServicesByNamespace: no service is in a namespace, since Service Connect is refused where a service is created.
+    /// ListServicesByNamespace: the ACTIVE services of all clusters that use Service Connect in a namespace, by ARN.
     ///
     /// # Errors
-    /// Always: `NamespaceNotFoundException`; `InvalidParameterException`.
+    /// `InvalidParameterException`, `NamespaceNotFoundException`.
     pub fn list_services_by_namespace(
         &self,
         request: &ecs::ListServicesByNamespaceRequest,
     ) -> Result<ecs::ListServicesByNamespaceResponse, AwsError> {
-        requests::services::list_services_by_namespace(request)?;
-        let text = format!("Failed to retrieve namespace for {}", request.namespace.as_deref().unwrap_or_default());
-        Err(AwsError::new(ExceptionName::NamespaceNotFound, text))
+        let (page, name) = (requests::services::list_services_by_namespace(request)?, request.namespace());
+        let namespace = self.state.ask(|service| service.namespace(self.state, self.scope, name)).ok_or_else(|| {
+            AwsError::new(ExceptionName::NamespaceNotFound, format!("Failed to retrieve namespace for {name}"))
+        })?;
+        let members = self.scope_id().into_iter().flat_map(|scope| self.state.members_of(scope, &namespace));
+        let arn = |row: &ServiceRow| Some(self.arns(self.state.cluster(row.key.cluster)?).service(&row.name));
+        let arns: BTreeSet<String> =
+            members.filter(|(row, _)| row.status == ServiceStatus::Active).filter_map(|(row, _)| arn(row)).collect();
+        let rest = arns.into_iter().filter(|arn| page.after.as_deref().is_none_or(|after| arn.as_str() > after));
+        let (service_arns, next_token) = page.cut(rest, Clone::clone);
+        Ok(ecs::ListServicesByNamespaceResponse { service_arns, next_token })
     }
 
     /// ListServices: ACTIVE ones, by name.

@@ -21,6 +21,7 @@ pub mod limits;
 pub mod listener;
 pub mod refusal;
 pub mod request;
+pub mod rotation;
 pub mod routes;
 pub mod rule;
 mod wildcard;

@@ -4,6 +4,7 @@
 mod checks;
 mod cookies;
 mod headers;
+mod rotation;
 mod rules;
 mod targets;
 mod world;

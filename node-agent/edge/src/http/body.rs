@@ -26,9 +26,16 @@ pub(crate) enum Cut {
 /// What a client sends.
 #[derive(Debug)]
 pub(crate) struct Upward {
-    /// `None`: nothing.
+    /// Without a stream, the body is `kept`.
     pub(crate) inner: Option<Incoming>,
+    pub(crate) kept: Bytes,
     pub(crate) watch: Arc<Watch>,
+}
+
+impl Upward {
+    pub(crate) fn new(inner: Option<Incoming>, watch: &Arc<Watch>) -> Self {
+        Self { inner, kept: Bytes::new(), watch: Arc::clone(watch) }
+    }
 }
 
 impl Body for Upward {
@@ -36,7 +43,10 @@ impl Body for Upward {
     type Error = hyper::Error;
 
     fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, hyper::Error>>> {
-        let Some(inner) = &mut self.inner else { return Poll::Ready(None) };
+        let Some(inner) = &mut self.inner else {
+            let kept = std::mem::take(&mut self.kept);
+            return Poll::Ready((!kept.is_empty()).then(|| Ok(Frame::data(kept))));
+        };
         let frame = Pin::new(inner).poll_frame(cx);
         self.watch.awaits_client.store(frame.is_pending(), Ordering::Relaxed);
         if let Poll::Ready(frame) = &frame {
@@ -53,11 +63,11 @@ impl Body for Upward {
     }
 
     fn is_end_stream(&self) -> bool {
-        self.inner.as_ref().is_none_or(Body::is_end_stream)
+        self.inner.as_ref().map_or_else(|| self.kept.is_empty(), Body::is_end_stream)
     }
 
     fn size_hint(&self) -> SizeHint {
-        self.inner.as_ref().map_or_else(|| SizeHint::with_exact(0), Body::size_hint)
+        self.inner.as_ref().map_or_else(|| SizeHint::with_exact(self.kept.len() as u64), Body::size_hint)
     }
 }
 

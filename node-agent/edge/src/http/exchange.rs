@@ -224,7 +224,7 @@ async fn forward(
         what.trace_id = record::value(&head.headers, &TRACE_ID);
         record.sends(&patience.watch);
     }
-    let upward = Upward { inner: Some(body), watch: Arc::clone(&patience.watch) };
+    let upward = Upward::new(Some(body), &patience.watch);
     let began = Instant::now();
     let under_way = target.live.begin();
     let sent = link::send(under_way, way, Request::from_parts(head, upward), &mut patience).await;
@@ -318,9 +318,14 @@ fn make_ready(
     if client.is_http2 {
         join_cookies(head);
     }
+    set_version(head, way, takes_trailers)
+}
+
+/// Gives a head with a Host header the form of the target's version of HTTP.
+pub(crate) fn set_version(head: &mut Parts, way: Way, takes_trailers: bool) -> Result<(), Refusal> {
     if way.version == Version::Http1 {
         head.version = http::Version::HTTP_11;
-        if authority.is_some() {
+        if head.uri.authority().is_some() {
             let path = head.uri.path_and_query().cloned().unwrap_or_else(|| PathAndQuery::from_static("/"));
             head.uri = Uri::from(path);
         }
@@ -339,7 +344,7 @@ fn make_ready(
 }
 
 /// With these methods, hyper sends a body of unknown length only if the head asks for chunks. Says whether it does now.
-fn announce_unusual_body(head: &mut Parts, body: &Incoming) -> bool {
+pub(crate) fn announce_unusual_body(head: &mut Parts, body: &Incoming) -> bool {
     let is_unusual = !body.is_end_stream()
         && matches!(head.method, Method::GET | Method::HEAD | Method::CONNECT)
         && !head.headers.contains_key(CONTENT_LENGTH);
@@ -350,7 +355,7 @@ fn announce_unusual_body(head: &mut Parts, body: &Incoming) -> bool {
 }
 
 /// HTTP/2 may send each cookie on its own; HTTP/1 has one header for all.
-fn join_cookies(head: &mut Parts) {
+pub(crate) fn join_cookies(head: &mut Parts) {
     let all: Vec<&[u8]> = head.headers.get_all(COOKIE).iter().map(HeaderValue::as_bytes).collect();
     if all.len() > 1
         && let Ok(joined) = HeaderValue::from_bytes(&all.join(&b"; "[..]))

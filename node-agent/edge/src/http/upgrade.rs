@@ -8,12 +8,13 @@ use drydock_routing::headers;
 use http::header::{CONNECTION, UPGRADE};
 use http::{HeaderMap, HeaderValue, Request, Response};
 use hyper::body::Incoming;
-use hyper::upgrade::OnUpgrade;
+use hyper::upgrade::{OnUpgrade, Upgraded};
 use hyper_util::rt::TokioIo;
 use tokio::io::AsyncWriteExt as _;
 
 use super::Client;
 use super::record::Record;
+use crate::edited::Edited;
 use crate::link::Link;
 use crate::relay;
 use crate::wire::Wire;
@@ -39,6 +40,25 @@ impl Wish {
         headers.insert(CONNECTION, UPGRADES);
         headers.insert(UPGRADE, self.protocol.clone());
     }
+
+    /// Tells the client that the target has agreed. The future gives both connections once the response has been sent.
+    pub(crate) fn grant(
+        self,
+        answer: &mut Response<Incoming>,
+        wire: Wire,
+    ) -> impl Future<Output = Option<(TokioIo<Upgraded>, Edited)>> + use<> {
+        let protocol = answer.headers().get(UPGRADE).cloned().unwrap_or(self.protocol);
+        answer.headers_mut().insert(UPGRADE, protocol);
+        answer.headers_mut().insert(CONNECTION, UPGRADES);
+        let client = self.client;
+        async move {
+            let (first, target) = wire.upgraded().await?;
+            // This fails if the client has gone away.
+            let mut client = TokioIo::new(client.await.ok()?);
+            client.write_all(&first).await.ok()?;
+            Some((client, target))
+        }
+    }
 }
 
 /// The target agreed: copies from now on. The record is written when the copying ends.
@@ -53,21 +73,13 @@ pub(crate) fn begin(
     if let Some(record) = &mut record {
         record.upgrades(&client.watch);
     }
-    let protocol = answer.headers().get(UPGRADE).cloned().unwrap_or(wish.protocol);
-    answer.headers_mut().insert(UPGRADE, protocol);
-    answer.headers_mut().insert(CONNECTION, UPGRADES);
+    let ends = wish.grant(answer, wire);
     let connection = Arc::clone(client);
     let balancer = Arc::clone(&client.port.listener.load().balancer);
     let link = Arc::clone(&under_way.0);
     let task = tokio::spawn(async move {
         let _until_closed = (under_way, record);
-        let Some((first, target)) = wire.upgraded().await else { return };
-        // It fails where the client went away before.
-        let Ok(client) = wish.client.await else { return };
-        let mut client = TokioIo::new(client);
-        if client.write_all(&first).await.is_err() {
-            return;
-        }
+        let Some((client, target)) = ends.await else { return };
         let idle = Duration::from_millis(balancer.idle);
         tokio::select! {
             _ = relay::both_ways(client, target, idle, &balancer.figures.processed_bytes) => {}

@@ -16,6 +16,7 @@ use super::{
     LABEL_CLUSTER, LABEL_CONTAINER, LABEL_FAMILY, LABEL_HOST_PORTS, LABEL_INSTANCE, LABEL_PORT_RANGES, LABEL_REVISION,
     LABEL_TASK, PAUSE, cgroup, failed, forwards, gpu, initialization, linux, log_driver, ports, volume,
 };
+use crate::helper::service_connect;
 use crate::config::DockerConfig;
 use crate::endpoint::marks::{self, Ids};
 
@@ -83,6 +84,7 @@ pub(crate) fn labels(task: &TaskSpec, container: &str, instance: &str) -> HashMa
     ]
     .into_iter()
     .map(|(label, value)| (label.to_owned(), value.to_owned()))
+    .chain(service_connect::label(task).map(|value| (service_connect::LABEL.to_owned(), value)))
     .collect()
 }
 
@@ -219,7 +221,7 @@ fn host(spec: &ContainerSpec, settings: &DockerConfig) -> Result<HostConfig, Run
         security_opt: list(&definition.docker_security_options),
         dns: list(&definition.dns_servers).filter(|_| own_network),
         dns_search: list(&definition.dns_search_domains).filter(|_| own_network),
-        extra_hosts: Some(extra_hosts(definition)).filter(|hosts| own_network && !hosts.is_empty()),
+        extra_hosts: Some(extra_hosts(definition, task)).filter(|hosts| own_network && !hosts.is_empty()),
         ulimits: Some(ulimits(definition, task.assigned.launch_type())),
         sysctls: Some(sysctls(definition, own_network)),
         log_config: log_driver::config(definition.log_configuration.as_ref(), task.assigned.blocks_on_logs, settings)?,
@@ -260,8 +262,9 @@ fn ulimits(definition: &ContainerDefinition, launch_type: LaunchType) -> Vec<Res
     own.chain(default).collect()
 }
 
-pub(crate) fn extra_hosts(definition: &ContainerDefinition) -> Vec<String> {
-    definition.extra_hosts.iter().map(|one| format!("{}:{}", one.hostname(), one.ip_address())).collect()
+pub(crate) fn extra_hosts(definition: &ContainerDefinition, task: &TaskSpec) -> Vec<String> {
+    let given = definition.extra_hosts.iter().map(|one| format!("{}:{}", one.hostname(), one.ip_address()));
+    given.chain(service_connect::hosts(task).filter(|_| task.network_mode() != NetworkMode::Host)).collect()
 }
 
 /// Network settings belong to who owns the network namespace.

@@ -179,7 +179,7 @@ fn body(
             network_mode: Some(if awsvpc { network } else { "none" }.to_owned()),
             dns: all(&|container| container.dns_servers.clone()),
             dns_search: all(&|container| container.dns_search_domains.clone()),
-            extra_hosts: all(&create::extra_hosts),
+            extra_hosts: all(&|container| create::extra_hosts(container, task)),
             sysctls: Some(sysctls),
             init: (task.definition.pid_mode() == PidMode::Task).then_some(true),
             ipc_mode: (task.definition.ipc_mode() == IpcMode::Task).then(|| "shareable".to_owned()),

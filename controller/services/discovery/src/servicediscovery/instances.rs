@@ -75,7 +75,12 @@ fn of_row(row: &Members) -> Option<Instance> {
 }
 
 fn of_task(state: &State, task: &TaskRow) -> Option<Instance> {
-    let (registry, owner) = (state.registry_of(task)?, task.service?);
+    of_task_at(state, task, state.registry_of(task)?)
+}
+
+/// A task as an instance at the port that a registry names.
+pub(crate) fn of_task_at(state: &State, task: &TaskRow, registry: &ecs::ServiceRegistry) -> Option<Instance> {
+    let owner = task.service?;
     let (cluster, definition) = (state.cluster(task.key.cluster)?, &state.definition(&task.definition)?.document);
     let host = task.instance_key().and_then(|key| state.instance(key));
     let (address, machine) = match task.private_ipv4 {

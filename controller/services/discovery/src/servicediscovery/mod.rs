@@ -9,7 +9,7 @@ mod services;
 use drydock_kit::Protocol;
 use drydock_kit::table::{By, Does, Endpoint, Kind, Operation, Pages, Table, Tagging};
 pub(crate) use registration::{SETTLING, note_registration};
-pub(crate) use services::{dns_records, is_namespace, registry};
+pub(crate) use services::{create_namespace, dns_records, namespace, registry};
 
 use crate::last;
 
@@ -85,12 +85,7 @@ pub(crate) const TABLE: Table = Table {
         Kind { name: ATTRIBUTES, promises: "clients can read them", ..OF_SERVICE },
     ],
     operations: &[
-        Operation::new("CreateHttpNamespace", Does::Create, NAMESPACE, CREATED).sets(
-            r#"{
-                    "Type": "HTTP",
-                    "Properties": { "DnsProperties": { "SOA": {} }, "HttpProperties": { "HttpName": "{Name}" } }
-                }"#,
-        ),
+        CREATE_HTTP_NAMESPACE,
         Operation::new("CreatePrivateDnsNamespace", Does::Create, NAMESPACE, CREATED).sets(
             r#"{
                 "Type": "DNS_PRIVATE",
@@ -161,3 +156,10 @@ pub(crate) const TABLE: Table = Table {
 const CREATED: &str = r#"{ "OperationId": "create-{Id}" }"#;
 const UPDATED: &str = r#"{ "OperationId": "update-{Id}" }"#;
 const ONE_SERVICE: &str = r#"{ "Service": "{*}" }"#;
+
+const CREATE_HTTP_NAMESPACE: Operation = Operation::new("CreateHttpNamespace", Does::Create, NAMESPACE, CREATED).sets(
+    r#"{
+        "Type": "HTTP",
+        "Properties": { "DnsProperties": { "SOA": {} }, "HttpProperties": { "HttpName": "{Name}" } }
+    }"#,
+);

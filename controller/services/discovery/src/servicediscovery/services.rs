@@ -1,17 +1,20 @@
 //! Cloud Map's namespaces and services, beyond what their table says: ids, the rules for DNS records, and attributes.
 
 use drydock_kit::table::template::{at, join, number, text, texts};
-use drydock_kit::table::{Answered, By, Decided, Does, Members, Operation, Records, changes, reads};
-use drydock_kit::{AwsError, Scope, State, refused};
+use drydock_kit::table::{self, Answered, By, Decided, Does, Members, Operation, Records, changes, reads};
+use drydock_kit::{Apply, AwsError, Scope, State, refused};
 use drydock_model::ids;
 use drydock_state::registries::Registry;
+use drydock_state::service_connect::Namespace;
 use serde_json::{Value, json};
 
-use super::{ATTRIBUTES, NAMESPACE, ONE_SERVICE, SERVICE, TABLE, instances};
+use super::{ATTRIBUTES, CREATE_HTTP_NAMESPACE, NAMESPACE, ONE_SERVICE, SERVICE, TABLE, instances};
 use crate::{last, object};
 
 /// Attributes of a service.
 const ATTRIBUTES_MAX: usize = 30;
+/// Bytes of an HTTP namespace's name.
+const NAMESPACE_BYTES_MAX: usize = 1_024;
 
 /// The types of a service's DNS records, each with its TTL in seconds.
 pub(crate) fn dns_records(service: &Members) -> Vec<(String, u32)> {
@@ -158,9 +161,23 @@ pub(crate) fn registry(state: &State, scope: &Scope, arn: &str) -> Option<Regist
     Some(Registry { host: host.to_lowercase(), records: dns_records(&service.members) })
 }
 
-/// Whether Cloud Map has a namespace of this name or ARN.
-pub(crate) fn is_namespace(state: &State, scope: &Scope, name: &str) -> bool {
+/// The namespace with this name or ARN.
+pub(crate) fn namespace(state: &State, scope: &Scope, name: &str) -> Option<Namespace> {
     let records = Records::new(&TABLE, state, scope);
     let all = records.all(records.kind(NAMESPACE));
-    all.iter().any(|one| ["Name", "Arn"].iter().any(|member| text(&one.members, member) == name))
+    let found = all.iter().find(|one| ["Name", "Arn"].iter().any(|member| text(&one.members, member) == name))?;
+    Some(Namespace { name: text(&found.members, "Name").to_owned(), arn: text(&found.members, "Arn").to_owned() })
+}
+
+/// Creates the HTTP namespace that a cluster names as its default.
+pub(crate) fn create_namespace(apply: &mut Apply<'_>, name: &str) -> Result<(), AwsError> {
+    if name.len() > NAMESPACE_BYTES_MAX || !name.bytes().all(|byte| byte.is_ascii_graphic()) {
+        let text = format!("A namespace's name can have up to {NAMESPACE_BYTES_MAX} printable ASCII characters, without spaces.");
+        return Err(AwsError::invalid_parameter(text));
+    }
+    let (scope, bits) = (apply.scope, apply.ids.bits());
+    let records = Records { service: &TABLE, state: apply.state, scope, now: apply.now, bits };
+    let (changes, _) = changes::decide(records, &CREATE_HTTP_NAMESPACE, &object(json!({ "Name": name })))?;
+    table::make(apply, scope, changes);
+    Ok(())
 }

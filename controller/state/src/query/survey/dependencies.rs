@@ -8,6 +8,7 @@ use super::rules::{Interface, opens};
 use super::{Survey, WARNINGS_MAX};
 use crate::query::catalog::{Entry, Reference};
 use crate::row::{RevisionRow, ServiceRow};
+use crate::service_connect::{configuration, discovery_name};
 
 impl Survey<'_> {
     /// Each recorded resource that a service depends on, with the first sign of that.
@@ -75,14 +76,14 @@ fn references(mention: &Mention<'_>, account: &str) -> Vec<Reference> {
     queue.into_iter().chain([Reference::Host(mention.endpoint().0)]).collect()
 }
 
-/// Service Connect is only recorded, although its namespace works.
+/// The TLS of Service Connect is only recorded.
 fn service_connect(revision: &RevisionRow, region: &str) -> Option<RecordedDependency> {
-    let connect = revision.document.service_connect_configuration.as_ref().filter(|connect| connect.enabled())?;
+    let offer = configuration(revision)?.services.iter().find(|offer| offer.tls.is_some())?;
     let resource = RecordedSummary {
         region: region.to_owned(),
-        kind: "Service Connect in namespace".to_owned(),
-        name: connect.namespace().to_owned(),
-        consequence: "its names won't resolve, but those of serviceRegistries do".to_owned(),
+        kind: "TLS of Service Connect for".to_owned(),
+        name: discovery_name(offer).to_owned(),
+        consequence: "its traffic isn't encrypted".to_owned(),
     };
     Some(RecordedDependency { resource: Some(resource), source: "serviceConnectConfiguration".to_owned() })
 }

@@ -1,0 +1,142 @@
+//! The checks of a service's Service Connect configuration, and a cluster's default namespace.
+
+use std::collections::BTreeSet;
+
+use drydock_model::error::{AwsError, ExceptionName};
+use drydock_proto::ecs;
+
+use super::Apply;
+use super::service_config::Config;
+use crate::command::{SCHEMA_CALLS, SCHEMA_STRICTER};
+use crate::row::ClusterRow;
+use crate::service_connect::{Namespace, configuration, discovery_name, is_host_name, port_of};
+
+/// Services in a namespace (rule 2.7).
+const SERVICES_MAX: usize = 300;
+/// Characters of a discovery name and of a client alias.
+const DISCOVERY_NAME_MAX: usize = 64;
+const DNS_NAME_MAX: usize = 127;
+
+fn no_namespace(name: &str) -> AwsError {
+    AwsError::new(ExceptionName::Own("NamespaceNotFoundException"), format!("Failed to retrieve namespace for {name}"))
+}
+
+/// Checks the names, ports and timeouts of an offer.
+fn check_offer(offer: &ecs::ServiceConnectService) -> Result<(), AwsError> {
+    let refuse = |text: String| Err(AwsError::invalid_parameter(text));
+    if offer.client_aliases.len() > 1 {
+        return refuse(format!("portName({}) can have at most 1 client alias.", offer.port_name()));
+    }
+    let alias = offer.client_aliases.first();
+    let dns_name = alias.map(ecs::ServiceConnectClientAlias::dns_name).unwrap_or_default();
+    for (field, name, most) in
+        [("discoveryName", offer.discovery_name(), DISCOVERY_NAME_MAX), ("dnsName", dns_name, DNS_NAME_MAX)]
+    {
+        if !name.is_empty() && (name.len() > most || !is_host_name(name)) {
+            return refuse(format!(
+                "{field} can have up to {most} letters, digits, underscores, hyphens and periods, and can't start with a hyphen."
+            ));
+        }
+    }
+    let ports = alias.map(ecs::ServiceConnectClientAlias::port).into_iter().chain(offer.ingress_port_override);
+    if let Some(port) = ports.into_iter().find(|port| u16::try_from(*port).is_err()) {
+        return refuse(format!("{port} is not a valid port for Service Connect."));
+    }
+    let timeout = offer.timeout.unwrap_or_default();
+    if timeout.idle_timeout_seconds() < 0 || timeout.per_request_timeout_seconds() < 0 {
+        return refuse("The timeouts of Service Connect can't be negative.".to_owned());
+    }
+    Ok(())
+}
+
+impl Apply<'_> {
+    fn namespace(&self, name: &str) -> Option<Namespace> {
+        self.state.ask(|service| service.namespace(self.state, self.scope, name))
+    }
+
+    /// The defaults that a cluster stores for a request. An HTTP namespace is created if no namespace has the name.
+    pub(super) fn connect_defaults(
+        &mut self,
+        given: &ecs::ClusterServiceConnectDefaultsRequest,
+    ) -> Result<Option<ecs::ClusterServiceConnectDefaults>, AwsError> {
+        let name = given.namespace();
+        if name.is_empty() {
+            return Ok(None);
+        }
+        if self.schema < SCHEMA_STRICTER {
+            let text = "serviceConnectDefaults isn't supported until all controllers have been upgraded.";
+            return Err(AwsError::unsupported(text));
+        }
+        if self.namespace(name).is_none() && !name.starts_with("arn:") {
+            self.state.integrations().into_iter().try_for_each(|service| service.create_namespace(self, name))?;
+        }
+        let namespace = self.namespace(name).ok_or_else(|| no_namespace(name))?;
+        Ok(Some(ecs::ClusterServiceConnectDefaults { namespace: Some(namespace.arn) }))
+    }
+
+    /// Whether a cluster's default namespace is the one that a request names.
+    pub(super) fn has_connect_default(&self, cluster: &ecs::Cluster, name: &str) -> bool {
+        let known = cluster.service_connect_defaults.as_ref().and_then(|defaults| defaults.namespace.as_ref());
+        name.is_empty() || self.namespace(name).is_some_and(|namespace| Some(&namespace.arn) == known)
+    }
+
+    /// Gives a configuration its cluster's default namespace if it names none, and checks that the service can offer its ports there.
+    pub(super) fn settle_service_connect(
+        &self,
+        cluster: &ClusterRow,
+        service: &str,
+        config: &mut Config,
+    ) -> Result<(), AwsError> {
+        let given = config.revision.service_connect_configuration.as_mut();
+        let Some(connect) = given.filter(|connect| connect.enabled()) else { return Ok(()) };
+        if self.schema < SCHEMA_CALLS {
+            // Members of the first release apply this entry too, and give this answer.
+            let text = "serviceConnectConfiguration.enabled: true isn't supported: there is no Service Connect yet.";
+            return Err(AwsError::unsupported(text));
+        }
+        let defaults = cluster.document.service_connect_defaults.as_ref().filter(|_| connect.namespace().is_empty());
+        if let Some(defaults) = defaults {
+            let found = self.namespace(defaults.namespace()).ok_or_else(|| no_namespace(defaults.namespace()))?;
+            // As on AWS, the configuration shows the name, unless that name would lead to another namespace.
+            let is_clear = self.namespace(&found.name).as_ref() == Some(&found);
+            connect.namespace = Some(if is_clear { found.name } else { found.arn });
+        }
+        let namespace = self.namespace(connect.namespace()).ok_or_else(|| no_namespace(connect.namespace()))?;
+        if let Some(offer) = connect.services.iter().find(|one| port_of(one, &config.definition.document).is_none()) {
+            return Err(AwsError::invalid_parameter(format!(
+                "portName({}) does not refer to any named PortMapping in the container definitions.",
+                offer.port_name()
+            )));
+        }
+        if self.schema < SCHEMA_STRICTER {
+            return Ok(());
+        }
+        connect.services.iter().try_for_each(check_offer)?;
+        self.check_room(cluster, service, &namespace, &connect.services)
+    }
+
+    /// A namespace has a limited number of services, and each discovery name once.
+    fn check_room(
+        &self,
+        cluster: &ClusterRow,
+        service: &str,
+        namespace: &Namespace,
+        offers: &[ecs::ServiceConnectService],
+    ) -> Result<(), AwsError> {
+        let mut others = self.state.members_of(cluster.scope, namespace);
+        others.retain(|(other, _)| other.key.cluster != cluster.id || *other.name != *service);
+        if others.iter().map(|(other, _)| other.key).collect::<BTreeSet<_>>().len() >= SERVICES_MAX {
+            let text = format!("You've reached the limit on the number of services in a namespace: {SERVICES_MAX}.");
+            return Err(AwsError::client(text));
+        }
+        let offered = others.iter().filter_map(|(_, revision)| configuration(revision)).flat_map(|one| &one.services);
+        let mut taken: BTreeSet<&str> = offered.map(discovery_name).collect();
+        match offers.iter().map(discovery_name).find(|name| !taken.insert(name)) {
+            Some(name) => Err(AwsError::invalid_parameter(format!(
+                "The discovery name {name} is already used in the namespace {}.",
+                namespace.name
+            ))),
+            None => Ok(()),
+        }
+    }
+}

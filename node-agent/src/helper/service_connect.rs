@@ -1,0 +1,134 @@
+//! Service Connect in one namespace. The task's /etc/hosts gives each name an address of [`NAMES`], and connections to these addresses
+//! go to the edge's [`Proxy`]. The names are fixed when the task starts; the tasks behind them come from the directory.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::Duration;
+
+use drydock_edge::sidecar::{self, Offer, Protocol, Proxy};
+use drydock_engine::TaskSpec;
+use drydock_model::cidr::Cidr;
+use drydock_proto::ecs::ApplicationProtocol;
+use futures_util::future::BoxFuture;
+use serde::{Deserialize, Serialize};
+use tokio::net::TcpStream;
+
+use super::relay;
+use super::task_network::TaskNetwork;
+
+/// The addresses that stand for names, as on AWS.
+pub(super) const NAMES: Cidr = Cidr::around(Ipv4Addr::new(127, 255, 0, 0), 16);
+/// The namespace's id, and then each ingress port with its container port: `ns-1 8080:80`.
+pub(crate) const LABEL: &str = "drydock.service-connect";
+/// How often the proxies close the connections that they no longer need.
+const TIDY_EVERY: Duration = Duration::from_secs(2);
+
+/// The value of a task's [`LABEL`], if it uses Service Connect.
+pub(crate) fn label(task: &TaskSpec) -> Option<String> {
+    let connect = task.assigned.service_connect.as_ref()?;
+    let ports = connect.ingress_ports.iter().map(|(outer, inner)| format!("{outer}:{inner}"));
+    Some([connect.namespace_id.clone()].into_iter().chain(ports).collect::<Vec<_>>().join(" "))
+}
+
+/// A task's entries for /etc/hosts, as Docker takes them.
+pub(crate) fn hosts(task: &TaskSpec) -> impl Iterator<Item = String> {
+    let names = task.assigned.service_connect.iter().flat_map(|connect| &connect.names);
+    let addresses = NAMES.first().to_bits() + 1..NAMES.last().to_bits();
+    names.zip(addresses).map(|(name, address)| format!("{name}:{}", Ipv4Addr::from_bits(address)))
+}
+
+/// A task's part in Service Connect, as its container records it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Membership {
+    namespace_id: String,
+    names: BTreeMap<Ipv4Addr, String>,
+    /// Each `ingressPortOverride` with its container port.
+    pub(super) ingress_ports: Vec<(u16, u16)>,
+}
+
+impl Membership {
+    /// Reads what [`label`] and [`hosts`] wrote.
+    pub(super) fn read(label: &str, hosts: &[String]) -> Option<Self> {
+        let port = |pair: &str| pair.split_once(':').and_then(|(outer, inner)| outer.parse().ok().zip(inner.parse().ok()));
+        let name = |entry: &String| {
+            let (name, address) = entry.split_once(':')?;
+            Some((address.parse().ok().filter(|address| NAMES.contains(*address))?, name.to_owned()))
+        };
+        let mut words = label.split_whitespace();
+        Some(Self {
+            namespace_id: words.next()?.to_owned(),
+            names: hosts.iter().filter_map(name).collect(),
+            ingress_ports: words.filter_map(port).collect(),
+        })
+    }
+}
+
+/// A task's proxies, by the address and the port that it has connected to.
+#[derive(Debug)]
+pub(super) struct Proxies {
+    membership: Membership,
+    by_address: Mutex<BTreeMap<SocketAddrV4, Arc<Proxy>>>,
+}
+
+impl Proxies {
+    pub(super) fn new(membership: Membership) -> Self {
+        Self { membership, by_address: Mutex::default() }
+    }
+
+    /// The proxy for an address, if a service offers that name at that port.
+    pub(super) fn find(&self, network: &Arc<TaskNetwork>, meant: SocketAddrV4) -> Option<Arc<Proxy>> {
+        let endpoint = Endpoint {
+            network: Arc::downgrade(network),
+            namespace_id: self.membership.namespace_id.clone(),
+            name: self.membership.names.get(meant.ip())?.clone(),
+            port: meant.port(),
+        };
+        sidecar::Endpoint::offer(&endpoint)?;
+        let mut known = self.by_address.lock().unwrap_or_else(PoisonError::into_inner);
+        Some(Arc::clone(known.entry(meant).or_insert_with(|| Proxy::new(endpoint))))
+    }
+
+    /// Never returns.
+    pub(super) async fn tidy(&self) {
+        loop {
+            tokio::time::sleep(TIDY_EVERY).await;
+            self.by_address.lock().unwrap_or_else(PoisonError::into_inner).values().for_each(|proxy| proxy.tidy());
+        }
+    }
+}
+
+struct Endpoint {
+    /// The network owns its proxies.
+    network: Weak<TaskNetwork>,
+    namespace_id: String,
+    name: String,
+    port: u16,
+}
+
+impl sidecar::Endpoint for Endpoint {
+    fn offer(&self) -> Option<Offer> {
+        let network = self.network.upgrade()?;
+        let directory = network.shared.copy.directory();
+        let is_meant = |one: &&drydock_proto::resolver::Endpoint| {
+            one.namespace_id == self.namespace_id && one.port == u32::from(self.port)
+        };
+        let endpoint = directory.endpoints(&self.name).find(is_meant)?;
+        Some(Offer {
+            protocol: match endpoint.app_protocol() {
+                ApplicationProtocol::Unspecified => Protocol::Tcp,
+                ApplicationProtocol::Http => Protocol::Http1,
+                ApplicationProtocol::Http2 | ApplicationProtocol::Grpc => Protocol::Http2,
+            },
+            idle_timeout: Duration::from_secs(endpoint.idle_timeout_s.into()),
+            request_timeout: Duration::from_secs(endpoint.request_timeout_s.into()),
+            targets: directory.targets(endpoint),
+        })
+    }
+
+    fn connect(&self, target: SocketAddrV4) -> BoxFuture<'static, io::Result<TcpStream>> {
+        let network = self.network.upgrade();
+        Box::pin(async move { relay::connect(&*network.ok_or(io::ErrorKind::NotConnected)?, target).await })
+    }
+}
