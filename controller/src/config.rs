@@ -172,6 +172,16 @@ pub struct BootstrapSettings {
     /// A task that leaves its load balancers stops once no request is under way (false: after its deregistration delay).
     #[serde(default)]
     pub end_drains_early: Option<bool>,
+    /// Tasks get Drydock's AWS endpoint and credentials for it (true in a new cluster).
+    #[serde(default)]
+    pub aws_endpoint_in_tasks: Option<bool>,
+}
+
+impl BootstrapSettings {
+    /// Whether tasks get Drydock's AWS endpoint. The answer is the same before and after a new leader has written its settings.
+    pub(crate) fn gives_aws_endpoint(&self, state: &drydock_state::State) -> bool {
+        self.aws_endpoint_in_tasks.unwrap_or_else(|| state.epoch() == 0 || state.settings().aws_endpoint_in_tasks)
+    }
 }
 
 /// The configuration contradicts itself or is out of bounds.

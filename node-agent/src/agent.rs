@@ -351,7 +351,7 @@ impl<R: ContainerRuntime> Agent<R> {
             SessionEvent::Opened { to, held, welcome, address } => {
                 let pulse = Pulse::new(&welcome, self.clock.now());
                 self.awslogs.session(&address);
-                self.runtime.session(&address, &welcome.aws_url_for_tasks);
+                self.runtime.session(&address, &welcome);
                 self.session = Some(Session { to, _held: held, address, pulse });
                 self.open(&welcome).await
             }

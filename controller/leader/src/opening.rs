@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 
-use drydock_state::command::SCHEMA_CALLS;
+use drydock_state::command::{SCHEMA_CALLS, SCHEMA_STRICTER};
 use drydock_state::row::FAST_DIVISOR;
 use drydock_state::{Command, Settings, State};
 
@@ -25,6 +25,8 @@ pub struct Given {
     pub quotas: Quotas,
     /// [`Settings::end_drains_early`], likewise; `None`: as it is.
     pub end_drains_early: Option<bool>,
+    /// [`Settings::aws_endpoint_in_tasks`], likewise.
+    pub aws_endpoint_in_tasks: Option<bool>,
 }
 
 /// Quotas that are to hold from now on; those that aren't named stay as they are.
@@ -52,7 +54,8 @@ impl Opening {
         let is_new = state.epoch() == 0;
         // Members of the first release wouldn't keep it.
         let end_drains_early = given.end_drains_early.filter(|_| state.schema() >= SCHEMA_CALLS);
-        let lasting = Given { quotas: given.quotas, end_drains_early, ..Given::of(state.settings()) };
+        let aws_endpoint_in_tasks = given.aws_endpoint_in_tasks.filter(|_| state.schema() >= SCHEMA_STRICTER);
+        let lasting = Given { quotas: given.quotas, end_drains_early, aws_endpoint_in_tasks, ..Given::of(state.settings()) };
         let given = if is_new { given } else { lasting };
         // An earlier leader may have got as far as the settings: they aren't divided once more.
         let from = if is_new { Settings::default() } else { *state.settings() };
@@ -108,6 +111,7 @@ fn settings(defaults: Settings, given: Given) -> Option<Settings> {
         instances_a_cluster: given.quotas.instances_a_cluster.unwrap_or(defaults.instances_a_cluster),
         fargate_vcpus: given.quotas.fargate_vcpus.or(defaults.fargate_vcpus),
         end_drains_early: given.end_drains_early.unwrap_or(defaults.end_drains_early),
+        aws_endpoint_in_tasks: given.aws_endpoint_in_tasks.unwrap_or(defaults.aws_endpoint_in_tasks),
         ..defaults
     };
     (wanted != defaults).then_some(wanted)

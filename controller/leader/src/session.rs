@@ -98,6 +98,8 @@ pub struct Place {
     pub membership: u64,
     /// The AWS port that tasks are to be told of; else empty.
     pub aws_url_for_tasks: String,
+    /// The same, for the tasks that have no credentials for another AWS.
+    pub default_aws_url: String,
 }
 
 /// What is to be done, in order.
@@ -322,6 +324,7 @@ impl Session {
             controllers: Some(Controllers { addresses: place.controllers }),
             membership: place.membership,
             aws_url_for_tasks: place.aws_url_for_tasks,
+            default_aws_url: place.default_aws_url,
         })));
         self.phase = Phase::Open(key);
         self.number = place.number;

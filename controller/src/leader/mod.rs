@@ -135,6 +135,7 @@ impl Scope {
             healthy_after_ms: settings.healthy_after_ms,
             fast: settings.fast,
             end_drains_early: settings.end_drains_early,
+            aws_endpoint_in_tasks: Some(settings.gives_aws_endpoint(&version.state)),
             instance_lost_after_ms: settings.instance_lost_after_ms,
             quotas: Quotas {
                 clusters: settings.clusters,

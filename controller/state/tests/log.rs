@@ -430,6 +430,7 @@ fn what_came_later_is_kept_where_it_says_something() {
             instances_a_cluster: 4_500 + service_launches_per_minute,
             fargate_vcpus: interfaces.map(u64::from),
             end_drains_early: interfaces.is_some(),
+            aws_endpoint_in_tasks: interfaces.is_none(),
             ..Settings::default()
         };
         let mut all = commands();

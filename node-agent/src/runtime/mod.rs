@@ -91,9 +91,9 @@ pub trait ContainerRuntime: Send + Sync + 'static {
     /// Names of the capability attributes that are true of it (rule 2.4).
     fn capabilities(&self) -> Vec<String>;
 
-    /// The agent has a session with the controller at `host:port`, which has the cluster's own images. Containers are to find AWS at
-    /// `aws_url`, unless it is empty.
-    fn session(&self, _controller: &str, _aws_url: &str) {}
+    /// The agent has a session with the controller at `host:port`, which has the cluster's own images. The welcome says where containers
+    /// find AWS.
+    fn session(&self, _controller: &str, _welcome: &drydock_proto::agent::Welcome) {}
 
     /// What all its containers use now; `None` where that can't be said.
     fn usage(&self) -> impl Future<Output = Option<Usage>> + Send {

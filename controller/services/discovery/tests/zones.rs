@@ -1,6 +1,10 @@
 //! Route 53's zones, who sees them, and the way to load balancers.
 
+use std::sync::Arc;
+
+use drydock_model::security_group::Ingress;
 use drydock_resolver::{Client, Route};
+use drydock_state::row::Names;
 use drydock_world::{World, done, elb, text};
 use serde_json::{Value, json};
 
@@ -109,10 +113,10 @@ fn a_load_balancer_admits_the_tasks_that_its_security_group_allows() {
         (text(&made, "/LoadBalancers/0/DNSName"), elb::listener(world, &text(&made, "/LoadBalancers/0/LoadBalancerArn"), &group))
     });
     let mut copy = directory(world);
-    let mut allow = |source: (&str, &str)| {
+    let mut allow = |range: &str, group: &str| {
         let earlier = world.state.clone();
-        let rule = json!({ "groupId": "sg-lb", "ipProtocol": "tcp", "fromPort": 80, "toPort": 80, source.0: source.1 });
-        let names = serde_json::from_value(json!({ "securityGroupRules": [rule] })).unwrap();
+        let rule = Ingress::read("tcp", (Some(80), Some(80)), range, group).unwrap();
+        let names = Names { ingress: Arc::new([("sg-lb".into(), vec![rule])].into()), ..Names::default() };
         world.apply(drydock_state::Command::PutNames(Box::new(names)));
         copy.update(drydock_discovery::directory::changes(&earlier, &world.state));
         copy.clone()
@@ -121,11 +125,11 @@ fn a_load_balancer_admits_the_tasks_that_its_security_group_allows() {
         |group: &str| Client { address: Some([10, 0, 0, 4].into()), groups: vec![group.into()], ..Client::default() };
     let at = |address: &str, port: u16| format!("{address}:{port}").parse().unwrap();
 
-    let by_group = allow(("referencedGroupId", "sg-app"));
+    let by_group = allow("", "sg-app");
     assert_eq!(by_group.route(&task("sg-app"), at(&internal, 80)), Some(Route::Listener(listener)));
     assert_eq!(by_group.route(&task("sg-other"), at(&internal, 80)), None);
     assert_eq!(by_group.route(&task("sg-app"), at(&public, 80)), None, "it sees a public address");
-    let by_range = allow(("cidrIpv4", "0.0.0.0/0"));
+    let by_range = allow("0.0.0.0/0", "");
     assert!([&internal, &public].iter().all(|address| by_range.route(&task("sg-other"), at(address, 80)).is_some()));
     assert_eq!(by_range.route(&task("sg-app"), at(&public, 22)), None);
 }

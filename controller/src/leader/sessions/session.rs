@@ -178,11 +178,13 @@ impl OpenSession {
         self.place = Some(place);
         let members = self.core.directory.now();
         let aws_url_for_tasks = self.core.aws_url.clone().filter(|_| self.core.hands_on).unwrap_or_default();
+        let is_default = self.core.settings.gives_aws_endpoint(&self.core.view.now().state);
+        let default_aws_url = self.core.aws_url.clone().filter(|_| is_default).unwrap_or_default();
         if self.measures_usage {
             self.leader.usages.join(key, number);
         }
         let (controllers, membership) = (members.api_addresses(), members.mark());
-        Some(Place { number, heartbeat_ms, controllers, membership, aws_url_for_tasks })
+        Some(Place { number, heartbeat_ms, controllers, membership, aws_url_for_tasks, default_aws_url })
     }
 
     /// Queues a message; waits for a slow agent up to [`SESSION_STALL_MAX`].

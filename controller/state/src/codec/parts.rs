@@ -367,6 +367,7 @@ macro_rules! settings {
                 },
                 fargate_vcpus: row.fargate_vcpus,
                 end_drains_early: row.end_drains_early,
+                aws_endpoint_in_tasks: row.aws_endpoint_in_tasks,
                 $($field: row.$field),+
             }
         }
@@ -391,6 +392,7 @@ macro_rules! settings {
                 },
                 fargate_vcpus: row.fargate_vcpus,
                 end_drains_early: row.end_drains_early,
+                aws_endpoint_in_tasks: row.aws_endpoint_in_tasks,
                 $($field: row.$field),+
             }
         }

@@ -70,6 +70,8 @@ pub struct Settings {
     pub fargate_vcpus: Option<u64>,
     /// A task that leaves its load balancers stops once no request is under way, without the rest of its deregistration delay.
     pub end_drains_early: bool,
+    /// Tasks without credentials for another AWS get Drydock's endpoint and credentials for it.
+    pub aws_endpoint_in_tasks: bool,
 }
 
 /// What `--fast` divides ECS's long waits by: 40 s become 2 s, 27 min become 81 s.
@@ -106,6 +108,7 @@ impl Default for Settings {
             instances_a_cluster: INSTANCES_A_CLUSTER_MAX,
             fargate_vcpus: None,
             end_drains_early: false,
+            aws_endpoint_in_tasks: false,
         }
     }
 }

@@ -3,31 +3,95 @@
 
 use bollard::models::ContainerCreateBody;
 use drydock_engine::ContainerSpec;
+use drydock_proto::ecs::ContainerDefinition;
 
 use super::DockerRuntime;
 
 /// One of them is enough for neither to be told.
 const REGION: [&str; 2] = ["AWS_REGION", "AWS_DEFAULT_REGION"];
 /// By it AWS's SDKs find all services.
-const ENDPOINT: [&str; 1] = ["AWS_ENDPOINT_URL"];
+const ENDPOINT: &str = "AWS_ENDPOINT_URL";
+/// A container with one of these has credentials of its own.
+const OWN_CREDENTIALS: [&str; 6] = [
+    "AWS_ACCESS_KEY_ID",
+    "AWS_PROFILE",
+    "AWS_DEFAULT_PROFILE",
+    "AWS_SHARED_CREDENTIALS_FILE",
+    "AWS_CONFIG_FILE",
+    "AWS_WEB_IDENTITY_TOKEN_FILE",
+];
+/// These name an endpoint for credentials. The agent sets one for a task that has a role.
+const CREDENTIALS_URI: &str = "AWS_CONTAINER_CREDENTIALS_";
+/// For a task without a role. They open nothing but Drydock.
+const MADE_UP_KEYS: [(&str, &str); 2] = [("AWS_ACCESS_KEY_ID", "drydock"), ("AWS_SECRET_ACCESS_KEY", "drydock")];
+/// Without this, SDKs put a prefix such as `data-` before the endpoint's address.
+const NO_HOST_PREFIX: (&str, &str) = ("AWS_DISABLE_HOST_PREFIX_INJECTION", "true");
 
-fn has_any(env: Option<&Vec<String>>, names: &[&str]) -> bool {
-    env.into_iter().flatten().any(|one| names.contains(&one.split_once('=').map_or(one.as_str(), |(name, _)| name)))
+/// Drydock's AWS endpoint, and who gets it.
+struct Aws {
+    url: String,
+    /// Containers with credentials of their own get it too.
+    is_for_all: bool,
+    /// The other containers get it with credentials.
+    is_default: bool,
 }
 
 pub(super) async fn tell_defaults(runtime: &DockerRuntime, spec: &ContainerSpec, body: &mut ContainerCreateBody) {
-    let region = spec.task.task_arn().split(':').nth(3).map(str::to_owned);
-    let endpoint = runtime.endpoint.as_ref().filter(|_| runtime.is_local());
-    let url = endpoint.and_then(|endpoint| endpoint.aws_port().url_for(&spec.task, runtime.helper.is_some()));
-    let all: [(&[&str], _); 2] = [(&REGION, region), (&ENDPOINT, url)];
-    let lacking = all.into_iter().filter(|(names, _)| !has_any(body.env.as_ref(), names));
-    let lacking: Vec<(&[&str], String)> = lacking.filter_map(|(names, value)| Some((names, value?))).collect();
-    if lacking.is_empty() {
-        return;
-    }
+    let port = runtime.endpoint.as_ref().filter(|_| runtime.is_local()).map(|endpoint| endpoint.aws_port());
+    let aws = port.and_then(|port| {
+        let url = port.url_for(&spec.task, runtime.helper.is_some())?;
+        Some(Aws { url, is_for_all: port.is_for_all(), is_default: port.is_default() && runtime.credentials.file.is_none() })
+    });
     let image = runtime.docker.inspect_image(body.image.as_deref().unwrap_or_default()).await.ok();
-    let of_image = image.and_then(|image| image.config?.env);
-    for (names, value) in lacking.into_iter().filter(|(names, _)| !has_any(of_image.as_ref(), names)) {
-        body.env.get_or_insert_default().extend(names.iter().map(|name| format!("{name}={value}")));
+    let of_image = image.and_then(|image| image.config?.env).unwrap_or_default();
+    let set = body.env.iter().flatten().chain(&of_image);
+    let names: Vec<&str> = set.map(|one| one.split_once('=').map_or(one.as_str(), |(name, _)| name)).collect();
+    let more = defaults(&names, spec.definition(), spec.task.task_arn().split(':').nth(3), aws.as_ref());
+    body.env.get_or_insert_default().extend(more);
+}
+
+/// The variables that are added to those with these names.
+fn defaults(names: &[&str], definition: &ContainerDefinition, region: Option<&str>, aws: Option<&Aws>) -> Vec<String> {
+    let mut all: Vec<(&str, &str)> = Vec::new();
+    if let Some(region) = region.filter(|_| !REGION.iter().any(|name| names.contains(name))) {
+        all.extend(REGION.map(|name| (name, region)));
+    }
+    let has_own = names.iter().any(|name| OWN_CREDENTIALS.contains(name) || name.starts_with(ENDPOINT))
+        || definition.environment.iter().any(|pair| pair.name().starts_with(CREDENTIALS_URI))
+        || definition.mount_points.iter().any(|mount| mount.container_path().split('/').any(|part| part == ".aws"));
+    match aws {
+        Some(aws) if aws.is_default && !has_own => {
+            all.extend([(ENDPOINT, aws.url.as_str()), NO_HOST_PREFIX]);
+            let has_role = names.iter().any(|name| name.starts_with(CREDENTIALS_URI));
+            all.extend(MADE_UP_KEYS.into_iter().filter(|_| !has_role));
+        }
+        Some(aws) if aws.is_for_all => all.push((ENDPOINT, &aws.url)),
+        _ => {}
+    }
+    all.into_iter().filter(|(name, _)| !names.contains(name)).map(|(name, value)| format!("{name}={value}")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use drydock_proto::ecs::{ContainerDefinition, MountPoint};
+
+    use super::{Aws, defaults};
+
+    #[test]
+    fn a_container_with_credentials_or_an_endpoint_of_its_own_is_left_alone() {
+        let (plain, aws) = (ContainerDefinition::default(), Aws { url: "U".into(), is_for_all: false, is_default: true });
+        let added = |names: &[&str], definition, aws| defaults(names, definition, None, Some(aws)).join(" ");
+        let endpoint = "AWS_ENDPOINT_URL=U AWS_DISABLE_HOST_PREFIX_INJECTION=true";
+        assert_eq!(added(&[], &plain, &aws), format!("{endpoint} AWS_ACCESS_KEY_ID=drydock AWS_SECRET_ACCESS_KEY=drydock"));
+        assert_eq!(added(&["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"], &plain, &aws), endpoint, "it has a role");
+        for own in ["AWS_ACCESS_KEY_ID", "AWS_PROFILE", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"] {
+            assert_eq!(added(&[own], &plain, &aws), "", "{own}");
+        }
+        let mount = MountPoint { container_path: Some("/root/.aws/".into()), ..Default::default() };
+        let mounting = ContainerDefinition { mount_points: vec![mount], ..Default::default() };
+        assert_eq!(added(&[], &mounting, &aws), "");
+        let with_fallback = Aws { url: "U".into(), is_for_all: true, is_default: false };
+        assert_eq!(added(&["AWS_ACCESS_KEY_ID"], &plain, &with_fallback), "AWS_ENDPOINT_URL=U");
+        assert_eq!(added(&["AWS_ENDPOINT_URL"], &plain, &with_fallback), "");
     }
 }
