@@ -1,8 +1,8 @@
 //! `drydock discover`: what a task would get if it looked up a name. It asks the tasks' own resolver, with the same directory.
 
 use clap::Args;
-use drydock_proto::resolver::{Endpoint, WatchRequest};
 use drydock_proto::resolver::directory_client::DirectoryClient;
+use drydock_proto::resolver::{Endpoint, WatchRequest};
 use drydock_resolver::{Client, Directory, Ending, Name, Record, RecordType};
 use serde_json::{Value, json};
 use tonic::{Response, Status};
@@ -41,7 +41,8 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
     let mut name = Name::from_ascii(&text).map_err(|_| Failure::Usage(format!("{text:?} is no DNS name")))?;
     name.set_fqdn(true);
     let directory = directory(context).await?;
-    let endpoints: Vec<&Endpoint> = directory.endpoints(&text.to_ascii_lowercase()).filter(|_| kind.is_none()).collect();
+    let endpoints: Vec<&Endpoint> =
+        directory.endpoints(&text.to_ascii_lowercase()).filter(|_| kind.is_none()).collect();
     if !endpoints.is_empty() {
         return show_endpoints(context, &directory, &text, &endpoints);
     }

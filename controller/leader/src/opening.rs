@@ -55,7 +55,8 @@ impl Opening {
         // Members of the first release wouldn't keep it.
         let end_drains_early = given.end_drains_early.filter(|_| state.schema() >= SCHEMA_CALLS);
         let aws_endpoint_in_tasks = given.aws_endpoint_in_tasks.filter(|_| state.schema() >= SCHEMA_STRICTER);
-        let lasting = Given { quotas: given.quotas, end_drains_early, aws_endpoint_in_tasks, ..Given::of(state.settings()) };
+        let lasting =
+            Given { quotas: given.quotas, end_drains_early, aws_endpoint_in_tasks, ..Given::of(state.settings()) };
         let given = if is_new { given } else { lasting };
         // An earlier leader may have got as far as the settings: they aren't divided once more.
         let from = if is_new { Settings::default() } else { *state.settings() };

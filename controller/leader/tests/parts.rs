@@ -78,7 +78,7 @@ fn open(state: &mut State) -> Session {
         controllers: vec!["c".to_owned()],
         membership: 1,
         aws_url_for_tasks: String::new(),
-default_aws_url: String::new(),
+        default_aws_url: String::new(),
     };
     let acts = session.step(Input::Joined(Some(place)), state, 4);
     assert!(matches!(acts[..], [Act::Send(Down::Welcome(_)), Act::Send(Down::Manifest(_))]), "{acts:?}");
@@ -149,7 +149,7 @@ fn an_instance_that_is_deregistered_as_its_agent_comes_back_is_told_so() {
         controllers: Vec::new(),
         membership: 1,
         aws_url_for_tasks: String::new(),
-default_aws_url: String::new(),
+        default_aws_url: String::new(),
     };
     let acts = session.step(Input::Joined(Some(place)), &state, 7);
     assert!(matches!(acts[..], [Act::End(End::Deregistered(gone))] if gone == key), "{acts:?}");

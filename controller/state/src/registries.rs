@@ -32,7 +32,8 @@ pub fn id_of(registry: &ecs::ServiceRegistry) -> &str {
 
 /// The keys under which the index has a revision.
 fn index_keys(revision: &RevisionRow) -> impl Iterator<Item = String> {
-    let namespace = service_connect::configuration(revision).map(|connect| service_connect::index_key(connect.namespace()));
+    let namespace =
+        service_connect::configuration(revision).map(|connect| service_connect::index_key(connect.namespace()));
     revision.document.service_registries.iter().map(|registry| id_of(registry).to_owned()).chain(namespace)
 }
 

@@ -117,7 +117,8 @@ impl State {
         let indexed = names.into_iter().filter_map(|name| self.index.registries.get(index_key(name).as_str()));
         let services: BTreeSet<ServiceKey> = indexed.flatten().map(|revision| revision.service).collect();
         let is_member = |revision: &RevisionRow| {
-            let is_named = |connect: &ecs::ServiceConnectConfiguration| names.iter().any(|name| *name == connect.namespace());
+            let is_named =
+                |connect: &ecs::ServiceConnectConfiguration| names.iter().any(|name| *name == connect.namespace());
             revision.definition.scope == scope && configuration(revision).is_some_and(is_named)
         };
         let services = services.into_iter().filter_map(|key| self.service(key));

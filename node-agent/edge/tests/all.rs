@@ -8,6 +8,7 @@ mod forwarding;
 mod http2;
 mod listeners;
 mod machines;
+mod sidecar;
 mod streams;
 mod trouble;
 mod unchanged;

@@ -51,7 +51,8 @@ pub(super) struct Membership {
 impl Membership {
     /// Reads what [`label`] and [`hosts`] wrote.
     pub(super) fn read(label: &str, hosts: &[String]) -> Option<Self> {
-        let port = |pair: &str| pair.split_once(':').and_then(|(outer, inner)| outer.parse().ok().zip(inner.parse().ok()));
+        let port =
+            |pair: &str| pair.split_once(':').and_then(|(outer, inner)| outer.parse().ok().zip(inner.parse().ok()));
         let name = |entry: &String| {
             let (name, address) = entry.split_once(':')?;
             Some((address.parse().ok().filter(|address| NAMES.contains(*address))?, name.to_owned()))

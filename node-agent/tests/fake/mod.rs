@@ -146,7 +146,7 @@ impl Session {
     pub async fn welcome(&self, arn: &str) {
         let welcome = Welcome {
             aws_url_for_tasks: String::new(),
-default_aws_url: String::new(),
+            default_aws_url: String::new(),
             container_instance_arn: arn.into(),
             heartbeat_interval_ms: 200,
             controllers: None,

@@ -51,7 +51,7 @@ impl Shop {
         }
         cluster.begin().await?;
         // Others may test on the same engine.
-        let vpc = format!("10.{}", 200 + std::process::id() % 20 * 2 + number);
+        let vpc = format!("10.{}", 200 + std::process::id() % 16 * 3 + number);
         let rule = |group: &str, port: u16, source: Value| {
             let mut rule = source;
             (rule["groupId"], rule["ipProtocol"]) = (json!(group), json!("tcp"));
@@ -62,6 +62,7 @@ impl Shop {
             "subnets": [{ "id": "subnet-a", "availabilityZone": "us-east-1a", "cidr": format!("{vpc}.16.0/20") }],
             "securityGroupRules": [
                 rule("sg-api", 80, json!({ "referencedGroupId": "sg-app" })),
+                rule("sg-side", 8_000, json!({ "referencedGroupId": "sg-app" })),
                 rule("sg-api", 80, json!({ "referencedGroupId": balancer::SECURITY_GROUP })),
             ],
         });
@@ -93,7 +94,7 @@ impl Shop {
     async fn service(&self, name: &str, script: &str, group: Option<&str>, mut request: Value) -> Result<ecs::Task> {
         let container = json!({
             "name": "main", "image": IMAGE, "command": ["sh", "-c", script], "memory": 32, "stopTimeout": 2,
-            "portMappings": [{ "containerPort": 80 }], "linuxParameters": { "initProcessEnabled": true },
+            "portMappings": [{ "name": "web", "containerPort": 80, "appProtocol": "http" }], "linuxParameters": { "initProcessEnabled": true },
         });
         let mode = if group.is_some() { "awsvpc" } else { "bridge" };
         self.ecs.register(&json!({ "family": name, "networkMode": mode, "containerDefinitions": [container] })).await?;
@@ -160,6 +161,9 @@ async fn names_resolve_from_the_first_moment_and_while_the_agent_and_the_control
     );
     assert!(shop.run(&app, &format!("{FETCH} $ECS_CONTAINER_METADATA_URI_V4/task"))?.contains(app.task_arn()));
     assert!(shop.cluster.command(&["discover", "api.shop.internal"])?.ok()?.contains(address));
+    let list = "--post-data {} --header 'Content-Type: application/x-amz-json-1.1' \
+                --header 'X-Amz-Target: AmazonEC2ContainerServiceV20141113.ListClusters' $AWS_ENDPOINT_URL";
+    shop.sees(&app, &format!("test $AWS_ACCESS_KEY_ID && {FETCH} {list}"), "cluster/default").await?;
     // Docker's own resolver still answers for the names of containers.
     let pause = format!("drydock-{}-pause", api.task_arn().rsplit('/').next().unwrap_or_default());
     assert!(shop.run(&app, &format!("busybox nslookup -type=a {pause}."))?.contains(address));
@@ -204,5 +208,46 @@ async fn tasks_reach_load_balancers_and_tasks_in_bridge_mode() -> Result<()> {
     let health = format!("{FETCH} http://{host}:{api_port}/_drydock/health");
     assert!(shop.run(&app, &health).is_err(), "only registered ports of the machine are relayed");
     edge.kill()?;
+    shop.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn service_connect_loses_no_request_to_a_deployment_or_a_killed_task() -> Result<()> {
+    let Some(mut shop) = Shop::start(2).await? else { return Ok(()) };
+    let connect = |offers: Value| json!({ "serviceConnectConfiguration": { "enabled": true, "namespace": "shop.internal", "services": offers } });
+    let offer = |name: &str, ingress: Option<u16>| {
+        let (aliases, timeout) =
+            (json!([{ "dnsName": name, "port": 8_080 }]), json!({ "perRequestTimeoutSeconds": 10 }));
+        connect(
+            json!([{ "portName": "web", "discoveryName": name, "clientAliases": aliases, "timeout": timeout, "ingressPortOverride": ingress }]),
+        )
+    };
+    shop.service("api", SERVE, Some("sg-api"), offer("api", None)).await?;
+    shop.service("side", SERVE, Some("sg-side"), offer("side", Some(8_000))).await?;
+    let old = shop.service("old", SERVE, None, offer("old", None)).await?;
+    let ask = "while :; do test -e /go && { busybox wget -qO- http://api:8080/ || echo failed; } >> /log 2>&1; busybox usleep 50000; done";
+    let app = shop.service("app", ask, Some("sg-app"), connect(json!([]))).await?;
+    let stranger = shop.service("stranger", "exec sleep 1000000", Some("sg-other"), connect(json!([]))).await?;
+    for (task, name) in [(&app, "api"), (&app, "side"), (&app, "old"), (&old, "old"), (&stranger, "old")] {
+        shop.sees(task, &format!("{FETCH} http://{name}:8080/"), "served").await?;
+    }
+    assert!(shop.run(&stranger, &format!("{FETCH} http://api:8080/")).is_err(), "its security group has no rule");
+    assert!(shop.cluster.command(&["discover", "side"])?.ok()?.contains(":8000"));
+
+    shop.run(&app, ": > /go")?;
+    let update = json!({ "cluster": CLUSTER, "service": "api", "desiredCount": 2, "forceNewDeployment": true });
+    done(&shop.cluster.controllers[0].aws_address, "UpdateService", &update)?;
+    shop.ecs.stable("api").await?;
+    let victim = shop.ecs.tasks_of("api").await?.pop().context("a task")?;
+    // Without the agent and the controller, nobody tells the proxy that the task is gone.
+    shop.cluster.agents[0].kill()?;
+    shop.cluster.controllers[0].kill()?;
+    shop.engine.kill(victim.containers[0].runtime_id())?;
+    shop.run(&app, "echo killed >> /log")?;
+    shop.sees(&app, "test $(busybox sed 1,/killed/d /log | busybox wc -l) -gt 20 && echo enough", "enough").await?;
+    assert_eq!(shop.run(&app, "busybox sort -u /log")?, "killed\nserved\n");
+    shop.cluster.start_all()?;
+    shop.cluster.ready().await?;
     shop.finish().await
 }

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use drydock_kit::table::template::{at, items, number, text};
 use drydock_kit::table::{Members, Records};
 use drydock_kit::{Document as _, Scope, State};
-use drydock_proto::{ecs, elasticloadbalancingv2 as elb};
 use drydock_proto::resolver::entry::Kind;
 use drydock_proto::resolver::{Endpoint, Entry, Instance, Listener, LoadBalancer, RecordSet, Service, Zone};
+use drydock_proto::{ecs, elasticloadbalancingv2 as elb};
 use drydock_state::query::agent::ingress_of_groups;
 use drydock_state::{DocumentKey, ServiceKey, TaskKey, registries, service_connect};
 use serde_json::Value;
@@ -39,7 +39,8 @@ pub fn changes(earlier: &State, now: &State) -> BTreeMap<String, Entry> {
         tasks.extend(services.iter().flat_map(|service| now.live_tasks_of(*service)).map(|task| task.key));
     }
     // A revision stops offering its endpoints when its last task ends.
-    services.extend(tasks.iter().filter_map(|key| Some(now.task(*key).or_else(|| earlier.task(*key))?.service?.service)));
+    services
+        .extend(tasks.iter().filter_map(|key| Some(now.task(*key).or_else(|| earlier.task(*key))?.service?.service)));
     let entries = |state: &State| -> BTreeMap<String, Kind> {
         let mut all: BTreeMap<String, Kind> = keys.iter().filter_map(|key| of_document(state, key)).collect();
         all.extend(tasks.iter().filter_map(|key| of_task(state, *key)));
@@ -101,7 +102,10 @@ fn of_task(state: &State, key: TaskKey) -> Option<(String, Kind)> {
 /// The endpoints that a service offers by Service Connect.
 fn endpoints(state: &State, key: ServiceKey) -> Option<impl Iterator<Item = (String, Kind)>> {
     let entry = move |endpoint: Endpoint| {
-        (format!("endpoint/{}/{}/{}", key.number, endpoint.namespace_id, endpoint.discovery_name), Kind::Endpoint(endpoint))
+        (
+            format!("endpoint/{}/{}/{}", key.number, endpoint.namespace_id, endpoint.discovery_name),
+            Kind::Endpoint(endpoint),
+        )
     };
     Some(state.endpoints(state.service(key)?).into_iter().map(entry))
 }

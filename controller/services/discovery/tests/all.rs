@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::needless_pass_by_value, reason = "tests")]
 
 mod instances;
+mod service_connect;
 mod tasks;
 mod zones;
 

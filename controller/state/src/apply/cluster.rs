@@ -83,7 +83,10 @@ impl Apply<'_> {
             && request.settings.iter().all(|setting| document.settings.contains(setting))
             && (providers.is_empty() || providers == document.capacity_providers)
             && (strategy.is_empty() || strategy == document.default_capacity_provider_strategy)
-            && request.service_connect_defaults.iter().all(|given| self.has_connect_default(document, given.namespace()))
+            && request
+                .service_connect_defaults
+                .iter()
+                .all(|given| self.has_connect_default(document, given.namespace()))
             && (request.tags.is_empty() || row.tags == request.tags.clone().into()))
     }
 
@@ -170,7 +173,8 @@ impl Apply<'_> {
     pub(super) fn update_cluster(&mut self, request: &ecs::UpdateClusterRequest) -> Answer {
         requests::update_cluster(request)?;
         let row = self.cluster_to_change(request.cluster.as_deref())?;
-        let defaults = request.service_connect_defaults.as_ref().map(|given| self.connect_defaults(given)).transpose()?;
+        let defaults =
+            request.service_connect_defaults.as_ref().map(|given| self.connect_defaults(given)).transpose()?;
         Ok(Outcome::Cluster(self.change_cluster(&row, |document| {
             if let Some(defaults) = defaults {
                 document.service_connect_defaults = defaults;

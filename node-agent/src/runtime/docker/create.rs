@@ -16,9 +16,9 @@ use super::{
     LABEL_CLUSTER, LABEL_CONTAINER, LABEL_FAMILY, LABEL_HOST_PORTS, LABEL_INSTANCE, LABEL_PORT_RANGES, LABEL_REVISION,
     LABEL_TASK, PAUSE, cgroup, failed, forwards, gpu, initialization, linux, log_driver, ports, volume,
 };
-use crate::helper::service_connect;
 use crate::config::DockerConfig;
 use crate::endpoint::marks::{self, Ids};
+use crate::helper::service_connect;
 
 pub(crate) const MIB: i64 = 1_024 * 1_024;
 /// Docker's smallest CPU share and ECS's smallest memory (rule 2.1).

@@ -40,7 +40,11 @@ pub(super) async fn tell_defaults(runtime: &DockerRuntime, spec: &ContainerSpec,
     let port = runtime.endpoint.as_ref().filter(|_| runtime.is_local()).map(|endpoint| endpoint.aws_port());
     let aws = port.and_then(|port| {
         let url = port.url_for(&spec.task, runtime.helper.is_some())?;
-        Some(Aws { url, is_for_all: port.is_for_all(), is_default: port.is_default() && runtime.credentials.file.is_none() })
+        Some(Aws {
+            url,
+            is_for_all: port.is_for_all(),
+            is_default: port.is_default() && runtime.credentials.file.is_none(),
+        })
     });
     let image = runtime.docker.inspect_image(body.image.as_deref().unwrap_or_default()).await.ok();
     let of_image = image.and_then(|image| image.config?.env).unwrap_or_default();
@@ -79,10 +83,14 @@ mod tests {
 
     #[test]
     fn a_container_with_credentials_or_an_endpoint_of_its_own_is_left_alone() {
-        let (plain, aws) = (ContainerDefinition::default(), Aws { url: "U".into(), is_for_all: false, is_default: true });
+        let (plain, aws) =
+            (ContainerDefinition::default(), Aws { url: "U".into(), is_for_all: false, is_default: true });
         let added = |names: &[&str], definition, aws| defaults(names, definition, None, Some(aws)).join(" ");
         let endpoint = "AWS_ENDPOINT_URL=U AWS_DISABLE_HOST_PREFIX_INJECTION=true";
-        assert_eq!(added(&[], &plain, &aws), format!("{endpoint} AWS_ACCESS_KEY_ID=drydock AWS_SECRET_ACCESS_KEY=drydock"));
+        assert_eq!(
+            added(&[], &plain, &aws),
+            format!("{endpoint} AWS_ACCESS_KEY_ID=drydock AWS_SECRET_ACCESS_KEY=drydock")
+        );
         assert_eq!(added(&["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"], &plain, &aws), endpoint, "it has a role");
         for own in ["AWS_ACCESS_KEY_ID", "AWS_PROFILE", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"] {
             assert_eq!(added(&[own], &plain, &aws), "", "{own}");

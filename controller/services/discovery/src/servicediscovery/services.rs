@@ -172,7 +172,9 @@ pub(crate) fn namespace(state: &State, scope: &Scope, name: &str) -> Option<Name
 /// Creates the HTTP namespace that a cluster names as its default.
 pub(crate) fn create_namespace(apply: &mut Apply<'_>, name: &str) -> Result<(), AwsError> {
     if name.len() > NAMESPACE_BYTES_MAX || !name.bytes().all(|byte| byte.is_ascii_graphic()) {
-        let text = format!("A namespace's name can have up to {NAMESPACE_BYTES_MAX} printable ASCII characters, without spaces.");
+        let text = format!(
+            "A namespace's name can have up to {NAMESPACE_BYTES_MAX} printable ASCII characters, without spaces."
+        );
         return Err(AwsError::invalid_parameter(text));
     }
     let (scope, bits) = (apply.scope, apply.ids.bits());

@@ -1,0 +1,152 @@
+//! The proxy of Service Connect, in front of servers on loopback.
+
+use std::net::{SocketAddr, SocketAddrV4};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use anyhow::Result;
+use drydock_edge::sidecar::{Endpoint, Offer, Protocol, Proxy};
+use futures_util::future::BoxFuture;
+use tokio::net::{TcpListener, TcpStream};
+
+use crate::world::client::{Client, get};
+use crate::world::server::{Reply, Target};
+
+/// Stands for a task that refuses connections. The proxy comes to it first, because no target has a lower port.
+const DOWN: &str = "127.0.0.1:1";
+
+#[derive(Clone)]
+struct Table {
+    offer: Arc<Mutex<Offer>>,
+    refused: Arc<Mutex<usize>>,
+}
+
+impl Endpoint for Table {
+    fn offer(&self) -> Option<Offer> {
+        Some(self.offer.lock().unwrap().clone())
+    }
+
+    fn connect(&self, target: SocketAddrV4) -> BoxFuture<'static, std::io::Result<TcpStream>> {
+        if target.to_string() == DOWN {
+            *self.refused.lock().unwrap() += 1;
+            return Box::pin(async { Err(std::io::ErrorKind::ConnectionRefused.into()) });
+        }
+        Box::pin(TcpStream::connect(target))
+    }
+}
+
+async fn proxy(protocol: Protocol, targets: &[SocketAddr]) -> Result<(SocketAddr, Table)> {
+    let mut targets: Vec<SocketAddrV4> = targets.iter().map(|at| at.to_string().parse().unwrap()).collect();
+    targets.sort();
+    let offer = Offer { protocol, idle_timeout: Duration::ZERO, request_timeout: Duration::ZERO, targets };
+    let table = Table { offer: Arc::new(Mutex::new(offer)), refused: Arc::default() };
+    let (proxy, listener) = (Proxy::new(table.clone()), TcpListener::bind("127.0.0.1:0").await?);
+    let at = listener.local_addr()?;
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            tokio::spawn(Arc::clone(&proxy).serve(stream));
+        }
+    });
+    Ok((at, table))
+}
+
+async fn post(at: SocketAddr, framing: &str) -> Result<(u16, String)> {
+    let mut client = Client::new(at).await?;
+    client.send(&format!("POST / HTTP/1.1\r\nhost: api\r\n{framing}")).await?;
+    let answer = client.answer().await?;
+    Ok((answer.status, answer.body))
+}
+
+const SMALL: &str = "content-length: 5\r\n\r\nhello";
+const STREAMED: &str = "transfer-encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n\r\n";
+
+#[tokio::test]
+async fn the_requests_of_one_connection_take_turns_and_follow_the_table() -> Result<()> {
+    let (a, b) = (Target::named("a").await?, Target::named("b").await?);
+    let (at, table) = proxy(Protocol::Http1, &[a.at, b.at]).await?;
+    let mut client = Client::new(at).await?;
+    for _ in 0..6 {
+        assert_eq!(client.get("/", &[]).await?.header("server"), Some("envoy"));
+    }
+    assert_eq!([a.requests().len(), b.requests().len(), a.connections(), b.connections()], [3, 3, 1, 1]);
+    table.offer.lock().unwrap().targets.clear();
+    let answer = client.get("/", &[]).await?;
+    assert_eq!((answer.status, &*answer.body), (503, "no healthy upstream"));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_task_that_refuses_connections_costs_no_request_and_is_ejected() -> Result<()> {
+    let up = Target::named("up").await?;
+    for protocol in [Protocol::Http1, Protocol::Tcp] {
+        let (at, table) = proxy(protocol, &[DOWN.parse()?, up.at]).await?;
+        for framing in [SMALL, STREAMED].repeat(6) {
+            assert_eq!(post(at, framing).await?, (200, "up".to_owned()), "{protocol:?} {framing}");
+        }
+        assert_eq!(*table.refused.lock().unwrap(), 5);
+    }
+    assert!(up.requests().iter().all(|request| request.contains("hello")), "{:?}", up.requests());
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_503_is_retried_twice_and_a_broken_request_only_if_it_is_idempotent() -> Result<()> {
+    let busy =
+        Target::start(|_, _| Reply::Keep(b"HTTP/1.1 503 Busy\r\ncontent-length: 4\r\n\r\nbusy".to_vec())).await?;
+    let (at, _) = proxy(Protocol::Http1, &[busy.at]).await?;
+    assert_eq!((post(at, SMALL).await?, busy.requests().len()), ((503, "busy".to_owned()), 3));
+    assert_eq!((post(at, STREAMED).await?.0, busy.requests().len()), (503, 4), "a stream can't be sent again");
+
+    let dying = Target::start(|_, _| Reply::Close(Vec::new())).await?;
+    let (at, _) = proxy(Protocol::Http1, &[dying.at]).await?;
+    assert_eq!((get(at, "/").await?.status, dying.requests().len()), (503, 3));
+    assert_eq!((post(at, SMALL).await?.0, dying.requests().len()), (503, 4));
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_request_timeout_ends_a_silent_task_and_an_unfinished_response() -> Result<()> {
+    let target = Target::start(|request, _| match request.starts_with("GET /silent") {
+        true => Reply::Silence,
+        false => Reply::Keep(b"HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nhalf".to_vec()),
+    })
+    .await?;
+    let (at, table) = proxy(Protocol::Http1, &[target.at]).await?;
+    table.offer.lock().unwrap().request_timeout = Duration::from_millis(200);
+    let answer = get(at, "/silent").await?;
+    assert_eq!((answer.status, &*answer.body), (504, "upstream request timeout"));
+    // On a busy machine, the time may be over before the head has come.
+    match get(at, "/half").await {
+        Ok(answer) => assert_eq!(answer.status, 504),
+        Err(error) => assert!(error.to_string().contains("closed"), "{error}"),
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_websocket_is_copied_after_its_upgrade() -> Result<()> {
+    let target = Target::start(|request, _| match request.to_lowercase().contains("upgrade: websocket") {
+        true => Reply::Keep(b"HTTP/1.1 101 Switching\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n".to_vec()),
+        false => Reply::Keep(b"pong".to_vec()),
+    })
+    .await?;
+    let mut client = Client::new(proxy(Protocol::Http1, &[target.at]).await?.0).await?;
+    assert_eq!(client.get("/", &["connection: upgrade", "upgrade: websocket"]).await?.status, 101);
+    client.send("ping\r\n\r\n").await?;
+    assert_eq!(client.exactly(4).await?, "pong");
+    Ok(())
+}
+
+/// The first proxy speaks HTTP/2 to the second, which speaks HTTP/1 to the server.
+#[tokio::test]
+async fn requests_are_translated_between_both_versions_of_http() -> Result<()> {
+    let target = Target::named("served").await?;
+    let (inner, _) = proxy(Protocol::Http1, &[target.at]).await?;
+    let (outer, _) = proxy(Protocol::Http2, &[inner]).await?;
+    for framing in [SMALL, STREAMED] {
+        assert_eq!(post(outer, framing).await?, (200, "served".to_owned()));
+    }
+    let is_whole = |request: &String| request.to_lowercase().contains("host: api\r\n") && request.contains("hello");
+    assert!(target.requests().iter().all(is_whole), "{:?}", target.requests());
+    Ok(())
+}
