@@ -167,6 +167,7 @@ impl Leader {
                                 controllers: self.addresses.clone(),
                                 membership: 1,
                                 aws_url_for_tasks: String::new(),
+                                default_aws_url: String::new(),
                             }
                         });
                         inputs.push(Input::Joined(place));
