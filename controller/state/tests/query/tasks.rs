@@ -228,6 +228,8 @@ fn what_an_agent_is_told() {
             targets: [],
             access_point_roots: {},
             access_point_creations: {},
+            registry_drain_s: 0,
+            service_connect: None,
         }"#]]
     .assert_eq(&text);
     let digest = agent::manifest_digest(&world.state, instance);

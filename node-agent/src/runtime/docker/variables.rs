@@ -95,7 +95,7 @@ mod tests {
         for own in ["AWS_ACCESS_KEY_ID", "AWS_PROFILE", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"] {
             assert_eq!(added(&[own], &plain, &aws), "", "{own}");
         }
-        let mount = MountPoint { container_path: Some("/root/.aws/".into()), ..Default::default() };
+        let mount = MountPoint { container_path: Some("/app/.aws/".into()), ..Default::default() };
         let mounting = ContainerDefinition { mount_points: vec![mount], ..Default::default() };
         assert_eq!(added(&[], &mounting, &aws), "");
         let with_fallback = Aws { url: "U".into(), is_for_all: true, is_default: false };
