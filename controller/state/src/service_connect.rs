@@ -111,6 +111,13 @@ impl State {
         self.index.registries.values().flatten().map(|revision| revision.service)
     }
 
+    /// Whether a service offers a port in a namespace. On AWS, that offer would be a service of Cloud Map.
+    #[must_use]
+    pub fn has_offers(&self, scope: ScopeId, namespace: &Namespace) -> bool {
+        let members = self.members_of(scope, namespace);
+        members.iter().filter_map(|(_, revision)| configuration(revision)).any(|connect| !connect.services.is_empty())
+    }
+
     /// The revisions in a namespace that have tasks or are about to get some, each with its service.
     pub(crate) fn members_of(&self, scope: ScopeId, namespace: &Namespace) -> Vec<(&Arc<ServiceRow>, &RevisionRow)> {
         let names = [&namespace.name, &namespace.arn];

@@ -220,6 +220,7 @@ async fn replace(helper: Weak<Helper>) {
     loop {
         tokio::time::sleep(pause).await;
         let Some(helper) = helper.upgrade() else { return };
+        lock(&helper.attachments).values_mut().for_each(|(_, is_sent)| *is_sent = false);
         let attachments: Vec<Attachment> = lock(&helper.attachments).values().map(|(one, _)| one.clone()).collect();
         if attachments.is_empty() || helper.connect().await.is_ok() {
             futures_util::future::join_all(attachments.into_iter().map(|one| helper.attach(one))).await;

@@ -14,6 +14,7 @@ use tokio::net::{TcpSocket, TcpStream, UdpSocket};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
+use super::server::ACCEPT_RETRY;
 use super::task_network::{DNS_PORT, TaskNetwork};
 
 /// Queries of one namespace that wait for an upstream. Further ones get SERVFAIL.
@@ -37,7 +38,10 @@ pub(super) async fn serve_datagrams(network: &Arc<TaskNetwork>, socket: UdpSocke
     // The extra byte shows that a query is too long.
     let mut buffer = vec![0; QUERY_BYTES_MAX + 1];
     loop {
-        let Ok((length, client)) = socket.recv_from(&mut buffer).await else { continue };
+        let Ok((length, client)) = socket.recv_from(&mut buffer).await else {
+            tokio::time::sleep(ACCEPT_RETRY).await;
+            continue;
+        };
         while forwards.try_join_next().is_some() {}
         let response = match reply(network, &buffer[..length], Transport::Udp) {
             Reply::Ignore => continue,

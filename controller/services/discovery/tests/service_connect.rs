@@ -111,11 +111,11 @@ fn an_old_endpoint_stays_until_its_last_task_has_ended() {
         world.apply(Command::ReportStatuses(vec![report]));
     };
     assert_eq!(step(world, &end), [0, 1]);
-    let delete = |world: &mut World| {
-        let id = text(&crate::done(world, "ListNamespaces", json!({})), "/Namespaces/0/Id");
-        crate::done(world, "DeleteNamespace", json!({ "Id": id }));
-    };
-    assert_eq!(step(world, &delete), [0, 0]);
+    let namespace = json!({ "Id": crate::done(world, "ListNamespaces", json!({}))["Namespaces"][0]["Id"] });
+    refused(world, "servicediscovery:DeleteNamespace", namespace.clone(), "ResourceInUse");
+    let delete = json!({ "service": "server", "force": true });
+    assert_eq!(step(world, &|world| drop(done(world, "ecs:DeleteService", delete.clone()))), [0, 0]);
+    crate::done(world, "DeleteNamespace", namespace);
 }
 
 #[test]

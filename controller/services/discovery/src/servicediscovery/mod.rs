@@ -115,7 +115,8 @@ pub(crate) const TABLE: Table = Table {
             By::Filter("NAME", "Name"),
             By::Filter("HTTP_NAME", "Properties.HttpProperties.HttpName"),
         ]),
-        Operation::new("DeleteNamespace", Does::Delete, NAMESPACE, r#"{ "OperationId": "delete-{Id}" }"#),
+        Operation::new("DeleteNamespace", Does::Delete, NAMESPACE, r#"{ "OperationId": "delete-{Id}" }"#)
+            .prepared(services::check_unused),
         Operation::new("GetOperation", Does::Answer(operations::get), "", "{}"),
         Operation::new("ListOperations", Does::Answer(operations::list), "", "{}"),
         Operation::new("CreateService", Does::Decide(services::create), SERVICE, ONE_SERVICE)

@@ -4,6 +4,7 @@ use drydock_kit::table::template::{at, join, number, text, texts};
 use drydock_kit::table::{self, Answered, By, Decided, Does, Members, Operation, Records, changes, reads};
 use drydock_kit::{Apply, AwsError, Scope, State, refused};
 use drydock_model::ids;
+use drydock_state::command::SCHEMA_STRICTER;
 use drydock_state::registries::Registry;
 use drydock_state::service_connect::Namespace;
 use serde_json::{Value, json};
@@ -90,6 +91,21 @@ pub(super) fn check_delete(records: &Records<'_>, given: &mut Members) -> Result
     ))
 }
 
+/// DeleteNamespace needs a namespace in which no service offers a port by Service Connect.
+pub(super) fn check_unused(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+    let scope = records.state.scope_id(records.scope).filter(|_| records.state.schema() >= SCHEMA_STRICTER);
+    let (Some(scope), Ok((_, found))) = (scope, records.named(records.kind(NAMESPACE), given)) else { return Ok(()) };
+    if records.state.has_offers(scope, &read_namespace(&found.members)) {
+        let text = "Namespace has associated services; delete the services before deleting the namespace";
+        return Err(refused("ResourceInUse", text));
+    }
+    Ok(())
+}
+
+fn read_namespace(row: &Members) -> Namespace {
+    Namespace { name: text(row, "Name").to_owned(), arn: text(row, "Arn").to_owned() }
+}
+
 /// A change of a namespace's SOA record keeps the id of its hosted zone.
 pub(super) fn keep_zone(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     let (_, namespace) = records.named(records.kind(NAMESPACE), given)?;
@@ -166,7 +182,7 @@ pub(crate) fn namespace(state: &State, scope: &Scope, name: &str) -> Option<Name
     let records = Records::new(&TABLE, state, scope);
     let all = records.all(records.kind(NAMESPACE));
     let found = all.iter().find(|one| ["Name", "Arn"].iter().any(|member| text(&one.members, member) == name))?;
-    Some(Namespace { name: text(&found.members, "Name").to_owned(), arn: text(&found.members, "Arn").to_owned() })
+    Some(read_namespace(&found.members))
 }
 
 /// Creates the HTTP namespace that a cluster names as its default.
