@@ -29,13 +29,13 @@ async fn boto3_reads_back_what_is_recorded() -> Result<()> {
         assert_eq!(found.stdout, "", "{}", controller.name);
     }
 
-    // The script leaves a key and a namespace.
+    // The script leaves a key, which is only recorded, and a namespace, which is not.
     cluster.controllers.iter_mut().try_for_each(Member::kill)?;
     cluster.start_all()?;
     // A controller reports its own state, and may know the leader before it has applied the whole log.
     wait::holds("the resources are back", READY_MAX, async || {
         let status = cluster.command(&["status"])?;
-        ensure!(status.stdout.contains("2 resources are only recorded"), "{}{}", status.stdout, status.stderr);
+        ensure!(status.stdout.contains("1 resource is only recorded"), "{}{}", status.stdout, status.stderr);
         Ok(())
     })
     .await?;
