@@ -175,6 +175,9 @@ pub struct BootstrapSettings {
     /// Tasks get Drydock's AWS endpoint and credentials for it (true in a new cluster).
     #[serde(default)]
     pub aws_endpoint_in_tasks: Option<bool>,
+    /// The egress rules of security groups restrict tasks (true in a new cluster).
+    #[serde(default)]
+    pub enforce_egress_rules: Option<bool>,
 }
 
 impl BootstrapSettings {

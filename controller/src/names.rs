@@ -49,7 +49,10 @@ impl Core {
             availability_zone: subnet.availability_zone.to_string(),
             cidr: subnet.cidr.map(|cidr| cidr.to_string()),
         });
-        control::GetNamesResponse { names: Some(to_wire(state.names())), assigned_subnets: assigned_subnets.collect() }
+        control::GetNamesResponse {
+            names: Some(to_wire(&state.names_with_rules())),
+            assigned_subnets: assigned_subnets.collect(),
+        }
     }
 }
 

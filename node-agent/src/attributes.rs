@@ -1,5 +1,7 @@
 //! What the instance says of itself: built-in attributes, capabilities, and what it offers (rule 2.4).
 
+use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
+
 use bollard::models::SystemInfo;
 use drydock_model::capabilities;
 use drydock_proto::ecs::Attribute;
@@ -49,6 +51,9 @@ pub(crate) fn of_instance(config: &Config, capabilities: &[String]) -> Vec<Attri
     ];
     let named = config.name.iter().map(|name| attribute("drydock.name", Some(name)));
     let named = named.chain(config.machine.iter().map(|name| attribute("drydock.machine", Some(name))));
+    let address =
+        config.machine_address.map(|address| attribute("drydock.machine-address", Some(&address.to_string())));
+    let named = named.chain(address);
     let own = config.attributes.iter().map(|(name, value)| attribute(name, Some(value)));
     // Who pretends another machine says so.
     let built_in = built_in.iter().filter(|(name, _)| !config.attributes.contains_key(*name));
@@ -57,6 +62,26 @@ pub(crate) fn of_instance(config: &Config, capabilities: &[String]) -> Vec<Attri
     let files = files.filter(|name| !capabilities.iter().any(|own| own == name)).map(|name| attribute(name, None));
     let capabilities = capabilities.iter().map(|name| attribute(name, None));
     built_in.chain(named).chain(own).chain(capabilities).chain(files).collect()
+}
+
+/// This machine's address in the network of the first controller that isn't reached by loopback.
+pub(crate) async fn machine_address(controllers: &[String]) -> Option<Ipv4Addr> {
+    for controller in controllers {
+        let found = tokio::net::lookup_host(controller.trim_start_matches("http://")).await.into_iter().flatten();
+        let mut own = found
+            .filter_map(|found| if let SocketAddr::V4(found) = found { address_towards(*found.ip()) } else { None });
+        if let Some(own) = own.find(|own| !own.is_loopback()) {
+            return Some(own);
+        }
+    }
+    None
+}
+
+/// The address from which this machine would send to another one. Nothing is sent.
+pub(crate) fn address_towards(other: Ipv4Addr) -> Option<Ipv4Addr> {
+    let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
+    socket.connect((other, 1)).ok()?;
+    if let SocketAddr::V4(own) = socket.local_addr().ok()? { Some(*own.ip()) } else { None }
 }
 
 fn attribute(name: &str, value: Option<&str>) -> Attribute {

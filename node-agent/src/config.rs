@@ -43,6 +43,9 @@ pub struct Config {
     /// The name or address by which the edges of other machines reach the edge of this one; shown as the attribute `drydock.machine`.
     /// With Docker its host name where none is given; simulated tasks answer on every machine.
     pub machine: Option<String>,
+    /// The address to which other machines send the packets for this machine's tasks. The agent finds it, unless `machine` is given.
+    #[serde(skip)]
+    pub machine_address: Option<std::net::Ipv4Addr>,
     /// Shown as ec2InstanceId.
     pub ec2_instance_id: Option<String>,
     /// Attributes of your own, for placement constraints.
@@ -238,6 +241,7 @@ impl Default for Config {
             instance_type: "drydock.local".into(),
             name: None,
             machine: None,
+            machine_address: None,
             ec2_instance_id: None,
             attributes: BTreeMap::new(),
             tags: BTreeMap::new(),

@@ -32,6 +32,7 @@ mod log_read;
 mod logs;
 mod namespace;
 mod netfilter;
+mod netlink;
 pub mod runtime;
 mod session;
 mod store;
@@ -102,7 +103,12 @@ async fn run_until(config: Config, mut shutdown: Shutdown<'_>) -> Result<(), Age
     }
     match docker {
         Some(docker) => {
-            let config = Config { machine: config.machine.clone().or_else(attributes::machine_name), ..config };
+            let mut config = config;
+            if config.machine.is_none() {
+                // Other machines may not be able to resolve the host name.
+                config.machine_address = attributes::machine_address(&config.controllers).await;
+                config.machine = attributes::machine_name();
+            }
             credentials::check(&config.credentials);
             let helper = Helper::new(&config, docker.docker.clone(), &identity.instance_token, &data.path);
             let helper = helper.filter(|_| docker.is_local());

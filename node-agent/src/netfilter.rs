@@ -8,10 +8,10 @@ use std::io;
 use std::net::Ipv4Addr;
 
 use drydock_model::cidr::Cidr;
-use rustix::net::netlink::{NETFILTER, SocketAddrNetlink};
-use rustix::net::sockopt::{set_socket_send_buffer_size, set_socket_send_buffer_size_force};
-use rustix::net::{AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, recv, sendto, socket_with};
+use rustix::net::netlink::NETFILTER;
 use serde::{Deserialize, Serialize};
+
+use crate::netlink::{self, ACKNOWLEDGE, Bytes, CREATE};
 
 /// Addresses in one message: an attribute has at most 64 KiB.
 const ELEMENTS_A_MESSAGE: usize = 1_000;
@@ -30,7 +30,7 @@ const NEW_SET_ELEMENT: u16 = 12;
 pub(crate) struct Table {
     pub(crate) name: Cow<'static, str>,
     pub(crate) chain: Chain,
-    /// Sets of addresses by name, for [`Match::From`].
+    /// Sets of addresses by name, for [`Match::From`] and [`Match::To`]. Each is named after the security group whose members it has.
     pub(crate) sets: Vec<(String, Vec<Ipv4Addr>)>,
     pub(crate) rules: Vec<Rule>,
 }
@@ -66,6 +66,8 @@ pub(crate) enum Match {
     Source(#[serde(with = "range")] Cidr),
     /// From an address of a set.
     From(String),
+    /// To an address of a set.
+    To(String),
     Destination(Ipv4Addr),
     /// To an address of a range.
     Towards(#[serde(with = "range")] Cidr),
@@ -97,37 +99,9 @@ pub(crate) enum Verdict {
     Redirect(u16),
 }
 
-/// Bytes of netlink: headers and attributes, each padded to four bytes.
-#[derive(Default)]
-struct Bytes(Vec<u8>);
-
 impl Bytes {
-    fn pad(&mut self) {
-        self.0.resize(self.0.len().next_multiple_of(4), 0);
-    }
-
-    fn attribute(&mut self, kind: u16, value: &[u8]) -> &mut Self {
-        let length = u16::try_from(value.len() + 4).unwrap_or(u16::MAX);
-        self.0.extend(length.to_ne_bytes());
-        self.0.extend(kind.to_ne_bytes());
-        self.0.extend(value);
-        self.pad();
-        self
-    }
-
     fn number(&mut self, kind: u16, value: u32) -> &mut Self {
         self.attribute(kind, &value.to_be_bytes())
-    }
-
-    fn text(&mut self, kind: u16, value: &str) -> &mut Self {
-        self.attribute(kind, &[value.as_bytes(), &[0]].concat())
-    }
-
-    fn nested(&mut self, kind: u16, fill: impl FnOnce(&mut Self)) -> &mut Self {
-        const NESTED: u16 = 0x8000;
-        let mut inner = Self::default();
-        fill(&mut inner);
-        self.attribute(kind | NESTED, &inner.0)
     }
 
     /// A value to compare with or to load.
@@ -211,8 +185,8 @@ impl Bytes {
                 self.mask(&(!mask).to_be_bytes());
                 self.compare(EQUAL, &range.first().octets());
             }
-            Match::From(set) => {
-                self.payload(1, SOURCE, 4);
+            Match::From(set) | Match::To(set) => {
+                self.payload(1, if matches!(one, Match::From(_)) { SOURCE } else { DESTINATION }, 4);
                 self.expression("lookup", |it| {
                     it.text(1, set).number(2, REGISTER);
                 });
@@ -266,9 +240,6 @@ struct Batch {
     family: u8,
 }
 
-const REQUEST: u16 = 0x1;
-const ACKNOWLEDGE: u16 = 0x4;
-const CREATE: u16 = 0x400;
 const APPEND: u16 = 0x800;
 
 impl Batch {
@@ -280,15 +251,8 @@ impl Batch {
 
     fn push(&mut self, kind: u16, flags: u16, family: u8, resource: u16, body: &[u8]) {
         self.sequence += 1;
-        let length = u32::try_from(16 + 4 + body.len()).unwrap_or(u32::MAX);
-        self.bytes.extend(length.to_ne_bytes());
-        self.bytes.extend(kind.to_ne_bytes());
-        self.bytes.extend((REQUEST | flags).to_ne_bytes());
-        self.bytes.extend(self.sequence.to_ne_bytes());
-        self.bytes.extend([0; 4]);
-        self.bytes.extend([family, 0]);
-        self.bytes.extend(resource.to_be_bytes());
-        self.bytes.extend(body);
+        let [high, low] = resource.to_be_bytes();
+        self.bytes.extend(netlink::message(kind, flags, self.sequence, &[&[family, 0, high, low], body].concat()));
     }
 
     /// Its beginning or its end.
@@ -380,39 +344,5 @@ pub(crate) fn replace(table: &Table) -> io::Result<()> {
     if batch.bytes.len() > BATCH_BYTES_MAX {
         return Err(io::Error::other("too many rules and addresses for one table"));
     }
-    let socket = socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, Some(NETFILTER))?;
-    // The kernel counts more than the bytes themselves.
-    let room = batch.bytes.len().saturating_mul(2).max(64 * 1_024);
-    set_socket_send_buffer_size_force(&socket, room).or_else(|_| set_socket_send_buffer_size(&socket, room))?;
-    sendto(&socket, &batch.bytes, SendFlags::empty(), &SocketAddrNetlink::new(0, 0))?;
-    // All has happened when the call returns, and so have the answers: an error for each message that had one, and the
-    // acknowledgement of the last rule.
-    let mut done = false;
-    let mut answer = vec![0_u8; 64 * 1_024];
-    loop {
-        match recv(&socket, &mut answer, RecvFlags::DONTWAIT) {
-            Ok((received, _)) => done |= judge(answer.get(..received).unwrap_or_default(), last)?,
-            Err(rustix::io::Errno::AGAIN) if done => return Ok(()),
-            Err(rustix::io::Errno::AGAIN) => return Err(io::Error::other("the kernel took no notice of the table")),
-            Err(error) => return Err(error.into()),
-        }
-    }
-}
-
-/// Whether the message of that sequence is acknowledged among these answers.
-fn judge(mut answers: &[u8], last: u32) -> io::Result<bool> {
-    const ERROR: u16 = 2;
-    let word = |bytes: &[u8], at: usize| bytes.get(at..at + 4).and_then(|four| four.try_into().ok());
-    let mut done = false;
-    while let Some(length) = word(answers, 0).map(u32::from_ne_bytes) {
-        let kind = answers.get(4..6).and_then(|two| two.try_into().ok()).map(u16::from_ne_bytes);
-        let code = word(answers, 16).map(i32::from_ne_bytes).unwrap_or_default();
-        if kind == Some(ERROR) && code != 0 {
-            return Err(io::Error::from_raw_os_error(-code));
-        }
-        done |= kind == Some(ERROR) && word(answers, 8).map(u32::from_ne_bytes) == Some(last);
-        let length = usize::try_from(length).unwrap_or(usize::MAX).max(16).next_multiple_of(4);
-        answers = answers.get(length..).unwrap_or_default();
-    }
-    Ok(done)
+    netlink::send(Some(NETFILTER), &batch.bytes, last)
 }

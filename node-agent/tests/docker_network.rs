@@ -110,7 +110,7 @@ fn rule(protocol: &str, port: u32, from: &str) -> IngressRule {
 
 fn letting_in(task: &TaskSpec, rules: &[IngressRule]) -> Arc<TaskSpec> {
     let mut task = task.clone();
-    task.assigned.ingress = Some(Ingress { rules: rules.to_vec(), reachable: Vec::new() });
+    task.assigned.ingress = Some(Ingress { rules: rules.to_vec(), ..Ingress::default() });
     Arc::new(task)
 }
 
@@ -247,7 +247,24 @@ async fn security_groups_let_in_what_their_rules_say_while_the_task_runs_too() {
     for (ends, third, code) in [("2.9", 2, 1), ("2.10", 1, 0)] {
         let mut task = stage.task(ends, &[], &client(&address, 80));
         task.assigned.ingress =
-            Some(Ingress { rules: Vec::new(), reachable: vec![format!("{}.{third}.0/24", stage.vpc)] });
+            Some(Ingress { reachable: vec![format!("{}.{third}.0/24", stage.vpc)], ..Ingress::default() });
+        let container = start(&two, &Arc::new(task)).await;
+        assert_eq!(exit_code(&two, &container).await, Some(code), "{ends}");
+    }
+    // An egress rule must name the server's port, and its group or its range.
+    let in_group = stage.task("2.14", &["sg-cache"], "exec nc -ll -p 80 -e true");
+    let member = format!("{}.2.14", stage.vpc);
+    start(&one, &Arc::new(in_group)).await;
+    answers_soon(&member, 80).await;
+    for (ends, to, allowed, code) in [
+        ("2.11", &member, rule("tcp", 80, "sg-cache"), 0),
+        ("2.12", &address, rule("tcp", 80, "sg-cache"), 1),
+        ("2.13", &address, rule("tcp", 81, "0.0.0.0/0"), 1),
+        ("2.15", &address, rule("tcp", 80, "0.0.0.0/0"), 0),
+    ] {
+        let mut task = stage.task(ends, &[], &client(to, 80));
+        let egress = Some(drydock_proto::agent::Egress { rules: vec![allowed] });
+        task.assigned.ingress = Some(Ingress { egress, ..Ingress::default() });
         let container = start(&two, &Arc::new(task)).await;
         assert_eq!(exit_code(&two, &container).await, Some(code), "{ends}");
     }

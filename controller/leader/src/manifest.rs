@@ -1,15 +1,15 @@
 //! What an agent is told about its tasks, from an immutable version of the state: the whole, in parts where it is large, or
 //! what changed since it was last told. Pure.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use drydock_model::arn::{Scope, short_name};
-use drydock_model::security_group::Ingress;
 use drydock_proto::agent::{AssignedTask, Delta, Manifest};
 use drydock_proto::ecs::TaskDefinition;
 use drydock_state::query::{Arns, agent};
 use drydock_state::row::{InstanceRow, TaskRow};
+use drydock_state::security_groups::SecurityGroups;
 use drydock_state::{InstanceKey, Posts, State, TaskKey};
 use prost::Message as _;
 
@@ -20,9 +20,9 @@ use crate::limits::MANIFEST_PART_BYTES;
 pub struct Sent {
     /// The manifest's sequence.
     pub sequence: u64,
+    instance: InstanceKey,
     tasks: Posts,
-    /// What security groups let in.
-    ingress: Arc<BTreeMap<Arc<str>, Vec<Ingress>>>,
+    security_groups: SecurityGroups,
     /// Where routes lead.
     ways_out: Arc<BTreeMap<Arc<str>, drydock_state::WaysOut>>,
     /// As of which entry load balancers are.
@@ -36,8 +36,9 @@ impl Sent {
         let sequence = state.instance(key)?.changed_at;
         Some(Self {
             sequence,
+            instance: key,
             tasks: state.posts_on(key),
-            ingress: Arc::clone(&state.names().ingress),
+            security_groups: state.security_groups().clone(),
             ways_out: Arc::clone(state.ways_out()),
             balancing_at: state.balancing_at(),
         })
@@ -107,14 +108,17 @@ fn task_arn(state: &State, key: TaskKey) -> Option<String> {
 pub fn delta(state: &State, sent: &Sent, now: &Sent) -> Option<Delta> {
     let row = |key: &TaskKey| state.task(*key).map(|row| &**row);
     let (changed, gone) = now.tasks.since(&sent.tasks);
-    let mut rows: Vec<&TaskRow> = changed.iter().filter_map(row).collect();
-    if sent.ingress != now.ingress || sent.ways_out != now.ways_out || sent.balancing_at != now.balancing_at {
-        let changed: BTreeSet<&TaskKey> = changed.iter().collect();
-        let others = now.tasks.keys().filter(|key| !changed.contains(key));
-        rows.extend(
-            others.filter_map(|key| row(&key)).filter(|row| row.private_ipv4.is_some() || !row.targets.is_empty()),
-        );
+    let mut others = if sent.ways_out != now.ways_out || sent.balancing_at != now.balancing_at {
+        let is_reached =
+            |key: &TaskKey| row(key).is_some_and(|row| row.private_ipv4.is_some() || !row.targets.is_empty());
+        now.tasks.keys().filter(is_reached).collect()
+    } else {
+        state.tasks_in_any(&now.security_groups.changed_since(&sent.security_groups), Some(now.instance))
+    };
+    for key in &changed {
+        others.remove(key);
     }
+    let rows: Vec<&TaskRow> = changed.iter().chain(&others).filter_map(row).collect();
     let upserts: Vec<AssignedTask> = rows.iter().filter_map(|row| agent::assigned_task(state, row)).collect();
     let delta = Delta {
         from: sent.sequence,

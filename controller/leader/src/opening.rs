@@ -27,6 +27,8 @@ pub struct Given {
     pub end_drains_early: Option<bool>,
     /// [`Settings::aws_endpoint_in_tasks`], likewise.
     pub aws_endpoint_in_tasks: Option<bool>,
+    /// [`Settings::enforce_egress_rules`], likewise.
+    pub enforce_egress_rules: Option<bool>,
 }
 
 /// Quotas that are to hold from now on; those that aren't named stay as they are.
@@ -54,9 +56,14 @@ impl Opening {
         let is_new = state.epoch() == 0;
         // Members of the first release wouldn't keep it.
         let end_drains_early = given.end_drains_early.filter(|_| state.schema() >= SCHEMA_CALLS);
-        let aws_endpoint_in_tasks = given.aws_endpoint_in_tasks.filter(|_| state.schema() >= SCHEMA_STRICTER);
-        let lasting =
-            Given { quotas: given.quotas, end_drains_early, aws_endpoint_in_tasks, ..Given::of(state.settings()) };
+        let if_all_keep = |setting: Option<bool>| setting.filter(|_| state.schema() >= SCHEMA_STRICTER);
+        let lasting = Given {
+            quotas: given.quotas,
+            end_drains_early,
+            aws_endpoint_in_tasks: if_all_keep(given.aws_endpoint_in_tasks),
+            enforce_egress_rules: if_all_keep(given.enforce_egress_rules),
+            ..Given::of(state.settings())
+        };
         let given = if is_new { given } else { lasting };
         // An earlier leader may have got as far as the settings: they aren't divided once more.
         let from = if is_new { Settings::default() } else { *state.settings() };
@@ -113,6 +120,7 @@ fn settings(defaults: Settings, given: Given) -> Option<Settings> {
         fargate_vcpus: given.quotas.fargate_vcpus.or(defaults.fargate_vcpus),
         end_drains_early: given.end_drains_early.unwrap_or(defaults.end_drains_early),
         aws_endpoint_in_tasks: given.aws_endpoint_in_tasks.unwrap_or(defaults.aws_endpoint_in_tasks),
+        enforce_egress_rules: given.enforce_egress_rules.unwrap_or(defaults.enforce_egress_rules),
         ..defaults
     };
     (wanted != defaults).then_some(wanted)

@@ -24,6 +24,14 @@ pub struct Cidr {
 #[error("{0:?} isn't a range of IPv4 addresses such as 10.0.0.0/20, whose first address is given")]
 pub struct NotACidr(pub String);
 
+/// The MAC address of the task that has an IP address. Whoever remembers it from an earlier task therefore isn't misled. Engines before
+/// Docker 27 derive the same MAC address by themselves.
+#[must_use]
+pub const fn mac_address(address: Ipv4Addr) -> [u8; 6] {
+    let [a, b, c, d] = address.octets();
+    [0x02, 0x42, a, b, c, d]
+}
+
 impl Cidr {
     /// The default VPC's range in AWS.
     pub const DEFAULT_VPC: Self = Self { first: 0xAC1F_0000, prefix: VPC_PREFIX };

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use drydock_discovery::directory::changes;
 use drydock_proto::resolver::directory_server::Directory;
-use drydock_proto::resolver::{Update, WatchRequest};
+use drydock_proto::resolver::{ReportTrafficResponse, Traffic, Update, WatchRequest};
 use drydock_state::State;
 use futures_util::stream::{BoxStream, StreamExt as _};
 use tokio::sync::mpsc;
@@ -42,6 +42,13 @@ impl Directory for DirectoryApi {
             }
         });
         Ok(Response::new(ReceiverStream::new(updates).boxed()))
+    }
+
+    async fn report_traffic(&self, request: Request<Traffic>) -> Result<Response<ReportTrafficResponse>, Status> {
+        for endpoint in &request.get_ref().endpoints {
+            self.core.metrics.service_connect.add(endpoint);
+        }
+        Ok(Response::new(ReportTrafficResponse {}))
     }
 }
 

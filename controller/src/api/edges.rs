@@ -1,9 +1,10 @@
-//! Where edges come: each gets the table of load balancers, and a new one whenever that differs.
+//! Where edges come: each gets the table of load balancers, and then its changes.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use drydock_elb::routing;
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{DescribeEdgesRequest, Edge};
 use drydock_proto::edge::edge_control_server::EdgeControl;
@@ -21,6 +22,8 @@ use tonic::{Request, Response, Status, Streaming};
 use crate::core::Core;
 use crate::edges::EdgeSession;
 use crate::limits::{EDGE_HELLO_MAX, EDGE_LEADERLESS_MAX, EDGE_TABLE_PAUSE, LEADER_WAIT_MAX, STATUS_PEER_MAX};
+use crate::peers::hex;
+use crate::view::Version;
 
 /// The service.
 pub(crate) struct EdgeApi {
@@ -45,9 +48,10 @@ impl EdgeControl for EdgeApi {
         if self.core.leaderships.find(self.core.me, LEADER_WAIT_MAX).await.is_none() {
             return Err(Status::unavailable("this controller knows of no leader"));
         }
+        let takes_changes = hello.takes_changes;
         let known = self.core.edges.greet(hello, self.core.name.clone());
         let (to, tables) = mpsc::channel(1);
-        tokio::spawn(hold(Arc::clone(&self.core), known, messages, to, self.stop.clone()));
+        tokio::spawn(hold(Arc::clone(&self.core), known, takes_changes, messages, to, self.stop.clone()));
         Ok(Response::new(ReceiverStream::new(tables).boxed()))
     }
 }
@@ -56,11 +60,12 @@ impl EdgeControl for EdgeApi {
 async fn hold(
     core: Arc<Core>,
     known: EdgeSession,
+    takes_changes: bool,
     mut messages: Streaming<EdgeMessage>,
     to: mpsc::Sender<Result<Table, Status>>,
     stop: CancellationToken,
 ) {
-    let sending = send_tables(&core, &to);
+    let sending = send_tables(&core, takes_changes, &to);
     let hearing = async {
         while let Ok(Some(message)) = messages.message().await {
             match message.message {
@@ -81,24 +86,29 @@ async fn hold(
     }
 }
 
-/// The table of this controller's newest state.
-fn table(core: &Core) -> Arc<Table> {
-    let version = core.view.now();
-    core.edges.table(&version, core.fingerprint, |table| core.certificates.complete(&core.vault, &version.state, table))
-}
-
-/// Sends each table that differs from the one before.
-async fn send_tables(core: &Core, to: &mpsc::Sender<Result<Table, Status>>) {
+/// Sends the table, and then each change. An edge that takes no changes gets the whole table each time.
+async fn send_tables(core: &Core, takes_changes: bool, to: &mpsc::Sender<Result<Table, Status>>) {
     let mut newest = core.view.subscribe();
-    let mut sent: Option<Arc<Table>> = None;
+    let mut sent: Option<Arc<Version>> = None;
     loop {
         newest.mark_unchanged();
-        let table = table(core);
-        if sent.as_ref().is_none_or(|sent| !Arc::ptr_eq(sent, &table)) {
-            if to.send(Ok(Table::clone(&table))).await.is_err() {
+        let now = core.view.now();
+        let due = match sent.replace(Arc::clone(&now)) {
+            Some(earlier) => routing::changes(&earlier.state, &now.state),
+            None => Some(routing::table(&now.state)),
+        };
+        if let Some(table) = due {
+            let table = if table.is_change && !takes_changes { routing::table(&now.state) } else { table };
+            let mut table = Table { number: now.index, cluster: hex(core.fingerprint), ..table };
+            core.certificates.complete(&core.vault, &now.state, &mut table);
+            let listeners = table.load_balancers.iter().flat_map(|balancer| &balancer.listeners);
+            if listeners.flat_map(|listener| &listener.certificates).any(|certificate| certificate.key.is_empty()) {
+                // This controller may get the key for secrets later, so the next version brings the whole table again.
+                sent = None;
+            }
+            if to.send(Ok(table)).await.is_err() {
                 return;
             }
-            sent = Some(table);
         }
         // What changes at the same time is sent at once.
         tokio::time::sleep(EDGE_TABLE_PAUSE).await;
@@ -135,7 +145,7 @@ pub(crate) async fn with_gaps(core: &Core) -> (Vec<Edge>, Vec<String>) {
     if !all_answer || edges.is_empty() {
         return (edges, Vec::new());
     }
-    let table = table(core);
+    let table = routing::table(&core.view.now().state);
     let targets = table.target_groups.iter().flat_map(|group| &group.targets);
     let placed = targets.filter(|target| !target.address.is_empty() && !target.machine.is_empty());
     let wanted = placed.filter(|target| !matches!(target.state(), State::Draining | State::Unused));

@@ -168,6 +168,10 @@ impl Certificates {
             }
         }
         *kept = issuing.needed;
+        if table.is_change {
+            // The other load balancers still have their certificates.
+            kept.append(&mut issuing.former);
+        }
     }
 }
 

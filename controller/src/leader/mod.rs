@@ -136,6 +136,7 @@ impl Scope {
             fast: settings.fast,
             end_drains_early: settings.end_drains_early,
             aws_endpoint_in_tasks: Some(settings.gives_aws_endpoint(&version.state)),
+            enforce_egress_rules: settings.enforce_egress_rules.or((version.state.epoch() == 0).then_some(true)),
             instance_lost_after_ms: settings.instance_lost_after_ms,
             quotas: Quotas {
                 clusters: settings.clusters,

@@ -1,14 +1,15 @@
 //! Figures for whoever watches a controller: `GET /metrics` on its AWS port, in OpenMetrics' text form. What happens is
 //! counted where it happens, by one atomic or one short lock; what the state, consensus and the process are is read when
 //! somebody asks. Nothing here decides anything, and no label has values that a client can invent,
-//! but for those of Container Insights, where it is on. docs/metrics.md lists
-//! every figure with the help text that it has here.
+//! but for those of Container Insights and Service Connect. docs/metrics.md lists
+//! the other figures, each with the help text that it has here.
 
 mod insights;
 mod page;
 mod process;
 mod requests;
 mod scrape;
+mod service_connect;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -44,6 +45,7 @@ pub(crate) struct Metrics {
     pub(crate) reconciler: Reconciler,
     pub(crate) agents: Agents,
     pub(crate) events: Events,
+    pub(crate) service_connect: Arc<service_connect::ServiceConnect>,
 }
 
 /// Of consensus.
@@ -149,12 +151,14 @@ impl Metrics {
                 lag: Histogram::new(LAG_BUCKETS),
             },
             agents: Agents::default(),
+            service_connect: Arc::default(),
             events: Events { began_at: Clock::new(Clocks::default()).wall_ms(), ..Events::default() },
         }
     }
 
     fn show(&self, page: &mut Page) {
         self.requests.show(page);
+        self.service_connect.show(page);
         let raft = &self.raft;
         let counters = [
             (

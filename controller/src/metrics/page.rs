@@ -8,7 +8,7 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::exemplar::Exemplar;
 use prometheus_client::registry::{Metric, Registry, Unit};
 
-/// Names with values. But for those of Container Insights none is made of what a client sends.
+/// Names with values. But for those of Container Insights and Service Connect none is made of what a client sends.
 pub(super) type Labels<L = &'static str> = Vec<(&'static str, L)>;
 
 /// What is being written.
@@ -77,7 +77,11 @@ impl Page {
     }
 
     /// What only ever grows, without a unit.
-    pub(super) fn counters(&mut self, name: &str, help: &str, values: impl IntoIterator<Item = (Labels, u64)>) {
+    pub(super) fn counters<L, V>(&mut self, name: &str, help: &str, values: impl IntoIterator<Item = (Labels<L>, V)>)
+    where
+        L: EncodeLabelValue + Send + Sync + std::fmt::Debug + 'static,
+        V: EncodeGaugeValue + EncodeCounterValue + Send + Sync + std::fmt::Debug + 'static,
+    {
         self.add(name, help, None, Samples { kind: MetricType::Counter, values: values.into_iter().collect() });
     }
 

@@ -14,6 +14,7 @@ use crate::key::{
 };
 use crate::network::Network;
 use crate::posts::Posts;
+use crate::security_groups::{Member, SecurityGroups};
 
 /// Tasks by what they have in common.
 #[derive(Debug, Clone, PartialEq)]
@@ -83,6 +84,9 @@ pub(crate) struct Indices {
     pub(crate) census: Census,
     pub(crate) addresses: Addresses,
     pub(crate) network: Arc<Network>,
+    pub(crate) security_groups: SecurityGroups,
+    /// Live tasks with an address and an instance, by the security groups that they name.
+    pub(crate) group_members: OrdSet<Member>,
     /// Live tasks by the ARNs of the target groups that they are in.
     pub(crate) targets: OrdSet<(Arc<str>, TaskKey)>,
     /// Revisions by the id of the Cloud Map service in which their tasks are registered, and by their Service Connect namespace.

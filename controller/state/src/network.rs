@@ -6,12 +6,12 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use drydock_model::cidr::Cidr;
-use drydock_model::security_group::{DEFAULT_GROUP, Ingress};
-use drydock_proto::ecs;
+use drydock_model::security_group::DEFAULT_GROUP;
 
 use crate::apply::Apply;
 use crate::key::ScopeId;
 use crate::row::{AttachmentRow, Names, Subnet, TaskRow};
+use crate::security_groups::Rules;
 use crate::tables::State;
 
 /// A subnet that was made here.
@@ -32,8 +32,8 @@ pub struct MadeSubnet {
 pub struct Made {
     /// By id.
     pub subnets: BTreeMap<Arc<str>, MadeSubnet>,
-    /// What security groups let in, by id. One that lets nothing in is here, too.
-    pub ingress: BTreeMap<Arc<str>, Vec<Ingress>>,
+    /// The security groups, as rules name them.
+    pub groups: BTreeSet<Arc<str>>,
     /// The security groups of tasks that name none, by VPC, but for the default VPC's.
     pub default_groups: BTreeMap<Arc<str>, Arc<str>>,
     /// Addresses that no task can have: those of gateways and endpoints.
@@ -41,6 +41,9 @@ pub struct Made {
     /// By subnet.
     pub ways_out: Arc<BTreeMap<Arc<str>, WaysOut>>,
 }
+
+/// The same, with the rules of each security group.
+pub type MadeWithRules = (Made, BTreeMap<Arc<str>, Rules>);
 
 /// The destinations of a subnet's routes that lead outside.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -54,43 +57,45 @@ pub struct WaysOut {
 /// See the file's header.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Network {
-    /// All names, whoever made them known.
+    /// All names, whoever made them known, but no rules.
     names: Arc<Names>,
     pub(crate) made: Made,
 }
 
 impl State {
-    /// The names that are known: those that somebody described, and what EC2's operations made.
+    /// The names that are known: those that somebody described, and what EC2's operations made. Their rules are left to
+    /// [`Self::security_groups`].
     #[must_use]
     pub fn names(&self) -> &Names {
         &self.index.network.names
     }
 
-    /// The former alone.
+    /// The same with all ingress rules, which takes a copy.
+    #[must_use]
+    pub fn names_with_rules(&self) -> Names {
+        Names { ingress: Arc::new(self.security_groups().ingress()), ..self.names().clone() }
+    }
+
+    /// The names that somebody described.
     pub fn described(&self) -> &Names {
         &self.names
     }
 
-    /// Brings the network up to what is described and made now. Whether groups let in something else, or routes lead elsewhere.
+    /// Brings the network up to what is described and made now. Returns whether routes lead elsewhere.
     pub(crate) fn settle_network(&mut self) -> bool {
-        let (mut made, before) =
-            (self.ask(|service| service.network(self)).unwrap_or_default(), Arc::clone(&self.index.network));
-        let mut names = (*self.names).clone();
+        let (mut made, mut rules) = self.ask(|service| service.network(self)).unwrap_or_default();
+        let before = Arc::clone(&self.index.network);
+        let mut names = Names { ingress: Arc::default(), ..(*self.names).clone() };
         let subnet = |(id, one): (&Arc<str>, &MadeSubnet)| {
             let subnet = Subnet { availability_zone: Arc::clone(&one.availability_zone), cidr: Some(one.cidr) };
             (Arc::clone(id), subnet)
         };
         names.subnets.extend(made.subnets.iter().map(subnet));
-        if !made.ingress.is_empty() {
-            let groups = made.ingress.keys().filter(|name| ***name != *DEFAULT_GROUP);
-            names.security_groups.extend(groups.cloned());
-            Arc::make_mut(&mut names.ingress).extend(made.ingress.clone());
+        names.security_groups.extend(made.groups.iter().filter(|name| ***name != *DEFAULT_GROUP).cloned());
+        for (group, ingress) in self.names.ingress.iter() {
+            rules.entry(Arc::clone(group)).or_insert_with(|| Rules { ingress: ingress.clone(), egress: None });
         }
-        let is_other = names.ingress != before.names.ingress;
-        if !is_other {
-            // Whoever compares them sees at once that they are the same.
-            names.ingress = Arc::clone(&before.names.ingress);
-        }
+        self.put_all_rules(rules);
         let leads_elsewhere = made.ways_out != before.made.ways_out;
         if !leads_elsewhere {
             made.ways_out = Arc::clone(&before.made.ways_out);
@@ -98,7 +103,7 @@ impl State {
         before.made.addresses.difference(&made.addresses).for_each(|gone| self.index.addresses.give_back(*gone));
         made.addresses.difference(&before.made.addresses).for_each(|new| self.index.addresses.take(*new));
         self.index.network = Arc::new(Network { names: Arc::new(names), made });
-        is_other || leads_elsewhere
+        leads_elsewhere
     }
 
     /// Where routes lead from the subnets that EC2's operations made. From any other they lead everywhere.
@@ -132,8 +137,7 @@ impl State {
 
     /// The ids of the security groups that a task is in.
     pub fn groups_of(&self, row: &TaskRow) -> Vec<String> {
-        let network = row.launch.network_configuration.as_ref();
-        let named = network.and_then(ecs_groups).unwrap_or_default();
+        let named = named_groups(row);
         if named.is_empty() {
             let subnet = row.attachments.iter().find_map(AttachmentRow::subnet);
             return vec![
@@ -144,15 +148,20 @@ impl State {
     }
 }
 
-fn ecs_groups(network: &ecs::NetworkConfiguration) -> Option<&[String]> {
-    network.awsvpc_configuration.as_ref().map(|vpc| vpc.security_groups.as_slice())
+/// The security groups that a task's request names.
+pub(crate) fn named_groups(task: &TaskRow) -> &[String] {
+    let vpc = task.launch.network_configuration.as_ref().and_then(|network| network.awsvpc_configuration.as_ref());
+    vpc.map_or(&[], |vpc| &vpc.security_groups)
 }
 
 impl Apply<'_> {
     /// Called by each write after which something else is described or made. Agents are told where their tasks feel it.
     pub fn network_changed(&mut self) {
+        let earlier = self.state.security_groups().clone();
         if self.state.settle_network() {
             self.touch_connected();
+        } else {
+            self.touch_members(&earlier);
         }
     }
 }

@@ -7,7 +7,7 @@ use drydock_model::arn::short_name;
 use drydock_proto::ecs;
 
 use crate::command::SCHEMA_STRICTER;
-use crate::key::{ClusterId, RevisionKey, TaskKey};
+use crate::key::{ClusterId, RevisionKey};
 use crate::row::{RevisionRow, TaskRow};
 use crate::service_connect;
 use crate::tables::State;
@@ -51,12 +51,6 @@ impl State {
             let tasks = self.live_tasks_of(revision.service);
             tasks.filter(move |task| task.is_running() && task.revision_key() == Some(*revision))
         })
-    }
-
-    /// The tasks that differ from those of an earlier version, unless neither version has a registry. The cost follows their number.
-    pub fn changed_registrations<'a>(&'a self, earlier: &'a Self) -> impl Iterator<Item = TaskKey> {
-        let has_any = !(self.index.registries.is_empty() && earlier.index.registries.is_empty());
-        has_any.then(|| self.tasks.changed_since(&earlier.tasks)).into_iter().flatten().copied()
     }
 
     /// A service of Cloud Map in the region of a cluster.

@@ -12,7 +12,7 @@ use crate::apply::{Answer, Apply, ClockShift};
 use crate::command::Call;
 use crate::document::DocumentKind;
 use crate::key::Millis;
-use crate::network::Made;
+use crate::network::MadeWithRules;
 use crate::query::Query;
 use crate::query::catalog::{Entry, Selection};
 use crate::registries::Registry;
@@ -107,7 +107,7 @@ pub trait Integration: Sync {
     }
 
     /// The subnets, security groups and routes that EC2's operations created, in all regions.
-    fn network(&self, state: &State) -> Option<Made> {
+    fn network(&self, state: &State) -> Option<MadeWithRules> {
         None
     }
 

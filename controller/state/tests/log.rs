@@ -431,6 +431,7 @@ fn what_came_later_is_kept_where_it_says_something() {
             fargate_vcpus: interfaces.map(u64::from),
             end_drains_early: interfaces.is_some(),
             aws_endpoint_in_tasks: interfaces.is_none(),
+            enforce_egress_rules: interfaces.is_some(),
             ..Settings::default()
         };
         let mut all = commands();

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use drydock_proto::edge::edge_control_client::EdgeControlClient;
 use drydock_proto::edge::edge_message::Message;
-use drydock_proto::edge::{EdgeMessage, Hello};
+use drydock_proto::edge::{EdgeMessage, Hello, Table};
 use tokio::sync::{mpsc, watch};
 use tokio_stream::StreamExt as _;
 use tokio_stream::wrappers::ReceiverStream;
@@ -91,14 +91,19 @@ async fn attend(
     let first = first.ok_or("the stream ended before a table")?;
     *held = true;
     tracing::info!(%address, number = first.number, "a controller sends tables");
-    let take = async |table| news.send(News::Table(Box::new(table))).await.map_err(|_| "the edge ends".to_owned());
-    take(first).await?;
+    let take =
+        async |table: Table| news.send(News::Table(Box::new(table))).await.map_err(|_| "the edge ends".to_owned());
+    let mut whole = first;
+    take(whole.clone()).await?;
     // All that is known is said again to each controller.
     report.mark_changed();
     loop {
         tokio::select! {
             table = tables.next() => match table {
-                Some(Ok(table)) => take(table).await?,
+                Some(Ok(next)) => {
+                    drydock_routing::change::apply(&mut whole, next);
+                    take(whole.clone()).await?;
+                }
                 Some(Err(status)) => return Err(status.message().to_owned()),
                 None => return Ok(()),
             },

@@ -73,3 +73,18 @@ async fn wait_until_closed(at: std::net::SocketAddr) -> Result<()> {
     }
     Ok(())
 }
+
+#[tokio::test]
+async fn a_change_replaces_or_removes_only_what_it_names() -> Result<()> {
+    use drydock_proto::edge::Table;
+    let (at, first, second) = (address(), Target::named("first").await?, Target::named("second").await?);
+    let world = World::with(forwards(at, PORT, Http, &[first.at])).await?;
+    let Table { load_balancers, target_groups, .. } = forwards(at, PORT, Http, &[second.at]);
+    world.controller.send(Table { number: 2, is_change: true, target_groups, ..Table::default() });
+    world.serves_newest().await?;
+    assert_eq!(get((at, PORT).into(), "/").await?.body, "second");
+    let removed = load_balancers.into_iter().filter_map(|one| one.load_balancer?.load_balancer_arn).collect();
+    world.controller.send(Table { number: 3, is_change: true, removed, ..Table::default() });
+    assert_eq!(world.served(|served| served.number == 3).await?.places, []);
+    Ok(())
+}

@@ -40,7 +40,7 @@ async fn proxy(protocol: Protocol, targets: &[SocketAddr]) -> Result<(SocketAddr
     targets.sort();
     let offer = Offer { protocol, idle_timeout: Duration::ZERO, request_timeout: Duration::ZERO, targets };
     let table = Table { offer: Arc::new(Mutex::new(offer)), refused: Arc::default() };
-    let (proxy, listener) = (Proxy::new(table.clone()), TcpListener::bind("127.0.0.1:0").await?);
+    let (proxy, listener) = (Proxy::new(table.clone(), Arc::default()), TcpListener::bind("127.0.0.1:0").await?);
     let at = listener.local_addr()?;
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {

@@ -1,9 +1,12 @@
 //! A copy of the controllers' directory, indexed for lookups. An update costs as much as the entries that it changes.
 
 use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
 
 use drydock_proto::resolver::entry::Kind;
-use drydock_proto::resolver::{Endpoint, Entry, Instance, Listener, LoadBalancer, RecordSet, Service, Zone};
+use drydock_proto::resolver::{
+    Endpoint, Entry, Instance, Interface, Listener, LoadBalancer, RecordSet, SecurityGroup, Service, Zone,
+};
 
 /// Entries in groups, each group ordered by the entries' keys.
 #[derive(Debug, Clone, PartialEq)]
@@ -58,6 +61,12 @@ pub struct Directory {
     pub(crate) load_balancers: Index<LoadBalancer>,
     /// By the ARN of their load balancer.
     pub(crate) listeners: Index<Listener>,
+    /// By id.
+    pub(crate) security_groups: Index<SecurityGroup>,
+    /// The machines of tasks, by the tasks' addresses.
+    interfaces: Index<String>,
+    /// The addresses of tasks, by [`in_zone`] of their VPC and each of their security groups.
+    members: Index<String>,
 }
 
 /// The group of a name in a zone.
@@ -67,16 +76,36 @@ pub(crate) fn in_zone(zone_id: &str, name: &str) -> String {
 
 impl Directory {
     /// Adds, replaces and removes entries. An entry without a kind is removed, and so is a kind that only newer controllers know.
-    pub fn update(&mut self, entries: impl IntoIterator<Item = (String, Entry)>) {
+    /// Returns the interfaces that were removed or added.
+    pub fn update(&mut self, entries: impl IntoIterator<Item = (String, Entry)>) -> Vec<Interface> {
+        let mut changed = Vec::new();
         for (key, entry) in entries {
-            if let Some(old) = self.entries.remove(&key) {
-                self.file(&key, &old, false);
+            let old = self.entries.remove(&key);
+            for (kind, is_added) in [(&old, false), (&entry.kind, true)] {
+                kind.iter().for_each(|kind| self.file(&key, kind, is_added));
+                if let Some(Kind::Interface(interface)) = kind {
+                    changed.push(interface.clone());
+                }
             }
-            if let Some(new) = entry.kind {
-                self.file(&key, &new, true);
-                self.entries.insert(key, new);
-            }
+            self.entries.extend(entry.kind.map(|new| (key, new)));
         }
+        changed
+    }
+
+    /// The addresses of all tasks on Docker.
+    pub fn addresses(&self) -> impl Iterator<Item = Ipv4Addr> {
+        self.interfaces.0.keys().filter_map(|address| address.parse().ok())
+    }
+
+    /// The machine of the task that has an address.
+    #[must_use]
+    pub fn machine_of(&self, address: Ipv4Addr) -> Option<&str> {
+        self.interfaces.all(&address.to_string()).next().map(String::as_str)
+    }
+
+    /// The addresses of the tasks in a security group, on all machines.
+    pub fn members(&self, vpc_id: &str, group: &str) -> impl Iterator<Item = Ipv4Addr> + use<'_> {
+        self.members.all(&in_zone(vpc_id, group)).filter_map(|address| address.parse().ok())
     }
 
     fn file(&mut self, key: &str, kind: &Kind, is_added: bool) {
@@ -93,6 +122,13 @@ impl Directory {
             Kind::Endpoint(one) => one.names.iter().for_each(|name| self.endpoints.file(name, key, one, is_added)),
             Kind::LoadBalancer(one) => self.load_balancers.file(&one.address, key, one, is_added),
             Kind::Listener(one) => self.listeners.file(&one.load_balancer_arn, key, one, is_added),
+            Kind::SecurityGroup(one) => self.security_groups.file(&one.id, key, one, is_added),
+            Kind::Interface(one) => {
+                self.interfaces.file(&one.ipv4, key, &one.machine, is_added);
+                for group in &one.security_groups {
+                    self.members.file(&in_zone(&one.vpc_id, group), key, &one.ipv4, is_added);
+                }
+            }
         }
     }
 }

@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 
 use drydock_model::cidr::Cidr;
 use drydock_proto::agent::IngressRule;
-use drydock_proto::resolver::LoadBalancer;
+use drydock_proto::resolver::{LoadBalancer, SecurityGroup};
 
 use crate::{Client, Directory};
 
@@ -26,30 +26,64 @@ impl Directory {
     /// Where a client's TCP connection to an address of [`RELAYED`] leads. `None` if nothing is there, or the client isn't allowed in.
     #[must_use]
     pub fn route(&self, client: &Client, to: SocketAddrV4) -> Option<Route> {
-        if let Some(machine) = self.machines.all(&to.to_string()).next() {
-            return Some(Route::Machine(machine.clone()));
-        }
         let port = u32::from(to.port());
-        let load_balancer = self.load_balancers.all(&to.ip().to_string()).find(|one| admits(one, client, port))?;
+        if let Some(machine) = self.machines.all(&to.to_string()).next() {
+            // The address and the groups of the machine aren't known, so a rule for any destination will do.
+            return self.allows(&client.groups, egress, port, |_| true).then(|| Route::Machine(machine.clone()));
+        }
+        let is_allowed = |one: &&LoadBalancer| self.admits(one, client, port) && self.may_call(client, one, port);
+        let load_balancer = self.load_balancers.all(&to.ip().to_string()).find(is_allowed)?;
         let listener = self.listeners.all(&load_balancer.arn).find(|listener| listener.port == port)?;
         Some(Route::Listener(listener.arn.clone()))
     }
+
+    /// Whether security groups allow TCP at a port, by a rule of one direction for which `is_peer` holds.
+    fn allows(
+        &self,
+        groups: &[String],
+        direction: Direction,
+        port: u32,
+        is_peer: impl Fn(&IngressRule) -> bool,
+    ) -> bool {
+        let is_open = |rule: &&IngressRule| match rule.ip_protocol.as_str() {
+            "tcp" => (rule.from_port..=rule.to_port).contains(&port),
+            other => other == "-1",
+        };
+        let mut rules = groups.iter().map(|group| self.security_groups.all(group).next().and_then(direction));
+        groups.is_empty() || rules.any(|rules| rules.is_none_or(|rules| rules.iter().filter(is_open).any(&is_peer)))
+    }
+
+    fn admits(&self, load_balancer: &LoadBalancer, client: &Client, port: u32) -> bool {
+        let is_source = |rule: &IngressRule| match (rule.cidr_ipv4.parse::<Cidr>(), client.address) {
+            // As on AWS, an internet-facing load balancer sees a public address, which is in no security group.
+            (range, _) if !load_balancer.is_internal => range.is_ok_and(is_public),
+            // A task in bridge mode has the address and the groups of its instance, which aren't known.
+            (_, None) => true,
+            (Ok(range), Some(address)) => range.contains(address),
+            (Err(_), Some(_)) => client.groups.contains(&rule.referenced_group_id),
+        };
+        let is_reachable = !load_balancer.is_internal || client.is_in(&load_balancer.vpc_id);
+        is_reachable && self.allows(&load_balancer.security_groups, |group| Some(&group.ingress), port, is_source)
+    }
+
+    /// On AWS, an internal load balancer has addresses somewhere in the VPC, and an internet-facing one has public addresses.
+    fn may_call(&self, client: &Client, load_balancer: &LoadBalancer, port: u32) -> bool {
+        let is_destination = |rule: &IngressRule| match rule.cidr_ipv4.parse::<Cidr>() {
+            range if !load_balancer.is_internal => range.is_ok_and(is_public),
+            Ok(range) => client.address.is_none_or(|own| range.overlaps(Cidr::around(own, 32).vpc())),
+            Err(_) => load_balancer.security_groups.contains(&rule.referenced_group_id),
+        };
+        self.allows(&client.groups, egress, port, is_destination)
+    }
 }
 
-fn admits(load_balancer: &LoadBalancer, client: &Client, port: u32) -> bool {
-    let is_open = |rule: &&IngressRule| match rule.ip_protocol.as_str() {
-        "tcp" => (rule.from_port..=rule.to_port).contains(&port),
-        other => other == "-1",
-    };
-    let is_source = |rule: &IngressRule| match (rule.cidr_ipv4.parse::<Cidr>(), client.address) {
-        // As on AWS, an internet-facing load balancer sees a public address, which is in no security group.
-        (range, _) if !load_balancer.is_internal => range.is_ok_and(|range| !range.first().is_private()),
-        // A task in bridge mode has the address and the groups of its instance, which aren't known.
-        (_, None) => true,
-        (Ok(range), Some(address)) => range.contains(address),
-        (Err(_), Some(_)) => client.groups.contains(&rule.referenced_group_id),
-    };
-    let is_reachable = !load_balancer.is_internal || client.is_in(&load_balancer.vpc_id);
-    is_reachable
-        && load_balancer.ingress.as_ref().is_none_or(|ingress| ingress.rules.iter().filter(is_open).any(is_source))
+/// A group's rules of one direction. `None` allows everything.
+type Direction = fn(&SecurityGroup) -> Option<&[IngressRule]>;
+
+fn egress(group: &SecurityGroup) -> Option<&[IngressRule]> {
+    group.egress.as_ref().map(|egress| egress.rules.as_slice())
+}
+
+const fn is_public(range: Cidr) -> bool {
+    !range.first().is_private()
 }

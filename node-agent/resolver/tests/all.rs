@@ -124,3 +124,41 @@ proptest! {
         prop_assert!(response.len() <= 512 && response[..2] == bytes[..2] && Message::from_vec(&response).is_ok());
     }
 }
+
+#[test]
+fn a_task_needs_an_egress_rule_to_call_a_load_balancer() {
+    use drydock_proto::agent::{Egress, IngressRule};
+    use drydock_proto::resolver::{Listener, LoadBalancer, SecurityGroup};
+    let reaches = |is_internal: bool, port: u32, range: &str, group: &str| {
+        let (cidr_ipv4, referenced_group_id) = (range.to_owned(), group.to_owned());
+        let rule =
+            IngressRule { ip_protocol: "tcp".into(), from_port: port, to_port: port, cidr_ipv4, referenced_group_id };
+        let (address, security_groups) = ("127.31.0.9".to_owned(), vec!["sg-lb".to_owned()]);
+        let kinds = [
+            Kind::LoadBalancer(LoadBalancer {
+                arn: "lb".into(),
+                address,
+                is_internal,
+                security_groups,
+                vpc_id: String::new(),
+            }),
+            Kind::Listener(Listener { arn: "http".into(), load_balancer_arn: "lb".into(), port: 80 }),
+            Kind::SecurityGroup(SecurityGroup {
+                id: "sg-app".into(),
+                ingress: vec![],
+                egress: Some(Egress { rules: vec![rule] }),
+            }),
+        ];
+        let mut directory = Directory::default();
+        directory.update(kinds.into_iter().enumerate().map(|(at, kind)| (at.to_string(), Entry { kind: Some(kind) })));
+        let client = Client { address: Some([10, 1, 0, 4].into()), groups: vec!["sg-app".into()], ..Client::default() };
+        directory.route(&client, "127.31.0.9:80".parse().unwrap()).is_some()
+    };
+    assert!(
+        reaches(true, 80, "", "sg-lb") && reaches(true, 80, "10.1.8.0/24", "") && reaches(false, 80, "0.0.0.0/0", "")
+    );
+    assert!(
+        !reaches(true, 80, "", "sg-db") && !reaches(true, 80, "10.2.0.0/16", "") && !reaches(true, 443, "", "sg-lb")
+    );
+    assert!(!reaches(false, 80, "", "sg-lb") && !reaches(false, 80, "10.1.0.0/16", ""));
+}

@@ -18,11 +18,10 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::container;
-use super::protocol::{self, Attachment, Machine, Process, Request};
+use super::protocol::{self, Attachment, Filter, Machine, Process, Request};
 use super::service_connect::{self, Membership};
 use crate::config::Config;
 use crate::endpoint::pid_of_owner;
-use crate::netfilter::Table;
 use crate::runtime::docker::{LABEL_ADDRESS, LABEL_GROUPS, LABEL_TASK, LABEL_VPC};
 
 /// A new helper must answer within this time, and is asked this often until then.
@@ -45,6 +44,10 @@ pub(crate) struct Helper {
     controllers: Mutex<(Option<String>, Vec<String>)>,
     /// The namespaces to serve, by container, each with whether the present helper knows it.
     attachments: Mutex<BTreeMap<String, (Attachment, bool)>>,
+    /// The filters that name security groups, by container. The next helper must know them too.
+    filters: Mutex<BTreeMap<String, Filter>>,
+    /// Filters are sent one at a time, so that the newest is the last.
+    filtering: tokio::sync::Mutex<()>,
     link: tokio::sync::Mutex<Link>,
 }
 
@@ -76,9 +79,15 @@ impl Helper {
             instance: instance.to_owned(),
             program: config.program.clone().filter(|_| config.docker.network_helper)?,
             folder: std::path::absolute(data.join("helper")).ok()?,
-            machine: Machine { name: config.machine.clone().unwrap_or_default(), ports_address },
+            machine: Machine {
+                name: config.machine.clone().unwrap_or_default(),
+                ports_address,
+                has_own_network: config.docker.awsvpc_network.is_some(),
+            },
             controllers: Mutex::new((None, config.controllers.clone())),
             attachments: Mutex::default(),
+            filters: Mutex::default(),
+            filtering: Default::default(),
             link: Default::default(),
         }))
     }
@@ -89,9 +98,25 @@ impl Helper {
     }
 
     /// Replaces packet filter tables of a namespace.
-    pub(crate) async fn filter(self: &Arc<Self>, process: Process, tables: Vec<Table>) -> io::Result<()> {
+    pub(crate) async fn filter(self: &Arc<Self>, filter: Filter) -> io::Result<()> {
+        let (_turn, container) = (self.filtering.lock().await, filter.process.container.clone());
+        if filter.groups().next().is_some() {
+            lock(&self.filters).insert(container, filter.clone());
+        } else {
+            lock(&self.filters).remove(&container);
+        }
         self.connect().await?;
-        self.ask(Request::Filter(process, tables)).await.map(drop)
+        self.ask(Request::Filter { filter, is_repeated: false }).await.map(drop)
+    }
+
+    async fn repeat_filters(&self) {
+        let _turn = self.filtering.lock().await;
+        let filters: Vec<Filter> = lock(&self.filters).values().cloned().collect();
+        for filter in filters {
+            if let Err(error) = self.ask(Request::Filter { filter, is_repeated: true }).await {
+                tracing::info!(%error, "the network helper doesn't keep a container's filter");
+            }
+        }
     }
 
     /// Opens the socket of 169.254.170.2 in a namespace.
@@ -120,14 +145,19 @@ impl Helper {
     /// A container has ended. The helper sees that by itself.
     pub(crate) fn forget(&self, container: &str) {
         lock(&self.attachments).remove(container);
+        lock(&self.filters).remove(container);
     }
 
     /// The agent ends. Its helper stays if tasks still need it.
     pub(crate) async fn leave(&self) {
         let mut link = self.link.lock().await;
-        let had_helper = link.session.is_some();
+        let is_unused = link.session.is_some() && lock(&self.attachments).is_empty();
+        if is_unused {
+            // A helper that doesn't answer is removed all the same.
+            drop(self.ask(Request::Leave).await);
+        }
         *link = Link::default();
-        if had_helper && lock(&self.attachments).is_empty() {
+        if is_unused {
             // A helper that remains ends by itself.
             drop(container::remove(&self.docker, &self.instance).await);
         }
@@ -165,8 +195,8 @@ impl Helper {
         }
         match self.find_or_start().await {
             Ok(session) => {
-                link.session = Some(tokio::spawn(hold(Arc::downgrade(&self), session)));
-                link.failure = None;
+                let is_late = link.failure.take().is_some();
+                link.session = Some(tokio::spawn(hold(Arc::downgrade(&self), session, is_late)));
                 Ok(())
             }
             Err(error) => {
@@ -202,12 +232,17 @@ impl Helper {
     }
 }
 
-/// Holds a session until the helper ends, and then has the helper replaced.
+/// Holds a session until the helper ends, and then has the helper replaced. A helper that is late is told of the tasks that have
+/// started without it.
 fn hold(
     helper: Weak<Helper>,
     mut session: tokio::net::UnixStream,
+    is_late: bool,
 ) -> std::pin::Pin<Box<dyn Future<Output = ()> + Send>> {
     Box::pin(async move {
+        if is_late {
+            tokio::spawn(replace(helper.clone()));
+        }
         drop(session.read(&mut [0]).await);
         tracing::warn!("the network helper has ended");
         tokio::spawn(replace(helper));
@@ -224,7 +259,7 @@ async fn replace(helper: Weak<Helper>) {
         let attachments: Vec<Attachment> = lock(&helper.attachments).values().map(|(one, _)| one.clone()).collect();
         if attachments.is_empty() || helper.connect().await.is_ok() {
             futures_util::future::join_all(attachments.into_iter().map(|one| helper.attach(one))).await;
-            return;
+            return helper.repeat_filters().await;
         }
         pause = RETRY;
     }

@@ -2,13 +2,13 @@
 //! as it is while no controller answers.
 
 use std::collections::BTreeMap;
-use std::sync::{OnceLock, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::{Mutex, OnceLock, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
-use drydock_proto::resolver::WatchRequest;
 use drydock_proto::resolver::directory_client::DirectoryClient;
+use drydock_proto::resolver::{Interface, WatchRequest};
 use drydock_resolver::Directory;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 use tonic::transport::Channel;
 
@@ -31,6 +31,10 @@ pub(super) struct DirectoryCopy {
     /// The connection on which the latest update came.
     controller: watch::Sender<Option<Channel>>,
     first_wanted: OnceLock<Instant>,
+    /// The interfaces that have come or gone since they were last taken. `None` stands for all.
+    changed: Mutex<Option<Vec<Interface>>>,
+    /// Notified after each update.
+    pub(super) has_changed: Notify,
 }
 
 impl DirectoryCopy {
@@ -41,6 +45,11 @@ impl DirectoryCopy {
     /// A connection to the controller that sent the latest update.
     pub(super) fn controller(&self) -> Option<Channel> {
         self.controller.borrow().clone()
+    }
+
+    /// The interfaces that have come or gone since the previous call. `None` stands for all.
+    pub(super) fn take_changed(&self) -> Option<Vec<Interface>> {
+        self.changed.lock().unwrap_or_else(PoisonError::into_inner).replace(Vec::new())
     }
 
     pub(super) fn hear_of(&self, controllers: Vec<String>) {
@@ -82,11 +91,16 @@ impl DirectoryCopy {
             }
             *members = update.controllers;
             let mut directory = self.directory.write().unwrap_or_else(PoisonError::into_inner);
+            let mut changed = self.changed.lock().unwrap_or_else(PoisonError::into_inner);
             if std::mem::take(&mut is_first) {
-                *directory = Directory::default();
+                (*directory, *changed) = (Directory::default(), None);
                 self.controller.send_replace(Some(channel.clone()));
             }
-            directory.update(std::mem::take(&mut entries));
+            let interfaces = directory.update(std::mem::take(&mut entries));
+            if let Some(changed) = &mut *changed {
+                changed.extend(interfaces);
+            }
+            self.has_changed.notify_one();
         }
         Ok(())
     }

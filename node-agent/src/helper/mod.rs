@@ -1,6 +1,7 @@
 //! The network helper: one container for each agent, which runs this program with the capabilities to enter the tasks' network
 //! namespaces. It answers their DNS queries, relays their connections to load balancers, and is their proxy for Service Connect, even
-//! while the agent is away. For an agent that isn't root, it also sets the packet filters and opens the sockets of 169.254.170.2.
+//! while the agent is away. It sets their packet filters, and connects them with the tasks on other machines. For an agent that isn't
+//! root, it also opens the sockets of 169.254.170.2.
 //!
 //! [`client`] and [`container`] run in the agent, and the other files in the helper. The two talk over a Unix socket in the agent's data
 //! folder ([`protocol`]). The helper ends by itself when it has neither an agent nor a task.
@@ -9,13 +10,17 @@ mod client;
 mod container;
 mod copy;
 mod dns;
+mod filters;
+mod overlay;
 mod protocol;
 mod relay;
 mod server;
 pub(crate) mod service_connect;
 mod task_network;
+mod traffic;
+mod vxlan;
 
 pub(crate) use client::Helper;
 pub use container::shared_libraries;
-pub(crate) use protocol::Process;
+pub(crate) use protocol::{Filter, Process};
 pub use server::run;

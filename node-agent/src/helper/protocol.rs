@@ -32,6 +32,21 @@ pub(crate) struct Process {
     pub(crate) pid: i64,
 }
 
+/// The packet filter tables of a task's namespace.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Filter {
+    pub(crate) process: Process,
+    pub(crate) vpc_id: String,
+    pub(crate) tables: Vec<Table>,
+}
+
+impl Filter {
+    /// The security groups that its rules name.
+    pub(super) fn groups(&self) -> impl Iterator<Item = &String> {
+        self.tables.iter().flat_map(|table| &table.sets).map(|(group, _)| group)
+    }
+}
+
 /// A namespace to serve, and the task that it belongs to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Attachment {
@@ -52,6 +67,8 @@ pub(super) struct Machine {
     pub(super) name: String,
     /// Where the ports of its tasks in bridge mode are published.
     pub(super) ports_address: IpAddr,
+    /// The user has given a Docker network that spans the machines.
+    pub(super) has_own_network: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -60,10 +77,12 @@ pub(super) enum Request {
     Session { build: String, machine: Machine },
     /// Serves a namespace until its process ends. Idempotent.
     Attach { attachment: Attachment, controllers: Vec<String> },
-    /// Replaces packet filter tables of a namespace.
-    Filter(Process, Vec<Table>),
+    /// Replaces packet filter tables of a namespace. A repeated filter was given to an earlier helper.
+    Filter { filter: Filter, is_repeated: bool },
     /// Opens the socket of 169.254.170.2 in a namespace, and returns that socket.
     Listen(Process),
+    /// The agent is about to remove the helper, which cleans up the machine's network first.
+    Leave,
 }
 
 /// The path of the socket in an open folder. The folder's own path may be too long for the address of a socket.

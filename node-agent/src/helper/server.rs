@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs::{File, Permissions};
 use std::io;
+use std::net::Ipv4Addr;
 use std::os::fd::OwnedFd;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
@@ -16,12 +17,13 @@ use tokio::sync::{Mutex, mpsc};
 use tokio::task::JoinHandle;
 
 use super::copy::DirectoryCopy;
+use super::filters::{Changed, Filters};
+use super::overlay::Overlay;
 use super::protocol::{self, Attachment, Machine, Process, Request};
 use super::relay::Listeners;
 use super::task_network::TaskNetwork;
+use super::traffic::Counted;
 use crate::endpoint::namespace::listen;
-use crate::namespace::within;
-use crate::netfilter;
 
 /// The helper ends if its agent hasn't come within this time.
 const AGENT_MAX: Duration = Duration::from_secs(30);
@@ -29,6 +31,8 @@ const AGENT_MAX: Duration = Duration::from_secs(30);
 const REQUEST_BYTES_MAX: u64 = 16 * 1_024 * 1_024;
 /// After a failed accept, the next is tried then.
 pub(super) const ACCEPT_RETRY: Duration = Duration::from_millis(200);
+/// How often the helper looks for devices that have gone, and tries again what it couldn't write.
+const CHECK_EVERY: Duration = Duration::from_secs(5);
 
 /// What all namespaces share.
 #[derive(Debug, Default)]
@@ -36,8 +40,38 @@ pub(super) struct Shared {
     pub(super) copy: DirectoryCopy,
     pub(super) listeners: Listeners,
     pub(super) machine: OnceLock<Machine>,
+    pub(super) counted: Counted,
     /// The tasks that serve namespaces, by container.
     served: Mutex<BTreeMap<String, (i64, JoinHandle<()>)>>,
+    filters: Mutex<Filters>,
+    overlay: Mutex<Overlay>,
+}
+
+impl Shared {
+    /// Brings the filters and the overlay up to the directory. `joining` is the address of a new task on this machine.
+    async fn update(&self, joining: Option<Ipv4Addr>) {
+        let Some(machine) = self.machine.get() else { return };
+        let mut overlay = self.overlay.lock().await;
+        let is_new = joining.filter(|_| !machine.has_own_network).is_some_and(|task| overlay.join(task));
+        // Without a directory, the entries of an earlier helper are the best that there are.
+        if self.copy.controller().is_none() {
+            return;
+        }
+        let changed: Option<Changed> = self.copy.take_changed().map(|all| {
+            let tasks = all.iter().filter_map(|one| one.ipv4.parse().ok()).collect();
+            (tasks, all.into_iter().flat_map(|one| one.security_groups).collect())
+        });
+        self.filters.lock().await.update(&self.copy, changed.as_ref()).await;
+        overlay.update(&self.copy, &machine.name, changed.filter(|_| !is_new).map(|(tasks, _)| tasks)).await;
+    }
+
+    /// Never returns.
+    async fn keep_up(&self) {
+        loop {
+            let _ = tokio::time::timeout(CHECK_EVERY, self.copy.has_changed.notified()).await;
+            self.update(None).await;
+        }
+    }
 }
 
 /// The helper runs for as long as any clone of this exists.
@@ -73,8 +107,11 @@ pub async fn run(folder: &Path) -> io::Result<()> {
     tokio::select! {
         () = accepting => {}
         () = shared.copy.follow() => {}
+        () = shared.keep_up() => {}
+        () = shared.counted.report(&shared.copy) => {}
         _ = users.recv() => {}
     }
+    shared.overlay.lock().await.leave();
     Ok(())
 }
 
@@ -97,27 +134,33 @@ async fn carry_out(request: Request, shared: &Arc<Shared>, in_use: &InUse) -> io
         }
         Request::Attach { attachment, controllers } => {
             shared.copy.hear_of(controllers);
+            let address = attachment.address;
             attach(attachment, shared, in_use.clone()).await?;
             shared.copy.first_update().await;
+            shared.update(address).await;
         }
-        Request::Filter(Process { container, pid }, tables) => {
-            within(&container, pid, move || tables.iter().try_for_each(netfilter::replace)).await?;
+        Request::Filter { filter, is_repeated } => {
+            shared.filters.lock().await.put(&shared.copy, filter, is_repeated).await?
         }
+        Request::Leave => shared.overlay.lock().await.leave(),
         Request::Listen(Process { container, pid }) => return Ok(Some(listen(&container, pid).await?.into())),
     }
     Ok(None)
 }
 
 async fn attach(attachment: Attachment, shared: &Arc<Shared>, in_use: InUse) -> io::Result<()> {
-    let Process { container, pid } = attachment.process.clone();
+    let process = attachment.process.clone();
+    let Process { container, pid } = process.clone();
     let mut served = shared.served.lock().await;
     served.retain(|_, (_, serving)| !serving.is_finished());
     if served.get(&container).is_some_and(|(known, _)| *known == pid) {
         return Ok(());
     }
     let serving = TaskNetwork::open(attachment, Arc::clone(shared)).await?;
+    let (own, ended) = (Arc::clone(shared), process);
     let serving = tokio::spawn(async move {
         serving.await;
+        own.filters.lock().await.forget(&ended);
         drop(in_use);
     });
     served.insert(container, (pid, serving));

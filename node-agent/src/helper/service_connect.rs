@@ -11,6 +11,7 @@ use drydock_edge::sidecar::{self, Offer, Protocol, Proxy};
 use drydock_engine::TaskSpec;
 use drydock_model::cidr::Cidr;
 use drydock_proto::ecs::ApplicationProtocol;
+use drydock_resolver::Directory;
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpStream;
@@ -86,9 +87,9 @@ impl Proxies {
             name: self.membership.names.get(meant.ip())?.clone(),
             port: meant.port(),
         };
-        sidecar::Endpoint::offer(&endpoint)?;
+        let figures = network.shared.counted.figures_of(endpoint.find(&network.shared.copy.directory())?);
         let mut known = self.by_address.lock().unwrap_or_else(PoisonError::into_inner);
-        Some(Arc::clone(known.entry(meant).or_insert_with(|| Proxy::new(endpoint))))
+        Some(Arc::clone(known.entry(meant).or_insert_with(|| Proxy::new(endpoint, figures))))
     }
 
     /// Never returns.
@@ -108,14 +109,18 @@ struct Endpoint {
     port: u16,
 }
 
+impl Endpoint {
+    fn find<'a>(&self, directory: &'a Directory) -> Option<&'a drydock_proto::resolver::Endpoint> {
+        let mut named = directory.endpoints(&self.name);
+        named.find(|one| one.namespace_id == self.namespace_id && one.port == u32::from(self.port))
+    }
+}
+
 impl sidecar::Endpoint for Endpoint {
     fn offer(&self) -> Option<Offer> {
         let network = self.network.upgrade()?;
         let directory = network.shared.copy.directory();
-        let is_meant = |one: &&drydock_proto::resolver::Endpoint| {
-            one.namespace_id == self.namespace_id && one.port == u32::from(self.port)
-        };
-        let endpoint = directory.endpoints(&self.name).find(is_meant)?;
+        let endpoint = self.find(&directory)?;
         Some(Offer {
             protocol: match endpoint.app_protocol() {
                 ApplicationProtocol::Unspecified => Protocol::Tcp,

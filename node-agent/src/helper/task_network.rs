@@ -1,5 +1,5 @@
 //! The helper's part in one network namespace: sockets on the loopback address, and the rules that lead DNS queries and connections to
-//! load balancers there. The sockets use ports that the kernel chooses, so they take no port from the task, not even 53.
+//! load balancers there. The sockets use high ports, so even port 53 remains free for the task.
 
 use std::fs::OpenOptions;
 use std::io::{self, Read as _};
@@ -24,6 +24,9 @@ use crate::namespace::within;
 use crate::netfilter::{self, Chain, Match, Rule, Table, Verdict};
 
 pub(super) const DNS_PORT: u16 = 53;
+/// The port for DNS over UDP, unless the task has taken it. The kernel goes on redirecting a client's socket to the port that it was first
+/// redirected to, so the next helper needs the same port.
+const UDP_PORT: u16 = 61_753;
 /// Marks the helper's own traffic, which the rules leave alone.
 const MARK: u32 = 0x4452;
 /// Connections of one namespace. Further ones wait until one ends.
@@ -153,7 +156,9 @@ fn bind(servers: &[Ipv4Addr], relayed: &[Cidr]) -> io::Result<(std::net::UdpSock
     const TCP: u8 = 6;
     const UDP: u8 = 17;
     let any_port = (Ipv4Addr::LOCALHOST, 0);
-    let (udp, tcp) = (std::net::UdpSocket::bind(any_port)?, listen(any_port)?);
+    let udp =
+        std::net::UdpSocket::bind((Ipv4Addr::LOCALHOST, UDP_PORT)).or_else(|_| std::net::UdpSocket::bind(any_port))?;
+    let tcp = listen(any_port)?;
     udp.set_nonblocking(true)?;
     let ports = [(UDP, udp.local_addr()?.port()), (TCP, tcp.local_addr()?.port())];
     let redirect = |matches, port| Rule { matches, verdict: Verdict::Redirect(port) };

@@ -1,16 +1,20 @@
-//! The directory that resolvers get: zones, records, instances, endpoints and load balancers, each as one entry. An entry follows from one row of
-//! the state, so the difference between two versions costs as much as the rows that changed.
+//! The directory that resolvers get: zones, records, instances, endpoints, load balancers, security groups and network interfaces, each
+//! as one entry. An entry follows from one row of the state, so the difference between two versions costs as much as the rows
+//! that changed.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use drydock_kit::table::template::{at, items, number, text};
 use drydock_kit::table::{Members, Records};
 use drydock_kit::{Document as _, Scope, State};
 use drydock_proto::resolver::entry::Kind;
-use drydock_proto::resolver::{Endpoint, Entry, Instance, Listener, LoadBalancer, RecordSet, Service, Zone};
+use drydock_proto::resolver::{
+    Endpoint, Entry, Instance, Interface, Listener, LoadBalancer, RecordSet, SecurityGroup, Service, Zone,
+};
 use drydock_proto::{ecs, elasticloadbalancingv2 as elb};
-use drydock_state::query::agent::ingress_of_groups;
+use drydock_state::balancing::address_of;
+use drydock_state::query::agent;
+use drydock_state::row::AttachmentRow;
 use drydock_state::{DocumentKey, ServiceKey, TaskKey, registries, service_connect};
 use serde_json::Value;
 
@@ -26,11 +30,9 @@ const NEGATIVE_TTL_S: u32 = 15;
 #[must_use]
 pub fn changes(earlier: &State, now: &State) -> BTreeMap<String, Entry> {
     let (old_documents, documents) = (earlier.all_documents(), now.all_documents());
-    let mut keys: Vec<DocumentKey> = documents.changed_since(&old_documents).cloned().collect();
-    if !Arc::ptr_eq(&earlier.names().ingress, &now.names().ingress) {
-        keys.extend(load_balancers(now));
-    }
-    let mut tasks: Vec<TaskKey> = now.changed_registrations(earlier).collect();
+    let keys: Vec<DocumentKey> = documents.changed_since(&old_documents).cloned().collect();
+    let groups = now.security_groups().changed_since(earlier.security_groups());
+    let mut tasks = now.changed_tasks(earlier);
     let mut services: BTreeSet<ServiceKey> = now.changed_offers(earlier).collect();
     // Services may name their namespace by its name, which now leads to another namespace or to none.
     let namespaces = servicediscovery::TABLE.prefix(servicediscovery::TABLE.kind(NAMESPACE));
@@ -46,20 +48,14 @@ pub fn changes(earlier: &State, now: &State) -> BTreeMap<String, Entry> {
         all.extend(tasks.iter().filter_map(|key| of_task(state, *key)));
         all.extend(tasks.iter().filter_map(|key| targets(state, *key)).flatten());
         all.extend(services.iter().filter_map(|key| endpoints(state, *key)).flatten());
+        all.extend(tasks.iter().filter_map(|key| interface(state, *key)));
+        all.extend(groups.iter().filter_map(|group| security_group(state, group)));
         all
     };
     let (old, new) = (entries(earlier), entries(now));
     let removed = old.keys().filter(|key| !new.contains_key(*key)).map(|key| (key.clone(), Entry::default()));
     let changed = new.iter().filter(|(key, kind)| old.get(*key) != Some(kind));
     removed.chain(changed.map(|(key, kind)| (key.clone(), Entry { kind: Some(kind.clone()) }))).collect()
-}
-
-fn load_balancers(state: &State) -> impl Iterator<Item = DocumentKey> {
-    let scopes = state.scopes().filter_map(|scope| Some((scope, state.scope_id(scope)?)));
-    scopes.flat_map(|(scope, id)| {
-        let names = state.names_of::<elb::LoadBalancer>(scope, "", |_| true).into_iter();
-        names.map(move |name| DocumentKey { scope: id, kind: elb::LoadBalancer::KIND.into(), name })
-    })
 }
 
 fn of_document(state: &State, key: &DocumentKey) -> Option<(String, Kind)> {
@@ -97,6 +93,21 @@ fn of_task(state: &State, key: TaskKey) -> Option<(String, Kind)> {
     let records = Records::new(&servicediscovery::TABLE, state, state.scope(state.cluster(key.cluster)?.scope)?);
     let found = instances::find(&records, service, &key.to_string(), || task.is_running().then_some(&**task))?;
     Some(instance(service, found))
+}
+
+fn interface(state: &State, key: TaskKey) -> Option<(String, Kind)> {
+    let task = state.task(key).filter(|task| !task.is_stopped())?;
+    let (address, subnet) = (task.private_ipv4?, task.attachments.iter().find_map(AttachmentRow::subnet)?);
+    let machine = Some(address_of(state.instance(task.instance_key()?)?)).filter(|machine| !machine.is_empty())?;
+    let (vpc_id, security_groups) = (state.vpc_of(subnet), state.group_names_of(task));
+    let interface = Interface { ipv4: address.to_string(), vpc_id, security_groups, machine };
+    Some((format!("interface/{key}"), Kind::Interface(interface)))
+}
+
+fn security_group(state: &State, id: &str) -> Option<(String, Kind)> {
+    let rules = state.security_groups().get(id)?;
+    let (ingress, egress) = (rules.ingress.iter().map(agent::rule).collect(), agent::egress(&[rules]));
+    Some((format!("security-group/{id}"), Kind::SecurityGroup(SecurityGroup { id: id.to_owned(), ingress, egress })))
 }
 
 /// The endpoints that a service offers by Service Connect.
@@ -212,7 +223,7 @@ fn load_balancer(state: &State, found: &elb::LoadBalancer) -> Kind {
         address: found.dns_name().to_owned(),
         is_internal: found.scheme() == elb::LoadBalancerSchemeEnum::Internal,
         vpc_id: known_vpc(state, found.vpc_id()),
-        ingress: ingress_of_groups(state, &found.security_groups),
+        security_groups: found.security_groups.iter().map(|id| state.group_name(id).to_owned()).collect(),
     })
 }
 

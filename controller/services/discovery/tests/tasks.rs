@@ -206,3 +206,25 @@ fn each_change_sends_one_entry_and_keeps_a_copy_exact() {
         assert_eq!(answered.collect::<BTreeSet<_>>(), running);
     }
 }
+
+#[test]
+fn a_task_on_a_real_machine_has_an_interface_until_it_is_stopped() {
+    let (mut world, _) = shop();
+    let task = start(&mut world, "api");
+    let (ip, vpc) = (address(&world, task).parse().unwrap(), world.state.vpc_id());
+    let (mut copy, mut earlier) = (directory(&world), world.state.clone());
+    let mut seen = |world: &World| {
+        copy.update(changes(&std::mem::replace(&mut earlier, world.state.clone()), &world.state));
+        (copy.machine_of(ip).map(str::to_owned), copy.members(&vpc, "default").collect::<Vec<_>>())
+    };
+    assert_eq!(seen(&world), (None, vec![]), "the task is simulated");
+    for (name, value) in [("drydock.machine", "two"), ("drydock.machine-address", "10.0.0.2")] {
+        let attribute = json!({ "name": name, "value": value, "targetType": "container-instance", "targetId": world.instance("i").to_string() });
+        drydock_world::done(&mut world, "ecs:PutAttributes", json!({ "attributes": [attribute] }));
+        assert_eq!(seen(&world), (Some(value.to_owned()), vec![ip]));
+    }
+    stop(&mut world, task);
+    assert_eq!(seen(&world).1, [ip], "a draining task still calls others");
+    report(&mut world, task, TaskStatus::Stopped, HealthStatus::Unknown);
+    assert_eq!(seen(&world), (None, vec![]));
+}

@@ -1,24 +1,26 @@
 //! What tasks feel of the network that is made here: in which subnets they can be, where routes lead from there, and what their
-//! security groups let in. All else is only kept.
+//! security groups allow. All else is only kept.
 
+use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-use drydock_kit::{Scope, State};
+use drydock_kit::{Apply, Scope, State};
 use drydock_model::security_group::{ALL_PORTS, DEFAULT_GROUP, Ingress, Protocol, Source};
 use drydock_state::key::ScopeId;
-use drydock_state::network::{Made, MadeSubnet};
+use drydock_state::network::{Made, MadeSubnet, MadeWithRules};
+use drydock_state::security_groups::Rules;
 
 use crate::proto::ec2::{NatGateway, NetworkInterface, SecurityGroup, SecurityGroupRule, Subnet};
 use crate::ways_out::ways_out;
 
 /// Reads it from the documents.
-pub(crate) fn made(state: &State) -> Made {
-    let mut made = Made::default();
+pub(crate) fn made(state: &State) -> MadeWithRules {
+    let (mut made, mut rules) = MadeWithRules::default();
     for scope in state.scopes() {
         let Some(id) = state.scope_id(scope) else { continue };
         read_subnets(state, id, scope, &mut made);
-        read_groups(state, scope, &mut made);
+        read_groups(state, scope, &mut made, &mut rules);
         Arc::make_mut(&mut made.ways_out).extend(ways_out(state, scope));
         let gateways: Vec<NatGateway> = state.documents(scope, "");
         let of_gateways =
@@ -27,7 +29,12 @@ pub(crate) fn made(state: &State) -> Made {
         let of_endpoints: Vec<NetworkInterface> = state.documents(scope, "");
         made.addresses.extend(of_endpoints.iter().filter_map(|one| one.private_ip_address().parse::<Ipv4Addr>().ok()));
     }
-    made
+    (made, rules)
+}
+
+/// Called by each write that has changed nothing but the rules of one group.
+pub(crate) fn rules_changed(apply: &mut Apply<'_>, group: &SecurityGroup) {
+    apply.rules_changed(group.group_id(), rules_of(apply.state, apply.scope, group.group_id()));
 }
 
 fn read_subnets(state: &State, scope: ScopeId, of: &Scope, made: &mut Made) {
@@ -39,23 +46,29 @@ fn read_subnets(state: &State, scope: ScopeId, of: &Scope, made: &mut Made) {
     }
 }
 
-fn read_groups(state: &State, scope: &Scope, made: &mut Made) {
+fn read_groups(state: &State, scope: &Scope, made: &mut Made, rules: &mut BTreeMap<Arc<str>, Rules>) {
     for group in state.documents::<SecurityGroup>(scope, "") {
         let id = group.group_id();
-        let rules: Vec<SecurityGroupRule> = state.documents(scope, &format!("{id}/"));
-        made.ingress
-            .insert(state.group_name(id).into(), rules.iter().filter_map(|rule| ingress(state, rule)).collect());
+        made.groups.insert(state.group_name(id).into());
+        rules.insert(state.group_name(id).into(), rules_of(state, scope, id));
         if group.group_name() == DEFAULT_GROUP && group.vpc_id() != state.vpc_id() {
             made.default_groups.insert(group.vpc_id().into(), id.into());
         }
     }
 }
 
-/// What a rule lets in to tasks: `None` where that is nothing. They have no IPv6, and of prefix lists nobody knows the addresses. Of ICMP
-/// all types are one.
-fn ingress(state: &State, rule: &SecurityGroupRule) -> Option<Ingress> {
+fn rules_of(state: &State, scope: &Scope, group: &str) -> Rules {
+    let all: Vec<SecurityGroupRule> = state.documents(scope, &format!("{group}/"));
+    let of_direction = |is_egress| {
+        all.iter().filter(|rule| rule.is_egress() == is_egress).filter_map(|rule| allowed(state, rule)).collect()
+    };
+    Rules { ingress: of_direction(false), egress: Some(of_direction(true)) }
+}
+
+/// The traffic of tasks that a rule allows, if there is any. Tasks have no IPv6, and the addresses of prefix lists aren't known. All types
+/// of ICMP count as one.
+fn allowed(state: &State, rule: &SecurityGroupRule) -> Option<Ingress> {
     let protocol = match rule.ip_protocol() {
-        _ if rule.is_egress() => return None,
         "-1" => Protocol::All,
         "tcp" => Protocol::Tcp,
         "udp" => Protocol::Udp,

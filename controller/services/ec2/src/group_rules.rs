@@ -2,6 +2,7 @@
 
 use drydock_kit::{Apply, AwsError, Query, refused};
 
+use crate::for_tasks::rules_changed;
 use crate::groups::{adopt, check_changeable, group};
 use crate::lists::{arn, ask, find, one};
 use crate::permissions::{checked, is_same, put_rule, remove_rule, rules, rules_of, shown, wished};
@@ -141,7 +142,7 @@ fn authorize(
         keep_tags(apply, &id, &tags);
         rule.tags.clone_from(&tags);
     }
-    apply.network_changed();
+    rules_changed(apply, &group);
     Ok(made)
 }
 
@@ -150,7 +151,7 @@ fn revoke(apply: &mut Apply<'_>, given: &Given<'_>) -> Result<Vec<RevokedSecurit
     let gone = given.known(apply, &group)?;
     adopt(apply, &group);
     gone.iter().for_each(|(rule, _)| remove_rule(apply, rule));
-    apply.network_changed();
+    rules_changed(apply, &group);
     let revoked = |(rule, _): Described| RevokedSecurityGroupRule {
         security_group_rule_id: rule.security_group_rule_id,
         group_id: rule.group_id,
@@ -254,7 +255,7 @@ pub(super) fn modify_security_group_rules(
     }
     adopt(apply, &group);
     changed.iter().for_each(|rule| put_rule(apply, rule));
-    apply.network_changed();
+    rules_changed(apply, &group);
     Ok(ModifySecurityGroupRulesResult { r#return: Some(true) })
 }
 

@@ -120,6 +120,9 @@ pub(crate) fn group(state: &State, scope: &Scope, id: &str, name: &str) -> Resul
         return Err(refused("MissingParameter", "The request must contain the parameter groupName or groupId"));
     }
     check_ids(&[id])?;
+    if let Some(created) = state.document(scope, id) {
+        return Ok(created);
+    }
     let vpc = state.vpc_id();
     let is_it = |one: &SecurityGroup| {
         if id.is_empty() { one.group_name() == name && one.vpc_id() == vpc } else { one.group_id() == id }

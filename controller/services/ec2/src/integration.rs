@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use drydock_kit::{Apply, ClockShift, Integration, SCHEMA_STRICTER, Scope, State, table};
-use drydock_state::network::Made;
+use drydock_state::network::MadeWithRules;
 
 use crate::autoscaling::fleet::Group;
 use crate::autoscaling::records;
@@ -41,7 +41,7 @@ impl Integration for Ec2 {
         state.document::<SecurityGroup>(scope, id)?.group_name
     }
 
-    fn network(&self, state: &State) -> Option<Made> {
+    fn network(&self, state: &State) -> Option<MadeWithRules> {
         Some(for_tasks::made(state))
     }
 

@@ -167,6 +167,43 @@ fn tasks_are_in_the_network_that_is_made() {
     drydock_world::script::check_replay(w);
 }
 
+#[test]
+fn egress_rules_count_once_the_cluster_enforces_them_and_only_members_hear_of_a_rule() {
+    let (mut world, vpc) = world();
+    let w = &mut world;
+    step(w, "register vpc cpu=10 memory=1 awsvpc");
+    let room = drydock_model::resources::Available { cpu: 4_096, memory_mib: 4_096, ..Default::default() };
+    w.join("x", room, "eu-west-1b");
+    let one = subnet(w, &vpc, "10.10.3.0/24", "eu-west-1b");
+    let [app, db, open] = ["app", "db", "open"].map(|name| group(w, &vpc, name));
+    let (task, in_both) = (run(w, &one, &[&app]), run(w, &one, &[&app, &open]));
+    let all = json!({ "IpProtocol": "-1", "IpRanges": [{ "CidrIp": "0.0.0.0/0" }] });
+    done(w, "RevokeSecurityGroupEgress", json!({ "GroupId": app, "IpPermissions": [all] }));
+    let egress = |w: &World, task| told(w, task).ingress.unwrap().egress.map(|egress| egress.rules);
+    assert_eq!(egress(w, task), None, "an upgraded cluster only stores the rules");
+
+    let sequence = |w: &World| w.state.instance(w.instance("x")).unwrap().changed_at;
+    let before = sequence(w);
+    w.apply(Command::PutSettings(drydock_state::Settings { enforce_egress_rules: true, ..*w.state.settings() }));
+    assert!(sequence(w) > before);
+    assert_eq!([egress(w, task), egress(w, in_both)], [Some(Vec::new()), None]);
+    let to_db = tcp(5_432, &json!({ "UserIdGroupPairs": [{ "GroupId": db }] }));
+    done(w, "AuthorizeSecurityGroupEgress", json!({ "GroupId": app, "IpPermissions": [to_db] }));
+    let rule = egress(w, task).unwrap().remove(0);
+    assert_eq!((rule.to_port, &rule.referenced_group_id), (5_432, &db));
+
+    let before = sequence(w);
+    authorize(w, &db, &tcp(5_432, &json!({ "UserIdGroupPairs": [{ "GroupId": app }] })));
+    assert_eq!(sequence(w), before, "no task is in that group");
+    let members =
+        |w: &World, group: &str| Vec::from_iter(w.state.tasks_in_any(&[group.into()].into(), Some(w.instance("x"))));
+    assert_eq!([members(w, &app), members(w, &open), members(w, &db)], [vec![task, in_both], vec![in_both], vec![]]);
+    step(w, "stop t2");
+    step(w, "report t2 STOPPED");
+    assert_eq!(members(w, &app), [task]);
+    assert!(w.reimported() == w.state, "the rules that were updated one by one are those that a snapshot gives");
+}
+
 fn put(world: &mut World, names: Names) -> Result<(), String> {
     match world.apply(Command::PutNames(Box::new(names))) {
         Outcome::Refused(refused) => Err(refused.to_string()),
@@ -190,12 +227,12 @@ fn described_names_stay_and_so_does_what_is_made() {
         ..Names::default()
     };
     put(w, file).unwrap();
-    let known = w.state.names().clone();
+    let known = w.state.names_with_rules();
     assert!(known.subnets.contains_key(one.as_str()) && known.subnets.contains_key("subnet-1"));
     assert!(known.security_groups.contains(web.as_str()) && known.ingress.len() >= 2);
     // As `drydock names` does who shows them, changes something and puts them back.
     put(w, known.clone()).unwrap();
-    assert_eq!(*w.state.names(), known);
+    assert_eq!(w.state.names_with_rules(), known);
     let mut other = known;
     Arc::make_mut(&mut other.ingress).insert(web.as_str().into(), vec![rule]);
     assert_eq!(
@@ -209,7 +246,7 @@ fn described_names_stay_and_so_does_what_is_made() {
     assert!(said.starts_with("UnsupportedOperation: ") && said.ends_with("change them there."), "{said}");
     done(w, "DeleteSecurityGroup", json!({ "GroupId": web }));
     done(w, "DeleteSubnet", json!({ "SubnetId": one }));
-    let left = w.state.names();
+    let left = w.state.names_with_rules();
     assert_eq!(
         (left.subnets.len(), left.ingress.contains_key("sg-1"), left.ingress.contains_key(web.as_str())),
         (1, true, false)
@@ -227,12 +264,12 @@ fn the_default_group_gets_rules() {
     };
     let all = found(w);
     assert_eq!(all[0]["IpRanges"][0]["CidrIp"], "0.0.0.0/0");
-    assert!(!w.state.names().ingress.contains_key("default"));
+    assert!(!w.state.names_with_rules().ingress.contains_key("default"));
     done(w, "RevokeSecurityGroupIngress", json!({ "GroupName": "default", "IpPermissions": all }));
-    assert_eq!((found(w), w.state.names().ingress.get("default")), (json!([]), Some(&Vec::new())));
+    assert_eq!((found(w), w.state.names_with_rules().ingress.get("default")), (json!([]), Some(&Vec::new())));
     let itself = json!({ "UserIdGroupPairs": [{ "GroupId": id }] });
     authorize(w, &id, &json!({ "IpProtocol": "-1", "UserIdGroupPairs": itself["UserIdGroupPairs"] }));
-    let rule = w.state.names().ingress.get("default").unwrap()[0].clone();
+    let rule = w.state.names_with_rules().ingress.get("default").unwrap()[0].clone();
     assert_eq!(rule.source.to_string(), "default", "as agents know it");
     let stays = ask(w, "DeleteSecurityGroup", &json!({ "GroupId": id })).unwrap_err();
     assert_eq!(

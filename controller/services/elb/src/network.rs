@@ -200,6 +200,10 @@ pub(super) fn set_security_groups(
         found.enforce_security_group_inbound_rules_on_private_link_traffic = spelling.map(str::to_owned);
     }
     put(apply, &found);
+    if apply.schema >= drydock_kit::SCHEMA_STRICTER {
+        // Targets admit the load balancer by its groups.
+        drydock_state::balancing::groups::group_changed(apply);
+    }
     Ok(SetSecurityGroupsOutput {
         security_group_ids: found.security_groups,
         enforce_security_group_inbound_rules_on_private_link_traffic: enforce,

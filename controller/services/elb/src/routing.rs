@@ -1,13 +1,18 @@
 //! What leads to tasks from outside, as one table for the edges: load balancers with their listeners and rules, target groups with
 //! their targets. Derived from the state, and said nowhere else. What edges say in return goes into the log by [`checked`].
 
-use drydock_kit::{Scope, State};
+use std::collections::BTreeSet;
+
+use drydock_kit::{Document, Scope, State};
 use drydock_proto::edge::{Certificate, Checked, CheckedTarget, Listener, LoadBalancer, Table, TargetGroup};
 use drydock_proto::elasticloadbalancingv2 as elb;
 use drydock_state::balancing::shares::rules_of;
+use drydock_state::balancing::{arns, associations};
 use drydock_state::command::{Call, Command};
+use drydock_state::key::ScopeId;
 use prost::Message as _;
 
+use crate::proto::state::{CertificateAuthority, CertificateRow, CookieKey, RegisteredTarget};
 use crate::{
     CHECKED, attributes_of_listener, attributes_of_load_balancer, attributes_of_target_group, certificates_of,
     cookie_key, is_news, listeners_of, placed, targets_of,
@@ -31,6 +36,79 @@ pub fn table(state: &State) -> Table {
         table.target_groups.extend(in_use.map(|group| target_group(state, scope, group)));
     }
     table
+}
+
+/// What an edge that has the table of an earlier version needs, if anything. That is a change with the load balancers and target groups
+/// that are affected, at their cost, or the whole table after a key or a certificate has changed.
+#[must_use]
+pub fn changes(earlier: &State, now: &State) -> Option<Table> {
+    let Some(mut affected) = written(earlier, now) else { return Some(table(now)) };
+    // Most changes of a task leave its targets as they are.
+    let differs = |(scope, arn): &(ScopeId, String)| group_in(earlier, *scope, arn) != group_in(now, *scope, arn);
+    affected.extend(with_changed_targets(earlier, now).into_iter().filter(differs));
+    let mut change = Table { is_change: true, ..Table::default() };
+    for (scope, arn) in affected {
+        if let Some(found) = balancer_in(now, scope, &arn) {
+            change.load_balancers.push(found);
+        } else if let Some(found) = group_in(now, scope, &arn) {
+            change.target_groups.push(found);
+        } else if balancer_in(earlier, scope, &arn).is_some() || group_in(earlier, scope, &arn).is_some() {
+            change.removed.push(arn);
+        }
+    }
+    (change.load_balancers.len() + change.target_groups.len() + change.removed.len() > 0).then_some(change)
+}
+
+/// The load balancers and target groups whose documents have changed, by ARN. `None` stands for all.
+fn written(earlier: &State, now: &State) -> Option<BTreeSet<(ScopeId, String)>> {
+    let (old, new, mut found) = (earlier.all_documents(), now.all_documents(), BTreeSet::new());
+    for key in new.changed_since(&old) {
+        if [CookieKey::KIND, CertificateRow::KIND, CertificateAuthority::KIND].contains(&&*key.kind) {
+            return None;
+        }
+        if !key.kind.starts_with("elasticloadbalancing:") || *key.kind == *elb::TagDescription::KIND {
+            continue;
+        }
+        // The name of each of these documents begins with an ARN.
+        let arn = key.name.split(' ').next().unwrap_or_default();
+        found.insert((
+            key.scope,
+            if arns::is_of(arn, "targetgroup") { arn.to_owned() } else { arns::load_balancer_of(arn) },
+        ));
+        if let Some(scope) = now.scope(key.scope).filter(|_| *key.kind == *elb::LoadBalancer::KIND) {
+            // A load balancer's zones decide which targets are in use.
+            found.extend(associations::groups_of(now, scope, arn).into_iter().map(|group| (key.scope, group)));
+        }
+    }
+    Some(found)
+}
+
+/// The target groups of the tasks that have changed, and those with registered instances if a machine has changed.
+fn with_changed_targets(earlier: &State, now: &State) -> BTreeSet<(ScopeId, String)> {
+    let tasks = now.changed_tasks(earlier).into_iter().flat_map(|key| [earlier.task(key), now.task(key)]).flatten();
+    let mut found: BTreeSet<(ScopeId, String)> = tasks
+        .flat_map(|task| task.targets.iter().map(|target| (task.definition.scope, target.group.to_string())))
+        .collect();
+    if now.changed_machines(earlier).next().is_some() {
+        let is_instance =
+            |row: &RegisteredTarget| row.target.as_ref().is_some_and(|target| target.id().starts_with("i-"));
+        for (id, scope) in now.scopes().filter_map(|scope| Some((now.scope_id(scope)?, scope))) {
+            let names = now.names_of(scope, "", is_instance);
+            found.extend(names.iter().filter_map(|name| Some((id, name.split(' ').next()?.to_owned()))));
+        }
+    }
+    found
+}
+
+fn balancer_in(state: &State, scope: ScopeId, arn: &str) -> Option<LoadBalancer> {
+    let scope = state.scope(scope)?;
+    Some(load_balancer(state, scope, state.document(scope, arn)?))
+}
+
+fn group_in(state: &State, scope: ScopeId, arn: &str) -> Option<TargetGroup> {
+    let scope = state.scope(scope)?;
+    let found = state.document::<elb::TargetGroup>(scope, arn).filter(|group| !group.load_balancer_arns.is_empty())?;
+    Some(target_group(state, scope, found))
 }
 
 /// The command that notes what an edge says of targets that are no tasks.

@@ -1,10 +1,12 @@
 //! What edges get of load balancers, and what they say of targets.
 
-use drydock_elb::routing::{checked, news, table};
+use std::collections::{BTreeMap, BTreeSet};
+
+use drydock_elb::routing::{changes, checked, news, table};
 use drydock_model::capacity::Serves;
 use drydock_model::resources::Available;
 use drydock_proto::ecs::Attribute;
-use drydock_proto::edge::{Checked, CheckedTarget};
+use drydock_proto::edge::{Checked, CheckedTarget, Table};
 use drydock_proto::elasticloadbalancingv2::{TargetHealth, TargetHealthStateEnum};
 use drydock_state::Command;
 use drydock_state::command::RegisterInstance;
@@ -163,4 +165,63 @@ fn targets_are_where_the_load_balancer_is() {
         "ValidationError: The IP address '172.31.0.9' is within the VPC, and cannot have its Availability Zone overridden to \
          'all' from 'eu-west-1a'"
     );
+}
+
+/// The load balancers and the target groups of a table, by ARN.
+fn parts(table: Table) -> BTreeMap<String, String> {
+    let balancers = table
+        .load_balancers
+        .iter()
+        .map(|one| (one.load_balancer.as_ref().unwrap().load_balancer_arn(), format!("{one:?}")));
+    let groups = table
+        .target_groups
+        .iter()
+        .map(|one| (one.target_group.as_ref().unwrap().target_group_arn(), format!("{one:?}")));
+    balancers.chain(groups).map(|(arn, part)| (arn.to_owned(), part)).collect()
+}
+
+#[test]
+fn changes_keep_a_copy_of_the_table_exact_and_have_only_what_is_affected() {
+    use drydock_world::elb::{balancer, create, start, tell, with_instance};
+    let w = &mut with_instance(crate::world());
+    let (owner, other) = (load_balancer(w, "web"), load_balancer(w, "other"));
+    let [web, api, idle] = ["web", "api", "idle"].map(|name| target_group(w, name));
+    let (mut copy, mut earlier) = (parts(table(&w.state)), w.state.clone());
+    // Returns the ARNs that an edge hears of.
+    let mut sent = |w: &World| {
+        let change = changes(&std::mem::replace(&mut earlier, w.state.clone()), &w.state).unwrap_or_default();
+        let mut arns: BTreeSet<String> = change.removed.iter().cloned().collect();
+        copy.retain(|arn, _| !arns.contains(arn));
+        arns.extend(parts(change.clone()).into_keys());
+        copy.extend(parts(change));
+        assert_eq!(copy, parts(table(&w.state)));
+        arns
+    };
+    let only = |arns: &[&String]| arns.iter().map(|arn| (*arn).clone()).collect::<BTreeSet<_>>();
+    let first = listener(w, &owner, &web);
+    assert_eq!(sent(w), only(&[&owner, &web]));
+    let by_path = rule(w, &first, 1, &api);
+    assert_eq!(sent(w), only(&[&owner, &api]));
+    create(w, "web", json!({ "loadBalancers": [balancer(&web)] })).unwrap();
+    let task = start(w, "web");
+    sent(w);
+    tell(w, task, &web, TargetHealthStateEnum::Healthy, "");
+    assert_eq!(sent(w), only(&[&web]));
+    let machine = json!({ "name": "drydock.machine", "value": "10.0.0.2", "targetType": "container-instance", "targetId": w.instance("i").to_string() });
+    drydock_world::done(w, "ecs:PutAttributes", json!({ "attributes": [machine] }));
+    assert_eq!(sent(w), only(&[&web]));
+    let target = json!([{ "Id": "10.1.2.3", "Port": 8080, "AvailabilityZone": "all" }]);
+    for group in [&api, &idle] {
+        done(w, "RegisterTargets", json!({ "TargetGroupArn": group, "Targets": target }));
+    }
+    done(w, "AddTags", json!({ "ResourceArns": [other], "Tags": [{ "Key": "a" }] }));
+    assert_eq!(sent(w), only(&[&api]));
+    done(w, "SetSubnets", json!({ "LoadBalancerArn": owner, "Subnets": ["subnet-2", "subnet-3"] }));
+    assert_eq!(sent(w), only(&[&owner, &web, &api]));
+    drydock_world::done(w, "ecs:StopTask", json!({ "task": task.to_string() }));
+    assert_eq!(sent(w), only(&[&web]));
+    done(w, "DeleteRule", json!({ "RuleArn": by_path }));
+    assert_eq!(sent(w), only(&[&owner, &api]));
+    done(w, "DeleteLoadBalancer", json!({ "LoadBalancerArn": other }));
+    assert_eq!(sent(w), only(&[&other]));
 }

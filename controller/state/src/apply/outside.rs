@@ -11,7 +11,7 @@ use drydock_proto::ecs;
 
 use super::{Answer, Apply};
 use crate::index::Remembered;
-use crate::key::Key;
+use crate::key::{InstanceKey, Key};
 use crate::outcome::Outcome;
 use crate::row::{InstanceRow, Names, TaskRow};
 
@@ -34,7 +34,7 @@ impl Apply<'_> {
     /// It isn't as they made it.
     fn leave_out_made(&self, names: &mut Names) -> Result<(), String> {
         let (made, known) = (&self.state.index.network.made, self.state.names());
-        if made.subnets.is_empty() && made.ingress.is_empty() {
+        if made.subnets.is_empty() && made.groups.is_empty() {
             return Ok(());
         }
         let theirs = |id: &str| Err(format!("{id} was made by EC2's operations, and is changed by these alone."));
@@ -45,14 +45,17 @@ impl Apply<'_> {
         {
             return theirs(id);
         }
-        let is_other = |id: &Arc<str>, rules: &Vec<Ingress>| made.ingress.get(id).is_some_and(|known| known != rules);
+        let is_other = |id: &Arc<str>, rules: &Vec<Ingress>| {
+            made.groups.contains(id)
+                && self.state.security_groups().get(id).is_some_and(|known| known.ingress != *rules)
+        };
         if let Some((id, _)) = names.ingress.iter().find(|(id, rules)| is_other(id, rules)) {
             return theirs(id);
         }
         names.subnets.retain(|id, _| !made.subnets.contains_key(id));
-        names.security_groups.retain(|id| !made.ingress.contains_key(id));
-        if names.ingress.keys().any(|id| made.ingress.contains_key(id)) {
-            Arc::make_mut(&mut names.ingress).retain(|id, _| !made.ingress.contains_key(id));
+        names.security_groups.retain(|id| !made.groups.contains(id));
+        if names.ingress.keys().any(|id| made.groups.contains(id)) {
+            Arc::make_mut(&mut names.ingress).retain(|id, _| !made.groups.contains(id));
         }
         Ok(())
     }
@@ -68,11 +71,18 @@ impl Apply<'_> {
         // One that is told to stop may still end what its load balancers have sent it.
         let is_reached =
             |task: &Arc<TaskRow>| !task.targets.is_empty() || (task.private_ipv4.is_some() && !task.is_told_to_stop());
-        let is_concerned = |row: &&Arc<InstanceRow>| self.state.live_tasks_on(row.key).any(is_reached);
-        let concerned: Vec<_> = self.state.all_instances().filter(is_concerned).cloned().collect();
-        for row in concerned {
-            self.state.put_instance(InstanceRow { changed_at: self.index, ..(*row).clone() });
-            self.mark(Key::Instance(row.key));
+        let is_concerned = |key: &InstanceKey| self.state.live_tasks_on(*key).any(is_reached);
+        let concerned: Vec<InstanceKey> = self.state.all_instances().map(|row| row.key).filter(is_concerned).collect();
+        for key in concerned {
+            self.advance_manifest(key);
+            self.mark(Key::Instance(key));
+        }
+    }
+
+    /// Gives an instance's manifest a new sequence. Its session looks once the instance or one of its tasks is marked.
+    pub(crate) fn advance_manifest(&mut self, key: InstanceKey) {
+        if let Some(row) = self.state.instance(key) {
+            self.state.put_instance(InstanceRow { changed_at: self.index, ..(**row).clone() });
         }
     }
 

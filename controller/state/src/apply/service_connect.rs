@@ -39,7 +39,7 @@ fn check_offer(offer: &ecs::ServiceConnectService) -> Result<(), AwsError> {
         }
     }
     let ports = alias.map(ecs::ServiceConnectClientAlias::port).into_iter().chain(offer.ingress_port_override);
-    if let Some(port) = ports.into_iter().find(|port| u16::try_from(*port).is_err()) {
+    if let Some(port) = ports.into_iter().find(|port| *port == 0 || u16::try_from(*port).is_err()) {
         return refuse(format!("{port} is not a valid port for Service Connect."));
     }
     let timeout = offer.timeout.unwrap_or_default();

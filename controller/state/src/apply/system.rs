@@ -19,7 +19,10 @@ impl Apply<'_> {
 
     pub(super) fn put_settings(&mut self, settings: &Settings) -> Answer {
         settings.check().map_err(AwsError::invalid_parameter)?;
-        self.state.settings = *settings;
+        let earlier = std::mem::replace(&mut self.state.settings, *settings);
+        if earlier.enforce_egress_rules != settings.enforce_egress_rules {
+            self.network_changed();
+        }
         Ok(Outcome::Done)
     }
 

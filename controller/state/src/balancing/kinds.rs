@@ -32,6 +32,7 @@ impl Document for DescribeLoadBalancerAttributesOutput {
 /// Under its ARN.
 impl Document for LoadBalancer {
     const KIND: &'static str = "elasticloadbalancing:loadbalancer";
+    const KEYS: Option<Keys<Self>> = Some(|load_balancer| load_balancer.security_groups.clone());
 
     fn shift_times(&mut self, shift: &ClockShift) {
         shift.in_document(&mut self.created_time);

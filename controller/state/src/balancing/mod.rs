@@ -37,6 +37,11 @@ pub fn machine_of(row: &InstanceRow) -> String {
     row.attribute(MACHINE).map(ToString::to_string).unwrap_or_default()
 }
 
+/// The address or the name to which other machines send the packets for an instance's tasks; empty if they are simulated.
+pub fn address_of(row: &InstanceRow) -> String {
+    row.attribute("drydock.machine-address").map_or_else(|| machine_of(row), ToString::to_string)
+}
+
 /// What leads to a task, as its revision says, each with the ARN of the target group: where two take turns, it is in one of them.
 fn balancers<'a>(state: &'a State, row: &TaskRow) -> impl Iterator<Item = (&'a str, &'a ecs::LoadBalancer)> {
     let revision = row.service.and_then(|owner| state.revision(owner.service.revision(owner.revision)));

@@ -368,6 +368,7 @@ macro_rules! settings {
                 fargate_vcpus: row.fargate_vcpus,
                 end_drains_early: row.end_drains_early,
                 aws_endpoint_in_tasks: row.aws_endpoint_in_tasks,
+                enforce_egress_rules: row.enforce_egress_rules,
                 $($field: row.$field),+
             }
         }
@@ -393,6 +394,7 @@ macro_rules! settings {
                 fargate_vcpus: row.fargate_vcpus,
                 end_drains_early: row.end_drains_early,
                 aws_endpoint_in_tasks: row.aws_endpoint_in_tasks,
+                enforce_egress_rules: row.enforce_egress_rules,
                 $($field: row.$field),+
             }
         }

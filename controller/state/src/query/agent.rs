@@ -15,6 +15,7 @@ use super::{Arns, Query, definition, task, time};
 use crate::balancing;
 use crate::key::{ClusterId, DefinitionKey, InstanceKey};
 use crate::row::{AttachmentRow, DefinitionRow, TaskRow};
+use crate::security_groups::Rules;
 use crate::tables::State;
 
 /// Bits of the range that is told of an address whose subnet isn't known any more.
@@ -160,7 +161,7 @@ fn network(state: &State, row: &TaskRow) -> Option<ecs::NetworkConfiguration> {
         vpc.subnets = vec![subnet.to_owned()];
     }
     if let Some(vpc) = network.as_mut().and_then(|all| all.awsvpc_configuration.as_mut()) {
-        let own = state.groups_of(row).iter().map(|group| state.group_name(group).to_owned()).collect();
+        let own = state.group_names_of(row);
         vpc.security_groups = if own == [DEFAULT_GROUP] && vpc.security_groups.is_empty() { Vec::new() } else { own };
     }
     network
@@ -191,7 +192,11 @@ fn subnet_cidr(state: &State, row: &TaskRow) -> Option<Cidr> {
 
 /// What passes a task's network interface. `None`: everything.
 fn filter(state: &State, row: &TaskRow) -> Option<agent::Ingress> {
-    let Some(reachable) = reachable(state, row) else { return ingress(state, row) };
+    let groups = rules_of(state, row);
+    let (ingress, reachable) = (groups.as_deref().map(|groups| ingress(state, row, groups)), reachable(state, row));
+    if ingress.is_none() && reachable.is_none() {
+        return None;
+    }
     let everything = || {
         let all = agent::IngressRule {
             ip_protocol: "-1".to_owned(),
@@ -200,7 +205,11 @@ fn filter(state: &State, row: &TaskRow) -> Option<agent::Ingress> {
         };
         vec![all]
     };
-    Some(agent::Ingress { rules: ingress(state, row).map_or_else(everything, |ingress| ingress.rules), reachable })
+    Some(agent::Ingress {
+        rules: ingress.unwrap_or_else(everything),
+        reachable: reachable.unwrap_or_default(),
+        egress: groups.and_then(|groups| egress(&groups)),
+    })
 }
 
 /// The ranges that a task has routes to, its VPC first. `None`: all.
@@ -214,28 +223,28 @@ fn reachable(state: &State, row: &TaskRow) -> Option<Vec<String>> {
     (!all.iter().any(is_everything)).then(|| all.iter().map(ToString::to_string).collect())
 }
 
-/// What a task's security groups let in. `None`: everything, since one of them has no rules.
-fn ingress(state: &State, row: &TaskRow) -> Option<agent::Ingress> {
-    let known = &state.names().ingress;
+/// The rules of each of a task's security groups. `None` allows everything: the rules of a group aren't known.
+fn rules_of<'a>(state: &'a State, row: &TaskRow) -> Option<Vec<&'a Rules>> {
+    let known = state.security_groups();
     if row.private_ipv4.is_none() || known.is_empty() {
         return None;
     }
-    let network = network(state, row)?.awsvpc_configuration?;
-    let groups = &network.security_groups;
-    let default = [DEFAULT_GROUP.to_owned()];
-    let groups = if groups.is_empty() { default.iter() } else { groups.iter() };
-    let rules: Vec<&Vec<Ingress>> = groups.map(|group| known.get(group.as_str())).collect::<Option<_>>()?;
-    let unique: BTreeSet<&Ingress> = rules.into_iter().flatten().collect();
-    let from_balancers = by_balancers(state, row, &unique);
-    Some(agent::Ingress { rules: unique.into_iter().chain(&from_balancers).map(rule).collect(), reachable: Vec::new() })
+    row.launch.network_configuration.as_ref()?.awsvpc_configuration.as_ref()?;
+    state.group_names_of(row).iter().map(|group| known.get(group)).collect()
 }
 
-/// What these security groups of a load balancer allow together. `None` means everything: there is no group, or one has no known rules.
+fn ingress(state: &State, row: &TaskRow, groups: &[&Rules]) -> Vec<agent::IngressRule> {
+    let unique: BTreeSet<&Ingress> = groups.iter().flat_map(|group| &group.ingress).collect();
+    let from_balancers = by_balancers(state, row, &unique);
+    unique.into_iter().chain(&from_balancers).map(rule).collect()
+}
+
+/// The outgoing traffic that groups allow together. `None` means everything.
 #[must_use]
-pub fn ingress_of_groups(state: &State, groups: &[String]) -> Option<agent::Ingress> {
-    let known = groups.iter().map(|group| state.names().ingress.get(state.group_name(group)));
-    let rules = known.collect::<Option<Vec<_>>>()?.into_iter().flatten().map(rule).collect();
-    (!groups.is_empty()).then_some(agent::Ingress { rules, reachable: Vec::new() })
+pub fn egress(groups: &[&Rules]) -> Option<agent::Egress> {
+    let all: Vec<&Vec<Ingress>> = groups.iter().map(|group| group.egress.as_ref()).collect::<Option<_>>()?;
+    let unique: BTreeSet<&Ingress> = all.into_iter().flatten().collect();
+    Some(agent::Egress { rules: unique.into_iter().map(rule).collect() })
 }
 
 /// What rules for a security group mean for load balancers that are in it: their requests come from the machine, whose address is the
@@ -245,17 +254,19 @@ fn by_balancers(state: &State, row: &TaskRow, rules: &BTreeSet<&Ingress>) -> Vec
     let Some((address, scope)) = row.private_ipv4.zip(scope) else { return Vec::new() };
     let [a, b, ..] = address.octets();
     let machine = Cidr::around(Ipv4Addr::new(a, b, 0, 1), 32);
-    let balancers: Vec<LoadBalancer> = state.documents(scope, "");
+    let has_balancer = |id: &str| !state.documents_by::<LoadBalancer>(scope, id).is_empty();
     let is_for_one = |rule: &&&Ingress| match &rule.source {
         Source::Group(group) => {
-            balancers.iter().any(|one| one.security_groups.iter().any(|own| *state.group_name(own) == **group))
+            has_balancer(group) || (**group == *DEFAULT_GROUP && has_balancer(&state.default_group()))
         }
         Source::Range(_) => false,
     };
     rules.iter().filter(is_for_one).map(|rule| Ingress { source: Source::Range(machine), ..(**rule).clone() }).collect()
 }
 
-fn rule(rule: &Ingress) -> agent::IngressRule {
+/// A rule as agents and resolvers get it.
+#[must_use]
+pub fn rule(rule: &Ingress) -> agent::IngressRule {
     let (range, group) = match &rule.source {
         Source::Range(range) => (range.to_string(), String::new()),
         Source::Group(group) => (String::new(), group.to_string()),

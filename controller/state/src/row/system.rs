@@ -72,6 +72,8 @@ pub struct Settings {
     pub end_drains_early: bool,
     /// Tasks without credentials for another AWS get Drydock's endpoint and credentials for it.
     pub aws_endpoint_in_tasks: bool,
+    /// The egress rules of security groups restrict tasks.
+    pub enforce_egress_rules: bool,
 }
 
 /// What `--fast` divides ECS's long waits by: 40 s become 2 s, 27 min become 81 s.
@@ -109,6 +111,7 @@ impl Default for Settings {
             fargate_vcpus: None,
             end_drains_early: false,
             aws_endpoint_in_tasks: false,
+            enforce_egress_rules: false,
         }
     }
 }

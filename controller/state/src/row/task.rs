@@ -259,13 +259,11 @@ impl AttachmentRow {
     /// The same, in a subnet, with all that is told of it.
     #[must_use]
     pub fn placed(&self, subnet: &str, interface: &Interface<'_>) -> Self {
-        let [a, b, c, d] = interface.private_ipv4.octets();
+        let mac_address = drydock_model::cidr::mac_address(interface.private_ipv4).map(|byte| format!("{byte:02x}"));
         let details = [
             (Self::SUBNET, subnet.to_owned()),
             ("networkInterfaceId", format!("eni-{:017x}", interface.number & 0xF_FFFF_FFFF_FFFF_FFFF)),
-            // As unique as the address, so that whoever remembers it of an earlier task isn't misled; and what engines of
-            // before Docker 27 give to the address by themselves.
-            ("macAddress", format!("02:42:{a:02x}:{b:02x}:{c:02x}:{d:02x}")),
+            ("macAddress", mac_address.join(":")),
             ("privateDnsName", private_dns_name(interface.private_ipv4, interface.region)),
             ("privateIPv4Address", interface.private_ipv4.to_string()),
         ];

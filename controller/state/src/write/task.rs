@@ -112,6 +112,7 @@ impl State {
         self.index_address(old.and_then(|row| row.private_ipv4), new.and_then(|row| row.private_ipv4));
         self.index_waiting(key, old.filter(|row| row.is_waiting()), new.filter(|row| row.is_waiting()));
         self.index_targets(key, old, new);
+        self.index_group_members(old, new);
     }
 
     fn index_targets(&mut self, key: TaskKey, old: Option<&TaskRow>, new: Option<&TaskRow>) {

@@ -27,6 +27,12 @@ impl Figure {
         self.0.fetch_sub(1, Ordering::Relaxed);
     }
 
+    /// Returns the number, and starts again at zero.
+    #[must_use]
+    pub fn take(&self) -> u64 {
+        self.0.swap(0, Ordering::Relaxed)
+    }
+
     /// As it is now.
     #[must_use]
     pub fn get(&self) -> u64 {

@@ -9,6 +9,7 @@
 
 mod attributes;
 pub mod balancer;
+pub mod change;
 pub mod check;
 pub mod condition;
 pub mod cookie;

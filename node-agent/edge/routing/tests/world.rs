@@ -122,7 +122,7 @@ pub(crate) fn table(attributes: &[&str], rules: Vec<Rule>, target_groups: Vec<ed
         }],
         target_groups,
         cookie_key: b"a key that all edges have".to_vec(),
-        cluster: String::new(),
+        ..Table::default()
     }
 }
 

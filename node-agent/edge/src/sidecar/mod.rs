@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use drydock_routing::Live;
-use drydock_routing::figures::Figure;
+use drydock_routing::figures::{Figure, GroupFigures};
 use drydock_routing::group::Version;
 use drydock_routing::rotation::Rotation;
 use futures_util::future::BoxFuture;
@@ -61,8 +61,20 @@ pub trait Endpoint: Send + Sync + 'static {
     fn connect(&self, target: SocketAddrV4) -> BoxFuture<'static, io::Result<TcpStream>>;
 }
 
+/// What is counted of the traffic to an endpoint. Several proxies can share it.
+#[derive(Debug, Default)]
+pub struct Figures {
+    /// The connections of clients.
+    pub connections: Figure,
+    /// The bytes of TCP connections and WebSockets, in both directions.
+    pub bytes: Figure,
+    /// The requests, the responses that clients got, and the attempts that got no connection.
+    pub requests: GroupFigures,
+}
+
 /// One task's proxy for one endpoint.
 pub struct Proxy {
+    figures: Arc<Figures>,
     endpoint: Arc<dyn Endpoint>,
     targets: Mutex<Targets>,
 }
@@ -86,13 +98,14 @@ const fn or_never(timeout: Duration) -> Duration {
 impl Proxy {
     /// A proxy without connections.
     #[must_use]
-    pub fn new(endpoint: impl Endpoint) -> Arc<Self> {
-        Arc::new(Self { endpoint: Arc::new(endpoint), targets: Mutex::default() })
+    pub fn new(endpoint: impl Endpoint, figures: Arc<Figures>) -> Arc<Self> {
+        Arc::new(Self { figures, endpoint: Arc::new(endpoint), targets: Mutex::default() })
     }
 
     /// Serves a client's connection until it ends. A connection that leads nowhere, or breaks off, is reset.
     pub async fn serve(self: Arc<Self>, mut client: TcpStream) {
         let Some(offer) = self.endpoint.offer() else { return drop(client.set_zero_linger()) };
+        self.figures.connections.count();
         let version = match offer.protocol {
             Protocol::Http1 => Version::Http1,
             Protocol::Http2 => Version::Http2,
@@ -122,7 +135,7 @@ impl Proxy {
             let connected = link::connect(&pool).await;
             self.note(target, connected.is_ok());
             if let Ok(mut server) = connected {
-                let end = both_ways(client, &mut server, or_never(offer.idle_timeout), &Figure::default()).await;
+                let end = both_ways(client, &mut server, or_never(offer.idle_timeout), &self.figures.bytes).await;
                 if end != End::Done {
                     drop(server.set_zero_linger());
                 }
@@ -153,6 +166,7 @@ impl Proxy {
     }
 
     fn note(&self, target: SocketAddrV4, is_connected: bool) {
+        self.figures.requests.connection_errors.add((!is_connected).into());
         self.targets().rotation.note(target, is_connected, clock::now());
     }
 }

@@ -8,7 +8,6 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
-use drydock_routing::figures::Figure;
 use drydock_routing::group::Version;
 use drydock_routing::headers;
 use futures_util::future::BoxFuture;
@@ -45,13 +44,16 @@ pub(super) async fn serve(proxy: Arc<Proxy>, client: TcpStream, version: Version
     let service = service_fn(move |request| {
         let proxy = Arc::clone(&proxy);
         async move {
+            let (figures, began) = (&proxy.figures.requests, Instant::now());
+            figures.requests.count();
             let mut response = forward(&proxy, way, request).await.unwrap_or_else(refuse);
+            figures.answered(response.status(), u64::try_from(began.elapsed().as_micros()).unwrap_or(u64::MAX));
             response.headers_mut().insert(SERVER, HeaderValue::from_static("envoy"));
             Ok::<_, Infallible>(response)
         }
     });
     let mut builder = auto::Builder::new(TokioExecutor::new());
-    builder.http1().timer(TokioTimer::new()).header_read_timeout(idle).preserve_header_case(true);
+    builder.http1().timer(TokioTimer::new()).header_read_timeout(idle).preserve_header_case(true).half_close(true);
     // The client sees how the connection has ended.
     drop(builder.serve_connection_with_upgrades(TokioIo::new(client), service).await);
 }
@@ -83,10 +85,10 @@ async fn forward(proxy: &Proxy, way: Way, mut request: Request<Incoming>) -> Res
     response.headers_mut().insert("x-envoy-upstream-service-time", millis.into());
     if response.status() == StatusCode::SWITCHING_PROTOCOLS {
         let (wish, wire) = wish.zip(lease.wire.take()).ok_or(BROKEN)?;
-        let ends = wish.grant(&mut response, *wire);
+        let (ends, figures) = (wish.grant(&mut response, *wire), Arc::clone(&proxy.figures));
         tokio::spawn(async move {
             let (client, server) = ends.await?;
-            Some(both_ways(client, server, idle, &Figure::default()).await)
+            Some(both_ways(client, server, idle, &figures.bytes).await)
         });
     }
     // A server that ignores an unusual body would read it as the next request.

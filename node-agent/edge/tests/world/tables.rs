@@ -56,6 +56,7 @@ pub(crate) fn forwards(at: Ipv4Addr, port: u16, protocol: ProtocolEnum, targets:
         }],
         cookie_key: b"a key".to_vec(),
         cluster: "one".to_owned(),
+        ..Table::default()
     }
 }
 

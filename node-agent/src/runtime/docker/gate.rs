@@ -1,6 +1,6 @@
 //! Security groups and routes: what may come in and go out is a packet filter in the task's own network namespace, which vanishes with
-//! it and holds while this agent is away. Who is in a group is told by labels of the pause containers, of all agents of the
-//! engine: who reaches a task from another machine is in no group. Changes nothing but these filters.
+//! it and holds while this agent is away. The labels of the pause containers, of all agents of the engine, say who is in a group. The network
+//! helper adds the members on other machines. Changes nothing but these filters.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::Ipv4Addr;
@@ -17,7 +17,7 @@ use futures_util::{Stream, StreamExt as _};
 use tokio::task::AbortHandle;
 
 use super::{LABEL_CONTAINER, PAUSE, connection, error, failed};
-use crate::helper::{Helper, Process};
+use crate::helper::{Filter, Helper, Process};
 use crate::namespace::within;
 use crate::netfilter::{self, Chain, Match, Rule, Table, Verdict};
 
@@ -72,7 +72,7 @@ struct Guarded {
     vpc: String,
     ingress: Ingress,
     /// What its namespace has.
-    table: Option<Table>,
+    tables: Option<Vec<Table>>,
 }
 
 #[derive(Debug, Default)]
@@ -90,7 +90,7 @@ pub(crate) struct Gate {
     known: Mutex<Known>,
     /// One filter is written at a time, so that the newest is the last.
     writing: tokio::sync::Mutex<()>,
-    /// Writes the filters if this process may not.
+    /// Writes the filters, unless it can't be started.
     helper: Option<Arc<Helper>>,
 }
 
@@ -106,12 +106,16 @@ impl Gate {
     }
 
     /// Replaces tables in the namespace of a container's process.
-    async fn replace(&self, container: &str, pid: i64, tables: Vec<Table>) -> std::io::Result<()> {
-        let own = tables.clone();
-        match (within(container, pid, move || own.iter().try_for_each(netfilter::replace)).await, &self.helper) {
-            (Err(_), Some(helper)) => helper.filter(Process { container: container.to_owned(), pid }, tables).await,
-            (written, _) => written,
+    async fn replace(&self, (container, pid): (&str, i64), vpc: &str, tables: Vec<Table>) -> std::io::Result<()> {
+        let mut refusal = None;
+        if let Some(helper) = &self.helper {
+            let process = Process { container: container.to_owned(), pid };
+            let filter = Filter { process, vpc_id: vpc.to_owned(), tables: tables.clone() };
+            let Err(error) = helper.filter(filter).await else { return Ok(()) };
+            refusal = Some(error);
         }
+        let written = within(container, pid, move || tables.iter().try_for_each(netfilter::replace)).await;
+        written.map_err(|error| refusal.unwrap_or(error))
     }
 
     fn locked(&self) -> std::sync::MutexGuard<'_, Known> {
@@ -132,11 +136,12 @@ impl Gate {
             self.forget(task.task_arn());
             return Ok(());
         };
-        if ingress.rules.iter().any(|rule| !rule.referenced_group_id.is_empty()) {
+        let outgoing = ingress.egress.iter().flat_map(|egress| &egress.rules);
+        if ingress.rules.iter().chain(outgoing).any(|rule| !rule.referenced_group_id.is_empty()) {
             self.watch(docker).await?;
         }
         let guarded =
-            Guarded { container: container.to_owned(), pid, vpc: task.assigned.vpc_id.clone(), ingress, table: None };
+            Guarded { container: container.to_owned(), pid, vpc: task.assigned.vpc_id.clone(), ingress, tables: None };
         self.locked().guarded.insert(task.task_arn().to_owned(), guarded);
         let written = self.write(task.task_arn()).await;
         written.map_err(|cause| {
@@ -152,9 +157,8 @@ impl Gate {
     pub(crate) async fn open(&self, task_arn: &str, (container, pid): (&str, i64)) -> std::io::Result<()> {
         let _turn = self.writing.lock().await;
         self.forget(task_arn);
-        let all = Rule { matches: Vec::new(), verdict: Verdict::Accept };
-        let table = Table { name: TABLE.into(), chain: Chain::Input, sets: Vec::new(), rules: vec![all] };
-        self.replace(container, pid, vec![table, egress(&[])]).await
+        let tables = vec![open(TABLE, Chain::Input), routes(&[]), open(EGRESS_TABLE, Chain::Output)];
+        self.replace((container, pid), "", tables).await
     }
 
     /// The task's namespace is gone, or about to go.
@@ -168,14 +172,24 @@ impl Gate {
         let due = {
             let known = self.locked();
             let Some(task) = known.guarded.get(task_arn) else { return Ok(()) };
-            let table = table(&task.ingress, &task.vpc, known.members.values());
-            (task.table.as_ref() != Some(&table))
-                .then(|| (task.container.clone(), task.pid, table, egress(&task.ingress.reachable)))
+            let members = known.members.values();
+            let egress = task
+                .ingress
+                .egress
+                .as_ref()
+                .map(|egress| table(Chain::Output, &egress.rules, &task.vpc, members.clone()));
+            let tables = vec![
+                table(Chain::Input, &task.ingress.rules, &task.vpc, members),
+                routes(&task.ingress.reachable),
+                egress.unwrap_or_else(|| open(EGRESS_TABLE, Chain::Output)),
+            ];
+            (task.tables.as_ref() != Some(&tables))
+                .then(|| (task.container.clone(), task.pid, task.vpc.clone(), tables))
         };
-        let Some((container, pid, table, egress)) = due else { return Ok(()) };
-        self.replace(&container, pid, vec![table.clone(), egress]).await?;
+        let Some((container, pid, vpc, tables)) = due else { return Ok(()) };
+        self.replace((&container, pid), &vpc, tables.clone()).await?;
         if let Some(task) = self.locked().guarded.get_mut(task_arn).filter(|task| task.pid == pid) {
-            task.table = Some(table);
+            task.tables = Some(tables);
         }
         Ok(())
     }
@@ -275,10 +289,37 @@ async fn keep_up<E>(gate: &Weak<Gate>, mut events: impl Stream<Item = Result<Eve
 }
 
 const TABLE: &str = "drydock-ingress";
+const EGRESS_TABLE: &str = "drydock-egress-rules";
+const ROUTES_TABLE: &str = "drydock-egress";
 
-/// The filter of a task: answers, what its containers say to each other, and what the rules let in.
-fn table<'a>(ingress: &Ingress, vpc: &str, members: impl Iterator<Item = &'a Member>) -> Table {
-    let rules = &ingress.rules;
+fn accept(matches: Vec<Match>) -> Rule {
+    Rule { matches, verdict: Verdict::Accept }
+}
+
+/// A table that lets everything pass.
+fn open(name: &'static str, chain: Chain) -> Table {
+    Table { name: name.into(), chain, sets: Vec::new(), rules: vec![accept(Vec::new())] }
+}
+
+/// The traffic that passes whatever the rules are: responses, and what the task's containers say to each other. As in a VPC, the task can
+/// also resolve names and reach its agent.
+fn always(chain: Chain) -> Vec<Vec<Match>> {
+    const DNS: u16 = 53;
+    if chain == Chain::Input {
+        return vec![vec![Match::Established], vec![Match::Loopback]];
+    }
+    vec![
+        vec![Match::Established],
+        vec![Match::ToLoopback],
+        // What is led to the own machine still has the device that it was meant for.
+        vec![Match::Ipv4, Match::Destination(Ipv4Addr::LOCALHOST)],
+        vec![Match::Protocol(17), Match::Ports(DNS, DNS)],
+        vec![Match::Protocol(6), Match::Ports(DNS, DNS)],
+    ]
+}
+
+/// The filter for the rules of one direction.
+fn table<'a>(chain: Chain, rules: &[IngressRule], vpc: &str, members: impl Iterator<Item = &'a Member>) -> Table {
     let named: BTreeSet<&str> =
         rules.iter().map(|rule| &*rule.referenced_group_id).filter(|id| !id.is_empty()).collect();
     let mut sets: BTreeMap<&str, BTreeSet<Ipv4Addr>> = named.into_iter().map(|id| (id, BTreeSet::new())).collect();
@@ -289,35 +330,30 @@ fn table<'a>(ingress: &Ingress, vpc: &str, members: impl Iterator<Item = &'a Mem
             }
         }
     }
-    let accept = |matches| Rule { matches, verdict: Verdict::Accept };
-    let always = [accept(vec![Match::Established]), accept(vec![Match::Loopback])];
     Table {
-        name: TABLE.into(),
-        chain: Chain::Input,
+        name: if chain == Chain::Input { TABLE } else { EGRESS_TABLE }.into(),
+        chain,
         sets: sets.into_iter().map(|(group, set)| (group.to_owned(), set.into_iter().collect())).collect(),
-        rules: always.into_iter().chain(rules.iter().filter_map(|rule| Some(accept(matches(rule)?)))).collect(),
+        rules: always(chain)
+            .into_iter()
+            .chain(rules.iter().filter_map(|rule| matches(chain, rule)))
+            .map(accept)
+            .collect(),
     }
 }
 
-/// What a task can send: everything, or where ranges are named, only to these. Names are resolved all the same, as in a VPC, and
-/// its agent answers.
-fn egress(reachable: &[String]) -> Table {
-    const DNS: u16 = 53;
-    let always = [
-        vec![Match::Established],
-        vec![Match::ToLoopback],
-        // What is led to the own machine still has the device that it was meant for.
-        vec![Match::Ipv4, Match::Destination(Ipv4Addr::LOCALHOST)],
-        vec![Match::Protocol(17), Match::Ports(DNS, DNS)],
-    ];
+/// Where a task's routes lead: everywhere, or only to the ranges that are named.
+fn routes(reachable: &[String]) -> Table {
+    if reachable.is_empty() {
+        return open(ROUTES_TABLE, Chain::Output);
+    }
     let ranges = reachable.iter().filter_map(|range| Some(vec![Match::Ipv4, Match::Towards(range.parse().ok()?)]));
-    let all = if reachable.is_empty() { vec![Vec::new()] } else { always.into_iter().chain(ranges).collect() };
-    let rules = all.into_iter().map(|matches| Rule { matches, verdict: Verdict::Accept }).collect();
-    Table { name: "drydock-egress".into(), chain: Chain::Output, sets: Vec::new(), rules }
+    let rules = always(Chain::Output).into_iter().chain(ranges).map(accept).collect();
+    Table { name: ROUTES_TABLE.into(), chain: Chain::Output, sets: Vec::new(), rules }
 }
 
-/// What a rule lets in. `None` where it can't be read: then it lets in nothing.
-fn matches(rule: &IngressRule) -> Option<Vec<Match>> {
+/// What a rule allows. `None` where it can't be read: then it allows nothing.
+fn matches(chain: Chain, rule: &IngressRule) -> Option<Vec<Match>> {
     let mut all = vec![Match::Ipv4];
     let protocol = match rule.ip_protocol.as_str() {
         "-1" => None,
@@ -326,11 +362,12 @@ fn matches(rule: &IngressRule) -> Option<Vec<Match>> {
         "udp" => Some(17),
         _ => return None,
     };
-    if rule.referenced_group_id.is_empty() {
-        all.push(Match::Source(rule.cidr_ipv4.parse().ok()?));
-    } else {
-        all.push(Match::From(rule.referenced_group_id.clone()));
-    }
+    all.push(match (chain, rule.referenced_group_id.as_str()) {
+        (Chain::Input, "") => Match::Source(rule.cidr_ipv4.parse().ok()?),
+        (Chain::Input, group) => Match::From(group.to_owned()),
+        (_, "") => Match::Towards(rule.cidr_ipv4.parse().ok()?),
+        (_, group) => Match::To(group.to_owned()),
+    });
     all.extend(protocol.map(Match::Protocol));
     let ports = (u16::try_from(rule.from_port).ok()?, u16::try_from(rule.to_port).ok()?);
     if matches!(protocol, Some(6 | 17)) && ports != (0, u16::MAX) {
@@ -355,7 +392,7 @@ mod tests {
     use futures_util::stream::poll_fn;
 
     use super::{EventMessage, Gate, Guarded, Member, keep_up, table};
-    use crate::netfilter::Match;
+    use crate::netfilter::{Chain, Match};
 
     /// A process in a network namespace of its own; none where that isn't allowed.
     fn elsewhere() -> Option<std::process::Child> {
@@ -386,7 +423,7 @@ mod tests {
         let gate = Arc::new(Gate::default());
         // For a moment its process can't be found.
         let guarded =
-            Guarded { container: String::new(), pid: 0, vpc: String::new(), ingress: Ingress::default(), table: None };
+            Guarded { container: String::new(), pid: 0, vpc: String::new(), ingress: Ingress::default(), tables: None };
         gate.locked().guarded = BTreeMap::from([("task".to_owned(), guarded)]);
         let (asked, mut first) = tokio::sync::mpsc::unbounded_channel();
         let events = poll_fn(move |_| -> Poll<Option<Result<EventMessage, Infallible>>> {
@@ -398,7 +435,7 @@ mod tests {
         first.recv().await.unwrap();
         gate.locked().guarded.get_mut("task").unwrap().pid = process.id().into();
         let deadline = Instant::now() + Duration::from_secs(20);
-        while gate.locked().guarded["task"].table.is_none() {
+        while gate.locked().guarded["task"].tables.is_none() {
             assert!(Instant::now() < deadline, "nobody tries again");
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
@@ -427,13 +464,13 @@ mod tests {
             cidr_ipv4: cidr.into(),
             referenced_group_id: group.into(),
         };
-        let rules = vec![
+        let rules = [
             rule("tcp", (80, 81), "10.0.0.0/8", ""),
             rule("-1", (0, 65_535), "", "sg-app"),
             rule("udp", (0, 65_535), "", "default"),
             rule("later", (0, 65_535), "0.0.0.0/0", ""),
         ];
-        let made = table(&Ingress { rules, reachable: Vec::new() }, "vpc-1", members.iter());
+        let made = table(Chain::Input, &rules, "vpc-1", members.iter());
         let address = |text: &str| vec![text.parse().unwrap()];
         assert_eq!(
             made.sets,

@@ -130,7 +130,12 @@ fn routes() -> Vec<Route> {
 
 /// Whether this machine has a route to a range.
 pub(crate) fn is_routed(range: Cidr) -> bool {
-    routes().iter().any(|route| route.range == range)
+    device_of(range).is_some()
+}
+
+/// The device of this machine's route to a range. For a VPC, that is the bridge of its Docker network.
+pub(crate) fn device_of(range: Cidr) -> Option<String> {
+    routes().into_iter().find(|route| route.range == range).map(|route| route.device)
 }
 
 /// Whether this machine sends by this router what it has no other route for.

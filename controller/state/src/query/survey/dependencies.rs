@@ -49,8 +49,9 @@ impl Survey<'_> {
         let Some(interface) = Interface::of(self.state, revision) else { return Vec::new() };
         let is_open = |entry: &&Entry| {
             let Some((port, groups)) = &entry.listens else { return false };
-            let known = &self.state.names().ingress;
-            let mut rules = groups.iter().filter_map(|group| known.get(self.state.group_name(group))).flatten();
+            let known =
+                groups.iter().filter_map(|group| self.state.security_groups().get(self.state.group_name(group)));
+            let mut rules = known.flat_map(|group| &group.ingress);
             // A rule for all ports, such as that of a default group, says nothing about who uses the database.
             rules.any(|rule| {
                 let is_own = matches!(&rule.source, Source::Group(group) if interface.is_in(group));

@@ -54,7 +54,7 @@ impl<'a> Interface<'a> {
     /// Whether a port is open to a source for which `is_sender` holds. A group whose rules aren't known admits everything.
     fn admits(&self, (protocol, port): (Protocol, u16), is_sender: impl Fn(&Source) -> bool) -> bool {
         self.groups.iter().any(|group| {
-            let rules = self.state.names().ingress.get(group.as_str());
+            let rules = self.state.security_groups().get(group).map(|group| &group.ingress);
             rules.is_none_or(|rules| rules.iter().any(|rule| opens(rule, protocol, port) && is_sender(&rule.source)))
         })
     }
@@ -107,7 +107,7 @@ impl<'a> Survey<'a> {
     /// The rules that are missing for traffic to a service, and for its own calls to other services.
     #[must_use]
     pub fn missing_rules(&self, service: &ServiceRow) -> Vec<MissingRule> {
-        if self.state.names().ingress.is_empty() {
+        if self.state.security_groups().is_empty() {
             return Vec::new();
         }
         let revisions = self.revisions(service);
