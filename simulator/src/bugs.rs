@@ -82,11 +82,13 @@ pub enum Bug {
     WeightsKept,
     /// Controllers carry out what waited for them while they stood still, though its clients have long asked others.
     WaitedServed,
+    /// Resolvers don't hear of the tasks that leave Cloud Map.
+    DeregistrationLost,
 }
 
 impl Bug {
     /// All of them.
-    pub const ALL: [Self; 39] = [
+    pub const ALL: [Self; 40] = [
         Self::AcknowledgeBeforeSync,
         Self::SyncErrorIgnored,
         Self::AppliedBeforeSynced,
@@ -126,11 +128,19 @@ impl Bug {
         Self::DrainForgotten,
         Self::WeightsKept,
         Self::WaitedServed,
+        Self::DeregistrationLost,
     ];
 
     /// Whether only the later editions of the nights can show it.
     pub(crate) const fn is_of_late_editions(self) -> bool {
-        matches!(self, Self::LeavingServed | Self::DrainForgotten | Self::WeightsKept | Self::WaitedServed)
+        matches!(
+            self,
+            Self::LeavingServed
+                | Self::DrainForgotten
+                | Self::WeightsKept
+                | Self::WaitedServed
+                | Self::DeregistrationLost
+        )
     }
 
     /// Whether only one replica has it: alike on all it would be no difference between them.

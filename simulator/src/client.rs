@@ -400,10 +400,11 @@ impl World {
         })
     }
 
-    /// What load balancers lack.
+    /// What load balancers and Cloud Map lack.
     fn unbalanced(&self) -> Option<Command> {
         let has_some = self.plan.edition > 6 && self.is_set_up();
-        self.state().filter(|_| has_some).and_then(balancers::missing)
+        let state = self.state().filter(|_| has_some)?;
+        balancers::missing(state).or_else(|| crate::names::missing(state).filter(|_| self.plan.edition > 9))
     }
 
     /// Whether load balancers lead to all services that are to be behind one.

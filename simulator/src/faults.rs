@@ -55,7 +55,7 @@ pub struct Plan {
     /// deregistered and drained only as their machines were taken away. In the fourth no controller's clock was off by more than a
     /// minute. In the fifth all controllers had the same program, and the same key for secrets. In the sixth there were no load
     /// balancers. In the seventh controllers carried out what had waited while they stood still. In the eighth all
-    /// traffic was shifted at once.
+    /// traffic was shifted at once. In the ninth no service had a name in Cloud Map.
     pub edition: u8,
 }
 
@@ -151,7 +151,7 @@ impl Fault {
 
 impl Plan {
     /// The present edition of the nights.
-    pub const EDITION: u8 = 9;
+    pub const EDITION: u8 = 10;
 
     /// Everything works.
     #[must_use]

@@ -32,6 +32,7 @@ mod faults;
 mod hosts;
 mod leader;
 mod machine;
+mod names;
 mod network;
 mod night;
 mod random;

@@ -177,7 +177,7 @@ impl World {
             last_call: 0,
             highest_told: 0,
             network: Network::default(),
-            ledger: Ledger::default(),
+            ledger: Ledger::with_bug(plan.bug),
             history: History::new(),
             given_up: 0,
             came_late: BTreeSet::new(),

@@ -106,7 +106,7 @@ fn first_failing(bug: Bug) -> Option<(u64, Plan, Box<Violation>)> {
 }
 
 /// What each planted bug violates: any of these.
-const SHOWN: [(Bug, &[&str]); 39] = [
+const SHOWN: [(Bug, &[&str]); 40] = [
     (Bug::AcknowledgeBeforeSync, &["told others what its disk doesn't hold yet", "its disk ends with"]),
     (Bug::SyncErrorIgnored, &["told others what its disk doesn't hold yet", "its disk ends with", "is forgotten"]),
     (Bug::AppliedBeforeSynced, &["its disk ends with"]),
@@ -148,6 +148,7 @@ const SHOWN: [(Bug, &[&str]); 39] = [
     (Bug::DrainForgotten, &["is cut short"]),
     (Bug::WeightsKept, &["add up to 200"]),
     (Bug::WaitedServed, &["gave up long ago"]),
+    (Bug::DeregistrationLost, &["which no running task has"]),
 ];
 
 #[allow(clippy::print_stdout, reason = "seeds to detection")]
@@ -159,6 +160,11 @@ fn are_found(bugs: &[Bug]) {
         let (_, shown) = SHOWN.iter().find(|(bug, _)| *bug == found.bug).unwrap();
         assert!(shown.iter().any(|part| found.what.contains(part)), "{found}");
     }
+}
+
+#[test]
+fn a_resolver_that_answers_with_a_stopped_task_is_found() {
+    are_found(&[Bug::DeregistrationLost]);
 }
 
 /// One bug each in the log, the state, reads, deployments and upgrades.

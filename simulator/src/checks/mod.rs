@@ -1,6 +1,7 @@
 //! The checkers: what must hold at every committed entry, whoever applied it, what must hold of each decision, each disk and
 //! each answer, and what must hold once all is quiet.
 
+mod answers;
 pub(crate) mod decisions;
 mod disk;
 pub(crate) mod rules;
@@ -14,10 +15,12 @@ use drydock_proto::ecs::RunTaskRequest;
 use drydock_state::command::ParameterChange;
 use drydock_state::{Command, Key, Millis, State, TaskKey};
 
+use self::answers::Resolver;
 pub(crate) use self::decisions::check as check_plan;
 pub(crate) use self::disk::Promises;
 use self::time::Lead;
 use self::traffic::Traffic;
+use crate::bugs::Bug;
 use crate::edge::Sent;
 use crate::machine::{Agreed, Entry, decoded};
 
@@ -46,6 +49,7 @@ pub(crate) struct Ledger {
     newest: (u64, Arc<State>),
     time: Lead,
     traffic: Traffic,
+    resolver: Resolver,
     /// The state of the last look at everything.
     looked: Arc<State>,
     leaders: BTreeMap<u64, u64>,
@@ -58,6 +62,13 @@ pub(crate) struct Ledger {
 }
 
 impl Ledger {
+    /// An empty ledger, whose resolver has this bug if it is one of resolvers.
+    pub(crate) fn with_bug(bug: Option<Bug>) -> Self {
+        let mut ledger = Self::default();
+        ledger.resolver.bug = bug;
+        ledger
+    }
+
     /// How many entries were committed.
     pub(crate) fn commits(&self) -> usize {
         self.entries.len()
@@ -94,6 +105,7 @@ impl Ledger {
         }
         let looked = self.time.look(&before, entry, now).and_then(|()| self.look(&before, entry));
         let looked = looked.and_then(|()| self.traffic.look(&before, entry, now));
+        let looked = looked.and_then(|()| self.resolver.look(&before, entry));
         looked.map_err(|why| format!("entry {index}: {why}"))?;
         Ok(None)
     }

@@ -156,11 +156,12 @@ const TABLE: &[Row] = &[
             "drydock-consensus",
             "drydock-engine",
             "drydock-linearizable",
+            "drydock-resolver",
             "drydock-routing",
             SERVICE,
         ],
         // Files alone of all that is outside: a crowd's snapshots don't fit into memory.
-        others: Some(&["http", "prost", "serde", "tempfile"]),
+        others: Some(&["http", "prost", "serde", "serde_json", "tempfile"]),
         never: &["bollard", "clap"],
     },
     Row {
