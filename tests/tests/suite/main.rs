@@ -44,6 +44,7 @@ mod names;
 mod networks;
 mod operations;
 mod order;
+mod overlay;
 mod pagination;
 mod pushes;
 mod recorded;

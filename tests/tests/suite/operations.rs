@@ -89,7 +89,7 @@ fn adapted(text: &str, (address, name, zone): (&str, &str, &str)) -> String {
 }
 
 /// The machines, until they are dropped.
-struct Machines {
+pub(crate) struct Machines {
     folder: TempDir,
     all: Process,
     /// The process, as seen here, in whose namespaces they are.
@@ -100,7 +100,7 @@ struct Machines {
 
 impl Machines {
     /// `None` where this user may make none.
-    async fn start() -> Result<Option<Self>> {
+    pub(crate) async fn start() -> Result<Option<Self>> {
         let folder = TempDir::with_prefix_in("machines-", stage::scratch())?;
         for (name, text) in SCRIPTS {
             std::fs::write(folder.path().join(name), text)?;
@@ -128,7 +128,7 @@ impl Machines {
     }
 
     /// Runs something on a machine. All of it happens in the machine's namespaces, or not at all.
-    fn on(&self, machine: &str, line: &str) -> Result<Run> {
+    pub(crate) fn on(&self, machine: &str, line: &str) -> Result<Run> {
         let set = self.set.get(machine).map_or("", String::as_str);
         let mut command = Command::new("nsenter");
         command.args(["--target", &self.id, "--mount", "--net", "--pid", "sh"]).arg(self.folder.path().join("ssh"));
@@ -138,7 +138,7 @@ impl Machines {
         Run::of(&mut command)
     }
 
-    fn write(&self, machine: &str, path: &Path, text: &str) -> Result<()> {
+    pub(crate) fn write(&self, machine: &str, path: &Path, text: &str) -> Result<()> {
         let passed = self.folder.path().join("passed");
         std::fs::write(&passed, text)?;
         let line = format!("install -D -m 755 '{}' '{}'", passed.display(), path.display());
@@ -172,7 +172,7 @@ impl Machines {
     }
 
     /// Ends everything on them, and removes what they have written.
-    async fn end(self) -> Result<()> {
+    pub(crate) async fn end(self) -> Result<()> {
         self.all.kill()?;
         // What ran there goes a moment later.
         wait::holds("their folders can be removed", READY_MAX, async || {
