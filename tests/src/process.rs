@@ -113,12 +113,7 @@ impl Process {
     /// # Errors
     /// It is gone.
     pub fn cpu_time(&self) -> Result<Duration> {
-        let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.child.id()))?;
-        // The name, in parentheses, may have blanks; user and system time are the 14th and 15th field.
-        let (_, rest) = stat.rsplit_once(')').context("no name")?;
-        let fields: Vec<&str> = rest.split_whitespace().collect();
-        let ticks = |at: usize| fields.get(at).context("too short")?.parse::<u64>().context("not a number");
-        Ok(Duration::from_millis((ticks(11)? + ticks(12)?) * 1_000 / TICKS_A_SECOND))
+        cpu_time_of(self.child.id().into())
     }
 
     /// Bytes that it has caused to be written to disks so far.
@@ -137,6 +132,19 @@ impl Process {
         let tail = &lines[lines.len().saturating_sub(TAIL_LINES_MAX)..];
         eprintln!("--- the end of what {} wrote ({}):\n{}", self.name, self.log.display(), tail.join("\n"));
     }
+}
+
+/// The processor time that any process has used so far.
+///
+/// # Errors
+/// It is gone.
+pub fn cpu_time_of(pid: u64) -> Result<Duration> {
+    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat"))?;
+    // The name, in parentheses, may have blanks; user and system time are the 14th and 15th field.
+    let (_, rest) = stat.rsplit_once(')').context("no name")?;
+    let fields: Vec<&str> = rest.split_whitespace().collect();
+    let ticks = |at: usize| fields.get(at).context("too short")?.parse::<u64>().context("not a number");
+    Ok(Duration::from_millis((ticks(11)? + ticks(12)?) * 1_000 / TICKS_A_SECOND))
 }
 
 impl Drop for Process {
