@@ -109,8 +109,23 @@ def services(call, named):
     call("UpdateService", cluster="default", service="far", networkConfiguration=NETWORK, platformVersion="1.4.0", forceNewDeployment=True,
          capacityProviderStrategy=[{"capacityProvider": "FARGATE", "weight": 1}])
     made = call("CreateTaskSet", cluster="default", service="outside", taskDefinition="job", networkConfiguration=NETWORK, platformVersion="1.4.0",
-         capacityProviderStrategy=[{"capacityProvider": "FARGATE", "weight": 1}], clientToken="set", scale={"value": 0, "unit": "PERCENT"})
+         capacityProviderStrategy=[{"capacityProvider": "FARGATE", "weight": 1}], clientToken="set", serviceRegistries=named,
+         scale={"value": 0, "unit": "PERCENT"})
     call("DescribeTaskSets", cluster="default", service="outside", taskSets=[made["taskSet"]["id"]])
+
+
+def namespaces(call):
+    """A cluster with a default namespace, and two services in that namespace."""
+    defaults = {"namespace": "connected"}
+    call("CreateCluster", clusterName="connected", serviceConnectDefaults=defaults)
+    call("UpdateCluster", cluster="connected", serviceConnectDefaults=defaults)
+    call("DescribeClusters", clusters=["connected"])
+    call("UpdateClusterSettings", cluster="connected", settings=[{"name": "containerInsights", "value": "disabled"}])
+    call("PutClusterCapacityProviders", cluster="connected", capacityProviders=[], defaultCapacityProviderStrategy=[])
+    call("DeleteCluster", cluster="connected")
+    for name in ["first-client", "second-client"]:
+        call("CreateService", cluster="default", serviceName=name, taskDefinition="web:2", desiredCount=0,
+             serviceConnectConfiguration={"enabled": True, "namespace": "connected"})
 
 
 def lists(call, instance):
@@ -118,6 +133,7 @@ def lists(call, instance):
     for operation, filters in [
         ("ListClusters", {}),
         ("ListServices", {"cluster": "default", "resourceManagementType": "CUSTOMER"}),
+        ("ListServicesByNamespace", {"namespace": "connected"}),
         ("ListServiceDeployments", {"cluster": "default", "service": "web", "createdAt": {"after": time.time() - 86_400, "before": 4_000_000_000},
                                     "status": ["SUCCESSFUL", "ROLLBACK_SUCCESSFUL", "STOPPED", "IN_PROGRESS", "PENDING"]}),
         ("ListTasks", {"cluster": "default"}),
@@ -159,4 +175,5 @@ def run(recorder, instance, group):
     task_definitions(call)
     tasks(call, instance)
     services(call, registries(recorder.client("servicediscovery")))
+    namespaces(call)
     lists(call, instance)

@@ -37,11 +37,6 @@ struct Sums {
 #[derive(Debug, Default)]
 pub(crate) struct ServiceConnect(Mutex<BTreeMap<(String, String), Sums>>);
 
-/// A name as the value of a label. The library writes values as they are.
-fn escaped(name: &str) -> String {
-    name.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
-}
-
 impl ServiceConnect {
     pub(crate) fn add(&self, traffic: &EndpointTraffic) {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -62,7 +57,7 @@ impl ServiceConnect {
             return;
         }
         let labels = |(namespace, name): &(String, String)| {
-            vec![("namespace", escaped(namespace)), ("discovery_name", escaped(name))]
+            vec![("namespace", namespace.clone()), ("discovery_name", name.clone())]
         };
         for (at, (name, help, _)) in COUNTS.into_iter().enumerate() {
             let values = all.iter().map(|(key, sums)| (labels(key), sums.counts[at]));

@@ -194,10 +194,11 @@ async fn tasks_end_as_was_done_to_them_and_leave_nothing() -> Result<()> {
         stage.round().await.with_context(|| format!("after {tasks} tasks"))?;
         tasks += AT_ONCE;
     }
-    // The network of the VPC goes with the agent.
-    wait::holds("nothing is left but the VPC's network", SETTLE_MAX, async || {
+    // The network of the VPC and the network helper go with the agent.
+    wait::holds("nothing is left of the tasks", SETTLE_MAX, async || {
         let left = stage.engine.remains()?;
-        ensure!(left.len() <= 1, "{left:?}");
+        let count = |kind: &str| left.iter().filter(|name| name.contains(kind)).count();
+        ensure!(left.len() == count("drydock-vpc-").min(1) + count("drydock-helper-").min(1), "{left:?}");
         Ok(())
     })
     .await?;
