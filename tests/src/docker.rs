@@ -400,13 +400,14 @@ impl Own {
         Ok(all.into_iter().filter_map(Pid::from_raw).collect())
     }
 
-    /// Network namespaces that it holds for containers.
+    /// Network namespaces that it holds for containers. The machine's own, `default`, stays after the first container that shared it.
     ///
     /// # Errors
     /// The mounts can't be read.
     pub fn namespaces(&self) -> Result<usize> {
         let folder = self.folder.path().join("run/netns").display().to_string();
-        Ok(std::fs::read_to_string("/proc/self/mounts")?.lines().filter(|line| line.contains(&folder)).count())
+        let is_held = |line: &&str| line.contains(&folder) && !line.contains("/netns/default ");
+        Ok(std::fs::read_to_string("/proc/self/mounts")?.lines().filter(is_held).count())
     }
 
     /// The devices of its networks.
