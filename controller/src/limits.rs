@@ -196,6 +196,8 @@ pub const SESSION_STALL_MAX: Duration = Duration::from_secs(30);
 
 /// Wait for a state that was confirmed to be applied here, too.
 pub const READ_INDEX_WAIT_MAX: Duration = Duration::from_secs(5);
+/// How long a follower waits for the leader's newest entry before it answers a read on the AWS port from its own state.
+pub const CATCH_UP_WAIT_MAX: Duration = Duration::from_secs(2);
 /// Wait for the entry of `drydock-min-index`; then the read fails with `UNAVAILABLE`.
 pub const MIN_INDEX_WAIT_MAX: Duration = Duration::from_secs(5);
 /// After a forwarded write, wait for it to be applied here, too, so that the same client reads its own write from the

@@ -9,7 +9,7 @@ use crate::api::context::Freshness;
 use crate::api::errors::ApiError;
 use crate::caller::Caller;
 use crate::core::Core;
-use crate::limits::MIN_INDEX_WAIT_MAX;
+use crate::limits::{CATCH_UP_WAIT_MAX, MIN_INDEX_WAIT_MAX};
 use crate::view::Version;
 use crate::write::Answer;
 use crate::{caller_identity, extensions, log_groups, parameters, secrets};
@@ -47,6 +47,14 @@ impl Core {
             return self.read_in(&newest, &request, caller);
         }
         answer
+    }
+
+    /// Lets a follower apply the writes that other controllers have acknowledged. AWS's clients can't ask for a strong read, and may
+    /// reach another controller with each request. Without a leader, the follower keeps answering from the state that it has.
+    pub(crate) async fn catch_up(&self) {
+        if self.leaderships.now().leader.is_some_and(|leader| leader != self.me) {
+            drop(tokio::time::timeout(CATCH_UP_WAIT_MAX, self.read_strong()).await);
+        }
     }
 
     fn read_in(&self, version: &Version, request: &Request, caller: &Caller) -> Result<Answer, ApiError> {

@@ -298,8 +298,11 @@ async fn call(
             core.standstill.check_client(&core.clock, head.extensions.get().copied())?;
             core.write(request, caller).await
         }
-        // A lock is read as it is now, whichever controller is asked.
-        false => core.read(request, caller, Freshness { strong: operation.name == "GetItem", min_index: 0 }).await,
+        false => {
+            core.catch_up().await;
+            // A lock must never be read from an old state, even while there is no leader.
+            core.read(request, caller, Freshness { strong: operation.name == "GetItem", min_index: 0 }).await
+        }
     };
     let mut response = answered?.response;
     health::leave_out_words(&mut response);

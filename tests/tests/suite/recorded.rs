@@ -7,7 +7,8 @@ use anyhow::{Result, ensure};
 use drydock_tests::aws_clients::{Stack, Tool, client};
 use drydock_tests::cluster::{Cluster, Member, Options, READY_MAX};
 use drydock_tests::process::Run;
-use drydock_tests::{wait, workspace};
+use drydock_tests::{aws_port, wait, workspace};
+use serde_json::json;
 
 use crate::stacks::{opentofu, terraform};
 
@@ -39,6 +40,27 @@ async fn boto3_reads_back_what_is_recorded() -> Result<()> {
         Ok(())
     })
     .await?;
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn followers_list_what_the_leader_has_just_acknowledged() -> Result<()> {
+    let mut cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
+    let leader = cluster.leader().await?;
+    let call = |at: usize, operation: &str, request| {
+        let address = &cluster.controllers[at % 3].aws_address;
+        aws_port::call_in(address, "us-east-1/events", &format!("AWSEvents.{operation}"), &request)?.json()
+    };
+    for round in 0..100 {
+        let description = round.to_string();
+        call(
+            leader,
+            "PutRule",
+            json!({ "Name": "r", "Description": description, "ScheduleExpression": "rate(1 day)" }),
+        )?;
+        let listed = call(leader + 1 + round % 2, "ListRules", json!({}))?;
+        assert_eq!(listed["Rules"][0]["Description"], description, "{listed}");
+    }
     cluster.finish().await
 }
 
