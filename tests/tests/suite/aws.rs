@@ -121,6 +121,7 @@ async fn the_aws_cli_walks_from_a_cluster_to_a_rollback() -> Result<()> {
 
 /// On Docker the waiters end when the containers run, and when they don't any more.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn what_the_waiters_wait_for_is_there() -> Result<()> {
     if !is_installed("aws") {
         drydock_tests::skipped("the AWS CLI isn't installed");

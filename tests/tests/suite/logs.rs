@@ -68,6 +68,7 @@ fn numbered(messages: &[String]) -> Result<usize> {
 
 // rule: 2.6/awslogs-delivery
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn simulated_containers_are_in_cloudwatch_logs() -> Result<()> {
     let mut cluster = Cluster::start(Options { controllers: 3, instances: 2, ..Options::default() }).await?;
     let ecs = Ecs { apis: cluster.apis()? };

@@ -245,6 +245,7 @@ impl Machines {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn the_operators_page_works_as_typed() -> Result<()> {
     let _stage = Stage::share(false).await?;
     let Some(mut machines) = Machines::start().await? else {
