@@ -15,6 +15,7 @@ import os
 import re
 import sys
 
+import sqs_query
 import wire
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -486,6 +487,8 @@ def files():
         model = read_model(*service["model"])
         for name in EXTRA_VALUES.keys() & model["shapes"].keys():
             model["shapes"][name].get("enum", []).extend(EXTRA_VALUES[name])
+        if package == "sqs":
+            sqs_query.restore(model)
         table = wire.table(model, [], declared(package))
         yield os.path.join(folder(package), "wire.txt"), head + table + "\n"
 

@@ -6,6 +6,7 @@
 //! called at their `run` and nowhere else, but for what a service waits for, which a rehearsal asks the controller's code.
 
 pub mod arguments;
+pub mod aws_flags;
 pub mod ci;
 pub mod client;
 pub mod commands;

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use drydock_controller::RunError;
 use drydock_controller::config::{
-    AwsPort, Config as ControllerConfig, InitialController, LogStoreKind, check_fallback, check_keys, check_public_name,
+    AwsPort, Config as ControllerConfig, InitialController, LogStoreKind, check_public_name,
 };
 use drydock_edge::config::{Config as EdgeConfig, Listen};
 use drydock_node_agent::AgentError;
@@ -21,6 +21,7 @@ use tokio::sync::oneshot;
 use tracing_subscriber::EnvFilter;
 
 use crate::arguments::Options;
+use crate::aws_flags::AwsFlags;
 use crate::commands::flags;
 use crate::failure::Failure;
 use crate::huge_pages;
@@ -102,59 +103,6 @@ pub struct ControllerFlags {
     /// Ends when stdin ends: for a supervisor that holds it.
     #[arg(long, hide = true)]
     exit_with_parent: bool,
-}
-
-/// What the port for AWS's clients is told beside its address.
-#[derive(Debug, Default, Clone, clap::Args)]
-pub struct AwsFlags {
-    /// AWS's clients must sign with a key of this file, which has the form of AWS's shared credentials file [any credentials
-    /// are taken]. The other ports have no authentication.
-    #[arg(long, value_name = "FILE")]
-    require_signature: Option<PathBuf>,
-    /// Throttles AWS's clients by the token buckets that AWS publishes, each controller for itself, so that they can be
-    /// rehearsed with ThrottlingException.
-    #[arg(long)]
-    aws_throttling: bool,
-    /// Another local cloud, such as moto's server or LocalStack, that gets the requests for services that Drydock doesn't have, as
-    /// http://127.0.0.1:5000 [they are refused].
-    #[arg(long, visible_alias = "beyond", value_name = "URL", value_parser = fallback_endpoint)]
-    fallback_endpoint: Option<String>,
-}
-
-impl AwsFlags {
-    /// The settings of a port; flags win.
-    #[must_use]
-    pub fn over(&self, port: AwsPort) -> AwsPort {
-        AwsPort {
-            require_signature: self.require_signature.clone().or(port.require_signature),
-            throttling: self.aws_throttling || port.throttling,
-            fallback_endpoint: self.fallback_endpoint.clone().or(port.fallback_endpoint),
-            ..port
-        }
-    }
-
-    /// Whether the port serves the dashboard: a browser can't sign.
-    #[must_use]
-    pub const fn serves_dashboard(&self) -> bool {
-        self.require_signature.is_none()
-    }
-
-    /// Whether anything is asked for.
-    #[must_use]
-    pub fn are_given(&self) -> bool {
-        self.require_signature.is_some() || self.aws_throttling || self.fallback_endpoint.is_some()
-    }
-
-    /// The same for processes that are started elsewhere.
-    ///
-    /// # Errors
-    /// The file of keys can't be used: before anything is started for it.
-    pub fn checked(self) -> Result<Self, Failure> {
-        let Some(file) = &self.require_signature else { return Ok(self) };
-        check_keys(file).map_err(|error| Failure::Usage(error.to_string()))?;
-        let file = std::path::absolute(file).map_err(Failure::system(format!("can't find {}", file.display())))?;
-        Ok(Self { require_signature: Some(file), ..self })
-    }
 }
 
 /// Stores of the raft log.
@@ -442,10 +390,6 @@ fn log_to_stderr() {
 /// It is none.
 pub fn public_name(text: &str) -> Result<String, String> {
     check_public_name(text).map(|()| text.to_owned()).map_err(|error| error.0)
-}
-
-fn fallback_endpoint(text: &str) -> Result<String, String> {
-    check_fallback(text).map(|_| text.to_owned()).map_err(|error| error.0)
 }
 
 fn initial(text: &str) -> Result<InitialController, String> {

@@ -1,6 +1,7 @@
 //! What a controller is told at its start. Read from a file or flags by whoever starts it; nothing here decides
 //! anything that replicas must agree on, but for what is put into the replicated state once, at the bootstrap.
 
+use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
@@ -95,17 +96,44 @@ pub struct AwsPort {
     #[serde(default)]
     #[serde(alias = "beyond")]
     pub fallback_endpoint: Option<String>,
+    /// Addresses for single services, by the names that the services have in signatures. They win over `fallback_endpoint`.
+    #[serde(default)]
+    pub service_endpoints: BTreeMap<String, String>,
+    /// Services that Drydock serves itself although there is a `fallback_endpoint`.
+    #[serde(default)]
+    pub keep: Vec<String>,
 }
 
 impl AwsPort {
     /// An address, and nothing else asked for.
     #[must_use]
     pub fn at(listen: SocketAddr) -> Self {
-        Self { listen, reset: false, require_signature: None, throttling: false, fallback_endpoint: None }
+        Self {
+            listen,
+            reset: false,
+            require_signature: None,
+            throttling: false,
+            fallback_endpoint: None,
+            service_endpoints: BTreeMap::new(),
+            keep: Vec::new(),
+        }
     }
 
-    fn check(&self) -> Result<(), ConfigError> {
-        let Some(url) = &self.fallback_endpoint else { return Ok(()) };
+    /// The addresses to which requests are handed on.
+    pub(crate) fn other_clouds(&self) -> impl Iterator<Item = &String> {
+        self.fallback_endpoint.iter().chain(self.service_endpoints.values())
+    }
+
+    /// Checks the settings for other clouds.
+    ///
+    /// # Errors
+    /// An address or the name of a service can't be used.
+    pub fn check(&self) -> Result<(), ConfigError> {
+        crate::aws::fallback::Fallbacks::check(self)?;
+        self.other_clouds().try_for_each(|url| self.check_other_cloud(url))
+    }
+
+    fn check_other_cloud(&self, url: &str) -> Result<(), ConfigError> {
         let (host, port) = check_fallback(url)?;
         let own = self.listen.ip();
         let is_own = host

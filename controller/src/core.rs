@@ -30,6 +30,7 @@ use crate::leadership::Leaderships;
 use crate::limits::{LEADER_WAIT_MAX, READ_INDEX_WAIT_MAX};
 use crate::machine::DirtyFeed;
 use crate::members::Directory;
+use crate::messaging::Messaging;
 use crate::metrics::Metrics;
 use crate::peer_watch;
 use crate::peers::Links;
@@ -79,6 +80,7 @@ pub(crate) struct Core {
     pub(crate) vault: Vault,
     pub(crate) metrics: Metrics,
     pub(crate) execs: Execs,
+    pub(crate) messaging: Messaging,
     pub(crate) edges: Edges,
     pub(crate) certificates: Certificates,
     pub(crate) tickets: Tickets,
@@ -92,6 +94,7 @@ impl Core {
         tokio::select! {
             never = self.standstill.watch(&self.clock) => never,
             never = peer_watch::watch(self) => never,
+            never = self.watch_queues() => never,
             never = self.disk.watch() => never,
         }
     }

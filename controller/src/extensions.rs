@@ -36,6 +36,9 @@ impl Core {
             ));
         }
         self.prepare_authority(request, caller, term).await?;
+        if let Some(last) = self.in_parts(request, caller, term).await? {
+            return Ok(Cow::Owned(last));
+        }
         Ok(Box::pin(self.with_appspec(request)).await?.map_or(Cow::Borrowed(request), Cow::Owned))
     }
 

@@ -56,6 +56,7 @@ mod log_groups;
 mod machine;
 mod members;
 mod membership;
+mod messaging;
 mod metrics;
 mod names;
 mod parameters;

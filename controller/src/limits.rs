@@ -184,6 +184,27 @@ pub const REQUESTS_IN_FLIGHT_MAX: usize = 4_000;
 /// Bytes of writes under way at once (a single larger one still goes alone). At the bound as above.
 pub const REQUEST_BYTES_IN_FLIGHT_MAX: usize = 16 * 1024 * 1024;
 
+// --- Queues and topics -----------------------------------------------------------------------------------------
+
+/// Slots for the writes to queues and topics that one controller's clients have under way. Further writes wait for a slot.
+pub const MESSAGE_SLOTS: u32 = 128;
+/// A write takes one slot for each of this many bytes.
+pub const MESSAGE_SLOT_BYTES: usize = 8 * 1024;
+/// A write that has waited this long for its slots is throttled.
+pub const MESSAGE_SLOT_WAIT_MAX: Duration = Duration::from_secs(10);
+/// Long polls that wait at one controller. Further long polls are throttled.
+pub const LONG_POLLS_MAX: usize = 5_000;
+/// The pause after a long poll's write found no message. This controller's clock may be ahead of the leader's.
+pub const LONG_POLL_PAUSE: Duration = Duration::from_millis(10);
+/// Requests to HTTP endpoints that the leader makes at once. Further requests wait.
+pub const OUTBOX_ATTEMPTS_MAX: usize = 128;
+/// The same limit for one subscription, so that a slow endpoint doesn't hold up the other endpoints.
+pub const OUTBOX_ATTEMPTS_PER_OWNER_MAX: usize = 8;
+/// An attempt without a response in this time has failed.
+pub const OUTBOX_RESPONSE_MAX: Duration = Duration::from_secs(15);
+/// The shortest time between two looks at the outbox.
+pub const OUTBOX_PAUSE: Duration = Duration::from_millis(20);
+
 // --- Agents ----------------------------------------------------------------------------------------------------
 
 /// Messages that wait for one agent. A log read is refused, an acknowledgement left out (the agent reports again), a

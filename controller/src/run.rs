@@ -17,8 +17,8 @@ use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
+use crate::aws::fallback::Fallbacks;
 use crate::aws::gate::Gate;
-use crate::aws::other_cloud::OtherCloud;
 use crate::aws::session::tickets::Tickets;
 use crate::blobs::{Blobs, upkeep};
 use crate::certificates::Certificates;
@@ -51,7 +51,7 @@ use crate::{files, foreign, founding, leader, membership, recovery};
 pub struct Listeners {
     api: TcpListener,
     peer: TcpListener,
-    aws: Option<(TcpListener, Gate, Option<OtherCloud>)>,
+    aws: Option<(TcpListener, Gate, Fallbacks)>,
 }
 
 impl Listeners {
@@ -69,9 +69,8 @@ impl Listeners {
     ) -> Result<Self, RunError> {
         let aws = match &config.aws {
             Some(aws) => {
-                let fallback_endpoint =
-                    aws.fallback_endpoint.as_deref().map(|url| OtherCloud::at(url, files::limit())).transpose()?;
-                Some((listen("AWS", aws.listen)?, Gate::of(aws)?, fallback_endpoint))
+                let fallbacks = Fallbacks::of(aws)?;
+                Some((listen("AWS", aws.listen)?, Gate::of(aws)?, fallbacks))
             }
             None => None,
         };
@@ -357,7 +356,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         .map_err(|source| RunError::DataDir { path: config.data_dir.clone(), source })?;
     let (identity, start) = first_or_again(config).await?;
     let founds = matches!(start, Start::Bootstrap(_));
-    let (directory, metrics) = (Directory::default(), Metrics::new());
+    let (directory, metrics, store) = (Directory::default(), Metrics::new(), store_of(config.log_store));
     let links = Links::new(directory.clone(), tokio::runtime::Handle::current());
     let (view, events) = (View::new(empty_state(), 0), EventRing::new(0));
     let (leaderships, dirty) = (Leaderships::new(), DirtyFeed::default());
@@ -365,7 +364,6 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let told = (leaderships.clone(), directory.clone(), dirty.clone());
     let machine = Machine::new(view.clone(), events.clone(), told, metrics.clone());
     let (raft, invocations) = (metrics.raft.clone(), machine.invocations.clone());
-    let store = store_of(config.log_store);
     let options = NodeOptions {
         data_dir: config.data_dir.clone(),
         store,
@@ -396,7 +394,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         fingerprint: credentials.fingerprint,
         scope: Scope { region: config.region.clone(), account: config.account_id.clone() },
         aws_url: addresses.aws,
-        hands_on: config.aws.as_ref().is_some_and(|port| port.fallback_endpoint.is_some()),
+        hands_on: config.aws.as_ref().is_some_and(|port| port.other_clouds().next().is_some()),
         public_names: Arc::new(config.known_names()),
         settings: config.settings.clone(),
         handle: handle.clone(),
@@ -418,6 +416,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         vault: Vault::of(config.secrets_key.as_deref())?,
         metrics,
         execs: Execs::default(),
+        messaging: Default::default(),
         edges: Edges::default(),
         certificates: Certificates::default(),
         tickets: Tickets::default(),

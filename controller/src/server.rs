@@ -24,8 +24,8 @@ use crate::api::directory::DirectoryApi;
 use crate::api::edges::EdgeApi;
 use crate::api::operations::Operations;
 use crate::api::store::StoreApi;
+use crate::aws::fallback::Fallbacks;
 use crate::aws::gate::Gate;
-use crate::aws::other_cloud::OtherCloud;
 use crate::blobs::peers::BlobService;
 use crate::browsers::NoPages;
 use crate::caller::Caller;
@@ -76,12 +76,12 @@ pub enum ServeError {
 pub(crate) async fn serve_clients(
     core: Arc<Core>,
     api: TcpListener,
-    aws: Option<(TcpListener, Gate, Option<OtherCloud>)>,
+    aws: Option<(TcpListener, Gate, Fallbacks)>,
     stop: CancellationToken,
 ) -> Result<(), ServeError> {
     let aws = async {
-        if let Some((listener, gate, fallback_endpoint)) = aws {
-            crate::aws::serve(Arc::clone(&core), listener, gate, fallback_endpoint, stop.clone()).await;
+        if let Some((listener, gate, fallbacks)) = aws {
+            crate::aws::serve(Arc::clone(&core), listener, gate, fallbacks, stop.clone()).await;
         }
         Ok(())
     };

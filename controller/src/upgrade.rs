@@ -3,6 +3,7 @@
 
 use std::sync::atomic::Ordering;
 
+use drydock_model::error::AwsError;
 use drydock_proto::control::FinishUpgradeResponse;
 use drydock_state::command::SCHEMA;
 use drydock_state::{Command, Envelope, Outcome};
@@ -14,6 +15,7 @@ use crate::caller::Caller;
 use crate::core::Core;
 use crate::limits::MEMBERSHIP_MAX;
 use crate::propose::Stamp;
+use crate::view::Version;
 
 /// Why something waits for an upgrade to be over.
 pub(crate) const UPGRADE_FIRST: &str = "this can be done once all controllers have this release: upgrade the others";
@@ -96,20 +98,29 @@ impl Core {
             return Ok(false);
         }
         let version = self.view.now();
-        let refusal = |schema: u32| {
-            let (scope, principal) = (caller.scope.clone(), caller.principal.clone());
-            let (epoch, now_ms, seed) = (stamp.term, stamp.now_ms, stamp.seed);
-            let envelope = Envelope { epoch, now_ms, seed, schema, scope, caller: principal, command: command.clone() };
-            match version.state.clone().apply(version.index + 1, epoch, &envelope).ok()?.outcome {
-                Outcome::Refused(error) => Some(error),
-                _ => None,
-            }
-        };
+        let refusal = |schema| refusal(&version, stamp, caller, command, schema);
         let Some(before) = refusal(version.state.schema()) else { return Ok(false) };
         match refusal(SCHEMA) {
             Some(now) if now != before => Err(now.into()),
             now => Ok(now.is_none()),
         }
+    }
+}
+
+/// Applies a command to a copy of the state, and returns the reason if the command is refused.
+pub(crate) fn refusal(
+    version: &Version,
+    stamp: &Stamp,
+    caller: &Caller,
+    command: &Command,
+    schema: u32,
+) -> Option<AwsError> {
+    let (scope, principal) = (caller.scope.clone(), caller.principal.clone());
+    let (epoch, now_ms, seed) = (stamp.term, stamp.now_ms, stamp.seed);
+    let envelope = Envelope { epoch, now_ms, seed, schema, scope, caller: principal, command: command.clone() };
+    match version.state.clone().apply(version.index + 1, epoch, &envelope).ok()?.outcome {
+        Outcome::Refused(error) => Some(error),
+        _ => None,
     }
 }
 

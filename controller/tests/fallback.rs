@@ -162,6 +162,31 @@ async fn what_isn_t_here_is_handed_on_as_it_came() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_service_can_stay_here_or_have_its_own_endpoint() {
+    let (default, listener) = (other_cloud().await, TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let own = format!("http://{}", listener.local_addr().unwrap());
+    tokio::spawn(async move { axum::serve(listener, Router::new().fallback(async || StatusCode::ACCEPTED)).await });
+    for (default, expected) in [(Some(default), [200, 202, 418]), (None, [200, 202, 200])] {
+        let cluster = Cluster::start_with(1, |config| {
+            let port = config.aws.as_mut().unwrap();
+            port.fallback_endpoint.clone_from(&default);
+            port.service_endpoints.insert("dynamodb".to_owned(), own.clone());
+            for (kept, is_valid) in [("queues", false), ("dynamodb", false), ("sqs", true)] {
+                port.keep = vec![kept.to_owned()];
+                assert_eq!(port.check().is_ok(), is_valid, "{kept}");
+            }
+        })
+        .await;
+        let targets = ["AmazonSQS.ListQueues", "DynamoDB_20120810.ListTables", "AWSEvents.ListRules"];
+        for (target, status) in targets.into_iter().zip(expected) {
+            let headers = [&format!("X-Amz-Target: {target}"), "Content-Length: 0"];
+            assert_eq!(ask(&cluster.members[0], "POST /", &headers, b"").await.status, status, "{target}");
+        }
+        cluster.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cloud_that_is_away_or_drydock_itself_is_told() {
     // A port that is taken, and where nobody listens.
     let taken = TcpSocket::new_v4().unwrap();

@@ -2,7 +2,6 @@
 the endpoints of the controllers; each call goes to the next one.
 """
 import itertools
-import json
 import sys
 
 import boto3
@@ -38,17 +37,6 @@ def refused(code, call, **arguments):
     raise AssertionError((code, arguments, answer))
 
 
-def queues():
-    sqs = Service("sqs")
-    refused("AWS.SimpleQueueService.NonExistentQueue", sqs.get_queue_url, QueueName="jobs")
-    policy = json.dumps({"maxReceiveCount": 5, "deadLetterTargetArn": "arn:aws:sqs:us-east-1:000000000000:dead"})
-    url = sqs.create_queue(QueueName="jobs", Attributes={"RedrivePolicy": policy, "DelaySeconds": "5"})["QueueUrl"]
-    found = sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["RedrivePolicy", "DelaySeconds"])["Attributes"]
-    assert found == {"RedrivePolicy": policy, "DelaySeconds": "5"}, found
-    refused("UnknownOperationException", sqs.send_message, QueueUrl=url, MessageBody="x")
-    sqs.delete_queue(QueueUrl=url)
-
-
 def alarms():
     cloudwatch = Service("cloudwatch")
     alarm = {
@@ -62,17 +50,6 @@ def alarms():
     assert found["AlarmConfigurationUpdatedTimestamp"].year > 2000, found
     refused("ResourceNotFound", cloudwatch.get_dashboard, DashboardName="none")
     cloudwatch.delete_alarms(AlarmNames=["busy"])
-
-
-def topics():
-    sns = Service("sns")
-    topic = sns.create_topic(Name="news", Tags=[{"Key": "team", "Value": "blue"}])["TopicArn"]
-    made = sns.subscribe(TopicArn=topic, Protocol="sqs", Endpoint="arn:aws:sqs:x", ReturnSubscriptionArn=True)["SubscriptionArn"]
-    assert sns.get_subscription_attributes(SubscriptionArn=made)["Attributes"]["Endpoint"] == "arn:aws:sqs:x"
-    assert sns.list_tags_for_resource(ResourceArn=topic)["Tags"] == [{"Key": "team", "Value": "blue"}]
-    sns.delete_topic(TopicArn=topic)
-    refused("NotFound", sns.get_topic_attributes, TopicArn=topic)
-    refused("InvalidAction", sns.publish, TopicArn=topic, Message="x")
 
 
 def others():
@@ -112,9 +89,7 @@ def fronts():
     refused("NoSuchEntity", iam.get_user, UserName="ci")
 
 
-queues()
 fronts()
 alarms()
-topics()
 others()
 print("all is well")

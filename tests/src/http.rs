@@ -42,11 +42,17 @@ fn header<'a>(head: &'a str, name: &str) -> Option<&'a str> {
 /// A request of the AWS wire: signed as far as anybody looks, and kept alive.
 #[must_use]
 pub fn aws_request(operation: &str, body: &str) -> Vec<u8> {
+    json_request("ecs", "1.1", &format!("AmazonEC2ContainerServiceV20141113.{operation}"), body)
+}
+
+/// Like [`aws_request`], for any service and version of AWS JSON.
+#[must_use]
+pub fn json_request(service: &str, version: &str, target: &str, body: &str) -> Vec<u8> {
     let length = body.len();
     format!(
-        "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/x-amz-json-1.1\r\n\
-         X-Amz-Target: AmazonEC2ContainerServiceV20141113.{operation}\r\n\
-         Authorization: AWS4-HMAC-SHA256 Credential=any/20261126/us-east-1/ecs/aws4_request, SignedHeaders=host, \
+        "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/x-amz-json-{version}\r\n\
+         X-Amz-Target: {target}\r\n\
+         Authorization: AWS4-HMAC-SHA256 Credential=any/20261126/us-east-1/{service}/aws4_request, SignedHeaders=host, \
          Signature=0\r\nContent-Length: {length}\r\n\r\n{body}"
     )
     .into_bytes()

@@ -19,6 +19,7 @@ pub mod moto;
 pub mod openmetrics;
 pub mod ports;
 pub mod process;
+pub mod queues;
 pub mod registry;
 pub mod releases;
 pub mod stage;

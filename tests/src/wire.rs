@@ -176,7 +176,7 @@ impl Side {
 }
 
 /// Whether the server ends the connection with this answer.
-fn closes(answer: &Answer) -> bool {
+pub(crate) fn closes(answer: &Answer) -> bool {
     answer.header("connection").is_some_and(|value| value.eq_ignore_ascii_case("close"))
 }
 

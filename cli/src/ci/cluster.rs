@@ -7,11 +7,11 @@ use drydock_node_agent::leftovers;
 use tempfile::TempDir;
 use tokio::sync::mpsc;
 
+use crate::aws_flags::AwsFlags;
 use crate::client::Client;
 use crate::commands::Context;
 use crate::failure::Failure;
 use crate::output::Screen;
-use crate::processes::AwsFlags;
 use crate::up::children::{Capacity, Children};
 use crate::up::console::Console;
 use crate::up::forwarder::Forwarder;

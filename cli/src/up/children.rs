@@ -18,10 +18,10 @@ use super::console::Console;
 use super::layout::{ControllerPlace, DataDir, FLEET, Layout, replace, taken};
 use super::supervise::{NOTICES_MAX, Notice, Program, Supervised};
 use super::{image, ready};
+use crate::aws_flags::AwsFlags;
 use crate::client::{Client, Kind};
 use crate::failure::Failure;
 use crate::output::Table;
-use crate::processes::AwsFlags;
 
 /// Name and folder of the edge.
 const EDGE: &str = "edge";

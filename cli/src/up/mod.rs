@@ -31,12 +31,13 @@ use drydock_node_agent::runtime::docker::forwards;
 use drydock_proto::control::{LocateRequest, Names};
 use tokio::sync::mpsc;
 
+use crate::aws_flags::AwsFlags;
 use crate::client::Client;
 use crate::commands::{Context, flags, locate, names};
 use crate::failure::Failure;
 use crate::output::Screen;
 use crate::output::words::times;
-use crate::processes::{AwsFlags, public_name, stop_signal};
+use crate::processes::{public_name, stop_signal};
 use children::{Capacity, Children};
 use console::Console;
 use detours::Detours;

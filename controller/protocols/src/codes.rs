@@ -41,17 +41,3 @@ pub(crate) fn s3_code(exception: &str) -> Option<(&str, u16)> {
         _ => code(exception, false),
     }
 }
-
-/// SQS's exceptions by the codes that they had while it spoke forms alone, which AWS's model doesn't tell any more.
-const OF_SQS: [(&str, &str); 5] = [
-    ("PurgeQueueInProgress", "AWS.SimpleQueueService.PurgeQueueInProgress"),
-    ("QueueDeletedRecently", "AWS.SimpleQueueService.QueueDeletedRecently"),
-    ("QueueDoesNotExist", "AWS.SimpleQueueService.NonExistentQueue"),
-    ("QueueNameExists", "QueueAlreadyExists"),
-    ("UnsupportedOperation", "AWS.SimpleQueueService.UnsupportedOperation"),
-];
-
-/// The older name of one of these.
-pub(crate) fn of_sqs(exception: &str) -> Option<&'static str> {
-    OF_SQS.iter().find(|(name, _)| *name == exception).map(|(_, code)| *code)
-}

@@ -13,7 +13,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::codes::of_sqs;
 use crate::template::Template;
 
 /// A service's table, whose text it borrows from.
@@ -206,8 +205,7 @@ impl<'a> Model<'a> {
 
     /// What query protocols call an exception, and its HTTP status.
     pub(crate) fn code(&self, exception: &str) -> Option<(&'a str, u16)> {
-        let (code, status) = *self.exceptions.get(exception)?;
-        Some((of_sqs(exception).unwrap_or(code), status))
+        self.exceptions.get(exception).copied()
     }
 }
 

@@ -83,9 +83,11 @@ impl Operations {
     ) -> Result<Answer, ApiError> {
         let named = named_scope(metadata, &self.core.scope)?.map(Caller::root);
         let caller = named.as_ref().unwrap_or(&self.caller);
+        let operation = crate::messaging::with_purge_as_write(operation)?;
         if operation.is_write() {
             self.core.standstill.check_client(&self.core.clock, client)?;
-            return self.core.write(operation, caller).await;
+            // tonic drops the call of a client that has left.
+            return self.core.write_for_client(operation, caller, None, std::future::pending()).await;
         }
         self.core.read(operation, caller, Freshness::of(metadata)?).await
     }

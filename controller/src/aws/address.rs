@@ -1,5 +1,7 @@
 //! For which service a request is, and in which protocol it is put: what AWS's clients say of it in its head. Decides nothing else.
 
+use std::borrow::Cow;
+
 use axum::http::{HeaderMap, Method, Uri, header};
 use drydock_protocols::{Model, NO_WIRE, Protocol, action};
 
@@ -88,7 +90,23 @@ impl Address {
         match self.protocol {
             Protocol::RestJson | Protocol::RestXml => true,
             Protocol::Cbor => method == Method::POST,
-            _ => method == Method::POST && path == "/",
+            _ => method == Method::POST && (path == "/" || self.queue_in(path).is_some()),
+        }
+    }
+
+    /// The queue's name in a request that is sent to a queue's URL, as some clients of SQS do.
+    fn queue_in<'a>(&self, path: &'a str) -> Option<&'a str> {
+        self.service.as_ref().ok().filter(|service| service.signing == "sqs")?;
+        let (_account, name) = path.trim_matches('/').split_once('/')?;
+        name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte)).then_some(name)
+    }
+
+    /// The body, with the QueueUrl that a form may leave out if it is sent to that URL.
+    pub(super) fn parameters<'a>(&self, uri: &Uri, body: &'a [u8]) -> Cow<'a, [u8]> {
+        let has_url = || body.split(|byte| *byte == b'&').any(|pair| pair.starts_with(b"QueueUrl="));
+        match self.queue_in(uri.path()).filter(|_| self.protocol == Protocol::Query && !has_url()) {
+            Some(name) => [body, b"&QueueUrl=", name.as_bytes()].concat().into(),
+            None => body.into(),
         }
     }
 

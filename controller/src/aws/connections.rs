@@ -123,6 +123,7 @@ async fn connection(
     // An answer is written at once; what the system thinks of waiting for more changes nothing.
     let _ = stream.set_nodelay(true);
     let io = TokioIo::new(Stalling::new(stream, bounds.stall));
+    let socket = io.inner().socket();
     let mut http = http1::Builder::new();
     // The wait for headers begins when the previous answer went out: it ends idle connections, too.
     http.timer(TokioTimer::new()).header_read_timeout(bounds.head).max_buf_size(AWS_HEAD_BYTES_MAX);
@@ -130,6 +131,7 @@ async fn connection(
     http.half_close(true);
     let router = tower::ServiceExt::map_request(router, move |mut request: Request<hyper::body::Incoming>| {
         request.extensions_mut().insert(client);
+        request.extensions_mut().insert(socket.clone());
         request
     });
     let mut serving = pin!(http.serve_connection(io, TowerToHyperService::new(router)).with_upgrades());

@@ -10,10 +10,15 @@ use super::{address, scope, services};
 const NAME_CHARS_MAX: usize = 64;
 
 /// Services of which something acts here, and another cloud has more.
-const IN_PART: [&str; 4] = ["dynamodb", "route53", "s3", "servicediscovery"];
+const IN_PART: [&str; 6] = ["dynamodb", "route53", "s3", "servicediscovery", "sns", "sqs"];
 
 /// Recorded services that are never handed on, because their resources name Drydock's subnets and security groups.
 const IN_SUBNETS: [&str; 1] = ["rds"];
+
+/// Whether another cloud can take the place of a service that Drydock has.
+pub(super) fn can_be_handed_on(service: &Service) -> bool {
+    !IN_SUBNETS.contains(&service.signing) && (service.is_recorded() || IN_PART.contains(&service.signing))
+}
 
 /// Who answers a request.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -29,18 +34,15 @@ pub(super) enum Destination {
 impl Destination {
     /// The one place that decides which services are handed on: those that Drydock doesn't have, and where there is another cloud,
     /// those whose resources are only recorded, or that are here in part.
-    fn of_service(service: Option<&Service>, name: &str, has_cloud: bool) -> Self {
+    fn of_service(service: Option<&Service>, name: &str, has_cloud: impl Fn(&str) -> bool) -> Self {
         match service {
-            Some(service) if IN_SUBNETS.contains(&service.signing) => Self::Here,
-            Some(service) if !(has_cloud && (service.is_recorded() || IN_PART.contains(&service.signing))) => {
-                Self::Here
-            }
+            Some(service) if !(can_be_handed_on(service) && has_cloud(service.signing)) => Self::Here,
             _ => Self::Elsewhere(name.chars().take(NAME_CHARS_MAX).collect()),
         }
     }
 
     /// Targets and CBOR's paths have names of their own; signatures have those that all protocols share, and hosts begin with them.
-    pub(super) fn of(uri: &Uri, headers: &HeaderMap, has_cloud: bool) -> Self {
+    pub(super) fn of(uri: &Uri, headers: &HeaderMap, has_cloud: impl Fn(&str) -> bool) -> Self {
         let text = |name: header::HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
         let target = headers.get("x-amz-target").and_then(|target| target.to_str().ok());
         let called = address::rpc(uri).map(|(service, _)| service).or_else(|| Some(target?.split_once('.')?.0));
@@ -135,12 +137,12 @@ mod tests {
                 .map(|(name, value)| (HeaderName::try_from(name).unwrap(), HeaderValue::try_from(value).unwrap()))
                 .collect();
             let uri = Uri::try_from(path).unwrap();
-            assert_eq!(Destination::of(&uri, &headers, true), *expected, "{path} {headers:?}");
+            assert_eq!(Destination::of(&uri, &headers, |_| true), *expected, "{path} {headers:?}");
             // What is recorded goes nowhere where there is no other cloud.
             let is_recorded = |name: &str| ["dynamodb", "monitoring", "s3", "sqs", "sns"].contains(&name);
             let stays = matches!(expected, Destination::Elsewhere(name) if is_recorded(name));
             let alone = if stays { &here } else { expected };
-            assert_eq!(Destination::of(&uri, &headers, false), *alone, "{path} {headers:?}");
+            assert_eq!(Destination::of(&uri, &headers, |_| false), *alone, "{path} {headers:?}");
         }
     }
 }

@@ -1,6 +1,8 @@
 //! Requests for services that aren't here: with `aws.fallback_endpoint` another cloud gets them as they came, without it they are refused at
 //! once, in the form that their clients read. Whose a request is, [`Destination`] says.
 
+use std::collections::BTreeMap;
+
 use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, Uri, header};
@@ -9,12 +11,13 @@ use axum::response::Response;
 use drydock_protocols::{NO_WIRE, Protocol};
 use tokio::time::Instant;
 
-use super::destination::Destination;
+use super::destination::{Destination, can_be_handed_on};
 use super::failure::{Failure, with_id};
 use super::other_cloud::OtherCloud;
 use super::passage::{Interrupted, Upload};
 use super::signature::{Payload, Received};
-use super::{Port, address, body_of, forget, request_id};
+use super::{Port, address, body_of, forget, request_id, services};
+use crate::config::{AwsPort, ConfigError};
 use crate::metrics::{Face, UNKNOWN};
 
 /// What requests are counted as that were handed on.
@@ -24,9 +27,67 @@ const DIGEST: &str = "x-amz-content-sha256";
 /// Services other than S3 that speak REST XML.
 const SPEAK_XML: [&str; 2] = ["cloudfront", "route53"];
 
+/// The other clouds of a port.
+#[derive(Debug)]
+pub(crate) struct Fallbacks {
+    /// By the service's name in signatures. `None` keeps the service here.
+    by_service: BTreeMap<String, Option<OtherCloud>>,
+    default: Option<OtherCloud>,
+}
+
+impl Fallbacks {
+    /// As configured.
+    ///
+    /// # Errors
+    /// An address is invalid.
+    pub(crate) fn of(port: &AwsPort) -> Result<Self, ConfigError> {
+        let files = crate::files::limit() / port.other_clouds().count().max(1);
+        let own =
+            port.service_endpoints.iter().map(|(name, url)| Ok((name.clone(), Some(OtherCloud::at(url, files)?))));
+        Ok(Self {
+            by_service: own.chain(port.keep.iter().map(|name| Ok((name.clone(), None)))).collect::<Result<_, _>>()?,
+            default: port.fallback_endpoint.as_deref().map(|url| OtherCloud::at(url, files)).transpose()?,
+        })
+    }
+
+    /// Checks the names of the services that a port keeps or hands on.
+    pub(crate) fn check(port: &AwsPort) -> Result<(), ConfigError> {
+        if let Some(name) = port.keep.iter().find(|name| services::signed(name).is_none()) {
+            let mut names: Vec<_> =
+                services::names().filter(|name| services::signed(name).is_some_and(can_be_handed_on)).collect();
+            names.sort_unstable();
+            return Err(ConfigError(format!(
+                "Drydock has no service {name:?} to keep; choose from {}",
+                names.join(", ")
+            )));
+        }
+        for name in port.service_endpoints.keys() {
+            let problem = match services::signed(name) {
+                _ if port.keep.contains(name) => "it is also to be kept here",
+                Some(service) if !can_be_handed_on(service) => "Drydock always serves it",
+                _ if name.is_empty() || !name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-')) => {
+                    "use its name in signatures, such as dynamodb"
+                }
+                _ => continue,
+            };
+            return Err(ConfigError(format!("the service {name:?} can't have an endpoint of its own: {problem}")));
+        }
+        Ok(())
+    }
+
+    fn cloud(&self, service: &str) -> Option<&OtherCloud> {
+        self.by_service.get(service).unwrap_or(&self.default).as_ref()
+    }
+
+    /// Whether there is another cloud for a service.
+    pub(super) fn serves(&self, service: &str) -> bool {
+        self.cloud(service).is_some()
+    }
+}
+
 /// Before any route: a bucket may be called `metrics`.
 pub(super) async fn first(State(port): State<Port>, request: Request, next: Next) -> Response {
-    match Destination::of(request.uri(), request.headers(), port.fallback_endpoint.is_some()) {
+    match Destination::of(request.uri(), request.headers(), |service| port.fallbacks.serves(service)) {
         Destination::Elsewhere(service) => answer(&port, &service, request).await,
         Destination::Here | Destination::Unsaid => next.run(request).await,
     }
@@ -36,7 +97,7 @@ pub(super) async fn first(State(port): State<Port>, request: Request, next: Next
 pub(super) async fn answer(port: &Port, service: &str, request: Request) -> Response {
     let (id, begun) = (request_id(&port.core), Instant::now());
     let form = Form::of(request.uri(), request.headers(), service);
-    let (counted, answered) = match &port.fallback_endpoint {
+    let (counted, answered) = match port.fallbacks.cloud(service) {
         Some(cloud) => (HANDED_ON, hand_on(port, cloud, request).await),
         None => {
             forget(request.into_body()).await;

@@ -8,14 +8,14 @@ mod connections;
 mod dashboard;
 mod destination;
 mod failure;
-mod fallback;
+pub(crate) mod fallback;
 pub(crate) mod gate;
 mod health;
 mod hearing;
 mod held;
 pub(crate) mod keys;
 mod members;
-pub(crate) mod other_cloud;
+mod other_cloud;
 mod own;
 mod passage;
 mod recorded;
@@ -31,6 +31,7 @@ mod stalling;
 mod streams;
 mod suites;
 mod throttle;
+mod topic_links;
 mod unsupported;
 
 use std::sync::Arc;
@@ -47,11 +48,11 @@ use connections::Bounds;
 use destination::Destination;
 use drydock_protocols::{Answer, Protocol, Sent};
 use failure::{Failure, with_id, with_protocol};
-use futures_util::StreamExt as _;
+use fallback::Fallbacks;
+use futures_util::{FutureExt as _, StreamExt as _};
 use gate::Gate;
 pub(crate) use held::PortCounters;
 use held::Share;
-use other_cloud::OtherCloud;
 use signature::{Payload, Received};
 use tokio::net::TcpListener;
 use tokio::time::Instant;
@@ -76,9 +77,11 @@ struct Port {
     core: Arc<Core>,
     gate: Arc<Gate>,
     /// Who has the services that aren't here.
-    fallback_endpoint: Option<Arc<OtherCloud>>,
+    fallbacks: Arc<Fallbacks>,
     /// Open pages of the dashboard.
     streams: dashboard::Streams,
+    /// Cancelled when the controller stops.
+    stop: CancellationToken,
 }
 
 impl FromRef<Port> for Arc<Core> {
@@ -92,7 +95,7 @@ pub(crate) async fn serve(
     core: Arc<Core>,
     listener: TcpListener,
     gate: Gate,
-    fallback_endpoint: Option<OtherCloud>,
+    fallbacks: Fallbacks,
     stop: CancellationToken,
 ) {
     let (bounds, held) = (Bounds::of(files::limit()), Arc::clone(&core.held));
@@ -100,12 +103,14 @@ pub(crate) async fn serve(
     let port = Port {
         core: Arc::clone(&core),
         gate: Arc::new(gate),
-        fallback_endpoint: fallback_endpoint.map(Arc::new),
+        fallbacks: Arc::new(fallbacks),
         streams,
+        stop: stop.clone(),
     };
     let router = suites::routes()
         .route("/metrics", get(figures))
         .route(session::PATH, get(session::open))
+        .route(drydock_messaging::LINK_PATH, get(topic_links::follow))
         .fallback(any)
         .with_state(port.clone())
         .layer(from_fn_with_state(port.clone(), streams::first))
@@ -138,13 +143,9 @@ async fn no_stale(State(core): State<Arc<Core>>, request: Request, next: Next) -
 }
 
 /// Before any route: health and figures are nobody else's either, and a page may open a WebSocket anywhere.
-async fn no_pages(
-    State(Port { core, fallback_endpoint, .. }): State<Port>,
-    mut request: Request,
-    next: Next,
-) -> Response {
+async fn no_pages(State(Port { core, fallbacks, .. }): State<Port>, mut request: Request, next: Next) -> Response {
     // Only the host name of such a link is checked. Another cloud's objects have no sandbox, so they are no exception.
-    if fallback_endpoint.is_none() && s3::is_link(&request) {
+    if !fallbacks.serves("s3") && s3::is_link(&request) {
         request.headers_mut().remove("sec-fetch-site");
     }
     let Err(refusal) = browsers::check(&core.public_names, request.uri(), request.headers()) else {
@@ -185,8 +186,9 @@ async fn any(State(port): State<Port>, request: Request) -> Response {
     if let Some(asked) = dashboard::DashboardRequest::of(&request) {
         return Box::pin(dashboard::answer(&port, asked, request)).await;
     }
-    if port.fallback_endpoint.is_some() && is_anybody_s(&request) {
-        return fallback::answer(&port, "", request).await;
+    // A request that names no service may be for a public object.
+    if port.fallbacks.serves("s3") && is_anybody_s(&request) {
+        return fallback::answer(&port, "s3", request).await;
     }
     let (head, body) = request.into_parts();
     let (id, begun) = (request_id(&port.core), Instant::now());
@@ -209,7 +211,7 @@ async fn any(State(port): State<Port>, request: Request) -> Response {
 fn is_anybody_s(request: &Request) -> bool {
     let path = request.uri().path();
     let is_own = path == AGENT_PATH || path.starts_with(OWN_PATHS);
-    !is_own && Destination::of(request.uri(), request.headers(), true) == Destination::Unsaid
+    !is_own && Destination::of(request.uri(), request.headers(), |_| true) == Destination::Unsaid
 }
 
 async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id: &str) -> Result<Response, Failure> {
@@ -218,7 +220,8 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     // Held until the answer is rendered, which counts from then on.
     let mut share = core.held.share();
     let bytes = body_of(body, core, &mut share).await?;
-    let (service, operation) = address.open(&bytes)?;
+    let parameters = address.parameters(&head.uri, &bytes);
+    let (service, operation) = address.open(&parameters)?;
     let Parts { method, uri, headers, .. } = head;
     let received = Received { method: method.as_str(), uri, headers, payload: Payload::Whole(&bytes) };
     let caller = gate.caller(&received, service.signing, &core.scope, core.clock.wall_ms())?;
@@ -229,7 +232,7 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     let headers: Vec<(&str, &str)> =
         headers.iter().filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?))).collect();
     let query = uri.query().unwrap_or_default();
-    let sent = Sent { path: uri.path(), query, headers: &headers, body: &bytes };
+    let sent = Sent { path: uri.path(), query, headers: &headers, body: &parameters };
     let request = service.request(protocol, operation, &sent).map_err(|failure| service.words(failure))?;
     let document = call(port, request, operation, head, &caller).await;
     let document = document.map_err(|failure| service.words(failure))?;
@@ -296,7 +299,8 @@ async fn call(
         true => {
             // The standstill may have begun while its body was on the way.
             core.standstill.check_client(&core.clock, head.extensions.get().copied())?;
-            core.write(request, caller).await
+            let hangup = port.stop.run_until_cancelled(stalling::Socket::hangup(head.extensions.get())).map(drop);
+            core.write_for_client(request, caller, streams::header(&head.headers, "host"), hangup).await
         }
         false => {
             core.catch_up().await;

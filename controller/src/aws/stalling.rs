@@ -3,6 +3,7 @@
 
 use std::io;
 use std::pin::Pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
@@ -13,14 +14,39 @@ use tokio::time::Sleep;
 /// A socket; a write that makes no progress for `bound` fails with [`io::ErrorKind::TimedOut`].
 #[derive(Debug)]
 pub(super) struct Stalling {
-    stream: TcpStream,
+    socket: Socket,
     bound: Duration,
     waiting: Option<Pin<Box<Sleep>>>,
 }
 
+/// A connection's socket, which the connection's requests can watch.
+#[derive(Debug, Clone)]
+pub(super) struct Socket(Arc<Mutex<TcpStream>>);
+
+impl Socket {
+    fn lock(&self) -> Pin<MutexGuard<'_, TcpStream>> {
+        Pin::new(self.0.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Completes when the client has closed its side. Await it only in the connection's own task, after the request's body.
+    pub(super) async fn hangup(socket: Option<&Self>) {
+        std::future::poll_fn(|cx| {
+            match socket.map(|socket| socket.lock().poll_peek(cx, &mut ReadBuf::new(&mut [0]))) {
+                Some(Poll::Ready(Ok(0) | Err(_))) => Poll::Ready(()),
+                _ => Poll::Pending,
+            }
+        })
+        .await;
+    }
+}
+
 impl Stalling {
     pub(super) fn new(stream: TcpStream, bound: Duration) -> Self {
-        Self { stream, bound, waiting: None }
+        Self { socket: Socket(Arc::new(Mutex::new(stream))), bound, waiting: None }
+    }
+
+    pub(super) fn socket(&self) -> Socket {
+        self.socket.clone()
     }
 
     /// Passes on what a write gave; where that is nothing, waits no longer than the bound.
@@ -37,14 +63,14 @@ impl Stalling {
 }
 
 impl AsyncRead for Stalling {
-    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_read(cx, into)
+    fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        self.socket.lock().as_mut().poll_read(cx, into)
     }
 }
 
 impl AsyncWrite for Stalling {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, from: &[u8]) -> Poll<io::Result<usize>> {
-        let polled = Pin::new(&mut self.stream).poll_write(cx, from);
+        let polled = self.socket.lock().as_mut().poll_write(cx, from);
         self.bounded(cx, polled)
     }
 
@@ -53,19 +79,19 @@ impl AsyncWrite for Stalling {
         cx: &mut Context<'_>,
         from: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        let polled = Pin::new(&mut self.stream).poll_write_vectored(cx, from);
+        let polled = self.socket.lock().as_mut().poll_write_vectored(cx, from);
         self.bounded(cx, polled)
     }
 
     fn is_write_vectored(&self) -> bool {
-        self.stream.is_write_vectored()
+        self.socket.lock().is_write_vectored()
     }
 
-    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(cx)
+    fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.socket.lock().as_mut().poll_flush(cx)
     }
 
-    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_shutdown(cx)
+    fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.socket.lock().as_mut().poll_shutdown(cx)
     }
 }

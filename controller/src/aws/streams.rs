@@ -17,10 +17,10 @@ pub(super) async fn first(State(port): State<Port>, request: Request, next: Next
     let is_registry_s =
         request.uri().path().strip_prefix("/v2").is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
     // As if there were another cloud, since that names the service.
-    match Destination::of(request.uri(), request.headers(), true) {
+    match Destination::of(request.uri(), request.headers(), |_| true) {
         Destination::Elsewhere(service) if service == "s3" => Box::pin(s3::answer(&port, request)).await,
         Destination::Here | Destination::Unsaid if is_registry_s => Box::pin(registry::answer(&port, request)).await,
-        Destination::Unsaid if port.fallback_endpoint.is_none() && s3::is_form(request.method(), request.headers()) => {
+        Destination::Unsaid if !port.fallbacks.serves("s3") && s3::is_form(request.method(), request.headers()) => {
             Box::pin(s3::answer(&port, request)).await
         }
         _ => next.run(request).await,

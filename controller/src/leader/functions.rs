@@ -15,14 +15,8 @@ use drydock_state::key::Key;
 use drydock_state::plan::{Plan, SetDeployment};
 use drydock_state::row::{DeploymentRow, HookFunction, HookRow, HookStatus};
 use drydock_state::{Change, Command, DeploymentKey, Millis, State, query};
-use http::header::{CONTENT_TYPE, HOST};
-use http::{Request, Uri};
-use hyper::client::conn::http1;
-use hyper_util::rt::TokioIo;
 use serde::Deserialize;
 use serde_json::{Map, Value};
-use tokio::net::TcpStream;
-use tokio_util::task::AbortOnDropHandle;
 
 use super::Leader;
 use crate::core::Core;
@@ -32,8 +26,6 @@ use crate::propose::Stamp;
 
 /// How long a Lambda function may run.
 pub(super) const ANSWER_WAIT_MAX: Duration = Duration::from_mins(15);
-/// How long an address may take to be reached.
-const CONNECT_WAIT_MAX: Duration = Duration::from_secs(10);
 /// What a function may answer: its details, and room for the rest.
 const ANSWER_BYTES_MAX: usize = HOOK_DETAILS_BYTES_MAX + 4_096;
 /// After so many seconds a function that answers IN_PROGRESS is asked again, unless it says otherwise.
@@ -185,23 +177,7 @@ pub(super) fn address_at(core: &Core, state: &State, scope: &Scope, at: Function
 }
 
 pub(super) async fn post(address: &str, event: String) -> Result<Vec<u8>, String> {
-    let uri: Uri = address.parse().map_err(|error| format!("has no valid address: {error}"))?;
-    let (authority, path) =
-        (uri.authority().map(ToString::to_string), uri.path_and_query().map_or("/", |path| path.as_str()));
-    let authority = authority.ok_or("has an address without a host")?;
-    let host = uri.host().unwrap_or_default().trim_matches(['[', ']']).to_owned();
-    let connect = TcpStream::connect((host, uri.port_u16().unwrap_or(80)));
-    let connected = tokio::time::timeout(CONNECT_WAIT_MAX, connect).await;
-    let stream = match connected {
-        Ok(connected) => connected.map_err(|error| format!("can't be reached: {error}"))?,
-        Err(_) => return Err("can't be reached: no connection within 10 seconds".to_owned()),
-    };
-    let broke = |error: hyper::Error| format!("broke off: {error}");
-    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(broke)?;
-    let _connection = AbortOnDropHandle::new(tokio::spawn(async move { drop(connection.await) }));
-    let request = Request::post(path).header(HOST, authority).header(CONTENT_TYPE, "application/json");
-    let request = request.body(Body::from(event)).map_err(|error| format!("has no valid address: {error}"))?;
-    let answer = sender.send_request(request).await.map_err(broke)?;
+    let (answer, _connection) = super::http::post(address, &[("content-type", "application/json")], event).await?;
     if !answer.status().is_success() {
         return Err(format!("answered with status {}", answer.status().as_u16()));
     }

@@ -4,8 +4,10 @@
 mod deployment_functions;
 mod drains;
 mod functions;
+mod http;
 pub(crate) mod log_queries;
 pub(crate) mod logs;
+mod outbox;
 mod parts;
 pub(crate) mod reports;
 pub(crate) mod sessions;
@@ -152,6 +154,7 @@ impl Scope {
         begin(core, &leader, Checkpoints::new(leader.now()));
         leader.spawn(with_this_release(Arc::clone(core), Arc::clone(&leader), given));
         leader.spawn(timers::run(Arc::clone(core), term));
+        leader.spawn(outbox::run(Arc::clone(core), term));
         leader.spawn(crate::blobs::audit::promote_learners(Arc::clone(core)));
         functions::ask_open(core, &leader, &version.state);
         core.leader.store(Some(Arc::clone(&leader)));

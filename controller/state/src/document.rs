@@ -121,6 +121,23 @@ impl State {
         rows.map(|row| (&*row.key.name, read(row))).collect()
     }
 
+    /// Walks the secondary keys that start with `prefix` in their order, from `prefix` followed by `first`. Yields the rest of each key
+    /// and the name of its document, and decodes no document.
+    pub fn keys_from<'a, D: Document>(
+        &'a self,
+        scope: &Scope,
+        prefix: &str,
+        first: &str,
+    ) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a, D> {
+        let length = prefix.len();
+        self.document_key::<D>(scope, &format!("{prefix}{first}")).into_iter().flat_map(move |first| {
+            self.index.document_keys.range((first.clone(), Arc::from(""))..).map_while(move |(key, name)| {
+                let rest = key.name.strip_prefix(&first.name[..length])?;
+                (key.scope == first.scope && key.kind == first.kind).then_some((rest, &**name))
+            })
+        })
+    }
+
     /// An encoded document.
     #[must_use]
     pub fn document_row(&self, key: &DocumentKey) -> Option<&Arc<DocumentRow>> {

@@ -24,7 +24,7 @@ pub fn lines(answer: &ExplainServiceResponse) -> Vec<String> {
     heading.into_iter().chain(items).collect()
 }
 
-/// `SQS queue jobs in eu-west-1 is only recorded: messages can't be sent or received`.
+/// `EventBridge rule nightly in eu-west-1 is only recorded: it will never run its targets`.
 #[must_use]
 pub fn recorded(resource: &RecordedSummary) -> String {
     let RecordedSummary { region, kind, name, consequence } = resource;

@@ -16,6 +16,8 @@ const INSTANCES_MAX: usize = 8;
 const HOPS_MAX: usize = 8;
 /// The TTL of aliases and of the names of the VPC's addresses, in seconds.
 const FIXED_TTL_S: u32 = 60;
+/// Where a task reaches the controllers' AWS port.
+const AWS_ENDPOINT: Ipv4Addr = Ipv4Addr::new(169, 254, 170, 2);
 
 /// The result of a lookup.
 #[derive(Debug, Clone, PartialEq)]
@@ -135,7 +137,7 @@ impl<'a> Lookup<'a> {
         if let Some(mut private) = longest {
             return private.clone().find_map(in_zone).unwrap_or_else(|| (private.next(), None));
         }
-        if let Some(found) = self.of_vpc(name) {
+        if let Some(found) = self.of_vpc(name).or_else(|| self.of_queue_url(name)) {
             return (None, Some(found));
         }
         let public = suffixes(name).flat_map(|suffix| zones.all(suffix)).filter(|zone| zone.is_public);
@@ -145,6 +147,13 @@ impl<'a> Lookup<'a> {
             _ => true,
         };
         public.filter_map(in_zone).find(has_say).unwrap_or((None, None))
+    }
+
+    /// The host in a queue's URL, `sqs.REGION.localhost`, leads to the task's AWS endpoint.
+    fn of_queue_url(&self, name: &str) -> Option<Found> {
+        name.strip_prefix("sqs.")?.strip_suffix(".localhost")?;
+        let address = (self.kind == RecordType::A).then_some(RData::A(A(AWS_ENDPOINT)));
+        Some(Found::Records(FIXED_TTL_S, address.into_iter().collect()))
     }
 
     fn has_address(&self, name: &str) -> bool {

@@ -61,6 +61,12 @@ fn a_response_that_exceeds_a_datagram_is_truncated() {
 }
 
 #[test]
+fn the_host_in_a_queue_s_url_is_the_aws_endpoint() {
+    let response = response(&query("sqs.eu-west-1.localhost.").to_vec().unwrap(), Transport::Udp);
+    assert_eq!(response.answers[0].data.to_string(), "169.254.170.2");
+}
+
+#[test]
 fn a_missing_name_says_how_long_to_remember_that() {
     let response = response(&query("none.corp.test.").to_vec().unwrap(), Transport::Udp);
     let soa = &response.authorities[0];

@@ -24,6 +24,7 @@ const SERVICE: &str = "a service";
 const OF_SERVICES: &[&str] = &[
     "base64",
     "flate2",
+    "md-5",
     "percent-encoding",
     "prost",
     "prost-types",

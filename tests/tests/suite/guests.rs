@@ -126,15 +126,16 @@ async fn another_region_has_fargate_with_its_own_zones_and_secrets() -> Result<(
     let (now, fleet) = (first_page(address).await?, page("/_drydock/fleet?region=eu-west-1")?.body);
     ensure!(now.contains("All is well: 1 service, 3 tasks") && now.contains(">web in eu-west-1<"), "{now}");
     ensure!(fleet.contains("Fleet: 3 machines"), "{fleet}");
-    let request = json!({ "QueueName": "jobs" }).to_string();
-    let queue = WriteResourceRequest { service: "sqs".to_owned(), operation: "CreateQueue".to_owned(), request };
-    Client::new(&cluster.controllers[0].api_address, false)?.ask(Kind::Once, queue).await?;
+    let request = json!({ "DBInstanceIdentifier": "shop", "Engine": "postgres" }).to_string();
+    let database =
+        WriteResourceRequest { service: "rds".to_owned(), operation: "CreateDBInstance".to_owned(), request };
+    Client::new(&cluster.controllers[0].api_address, false)?.ask(Kind::Once, database).await?;
     let mut definition = definition;
     definition["containerDefinitions"][0]["environment"] =
-        json!([{ "name": "JOBS", "value": "arn:aws:sqs:us-east-1:000000000000:jobs" }]);
+        json!([{ "name": "DATABASE", "value": "arn:aws:rds:us-east-1:000000000000:db:shop" }]);
     cluster.command(&["service", "deploy", "web", "--file", &file("next.json", &definition.to_string())?])?.ok()?;
     let (explained, status) = (cluster.command(&["service", "explain", "web"])?.ok()?, cluster.command(&["status"])?);
-    let warning = "depends on SQS queue jobs (see the variable JOBS), which is only recorded";
+    let warning = "depends on RDS database instance shop (see the variable DATABASE), which is only recorded";
     ensure!(explained.contains(warning) && status.stderr.contains(warning), "{explained}{}", status.stderr);
     wait::holds("the dashboard warns", SETTLE_MAX, async || {
         let now = first_page(address).await?;

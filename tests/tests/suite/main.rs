@@ -39,6 +39,7 @@ mod lifecycle;
 mod listeners;
 mod logs;
 mod membership;
+mod messaging;
 mod metrics;
 mod names;
 mod networks;

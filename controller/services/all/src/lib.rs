@@ -10,6 +10,7 @@ pub static ALL: Registry = Registry(&[
     &drydock_codedeploy::SERVICE,
     &drydock_storage::SERVICE,
     &drydock_discovery::SERVICE,
+    &drydock_messaging::SERVICE,
     &drydock_recorded::SERVICE,
     &drydock_tagging::SERVICE,
 ]);

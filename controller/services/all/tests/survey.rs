@@ -114,9 +114,11 @@ fn each_recorded_resource_that_a_service_refers_to_is_named() {
     let database =
         json!({ "DBInstanceIdentifier": "shop", "Engine": "postgres", "VpcSecurityGroupIds": [of_database] });
     let host = stack.record("rds:CreateDBInstance", &database)["DBInstance"]["Endpoint"]["Address"].take();
-    let [jobs, ..] =
-        ["jobs", "mail", "shop"].map(|name| stack.record("sqs:CreateQueue", &json!({ "QueueName": name })));
+    let jobs = stack.record("sqs:CreateQueue", &json!({ "QueueName": "jobs" }));
     let topic = stack.record("sns:CreateTopic", &json!({ "Name": "orders" }))["TopicArn"].take();
+    for (protocol, endpoint) in [("email", "team@example.com"), ("sqs", "arn:aws:sqs:eu-west-1:123456789012:jobs")] {
+        stack.record("sns:Subscribe", &json!({ "TopicArn": topic, "Protocol": protocol, "Endpoint": endpoint }));
+    }
     let registry = stack.registry();
     let url = format!("postgres://shop:secret@{}:5432/shop", host.as_str().unwrap());
     let variables = [
@@ -124,7 +126,6 @@ fn each_recorded_resource_that_a_service_refers_to_is_named() {
         ("DATABASE_HOST", host.as_str().unwrap()),
         ("DATABASE_NAME", "shop"),
         ("JOBS", jobs["QueueUrl"].as_str().unwrap()),
-        ("MAIL_QUEUE", "mail"),
         ("TOPIC", topic.as_str().unwrap()),
     ];
     stack.service("api", &other, &variables, registry);
@@ -139,12 +140,8 @@ fn each_recorded_resource_that_a_service_refers_to_is_named() {
 
     let mut found = stack.dependencies("api");
     found.sort();
-    let expected = [
-        "RDS database instance shop: the variable DATABASE_URL",
-        "SNS topic orders: the variable TOPIC",
-        "SQS queue jobs: the variable JOBS",
-        "SQS queue mail: the variable MAIL_QUEUE",
-    ];
+    let expected =
+        ["RDS database instance shop: the variable DATABASE_URL", "SNS subscription orders/email: the variable TOPIC"];
     assert_eq!(found, expected);
     assert_eq!(stack.dependencies("front"), [""; 0], "Cloud Map and Service Connect work");
     assert_eq!(stack.dependencies("plain"), [""; 0]);
@@ -160,7 +157,7 @@ fn each_recorded_resource_that_a_service_refers_to_is_named() {
         assert_eq!(services, ["api", "front", "worker", "plain"], "those with a warning come first");
         survey.recorded_resources.into_iter().map(|resource| resource.name).collect()
     };
-    assert_eq!(listed(false), ["shop", "jobs", "mail", "shop", "orders"]);
+    assert_eq!(listed(false), ["orders/email", "shop"]);
     assert_eq!(listed(true).len(), drydock_kit::table::count(&stack.world.state));
 }
 

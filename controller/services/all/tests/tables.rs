@@ -116,7 +116,8 @@ fn a_target_is_changed_in_what_is_given_and_goes_with_its_policies() {
 #[test]
 fn a_queue_has_its_attributes_as_they_were_set() {
     let mut world = crate::world();
-    let redrive = "{\"maxReceiveCount\": 5}";
+    done(&mut world, "sqs:CreateQueue", json!({ "QueueName": "dead" }));
+    let redrive = r#"{"maxReceiveCount": 5, "deadLetterTargetArn": "arn:aws:sqs:eu-west-1:123456789012:dead"}"#;
     let create = json!({ "QueueName": "jobs", "Attributes": { "VisibilityTimeout": "120", "RedrivePolicy": redrive } });
     let made = done(&mut world, "sqs:CreateQueue", create.clone());
     assert_eq!(done(&mut world, "sqs:CreateQueue", create), made, "it is there as asked for");
@@ -240,7 +241,7 @@ fn a_topic_goes_with_its_subscriptions() {
     let attributes = done(&mut world, "sns:GetTopicAttributes", topic.clone())["Attributes"].take();
     assert_eq!((&attributes["DisplayName"], &attributes["TopicArn"]), (&json!("News"), &arn), "{attributes}");
     assert!(attributes["Policy"].as_str().unwrap().contains("__default_policy_ID"), "{attributes}");
-    let subscribe = json!({ "TopicArn": arn, "Protocol": "sqs", "Endpoint": "q", "ReturnSubscriptionArn": true });
+    let subscribe = json!({ "TopicArn": arn, "Protocol": "email", "Endpoint": "q", "ReturnSubscriptionArn": true });
     let made = done(&mut world, "sns:Subscribe", subscribe.clone());
     assert_eq!(done(&mut world, "sns:Subscribe", subscribe), made);
     let attributes = done(&mut world, "sns:GetSubscriptionAttributes", made.clone())["Attributes"].take();

@@ -3,7 +3,9 @@
 //! Services are pure, like the state: a write gets the entry that is being applied, and checks everything before it changes anything.
 //! A read gets a version of the state.
 
+pub mod outbox;
 pub mod pages;
+pub mod pattern;
 mod registry;
 mod rpc;
 mod service;

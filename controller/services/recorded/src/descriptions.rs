@@ -6,12 +6,10 @@ use drydock_kit::table::{Described, Members, Records};
 use drydock_state::query::catalog::{Entry, Reference};
 use serde_json::Value;
 
-use crate::{application_autoscaling, cloudfront, events, kms, rds, scheduler, sns, sqs, wafv2};
+use crate::{application_autoscaling, cloudfront, events, kms, rds, scheduler, wafv2};
 
 pub(crate) const DESCRIBED: &[Described] = &[
     Described { service: &rds::TABLE, kind: "database instance", is_notable: true, describe: database },
-    Described { service: &sqs::TABLE, kind: "queue", is_notable: true, describe: queue },
-    Described { service: &sns::TABLE, kind: "topic", is_notable: true, describe: topic },
     Described { service: &kms::TABLE, kind: "key", is_notable: false, describe: key },
     Described {
         service: &application_autoscaling::TABLE,
@@ -35,16 +33,6 @@ fn database(_: &Records<'_>, members: &Members) -> Entry {
     let mut entry = Entry::new(text(members, "DBInstanceIdentifier"), consequence, references);
     entry.listens = listens;
     entry
-}
-
-fn queue(_: &Records<'_>, members: &Members) -> Entry {
-    let name = text(members, "QueueName");
-    let references = vec![Reference::Queue(name.to_owned()), arn(members, "Attributes.QueueArn")];
-    Entry::new(name, "messages can't be sent or received", references)
-}
-
-fn topic(_: &Records<'_>, members: &Members) -> Entry {
-    Entry::new(text(members, "Name"), "messages can't be published", vec![arn(members, "TopicArn")])
 }
 
 fn key(_: &Records<'_>, members: &Members) -> Entry {

@@ -14,8 +14,6 @@ mod logs;
 mod rds;
 mod redshift;
 mod scheduler;
-mod sns;
-mod sqs;
 mod wafv2;
 
 /// The types that are generated from this crate's .proto files.
@@ -34,8 +32,6 @@ pub static SERVICE: Service = Service {
         &application_autoscaling::TABLE,
         &cloudwatch::TABLE,
         &events::TABLE,
-        &sqs::TABLE,
-        &sns::TABLE,
         &kms::TABLE,
         &rds::TABLE,
         &efs::TABLE,

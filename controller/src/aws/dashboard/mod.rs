@@ -58,7 +58,7 @@ impl DashboardRequest {
             let is_operation =
                 uri.query().is_some_and(|query| query.split('&').any(|part| part.starts_with("Action=")));
             let wants_page = reads && (accepts(headers, "text/html") || accepts(headers, EVENT_STREAM));
-            if !wants_page || is_operation || Destination::of(uri, headers, true) != Destination::Unsaid {
+            if !wants_page || is_operation || Destination::of(uri, headers, |_| true) != Destination::Unsaid {
                 return None;
             }
         }

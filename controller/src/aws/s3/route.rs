@@ -113,5 +113,5 @@ pub(in super::super) fn is_link(request: &Request) -> bool {
         && !headers.contains_key("origin")
         && matches!(request.method().as_str(), "GET" | "HEAD")
         && ["Signature", "X-Amz-Signature"].iter().any(is_presigned)
-        && matches!(Destination::of(uri, headers, true), Destination::Elsewhere(service) if service == super::S3)
+        && matches!(Destination::of(uri, headers, |_| true), Destination::Elsewhere(service) if service == super::S3)
 }

@@ -28,8 +28,6 @@ pub enum Reference {
     Host(String),
     /// An ARN.
     Arn(String),
-    /// The name of a queue.
-    Queue(String),
     /// `service/CLUSTER/NAME`, as Application Auto Scaling has it.
     Scaled(String),
 }

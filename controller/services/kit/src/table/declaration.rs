@@ -8,7 +8,7 @@ use drydock_model::error::AwsError;
 use serde_json::Value;
 
 use super::{Decided, Members, Records};
-use crate::{Api, ExceptionName, Protocol, SCHEMA_STRICTER};
+use crate::{Api, Apply, ExceptionName, Protocol, SCHEMA_STRICTER};
 
 /// A service, with the kinds of its resources and what its operations do with them.
 pub struct Table {
@@ -259,6 +259,8 @@ pub enum Does {
     Answer(fn(&Records<'_>, &Members) -> Answered),
     /// Says by itself what changes.
     Decide(fn(&Records<'_>, &Members) -> Result<Decided, AwsError>),
+    /// Changes documents directly, for writes whose later steps depend on earlier steps. A refusal must precede the first change.
+    Apply(fn(&mut Apply<'_>, &Members) -> Answered),
 }
 
 /// An answer, or AWS's exception.

@@ -14,7 +14,7 @@ pub struct Described {
     pub kind: &'static str,
     /// An application expects the resource to do work, so it is worth a line even if no service is known to use it.
     pub is_notable: bool,
-    /// Describes one resource.
+    /// Describes one resource. Of a kind that acts, only resources with a consequence are listed.
     pub describe: fn(&Records<'_>, &Members) -> Entry,
 }
 
@@ -23,13 +23,25 @@ fn recorded_kinds(registry: &Registry) -> impl Iterator<Item = (&'static Table, 
     registry.tables().flat_map(|table| table.kinds.iter().filter(|kind| !kind.acts).map(move |kind| (table, kind)))
 }
 
+/// The kinds of which only some resources have an effect.
+fn acting_in_part(registry: &Registry) -> impl Iterator<Item = &'static Described> {
+    registry.services().flat_map(|service| service.described).filter(|one| one.service.kind(one.kind).acts)
+}
+
 /// The number of resources that are only recorded, in all regions.
 #[must_use]
 pub fn count(state: &State) -> usize {
     let in_all_regions = |prefix: String| -> usize {
         state.scopes().map(|scope| state.count_documents::<RecordedResource>(scope, &prefix)).sum()
     };
-    recorded_kinds(Registry::of(state)).map(|(table, kind)| in_all_regions(table.prefix(kind))).sum()
+    let registry = Registry::of(state);
+    let without_effect = |one: &Described, scope| {
+        let records = Records::new(one.service, state, scope);
+        let all = records.all(records.kind(one.kind));
+        all.iter().filter(|record| !(one.describe)(&records, &record.members).summary.consequence.is_empty()).count()
+    };
+    let in_part = acting_in_part(registry).flat_map(|one| state.scopes().map(move |scope| without_effect(one, scope)));
+    recorded_kinds(registry).map(|(table, kind)| in_all_regions(table.prefix(kind))).chain(in_part).sum()
 }
 
 pub(crate) fn describe(
@@ -41,23 +53,26 @@ pub(crate) fn describe(
 ) -> Vec<Entry> {
     let described = || registry.services().flat_map(|service| service.described);
     let kinds: Vec<(&Table, &Kind)> = match selection {
-        Selection::All => recorded_kinds(registry).collect(),
+        Selection::All => {
+            let in_part = acting_in_part(registry).map(|one| (one.service, one.service.kind(one.kind)));
+            recorded_kinds(registry).chain(in_part).collect()
+        }
         _ => described()
             .filter(|one| one.is_notable || selection == Selection::Described)
             .map(|one| (one.service, one.service.kind(one.kind)))
             .collect(),
     };
-    let entries = kinds.into_iter().filter(|(_, kind)| !kind.acts).flat_map(|(service, kind)| {
+    let entries = kinds.into_iter().flat_map(|(service, kind)| {
         let (records, prefix) = (Records::new(service, state, scope), service.prefix(kind));
         let described = described().find(|one| one.service.name == service.name && one.kind == kind.name);
-        state.documents_from::<RecordedResource>(scope, &prefix, "").map(move |(name, row)| {
+        state.documents_from::<RecordedResource>(scope, &prefix, "").filter_map(move |(name, row)| {
             let mut entry = match described {
                 Some(one) => (one.describe)(&records, &serde_json::from_str(&row.json).unwrap_or_default()),
                 None => Entry::new(&name[prefix.len()..].replace('\0', "/"), kind.promises, Vec::new()),
             };
             entry.summary.region.clone_from(&scope.region);
             entry.summary.kind = format!("{} {}", service.title, kind.name);
-            entry
+            (!kind.acts || !entry.summary.consequence.is_empty()).then_some(entry)
         })
     });
     entries.take(limit).collect()

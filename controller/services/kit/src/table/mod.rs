@@ -75,18 +75,36 @@ fn answered(members: Members) -> Answer {
 }
 
 fn write_resource(apply: &mut Apply<'_>, request: &WriteResourceRequest) -> Result<Answer, AwsError> {
-    let (service, operation) = find(Registry::of(apply.state), &request.service, &request.operation, true)?;
+    write_by_name(apply, &request.service, &request.operation, &request.request).map(answered)
+}
+
+/// Applies a write of any table within the current entry. `request` is JSON.
+///
+/// # Errors
+/// AWS's exception.
+pub fn write_by_name(apply: &mut Apply<'_>, package: &str, operation: &str, request: &str) -> Answered {
+    let (service, operation) = find(Registry::of(apply.state), package, operation, true)?;
     let operation = operation.in_schema(apply.schema).ok_or_else(|| {
         let text = "This operation is available once all controllers have this release: upgrade the others.";
         refused("UnknownOperationException", text)
     })?;
-    let mut given = members(&request.request)?;
+    write(apply, service, &operation, members(request)?)
+}
+
+/// Applies a write as `operation` declares it.
+///
+/// # Errors
+/// AWS's exception.
+pub fn write(apply: &mut Apply<'_>, service: &'static Table, operation: &Operation, mut given: Members) -> Answered {
     let (bits, scope) = (apply.ids.bits(), &home(service, apply.scope));
     let records = Records { service, state: apply.state, scope, now: apply.now, bits };
     (operation.prepare)(&records, &mut given)?;
-    let (changes, answer) = changes::decide(records, &operation, &given)?;
+    if let Does::Apply(write) = operation.does {
+        return write(apply, &given);
+    }
+    let (changes, answer) = changes::decide(records, operation, &given)?;
     make(apply, scope, changes);
-    Ok(answered(answer))
+    Ok(answer)
 }
 
 /// Carries out what is decided.

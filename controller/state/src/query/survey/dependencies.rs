@@ -26,7 +26,7 @@ impl Survey<'_> {
         for revision in revisions {
             let definition = self.state.definition(&revision.definition);
             for mention in definition.into_iter().flat_map(|row| mentions(&row.document)) {
-                let entry = references(&mention, &self.home.account).iter().find_map(find);
+                let entry = find(&reference(&mention));
                 found.extend(entry.map(|entry| (entry, mention.source())));
             }
             let databases = self.databases_open_to(revision);
@@ -63,18 +63,11 @@ impl Survey<'_> {
 }
 
 /// What a word may refer to.
-fn references(mention: &Mention<'_>, account: &str) -> Vec<Reference> {
-    if mention.word.starts_with("arn:") {
-        return vec![Reference::Arn(mention.word.to_owned())];
+fn reference(mention: &Mention<'_>) -> Reference {
+    match mention.word.starts_with("arn:") {
+        true => Reference::Arn(mention.word.to_owned()),
+        false => Reference::Host(mention.endpoint().0),
     }
-    let queue = match mention.word.rsplit_once('/') {
-        // A queue's URL, whichever host it has.
-        Some((before, name)) => before.ends_with(account).then_some(name),
-        // A bare name is a queue's only if the variable says so: a database or a bucket often has the same one.
-        None => mention.variable.to_ascii_uppercase().contains("QUEUE").then_some(mention.word),
-    };
-    let queue = queue.map(|name| Reference::Queue(name.to_owned()));
-    queue.into_iter().chain([Reference::Host(mention.endpoint().0)]).collect()
 }
 
 /// The TLS of Service Connect is only recorded.

@@ -1,13 +1,22 @@
-//! SNS: topics and their subscriptions. Nothing is published.
+//! SNS. This file declares the table of topics, subscriptions and operations.
+
+mod envelope;
+mod filter;
+mod publish;
+mod retries;
+pub(crate) mod subscriptions;
+mod topics;
 
 use drydock_kit::table::{By, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging};
-use drydock_kit::{AwsError, Protocol};
+use drydock_kit::{AwsError, Protocol, refused};
 use serde_json::{Value, json};
+
+use crate::ordered;
 
 const TOPIC: &str = "topic";
 const SUBSCRIPTION: &str = "subscription";
 
-pub(super) const TABLE: Table = Table {
+pub(crate) static TABLE: Table = Table {
     name: "sns",
     title: "SNS",
     endpoint: Endpoint::new(&[Protocol::Query], "sns", ""),
@@ -33,7 +42,8 @@ pub(super) const TABLE: Table = Table {
                 "InvalidParameterException",
                 "Invalid parameter: Attributes Reason: Topic already exists with different attributes",
             ),
-            promises: "nothing can be published to it",
+            acts: true,
+            promises: "see [queues and topics](messaging.md); policies and encryption are only stored",
             ..Kind::PLAIN
         },
         Kind {
@@ -57,23 +67,34 @@ pub(super) const TABLE: Table = Table {
                 "Invalid parameter: Attributes Reason: Subscription already exists with different attributes",
             ),
             of: Some(TOPIC),
-            promises: "nothing is delivered, and nobody is asked to confirm",
+            acts: true,
+            promises: "only the protocols `sqs`, `http` and `https` get messages",
             ..Kind::PLAIN
         },
     ],
     operations: &[
-        Operation::new("CreateTopic", Does::Ensure, TOPIC, r#"{ "TopicArn": "{TopicArn}" }"#),
-        Operation::new("GetTopicAttributes", Does::Get, TOPIC, ATTRIBUTES),
-        Operation::new("SetTopicAttributes", Does::Change, TOPIC, "{}").sets(ONE_ATTRIBUTE),
-        Operation::new("DeleteTopic", Does::Forget, TOPIC, "{}"),
+        Operation::new("CreateTopic", Does::Ensure, TOPIC, r#"{ "TopicArn": "{TopicArn}" }"#)
+            .prepared(topics::check_new),
+        Operation::new("GetTopicAttributes", Does::Answer(topics::attributes), TOPIC, "{}"),
+        Operation::new("SetTopicAttributes", Does::Change, TOPIC, "{}")
+            .sets(ONE_ATTRIBUTE)
+            .prepared(topics::check_change),
+        Operation::new("DeleteTopic", Does::Apply(topics::delete), TOPIC, "{}").formerly(Some(Does::Forget)),
         Operation::new("ListTopics", Does::List, TOPIC, r#"{ "Topics": [{ "TopicArn": "{TopicArn}" }] }"#),
-        Operation::new("Subscribe", Does::Ensure, SUBSCRIPTION, r#"{ "SubscriptionArn": "{SubscriptionArn}" }"#)
+        Operation::new("Subscribe", Does::Apply(subscriptions::subscribe), SUBSCRIPTION, SUBSCRIPTION_ARN)
+            .formerly(Some(Does::Ensure))
             .forgets(&["ReturnSubscriptionArn"]),
-        Operation::new("GetSubscriptionAttributes", Does::Get, SUBSCRIPTION, ATTRIBUTES),
-        Operation::new("SetSubscriptionAttributes", Does::Change, SUBSCRIPTION, "{}").sets(ONE_ATTRIBUTE),
-        Operation::new("Unsubscribe", Does::Forget, SUBSCRIPTION, "{}"),
+        Operation::new("GetSubscriptionAttributes", Does::Answer(subscriptions::attributes), SUBSCRIPTION, "{}"),
+        Operation::new("SetSubscriptionAttributes", Does::Change, SUBSCRIPTION, "{}")
+            .sets(ONE_ATTRIBUTE)
+            .prepared(subscriptions::check_change),
+        Operation::new("Unsubscribe", Does::Apply(subscriptions::unsubscribe), SUBSCRIPTION, "{}")
+            .formerly(Some(Does::Forget)),
         Operation::new("ListSubscriptions", Does::List, SUBSCRIPTION, SUBSCRIPTIONS),
         Operation::new("ListSubscriptionsByTopic", Does::List, SUBSCRIPTION, SUBSCRIPTIONS).by(&[By::Owner]),
+        Operation::added("ConfirmSubscription", Does::Apply(subscriptions::confirm), SUBSCRIPTION, "{}"),
+        Operation::added("Publish", Does::Apply(publish::one), TOPIC, "{}"),
+        Operation::added("PublishBatch", Does::Apply(publish::batch), TOPIC, "{}"),
         Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "Tags": "{tags}" }"#),
         Operation::new("TagResource", Does::Tag, "", "{}"),
         Operation::new("UntagResource", Does::Untag, "", "{}"),
@@ -89,7 +110,7 @@ pub(super) const TABLE: Table = Table {
     limit: "TopicLimitExceededException",
 };
 
-const ATTRIBUTES: &str = r#"{ "Attributes": "{Attributes}" }"#;
+const SUBSCRIPTION_ARN: &str = r#"{ "SubscriptionArn": "{SubscriptionArn}" }"#;
 const SUBSCRIPTIONS: &str = r#"{ "Subscriptions": ["{*}"] }"#;
 /// Of a request that has one by its name.
 const ONE_ATTRIBUTE: &str = r#"{
@@ -123,8 +144,6 @@ fn with_policy(records: &Records<'_>, members: &mut Members) -> Result<(), AwsEr
     Ok(())
 }
 
-/// As text, in an order that no setting of a library changes.
-fn ordered(mut document: Value) -> String {
-    document.sort_all_objects();
-    document.to_string()
+fn invalid(reason: impl std::fmt::Display) -> AwsError {
+    refused(TABLE.invalid, format!("Invalid parameter: {reason}"))
 }

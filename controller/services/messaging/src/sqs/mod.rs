@@ -1,14 +1,26 @@
-//! SQS: queues with their attributes. They take no messages.
+//! SQS. This file declares the table of queues and operations. The messages are documents of their own (see [`store`]).
+
+mod attributes;
+mod moves;
+mod queues;
+mod receipts;
+mod receive;
+pub(crate) mod send;
+pub(crate) mod store;
+pub(crate) mod sweeper;
 
 use drydock_kit::table::{By, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging};
-use drydock_kit::{AwsError, Protocol};
+use drydock_kit::{AwsError, Protocol, refused};
+pub use receive::{Availability, Receive};
 use serde_json::{Value, json};
+
+use crate::parts;
 
 const QUEUE: &str = "queue";
 /// Characters of a queue's name.
 const NAME_CHARS_MAX: usize = 80;
 
-pub(super) const TABLE: Table = Table {
+pub(crate) static TABLE: Table = Table {
     name: "sqs",
     title: "SQS",
     endpoint: Endpoint::new(&[Protocol::Json10, Protocol::Query], "sqs", "AmazonSQS."),
@@ -44,19 +56,39 @@ pub(super) const TABLE: Table = Table {
             "QueueNameExists",
             "A queue already exists with the same name and a different value for at least one attribute",
         ),
-        promises: "no message goes in or comes out",
+        acts: true,
+        promises: "see [queues and topics](messaging.md); policies and encryption are only stored",
         ..Kind::PLAIN
     }],
     operations: &[
-        Operation::new("CreateQueue", Does::Ensure, QUEUE, URL),
+        Operation::new("CreateQueue", Does::Apply(queues::create), QUEUE, URL)
+            .formerly(Some(Does::Ensure))
+            .prepared(attributes::check),
         Operation::new("GetQueueUrl", Does::Get, QUEUE, URL),
-        Operation::new("GetQueueAttributes", Does::Get, QUEUE, r#"{ "Attributes": "{Attributes}" }"#)
+        Operation::new("GetQueueAttributes", Does::Answer(queues::attributes), QUEUE, "{}")
             .only("AttributeNames", "Attributes"),
-        Operation::new("SetQueueAttributes", Does::Change, QUEUE, "{}"),
-        Operation::new("DeleteQueue", Does::Delete, QUEUE, "{}"),
+        Operation::new("SetQueueAttributes", Does::Change, QUEUE, "{}").prepared(attributes::check),
+        Operation::new("DeleteQueue", Does::Apply(queues::delete), QUEUE, "{}").formerly(Some(Does::Delete)),
         Operation::new("ListQueues", Does::List, QUEUE, r#"{ "QueueUrls": ["{QueueUrl}"] }"#)
             .by(&[By::Begins("QueueNamePrefix", "QueueName")]),
-        Operation::new("PurgeQueue", Does::Get, QUEUE, "{}"),
+        Operation::added("PurgeQueue", Does::Apply(queues::purge), QUEUE, "{}"),
+        Operation::added("SendMessage", Does::Apply(send::one), QUEUE, "{}"),
+        Operation::added("SendMessageBatch", Does::Apply(send::batch), QUEUE, "{}"),
+        Operation::added("ReceiveMessage", Does::Apply(receive::receive), QUEUE, "{}"),
+        Operation::added("DeleteMessage", Does::Apply(receipts::delete), QUEUE, "{}"),
+        Operation::added("DeleteMessageBatch", Does::Apply(receipts::delete_batch), QUEUE, "{}"),
+        Operation::added("ChangeMessageVisibility", Does::Apply(receipts::change), QUEUE, "{}"),
+        Operation::added("ChangeMessageVisibilityBatch", Does::Apply(receipts::change_batch), QUEUE, "{}"),
+        Operation::added("StartMessageMoveTask", Does::Apply(moves::start), QUEUE, "{}"),
+        Operation::added("CancelMessageMoveTask", Does::Apply(moves::cancel), QUEUE, "{}"),
+        Operation::added("AddPermission", Does::Apply(queues::add_permission), QUEUE, "{}"),
+        Operation::added("RemovePermission", Does::Apply(queues::remove_permission), QUEUE, "{}"),
+        Operation::new("ListMessageMoveTasks", Does::Answer(moves::list), QUEUE, "{}"),
+        Operation::new("ListDeadLetterSourceQueues", Does::Answer(queues::list_sources), QUEUE, "{}"),
+        Operation::added(moves::STEP, Does::Apply(moves::step), QUEUE, "{}").internal(),
+        Operation::added(sweeper::SWEEP, Does::Apply(sweeper::sweep), QUEUE, "{}").internal(),
+        Operation::added(parts::ASSEMBLE, Does::Apply(parts::assemble), QUEUE, "{}").internal(),
+        Operation::added(parts::DISCARD, Does::Apply(parts::discard), QUEUE, "{}").internal(),
         Operation::new("ListQueueTags", Does::ListTags, QUEUE, r#"{ "Tags": "{tags}" }"#),
         Operation::new("TagQueue", Does::Tag, QUEUE, "{}"),
         Operation::new("UntagQueue", Does::Untag, QUEUE, "{}"),
@@ -68,6 +100,27 @@ pub(super) const TABLE: Table = Table {
 };
 
 const URL: &str = r#"{ "QueueUrl": "{QueueUrl}" }"#;
+
+fn invalid(text: impl Into<String>) -> AwsError {
+    refused(TABLE.invalid, text)
+}
+
+fn invalid_value(name: &str, value: &str, reason: &str) -> AwsError {
+    invalid(format!("Value {value:.256} for parameter {name} is invalid. Reason: {reason}."))
+}
+
+fn missing_parameter(name: &str) -> AwsError {
+    refused("MissingRequiredParameterException", format!("The request must contain the parameter {name}."))
+}
+
+/// An optional parameter that is a number from `min` to `max`.
+fn number_within(given: &Members, name: &str, min: u64, max: u64) -> Result<Option<u64>, AwsError> {
+    let Some(value) = given.get(name) else { return Ok(None) };
+    match value.as_u64().filter(|number| (min..=max).contains(number)) {
+        None => Err(invalid_value(name, &value.to_string(), &format!("Must be between {min} and {max}, if provided"))),
+        number => Ok(number),
+    }
+}
 
 /// A FIFO queue says so in its name, and has defaults of its own. Messages are encrypted by SQS's own key unless there is another.
 fn checked(records: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {

@@ -1,0 +1,82 @@
+//! The flags for the AWS port, which `drydock up` and `drydock controller` share.
+
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
+
+use drydock_controller::config::{AwsPort, check_fallback, check_keys};
+
+use crate::failure::Failure;
+
+/// What the port for AWS's clients is told beside its address.
+#[derive(Debug, Default, Clone, clap::Args)]
+pub struct AwsFlags {
+    /// AWS's clients must sign with a key of this file, which has the form of AWS's shared credentials file [any credentials
+    /// are taken]. The other ports have no authentication.
+    #[arg(long, value_name = "FILE")]
+    require_signature: Option<PathBuf>,
+    /// Throttles AWS's clients by the token buckets that AWS publishes, each controller for itself, so that they can be
+    /// rehearsed with ThrottlingException.
+    #[arg(long)]
+    aws_throttling: bool,
+    /// Another local cloud, such as moto's server or LocalStack, that gets the requests for services that Drydock doesn't have, as
+    /// http://127.0.0.1:5000 [they are refused]. SERVICE=URL, as dynamodb=http://127.0.0.1:8000, is for one service; repeat for more.
+    #[arg(long, visible_alias = "beyond", value_name = "URL", value_parser = fallback_endpoint)]
+    fallback_endpoint: Vec<(Option<String>, String)>,
+    /// Services that Drydock serves itself although there is a fallback endpoint, as sqs,sns.
+    #[arg(long, value_name = "SERVICES", value_delimiter = ',')]
+    keep: Vec<String>,
+}
+
+impl AwsFlags {
+    /// The settings of a port; flags win.
+    #[must_use]
+    pub fn over(&self, mut port: AwsPort) -> AwsPort {
+        port.service_endpoints.retain(|service, _| !self.keep.contains(service));
+        for (service, url) in self.fallback_endpoint.iter().cloned() {
+            port.keep.retain(|kept| Some(kept) != service.as_ref());
+            match service {
+                Some(service) => port.service_endpoints.insert(service, url),
+                None => port.fallback_endpoint.replace(url),
+            };
+        }
+        port.keep.extend_from_slice(&self.keep);
+        AwsPort {
+            require_signature: self.require_signature.clone().or(port.require_signature),
+            throttling: self.aws_throttling || port.throttling,
+            ..port
+        }
+    }
+
+    /// Whether the port serves the dashboard: a browser can't sign.
+    #[must_use]
+    pub const fn serves_dashboard(&self) -> bool {
+        self.require_signature.is_none()
+    }
+
+    /// Whether anything is asked for.
+    #[must_use]
+    pub fn are_given(&self) -> bool {
+        self.require_signature.is_some()
+            || self.aws_throttling
+            || !self.fallback_endpoint.is_empty()
+            || !self.keep.is_empty()
+    }
+
+    /// The same for processes that are started elsewhere.
+    ///
+    /// # Errors
+    /// The file of keys or the name of a service can't be used.
+    pub fn checked(self) -> Result<Self, Failure> {
+        self.over(AwsPort::at((Ipv4Addr::LOCALHOST, 0).into())).check().map_err(|error| Failure::Usage(error.0))?;
+        let Some(file) = &self.require_signature else { return Ok(self) };
+        check_keys(file).map_err(|error| Failure::Usage(error.to_string()))?;
+        let file = std::path::absolute(file).map_err(Failure::system(format!("can't find {}", file.display())))?;
+        Ok(Self { require_signature: Some(file), ..self })
+    }
+}
+
+/// Reads `URL` or `SERVICE=URL`.
+fn fallback_endpoint(text: &str) -> Result<(Option<String>, String), String> {
+    let (service, url) = text.split_once('=').map_or((None, text), |(service, url)| (Some(service.to_owned()), url));
+    check_fallback(url).map(|_| (service, url.to_owned())).map_err(|error| error.0)
+}

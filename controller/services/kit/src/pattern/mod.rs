@@ -1,0 +1,113 @@
+//! The pattern language that SNS's filter policies share with EventBridge. All fields of a pattern must match, and a field matches if
+//! any of its conditions holds for any of the document's values.
+
+mod condition;
+
+use condition::Condition;
+pub use condition::millionths;
+use serde_json::{Map, Value};
+
+/// A parsed pattern.
+#[derive(Debug)]
+pub struct Pattern(Vec<Term>);
+
+#[derive(Debug)]
+enum Term {
+    Field(String, Vec<Condition>),
+    Nested(String, Pattern),
+    Or(Vec<Pattern>),
+}
+
+/// The measures by which services limit their patterns.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Size {
+    /// The fields that must match together. Of an `$or`, the largest alternative counts.
+    pub fields: usize,
+    /// The ways in which the pattern can match.
+    pub combinations: usize,
+    /// The comparisons that one value can cost.
+    pub comparisons: usize,
+    /// Whether the pattern looks into an object of the document.
+    pub is_nested: bool,
+}
+
+impl Pattern {
+    /// Parses JSON. The JSON parser limits the depth.
+    ///
+    /// # Errors
+    /// The reason why the text isn't a pattern.
+    pub fn parse(text: &str) -> Result<Self, String> {
+        match serde_json::from_str(text) {
+            Ok(Value::Object(fields)) => Self::of(&fields),
+            Ok(_) => Err("Filter is not an object".to_owned()),
+            Err(_) => Err("failed to parse JSON.".to_owned()),
+        }
+    }
+
+    fn of(fields: &Map<String, Value>) -> Result<Self, String> {
+        let nested = |value: &Value| match value {
+            Value::Object(fields) if !fields.is_empty() => Self::of(fields),
+            _ => Err("Nested patterns must be objects that are not empty".to_owned()),
+        };
+        let terms = fields.iter().map(|(name, value)| match value {
+            Value::Array(items) if items.is_empty() => Err("Empty arrays are not allowed".to_owned()),
+            Value::Array(items) if name == "$or" && items.len() < 2 => {
+                Err("$or must have at least two objects".to_owned())
+            }
+            Value::Array(items) if name == "$or" => items.iter().map(nested).collect::<Result<_, _>>().map(Term::Or),
+            Value::Array(items) => {
+                Ok(Term::Field(name.clone(), items.iter().map(Condition::parse).collect::<Result<_, _>>()?))
+            }
+            Value::Object(_) => Ok(Term::Nested(name.clone(), nested(value)?)),
+            _ => Err(format!("\"{name:.256}\" must be an object or an array")),
+        });
+        terms.collect::<Result<_, _>>().map(Self)
+    }
+
+    /// Whether a document matches. Fields that match within an array must match in the same element.
+    #[must_use]
+    pub fn matches(&self, document: &Value) -> bool {
+        if let Value::Array(items) = document
+            && !items.is_empty()
+        {
+            return items.iter().any(|item| self.matches(item));
+        }
+        self.0.iter().all(|term| match term {
+            Term::Field(name, conditions) => conditions.iter().any(|condition| condition.holds(document.get(name))),
+            Term::Nested(name, pattern) => pattern.matches(&document[name]),
+            Term::Or(patterns) => patterns.iter().any(|pattern| pattern.matches(document)),
+        })
+    }
+
+    /// Measures the pattern.
+    #[must_use]
+    pub fn size(&self) -> Size {
+        self.0.iter().map(Term::size).fold(Size { combinations: 1, ..Size::default() }, |sum, term| Size {
+            fields: sum.fields + term.fields,
+            combinations: sum.combinations.saturating_mul(term.combinations),
+            comparisons: sum.comparisons + term.comparisons,
+            is_nested: sum.is_nested || term.is_nested,
+        })
+    }
+}
+
+impl Term {
+    fn size(&self) -> Size {
+        match self {
+            Self::Field(_, conditions) => {
+                let comparisons = conditions.iter().map(Condition::comparisons).sum();
+                Size { fields: 1, combinations: conditions.len(), comparisons, is_nested: false }
+            }
+            Self::Nested(_, pattern) => {
+                let size = pattern.size();
+                Size { is_nested: true, comparisons: size.comparisons + 1, ..size }
+            }
+            Self::Or(patterns) => patterns.iter().map(Pattern::size).fold(Size::default(), |sum, other| Size {
+                fields: sum.fields.max(other.fields),
+                combinations: sum.combinations.saturating_add(other.combinations),
+                comparisons: sum.comparisons + other.comparisons,
+                is_nested: sum.is_nested || other.is_nested,
+            }),
+        }
+    }
+}

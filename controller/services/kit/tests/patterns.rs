@@ -1,0 +1,51 @@
+//! The pattern language of filter policies.
+
+use drydock_kit::pattern::{Pattern, millionths};
+
+/// Each line has a pattern for the field `a`, values that match, and values that don't.
+const CASES: &str = r#"
+["x", 5, true, null]                          | "x" 5 5.0 true null [1,["x"]]  | "X" "5" "true" false {} []
+[{"prefix": "ab"}]                            | "ab" "abc"                     | "Ab" "cab" 1
+[{"suffix": {"equals-ignore-case": ".PNG"}}]  | "a.png"                        | "a.pngx"
+[{"equals-ignore-case": "Éa"}]                | "éA"                           | "éAb"
+[{"wildcard": "ab*b*\\*"}]                    | "abb*" "ab-b-*"                | "ab*" "abbx"
+[{"wildcard": "a*a"}]                         | "aa"                           | "a"
+[{"anything-but": ["x", "y"]}]                | "z" 1 ["x","z"]                | "x" ["x","y"] [] {}
+[{"anything-but": {"prefix": ["a", "b"]}}]    | "c"                            | "ax" "bx"
+[{"numeric": [">", 0, "<=", 5.5]}]            | 0.00001 5.5 55e-1              | 0 5.50001 -1 "3" 1e300
+[{"cidr": "10.0.0.0/24"}, {"cidr": "fd00::/8"}] | "10.0.0.255" "fd12::1"       | "10.0.1.0" "fe00::" "x"
+[{"exists": true}]                            | null "" [0]                    | {} {"b":1} []
+[{"exists": false}]                           | {} {"b":1} []                  | null 0
+{"b": [1], "c": [2]}                          | {"b":1,"c":2} [{},{"b":1,"c":2}] | {"b":1} [{"b":1},{"c":2}] 1
+{"b": [{"exists": false}]}                    | {} 1 []                        | {"b":1}
+{"b": [1], "$or": [{"c": [2]}, {"d": [3]}]}   | {"b":1,"d":3}                  | {"b":1} {"c":2}"#;
+
+#[test]
+fn each_condition_matches_its_values() {
+    for line in CASES.lines().skip(1) {
+        let columns: Vec<_> = line.split('|').collect();
+        let pattern = Pattern::parse(&format!(r#"{{"a": {}}}"#, columns[0])).unwrap();
+        for (values, expected) in [(columns[1], true), (columns[2], false)] {
+            for value in values.split_whitespace() {
+                let document = serde_json::from_str(&format!(r#"{{"a": {value}}}"#)).unwrap();
+                assert_eq!(pattern.matches(&document), expected, "{} on {value}", columns[0]);
+            }
+        }
+    }
+}
+
+#[test]
+fn invalid_patterns_are_refused() {
+    let invalid = r#""x" [] {} [[1]] [{}] [{"prefix":1}] [{"like":"x"}] [{"wildcard":"a**"}] [{"wildcard":"\\x"}] [{"exists":1}]
+        [{"numeric":[">",2,"<",1]}] [{"numeric":[">"]}] [{"cidr":"10.0.0.0/33"}] [{"anything-but":[1,"x"]}] {"$or":[{"b":[1]}]}"#;
+    for field in invalid.split_whitespace() {
+        assert!(Pattern::parse(&format!(r#"{{"a": {field}}}"#)).is_err(), "{field}");
+    }
+    assert!(Pattern::parse(&r#"{"a":"#.repeat(10_000)).is_err());
+}
+
+#[test]
+fn numbers_are_read_without_floats() {
+    assert_eq!(["-1.5e3", "+.5", "1e-7", "9e999"].map(millionths), [-1_500_000_000, 500_000, 0, i128::MAX].map(Some));
+    assert_eq!(["", "-", ".", "1e", "1.2.3", "0x1", "NaN", "--1"].map(millionths), [None; 8]);
+}

@@ -1,0 +1,57 @@
+//! Filter policies: SNS's limits for a pattern, and the document that a message's attributes are matched as.
+
+use drydock_kit::AwsError;
+use drydock_kit::pattern::{Pattern, millionths};
+use serde_json::Value;
+
+use super::invalid;
+use crate::payload::Attributes;
+
+const KEYS_MAX: usize = 5;
+const COMBINATIONS_MAX: usize = 150;
+
+pub(super) struct Filter {
+    pub(super) pattern: Pattern,
+    /// Whether the pattern is for the message's body instead of its attributes.
+    pub(super) is_of_body: bool,
+}
+
+impl Filter {
+    /// Reads a subscription's FilterPolicy and FilterPolicyScope. Returns `None` if the subscription takes all messages.
+    pub(super) fn parse(policy: &str, scope: &str) -> Result<Option<Self>, AwsError> {
+        if !matches!(scope, "" | "MessageAttributes" | "MessageBody") {
+            return Err(invalid("FilterPolicyScope: Please use either MessageBody or MessageAttributes"));
+        }
+        if policy.is_empty() {
+            return Ok(None);
+        }
+        let pattern = Pattern::parse(policy).map_err(|reason| invalid(format!("FilterPolicy: {reason}")))?;
+        let (size, is_of_body) = (pattern.size(), scope == "MessageBody");
+        if size.is_nested && !is_of_body {
+            Err(invalid("Filter policy scope MessageAttributes does not support nested filter policy"))
+        } else if size.fields > KEYS_MAX {
+            Err(invalid(format!("FilterPolicy: Filter policy can not have more than {KEYS_MAX} keys")))
+        } else if size.combinations > COMBINATIONS_MAX {
+            Err(invalid("FilterPolicy: Filter policy is too complex"))
+        } else {
+            Ok((size.fields > 0).then_some(Self { pattern, is_of_body }))
+        }
+    }
+}
+
+/// Attributes as a flat document. Binary attributes are left out.
+pub(super) fn document(attributes: &Attributes) -> Value {
+    let fields = attributes.iter().filter(|(_, one)| !one.is_binary()).filter_map(|(name, one)| {
+        let text = one.text();
+        let value = match &*one.data_type {
+            "String.Array" => serde_json::from_str(&text).ok()?,
+            // JSON doesn't allow all forms of a Number, such as `+1` and `.5`.
+            name if name.starts_with("Number") => {
+                Value::Number(text.parse().ok().or_else(|| format!("{}e-6", millionths(&text)?).parse().ok())?)
+            }
+            _ => Value::String(text),
+        };
+        Some((name.clone(), value))
+    });
+    Value::Object(fields.collect())
+}

@@ -1,0 +1,70 @@
+//! The HTTP client for the addresses that users name: functions of hooks, and subscribers. Each request has its own connection.
+
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+
+use axum::body::Body;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use http::header::{AUTHORIZATION, HOST};
+use http::{Request, Response, Uri};
+use hyper::body::Incoming;
+use hyper::client::conn::http1;
+use hyper_util::rt::TokioIo;
+use percent_encoding::percent_decode_str;
+use rustls::pki_types::ServerName;
+use rustls::{ClientConfig, RootCertStore};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsConnector;
+use tokio_util::either::Either;
+use tokio_util::task::AbortOnDropHandle;
+
+/// How long an address may take to be reached.
+const CONNECT_WAIT_MAX: Duration = Duration::from_secs(10);
+
+/// Trusts the machine's certificate authorities, or those of `SSL_CERT_FILE`.
+static TLS: LazyLock<Result<TlsConnector, rustls::Error>> = LazyLock::new(|| {
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    #[allow(deprecated, reason = "the recommended provider takes minutes to build")]
+    let config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+    let config = config.with_safe_default_protocol_versions()?.with_root_certificates(roots).with_no_client_auth();
+    Ok(Arc::new(config).into())
+});
+
+/// Sends a POST. The response's body can be read until the returned handle is dropped. An error completes a sentence that starts with the
+/// name of the address.
+pub(super) async fn post(
+    address: &str,
+    headers: &[(&str, &str)],
+    body: String,
+) -> Result<(Response<Incoming>, AbortOnDropHandle<()>), String> {
+    let uri: Uri = address.parse().map_err(|error| format!("has no valid address: {error}"))?;
+    let authority = uri.authority().ok_or("has an address without a host")?.as_str();
+    let (credentials, authority) = authority.rsplit_once('@').unwrap_or(("", authority));
+    let target = uri.query().map_or_else(|| uri.path().to_owned(), |query| format!("{}?{query}", uri.path()));
+    let request = Request::post(target).header(HOST, authority);
+    let mut request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
+    if !credentials.is_empty() {
+        let credentials: Vec<u8> = percent_decode_str(credentials).collect();
+        request = request.header(AUTHORIZATION, format!("Basic {}", STANDARD.encode(credentials)));
+    }
+    let request = request.body(Body::from(body)).map_err(|error| format!("has no valid address: {error}"))?;
+
+    let (host, is_tls) = (uri.host().unwrap_or_default().trim_matches(['[', ']']), uri.scheme_str() == Some("https"));
+    let connect = TcpStream::connect((host, uri.port_u16().unwrap_or(if is_tls { 443 } else { 80 })));
+    let unreachable = |error: std::io::Error| format!("can't be reached: {error}");
+    let connected = tokio::time::timeout(CONNECT_WAIT_MAX, connect).await;
+    let stream = connected.map_err(|_| "can't be reached: no connection within 10 seconds")?.map_err(unreachable)?;
+    let stream = if is_tls {
+        let name = ServerName::try_from(host.to_owned()).map_err(|error| format!("has no valid address: {error}"))?;
+        let tls = TLS.as_ref().map_err(|error| format!("can't be reached: {error}"))?;
+        Either::Left(Box::new(tls.connect(name, stream).await.map_err(unreachable)?))
+    } else {
+        Either::Right(stream)
+    };
+    let broke = |error: hyper::Error| format!("broke off: {error}");
+    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(broke)?;
+    let connection = AbortOnDropHandle::new(tokio::spawn(async move { drop(connection.await) }));
+    Ok((sender.send_request(request).await.map_err(broke)?, connection))
+}
