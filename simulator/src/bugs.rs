@@ -84,11 +84,17 @@ pub enum Bug {
     WaitedServed,
     /// Resolvers don't hear of the tasks that leave Cloud Map.
     DeregistrationLost,
+    /// Deleting a message removes the queue's other messages too.
+    MessagesLost,
+    /// A FIFO queue treats each message as a group of its own.
+    GroupsIgnored,
+    /// A received message stays visible.
+    MessagesNotHidden,
 }
 
 impl Bug {
     /// All of them.
-    pub const ALL: [Self; 40] = [
+    pub const ALL: [Self; 43] = [
         Self::AcknowledgeBeforeSync,
         Self::SyncErrorIgnored,
         Self::AppliedBeforeSynced,
@@ -129,7 +135,13 @@ impl Bug {
         Self::WeightsKept,
         Self::WaitedServed,
         Self::DeregistrationLost,
+        Self::MessagesLost,
+        Self::GroupsIgnored,
+        Self::MessagesNotHidden,
     ];
+
+    /// The bugs that only the clients of a queue can show.
+    pub const OF_QUEUES: [Self; 3] = [Self::MessagesLost, Self::GroupsIgnored, Self::MessagesNotHidden];
 
     /// Whether only the later editions of the nights can show it.
     pub(crate) const fn is_of_late_editions(self) -> bool {

@@ -85,6 +85,7 @@ const UNBALANCED: u8 = 6;
 #[must_use]
 pub fn planted(bug: Bug, seed: u64) -> Plan {
     let plan = Plan { bug: Some(bug), bad_every: 2_000, ..Plan::of(&mut Random::new(seed)) };
+    let plan = Plan { queue_clients: if Bug::OF_QUEUES.contains(&bug) { 16 } else { 0 }, ..plan };
     if bug.is_of_late_editions() { plan } else { plan.of_edition(UNBALANCED) }
 }
 

@@ -364,6 +364,8 @@ impl World {
                 Some(command) => self.ask(at, Some(command)),
                 None => self.at(pause, Event::Think(at)),
             }
+        } else if self.clients[at].asked.is_none() && at + self.plan.queue_clients >= self.clients.len() {
+            self.use_queue(at, pause);
         } else if self.clients[at].asked.is_none() {
             let command = if at == 0 { self.setup.get(self.clients[at].answered).cloned() } else { None };
             let command = match command {

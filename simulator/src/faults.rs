@@ -57,6 +57,8 @@ pub struct Plan {
     /// balancers. In the seventh controllers carried out what had waited while they stood still. In the eighth all
     /// traffic was shifted at once. In the ninth no service had a name in Cloud Map.
     pub edition: u8,
+    /// Further clients, which use a FIFO queue.
+    pub queue_clients: usize,
 }
 
 /// Kinds of faults that are injected, messages apart.
@@ -169,6 +171,7 @@ impl Plan {
             spared: 0,
             bug: None,
             edition: Self::EDITION,
+            queue_clients: 0,
         }
     }
 
@@ -188,6 +191,7 @@ impl Plan {
             spared: 0,
             bug: None,
             edition: Self::EDITION,
+            queue_clients: 0,
         }
     }
 

@@ -35,6 +35,7 @@ mod machine;
 mod names;
 mod network;
 mod night;
+mod queues;
 mod random;
 pub mod rehearsal;
 mod replace;
@@ -44,6 +45,7 @@ mod stand_in;
 mod standing;
 mod story;
 mod streams;
+mod tables;
 mod unlike;
 mod world;
 

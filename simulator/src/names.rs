@@ -1,13 +1,11 @@
 //! The name that the operator gives to the service `jobs` in Cloud Map, since the tenth edition of the nights.
 
-use drydock_kit::proto::recorded::{Answer, ReadResourceRequest, WriteResourceRequest};
-use drydock_proto::{Operation as _, ecs};
-use drydock_state::command::{Call, SCHEMA_CALLS};
+use drydock_proto::ecs;
+use drydock_state::command::SCHEMA_CALLS;
 use drydock_state::{Command, State};
-use prost::Message as _;
 use serde_json::{Value, json};
 
-use crate::rehearsal::scope;
+use crate::tables;
 
 /// The service of ECS, and that of Cloud Map.
 pub(crate) const SERVICE: &str = "jobs";
@@ -40,14 +38,10 @@ pub(crate) fn missing(state: &State) -> Option<Command> {
 
 /// A text in the response of a list.
 fn first(state: &State, operation: &str, pointer: &str) -> Option<String> {
-    let request = ReadResourceRequest { service: CLOUD_MAP.into(), operation: operation.into(), request: "{}".into() };
-    let response = state.read(&scope(), state.now(), ReadResourceRequest::PATH, &request.encode_to_vec())?.ok()?;
-    let response: Value = serde_json::from_str(&Answer::decode(response.as_slice()).ok()?.json).ok()?;
+    let response = tables::read(state, CLOUD_MAP, operation, &json!({}))?;
     Some(response.pointer(pointer)?.as_str()?.to_owned())
 }
 
 fn call(operation: &str, request: &Value) -> Command {
-    let request =
-        WriteResourceRequest { service: CLOUD_MAP.into(), operation: operation.into(), request: request.to_string() };
-    Command::Call(Call { operation: WriteResourceRequest::PATH.to_owned(), request: request.encode_to_vec() })
+    tables::write(CLOUD_MAP, operation, request)
 }

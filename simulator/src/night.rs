@@ -48,6 +48,8 @@ pub struct Figures {
     pub requests: u64,
     /// Steps by which LINEAR and CANARY deployments shifted a part of their traffic.
     pub steps: u64,
+    /// Messages that were sent, received and deleted.
+    pub messages: u64,
     /// Milliseconds from the end of the faults until all was as it was asked for.
     pub quiet_after_ms: u64,
     /// A hash over every event that is told, and how many there were.
@@ -63,6 +65,7 @@ impl Figures {
         self.calls += other.calls;
         self.requests += other.requests;
         self.steps += other.steps;
+        self.messages += other.messages;
         self.quiet_after_ms = self.quiet_after_ms.max(other.quiet_after_ms);
         self.trace = (self.trace.0 ^ other.trace.0, self.trace.1 + other.trace.1);
     }
@@ -123,6 +126,7 @@ pub fn told(seed: u64, plan: Plan, bad_ms: u64) -> Result<(Figures, String), Box
         calls: world.clients.iter().fold(0, |sum, client| sum + u64::try_from(client.answered).unwrap_or(0)),
         requests: world.requests,
         steps: world.ledger.steps(),
+        messages: world.ledger.messages(),
         quiet_after_ms,
         trace: world.story.digest(),
     };

@@ -167,7 +167,9 @@ impl World {
             journal_at: (0..plan.agents).map(|_| 0).collect(),
             standing: Standing::new(),
             wakes: BTreeMap::new(),
-            clients: (0..if plan.edition > 2 { 4 } else { 3 }).map(|_| Client::default()).collect(),
+            clients: (0..plan.queue_clients + if plan.edition > 2 { 4 } else { 3 })
+                .map(|_| Client::default())
+                .collect(),
             edges: Vec::new(),
             setup: setup(plan.edition),
             errands: VecDeque::new(),

@@ -79,6 +79,18 @@ fn fresh_nights_end_well() {
 }
 
 #[test]
+#[ignore = "full"]
+fn a_fifo_queue_keeps_its_messages_and_their_order_through_bad_nights() {
+    let run = |seed| {
+        let plan =
+            Plan { queue_clients: 16, bad_every: 3_000, ..Plan::of(&mut Random::new(seed)) }.sparing(Fault::Release);
+        night(seed, plan, BAD_MS).unwrap_or_else(|violation| panic!("{violation}")).messages
+    };
+    let messages: u64 = (1..=6).map(run).sum();
+    assert!(messages > 200, "only {messages} messages went through the queue");
+}
+
+#[test]
 fn hundreds_of_machines_get_over_their_night() {
     let plan = Plan { agents: 200, bad_every: 3_000, ..Plan::of(&mut Random::new(1)) };
     let figures = night(1, plan, 60_000).unwrap_or_else(|violation| panic!("{violation}"));
@@ -106,7 +118,7 @@ fn first_failing(bug: Bug) -> Option<(u64, Plan, Box<Violation>)> {
 }
 
 /// What each planted bug violates: any of these.
-const SHOWN: [(Bug, &[&str]); 40] = [
+const SHOWN: [(Bug, &[&str]); 43] = [
     (Bug::AcknowledgeBeforeSync, &["told others what its disk doesn't hold yet", "its disk ends with"]),
     (Bug::SyncErrorIgnored, &["told others what its disk doesn't hold yet", "its disk ends with", "is forgotten"]),
     (Bug::AppliedBeforeSynced, &["its disk ends with"]),
@@ -149,6 +161,9 @@ const SHOWN: [(Bug, &[&str]); 40] = [
     (Bug::WeightsKept, &["add up to 200"]),
     (Bug::WaitedServed, &["gave up long ago"]),
     (Bug::DeregistrationLost, &["which no running task has"]),
+    (Bug::MessagesLost, &["undeleted messages"]),
+    (Bug::GroupsIgnored, &["holds its group", "is out of order"]),
+    (Bug::MessagesNotHidden, &["holds its group"]),
 ];
 
 #[allow(clippy::print_stdout, reason = "seeds to detection")]

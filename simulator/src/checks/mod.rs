@@ -4,6 +4,7 @@
 mod answers;
 pub(crate) mod decisions;
 mod disk;
+mod messages;
 pub(crate) mod rules;
 mod time;
 mod traffic;
@@ -18,6 +19,7 @@ use drydock_state::{Command, Key, Millis, State, TaskKey};
 use self::answers::Resolver;
 pub(crate) use self::decisions::check as check_plan;
 pub(crate) use self::disk::Promises;
+use self::messages::Messages;
 use self::time::Lead;
 use self::traffic::Traffic;
 use crate::bugs::Bug;
@@ -50,6 +52,7 @@ pub(crate) struct Ledger {
     time: Lead,
     traffic: Traffic,
     resolver: Resolver,
+    messages: Messages,
     /// The state of the last look at everything.
     looked: Arc<State>,
     leaders: BTreeMap<u64, u64>,
@@ -79,6 +82,11 @@ impl Ledger {
         self.traffic.steps
     }
 
+    /// How many messages were sent, received and deleted.
+    pub(crate) const fn messages(&self) -> u64 {
+        self.messages.deleted
+    }
+
     /// The newest entry.
     pub(crate) const fn frontier(&self) -> u64 {
         self.newest.0
@@ -106,6 +114,7 @@ impl Ledger {
         let looked = self.time.look(&before, entry, now).and_then(|()| self.look(&before, entry));
         let looked = looked.and_then(|()| self.traffic.look(&before, entry, now));
         let looked = looked.and_then(|()| self.resolver.look(&before, entry));
+        let looked = looked.and_then(|()| self.messages.look(&before, entry));
         looked.map_err(|why| format!("entry {index}: {why}"))?;
         Ok(None)
     }

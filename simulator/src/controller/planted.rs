@@ -41,7 +41,7 @@ impl Controller {
             }
             _ => {}
         }
-        command
+        crate::queues::planted(self.bug, &command).unwrap_or(command)
     }
 
     /// The deciders said something: it is looked at before it is proposed.
