@@ -379,7 +379,9 @@ pub fn check_public_name(name: &str) -> Result<(), ConfigError> {
 /// It isn't the address of one: it has another scheme, or a path.
 pub fn check_fallback(url: &str) -> Result<(String, u16), ConfigError> {
     let wrong = || {
-        ConfigError(format!("another cloud's address is one like http://127.0.0.1:5000, without a path, not {url:?}"))
+        ConfigError(format!(
+            "another cloud's address is one like http://127.0.0.1:5000, without a path or TLS, not {url:?}"
+        ))
     };
     let uri: Uri = url.parse().map_err(|_| wrong())?;
     let authority = uri.authority().filter(|authority| !authority.as_str().contains('@')).ok_or_else(wrong)?;

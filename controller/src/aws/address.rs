@@ -64,7 +64,8 @@ impl Address {
             };
         }
         let host = header(header::HOST).and_then(|host| host.split('.').next());
-        let service = signed.or(host).and_then(services::of_forms);
+        let by_path = is_queue_form(uri, headers).then_some("sqs");
+        let service = signed.or(by_path).or(host).and_then(services::of_forms);
         // Tools ask STS before anything else, and some don't say that it is meant.
         match service.or_else(|| services::of_forms("sts").filter(|_| content.starts_with(FORM))) {
             Some((protocol, service)) => found(protocol, Ok(service), ""),
@@ -133,6 +134,13 @@ pub(super) fn rpc(uri: &Uri) -> Option<(&str, &str)> {
     uri.path().strip_prefix("/service/")?.split_once("/operation/")
 }
 
+/// Whether a form is sent to `/ACCOUNT/NAME`, the path of a queue's URL.
+pub(super) fn is_queue_form(uri: &Uri, headers: &HeaderMap) -> bool {
+    let is_account = |text: &str| text.len() == 12 && text.bytes().all(|byte| byte.is_ascii_digit());
+    uri.path().trim_matches('/').split_once('/').is_some_and(|(account, _)| is_account(account))
+        && headers.get(header::CONTENT_TYPE).is_some_and(|content| content.as_bytes().starts_with(FORM.as_bytes()))
+}
+
 /// What bodies of forms are.
 pub(super) const FORM: &str = "application/x-www-form-urlencoded";
 
@@ -184,6 +192,7 @@ mod tests {
             ("/", &[("host", "sts.us-east-1.amazonaws.com")], identity, (Protocol::Query, "sts", "GetCallerIdentity")),
             ("/", &[for_ecs, form], identity, (Protocol::Query, "sts", "GetCallerIdentity")),
             ("/", &[form], "Action=Invented", (Protocol::Query, "sts", "Unknown")),
+            ("/000000000000/jobs", &[form], "Action=SendMessage", (Protocol::Query, "sqs", "sqs:SendMessage")),
             ("/", &[form], "", (Protocol::Query, "MissingAction", "Unknown")),
             ("/", &[("host", "localhost")], "", (Protocol::Json11, unknown, "Unknown")),
             ("/service/CodeBuild_20161006/operation/CreateProject", &[], "", (Protocol::Cbor, unknown, "Unknown")),

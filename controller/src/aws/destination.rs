@@ -49,7 +49,8 @@ impl Destination {
         if let Some(service) = called.and_then(services::called) {
             return Self::of_service(Some(service), service.signing, has_cloud);
         }
-        let host = || text(header::HOST).and_then(of_host);
+        let queue = || address::is_queue_form(uri, headers).then(|| "sqs".to_owned());
+        let host = || text(header::HOST).and_then(of_host).or_else(queue);
         if let Some(name) = scope::signed_for(uri, headers).or(called.map(str::to_owned)).or_else(host) {
             return Self::of_service(services::signed(&name), &name, has_cloud);
         }
@@ -115,6 +116,7 @@ mod tests {
             ("/service/AmazonEC2ContainerServiceV20141113/operation/RunTask", &[], &here),
             ("/service/GraniteServiceVersion20100801/operation/PutMetricData", &[], &other("monitoring")),
             ("/", &[form], &here),
+            ("/000000000000/jobs", &[form], &other("sqs")),
             ("/", &[form, &for_sqs], &other("sqs")),
             ("/", &[form, &signed("eu-west-1/rds")], &here),
             ("/", &[form, &signed("us-east-1/iam")], &here),

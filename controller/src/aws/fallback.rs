@@ -65,6 +65,8 @@ impl Fallbacks {
             let problem = match services::signed(name) {
                 _ if port.keep.contains(name) => "it is also to be kept here",
                 Some(service) if !can_be_handed_on(service) => "Drydock always serves it",
+                _ if name == "cloudwatch" => "its name in signatures is monitoring",
+                _ if name.contains(',') => "name one service for each address",
                 _ if name.is_empty() || !name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-')) => {
                     "use its name in signatures, such as dynamodb"
                 }

@@ -66,13 +66,18 @@ pub(super) fn signed_for(uri: &Uri, headers: &HeaderMap) -> Option<String> {
     of_old.then(|| "s3".to_owned())
 }
 
-/// The region of the credential scope in this controller's account; its own region where a request has none.
+/// The region of the credential scope in this controller's account; without a scope, the region in the host of a queue's URL, or else
+/// the controller's own region.
 ///
 /// # Errors
 /// As [`credential`].
 pub(super) fn of(headers: &HeaderMap, own: &Scope) -> Result<Scope, Refused> {
-    let Some(given) = given(headers) else { return Ok(own.clone()) };
-    Ok(Scope { region: credential(given)?.region.to_owned(), account: own.account.clone() })
+    let in_host = || Some(headers.get("host")?.to_str().ok()?.strip_prefix("sqs.")?.split_once(".localhost")?.0);
+    let region = match given(headers) {
+        Some(given) => credential(given)?.region,
+        None => in_host().filter(|region| is_region_name(region)).unwrap_or(&own.region),
+    };
+    Ok(Scope { region: region.to_owned(), account: own.account.clone() })
 }
 
 #[cfg(test)]
@@ -83,6 +88,14 @@ mod tests {
     use drydock_model::arn::Scope;
 
     use super::of;
+
+    #[test]
+    fn an_unsigned_request_to_a_queue_s_url_is_for_the_queue_s_region() {
+        let own = Scope { region: "us-east-1".to_owned(), account: "0".repeat(12) };
+        let headers =
+            HeaderMap::from_iter([(axum::http::header::HOST, "sqs.eu-west-1.localhost:4566".parse().unwrap())]);
+        assert_eq!(of(&headers, &own).unwrap().region, "eu-west-1");
+    }
     use crate::aws::signature::Refused;
 
     #[test]

@@ -12,7 +12,7 @@ use super::filter::Filter;
 use super::topics::Topic;
 use super::{SUBSCRIPTION, SUBSCRIPTION_ARN, TABLE, envelope, invalid, publish, retries};
 use crate::proto::state::{SubscriptionConfirmation, SubscriptionLosses};
-use crate::{BY_LINK, ORIGIN, is_arn_of, name_in};
+use crate::{BY_LINK, ORIGIN, is_arn_of, name_in, sqs};
 
 /// Subscriptions of a topic. One entry delivers to all of them.
 const SUBSCRIPTIONS_MAX: usize = 1_000;
@@ -254,6 +254,12 @@ pub(super) fn attributes(records: &Records<'_>, given: &Members) -> Answered {
     Ok(set(json!({ "Attributes": attributes })))
 }
 
+fn has_queue(state: &State, arn: &str) -> bool {
+    let named = set(json!({ "QueueName": name_in(arn) }));
+    let mut scopes = state.scopes().filter(|scope| arn.contains(&format!(":{}:{}:", scope.region, scope.account)));
+    scopes.any(|scope| Records::new(&sqs::TABLE, state, scope).named(&sqs::TABLE.kinds[0], &named).is_ok())
+}
+
 fn describe(records: &Records<'_>, members: &Members) -> Entry {
     let (subscription, topic_arn) = (Subscription(members.clone()), text(members, "TopicArn"));
     let consequence = match subscription.protocol() {
@@ -261,6 +267,7 @@ fn describe(records: &Records<'_>, members: &Members) -> Entry {
             "the endpoint gets no messages until you run `drydock controller finish-upgrade` and call Subscribe again"
         }
         _ if subscription.filter().is_err() => "its filter policy is invalid, so no message matches",
+        "sqs" if !has_queue(records.state, subscription.endpoint()) => "its queue doesn't exist in Drydock",
         "sqs" | "http" | "https" => "",
         _ => "messages are delivered only to queues and HTTP endpoints",
     };
