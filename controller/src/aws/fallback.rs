@@ -95,11 +95,11 @@ pub(super) async fn first(State(port): State<Port>, request: Request, next: Next
     }
 }
 
-/// What another cloud answers, or why none does.
+/// What another cloud answers, or why none does. A request that names no service goes to the cloud that serves S3.
 pub(super) async fn answer(port: &Port, service: &str, request: Request) -> Response {
     let (id, begun) = (request_id(&port.core), Instant::now());
     let form = Form::of(request.uri(), request.headers(), service);
-    let (counted, answered) = match port.fallbacks.cloud(service) {
+    let (counted, answered) = match port.fallbacks.cloud(if service.is_empty() { "s3" } else { service }) {
         Some(cloud) => (HANDED_ON, hand_on(port, cloud, request).await),
         None => {
             forget(request.into_body()).await;

@@ -188,7 +188,7 @@ async fn any(State(port): State<Port>, request: Request) -> Response {
     }
     // A request that names no service may be for a public object.
     if port.fallbacks.serves("s3") && is_anybody_s(&request) {
-        return fallback::answer(&port, "s3", request).await;
+        return fallback::answer(&port, "", request).await;
     }
     let (head, body) = request.into_parts();
     let (id, begun) = (request_id(&port.core), Instant::now());
