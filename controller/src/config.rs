@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
+pub use drydock_databases::check_image;
 use drydock_model::browsers::PublicNames;
 use http::Uri;
 use serde::{Deserialize, Serialize};
@@ -206,6 +207,12 @@ pub struct BootstrapSettings {
     /// The egress rules of security groups restrict tasks (true in a new cluster).
     #[serde(default)]
     pub enforce_egress_rules: Option<bool>,
+    /// Whether new databases and caches run (`auto` in a new cluster).
+    #[serde(default)]
+    pub managed_engines: Option<drydock_model::managed::Engines>,
+    /// The images of new databases and caches, by `ENGINE` or `ENGINE:VERSION`, in place of the official images.
+    #[serde(default)]
+    pub managed_images: BTreeMap<String, String>,
 }
 
 impl BootstrapSettings {
@@ -267,6 +274,9 @@ impl Config {
     pub fn check(&self) -> Result<(), ConfigError> {
         let refuse = |text: String| Err(ConfigError(text));
         check_name(&self.name)?;
+        for (engine, image) in &self.settings.managed_images {
+            check_image(engine, image).map_err(ConfigError)?;
+        }
         if self.account_id.len() != 12 || !self.account_id.bytes().all(|b| b.is_ascii_digit()) {
             return refuse(format!("account_id must have twelve digits, not {:?}", self.account_id));
         }

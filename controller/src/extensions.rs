@@ -30,12 +30,16 @@ impl Core {
         term: u64,
     ) -> Result<Cow<'a, Request>, ApiError> {
         let seals = matches!(request, Request::Ssm(_) | Request::SecretsManager(_)) || certificates::seals(request);
-        if seals && !self.vault.is_compared() {
+        let provides =
+            self.order(&caller.scope, request).is_ok_and(|order| order.is_some_and(|order| order.needs_keys()));
+        if (seals || provides) && !self.vault.is_compared() {
             return Err(ApiError::Unavailable(
                 "no controller leads yet whose key for secrets is known to be that of the others".to_owned(),
             ));
         }
-        self.prepare_authority(request, caller, term).await?;
+        if provides || certificates::needs_authority(request) {
+            self.prepare_authority(caller, term).await?;
+        }
         if let Some(last) = self.in_parts(request, caller, term).await? {
             return Ok(Cow::Owned(last));
         }
@@ -47,7 +51,7 @@ impl Core {
     /// # Errors
     /// AWS's exception.
     pub(crate) fn sealed(&self, scope: &Scope, request: Request, seed: u128) -> Result<Request, AwsError> {
-        certificates::sealed(&self.vault, scope, request, seed)
+        certificates::sealed(&self.vault, scope, self.provided(scope, request, seed)?, seed)
     }
 
     /// Adds to a read's response what only a controller knows.

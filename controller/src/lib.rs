@@ -31,6 +31,7 @@ mod clock_watch;
 pub mod config;
 mod core;
 mod data_types;
+mod databases;
 mod disk;
 mod edges;
 mod events;

@@ -21,6 +21,21 @@ fn place(scope: &Scope, name: &str, version: &str) -> String {
     format!("secretsmanager {} {} {name} {version}", scope.region, scope.account)
 }
 
+/// Seals a text as a version of a secret.
+///
+/// # Errors
+/// There is no usable key.
+pub(crate) fn seal(
+    vault: &Vault,
+    scope: &Scope,
+    name: &str,
+    version_id: String,
+    value: &[u8],
+) -> Result<NewSecretValue, AwsError> {
+    let value = vault.seal(&place(scope, name, &version_id), 0, value)?;
+    Ok(NewSecretValue { version_id, binary: false, value })
+}
+
 /// What a write can be refused for without a look at the state.
 ///
 /// # Errors
@@ -50,8 +65,7 @@ pub(crate) fn command(
     let seal = |name: &str, token: Option<&String>, value: Option<(Vec<u8>, bool)>| {
         let Some((value, binary)) = value else { return Ok(None) };
         let version_id = token.cloned().unwrap_or_else(|| ids::uuid(seed, u32::MAX));
-        let value = vault.seal(&place(scope, name, &version_id), 0, &value)?;
-        Ok::<_, AwsError>(Some(NewSecretValue { version_id, binary, value }))
+        seal(vault, scope, name, version_id, &value).map(|sealed| Some(NewSecretValue { binary, ..sealed }))
     };
     let name_of = |id: Option<&String>| {
         state.secret_by_id(scope, id.map(String::as_str).unwrap_or_default()).map(|row| row.key.name.to_string())

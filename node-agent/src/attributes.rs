@@ -12,13 +12,14 @@ use crate::config::Config;
 const UNITS_A_VCPU: usize = 1_024;
 
 /// Capabilities that need nothing of the runtime but what the engine does.
-const OF_THE_ENGINE: [&str; 5] = [
+const OF_THE_ENGINE: [&str; 6] = [
     "ecs.capability.container-ordering",
     "ecs.capability.container-health-check",
     "ecs.capability.container-restart-policy",
     "ecs.capability.full-sync",
     // It checks what load balancers lead to; ECS has no name for that.
     "drydock.capability.load-balancing",
+    drydock_model::managed::CAPABILITY,
 ];
 
 /// What the agent fetches from the controllers, whatever the runtime.

@@ -170,6 +170,8 @@ pub struct DockerConfig {
     pub port_forwarder: Option<String>,
     /// A folder of Docker's machine that stands for EFS, with a folder for each file system. Default: there is no EFS.
     pub efs_folder: Option<PathBuf>,
+    /// A folder of Docker's machine for the data of databases and their snapshots. Default: `volumes` in the data folder.
+    pub volumes_folder: Option<PathBuf>,
     /// Where containers with the log driver `awslogs` write.
     pub awslogs: Awslogs,
     /// The program that logs in to ECR's private registries, as Docker's command runs it. Without it images are pulled from them
@@ -285,6 +287,7 @@ impl Default for DockerConfig {
             bind_ip: "0.0.0.0".into(),
             port_forwarder: None,
             efs_folder: None,
+            volumes_folder: None,
             awslogs: Awslogs::default(),
             ecr_login: "docker-credential-ecr-login".into(),
             logins: None,

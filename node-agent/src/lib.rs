@@ -85,12 +85,13 @@ fn served<'a>(config: Config, shutdown: Shutdown<'a>) -> Served<'a> {
     Box::pin(run_until(config, shutdown))
 }
 
-async fn run_until(config: Config, mut shutdown: Shutdown<'_>) -> Result<(), AgentError> {
+async fn run_until(mut config: Config, mut shutdown: Shutdown<'_>) -> Result<(), AgentError> {
     config.check()?;
     if let Some(fleet) = config.fleet.clone() {
         return fleet::run(config, fleet, shutdown).await;
     }
     let data = DataDir::open(&config.data_dir)?;
+    config.docker.volumes_folder.get_or_insert_with(|| data.path.join("volumes"));
     let mut identity = data.identity()?;
     let clock = Clock::start();
     let docker = tokio::select! {
@@ -103,7 +104,6 @@ async fn run_until(config: Config, mut shutdown: Shutdown<'_>) -> Result<(), Age
     }
     match docker {
         Some(docker) => {
-            let mut config = config;
             if config.machine.is_none() {
                 // Other machines may not be able to resolve the host name.
                 config.machine_address = attributes::machine_address(&config.controllers).await;

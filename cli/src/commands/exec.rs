@@ -54,6 +54,13 @@ pub struct Arguments {
 }
 
 impl Arguments {
+    /// A command in a task's only container. An interactive command gets stdin, and the terminal if there is one.
+    #[must_use]
+    pub fn new(task: String, command: Vec<String>, interactive: bool) -> Self {
+        let tty = interactive && std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
+        Self { task, container: None, interactive, tty, command }
+    }
+
     /// The service in which it runs the command, or the task's cluster.
     #[must_use]
     pub fn subject(&self) -> Subject<'_> {

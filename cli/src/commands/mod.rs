@@ -9,6 +9,7 @@ pub mod cluster;
 pub mod container_instance;
 pub mod controller;
 pub mod cost;
+pub mod database;
 pub mod discover;
 pub mod edge;
 pub mod events;

@@ -60,7 +60,12 @@ pub async fn run(context: &Context) -> Result<(), Failure> {
         Ok(()) => edges(context).await,
         unwell => unwell,
     };
-    match show_all(context, control_plane, &regions).await {
+    let has_leader = control_plane.leader_id != 0;
+    let shown = show_all(context, control_plane, &regions).await;
+    if shown.is_ok() && has_leader {
+        super::database::warn(context).await;
+    }
+    match shown {
         // Who reads only the beginning looks at the exit code all the same.
         Ok(()) | Err(Failure::OutputClosed) if well.is_err() => well,
         shown => shown,

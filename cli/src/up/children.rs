@@ -15,6 +15,7 @@ use tokio::sync::mpsc;
 
 use super::TrafficFlags;
 use super::console::Console;
+use super::engine_flags::EngineFlags;
 use super::layout::{ControllerPlace, DataDir, FLEET, Layout, replace, taken};
 use super::supervise::{NOTICES_MAX, Notice, Program, Supervised};
 use super::{image, ready};
@@ -116,6 +117,8 @@ pub struct Children {
     pub s3_folder: Option<PathBuf>,
     /// What agents give to tasks that ask for a public address.
     pub public_addresses: Option<Cidr>,
+    /// The controllers' settings for databases and caches.
+    pub engines: EngineFlags,
     /// What controllers and the edge are told of load balancers.
     pub traffic: TrafficFlags,
     /// Names by which others reach the controllers.
@@ -153,6 +156,7 @@ impl Children {
             ready: false,
             s3_folder: None,
             public_addresses: None,
+            engines: EngineFlags::default(),
             traffic: TrafficFlags::default(),
             public_names: Vec::new(),
             port_forwarder: None,
@@ -220,6 +224,8 @@ impl Children {
                 "healthy_after_ms": self.layout.healthy_after_ms,
                 "fast": self.layout.fast,
                 "end_drains_early": self.traffic.end_drains_early,
+                "managed_engines": self.engines.engines,
+                "managed_images": self.engines.images(),
                 "instances_a_cluster": self.layout.instances_quota(),
             },
         });

@@ -4,6 +4,7 @@ pub mod children;
 pub mod clean;
 pub mod console;
 pub mod detours;
+pub mod engine_flags;
 pub mod example;
 mod example_address;
 mod example_shop;
@@ -93,6 +94,8 @@ pub struct Arguments {
     aws_port: Option<u16>,
     #[command(flatten)]
     aws: AwsFlags,
+    #[command(flatten)]
+    engines: engine_flags::EngineFlags,
     /// Address that the APIs listen on. There is no authentication: anybody who reaches it commands the cluster.
     #[arg(long, value_name = "ADDRESS")]
     listen: Option<IpAddr>,
@@ -205,6 +208,7 @@ pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
         let whole = std::path::absolute(folder).map_err(Failure::system(format!("can't find {}", folder.display())))?;
         children.s3_folder = Some(whole);
     }
+    children.engines = arguments.engines.clone();
     children.public_addresses = arguments.public_addresses;
     children.traffic.clone_from(&arguments.traffic);
     children.public_names.clone_from(&arguments.public_name);

@@ -3,6 +3,7 @@
 
 use std::collections::VecDeque;
 
+use drydock_model::managed::Engines;
 use drydock_state::command::{SCHEMA_CALLS, SCHEMA_STRICTER};
 use drydock_state::row::FAST_DIVISOR;
 use drydock_state::{Command, Settings, State};
@@ -29,6 +30,8 @@ pub struct Given {
     pub aws_endpoint_in_tasks: Option<bool>,
     /// [`Settings::enforce_egress_rules`], likewise.
     pub enforce_egress_rules: Option<bool>,
+    /// [`Settings::managed_engines`], likewise.
+    pub managed_engines: Option<Engines>,
 }
 
 /// Quotas that are to hold from now on; those that aren't named stay as they are.
@@ -62,6 +65,7 @@ impl Opening {
             end_drains_early,
             aws_endpoint_in_tasks: if_all_keep(given.aws_endpoint_in_tasks),
             enforce_egress_rules: if_all_keep(given.enforce_egress_rules),
+            managed_engines: given.managed_engines.filter(|_| state.schema() >= SCHEMA_STRICTER),
             ..Given::of(state.settings())
         };
         let given = if is_new { given } else { lasting };
@@ -121,6 +125,7 @@ fn settings(defaults: Settings, given: Given) -> Option<Settings> {
         end_drains_early: given.end_drains_early.unwrap_or(defaults.end_drains_early),
         aws_endpoint_in_tasks: given.aws_endpoint_in_tasks.unwrap_or(defaults.aws_endpoint_in_tasks),
         enforce_egress_rules: given.enforce_egress_rules.unwrap_or(defaults.enforce_egress_rules),
+        managed_engines: given.managed_engines.unwrap_or(defaults.managed_engines),
         ..defaults
     };
     (wanted != defaults).then_some(wanted)

@@ -20,6 +20,7 @@ pub mod fargate;
 pub mod filter_pattern;
 pub mod functions;
 pub mod ids;
+pub mod managed;
 pub mod names;
 pub mod outside;
 pub mod pagination;

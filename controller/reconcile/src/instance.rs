@@ -66,6 +66,10 @@ pub(crate) fn is_lost(row: &InstanceRow, now: Millis) -> bool {
 
 /// Whether a task is given up with its instance.
 pub(crate) fn ends_with_its_instance(task: &TaskRow) -> bool {
+    // No other host has this task's volume, so the task waits for its agent.
+    if task.started_by.as_deref() == Some(drydock_model::managed::PINNED) {
+        return false;
+    }
     task.service.is_some()
         || task.launch.launch_type == LaunchType::Fargate
         || task.desired_status == DesiredStatus::Stopped

@@ -1,8 +1,9 @@
 //! What requests refer to by ARN or by a cluster's name: whatever can be of no use in this region and account is refused before
 //! anything is looked for, by reads and writes alike, in ECS's words. Pure functions of the request.
 
-use drydock_model::arn::{Arn, Resource, Scope, check_scope};
+use drydock_model::arn::{Arn, Resource, Scope, check_scope, short_name};
 use drydock_model::error::AwsError;
+use drydock_model::managed;
 use drydock_model::requests::capacity_providers;
 use drydock_model::requests::clusters::check_reference;
 use drydock_proto::ecs::{AttachmentStateChange, Attribute, CapacityProviderStrategyItem};
@@ -19,11 +20,27 @@ pub fn check(request: &Request, scope: &Scope) -> Result<(), AwsError> {
     let all = cluster.into_iter().chain(others).chain(within(request)).chain(providers.iter().copied());
     all.into_iter().try_for_each(|text| check_scope(scope, text))?;
     cluster.map_or(Ok(()), check_reference)?;
+    check_unreserved(request, cluster)?;
     // Else it would be taken for the provider that has its name.
     match providers.into_iter().any(is_something_else) {
         true => Err(no_provider(request)),
         false => Ok(()),
     }
+}
+
+/// Clients can read managed tasks and run commands in them, but can't change their cluster or their family.
+fn check_unreserved(request: &Request, cluster: Option<&str>) -> Result<(), AwsError> {
+    let changed = match request {
+        Request::CreateCluster(request) => request.cluster_name.as_deref(),
+        Request::RegisterTaskDefinition(request) => request.family.as_deref(),
+        Request::ExecuteCommand(_) => None,
+        _ => cluster.filter(|_| request.is_write()),
+    };
+    if changed.map(short_name) == Some(managed::CLUSTER) {
+        let text = format!("The name {} is reserved for the tasks of databases and caches.", managed::CLUSTER);
+        return Err(AwsError::invalid_parameter(text));
+    }
+    Ok(())
 }
 
 /// Whether it is an ARN, and no capacity provider's.

@@ -117,8 +117,10 @@ impl Address {
     }
 
     /// Whether it is about resources that are only remembered.
-    pub(super) fn is_recorded(&self) -> bool {
-        self.service.as_ref().is_ok_and(|service| service.only_remembers(&self.operation.name))
+    pub(super) fn is_recorded(&self, state: &drydock_state::State) -> bool {
+        self.service.as_ref().is_ok_and(|service| {
+            service.only_remembers(&self.operation.name) || drydock_databases::only_records(state, service.package)
+        })
     }
 
     /// What the request is counted as: its operation where there is such a one, and one word for all else, so that nothing that a

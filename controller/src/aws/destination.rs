@@ -9,15 +9,12 @@ use super::{address, scope, services};
 /// Characters of a service's name that are repeated.
 const NAME_CHARS_MAX: usize = 64;
 
-/// Services of which something acts here, and another cloud has more.
-const IN_PART: [&str; 6] = ["dynamodb", "route53", "s3", "servicediscovery", "sns", "sqs"];
-
-/// Recorded services that are never handed on, because their resources name Drydock's subnets and security groups.
-const IN_SUBNETS: [&str; 1] = ["rds"];
+/// Services of which something acts here, and another cloud has more. RDS always stays, because it names Drydock's subnets.
+const IN_PART: [&str; 7] = ["dynamodb", "elasticache", "route53", "s3", "servicediscovery", "sns", "sqs"];
 
 /// Whether another cloud can take the place of a service that Drydock has.
 pub(super) fn can_be_handed_on(service: &Service) -> bool {
-    !IN_SUBNETS.contains(&service.signing) && (service.is_recorded() || IN_PART.contains(&service.signing))
+    service.is_recorded() || IN_PART.contains(&service.signing)
 }
 
 /// Who answers a request.

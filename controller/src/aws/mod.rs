@@ -201,7 +201,7 @@ async fn any(State(port): State<Port>, request: Request) -> Response {
     let exception = answered.as_ref().err().map(Failure::exception);
     port.core.metrics.requests.answered(Face::Aws, address.counted(), exception, begun.elapsed());
     let mut response = answered.unwrap_or_else(|failure| failure.told(address.protocol, address.model(), &id));
-    if address.is_recorded() {
+    if address.is_recorded(&port.core.view.now().state) {
         response.headers_mut().insert(recorded::HEADER, HeaderValue::from_static("true"));
     }
     with_id(response, &id)

@@ -35,7 +35,7 @@ const PLACE: &str = "acm authority";
 pub(crate) struct Certificates(Mutex<BTreeMap<String, Issued>>);
 
 /// Whether a request needs the authority.
-fn needs_authority(request: &Request) -> bool {
+pub(crate) fn needs_authority(request: &Request) -> bool {
     request.message::<RequestCertificateRequest>().is_some()
         || request.message::<AddListenerCertificatesInput>().is_some()
         || request.message::<CreateListenerInput>().is_some_and(|request| !request.certificates.is_empty())
@@ -70,17 +70,12 @@ fn authority(vault: &Vault, state: &State) -> Result<Authority, AwsError> {
 }
 
 impl Core {
-    /// Makes the authority where a request needs one and there is none.
+    /// Makes the authority if there is none.
     ///
     /// # Errors
     /// It can't be sealed, or not be written.
-    pub(crate) async fn prepare_authority(
-        &self,
-        request: &Request,
-        caller: &Caller,
-        term: u64,
-    ) -> Result<(), ApiError> {
-        if !needs_authority(request) || certificates::authority(&self.view.now().state).is_some() {
+    pub(crate) async fn prepare_authority(&self, caller: &Caller, term: u64) -> Result<(), ApiError> {
+        if certificates::authority(&self.view.now().state).is_some() {
             return Ok(());
         }
         let mut seed = [0; SEED_BYTES];
@@ -124,6 +119,17 @@ pub(crate) fn complete(
         given.certificate_chain = Some(authority.root().map_err(failed)?);
     }
     Ok(response)
+}
+
+/// A certificate for a database or a cache, followed by its key. Nothing renews it, so it lasts twenty years.
+///
+/// # Errors
+/// The authority's seed can't be opened.
+pub(crate) fn for_server(vault: &Vault, state: &State, id: &str, names: &[String]) -> Result<String, AwsError> {
+    let authority = authority(vault, state)?;
+    let valid = (authority.since(), authority.since() + Duration::from_secs(20 * 365 * 86_400));
+    let issued = authority.issue(&CertificateContents { id, names, serial: certificates::serial(id), valid });
+    issued.map(|issued| issued.certificate + &issued.key).map_err(failed)
 }
 
 /// From when on a certificate is valid.

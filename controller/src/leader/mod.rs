@@ -23,6 +23,7 @@ use drydock_leader::checkpoints::Checkpoints;
 use drydock_leader::opening::{Given, Opening, Quotas};
 use drydock_leader::reconciler::Reconciler;
 use drydock_leader::{Fate, Moment, Proposal, Sight};
+use drydock_model::managed::Engines;
 use drydock_state::command::SCHEMA_CALLS;
 use functions::Functions;
 use log_queries::LogQueries;
@@ -139,6 +140,7 @@ impl Scope {
             end_drains_early: settings.end_drains_early,
             aws_endpoint_in_tasks: Some(settings.gives_aws_endpoint(&version.state)),
             enforce_egress_rules: settings.enforce_egress_rules.or((version.state.epoch() == 0).then_some(true)),
+            managed_engines: settings.managed_engines.or((version.state.epoch() == 0).then_some(Engines::Auto)),
             instance_lost_after_ms: settings.instance_lost_after_ms,
             quotas: Quotas {
                 clusters: settings.clusters,

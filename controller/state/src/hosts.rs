@@ -5,7 +5,6 @@
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
-use drydock_model::status::ClusterStatus;
 use drydock_proto::ecs::LaunchType;
 
 use crate::command::SCHEMA_CALLS;
@@ -49,7 +48,7 @@ impl State {
     /// The other regions of an account that have a cluster, by name.
     #[must_use]
     pub fn other_regions(&self, own: &Scope) -> Vec<String> {
-        let has_cluster = |id| self.clusters(id, None).any(|row| row.status == ClusterStatus::Active);
+        let has_cluster = |id| self.clusters(id, None).any(|row| row.is_listed());
         let others = self.scopes.iter().filter(|(id, scope)| scope.account == own.account && has_cluster(**id));
         let mut regions: Vec<String> = others.map(|(_, scope)| scope.region.clone()).collect();
         regions.retain(|region| *region != own.region);

@@ -176,7 +176,7 @@ impl Up {
 }
 
 /// Copies a folder, or one onto itself, with a text replaced in its files.
-fn copy(from: &Path, to: &Path, (old, new): (&str, &str)) -> Result<()> {
+pub(super) fn copy(from: &Path, to: &Path, (old, new): (&str, &str)) -> Result<()> {
     std::fs::create_dir_all(to)?;
     for entry in std::fs::read_dir(from)? {
         let (path, name) = entry.map(|entry| (entry.path(), entry.file_name()))?;
@@ -283,9 +283,11 @@ async fn come_and_go_together(source: &Path, tool: &Tool, cases: &[Case]) -> Res
     let _stage = if cases.len() > 1 { Stage::take().await? } else { Stage::share(is_on_docker()).await? };
     let _images = is_on_docker().then(|| StandIns::make(cases.iter().map(|case| case.1))).transpose()?;
     let folder = TempDir::with_prefix_in("stacks-", stage::scratch())?;
-    let (up, running) =
-        Up::start(folder.path(), &["--runtime", runtime, "--instance-cpu", "16384", "--instance-memory", "32768"])
-            .await?;
+    let (up, running) = Up::start(
+        folder.path(),
+        &["--runtime", runtime, "--engines=record", "--instance-cpu=16384", "--instance-memory=32768"],
+    )
+    .await?;
     let ((awaited, mut arrivals), (go_on, goes_on)) = (mpsc::channel(1), watch::channel(false));
     let begin = |(case, meeting): (&Case, Meeting)| {
         let (up, source, tool, case) = (up.clone(), source.to_owned(), tool.clone(), *case);

@@ -11,6 +11,7 @@ pub static ALL: Registry = Registry(&[
     &drydock_storage::SERVICE,
     &drydock_discovery::SERVICE,
     &drydock_messaging::SERVICE,
+    &drydock_databases::SERVICE,
     &drydock_recorded::SERVICE,
     &drydock_tagging::SERVICE,
 ]);

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use drydock_kit::managed::Workload;
 use drydock_kit::table::template::{at, items, number, text};
 use drydock_kit::table::{Members, Records};
 use drydock_kit::{Document as _, Scope, State};
@@ -24,6 +25,8 @@ use crate::{last, route53, servicediscovery};
 
 /// How long clients may remember that a name is missing, unless a namespace says otherwise. It is Cloud Map's default, in seconds.
 const NEGATIVE_TTL_S: u32 = 15;
+/// The TTL of a database's endpoint in seconds, as on AWS.
+const ENDPOINT_TTL_S: u32 = 5;
 
 /// The entries that differ between two versions of the state, by key. A removed entry has no kind. With an empty state as `earlier`,
 /// this is the whole directory.
@@ -45,6 +48,7 @@ pub fn changes(earlier: &State, now: &State) -> BTreeMap<String, Entry> {
         .extend(tasks.iter().filter_map(|key| Some(now.task(*key).or_else(|| earlier.task(*key))?.service?.service)));
     let entries = |state: &State| -> BTreeMap<String, Kind> {
         let mut all: BTreeMap<String, Kind> = keys.iter().filter_map(|key| of_document(state, key)).collect();
+        all.extend(keys.iter().filter_map(|key| of_workload(state, key)).flatten());
         all.extend(tasks.iter().filter_map(|key| of_task(state, *key)));
         all.extend(tasks.iter().filter_map(|key| targets(state, *key)).flatten());
         all.extend(services.iter().filter_map(|key| endpoints(state, *key)).flatten());
@@ -85,6 +89,25 @@ fn of_document(state: &State, key: &DocumentKey) -> Option<(String, Kind)> {
         _ => return None,
     };
     Some((name.to_owned(), kind))
+}
+
+/// The endpoints of a database or a cache. Each name is a zone of its own, so the names of real databases still resolve elsewhere.
+fn of_workload(state: &State, key: &DocumentKey) -> Option<Vec<(String, Kind)>> {
+    let scope = state.scope(key.scope).filter(|_| *key.kind == *Workload::KIND)?;
+    let workload: Workload = state.document(scope, &key.name)?;
+    let entries = |name: &String| {
+        let zone = Zone { id: name.clone(), name: name.clone(), negative_ttl_s: 1, ..Zone::default() };
+        let records = RecordSet {
+            zone_id: name.clone(),
+            name: name.clone(),
+            r#type: "A".to_owned(),
+            ttl_s: ENDPOINT_TTL_S,
+            values: workload.server_run.iter().map(|_| workload.address.clone()).collect(),
+            ..RecordSet::default()
+        };
+        [(format!("zone/{name}"), Kind::Zone(zone)), (format!("address/{name}"), Kind::RecordSet(records))]
+    };
+    Some(workload.dns_names.iter().flat_map(entries).collect())
 }
 
 fn of_task(state: &State, key: TaskKey) -> Option<(String, Kind)> {

@@ -12,7 +12,7 @@ use crate::{
     Timer,
 };
 
-/// A list of services. The outbox and the service that carries the operations of tables are always part of the list.
+/// A list of services. The outbox, managed tasks and the service that carries the operations of tables are always part of the list.
 pub struct Registry(pub &'static [&'static Service]);
 
 impl Registry {
@@ -24,7 +24,7 @@ impl Registry {
 
     /// The services.
     pub fn services(&self) -> impl Iterator<Item = &'static Service> + use<> {
-        self.0.iter().copied().chain([&table::SERVICE, &crate::outbox::SERVICE])
+        self.0.iter().copied().chain([&table::SERVICE, &crate::outbox::SERVICE, &crate::managed::SERVICE])
     }
 
     /// All operations with generated types.

@@ -1,15 +1,13 @@
 //! Describes the recorded resources that applications rely on: their names, what an application will miss, and how a service can refer
 //! to them. Only explanations read this; no write depends on it.
 
-use drydock_kit::table::template::{at, items, text};
+use drydock_kit::table::template::text;
 use drydock_kit::table::{Described, Members, Records};
 use drydock_state::query::catalog::{Entry, Reference};
-use serde_json::Value;
 
-use crate::{application_autoscaling, cloudfront, events, kms, rds, scheduler, wafv2};
+use crate::{application_autoscaling, cloudfront, events, kms, scheduler, wafv2};
 
 pub(crate) const DESCRIBED: &[Described] = &[
-    Described { service: &rds::TABLE, kind: "database instance", is_notable: true, describe: database },
     Described { service: &kms::TABLE, kind: "key", is_notable: false, describe: key },
     Described {
         service: &application_autoscaling::TABLE,
@@ -22,18 +20,6 @@ pub(crate) const DESCRIBED: &[Described] = &[
     Described { service: &cloudfront::TABLE, kind: "distribution", is_notable: true, describe: distribution },
     Described { service: &wafv2::TABLE, kind: "web ACL association", is_notable: true, describe: firewall },
 ];
-
-fn database(_: &Records<'_>, members: &Members) -> Entry {
-    let host = text(members, "Endpoint.Address").to_lowercase();
-    let consequence = format!("no database answers at {host}");
-    let references = vec![Reference::Host(host), arn(members, "DBInstanceArn")];
-    let port = at(members, "Endpoint.Port").and_then(Value::as_u64).and_then(|port| u16::try_from(port).ok());
-    let groups = items(members, "VpcSecurityGroups").map(|group| text(group, "VpcSecurityGroupId").to_owned());
-    let listens = port.map(|port| (port, groups.collect()));
-    let mut entry = Entry::new(text(members, "DBInstanceIdentifier"), consequence, references);
-    entry.listens = listens;
-    entry
-}
 
 fn key(_: &Records<'_>, members: &Members) -> Entry {
     Entry::new(text(members, "KeyId"), "it can't encrypt or decrypt", vec![arn(members, "Arn")])

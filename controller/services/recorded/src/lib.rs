@@ -7,11 +7,9 @@ mod cloudwatch;
 mod codestar_connections;
 mod descriptions;
 mod efs;
-mod elasticache;
 mod events;
 mod kms;
 mod logs;
-mod rds;
 mod redshift;
 mod scheduler;
 mod wafv2;
@@ -27,13 +25,11 @@ use drydock_proto::agent::RootCreation;
 /// The recorded services.
 pub static SERVICE: Service = Service {
     tables: &[
-        &elasticache::TABLE,
         &redshift::TABLE,
         &application_autoscaling::TABLE,
         &cloudwatch::TABLE,
         &events::TABLE,
         &kms::TABLE,
-        &rds::TABLE,
         &efs::TABLE,
         &scheduler::TABLE,
         &wafv2::TABLE,

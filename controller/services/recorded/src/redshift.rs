@@ -1,9 +1,7 @@
 //! Redshift: its subnet groups, which modules for VPCs make.
 
 use drydock_kit::Protocol;
-use drydock_kit::table::{By, Does, Endpoint, Kind, Operation, Pages, Table, Tagging};
-
-use crate::rds::with_subnets;
+use drydock_kit::table::{By, Does, Endpoint, Kind, Operation, Pages, Table, Tagging, with_subnets};
 
 const GROUP: &str = "cluster subnet group";
 const ONE: &str = r#"{ "ClusterSubnetGroup": "{*}" }"#;

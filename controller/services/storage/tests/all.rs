@@ -4,5 +4,5 @@
 mod operations;
 
 fn world() -> drydock_world::World {
-    drydock_world::World::with(&[&drydock_storage::SERVICE, &drydock_recorded::SERVICE])
+    drydock_world::World::with(&[&drydock_storage::SERVICE, &drydock_databases::SERVICE, &drydock_recorded::SERVICE])
 }

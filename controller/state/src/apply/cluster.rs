@@ -96,7 +96,7 @@ impl Apply<'_> {
         setting.value.unwrap_or_default()
     }
 
-    fn make_cluster(
+    pub(super) fn make_cluster(
         &mut self,
         name: &str,
         known: Option<&ClusterRow>,

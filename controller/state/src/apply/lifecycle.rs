@@ -80,13 +80,22 @@ impl Apply<'_> {
 
     /// Makes a task: bound to an instance that was found to have room, or waiting for one.
     pub(super) fn create_task(&mut self, new: NewTask) -> Result<Arc<TaskRow>, Halt> {
+        let (instance, row) = (new.instance, self.unbound_task(new));
+        match instance {
+            Some(instance) => self.bind(row, instance),
+            None => self.put_changed_task(row),
+        }
+    }
+
+    /// The row of a new task, which isn't stored yet.
+    pub(super) fn unbound_task(&mut self, new: NewTask) -> TaskRow {
         let now = self.now;
         let key = self.new_task_key(new.cluster);
         let attachments = list(self.network_interface(&new));
         if let Some(located) = self.state.located(new.cluster, new.launch.network_configuration.as_ref()) {
             self.state.remember(new.cluster, &located);
         }
-        let row = TaskRow {
+        TaskRow {
             key,
             version: 0,
             definition: new.definition.key.clone(),
@@ -115,10 +124,6 @@ impl Apply<'_> {
             tags: new.tags,
             deadline: Some(now.saturating_add(self.state.settings().task_provision_limit_ms)),
             protected_until: None,
-        };
-        match new.instance {
-            Some(instance) => self.bind(row, instance),
-            None => self.put_changed_task(row),
         }
     }
 
@@ -136,10 +141,15 @@ impl Apply<'_> {
     }
 
     /// Puts a task on an instance that was found to have room for it.
-    pub(super) fn bind(&mut self, mut row: TaskRow, instance: u128) -> Result<Arc<TaskRow>, Halt> {
+    pub(super) fn bind(&mut self, row: TaskRow, instance: u128) -> Result<Arc<TaskRow>, Halt> {
         let cluster = self.state.hosting(row.key.cluster, row.launch.launch_type);
-        row.hosted_by = Some(cluster).filter(|cluster| *cluster != row.key.cluster);
-        let mut instance = self.instance_of(InstanceKey { cluster, id: instance })?;
+        self.bind_to(row, InstanceKey { cluster, id: instance })
+    }
+
+    /// Like [`Self::bind`], for an instance of any cluster. A task that already has an address keeps that address if it is free.
+    pub(super) fn bind_to(&mut self, mut row: TaskRow, host: InstanceKey) -> Result<Arc<TaskRow>, Halt> {
+        row.hosted_by = Some(host.cluster).filter(|cluster| *cluster != row.key.cluster);
+        let mut instance = self.instance_of(host)?;
         let taken = instance.remaining.take(&row.launch.needs);
         let gpus = taken.map_err(|lacking| self.contradiction(format!("no room for a checked task: {lacking}")))?;
         instance.version += 1;
@@ -171,6 +181,7 @@ impl Apply<'_> {
 
     /// Gives a task in awsvpc mode its address: of the subnet that it is in there. Returns why it has none.
     fn give_address(&mut self, row: &mut TaskRow) -> Option<String> {
+        let wanted = row.private_ipv4.take();
         if row.attachments.is_empty() {
             return None;
         }
@@ -182,7 +193,8 @@ impl Apply<'_> {
         row.attachments = row.attachments.iter().map(|attachment| attachment.placed_in(subnet)).collect();
         // The task's id is random, and the same on each replica.
         let range = self.state.settle_range(scope, subnet, zone, row.key.id >> 64);
-        let Some(private_ipv4) = self.state.free_address(range, row.key.id) else {
+        let offset = wanted.and_then(|address| address.to_bits().checked_sub(range.usable().0.to_bits()));
+        let Some(private_ipv4) = self.state.free_address(range, offset.map_or(row.key.id, u128::from)) else {
             let public = network.and_then(|all| all.awsvpc_configuration.as_ref()).map(|vpc| vpc.assign_public_ip());
             let public = if public == Some(ecs::AssignPublicIp::Enabled) { "enabled" } else { "disabled" };
             return Some(format!(

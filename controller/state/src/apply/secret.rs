@@ -26,7 +26,8 @@ fn limit(text: String) -> AwsError {
 }
 
 impl Apply<'_> {
-    pub(super) fn change_secret(&mut self, change: &SecretChange) -> Answer {
+    /// Applies a write of Secrets Manager.
+    pub fn change_secret(&mut self, change: &SecretChange) -> Answer {
         match change {
             SecretChange::Create(request, value) => self.create_secret(request, value.as_ref()),
             SecretChange::Put(request, value) => {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use drydock_model::managed::Engines;
 use drydock_model::resources::{Available, Needs, Ports};
 use drydock_proto::state as wire;
 
@@ -369,6 +370,7 @@ macro_rules! settings {
                 end_drains_early: row.end_drains_early,
                 aws_endpoint_in_tasks: row.aws_endpoint_in_tasks,
                 enforce_egress_rules: row.enforce_egress_rules,
+                managed_engines: row.managed_engines as u32,
                 $($field: row.$field),+
             }
         }
@@ -395,6 +397,11 @@ macro_rules! settings {
                 end_drains_early: row.end_drains_early,
                 aws_endpoint_in_tasks: row.aws_endpoint_in_tasks,
                 enforce_egress_rules: row.enforce_egress_rules,
+                managed_engines: match row.managed_engines {
+                    1 => Engines::Auto,
+                    2 => Engines::Run,
+                    _ => Engines::Record,
+                },
                 $($field: row.$field),+
             }
         }

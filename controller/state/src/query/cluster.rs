@@ -2,7 +2,7 @@
 
 use drydock_model::error::AwsError;
 use drydock_model::requests;
-use drydock_model::status::{ClusterStatus, DesiredStatus, ServiceStatus};
+use drydock_model::status::{DesiredStatus, ServiceStatus};
 use drydock_proto::ecs::{self, ClusterField, LaunchType};
 
 use super::{Arns, Query, list, lookup};
@@ -39,7 +39,7 @@ impl Query<'_> {
     pub fn list_clusters(&self, request: &ecs::ListClustersRequest) -> Result<ecs::ListClustersResponse, AwsError> {
         let page = requests::clusters::list_clusters(request)?;
         let rows = self.scope_id().into_iter().flat_map(|id| self.state.clusters(id, page.after.as_deref()));
-        let active = rows.filter(|row| row.status == ClusterStatus::Active);
+        let active = rows.filter(|row| row.is_listed());
         let (rows, next_token) = page.cut(active, |row| row.name.to_string());
         Ok(ecs::ListClustersResponse {
             cluster_arns: rows.into_iter().map(|row| self.arns(row).cluster()).collect(),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
+use drydock_model::managed;
 use drydock_model::requests;
 use drydock_model::status::TaskDefinitionStatus;
 use drydock_model::task_definition::complete_capabilities;
@@ -59,7 +60,9 @@ impl<'a> Query<'a> {
         };
         let asked = |row: &&Arc<DefinitionRow>| {
             // ECS calls it a prefix and means the whole name.
-            row.status == status && request.family_prefix.as_deref().is_none_or(|family| *row.key.family == *family)
+            row.status == status
+                && *row.key.family != *managed::CLUSTER
+                && request.family_prefix.as_deref().is_none_or(|family| *row.key.family == *family)
         };
         let mut rows: Vec<&Arc<DefinitionRow>> = match (self.scope_id(), request.family_prefix.as_deref()) {
             (None, _) => Vec::new(),
@@ -100,6 +103,7 @@ impl<'a> Query<'a> {
         let asked = |row: &&Arc<FamilyRow>| {
             let active = || self.family_is_active(row);
             row.key.family.starts_with(prefix)
+                && *row.key.family != *managed::CLUSTER
                 && match request.status() {
                     TaskDefinitionFamilyStatus::Active => active(),
                     TaskDefinitionFamilyStatus::Inactive => !active(),

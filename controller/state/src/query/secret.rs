@@ -158,6 +158,7 @@ impl<'a> Query<'a> {
         let asked = (filters.next_token.take(), filters.max_results.take());
         let page = page("ListSecrets", &filters, asked)?;
         let rows = self.scope_id().map(|scope| self.state.secrets(scope)).into_iter().flatten();
+        let rows = rows.filter(|row| !row.key.name.starts_with(drydock_model::managed::SECRETS));
         let shown = |row: &&Arc<SecretRow>| request.include_planned_deletion() || row.ends_at.is_none();
         let mut rows: Vec<_> =
             rows.filter(shown).filter(|row| request.filters.iter().all(|filter| takes(filter, row))).collect();

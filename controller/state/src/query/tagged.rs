@@ -1,7 +1,7 @@
 //! The tags of the resources that the state itself keeps, for the Resource Groups Tagging API.
 
 use drydock_model::requests::{logs, parameters};
-use drydock_model::status::{ClusterStatus, InstanceStatus, ServiceStatus};
+use drydock_model::status::{InstanceStatus, ServiceStatus};
 use drydock_proto::ecs;
 
 use super::{Arns, Query, tags_of_task};
@@ -39,7 +39,7 @@ fn of_ecs(query: &Query<'_>, scope: ScopeId) -> Vec<Tagged> {
     let mut add = |kind, arn, tags: &[ecs::Tag]| {
         found.push(Tagged::new(arn, kind, tags.iter().map(|tag| (tag.key(), tag.value()))));
     };
-    for cluster in state.clusters(scope, None).filter(|row| row.status == ClusterStatus::Active) {
+    for cluster in state.clusters(scope, None).filter(|row| row.is_listed()) {
         let arns = query.arns(cluster);
         add("ecs:cluster", arns.cluster(), &cluster.tags.to_vec());
         for service in state.services(cluster.id, None).filter(|row| row.status == ServiceStatus::Active) {

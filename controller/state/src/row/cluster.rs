@@ -33,6 +33,12 @@ pub struct ClusterRow {
 }
 
 impl ClusterRow {
+    /// Whether lists show the cluster: it is ACTIVE, and isn't the cluster of managed tasks.
+    #[must_use]
+    pub fn is_listed(&self) -> bool {
+        self.status == ClusterStatus::Active && *self.name != *drydock_model::managed::CLUSTER
+    }
+
     /// Whether its figures are wanted: it is ACTIVE, and its setting `containerInsights` isn't `disabled`.
     #[must_use]
     pub fn has_insights(&self) -> bool {

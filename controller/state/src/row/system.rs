@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use drydock_model::managed::Engines;
 use drydock_proto::ecs;
 
 use crate::key::{Millis, ServiceKey, TaskKey, TaskSetKey, TokenKey};
@@ -74,6 +75,8 @@ pub struct Settings {
     pub aws_endpoint_in_tasks: bool,
     /// The egress rules of security groups restrict tasks.
     pub enforce_egress_rules: bool,
+    /// Whether new databases and caches run.
+    pub managed_engines: Engines,
 }
 
 /// What `--fast` divides ECS's long waits by: 40 s become 2 s, 27 min become 81 s.
@@ -112,6 +115,7 @@ impl Default for Settings {
             end_drains_early: false,
             aws_endpoint_in_tasks: false,
             enforce_egress_rules: false,
+            managed_engines: Engines::Record,
         }
     }
 }

@@ -1,12 +1,15 @@
 //! Volumes: bind mounts, Docker volumes, and volumes that live as long as their task.
 
 use std::collections::HashMap;
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::{Path, PathBuf};
 
 use bollard::Docker;
 use bollard::models::{Mount, MountType, VolumeCreateRequest};
 use bollard::query_parameters::{ListVolumesOptionsBuilder, RemoveVolumeOptionsBuilder};
 use drydock_engine::{ContainerSpec, FailureKind, Listed, Observation, ObservedState, REMAINS, RuntimeError, TaskSpec};
 use drydock_model::arn::short_name;
+use drydock_model::managed;
 use drydock_model::status::HealthStatus;
 use drydock_proto::ecs::{MountPoint, Scope, Volume};
 
@@ -41,7 +44,11 @@ fn source(settings: &DockerConfig, task: &TaskSpec, volume: &Volume) -> Result<S
     if let Some(path) =
         volume.host.as_ref().and_then(|host| host.source_path.as_deref()).filter(|path| !path.is_empty())
     {
-        return Ok(Source::Bind(path.to_owned()));
+        let Some(all) = settings.volumes_folder.as_deref().filter(|_| task.assigned.cluster == managed::CLUSTER) else {
+            return Ok(Source::Bind(path.to_owned()));
+        };
+        let folder = managed_folder(all, path).map_err(|error| failed(format!("{}: {error}", all.display())))?;
+        return Ok(Source::Bind(folder.display().to_string()));
     }
     let shared = volume.docker_volume_configuration.as_ref().is_some_and(|docker| docker.scope() == Scope::Shared);
     Ok(if shared {
@@ -49,6 +56,13 @@ fn source(settings: &DockerConfig, task: &TaskSpec, volume: &Volume) -> Result<S
     } else {
         Source::Volume { name: format!("{}{}", prefix(task.task_id()), volume.name()), of_task: true }
     })
+}
+
+/// Creates the folder of a managed task's volume, so that the agent's user owns it. Other users of the machine can't enter `all`.
+fn managed_folder(all: &Path, name: &str) -> std::io::Result<PathBuf> {
+    std::fs::DirBuilder::new().recursive(true).mode(0o700).create(all)?;
+    let folder = std::path::absolute(all.join(name))?;
+    std::fs::create_dir_all(&folder).map(|()| folder)
 }
 
 /// How the names of a task's own volumes begin.

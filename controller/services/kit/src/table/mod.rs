@@ -10,6 +10,7 @@ mod inventory;
 pub mod reads;
 mod records;
 pub mod rows;
+mod subnet_groups;
 pub mod template;
 
 pub use changes::{Change, Decided};
@@ -21,6 +22,7 @@ pub use inventory::{Described, count};
 pub use records::{Record, Records};
 pub use rows::Row;
 use serde_json::Value;
+pub use subnet_groups::with_subnets;
 pub use template::{Filling, Members};
 
 use crate::proto::recorded::{self, Answer, ReadResourceRequest, WriteResourceRequest};

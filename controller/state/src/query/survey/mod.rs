@@ -48,7 +48,7 @@ impl<'a> Survey<'a> {
     /// The ACTIVE clusters of all regions, by region and name.
     #[must_use]
     pub fn clusters(&self) -> Vec<&'a Arc<ClusterRow>> {
-        self.all_clusters().filter(|cluster| cluster.status == ClusterStatus::Active).collect()
+        self.all_clusters().filter(|cluster| cluster.is_listed()).collect()
     }
 
     /// The same with the clusters that were deleted recently.

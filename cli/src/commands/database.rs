@@ -1,0 +1,171 @@
+//! `drydock database`: lists databases and caches, and runs their engines' own clients inside their tasks.
+
+use std::path::PathBuf;
+
+use clap::Subcommand;
+use drydock_kit::managed;
+use drydock_kit::proto::recorded::{ReadResourceRequest, WriteResourceRequest};
+use drydock_model::managed::CLUSTER;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::{Context, exec, secret};
+use crate::client::Kind;
+use crate::failure::Failure;
+use crate::output::Table;
+
+/// The verbs of the command.
+#[derive(Debug, Subcommand)]
+pub enum Verb {
+    /// Lists the databases and caches of all regions, and says why any of them doesn't work.
+    List,
+    /// Opens psql, the MySQL or MariaDB client, or the Redis or Valkey client. No password is needed.
+    Connect {
+        /// The identifier. If a database and a cache share it, write ENGINE/IDENTIFIER.
+        name: String,
+        /// Arguments for the client.
+        #[arg(last = true)]
+        arguments: Vec<String>,
+    },
+    /// Writes the database that DBName names to stdout as SQL.
+    Dump {
+        /// The identifier.
+        name: String,
+        /// Writes all databases of the server, and its users.
+        #[arg(long)]
+        all: bool,
+        /// Arguments for pg_dump or mysqldump.
+        #[arg(last = true)]
+        arguments: Vec<String>,
+    },
+    /// Runs a database that is stopped or only recorded. Asks for the master user's password if none was stored.
+    Start {
+        /// The identifier.
+        name: String,
+        /// A file with the password; stdin unless given.
+        #[arg(long, value_name = "FILE")]
+        file: Option<PathBuf>,
+    },
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Database {
+    name: String,
+    kind: String,
+    region: String,
+    engine: String,
+    status: String,
+    endpoint: String,
+    host: String,
+    task: String,
+    problem: String,
+    needs_password: bool,
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// Those of the calls, or the client's own exit code.
+pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
+    let (response, mut all) = fetch(context).await?;
+    if matches!(verb, Verb::Dump { .. } | Verb::Start { .. }) {
+        all.retain(|one| one.kind.starts_with("DB"));
+    }
+    match verb {
+        Verb::List => list(context, &response, &all),
+        Verb::Connect { name, arguments } => find(context, all, &name)?.execute(context, "connect", arguments).await,
+        Verb::Dump { name, all: whole, arguments } => {
+            find(context, all, &name)?.execute(context, if whole { "dump_all" } else { "dump" }, arguments).await
+        }
+        Verb::Start { name, file } => find(context, all, &name)?.start(context, file).await,
+    }
+}
+
+async fn fetch(context: &Context) -> Result<(Value, Vec<Database>), Failure> {
+    let (service, operation, request) = ("rds".to_owned(), "ListDatabases".to_owned(), "{}".to_owned());
+    let response = context.client.ask(Kind::Read, ReadResourceRequest { service, operation, request }).await?;
+    let response: Value = serde_json::from_str(&response.json).unwrap_or_default();
+    let all = Vec::<Database>::deserialize(&response["databases"]).unwrap_or_default();
+    Ok((response, all))
+}
+
+/// Warns about each database or cache that should answer but doesn't. Controllers of earlier releases can't be asked.
+pub async fn warn(context: &Context) {
+    let (_, all) = fetch(context).await.unwrap_or_default();
+    for Database { name, engine, status, problem, .. } in all {
+        if !problem.is_empty() && !["recorded", "stopped", "available"].contains(&&*status) {
+            context.screen.note(&format!("warning: {engine}/{name} has the status {status}. {problem}"));
+        }
+    }
+}
+
+fn list(context: &Context, response: &Value, all: &[Database]) -> Result<(), Failure> {
+    context.screen.answer(response, || {
+        let mut table = Table::new(&["NAME", "ENGINE", "STATUS", "HOST", "ENDPOINT"]);
+        for one in all {
+            table.row([&one.name, &one.engine, &one.status, &one.host, &one.endpoint].map(String::clone));
+        }
+        table
+    })?;
+    for one in all.iter().filter(|one| !one.problem.is_empty()) {
+        context.screen.note(&format!("{}/{}: {}", one.engine, one.name, one.problem));
+    }
+    Ok(())
+}
+
+fn find(context: &Context, mut all: Vec<Database>, name: &str) -> Result<Database, Failure> {
+    all.retain(|one| one.name == name || format!("{}/{}", one.engine, one.name) == name);
+    all.retain(|one| context.client.region().is_none_or(|region| region == one.region));
+    if all.len() > 1 {
+        let choices: Vec<_> =
+            all.iter().map(|one| format!("{}/{} --region {}", one.engine, one.name, one.region)).collect();
+        return Err(Failure::Usage(format!("the name {name} is ambiguous; write one of: {}", choices.join(", "))));
+    }
+    all.pop().ok_or_else(|| {
+        Failure::Other(format!(
+            "there is no database {name}; `drydock database list` shows the names (for Aurora, the cluster's)"
+        ))
+    })
+}
+
+impl Database {
+    async fn execute(self, context: &Context, command: &str, arguments: Vec<String>) -> Result<(), Failure> {
+        let Self { name, status, problem, task, .. } = self;
+        if self.engine == "memcached" {
+            return Err(Failure::Other("the image of Memcached has no client; connect from a task instead".to_owned()));
+        }
+        if task.is_empty() || status == "creating" {
+            return Err(Failure::Other(format!("{name} takes no connections: its status is {status}. {problem}")));
+        }
+        if !problem.is_empty() {
+            context.screen.note(&format!("{name}: {problem}"));
+        }
+        let client = context.client.in_region(Some(&self.region))?;
+        let context = Context { client, cluster: CLUSTER.to_owned(), ..context.clone() };
+        let words = [managed::command(command), arguments].concat();
+        exec::run(&context, exec::Arguments::new(task, words, command == "connect")).await
+    }
+
+    async fn start(self, context: &Context, file: Option<PathBuf>) -> Result<(), Failure> {
+        let Self { name, kind, .. } = self;
+        if self.status == "available" {
+            return Err(Failure::Other(format!("{name} is already running")));
+        }
+        let mut request = json!({ format!("{kind}Identifier"): name });
+        if self.needs_password {
+            context.screen.note(&format!("{name} starts empty, and needs a password for its master user."));
+            request["MasterUserPassword"] = json!(secret::value(file.as_deref(), false, &context.screen).await?);
+        }
+        let write = WriteResourceRequest {
+            service: "rds".to_owned(),
+            operation: format!("Run{kind}"),
+            request: request.to_string(),
+        };
+        let response = context.client.in_region(Some(&self.region))?.ask(Kind::Once, write).await?;
+        let response: Value = serde_json::from_str(&response.json).unwrap_or_default();
+        context
+            .screen
+            .answer_line(&response, || format!("{name} is starting; `drydock database list` shows its status"))
+    }
+}

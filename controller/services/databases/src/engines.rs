@@ -1,0 +1,127 @@
+//! The engines that can run, with their images, scripts and sizes.
+
+use std::collections::BTreeMap;
+
+/// An engine.
+pub(crate) struct Engine {
+    pub(crate) name: &'static str,
+    repository: &'static str,
+    pub(crate) script: &'static str,
+    pub(crate) port: u16,
+    pub(crate) reserved_mib: u32,
+}
+
+macro_rules! script {
+    ($($part:literal),+) => { concat!(include_str!("../scripts/common.sh"), $(include_str!(concat!("../scripts/", $part, ".sh"))),+) };
+}
+
+const ENGINES: &[Engine] = &[
+    Engine {
+        name: "postgres",
+        repository: "postgres",
+        script: script!("volume", "postgres"),
+        port: 5432,
+        reserved_mib: 512,
+    },
+    Engine { name: "mysql", repository: "mysql", script: script!("volume", "mysql"), port: 3306, reserved_mib: 1_024 },
+    Engine {
+        name: "mariadb",
+        repository: "mariadb",
+        script: script!("volume", "mysql"),
+        port: 3306,
+        reserved_mib: 512,
+    },
+    Engine { name: "valkey", repository: "valkey/valkey", script: script!("redis"), port: 6379, reserved_mib: 128 },
+    Engine { name: "redis", repository: "redis", script: script!("redis"), port: 6379, reserved_mib: 128 },
+    Engine { name: "memcached", repository: "memcached", script: script!("memcached"), port: 11211, reserved_mib: 128 },
+];
+
+/// The versions that are listed for each of AWS's engines, the default first. Other versions work if their image exists.
+pub(crate) const VERSIONS: &[(&str, &[&str])] = &[
+    ("postgres", &["17.6", "18.1", "16.10", "15.14", "14.19"]),
+    ("mysql", &["8.4.6", "8.0.43"]),
+    ("mariadb", &["11.8.3", "11.4.8", "10.11.14"]),
+    ("aurora-postgresql", &["17.5", "16.9", "15.13"]),
+    ("aurora-mysql", &["8.0.mysql_aurora.3.10.0"]),
+    ("valkey", &["8.1"]),
+    ("redis", &["7.1"]),
+    ("memcached", &["1.6.22"]),
+];
+
+/// The version that a request means.
+pub(crate) fn version<'a>(engine: &str, given: &'a str) -> &'a str {
+    match given {
+        "" => VERSIONS.iter().find(|(name, _)| *name == engine).map_or("", |(_, versions)| versions[0]),
+        "6.x" => "6.2.6",
+        given => given,
+    }
+}
+
+impl Engine {
+    /// The engine that runs for one of AWS's names.
+    pub(crate) fn named(name: &str) -> Option<&'static Self> {
+        let name = match name {
+            "aurora-postgresql" => "postgres",
+            "aurora-mysql" => "mysql",
+            other => other,
+        };
+        ENGINES.iter().find(|engine| engine.name == name)
+    }
+
+    pub(crate) fn is_cache(&self) -> bool {
+        matches!(self.name, "valkey" | "redis" | "memcached")
+    }
+
+    /// The major version, which is also the image's tag. `None` if the text is no version.
+    pub(crate) fn major(&self, version: &str) -> Option<String> {
+        let mut numbers = version.split('.').map_while(|number| number.parse::<u16>().ok());
+        Some(match (self.name, numbers.next()?, numbers.next()) {
+            // AWS's Redis 7.1 has no image, and versions after 7.2 have another licence.
+            ("redis", 7.., _) => "7.2".to_owned(),
+            ("redis", ..) => "6.2".to_owned(),
+            ("memcached", ..) => "1.6".to_owned(),
+            // AWS numbers Valkey's later minor versions by itself.
+            ("valkey", 8, Some(2..)) => "8".to_owned(),
+            ("postgres", major, _) | (_, major, None) => major.to_string(),
+            (_, major, Some(minor)) => format!("{major}.{minor}"),
+        })
+    }
+
+    /// The official image, unless the settings name another.
+    pub(crate) fn image(&self, major: &str, overrides: &BTreeMap<String, String>) -> String {
+        let named = overrides.get(&format!("{}:{major}", self.name)).or_else(|| overrides.get(self.name));
+        named.map_or_else(|| format!("{}:{major}", self.repository), |image| image.replace("{version}", major))
+    }
+}
+
+/// Checks one entry of the setting that replaces the official images.
+///
+/// # Errors
+/// A message for the user.
+pub fn check_image(key: &str, image: &str) -> Result<(), String> {
+    let (name, version) = key.split_once(':').map_or((key, None), |(name, version)| (name, Some(version)));
+    let Some(engine) = ENGINES.iter().find(|engine| engine.name == name) else {
+        let names: Vec<_> = ENGINES.iter().map(|engine| engine.name).collect();
+        return Err(format!("there is no engine {name:?}; choose from {}", names.join(", ")));
+    };
+    if version.is_some_and(|version| engine.major(version).as_deref() != Some(version)) {
+        return Err(format!(
+            "the version in {key:?} must be the tag of the official image, as in postgres:16 or redis:7.2"
+        ));
+    }
+    if image.is_empty() || !image.bytes().all(|byte| byte.is_ascii_graphic()) {
+        return Err(format!("{image:?} isn't the name of an image"));
+    }
+    Ok(())
+}
+
+/// The approximate memory of a class such as `db.r6g.2xlarge`.
+pub(crate) fn memory_mib(class: &str) -> u32 {
+    let gib = match class.rsplit('.').next().unwrap_or_default() {
+        "micro" => 1,
+        "small" => 2,
+        "medium" => 4,
+        size => size.strip_suffix("xlarge").map_or(8, |times| 16 * u32::from(times.parse::<u8>().unwrap_or(1).max(1))),
+    };
+    gib * if class.contains(".r") { 2_048 } else { 1_024 }
+}

@@ -1,0 +1,35 @@
+//! RDS and ElastiCache. Their resources are rows of tables. A database or a cache also has a workload (`drydock_kit::managed`) that runs
+//! the real engine; a row without a workload is only recorded. Drydock speaks no engine's protocol: the scripts in `scripts` do that work
+//! inside the engine's image.
+
+mod elasticache;
+mod engines;
+mod overview;
+mod parameters;
+pub mod provision;
+mod rds;
+mod resource;
+
+/// The descriptors and wires of this crate.
+pub mod proto {
+    include!(concat!(env!("OUT_DIR"), "/proto.rs"));
+}
+
+use drydock_kit::{SCHEMA_CALLS, Service, State, managed};
+use drydock_model::managed::Engines;
+pub use engines::check_image;
+
+/// RDS and ElastiCache.
+pub static SERVICE: Service = Service {
+    tables: &[&rds::TABLE, &elasticache::TABLE],
+    described: overview::DESCRIBED,
+    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
+};
+
+/// Whether a package is one of these services, in a cluster where no new database or cache would answer.
+#[must_use]
+pub fn only_records(state: &State, package: &str) -> bool {
+    SERVICE.tables.iter().any(|table| table.name == package)
+        && (state.settings().managed_engines == Engines::Record
+            || managed::hosts(state).all(|host| *host.info.runtime != *"docker"))
+}

@@ -1,0 +1,89 @@
+//! Tells people which databases and caches run, and why the others don't. No write depends on this.
+
+use drydock_kit::table::rows::set;
+use drydock_kit::table::template::{number, text, texts};
+use drydock_kit::table::{Answered, Described, Members, Records};
+use drydock_state::query::catalog::{Entry, Reference};
+use serde_json::json;
+
+use crate::resource::{Resource, condition, is_on};
+use crate::{elasticache, rds};
+
+macro_rules! described {
+    ($service:ident, $resource:ident) => {
+        Described {
+            service: &$service::TABLE,
+            kind: $service::$resource.kind,
+            is_notable: true,
+            describe: |records, row| warning(&$service::$resource, records, row),
+        }
+    };
+}
+
+pub(crate) const DESCRIBED: &[Described] = &[
+    described!(rds, INSTANCE),
+    described!(rds, CLUSTER),
+    described!(elasticache, CLUSTER),
+    described!(elasticache, GROUP),
+];
+
+/// Whether a row only stands for a part of an Aurora cluster or a replication group.
+fn is_member(resource: &Resource, row: &Members) -> bool {
+    [rds::CLUSTER.id, elasticache::GROUP.id].iter().any(|owner| resource.id != *owner && row.contains_key(*owner))
+}
+
+fn host(resource: &Resource, records: &Records<'_>, row: &Members) -> String {
+    match records.service.name {
+        "rds" => [text(row, "Endpoint.Address"), text(row, "Endpoint")].concat().to_lowercase(),
+        _ => elasticache::endpoints::primary(records.scope, resource, row),
+    }
+}
+
+fn warning(resource: &Resource, records: &Records<'_>, row: &Members) -> Entry {
+    let (id, state) = (text(row, resource.id), records.state);
+    let reason = match resource.workload(state, records.scope, row) {
+        _ if is_member(resource, row) => return Entry::default(),
+        None => String::new(),
+        Some(workload) if workload.is_abandoned => format!(", because the image {} couldn't be pulled", workload.image),
+        Some(workload) if workload.is_simulated(state) => ", because its task is simulated".to_owned(),
+        Some(_) if is_on(row, "MultiAZ") => {
+            let consequence = "there is one copy of the data, on one machine, and no automatic backup";
+            return Entry::new(&format!("{id}'s MultiAZ standby"), consequence, Vec::new());
+        }
+        Some(_) => return Entry::default(),
+    };
+    let (host, arn) = (host(resource, records, row), text(row, records.kind(resource.kind).arn));
+    let consequence =
+        format!("no {} answers at {host}{reason}", if records.service.name == "rds" { "database" } else { "cache" });
+    let mut entry = Entry::new(id, consequence, vec![Reference::Host(host), Reference::Arn(arn.to_owned())]);
+    let groups = texts(row.get("VpcSecurityGroupIds").or(row.get("SecurityGroupIds"))).into_iter().map(str::to_owned);
+    entry.listens = u16::try_from(number(row, "Port")).ok().map(|port| (port, groups.collect()));
+    entry
+}
+
+/// The databases and caches of all regions, for `drydock database`.
+pub(crate) fn list(asked: &Records<'_>, _: &Members) -> Answered {
+    let (state, mut found) = (asked.state, Vec::new());
+    for scope in state.scopes().filter(|scope| scope.account == asked.scope.account) {
+        for resource in [&rds::INSTANCE, &rds::CLUSTER, &elasticache::CLUSTER, &elasticache::GROUP] {
+            let records = resource.records(state, scope);
+            for row in resource.all(state, scope).filter(|row| !is_member(resource, row)) {
+                let workload = resource.workload(state, scope, &row);
+                let running = workload.as_ref().filter(|workload| !workload.is_abandoned);
+                let task = running.and_then(|workload| workload.task(state)).filter(|task| !task.is_stopped());
+                found.push(set(json!({
+                    "name": text(&row, resource.id), "kind": resource.noun, "region": scope.region, "engine": text(&row, "Engine"),
+                    "status": running.map_or("recorded", |workload| condition(state, workload).0),
+                    "endpoint": format!("{}:{}", host(resource, &records, &row), number(&row, "Port")),
+                    "address": task.and_then(|task| task.private_ipv4), "task": task.map(|task| task.key.to_string()),
+                    "host": running.and_then(|workload| workload.host_name(state)),
+                    "volume": running.map(|workload| &workload.volume).filter(|volume| !volume.is_empty()),
+                    "image": workload.as_ref().map(|workload| &workload.image),
+                    "problem": workload.as_ref().and_then(|workload| condition(state, workload).1),
+                    "needsPassword": workload.is_none() && !row.contains_key("MasterUserSecret"),
+                })));
+            }
+        }
+    }
+    Ok(set(json!({ "databases": found })))
+}

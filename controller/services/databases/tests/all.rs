@@ -1,0 +1,179 @@
+//! Tests of RDS, ElastiCache and their managed tasks, with a site that plays the leader and the agents.
+#![allow(clippy::unwrap_used, clippy::needless_pass_by_value, reason = "tests")]
+
+mod caches;
+mod rds;
+mod tasks;
+
+use std::sync::Arc;
+
+use drydock_databases::provision::{Keys, Order};
+use drydock_kit::AwsError;
+use drydock_kit::managed::Workload;
+use drydock_kit::proto::recorded::WriteResourceRequest;
+use drydock_model::managed::{CAPABILITY, Engines};
+use drydock_model::resources::Available;
+use drydock_model::status::{ContainerStatus, HealthStatus, TaskStatus};
+use drydock_proto::ecs;
+use drydock_state::command::{ContainerReport, NewSecretValue, TaskReport};
+use drydock_state::row::{Sealed, TaskRow};
+use drydock_state::{Command, Settings};
+use drydock_world::{World, done, scope, text};
+use serde_json::{Value, json};
+
+/// Keys that only reverse a value. The number makes versions and passwords differ.
+struct Reversing(usize);
+
+impl Keys for Reversing {
+    fn seal(&self, _: &str, value: &str) -> Result<NewSecretValue, AwsError> {
+        let value = Sealed::new(value.bytes().rev().collect::<Vec<_>>());
+        Ok(NewSecretValue { version_id: format!("{:032}", self.0), binary: false, value })
+    }
+
+    fn certificate(&self, names: &[String]) -> Result<String, AwsError> {
+        Ok(names.join(" "))
+    }
+
+    fn random(&self) -> Result<u128, AwsError> {
+        Ok(self.0 as u128)
+    }
+}
+
+struct Site(World);
+
+impl Site {
+    fn new(managed_engines: Engines) -> Self {
+        let mut world = World::with(&[&drydock_databases::SERVICE]);
+        world.apply(Command::PutSettings(Settings { managed_engines, ..Settings::default() }));
+        world.apply(Command::NewEpoch);
+        for host in ["a", "b"] {
+            world.join(host, Available { cpu: 4_096, memory_mib: 4_096, ..Available::default() }, "eu-west-1a");
+            let attribute = json!({ "name": CAPABILITY, "targetType": "container-instance", "targetId": world.instance(host).to_string() });
+            done(&mut world, "ecs:PutAttributes", json!({ "attributes": [attribute] }));
+        }
+        Self(world)
+    }
+
+    /// A site with the available database `shop`.
+    fn with_shop(more: Value) -> Self {
+        let mut site = Self::new(Engines::Auto);
+        site.create(more).unwrap();
+        site.settle();
+        site
+    }
+
+    fn ask(&mut self, name: &str, request: Value) -> Result<Value, String> {
+        let (service, operation) = name.split_once(':').unwrap();
+        let mut write =
+            WriteResourceRequest { service: service.into(), operation: operation.into(), request: request.to_string() };
+        if let Some(order) = Order::of(&self.0.state, &scope(), &write).map_err(|error| error.to_string())? {
+            order.fill(&mut write, &Default::default(), &Reversing(self.0.log.len())).unwrap();
+        }
+        let response = drydock_world::ask(&mut self.0, name, &serde_json::from_str(&write.request).unwrap());
+        self.0.run_timers();
+        response
+    }
+
+    /// Calls an operation for the database `shop`.
+    fn shop(&mut self, operation: &str, request: Value) -> Result<Value, String> {
+        self.ask(&format!("rds:{operation}"), with(json!({ "DBInstanceIdentifier": "shop" }), request))
+    }
+
+    fn create(&mut self, more: Value) -> Result<Value, String> {
+        let usual = json!({ "Engine": "postgres", "EngineVersion": "16.3", "MasterUsername": "app", "MasterUserPassword": "password" });
+        self.shop("CreateDBInstance", with(usual, more))
+    }
+
+    fn described(&mut self) -> Value {
+        self.shop("DescribeDBInstances", json!({})).unwrap()["DBInstances"][0].take()
+    }
+
+    fn status(&mut self) -> String {
+        text(&self.described(), "/DBInstanceStatus")
+    }
+
+    fn workload(&self, name: &str) -> Workload {
+        self.0.state.document(&scope(), name).unwrap()
+    }
+
+    /// The tasks that haven't stopped, oldest first.
+    fn live(&self) -> Vec<Arc<TaskRow>> {
+        self.0
+            .tasks
+            .iter()
+            .filter_map(|key| self.0.state.task(*key))
+            .filter(|task| !task.is_stopped())
+            .cloned()
+            .collect()
+    }
+
+    fn container(&self, task: &TaskRow) -> ecs::ContainerDefinition {
+        self.0.state.definition(&task.definition).unwrap().document.container_definitions[0].clone()
+    }
+
+    fn end(&mut self, task: &TaskRow, exit_code: i32, reason: &str) {
+        let name = self.container(task).name().into();
+        let container = ContainerReport {
+            name,
+            last_status: ContainerStatus::Stopped,
+            exit_code: Some(exit_code),
+            reason: String::new(),
+            runtime_id: String::new(),
+            image_digest: String::new(),
+            health: HealthStatus::Unknown,
+            network_bindings: Vec::new(),
+            network_interfaces: Vec::new(),
+            restart_count: 0,
+        };
+        let report = self.0.report(task.key, TaskStatus::Stopped);
+        self.report(TaskReport { containers: vec![container], stopped_reason: reason.into(), ..report });
+    }
+
+    /// Applies a report, and lets any back-off pass.
+    fn report(&mut self, mut report: TaskReport) {
+        // An agent reports under the cluster of its own instance.
+        report.task.cluster = self.0.instance("a").cluster;
+        self.0.apply(Command::ReportStatuses(vec![report]));
+        self.0.run_timers();
+        self.0.now += 60_000;
+        self.0.run_timers();
+    }
+
+    /// Lets all servers become healthy or stop, and all chores succeed. Returns the chores' commands.
+    fn settle(&mut self) -> Vec<String> {
+        let mut chores = Vec::new();
+        while let Some(task) = self.live().into_iter().find(|task| !task.is_running()) {
+            assert!(self.0.log.len() < 1_000, "the tasks never settle: {task:?}");
+            let mut container = self.container(&task);
+            if container.name() == "chore" || task.is_told_to_stop() {
+                chores.extend(container.entry_point.pop().filter(|command| command != "serve"));
+                self.end(&task, 0, "");
+            } else {
+                let report = self.0.report(task.key, TaskStatus::Running);
+                self.report(TaskReport { health: HealthStatus::Healthy, ..report });
+            }
+        }
+        assert_eq!(self.0.reimported().digest(), self.0.state.digest());
+        chores
+    }
+
+    fn is_empty(&self) -> bool {
+        let state = &self.0.state;
+        self.live().is_empty()
+            && state.sealed().count() == 0
+            && state.all_documents().changed_since(&Default::default()).count() == 0
+    }
+}
+
+/// Adds fields to a request, and removes those that are null.
+fn with(mut request: Value, more: Value) -> Value {
+    let fields = request.as_object_mut().unwrap();
+    fields.extend(more.as_object().unwrap().clone());
+    fields.retain(|_, value| !value.is_null());
+    request
+}
+
+#[track_caller]
+fn assert_refused(result: Result<Value, String>, part: &str) {
+    assert!(result.as_ref().is_err_and(|refusal| refusal.contains(part)), "{part}: {result:?}");
+}

@@ -1,0 +1,86 @@
+//! Managed tasks when containers, hosts and images fail.
+
+use super::*;
+
+#[test]
+fn a_successor_waits_for_its_predecessor_and_keeps_the_host_and_the_address() {
+    let mut site = Site::with_shop(json!({}));
+    let first = site.live().remove(0);
+    site.shop("RebootDBInstance", json!({})).unwrap();
+    assert_eq!((site.live().len(), site.status()), (1, "rebooting".into()));
+    site.0.apply(Command::InstanceDisconnected(first.instance_key().unwrap()));
+    site.end(&first, 0, "");
+    assert!(site.live().is_empty(), "the other host doesn't have the data");
+    assert!(text(&site.described(), "/StatusInfos/0/Message").contains("disconnected"));
+    site.0.apply(Command::InstanceConnected(first.instance_key().unwrap()));
+    site.0.run_timers();
+    let second = site.live().remove(0);
+    assert_eq!((second.instance, second.private_ipv4), (first.instance, first.private_ipv4));
+    let expects_data = |task| site.container(task).environment.iter().any(|one| one.value() == "true");
+    assert_eq!((expects_data(&first), expects_data(&second)), (false, true));
+}
+
+#[test]
+fn a_database_whose_host_is_deregistered_fails_and_can_be_deleted() {
+    let mut site = Site::with_shop(json!({}));
+    let host = site.live()[0].instance_key().unwrap().to_string();
+    assert_refused(site.ask("ecs:DeregisterContainerInstance", json!({ "containerInstance": host })), "running tasks");
+    site.ask("ecs:DeregisterContainerInstance", json!({ "containerInstance": host, "force": true })).unwrap();
+    assert_eq!((site.live().len(), site.status()), (0, "failed".into()));
+    site.shop("DeleteDBInstance", json!({ "SkipFinalSnapshot": true })).unwrap();
+    assert!(site.is_empty());
+}
+
+#[test]
+fn without_its_image_a_new_database_is_recorded_or_fails() {
+    for (mode, tasks, status) in
+        [(Engines::Record, 0, "available"), (Engines::Auto, 1, "available"), (Engines::Run, 4, "failed")]
+    {
+        let mut site = Site::new(mode);
+        site.create(json!({})).unwrap();
+        for _ in 0..3 {
+            site.live().iter().for_each(|task| site.end(task, 1, "CannotPullContainerError: not found"));
+        }
+        assert_eq!((site.0.tasks.len(), site.status()), (tasks, status.into()));
+    }
+}
+
+#[test]
+fn a_database_with_data_is_never_given_up_for_its_image() {
+    let mut site = Site::with_shop(json!({}));
+    site.end(&site.live()[0], 1, "CannotPullContainerError: not found");
+    assert_eq!((site.live().len(), site.status()), (1, "rebooting".into()));
+}
+
+#[test]
+fn a_failed_final_snapshot_keeps_the_database() {
+    let mut site = Site::with_shop(json!({}));
+    site.shop("DeleteDBInstance", json!({ "FinalDBSnapshotIdentifier": "last" })).unwrap();
+    for _ in 0..3 {
+        site.end(&site.live()[1], 1, "the disk is full");
+    }
+    assert_eq!((site.settle().len(), site.status()), (0, "available".into()));
+    assert_eq!(site.shop("DescribeDBSnapshots", json!({})).unwrap()["DBSnapshots"][0]["Status"], "failed");
+}
+
+#[test]
+fn a_password_that_the_server_refuses_is_reported_and_blocks_nothing() {
+    let mut site = Site::with_shop(json!({}));
+    site.shop("ModifyDBInstance", json!({ "MasterUserPassword": "another-password" })).unwrap();
+    for _ in 0..3 {
+        site.end(&site.live()[1], 3, "the role doesn't exist");
+    }
+    assert_eq!((site.live().len(), site.status()), (1, "available".into()));
+    assert!(text(&site.described(), "/StatusInfos/0/Message").contains("gave up on the step set_password"));
+}
+
+#[test]
+fn ecs_neither_lists_nor_changes_managed_tasks() {
+    let mut site = Site::with_shop(json!({}));
+    for operation in ["ecs:ListClusters", "ecs:ListTaskDefinitions", "ecs:ListTaskDefinitionFamilies"] {
+        assert!(!site.ask(operation, json!({})).unwrap().to_string().contains("managed"), "{operation}");
+    }
+    let task = site.live()[0].key.to_string();
+    assert_refused(site.ask("ecs:StopTask", json!({ "cluster": "drydock-managed", "task": task })), "reserved");
+    assert_refused(site.ask("ecs:RunTask", json!({ "taskDefinition": "drydock-managed:1" })), "inactive");
+}

@@ -1,0 +1,162 @@
+//! Chooses a workload's host, and writes the definitions of its tasks.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use drydock_model::managed::CAPABILITY;
+use drydock_model::resources::Needs;
+use drydock_model::status::InstanceStatus;
+use drydock_proto::ecs;
+use drydock_state::hosts::moved;
+use drydock_state::row::InstanceRow;
+use drydock_state::{InstanceKey, ManagedTask};
+
+use super::{Server, Workload};
+use crate::{Scope, State};
+
+/// The CPU units that a server reserves. It may use more.
+const RESERVED_CPU: u16 = 256;
+/// The seconds that a server has to shut down cleanly.
+const STOP_TIMEOUT_S: i32 = 60;
+/// Only containers can remove files that belong to the engine's user.
+const REMOVE_VOLUME: &str = r#"rm -rf "/volumes/${1:?}""#;
+
+/// The command that runs a workload's script in one of its containers. Further arguments may follow.
+#[must_use]
+pub fn command(argument: &str) -> Vec<String> {
+    ["sh", "-c", r#"eval "$DRYDOCK_SCRIPT""#, "drydock", argument].map(str::to_owned).into()
+}
+
+/// The registered instances that can run managed tasks.
+pub fn hosts(state: &State) -> impl Iterator<Item = &Arc<InstanceRow>> {
+    state.all_instances().filter(|row| {
+        row.status != InstanceStatus::Inactive
+            && row.info.serves.fargate()
+            && row.info.attributes.contains_key(CAPABILITY)
+    })
+}
+
+impl Workload {
+    /// The host of the volume, or else the host with the most free memory. `None` means that the task must wait.
+    pub(super) fn choose_host(&self, state: &State, scope: &Scope) -> Option<InstanceKey> {
+        if self.is_pinned() {
+            return self.instance(state).filter(|host| host.agent_connected).map(|host| host.key);
+        }
+        let server = self.server.as_ref()?;
+        let needs =
+            Needs { cpu: RESERVED_CPU.into(), memory_mib: server.reserved_mib, interfaces: 1, ..Needs::default() };
+        let fitting = hosts(state).filter(|host| host.takes_tasks() && host.remaining.fits(&needs).is_ok());
+        let subnets = state.locate(scope, &server.subnets);
+        let near = fitting.filter(|host| is_near(state, scope, host, &subnets));
+        near.max_by_key(|host| (*host.info.runtime == *"docker", host.remaining.memory_mib)).map(|host| host.key)
+    }
+
+    /// Whether one of the server's subnets is in the zone of the host that has the volume.
+    #[must_use]
+    pub fn can_reach_volume(&self, state: &State, scope: &Scope) -> bool {
+        let pinned = self.instance(state).filter(|_| self.is_pinned()).zip(self.server.as_ref());
+        pinned.is_none_or(|(host, server)| is_near(state, scope, host, &state.locate(scope, &server.subnets)))
+    }
+
+    pub(super) fn server_task(&self, name: &str, host: InstanceKey) -> ManagedTask {
+        let server = self.server.clone().unwrap_or_default();
+        // The script blocks until the server is ready, and paces later checks itself.
+        let health_check = ecs::HealthCheck {
+            command: [vec!["CMD".to_owned()], command("ready")].concat(),
+            interval: Some(1),
+            timeout: Some(60),
+            retries: Some(2),
+            start_period: Some(300),
+        };
+        let container = ecs::ContainerDefinition {
+            name: Some(server.name.clone()),
+            command: server.arguments.clone(),
+            cpu: Some(RESERVED_CPU.into()),
+            memory_reservation: server.reserved_mib.try_into().ok(),
+            memory: server.limit_mib.try_into().ok(),
+            health_check: Some(health_check),
+            stop_timeout: Some(STOP_TIMEOUT_S),
+            // PostgreSQL's parallel queries need more than Docker's 64 MiB, and as process 1 it takes a killed orphan for a crash.
+            linux_parameters: Some(ecs::LinuxParameters {
+                init_process_enabled: Some(true),
+                shared_memory_size: server.limit_mib.try_into().ok(),
+                ..Default::default()
+            }),
+            ..self.container(&self.script, "serve", &server)
+        };
+        let mut task = self.task_of(name, host, container, &[("volume", &self.volume), ("source", &self.source)]);
+        task.definition.set_network_mode(ecs::NetworkMode::Awsvpc);
+        let vpc = ecs::AwsVpcConfiguration {
+            subnets: server.subnets,
+            security_groups: server.security_groups,
+            ..Default::default()
+        };
+        let network = Some(ecs::NetworkConfiguration { awsvpc_configuration: Some(vpc) });
+        ManagedTask { network, address: self.address.parse().ok(), ..task }
+    }
+
+    /// The task of the first chore. Without a chore, the task that removes the volume.
+    pub(super) fn chore_task(&self, name: &str, host: InstanceKey, state: &State, scope: &Scope) -> ManagedTask {
+        let docker_labels = BTreeMap::from([("drydock.sim/run-for-ms".to_owned(), "100".to_owned())]);
+        let Some(chore) = self.chores.first() else {
+            let container = self.container(REMOVE_VOLUME, &self.volume, &Server::default());
+            return self.task_of(
+                name,
+                host,
+                ecs::ContainerDefinition { docker_labels, ..container },
+                &[("volumes", ".")],
+            );
+        };
+        let container = self.container(&self.script, &chore.command, &self.server.clone().unwrap_or_default());
+        let target = state.document::<Self>(scope, &chore.target).unwrap_or_default().volume;
+        let volumes = [("volume", &*self.volume), ("target", &*target)];
+        self.task_of(name, host, ecs::ContainerDefinition { docker_labels, ..container }, &volumes)
+    }
+
+    fn container(&self, script: &str, argument: &str, server: &Server) -> ecs::ContainerDefinition {
+        let own = [("DRYDOCK_SCRIPT", script.to_owned()), ("DRYDOCK_INITIALIZED", self.is_initialized.to_string())];
+        let variables = server.environment.clone().into_iter().chain(own.map(|(name, value)| (name.to_owned(), value)));
+        let secrets = server.secrets.clone().into_iter();
+        ecs::ContainerDefinition {
+            name: Some("chore".to_owned()),
+            image: Some(self.image.clone()),
+            essential: Some(true),
+            entry_point: command(argument),
+            environment: variables
+                .map(|(name, value)| ecs::KeyValuePair { name: Some(name), value: Some(value) })
+                .collect(),
+            secrets: secrets.map(|(name, from)| ecs::Secret { name: Some(name), value_from: Some(from) }).collect(),
+            ..Default::default()
+        }
+    }
+
+    /// A task without a network. Each volume has a name, under which it is mounted at the root, and a folder.
+    fn task_of(
+        &self,
+        name: &str,
+        host: InstanceKey,
+        mut container: ecs::ContainerDefinition,
+        volumes: &[(&str, &str)],
+    ) -> ManagedTask {
+        let mut definition = ecs::TaskDefinition::default();
+        for (name, folder) in volumes.iter().filter(|(_, folder)| !folder.is_empty()) {
+            let (container_path, name) = (Some(format!("/{name}")), Some((*name).to_owned()));
+            container.mount_points.push(ecs::MountPoint {
+                source_volume: name.clone(),
+                container_path,
+                read_only: None,
+            });
+            let host = Some(ecs::HostVolumeProperties { source_path: Some((*folder).to_owned()) });
+            definition.volumes.push(ecs::Volume { name, host, ..Default::default() });
+        }
+        definition.container_definitions.push(container);
+        definition.set_network_mode(ecs::NetworkMode::None);
+        let is_pinned = !self.volume.is_empty();
+        ManagedTask { owner: name.to_owned(), definition, network: None, host, is_pinned, address: None }
+    }
+}
+
+fn is_near(state: &State, scope: &Scope, host: &InstanceRow, subnets: &[(Arc<str>, Arc<str>)]) -> bool {
+    let zone = host.availability_zone().map(|zone| moved(zone, state.region_of(host.key.cluster), &scope.region));
+    zone.is_none_or(|zone| subnets.iter().any(|(_, of_subnet)| *of_subnet == zone))
+}
