@@ -11,6 +11,8 @@ opentofu=target/opentofu
 opentofu_packages=(opentofu=1.11 terraform-provider-aws=6.46)
 # The Debian package is installed here. It has this machine's release, whose glibc the program was linked with.
 debian_root=target/debian-root
+# The image with the engines of databases and caches.
+engines_image=drydock-engines:test
 
 # need_package PROGRAM PACKAGE: installs the Debian package unless the program is there.
 need_package() {
@@ -72,6 +74,12 @@ install_debian_root() {
     touch "$debian_root.complete"
 }
 
+install_engines() {
+    docker info >/dev/null 2>&1 || return 0
+    need_package debootstrap debootstrap
+    tests/engines/make-image target/engines-root $engines_image
+}
+
 install_opentofu() {
     ! is_installed "$opentofu" "${opentofu_packages[@]}" || return 0
     rm -rf --one-file-system "$opentofu"
@@ -86,7 +94,7 @@ install_chromium() { need_package chromium chromium; }
 # Tries each installation, even after another one has failed.
 install_clients() {
     local installs=(install_plugin_tools) install status=0
-    if $full; then installs+=(install_chromium install_deploy_tools install_debian_root install_opentofu); fi
+    if $full; then installs+=(install_chromium install_deploy_tools install_debian_root install_engines install_opentofu); fi
     mkdir -p target
     for install in "${installs[@]}"; do
         "$install" &

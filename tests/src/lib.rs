@@ -12,6 +12,7 @@ pub mod console;
 pub mod disk;
 pub mod docker;
 pub mod ecs_client;
+pub mod engines;
 pub mod etcd;
 pub mod http;
 pub mod load;

@@ -19,6 +19,7 @@ mod connections;
 mod containers;
 mod credentials;
 mod dashboard;
+mod databases;
 mod definitions;
 mod deployments;
 mod discovery;

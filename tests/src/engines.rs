@@ -1,0 +1,51 @@
+//! Databases and caches on Docker, from the image that `tests/engines/make-image` makes.
+
+use anyhow::{Context as _, Result};
+use serde_json::{Value, json};
+
+use crate::cluster::{Cluster, Options};
+
+/// The engines that the image has.
+pub const ENGINES: [&str; 4] = ["postgres", "mariadb", "redis", "memcached"];
+
+/// The image's tag. Without the image, the caller is reported as skipped.
+#[must_use]
+pub fn image() -> Option<String> {
+    let image = std::env::var("DRYDOCK_TEST_ENGINES").ok();
+    if image.is_none() {
+        crate::skipped("DRYDOCK_TEST_ENGINES names no image with the engines");
+    }
+    image
+}
+
+/// Starts a cluster with one agent on Docker, whose databases and caches use this image.
+///
+/// # Errors
+/// The cluster doesn't start.
+pub async fn cluster(image: &str, options: Options) -> Result<Cluster> {
+    let agent = json!({ "stop_tasks_on_exit": true });
+    let mut cluster =
+        Cluster::prepare(Options { instances: 1, runtime: "docker", capacity: (8_192, 16_384), agent, ..options })
+            .await?;
+    let images: Value = ENGINES.into_iter().map(|engine| (engine, image)).collect();
+    for controller in &cluster.controllers {
+        controller.configure(&json!({ "settings": { "managed_engines": "run", "managed_images": images } }))?;
+    }
+    cluster.begin().await?;
+    Ok(cluster)
+}
+
+/// A database or a cache as `drydock database list` shows it.
+///
+/// # Errors
+/// The list doesn't have the name.
+pub fn listed(cluster: &Cluster, name: &str) -> Result<Value> {
+    let all: Value = serde_json::from_str(&cluster.command(&["database", "list", "--output", "json"])?.ok()?)?;
+    all["databases"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .find(|one| one["name"] == name)
+        .cloned()
+        .context("it isn't listed")
+}

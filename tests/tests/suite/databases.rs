@@ -1,0 +1,222 @@
+//! Databases and caches on real processes. The gate's test has simulated tasks; the others run Debian's engines on Docker, and ask them
+//! from a task with their own clients.
+
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use drydock_tests::aws_clients::Stack;
+use drydock_tests::aws_port::{call_in, call_query};
+use drydock_tests::cluster::{Cluster, Options};
+use drydock_tests::ecs_client::Ecs;
+use drydock_tests::engines::{self, listed};
+use drydock_tests::process::Run;
+use drydock_tests::stage::{self, Stage};
+use drydock_tests::{wait, workspace};
+use serde_json::{Value, json};
+
+use crate::stacks::{Up, copy, terraform};
+
+const WAIT: Duration = Duration::from_secs(180);
+/// It has every character that SQL or a shell treats specially.
+const PASSWORD: &str = r"it's\$(a) `secret`;%s";
+
+/// Calls an operation of RDS or ElastiCache. `PASSWORD` in the form stands for the password.
+fn call(cluster: &Cluster, form: &str) -> Result<String> {
+    let (service, version) = if form.contains("DB") { ("rds", "2014-10-31") } else { ("elasticache", "2015-02-02") };
+    let escaped: String = PASSWORD.bytes().map(|byte| format!("%{byte:02X}")).collect();
+    let form = format!("Version={version}&Action={}", form.replace(' ', "&").replace("PASSWORD", &escaped));
+    let response = call_query(&cluster.controllers[0].aws_address, service, &form)?;
+    ensure!(response.status == 200, "{form}: {}", response.body);
+    Ok(response.body)
+}
+
+fn create(cluster: &Cluster, engine: &str) -> Result<String> {
+    let fields = "DBInstanceClass=db.t4g.micro DBName=shop MasterUsername=app MasterUserPassword=PASSWORD";
+    call(cluster, &format!("CreateDBInstance DBInstanceIdentifier=shop Engine={engine} {fields}"))
+}
+
+async fn becomes(cluster: &Cluster, name: &str, status: &str) -> Result<Value> {
+    let found = wait::until(status, WAIT, async || {
+        let found = listed(cluster, name).unwrap_or(json!({ "status": "gone" }));
+        ensure!(found["status"] == status, "{found}");
+        Ok(found)
+    });
+    Ok(found.await?.0)
+}
+
+/// Waits until a database or a cache is available, and returns its host name.
+async fn host(cluster: &Cluster, name: &str) -> Result<String> {
+    let found = becomes(cluster, name, "available").await?;
+    Ok(found["endpoint"].as_str().unwrap().split(':').next().unwrap().to_owned())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_database_gets_a_task_and_a_name_and_its_password_stays_sealed() -> Result<()> {
+    let cluster = Cluster::start(Options { controllers: 1, instances: 1, ..Options::default() }).await?;
+    assert!(create(&cluster, "postgres")?.contains("<DBInstanceStatus>creating<"));
+    let records = cluster.command(&["discover", &host(&cluster, "shop").await?])?.ok()?;
+    assert!(records.contains(listed(&cluster, "shop")?["address"].as_str().unwrap()), "{records}");
+    crate::says(&cluster, &["status", "--wide"], &["because its task is simulated"]).await?;
+    let found = Run::of(Command::new("grep").args(["-rlF", "`secret`"]).arg(cluster.folder()))?;
+    assert_eq!(found.stdout, "");
+    call(&cluster, "DeleteDBInstance DBInstanceIdentifier=shop SkipFinalSnapshot=true")?;
+    becomes(&cluster, "shop", "gone").await?;
+    cluster.finish().await
+}
+
+/// A task with the engines' clients, by the id of its container.
+struct Client(String);
+
+impl Client {
+    async fn start() -> Result<Option<(Cluster, Self)>> {
+        let Some(image) = engines::image() else { return Ok(None) };
+        let cluster = engines::cluster(&image, Options { controllers: 1, ..Options::default() }).await?;
+        let ecs = Ecs { apis: cluster.apis()? };
+        let container = json!({ "name": "main", "image": image, "command": ["sleep", "infinity"], "memory": 256, "stopTimeout": 2 });
+        ecs.register(&json!({ "family": "client", "networkMode": "awsvpc", "containerDefinitions": [container] }))
+            .await?;
+        let network = json!({ "awsvpcConfiguration": { "subnets": ["subnet-a"] } });
+        let request = json!({ "taskDefinition": "client", "networkConfiguration": network });
+        let arns = [ecs.run_as(serde_json::from_value(request)?).await?[0].task_arn().to_owned()];
+        let running =
+            async || ecs.tasks(&arns).await?.pop().filter(|task| task.last_status() == "RUNNING").context("not yet");
+        let task = wait::until("the client runs", WAIT, running).await?.0;
+        Ok(Some((cluster, Self(task.containers[0].runtime_id().to_owned()))))
+    }
+
+    fn run(&self, script: &str, arguments: &[&str]) -> Result<String> {
+        let output =
+            Run::of(Command::new("docker").args(["exec", &self.0, "bash", "-c", script, "-"]).args(arguments))?;
+        Ok(output.ok()?.trim().to_owned())
+    }
+
+    /// Stores the cluster's root certificate as /ca.pem.
+    fn trust(&self, cluster: &Cluster) -> Result<()> {
+        self.run(r#"echo "$1" >/ca.pem"#, &[&cluster.command(&["edge", "root-certificate"])?.ok()?]).map(drop)
+    }
+}
+
+/// `script` runs a client with a host, a password and a statement.
+async fn keeps_its_data(engine: &str, script: &str) -> Result<()> {
+    let Some((mut cluster, client)) = Client::start().await? else { return Ok(()) };
+    create(&cluster, engine)?;
+    client.trust(&cluster)?;
+    let shop = host(&cluster, "shop").await?;
+    client.run(script, &[&shop, PASSWORD, "CREATE TABLE orders (item text); INSERT INTO orders VALUES ('book')"])?;
+    let read = |host: &str, password: &str| client.run(script, &[host, password, "SELECT item FROM orders"]);
+    assert!(cluster.command(&["database", "dump", "shop"])?.ok()?.contains("book"));
+
+    call(&cluster, "CreateDBSnapshot DBInstanceIdentifier=shop DBSnapshotIdentifier=before")?;
+    call(&cluster, "ModifyDBInstance DBInstanceIdentifier=shop MasterUserPassword=another-password")?;
+    let before = becomes(&cluster, "shop", "available").await?;
+    assert!(read(&shop, PASSWORD).is_err());
+    call(&cluster, "RestoreDBInstanceFromDBSnapshot DBInstanceIdentifier=copy DBSnapshotIdentifier=before")?;
+    assert_eq!(read(&host(&cluster, "copy").await?, PASSWORD)?, "book");
+
+    cluster.agents[0].kill()?;
+    cluster.controllers[0].kill()?;
+    let filter = format!("name={engine}-{}", before["task"].as_str().unwrap());
+    Run::of(Command::new("sh").args(["-c", r#"docker kill "$(docker ps -qf "$0")""#, &filter]))?.ok()?;
+    cluster.begin().await?;
+    assert_eq!(wait::until("it is back", WAIT, async || read(&shop, "another-password")).await?.0, "book");
+    assert_eq!(becomes(&cluster, "shop", "available").await?["address"], before["address"]);
+
+    call(&cluster, "StopDBInstance DBInstanceIdentifier=shop")?;
+    becomes(&cluster, "shop", "stopped").await?;
+    let volumes = cluster.agents[0].data_dir.join("volumes");
+    let (data, aside) = (volumes.join(before["volume"].as_str().unwrap()).join("data"), cluster.folder().join("aside"));
+    std::fs::rename(&data, &aside)?;
+    call(&cluster, "StartDBInstance DBInstanceIdentifier=shop")?;
+    becomes(&cluster, "shop", "failed").await?;
+    assert!(!data.exists());
+    crate::says(&cluster, &["status"], &["Its data is missing"]).await?;
+    std::fs::rename(&aside, &data)?;
+    assert_eq!(read(&host(&cluster, "shop").await?, "another-password")?, "book");
+
+    call(&cluster, "DeleteDBSnapshot DBSnapshotIdentifier=before")?;
+    for name in ["shop", "copy"] {
+        call(&cluster, &format!("DeleteDBInstance DBInstanceIdentifier={name} SkipFinalSnapshot=true"))?;
+    }
+    let is_empty = async || std::fs::read_dir(&volumes)?.next().is_none().then_some(()).context("not yet");
+    wait::holds("the volumes are removed", WAIT, is_empty).await?;
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn postgres_keeps_its_data() -> Result<()> {
+    let options = "user=app dbname=shop sslmode=verify-full sslrootcert=/ca.pem connect_timeout=20";
+    keeps_its_data("postgres", &format!(r#"PGPASSWORD=$2 psql -At "host=$1 {options}" -c "$3""#)).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn mariadb_keeps_its_data() -> Result<()> {
+    let options = "-uapp --ssl-ca=/ca.pem --ssl-verify-server-cert --connect-timeout=20";
+    keeps_its_data("mariadb", &format!(r#"mariadb -N -h "$1" -p"$2" {options} -e "$3" shop"#)).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn caches_answer_with_tokens_in_cluster_mode_and_as_memcached() -> Result<()> {
+    let Some((cluster, client)) = Client::start().await? else { return Ok(()) };
+    let fields =
+        "ReplicationGroupDescription=x NumNodeGroups=2 TransitEncryptionEnabled=true AuthToken=0123456789abcdef";
+    call(&cluster, &format!("CreateReplicationGroup ReplicationGroupId=pages {fields}"))?;
+    call(&cluster, "CreateCacheCluster CacheClusterId=parts Engine=memcached NumCacheNodes=1")?;
+    client.trust(&cluster)?;
+    let pages = host(&cluster, "pages").await?;
+    let redis = |words: &str| client.run(&format!("redis-cli --tls --cacert /ca.pem -h {pages} {words}"), &[]);
+    assert!(redis("set a 1")?.starts_with("NOAUTH"));
+    assert_eq!(redis("-a 0123456789abcdef set a 1")?, "OK");
+    assert!(redis("-a 0123456789abcdef mget a b")?.starts_with("CROSSSLOT"));
+    assert_eq!(cluster.command(&["database", "connect", "pages", "--", "get", "a"])?.ok()?.trim(), "1");
+    let store = r#"exec 3<>"/dev/tcp/$1/11211"; printf 'set a 0 0 1\r\n1\r\n' >&3; head -1 <&3"#;
+    assert_eq!(client.run(store, &[&host(&cluster, "parts").await?])?, "STORED");
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn an_order_of_the_shop_reaches_the_database_and_survives_a_restart() -> Result<()> {
+    let Some((image, tool)) = engines::image().zip(terraform()) else { return Ok(()) };
+    let _stage = Stage::share(true).await?;
+    let folder = tempfile::TempDir::with_prefix_in("shop-", stage::scratch())?;
+    let images = ["postgres", "redis"].map(|engine| format!("--engine-image={engine}={image}"));
+    let flags = [
+        "--runtime=docker",
+        "--controllers=1",
+        "--instance-cpu=2048",
+        "--instance-memory=4096",
+        &images[0],
+        &images[1],
+    ];
+    let (up, running) = Up::start(folder.path(), &flags).await?;
+    let home = folder.path().join("stack");
+    copy(&workspace::root().join("examples/shop/terraform"), &home, ("shop-orders:1", &image))?;
+    let stack = Stack::init_with(tool, home, &up.aws)?;
+    stack.run(&["apply", "-auto-approve"])?;
+    stack.run(&["plan", "-detailed-exitcode"])?;
+    let migration = serde_json::from_str(&stack.run(&["output", "-raw", "migration"])?)?;
+    call_in(&up.aws, "eu-west-1/ecs", "AmazonEC2ContainerServiceV20141113.RunTask", &migration)?;
+    let url = stack.run(&["output", "-raw", "url"])?;
+    let curl = |more: &[&str]| {
+        Run::of(Command::new("curl").args(["-fsS", "--noproxy", "*", "-m", "30", &url]).args(more))?.ok()
+    };
+    let lists = async |orders: &str| {
+        let is_listed = async || (curl(&[])? == orders).then_some(()).context("the list differs");
+        wait::holds("the shop lists its orders", WAIT, is_listed).await
+    };
+    lists("").await?;
+    curl(&["--data", "one book"])?;
+    lists("one book\n").await?;
+
+    running.terminate(WAIT).await?;
+    std::fs::remove_file(up.folder.with_extension("log"))?;
+    let (up, running) = Up::start(folder.path(), &flags).await?;
+    lists("one book\n").await?;
+    let show = async || up.drydock(&["database", "connect", "orders", "--", "-Atc", "SHOW log_min_duration_statement"]);
+    assert_eq!(wait::until("the database is available", WAIT, show).await?.0, "250ms\n");
+    running.terminate(WAIT).await.map(drop)
+}
