@@ -208,6 +208,7 @@ mod tests {
         let unknown: Vec<_> = own.iter().filter(|name| !known.contains(name)).collect();
         let expected = [
             "drydock.capability.load-balancing",
+            "drydock.capability.managed-tasks",
             "ecs.capability.docker-plugin.rexray/ebs",
             "ecs.capability.full-sync",
         ];
