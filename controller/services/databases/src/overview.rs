@@ -39,6 +39,18 @@ fn host(resource: &Resource, records: &Records<'_>, row: &Members) -> String {
     }
 }
 
+/// Warns about the settings of a running resource that are only stored, and that an application would miss.
+fn without_effect(id: &str, row: &Members) -> Entry {
+    let settings = [
+        ("MultiAZ", "there is one copy of the data, on one machine, and no automatic backup"),
+        ("PubliclyAccessible", "the endpoint resolves only in tasks"),
+        ("IAMDatabaseAuthenticationEnabled", "every login needs a password"),
+        ("AutomaticFailoverEnabled", "there is one server, which is empty after a restart"),
+    ];
+    let (fields, consequences): (Vec<_>, Vec<_>) = settings.into_iter().filter(|(field, _)| is_on(row, field)).unzip();
+    Entry::new(&format!("{id}'s choice of {}", fields.join(" and ")), consequences.join("; "), Vec::new())
+}
+
 fn warning(resource: &Resource, records: &Records<'_>, row: &Members) -> Entry {
     let (id, state) = (text(row, resource.id), records.state);
     let reason = match resource.workload(state, records.scope, row) {
@@ -46,11 +58,7 @@ fn warning(resource: &Resource, records: &Records<'_>, row: &Members) -> Entry {
         None => String::new(),
         Some(workload) if workload.is_abandoned => format!(", because the image {} couldn't be pulled", workload.image),
         Some(workload) if workload.is_simulated(state) => ", because its task is simulated".to_owned(),
-        Some(_) if is_on(row, "MultiAZ") => {
-            let consequence = "there is one copy of the data, on one machine, and no automatic backup";
-            return Entry::new(&format!("{id}'s MultiAZ standby"), consequence, Vec::new());
-        }
-        Some(_) => return Entry::default(),
+        Some(_) => return without_effect(id, row),
     };
     let (host, arn) = (host(resource, records, row), text(row, records.kind(resource.kind).arn));
     let consequence =
@@ -71,6 +79,9 @@ pub(crate) fn list(asked: &Records<'_>, _: &Members) -> Answered {
                 let workload = resource.workload(state, scope, &row);
                 let running = workload.as_ref().filter(|workload| !workload.is_abandoned);
                 let task = running.and_then(|workload| workload.task(state)).filter(|task| !task.is_stopped());
+                let problem = workload.as_ref().and_then(|workload| condition(state, workload).1);
+                let idle =
+                    rds::is_empty_cluster(&row).then_some("An Aurora cluster runs only while it has an instance.");
                 found.push(set(json!({
                     "name": text(&row, resource.id), "kind": resource.noun, "region": scope.region, "engine": text(&row, "Engine"),
                     "status": running.map_or("recorded", |workload| condition(state, workload).0),
@@ -79,7 +90,7 @@ pub(crate) fn list(asked: &Records<'_>, _: &Members) -> Answered {
                     "host": running.and_then(|workload| workload.host_name(state)),
                     "volume": running.map(|workload| &workload.volume).filter(|volume| !volume.is_empty()),
                     "image": workload.as_ref().map(|workload| &workload.image),
-                    "problem": workload.as_ref().and_then(|workload| condition(state, workload).1),
+                    "problem": problem.as_deref().or(idle),
                     "needsPassword": workload.is_none() && !row.contains_key("MasterUserSecret"),
                 })));
             }

@@ -15,9 +15,9 @@ use drydock_model::managed::{CAPABILITY, Engines};
 use drydock_model::resources::Available;
 use drydock_model::status::{ContainerStatus, HealthStatus, TaskStatus};
 use drydock_proto::ecs;
-use drydock_state::command::{ContainerReport, NewSecretValue, TaskReport};
+use drydock_state::command::{ContainerReport, NewSecretValue, RegisterInstance, TaskReport};
 use drydock_state::row::{Sealed, TaskRow};
-use drydock_state::{Command, Settings};
+use drydock_state::{Command, Outcome, Settings};
 use drydock_world::{World, done, scope, text};
 use serde_json::{Value, json};
 
@@ -46,12 +46,33 @@ impl Site {
         let mut world = World::with(&[&drydock_databases::SERVICE]);
         world.apply(Command::PutSettings(Settings { managed_engines, ..Settings::default() }));
         world.apply(Command::NewEpoch);
+        let mut site = Self(world);
+        site.register_hosts(4_096);
+        site
+    }
+
+    /// Registers two hosts with Docker, or changes their memory.
+    fn register_hosts(&mut self, memory_mib: u32) {
         for host in ["a", "b"] {
-            world.join(host, Available { cpu: 4_096, memory_mib: 4_096, ..Available::default() }, "eu-west-1a");
-            let attribute = json!({ "name": CAPABILITY, "targetType": "container-instance", "targetId": world.instance(host).to_string() });
-            done(&mut world, "ecs:PutAttributes", json!({ "attributes": [attribute] }));
+            let attributes =
+                json!([{ "name": CAPABILITY }, { "name": "ecs.availability-zone", "value": "eu-west-1a" }]);
+            let outcome = self.0.apply(Command::RegisterInstance(Box::new(RegisterInstance {
+                cluster: "default".into(),
+                token: host.into(),
+                capacity: Available { cpu: 4_096, memory_mib, ..Available::default() },
+                attributes: serde_json::from_value(attributes).unwrap(),
+                ec2_instance_id: String::new(),
+                agent_version: String::new(),
+                docker_version: String::new(),
+                runtime: "docker".into(),
+                tags: Vec::new(),
+                serves: Default::default(),
+                capacity_provider: String::new(),
+            })));
+            if let Outcome::Instance(row) = outcome {
+                self.0.instances.insert(host.to_owned(), row.key);
+            }
         }
-        Self(world)
     }
 
     /// A site with the available database `shop`.
@@ -67,7 +88,8 @@ impl Site {
         let mut write =
             WriteResourceRequest { service: service.into(), operation: operation.into(), request: request.to_string() };
         if let Some(order) = Order::of(&self.0.state, &scope(), &write).map_err(|error| error.to_string())? {
-            order.fill(&mut write, &Default::default(), &Reversing(self.0.log.len())).unwrap();
+            let images = [("mariadb".to_owned(), "localhost:5000/mariadb:{version}-slim".to_owned())].into();
+            order.fill(&mut write, &images, &Reversing(self.0.log.len())).unwrap();
         }
         let response = drydock_world::ask(&mut self.0, name, &serde_json::from_str(&write.request).unwrap());
         self.0.run_timers();
@@ -111,12 +133,11 @@ impl Site {
         self.0.state.definition(&task.definition).unwrap().document.container_definitions[0].clone()
     }
 
-    fn end(&mut self, task: &TaskRow, exit_code: i32, reason: &str) {
-        let name = self.container(task).name().into();
-        let container = ContainerReport {
-            name,
-            last_status: ContainerStatus::Stopped,
-            exit_code: Some(exit_code),
+    fn container_report(&self, task: &TaskRow, last_status: ContainerStatus) -> ContainerReport {
+        ContainerReport {
+            name: self.container(task).name().into(),
+            last_status,
+            exit_code: None,
             reason: String::new(),
             runtime_id: String::new(),
             image_digest: String::new(),
@@ -124,7 +145,12 @@ impl Site {
             network_bindings: Vec::new(),
             network_interfaces: Vec::new(),
             restart_count: 0,
-        };
+        }
+    }
+
+    fn end(&mut self, task: &TaskRow, exit_code: i32, reason: &str) {
+        let container =
+            ContainerReport { exit_code: Some(exit_code), ..self.container_report(task, ContainerStatus::Stopped) };
         let report = self.0.report(task.key, TaskStatus::Stopped);
         self.report(TaskReport { containers: vec![container], stopped_reason: reason.into(), ..report });
     }

@@ -46,3 +46,23 @@ fn memcached_has_a_task_for_each_node_and_its_name_is_free_at_once() {
     site.settle();
     assert_eq!((site.live().len(), site.container(&site.live()[0]).image()), (1, "redis:7.2"));
 }
+
+#[test]
+fn changed_parameters_are_pending_until_a_reboot() {
+    let mut site = Site::new(Engines::Auto);
+    let mut call = |operation: &str, more: Value| {
+        let names = json!({ "CacheClusterId": "pages", "CacheParameterGroupName": "tuned" });
+        site.ask(&format!("elasticache:{operation}"), with(names, more)).unwrap()
+    };
+    call("CreateCacheParameterGroup", json!({}));
+    let parameters = json!({ "ParameterNameValues": [{ "ParameterName": "timeout", "ParameterValue": "60" }] });
+    for (operation, fields, status) in [
+        ("CreateCacheCluster", json!({ "Engine": "redis" }), "in-sync"),
+        ("ModifyCacheParameterGroup", parameters, "pending-reboot"),
+        ("RebootCacheCluster", json!({}), "in-sync"),
+    ] {
+        call(operation, fields);
+        let described = call("DescribeCacheClusters", json!({}));
+        assert_eq!(text(&described, "/CacheClusters/0/CacheParameterGroup/ParameterApplyStatus"), status);
+    }
+}

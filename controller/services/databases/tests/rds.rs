@@ -1,5 +1,7 @@
 //! RDS's operations.
 
+use drydock_state::query::catalog::Selection;
+
 use super::*;
 
 #[test]
@@ -96,6 +98,8 @@ fn an_aurora_cluster_runs_one_task_while_it_has_an_instance() {
     let credentials = json!({ "MasterUsername": "root", "MasterUserPassword": "password" });
     let created = site.ask("rds:CreateDBCluster", with(cluster.clone(), credentials)).unwrap();
     assert_eq!((site.live().len(), text(&created, "/DBCluster/Status")), (0, "available".into()));
+    let listed = site.ask("rds:ListDatabases", json!({})).unwrap();
+    assert!(text(&listed, "/databases/0/problem").contains("while it has an instance"));
     let instances = ["shop", "reader"].map(|name| with(cluster.clone(), json!({ "DBInstanceIdentifier": name })));
     instances.iter().for_each(|one| drop(site.shop("CreateDBInstance", one.clone()).unwrap()));
     assert_eq!(site.status(), "creating");
@@ -125,4 +129,17 @@ fn a_database_of_an_earlier_release_runs_only_on_request() {
     assert_eq!(site.0.tasks, []);
     site.shop("RunDBInstance", password).unwrap();
     assert_eq!((site.live().len(), site.workload("rds/db/shop").dns_names), (1, vec![endpoint]));
+}
+
+#[test]
+fn a_running_database_warns_about_settings_without_effect() {
+    let mut site = Site::with_shop(json!({}));
+    let warnings = |site: &Site| {
+        let state = &site.0.state;
+        let entries = state.other_services().unwrap().recorded(state, &scope(), Selection::Notable, 10);
+        entries.into_iter().map(|entry| entry.summary.name).collect::<Vec<_>>()
+    };
+    assert_eq!(warnings(&site), [""; 0]);
+    site.shop("ModifyDBInstance", json!({ "MultiAZ": true, "PubliclyAccessible": true })).unwrap();
+    assert_eq!(warnings(&site), ["shop's choice of MultiAZ and PubliclyAccessible"]);
 }

@@ -84,3 +84,32 @@ fn ecs_neither_lists_nor_changes_managed_tasks() {
     assert_refused(site.ask("ecs:StopTask", json!({ "cluster": "drydock-managed", "task": task })), "reserved");
     assert_refused(site.ask("ecs:RunTask", json!({ "taskDefinition": "drydock-managed:1" })), "inactive");
 }
+
+#[test]
+fn a_restart_uses_the_digest_of_the_first_start() {
+    let mut site = Site::new(Engines::Auto);
+    site.create(json!({ "Engine": "mariadb", "EngineVersion": "11.4.8" })).unwrap();
+    let first = site.live().remove(0);
+    assert_eq!(site.container(&first).image(), "localhost:5000/mariadb:11.4-slim");
+    let container = ContainerReport {
+        image_digest: "sha256:abc".into(),
+        ..site.container_report(&first, ContainerStatus::Running)
+    };
+    let report = site.0.report(first.key, TaskStatus::Running);
+    site.report(TaskReport { health: HealthStatus::Healthy, containers: vec![container], ..report });
+    site.end(&first, 137, "killed");
+    assert_eq!(site.container(&site.live()[0]).image(), "localhost:5000/mariadb@sha256:abc");
+}
+
+#[test]
+fn a_database_returns_to_a_full_host_without_a_reservation() {
+    let mut site = Site::with_shop(json!({}));
+    let first = site.live().remove(0);
+    site.shop("StopDBInstance", json!({})).unwrap();
+    site.settle();
+    site.register_hosts(256);
+    site.shop("StartDBInstance", json!({})).unwrap();
+    let second = site.live().remove(0);
+    assert_eq!(second.instance, first.instance);
+    assert_eq!([first, second].map(|task| task.launch.needs.memory_mib), [512, 0]);
+}

@@ -67,12 +67,13 @@ pub(super) fn show_cluster(records: &Records<'_>, row: &mut Members) {
     };
     let nodes: Value = (1..=number(row, NODES)).map(|at| node(format!("{at:04}"))).collect();
     let group = |id| json!({ "SecurityGroupId": id, "Status": "active" });
+    let applied = if nodes::needs_reboot(records.state, scope, row) { "pending-reboot" } else { "in-sync" };
     let is_memcached = text(row, "Engine") == "memcached";
     let shown = json!({
         CLUSTER.status: status, "CacheNodes": nodes,
         "PreferredAvailabilityZone": if text(row, "AZMode") == "cross-az" { json!("Multiple") } else { zone },
         "SecurityGroups": texts(row.get("SecurityGroupIds")).into_iter().map(group).collect::<Value>(),
-        "CacheParameterGroup": { PARAMETERS.id: row.get(PARAMETERS.id), "ParameterApplyStatus": "in-sync" },
+        "CacheParameterGroup": { PARAMETERS.id: row.get(PARAMETERS.id), "ParameterApplyStatus": applied },
         "ConfigurationEndpoint": is_memcached.then(|| endpoint(&primary(scope, &CLUSTER, row), row)),
         "NotificationConfiguration": row.get("NotificationTopicArn").map(|arn| json!({ "TopicArn": arn, "TopicStatus": "active" })),
     });

@@ -105,6 +105,14 @@ fn server(state: &State, scope: &Scope, owner: &Resource, row: &Members) -> Resu
     Ok(server)
 }
 
+/// Whether the parameter group of a cache cluster has changed since its server was started.
+pub(super) fn needs_reboot(state: &State, scope: &Scope, cluster: &Members) -> bool {
+    let owner = if cluster.contains_key(GROUP.id) { &GROUP } else { &CLUSTER };
+    let running = owner.workload(state, scope, cluster).and_then(|workload| workload.server);
+    let wanted = owner.get(state, scope, cluster).and_then(|row| server(state, scope, owner, &row));
+    running.zip(wanted.ok()).is_some_and(|(running, wanted)| running.arguments != wanted.arguments)
+}
+
 /// Stores a cache's workloads as its row describes them. With `fresh`, all nodes restart from that workload.
 pub(super) fn update(
     apply: &mut Apply<'_>,

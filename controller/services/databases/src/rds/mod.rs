@@ -10,6 +10,7 @@ mod snapshots;
 
 use drydock_kit::Protocol;
 use drydock_kit::table::{By, Does, Endpoint, Operation, Pages, Table, Tagging};
+pub(crate) use server::is_empty_cluster;
 
 use crate::resource::{Resource, atomic};
 use crate::{overview, parameters};

@@ -22,7 +22,7 @@ pub(super) fn domain(scope: &Scope) -> String {
 }
 
 /// Whether a cluster has nothing to run, because Aurora needs an instance.
-pub(super) fn is_empty_cluster(row: &Members) -> bool {
+pub(crate) fn is_empty_cluster(row: &Members) -> bool {
     text(row, "Engine").starts_with("aurora")
         && text(row, "EngineMode") == "provisioned"
         && items(row, MEMBERS).next().is_none()
