@@ -34,12 +34,12 @@ pub const CLUSTER_DEFAULT: &str = "default";
 
 /// An open ECS and Fargate: a replicated control plane, agents that run tasks as containers, and this command.
 ///
-/// Exit codes: 0 well; 1 refused by a controller; 2 wrong command line or file; 3 no controller reached; 4 what was
-/// waited for failed or came too late; 5 and 6 a controller or agent that must not be restarted as it is.
+/// Exit codes: 0 success; 1 a controller refused the request; 2 invalid command line or file; 3 no controller was reachable; 4 a wait
+/// failed or timed out; 5 and 6 a controller or agent needs attention before it is restarted.
 #[derive(Debug, Parser)]
 #[command(name = "drydock", version, propagate_version = true)]
 pub struct Cli {
-    /// Options of every command.
+    /// Global options.
     #[command(flatten)]
     pub options: Options,
     /// What to do.
@@ -76,13 +76,13 @@ pub fn command() -> clap::Command {
 
 /// What `--help` says of the options that every command has: in full they would be longer than most commands' own.
 const EVERYWHERE: &str = "\
-Options of every command:
-      --endpoint <HOST:PORT,…>  Controllers, any of which takes any request [env: DRYDOCK_ENDPOINT]
+Global options:
+      --endpoint <HOST:PORT,…>  The controllers to connect to [env: DRYDOCK_ENDPOINT]
                                 [default: 127.0.0.1:7700, :7710 and :7720]
       --cluster <NAME>          The ECS cluster: name or ARN [env: DRYDOCK_CLUSTER] [default: default]
-      --region <REGION>         The region [env: DRYDOCK_REGION] [default: that of the controllers]
+      --region <REGION>         The region [env: DRYDOCK_REGION] [default: the controllers' region]
   -o, --output <OUTPUT>         table, json or yaml [env: DRYDOCK_OUTPUT] [default: table]
-      --stale                   Reads from whichever controller answers, even without a leader
+      --stale                   Reads from any controller, even without a leader
       --wide                    Shows all columns of a table, however wide the terminal is";
 
 /// Refuses empty names, of all its subcommands, too.
@@ -102,34 +102,33 @@ fn named(command: clap::Command) -> clap::Command {
     command.after_long_help(EVERYWHERE).mut_subcommands(named)
 }
 
-/// Options of every command.
+/// Global options.
 #[derive(Debug, Clone, Default, Args)]
 pub struct Options {
-    /// Controllers: host:port, several separated by commas. Any of them takes any request.
-    /// [default: 127.0.0.1:7700, :7710 and :7720]
+    /// The controllers as host:port, separated by commas. Any controller accepts any request. [default: 127.0.0.1:7700, :7710 and :7720]
     #[arg(long, global = true, value_name = "HOST:PORT,…", hide_long_help = true)]
-    #[arg(help_heading = "Options of every command")]
+    #[arg(help_heading = "Global options")]
     pub endpoint: Option<String>,
     /// The ECS cluster: name or ARN [default: default]
     #[arg(long, global = true, value_name = "NAME", hide_long_help = true)]
-    #[arg(help_heading = "Options of every command")]
+    #[arg(help_heading = "Global options")]
     pub cluster: Option<String>,
-    /// The region [default: that of the controllers]
+    /// The region [default: the controllers' region]
     #[arg(long, global = true, hide_long_help = true)]
-    #[arg(help_heading = "Options of every command")]
+    #[arg(help_heading = "Global options")]
     pub region: Option<String>,
-    /// Form of the answer.
+    /// The output format.
     #[arg(short, long, global = true, value_enum, default_value_t, env = "DRYDOCK_OUTPUT", hide_env_values = true)]
     #[arg(hide_long_help = true)]
-    #[arg(help_heading = "Options of every command")]
+    #[arg(help_heading = "Global options")]
     pub output: Format,
-    /// Reads from whichever controller answers, even while there is no leader; the answer may lag behind.
+    /// Reads from any controller, even without a leader. The response may be out of date.
     #[arg(long, global = true, hide_long_help = true)]
-    #[arg(help_heading = "Options of every command")]
+    #[arg(help_heading = "Global options")]
     pub stale: bool,
     /// Shows all columns of a table, however wide the terminal is.
     #[arg(long, global = true, hide_long_help = true)]
-    #[arg(help_heading = "Options of every command")]
+    #[arg(help_heading = "Global options")]
     pub wide: bool,
 }
 
@@ -162,11 +161,11 @@ impl Options {
 /// What to do.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Starts controllers and container instances on this machine and stays until Ctrl-C.
+    /// Starts controllers and container instances on this machine, and runs until Ctrl-C.
     Up(Box<up::Arguments>),
-    /// Tests a deployment in a cluster of its own, and ends with a verdict.
+    /// Tests a deployment in a temporary cluster, and reports the result.
     ///
-    /// Exit codes: 0 where all that was expected holds; 4 where something doesn't; 2 where the command line or a file is wrong.
+    /// Exit codes: 0 all checks passed; 2 invalid command line or file; 4 a check failed.
     #[command(args_conflicts_with_subcommands = true, arg_required_else_help = true)]
     #[command(override_usage = "drydock ci [OPTIONS] --task-definition <FILE> --service <FILE>")]
     Ci {
@@ -177,36 +176,38 @@ pub enum Command {
         #[command(flatten)]
         arguments: Box<ci::Arguments>,
     },
-    /// Shows what runs in all regions, what is wrong, and the controllers; --region narrows it, and on a terminal --cluster.
+    /// Shows the services, problems and controllers of all regions.
+    ///
+    /// Use --region to see one region. On a terminal, --cluster shows one cluster.
     Status,
-    /// Clusters.
+    /// Manages clusters.
     #[command(subcommand)]
     Cluster(cluster::Verb),
-    /// Capacity providers: what tasks run on, and how it is scaled.
+    /// Manages capacity providers and their scaling.
     #[command(subcommand, visible_alias = "cp")]
     CapacityProvider(capacity_provider::Verb),
-    /// Task definitions.
+    /// Manages task definitions.
     #[command(subcommand, visible_alias = "td")]
     TaskDefinition(task_definition::Verb),
-    /// Services and their deployments.
+    /// Manages and deploys services.
     #[command(subcommand)]
     Service(service::Verb),
-    /// Deployments of services: stages, hooks, circuit breaker, rollback.
+    /// Inspects, stops and continues the deployments of services.
     #[command(subcommand)]
     ServiceDeployment(service_deployment::Verb),
-    /// Task sets, of services whose deployment controller is EXTERNAL.
+    /// Manages the task sets of services whose deployment controller is EXTERNAL.
     #[command(subcommand)]
     TaskSet(task_set::Verb),
-    /// Tasks.
+    /// Runs, inspects and stops tasks.
     #[command(subcommand)]
     Task(task::Verb),
-    /// Attributes of container instances, for placement.
+    /// Manages the placement attributes of container instances.
     #[command(subcommand)]
     Attribute(attribute::Verb),
-    /// Container instances: the machines, one agent each.
+    /// Manages container instances: the machines that run an agent.
     #[command(subcommand)]
     ContainerInstance(container_instance::Verb),
-    /// Lists and changes the controllers; with --config or --name it runs one.
+    /// Manages the controllers. With --config or --name, runs a controller.
     #[command(args_conflicts_with_subcommands = true, arg_required_else_help = true)]
     Controller {
         /// What to do with the controllers.
@@ -216,10 +217,10 @@ pub enum Command {
         #[command(flatten)]
         flags: Box<ControllerFlags>,
     },
-    /// Runs an agent: this machine as a container instance.
+    /// Runs an agent, which registers this machine as a container instance.
     #[command(arg_required_else_help = true)]
     Agent(Box<AgentFlags>),
-    /// Takes the traffic of load balancers on this machine; `edge list` says where their listeners answer.
+    /// Runs an edge, which serves load balancer traffic on this machine. `edge list` shows the listeners' addresses.
     #[command(args_conflicts_with_subcommands = true, arg_required_else_help = true)]
     Edge {
         /// What to ask about edges.
@@ -229,25 +230,25 @@ pub enum Command {
         #[command(flatten)]
         flags: Box<EdgeFlags>,
     },
-    /// Load balancers: what services answer behind.
+    /// Manages load balancers.
     #[command(subcommand, visible_alias = "lb")]
     LoadBalancer(load_balancer::Verb),
-    /// Ports of load balancers, with the rules by which requests find their target group.
+    /// Manages the listeners of load balancers and their routing rules.
     #[command(subcommand)]
     Listener(listener::Verb),
-    /// Target groups: tasks and others that load balancers lead to.
+    /// Manages target groups and their targets.
     #[command(subcommand, visible_alias = "tg")]
     TargetGroup(target_group::Verb),
-    /// Parameters that tasks get as they start: Systems Manager's parameter store.
+    /// Manages parameters in Systems Manager's Parameter Store.
     #[command(subcommand)]
     Parameter(parameter::Verb),
-    /// Secrets that tasks get as they start: Secrets Manager.
+    /// Manages secrets in Secrets Manager.
     #[command(subcommand)]
     Secret(secret::Verb),
-    /// Account settings.
+    /// Manages account settings.
     #[command(subcommand)]
     AccountSetting(account_setting::Verb),
-    /// Subnets with their zones, security groups and roles, which tasks name and which aren't here.
+    /// Declares subnets, security groups and roles that exist outside Drydock.
     #[command(subcommand)]
     Names(names::Verb),
     /// Lists the databases of RDS and the caches of ElastiCache, connects to them, and dumps their data.
@@ -255,18 +256,18 @@ pub enum Command {
     Database(database::Verb),
     /// Shows the DNS records that a task gets for a name of Cloud Map or Route 53.
     Discover(discover::Arguments),
-    /// Shows what happens: task, instance and service events.
+    /// Shows the events of tasks, container instances and services.
     Events(events::Arguments),
-    /// Rehearses a scenario in virtual time: deployments, outages and load on a pretended fleet.
+    /// Rehearses deployments, outages and load on a simulated fleet, in virtual time.
     ///
-    /// Exit codes: 0 where all that was expected held; 1 where something didn't; 2 where the scenario is wrong; 3 where it
-    /// needs a cluster, and none was found.
+    /// Exit codes: 0 all expectations were met; 1 an expectation failed; 2 invalid scenario; 3 the scenario needs a live cluster, and none
+    /// was reachable.
     Simulate(Box<simulate::Arguments>),
     /// Shows the output of a task's containers.
     Logs(logs::Arguments),
-    /// Runs a command in a container of a task, or a shell.
+    /// Runs a command or a shell in a task's container.
     ///
-    /// Ends with the command's own exit code.
+    /// Exits with the command's exit code.
     Exec(exec::Arguments),
     /// Prints the completion script of a shell.
     Completion {
@@ -275,7 +276,7 @@ pub enum Command {
     },
     /// Writes a manual page for each command.
     Manual {
-        /// Where to, such as /usr/local/share/man/man1.
+        /// The destination folder, such as /usr/local/share/man/man1.
         folder: PathBuf,
     },
     /// Prints the version.

@@ -10,19 +10,20 @@ use crate::failure::Failure;
 /// What the port for AWS's clients is told beside its address.
 #[derive(Debug, Default, Clone, clap::Args)]
 pub struct AwsFlags {
-    /// AWS's clients must sign with a key of this file, which has the form of AWS's shared credentials file [any credentials
-    /// are taken]. The other ports have no authentication.
+    /// Requires AWS clients to sign with a key from this file, which has the format of AWS's shared credentials file. Without this option,
+    /// any credentials are accepted. The other ports have no authentication.
     #[arg(long, value_name = "FILE")]
     require_signature: Option<PathBuf>,
-    /// Throttles AWS's clients by the token buckets that AWS publishes, each controller for itself, so that they can be
-    /// rehearsed with ThrottlingException.
+    /// Applies AWS's published request limits, so that you can test how clients handle ThrottlingException. Each controller counts
+    /// separately.
     #[arg(long)]
     aws_throttling: bool,
-    /// Another local cloud, such as moto's server or LocalStack, that gets the requests for services that Drydock doesn't have, as
-    /// http://127.0.0.1:5000 [they are refused]. SERVICE=URL, as dynamodb=http://127.0.0.1:8000, is for one service; repeat for more.
+    /// Forwards requests for services that Drydock lacks to another local cloud, such as moto's server or LocalStack at
+    /// http://127.0.0.1:5000. Without this option, they are refused. To forward one service, write SERVICE=URL, such as
+    /// dynamodb=http://127.0.0.1:8000; repeat for more.
     #[arg(long, visible_alias = "beyond", value_name = "URL", value_parser = fallback_endpoint)]
     fallback_endpoint: Vec<(Option<String>, String)>,
-    /// Services that Drydock serves itself although there is a fallback endpoint, as sqs,sns.
+    /// Services that Drydock serves itself despite a fallback endpoint, such as sqs,sns.
     #[arg(long, value_name = "SERVICES", value_delimiter = ',')]
     keep: Vec<String>,
 }

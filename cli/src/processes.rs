@@ -42,65 +42,65 @@ pub struct ControllerFlags {
     /// log_store, settings.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Name, unique among the controllers.
+    /// A name that is unique among the controllers.
     #[arg(long, required_unless_present = "config")]
     name: Option<String>,
-    /// Folder of its own: log, snapshots, identity.
+    /// The folder for this controller's log, snapshots and identity.
     #[arg(long, value_name = "FOLDER", required_unless_present = "config")]
     data_dir: Option<PathBuf>,
-    /// Where the API listens [127.0.0.1:7700]. There is no authentication: keep it off public networks.
+    /// The API's address. There is no authentication, so keep the API off public networks [default: 127.0.0.1:7700].
     #[arg(long, value_name = "ADDRESS:PORT")]
     listen: Option<SocketAddr>,
-    /// host:port of the API for others [the address it listens on].
+    /// The host:port at which others reach the API [default: the listen address].
     #[arg(long, value_name = "HOST:PORT")]
     advertise: Option<String>,
-    /// Where the AWS CLI, the AWS SDKs and Terraform are listened to, such as 127.0.0.1:4566 [nowhere].
+    /// The address for the AWS CLI, the AWS SDKs and Terraform, such as 127.0.0.1:4566 [default: off].
     #[arg(long, value_name = "ADDRESS:PORT")]
     aws_listen: Option<SocketAddr>,
-    /// Lets anybody who reaches that port remove everything by POST /_drydock/reset: for test suites.
+    /// For test suites: lets anybody who reaches the AWS port delete everything with POST /_drydock/reset.
     #[arg(long)]
     aws_reset: bool,
     #[command(flatten)]
     aws: AwsFlags,
-    /// Where peers are listened to [127.0.0.1:7701].
+    /// The address for connections from other controllers [default: 127.0.0.1:7701].
     #[arg(long, value_name = "ADDRESS:PORT")]
     peer_listen: Option<SocketAddr>,
-    /// host:port for peers [the address it listens on].
+    /// The host:port at which peers reach this controller [default: the peer listen address].
     #[arg(long, value_name = "HOST:PORT")]
     peer_advertise: Option<String>,
-    /// A name by which clients reach the ports, as ecs.example.com; repeat for more [addresses, names without a dot, and those under
-    /// .localhost and .internal are let in].
+    /// A host name by which clients reach this controller, such as ecs.example.com; repeat for more. Addresses, names without a dot, and
+    /// names under .localhost and .internal are always accepted.
     #[arg(long, value_name = "NAME", value_parser = public_name)]
     public_name: Vec<String>,
-    /// A controller of a new cluster; the same list, with this one, on each of them.
+    /// A member of a new cluster. Give every controller the same list, including itself.
     #[arg(long, value_name = "NAME=PEER_HOST:PORT,API_HOST:PORT", value_parser = initial, conflicts_with = "join")]
     initial: Vec<InitialController>,
-    /// API host:port of any controller of a cluster to join.
+    /// Joins an existing cluster through this API host:port of any of its controllers.
     #[arg(long, value_name = "HOST:PORT")]
     join: Option<String>,
-    /// Region of all ARNs, the same on each controller [us-east-1].
+    /// The default region, which must be the same on each controller [default: us-east-1].
     #[arg(long)]
     region: Option<String>,
-    /// Account of all ARNs, twelve digits, the same on each controller [000000000000].
+    /// The twelve-digit account id in ARNs, which must be the same on each controller [default: 000000000000].
     #[arg(long, value_name = "DIGITS")]
     account_id: Option<String>,
-    /// A file with the key that encrypts parameters and secrets, the same on each controller: 32 random bytes in base64
-    /// [parameters and secrets are refused].
+    /// A file with the key that encrypts parameters and secrets: 32 random bytes in base64, the same on each controller. Without a key,
+    /// parameters and secrets are refused.
     #[arg(long, value_name = "FILE")]
     secrets_key: Option<PathBuf>,
-    /// Where the raft log rests [raft-engine].
+    /// The storage engine for the raft log [default: raft-engine].
     #[arg(long, value_enum)]
     log_store: Option<LogStore>,
-    /// Shortens the waits that ECS makes long to a twentieth: 40 s to count as healthy, back-offs; for a new cluster.
+    /// In a new cluster, shortens ECS's long waits to a twentieth, such as back-offs and the 40 s before a task counts as healthy.
     #[arg(long)]
     fast: bool,
-    /// Time in RUNNING after which a task without health check counts as healthy [40s]; for a new cluster.
+    /// In a new cluster, how long a task without a health check must run to count as healthy [default: 40s].
     #[arg(long, value_name = "DURATION", value_parser = flags::duration)]
     healthy_after: Option<Duration>,
-    /// Time without a session after which the tasks of an instance are given up [2m]; for a new cluster.
+    /// In a new cluster, how long an agent can be disconnected before its tasks count as lost [default: 2m].
     #[arg(long, value_name = "DURATION", value_parser = flags::duration)]
     instance_lost_after: Option<Duration>,
-    /// Ends when stdin ends: for a supervisor that holds it.
+    /// Exits when stdin is closed, so that the process ends with its supervisor.
     #[arg(long, hide = true)]
     exit_with_parent: bool,
 }
@@ -110,7 +110,7 @@ pub struct ControllerFlags {
 pub enum LogStore {
     /// TiKV's raft-engine.
     RaftEngine,
-    /// sled; slower.
+    /// sled, which is slower.
     Sled,
 }
 
@@ -126,11 +126,11 @@ impl From<LogStore> for LogStoreKind {
 /// Roles of a machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum Serves {
-    /// EC2 tasks: a container instance.
+    /// EC2 tasks, as a container instance.
     Ec2,
-    /// Fargate tasks: capacity behind the scenes.
+    /// Fargate tasks, as a hidden host.
     Fargate,
-    /// Both.
+    /// EC2 and Fargate tasks.
     Both,
 }
 
@@ -140,22 +140,22 @@ pub struct AgentFlags {
     /// Settings as JSON or YAML: cluster, controllers, data_dir, runtime, cpu, memory_mib, availability_zone, …
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Folder of its own: identity and journal.
+    /// The folder for this agent's identity and journal.
     #[arg(long, value_name = "FOLDER", required_unless_present = "config")]
     data_dir: Option<PathBuf>,
-    /// A name for people: the attribute drydock.name.
+    /// A display name, stored in the attribute drydock.name.
     #[arg(long)]
     name: Option<String>,
-    /// The name or address by which other machines reach this one, as its edge has it [its host name].
+    /// The name or address by which others reach this machine. Give its edge the same value [default: the host name].
     #[arg(long, value_name = "HOST")]
     machine: Option<String>,
-    /// What runs the containers [auto].
+    /// The container runtime [default: auto].
     #[arg(long, value_enum)]
     runtime: Option<Runtime>,
-    /// CPU units offered to tasks, 1024 a vCPU [all of the machine's].
+    /// The CPU units offered to tasks, at 1024 per vCPU [default: the whole machine].
     #[arg(long, value_name = "UNITS")]
     cpu: Option<u32>,
-    /// Memory offered to tasks, in MiB [all of the machine's].
+    /// The memory offered to tasks, in MiB [default: the whole machine].
     #[arg(long, value_name = "MIB")]
     memory: Option<u32>,
     /// The attribute ecs.availability-zone.
@@ -164,19 +164,19 @@ pub struct AgentFlags {
     /// An attribute for placement; repeat for more.
     #[arg(long, value_name = "NAME=VALUE", value_parser = flags::pair)]
     attribute: Vec<(String, String)>,
-    /// Which tasks the machine is there for [both]. One that serves Fargate alone is never shown as a container instance.
+    /// The launch types that this machine runs. A machine that serves only Fargate isn't listed as a container instance [default: both].
     #[arg(long, value_enum)]
     serves: Option<Serves>,
-    /// The capacity provider whose group the machine is of.
+    /// The capacity provider that this machine belongs to.
     #[arg(long, value_name = "NAME")]
     capacity_provider: Option<String>,
-    /// A folder that stands for S3, with a folder a bucket: where tasks get their environmentFiles from.
+    /// A folder that stands in for S3 when tasks load environmentFiles, with a subfolder for each bucket.
     #[arg(long, value_name = "FOLDER")]
     s3_folder: Option<PathBuf>,
-    /// Stops all tasks of this instance when the agent is stopped; otherwise they run on.
+    /// Stops this instance's tasks when the agent stops. Otherwise, the tasks keep running.
     #[arg(long)]
     stop_tasks_on_exit: bool,
-    /// Ends when stdin ends: for a supervisor that holds it.
+    /// Exits when stdin is closed, so that the process ends with its supervisor.
     #[arg(long, hide = true)]
     exit_with_parent: bool,
 }
@@ -187,31 +187,32 @@ pub struct EdgeFlags {
     /// Settings as JSON or YAML: controllers, data_dir, listen, tunnel, metrics, access_logs, …
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Folder of its own: the last table.
+    /// The folder for this edge's latest routing table.
     #[arg(long, value_name = "FOLDER", required_unless_present = "config")]
     data_dir: Option<PathBuf>,
-    /// The zone whose node it is, for load balancers that don't cross zones [it stands for the nodes of all].
+    /// The zone that this edge serves when cross-zone load balancing is off [default: all zones].
     #[arg(long, value_name = "ZONE")]
     availability_zone: Option<String>,
-    /// The name or address by which other machines reach this one, as its agents have it [its host name].
+    /// The name or address by which others reach this machine. Give its agents the same value [default: the host name].
     #[arg(long, value_name = "HOST")]
     machine: Option<String>,
-    /// An address of the machine at which all internet-facing load balancers answer, or the one that is named; repeat for more.
+    /// An address of this machine for all internet-facing load balancers, or for the named load balancer; repeat for more.
     #[arg(long, value_name = "[NAME=]ADDRESS")]
     listen: Vec<Listen>,
-    /// Where the edges of other machines reach the targets of this one, such as 10.0.0.1:7704 [nowhere].
+    /// The address at which other edges reach this machine's targets, such as 10.0.0.1:7704 [default: off].
     #[arg(long, value_name = "ADDRESS:PORT")]
     tunnel: Option<SocketAddr>,
-    /// Where /metrics is, such as 127.0.0.1:7703 [nowhere].
+    /// The address that serves /metrics, such as 127.0.0.1:7703 [default: off].
     #[arg(long, value_name = "ADDRESS:PORT")]
     metrics: Option<SocketAddr>,
-    /// Folder for access logs in AWS's format, a file for each load balancer and day [none are written].
+    /// A folder for access logs in AWS's format, with a file for each load balancer and day [default: off].
     #[arg(long, value_name = "FOLDER")]
     access_logs: Option<PathBuf>,
-    /// Answers 502, as AWS does, where a target closes an idle connection just as a request is sent [it is sent once more].
+    /// Responds with 502, as AWS does, if a target closes an idle connection just as a request is sent. By default, the request is retried
+    /// once.
     #[arg(long)]
     never_resend: bool,
-    /// Ends when stdin ends: for a supervisor that holds it.
+    /// Exits when stdin is closed, so that the process ends with its supervisor.
     #[arg(long, hide = true)]
     exit_with_parent: bool,
 }

@@ -39,34 +39,34 @@ pub struct Arguments {
     /// A task definition to register (JSON or YAML); repeat for more.
     #[arg(long, value_name = "FILE")]
     task_definition: Vec<PathBuf>,
-    /// A service to create (JSON or YAML), of one of these task definitions; repeat for more.
+    /// A service to create (JSON or YAML), which uses one of these task definitions; repeat for more.
     #[arg(long, value_name = "FILE")]
     service: Vec<PathBuf>,
-    /// An image that a container gets once the services are healthy, by a deployment; repeat for more.
+    /// An image to deploy to a container once the services are healthy; repeat for more.
     #[arg(long, value_name = "CONTAINER=IMAGE", value_parser = image)]
     image: Vec<(String, String)>,
-    /// An image that a container has from the start, in place of the file's; repeat for more.
+    /// The image that a container starts with, instead of the image in the file; repeat for more.
     #[arg(long, value_name = "CONTAINER=IMAGE", value_parser = image)]
     start_image: Vec<(String, String)>,
-    /// A variable for every container, in place of a variable or secret of that name; repeat for more.
+    /// An environment variable for every container, which replaces any variable or secret of that name; repeat for more.
     #[arg(long, value_name = "NAME=VALUE", value_parser = flags::pair)]
     env: Vec<(String, String)>,
-    /// An answer that every task must give, such as web:8080/health=200; repeat for more.
+    /// An HTTP response that every task must return, such as web:8080/health=200; repeat for more.
     #[arg(long, value_name = "SERVICE:PORT/PATH=STATUS", value_parser = expected::expected)]
     get: Vec<Expected>,
-    /// How long services may take to become healthy, and again after a deployment.
+    /// How long services may take to become healthy, both at the start and after a deployment.
     #[arg(long, value_name = "DURATION", default_value = "3m", value_parser = flags::duration)]
     within: Duration,
-    /// How long a task without health check must keep running to count as healthy; with --get, after it has answered.
+    /// How long a task without a health check must run to count as healthy. With --get, the time starts when the task has responded.
     #[arg(long, value_name = "DURATION", default_value = "2s", value_parser = flags::duration)]
     healthy_after: Duration,
-    /// What runs the containers; `auto` is Docker where an engine is reachable, else simulated.
+    /// The container runtime. `auto` uses Docker if an engine is reachable, and otherwise simulates containers.
     #[arg(long, value_enum, default_value_t)]
     runtime: Runtime,
     /// Writes the checks as JUnit XML.
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
-    /// Adds the checks to a file as Markdown [$GITHUB_STEP_SUMMARY, where that is set].
+    /// Appends the checks to a file as Markdown [default: $GITHUB_STEP_SUMMARY, if set].
     #[arg(long, value_name = "FILE")]
     summary: Option<PathBuf>,
     /// For the pytest plugin: prints one file, adapted to the running cluster at DRYDOCK_ENDPOINT, and deploys nothing.

@@ -16,47 +16,47 @@ use crate::output::words::{name_of, spelling, text};
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// Lists the settings that hold, or with --own only those that were set.
+    /// Lists the effective settings. With --own, lists only the settings that were set explicitly.
     #[command(visible_alias = "ls")]
     List {
-        /// Only this one.
+        /// Only the setting with this name.
         #[arg(long, value_parser = setting_name)]
         name: Option<i32>,
-        /// Only with this value.
+        /// Only settings with this value.
         #[arg(long, requires = "name")]
         value: Option<String>,
-        /// Of this user or role; otherwise the caller's.
+        /// The user or role [default: the caller].
         #[arg(long, value_name = "ARN")]
         principal: Option<String>,
-        /// Only those that the principal has set itself.
+        /// Only the settings that the principal has set itself.
         #[arg(long)]
         own: bool,
     },
-    /// Sets a setting for the caller, or for a user or role.
+    /// Changes a setting for the caller, or for a user or role.
     Put {
-        /// Its name, such as containerInsights.
+        /// The setting's name, such as containerInsights.
         #[arg(value_parser = setting_name)]
         name: i32,
-        /// Its value, such as disabled.
+        /// The value, such as disabled.
         value: String,
-        /// For this user or role.
+        /// The user or role [default: the caller].
         #[arg(long, value_name = "ARN")]
         principal: Option<String>,
     },
-    /// Sets a setting for all who have none of their own.
+    /// Changes a setting for all principals that haven't set their own value.
     PutDefault {
-        /// Its name.
+        /// The name.
         #[arg(value_parser = setting_name)]
         name: i32,
-        /// Its value.
+        /// The value.
         value: String,
     },
-    /// Deletes a setting: the default holds again.
+    /// Deletes a setting, so that the default applies again.
     Delete {
-        /// Its name.
+        /// The name.
         #[arg(value_parser = setting_name)]
         name: i32,
-        /// Of this user or role.
+        /// The user or role [default: the caller].
         #[arg(long, value_name = "ARN")]
         principal: Option<String>,
     },

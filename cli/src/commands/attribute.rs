@@ -14,29 +14,29 @@ use crate::output::words::short_id;
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// Adds attributes to a container instance, or gives them another value.
+    /// Adds attributes to a container instance, or changes their values.
     Put {
-        /// Id, the start of an id, or ARN.
+        /// Id, id prefix or ARN.
         instance: String,
-        /// NAME=VALUE, or NAME for one without a value.
+        /// NAME=VALUE, or NAME for an attribute without a value.
         #[arg(required = true, num_args = 1..=10)]
         attributes: Vec<String>,
     },
-    /// Takes custom attributes from a container instance.
+    /// Removes custom attributes from a container instance.
     Delete {
-        /// Id, the start of an id, or ARN.
+        /// Id, id prefix or ARN.
         instance: String,
-        /// Their names.
+        /// The attributes' names.
         #[arg(required = true, num_args = 1..=10)]
         names: Vec<String>,
     },
     /// Lists the attributes of all container instances of the cluster.
     #[command(visible_alias = "ls")]
     List {
-        /// Only those of this name.
+        /// Only attributes with this name.
         #[arg(long)]
         name: Option<String>,
-        /// Only those with this value.
+        /// Only attributes with this value.
         #[arg(long, requires = "name")]
         value: Option<String>,
     },

@@ -22,11 +22,11 @@ const PAGES_MAX: usize = 101;
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// Creates a capacity provider of an Auto Scaling group: agents join it with --capacity-provider.
+    /// Creates a capacity provider for an Auto Scaling group. Agents join the provider with --capacity-provider.
     Create {
-        /// Its name: up to 255 letters, digits, - and _; not beginning with aws, ecs or fargate.
+        /// The name: up to 255 letters, digits, hyphens and underscores. It can't begin with aws, ecs or fargate.
         name: String,
-        /// Name or ARN of the Auto Scaling group, for whoever starts the machines.
+        /// Name or ARN of the Auto Scaling group that starts the machines.
         #[arg(long, value_name = "GROUP")]
         auto_scaling_group: String,
         /// How it is scaled.
@@ -47,13 +47,13 @@ pub enum Verb {
     /// Lists all capacity providers.
     #[command(visible_alias = "ls")]
     List,
-    /// Describes capacity providers, with what managed scaling decided for them in each cluster.
+    /// Describes capacity providers, with the decisions of managed scaling in each cluster.
     Describe {
         /// Names or ARNs.
         #[arg(required = true, num_args = 1..=100)]
         names: Vec<String>,
     },
-    /// Deletes a capacity provider that no cluster has.
+    /// Deletes a capacity provider that no cluster uses.
     Delete {
         /// Name or ARN.
         name: String,
@@ -73,25 +73,25 @@ pub enum Switch {
 /// `managedScaling` and what goes with it.
 #[derive(Debug, Clone, Copy, Default, Args)]
 pub struct Scaling {
-    /// Whether a desired size is decided, and tasks without an instance wait for one (ECS: DISABLED).
+    /// Whether Drydock sets the group's desired size and lets tasks wait for an instance [initially DISABLED].
     #[arg(long, value_enum)]
     managed_scaling: Option<Switch>,
-    /// Percent of the instances that should be in use (ECS: 100).
+    /// The percentage of instances that should be in use [initially 100].
     #[arg(long, value_name = "PERCENT")]
     target_capacity: Option<i32>,
-    /// Instances added at once, at least (ECS: 1).
+    /// The minimum number of instances to add at once [initially 1].
     #[arg(long, value_name = "INSTANCES")]
     minimum_scaling_step_size: Option<i32>,
-    /// Instances added at once, at most (ECS: 10000).
+    /// The maximum number of instances to add at once [initially 10000].
     #[arg(long, value_name = "INSTANCES")]
     maximum_scaling_step_size: Option<i32>,
-    /// Seconds for which instances that were asked for count as there (ECS: 300).
+    /// The seconds for which requested instances count as present [initially 300].
     #[arg(long, value_name = "SECONDS")]
     instance_warmup_period: Option<i32>,
-    /// Whether scale-in spares instances with tasks of their own (ECS: DISABLED).
+    /// Whether instances that run tasks other than daemons are protected from scale-in [initially DISABLED].
     #[arg(long, value_enum)]
     managed_termination_protection: Option<Switch>,
-    /// Whether instances that scale-in chooses begin to drain (ECS: ENABLED).
+    /// Whether instances are drained when scale-in chooses them [initially ENABLED].
     #[arg(long, value_enum)]
     managed_draining: Option<Switch>,
 }

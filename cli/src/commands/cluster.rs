@@ -17,17 +17,16 @@ use crate::output::{Format, Table};
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// Creates a cluster; one that exists already is answered as it is.
+    /// Creates a cluster. If the cluster exists, shows it unchanged.
     Create {
-        /// Its name: up to 255 letters, digits, - and _.
+        /// The name: up to 255 letters, digits, hyphens and underscores.
         #[arg(default_value = "default")]
         name: String,
         /// A tag; repeat for more.
         #[arg(long, value_name = "KEY=VALUE", value_parser = flags::tag)]
         tag: Vec<Tag>,
     },
-    /// Sets the capacity providers of a cluster, and the strategy of tasks and services that name none; what is left out
-    /// is taken away.
+    /// Replaces a cluster's capacity providers and its default strategy. Anything that you omit is removed.
     PutCapacityProviders {
         /// Name or ARN.
         name: String,
@@ -41,12 +40,12 @@ pub enum Verb {
     /// Lists all clusters.
     #[command(visible_alias = "ls")]
     List,
-    /// Describes clusters: those named, or else the one of --cluster.
+    /// Describes the named clusters, or else the cluster given by --cluster.
     Describe {
         /// Names or ARNs.
         names: Vec<String>,
     },
-    /// Deletes a cluster that holds no services, tasks and container instances.
+    /// Deletes a cluster that has no services, tasks or container instances.
     Delete {
         /// Name or ARN.
         name: String,

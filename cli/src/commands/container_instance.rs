@@ -27,45 +27,45 @@ pub enum Verb {
     /// Lists the container instances of the cluster.
     #[command(visible_alias = "ls")]
     List {
-        /// Only those of this status.
+        /// Filters by status.
         #[arg(long, value_enum)]
         status: Option<Status>,
-        /// Only those that this expression of the cluster query language matches.
+        /// Only instances that match this expression in the cluster query language.
         #[arg(long, value_name = "EXPRESSION")]
         filter: Option<String>,
-        /// Prints whole ids only, one a line.
+        /// Prints only the full ids, one per line.
         #[arg(short, long)]
         quiet: bool,
     },
-    /// Shows what tasks have reserved of each instance, and what their containers use. Simulated ones use nothing.
+    /// Shows the reserved and the used resources of each instance. Simulated containers use nothing.
     Usage {
-        /// Only those that this expression of the cluster query language matches.
+        /// Only instances that match this expression in the cluster query language.
         #[arg(long, value_name = "EXPRESSION")]
         filter: Option<String>,
     },
     /// Describes container instances.
     Describe {
-        /// Ids, the starts of ids, or ARNs.
+        /// Ids, id prefixes or ARNs.
         #[arg(required = true, num_args = 1..=100)]
         instances: Vec<String>,
     },
-    /// Sets instances to DRAINING: nothing new is placed on them, service tasks move away.
+    /// Sets instances to DRAINING: they get no new tasks, and their service tasks move elsewhere.
     Drain {
-        /// Ids, the starts of ids, or ARNs.
+        /// Ids, id prefixes or ARNs.
         #[arg(required = true, num_args = 1..=10)]
         instances: Vec<String>,
     },
     /// Sets instances to ACTIVE.
     Activate {
-        /// Ids, the starts of ids, or ARNs.
+        /// Ids, id prefixes or ARNs.
         #[arg(required = true, num_args = 1..=10)]
         instances: Vec<String>,
     },
-    /// Takes an instance out of its cluster for good.
+    /// Permanently removes an instance from its cluster.
     Deregister {
-        /// Id, the start of an id, or ARN.
+        /// Id, id prefix or ARN.
         instance: String,
-        /// Even while tasks run on it: they end with it.
+        /// Deregisters the instance even if it runs tasks, which ends those tasks.
         #[arg(long)]
         force: bool,
     },
@@ -75,15 +75,15 @@ pub enum Verb {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 #[value(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum Status {
-    /// Takes tasks.
+    /// Accepts tasks.
     Active,
-    /// Takes no new tasks.
+    /// Accepts no new tasks.
     Draining,
-    /// Joins.
+    /// Is joining the cluster.
     Registering,
-    /// Leaves.
+    /// Is leaving the cluster.
     Deregistering,
-    /// Couldn't join.
+    /// Couldn't join the cluster.
     RegistrationFailed,
 }
 

@@ -21,53 +21,52 @@ use crate::output::{Format, Table};
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// Lists the controllers as the one that answers sees them.
+    /// Lists the controllers, as seen by the controller that responds.
     #[command(visible_alias = "ls")]
     List,
-    /// Adds a controller to the membership: it joins as a learner, catches up and becomes a voter. A controller that is
-    /// started with --join does this by itself.
+    /// Adds a controller, which joins as a learner, catches up and becomes a voter. A controller that is started with --join adds itself.
     Add {
-        /// Its name.
+        /// The name.
         name: String,
-        /// Its raft id, as it printed it: never one that was used before.
+        /// The raft id that the new controller printed. An id can't be reused.
         #[arg(long)]
         id: u64,
-        /// host:port where clients and agents reach it.
+        /// The host:port at which clients and agents reach the controller.
         #[arg(long, value_name = "HOST:PORT")]
         api_address: String,
-        /// host:port where its peers reach it.
+        /// The host:port at which its peers reach the controller.
         #[arg(long, value_name = "HOST:PORT")]
         peer_address: String,
     },
-    /// Removes a controller for good; its id is never used again.
+    /// Permanently removes a controller. Its id is never used again.
     Remove {
         /// Name or id.
         controller: String,
     },
-    /// Hands leadership to another controller.
+    /// Transfers leadership to another controller.
     Transfer {
-        /// Name or id; the one that is furthest along where none is given.
+        /// Name or id [default: the most up-to-date controller].
         controller: Option<String>,
     },
-    /// Begins what is new in this release now, and not with its first use. After it no controller can return to the release before.
+    /// Enables this release's new features now instead of at their first use. Afterwards, no controller can return to the previous release.
     FinishUpgrade,
-    /// Writes the whole state, with objects and image layers, to a file while the cluster runs. The key for secrets isn't in it.
+    /// Writes the whole state, with objects and image layers, to a file while the cluster runs. The key for secrets isn't included.
     Backup {
-        /// The file, readable by its owner alone; - for standard output.
+        /// The file, which only its owner can read; `-` is stdout.
         #[arg(value_name = "FILE")]
         file: PathBuf,
         /// Leaves out the contents of objects and the layers of images.
         #[arg(long)]
         no_blobs: bool,
     },
-    /// Makes a new cluster of one controller from a backup, in an empty data folder.
+    /// Creates a cluster with one controller from a backup, in an empty data folder.
     Restore(RestoreArguments),
-    /// Makes a new cluster of one controller from its data folder, where most of the others are lost for good.
+    /// Creates a cluster with one controller from that controller's data folder, after a majority has been lost permanently.
     Recover {
-        /// The folder. No controller may run on it.
+        /// The data folder. Its controller must be stopped.
         #[arg(long, value_name = "FOLDER")]
         data_dir: PathBuf,
-        /// Does it; otherwise the command only says what the folder has.
+        /// Performs the recovery. Without this option, the command only describes the folder's contents.
         #[arg(long)]
         force: bool,
     },

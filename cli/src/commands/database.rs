@@ -42,7 +42,7 @@ pub enum Verb {
     Start {
         /// The identifier.
         name: String,
-        /// A file with the password; stdin unless given.
+        /// A file with the password [default: stdin].
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
     },

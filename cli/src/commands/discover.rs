@@ -18,12 +18,12 @@ const USUAL_TYPES: [RecordType; 3] = [RecordType::A, RecordType::AAAA, RecordTyp
 /// Arguments of the command.
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// A DNS name, such as api.shop.internal, or a name of Service Connect.
+    /// A DNS name, such as api.shop.internal, or a Service Connect name.
     name: String,
-    /// The type of the records [A, AAAA and SRV].
+    /// The record type [default: A, AAAA and SRV].
     #[arg(long = "type", value_name = "TYPE", value_parser = record_type)]
     kind: Option<RecordType>,
-    /// The VPC of the task that asks [any].
+    /// The VPC of the task that asks [default: any VPC].
     #[arg(long, value_name = "ID")]
     vpc: Option<String>,
 }

@@ -22,7 +22,7 @@ pub enum Verb {
     /// Lists the edges, with the address of each listener.
     #[command(visible_alias = "ls")]
     List,
-    /// Prints the certificate by which clients trust those of load balancers: `curl --cacert`.
+    /// Prints the root certificate that clients need to trust load balancers, as with `curl --cacert`.
     RootCertificate,
 }
 

@@ -35,36 +35,36 @@ const ENTRIES_BEFORE: u64 = 30;
 /// Arguments of the command.
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// Goes on with events as they come, until it is interrupted.
+    /// Keeps printing new events until interrupted.
     #[arg(short, long)]
     follow: bool,
-    /// Starts after this log index: the one printed with an event goes on from there. Without it: with the newest ones
-    /// that are kept (--follow), or with the oldest.
+    /// Starts after this log index; give an event's index to resume after that event. By default, the output starts with the oldest stored
+    /// event, or with the newest events if you give --follow.
     #[arg(long, value_name = "INDEX")]
     after: Option<u64>,
-    /// Begins with the last so many lines of what is kept.
+    /// Starts with this many of the most recent lines.
     #[arg(long, value_name = "LINES", conflicts_with = "after")]
     tail: Option<usize>,
-    /// Events of all clusters, not only of --cluster.
+    /// Shows the events of all clusters, not only of --cluster.
     #[arg(long)]
     all_clusters: bool,
     /// Only events of this kind; repeat for more.
     #[arg(long, value_enum, value_name = "TYPE")]
     detail_type: Vec<DetailType>,
-    /// Only events of this service (name or ARN): its own, its deployments' and its tasks'.
+    /// Only the events of this service (name or ARN), including its deployments and tasks.
     #[arg(long, conflicts_with = "task")]
     service: Option<String>,
-    /// Only events of this task: id, the start of an id, or ARN.
+    /// Only the events of this task: id, id prefix or ARN.
     #[arg(long)]
     task: Option<String>,
-    /// Only events of this last time (10m, 2h), or since a moment (2026-01-23T17:57:58Z).
+    /// Only events newer than a duration (10m, 2h) or a timestamp (2026-01-23T17:57:58Z).
     #[arg(long, value_name = "TIME", value_parser = logs::since)]
     since: Option<Timestamp>,
-    /// Only events whose line has this text.
+    /// Only events whose line contains this text.
     #[arg(long, value_name = "TEXT")]
     filter: Option<String>,
-    /// Adds the place in the log to each event of --output json or yaml, as `index` and `ordinal`. Without it an event
-    /// is exactly what EventBridge delivers.
+    /// Adds each event's position in the log to JSON or YAML output, as `index` and `ordinal`. Otherwise, events have exactly EventBridge's
+    /// format.
     #[arg(long)]
     with_index: bool,
 }

@@ -37,18 +37,18 @@ const BY_SIGNAL: i32 = 128;
 /// Arguments of the command.
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// Id, the start of an id, or ARN; or the name of a service, for its newest task that runs.
+    /// A task's id, id prefix or ARN. A service's name selects its newest running task.
     task: String,
-    /// The container; may be left out where the task has one.
+    /// The container. Optional if the task has only one container.
     #[arg(long, value_name = "NAME")]
     container: Option<String>,
-    /// Passes on what comes on stdin.
+    /// Passes stdin to the command.
     #[arg(short, long)]
     interactive: bool,
-    /// Gives the command a terminal: this one.
+    /// Connects the command to this terminal.
     #[arg(short, long)]
     tty: bool,
-    /// Program and arguments [/bin/sh, with -it on a terminal].
+    /// The program and its arguments [default: /bin/sh, with -it on a terminal].
     #[arg(last = true, value_name = "COMMAND")]
     command: Vec<String>,
 }

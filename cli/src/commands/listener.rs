@@ -19,20 +19,20 @@ use crate::output::Table;
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// Creates a listener that forwards to a target group, or does what a file says.
+    /// Creates a listener that forwards to a target group, or that has the actions in a file.
     Create {
         /// LOAD_BALANCER:PORT, such as web:80.
         listener: String,
-        /// CreateListener's input as a file (JSON or YAML, `-` is stdin). Flags win over it.
+        /// CreateListener's input as a file (JSON or YAML, `-` is stdin). Flags override the file.
         #[arg(short, long, value_name = "FILE")]
         file: Option<PathBuf>,
-        /// Where requests go that no rule is for: NAME, or several as NAME=WEIGHT.
+        /// The target group for requests that match no rule: NAME, or NAME=WEIGHT for each of several groups.
         #[arg(long, value_name = "NAME", value_delimiter = ',', required_unless_present = "file")]
         target_group: Vec<String>,
-        /// What is spoken [HTTP, or TCP where the load balancer is a network one].
+        /// The protocol [default: HTTP, or TCP for a network load balancer].
         #[arg(long, value_enum)]
         protocol: Option<Protocol>,
-        /// ARN of its certificate.
+        /// The ARN of the listener's certificate.
         #[arg(long, value_name = "ARN")]
         certificate: Option<String>,
     },
@@ -40,10 +40,10 @@ pub enum Verb {
     AddRule {
         /// LOAD_BALANCER:PORT, or an ARN.
         listener: String,
-        /// From 1 to 50000; the lowest comes first.
+        /// From 1 to 50000. Rules with lower numbers are evaluated first.
         #[arg(long)]
         priority: i32,
-        /// CreateRule's input as a file (JSON or YAML, `-` is stdin). Flags win over it.
+        /// CreateRule's input as a file (JSON or YAML, `-` is stdin). Flags override the file.
         #[arg(short, long, value_name = "FILE")]
         file: Option<PathBuf>,
         /// A path, such as /api/*.
@@ -52,7 +52,7 @@ pub enum Verb {
         /// A host, such as *.example.com.
         #[arg(long, value_name = "PATTERN", value_delimiter = ',')]
         host: Vec<String>,
-        /// Where the requests go: NAME, or several as NAME=WEIGHT.
+        /// The target group for matching requests: NAME, or NAME=WEIGHT for each of several groups.
         #[arg(long, value_name = "NAME", value_delimiter = ',', required_unless_present = "file")]
         target_group: Vec<String>,
     },
@@ -65,7 +65,7 @@ pub enum Verb {
     DeleteRule {
         /// LOAD_BALANCER:PORT, or an ARN.
         listener: String,
-        /// The rule's.
+        /// The rule's priority.
         priority: i32,
     },
     /// Deletes a listener with its rules.
@@ -83,13 +83,13 @@ pub enum Protocol {
     Http,
     /// HTTP over TLS.
     Https,
-    /// Bytes.
+    /// TCP.
     Tcp,
-    /// Bytes over TLS.
+    /// TLS over TCP.
     Tls,
-    /// Datagrams.
+    /// UDP.
     Udp,
-    /// Bytes and datagrams.
+    /// TCP and UDP on the same port.
     TcpUdp,
 }
 

@@ -22,10 +22,10 @@ use crate::output::words::spelling;
 pub enum Verb {
     /// Creates a load balancer, from flags, a file, or both.
     Create {
-        /// Its name: up to 32 letters, digits and hyphens.
+        /// The name: up to 32 letters, digits and hyphens.
         #[arg(required_unless_present = "file")]
         name: Option<String>,
-        /// CreateLoadBalancer's input as a file (JSON or YAML, `-` is stdin). Flags win over it.
+        /// CreateLoadBalancer's input as a file (JSON or YAML, `-` is stdin). Flags override the file.
         #[arg(short, long, value_name = "FILE")]
         file: Option<PathBuf>,
         /// A subnet; an application load balancer needs two in different zones.
@@ -34,17 +34,17 @@ pub enum Verb {
         /// A security group.
         #[arg(long, value_name = "ID", value_delimiter = ',')]
         security_group: Vec<String>,
-        /// What it balances.
+        /// The type of load balancer.
         #[arg(long, value_enum)]
         r#type: Option<Type>,
-        /// Not to be reached from the internet.
+        /// Makes the load balancer internal instead of internet-facing.
         #[arg(long)]
         internal: bool,
         /// A tag; repeat for more.
         #[arg(long, value_name = "KEY=VALUE", value_parser = balancers::tag)]
         tag: Vec<Tag>,
     },
-    /// Lists all load balancers, with what their listeners do.
+    /// Lists all load balancers, with their listeners' actions.
     #[command(visible_alias = "ls")]
     List,
     /// Shows the listeners and rules of a load balancer.
@@ -56,7 +56,7 @@ pub enum Verb {
     Set {
         /// Name or ARN.
         name: String,
-        /// One or more.
+        /// One or more attributes.
         #[arg(required = true, value_name = "KEY=VALUE", value_parser = flags::pair)]
         attributes: Vec<(String, String)>,
     },

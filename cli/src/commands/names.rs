@@ -16,15 +16,15 @@ use crate::output::Table;
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// Shows the names that were described, and the zones and ranges that other subnets were given.
+    /// Shows the declared names, and the zones and address ranges that were assigned to other subnets.
     Show,
-    /// Describes them, in place of all that were described before.
+    /// Declares subnets, security groups and roles, replacing all earlier declarations.
     Put {
         /// JSON or YAML: strict, subnets (id, availabilityZone, cidr), vpcCidr, securityGroups, securityGroupRules
         /// (groupId, ipProtocol, fromPort, toPort, cidrIpv4 or referencedGroupId), roles.
         #[arg(short, long, value_name = "FILE")]
         file: PathBuf,
-        /// Refuses names that aren't described, as AWS would.
+        /// Refuses undeclared names, as AWS would.
         #[arg(long)]
         strict: bool,
     },

@@ -19,17 +19,17 @@ use crate::output::words::{age, now, spelling, text};
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// Makes a parameter, or a new version of one, with a value from stdin or a file.
+    /// Creates or updates a parameter, with a value from stdin or a file.
     Put {
-        /// Its name, such as /prod/db/password.
+        /// The name, such as /prod/db/password.
         name: String,
-        /// A file with the value; stdin unless given. The line break at its end isn't part of it.
+        /// A file with the value. A final line break is removed [default: stdin].
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
-        /// String, StringList or SecureString [what it is, or SecureString].
+        /// String, StringList or SecureString [default: the current type, or SecureString].
         #[arg(long = "type", value_name = "TYPE", value_parser = parameter_type)]
         kind: Option<i32>,
-        /// What it is for.
+        /// A description.
         #[arg(long)]
         description: Option<String>,
         /// Not here.
@@ -38,19 +38,19 @@ pub enum Verb {
     },
     /// Prints a parameter's value.
     Get {
-        /// Its name or ARN; NAME:3 is version 3.
+        /// Name or ARN. NAME:3 selects version 3.
         name: String,
     },
     /// Lists parameters, without their values.
     #[command(visible_alias = "ls")]
     List {
-        /// Only those below this path, such as /prod.
+        /// Only parameters under this path, such as /prod.
         path: Option<String>,
     },
     /// Deletes a parameter with all its versions.
     #[command(visible_alias = "rm")]
     Delete {
-        /// Its name.
+        /// The name.
         name: String,
     },
 }

@@ -22,16 +22,16 @@ const STANDARD: &str = "-";
 /// What `drydock controller restore` is told.
 #[derive(Debug, clap::Args)]
 pub struct RestoreArguments {
-    /// The empty folder that the new cluster's only controller will have.
+    /// An empty data folder for the new cluster's only controller.
     #[arg(long, value_name = "FOLDER")]
     data_dir: PathBuf,
-    /// A file with the key for secrets that the controller will have: refuses the backup where it isn't the one that it needs.
+    /// A file with the controller's key for secrets. The backup is refused if it needs a different key.
     #[arg(long, value_name = "FILE")]
     secrets_key: Option<PathBuf>,
-    /// Where the controller's raft log will rest [raft-engine].
+    /// The storage engine for the raft log [default: raft-engine].
     #[arg(long, value_enum)]
     log_store: Option<LogStore>,
-    /// The backup; - for standard input.
+    /// The backup; `-` is stdin.
     #[arg(value_name = "FILE")]
     file: PathBuf,
 }

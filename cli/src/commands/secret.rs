@@ -20,11 +20,11 @@ use crate::output::{Screen, Table};
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// Makes a secret, or a new version of one, with a value from stdin or a file.
+    /// Creates or updates a secret, with a value from stdin or a file.
     Put {
-        /// Its name, such as prod/db.
+        /// The name, such as prod/db.
         name: String,
-        /// A file with the value; stdin unless given. The line break at its end isn't part of it.
+        /// A file with the value. A final line break is removed [default: stdin].
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
         /// Not here.
@@ -33,31 +33,31 @@ pub enum Verb {
     },
     /// Prints a secret's value.
     Get {
-        /// Its name or ARN.
+        /// Name or ARN.
         name: String,
-        /// Of the version with this staging label; AWSCURRENT unless given.
+        /// The staging label of the version [default: AWSCURRENT].
         #[arg(long, value_name = "LABEL")]
         stage: Option<String>,
-        /// Of this version.
+        /// The id of the version.
         #[arg(long, value_name = "ID")]
         version_id: Option<String>,
     },
     /// Lists secrets, without their values.
     #[command(visible_alias = "ls")]
     List {
-        /// Those that are scheduled for deletion, too.
+        /// Includes secrets that are scheduled for deletion.
         #[arg(long)]
         deleted: bool,
     },
-    /// Deletes a secret after a while, in which `aws secretsmanager restore-secret` brings it back.
+    /// Schedules a secret for deletion. During the recovery window, `aws secretsmanager restore-secret` restores the secret.
     #[command(visible_alias = "rm")]
     Delete {
-        /// Its name or ARN.
+        /// Name or ARN.
         name: String,
-        /// After so many days, 7 to 30; 30 unless given.
+        /// The recovery window in days, from 7 to 30 [default: 30].
         #[arg(long, value_name = "DAYS", conflicts_with = "force")]
         recovery_window: Option<i64>,
-        /// At once, for good.
+        /// Deletes the secret immediately, without recovery.
         #[arg(long)]
         force: bool,
     },

@@ -34,10 +34,10 @@ use crate::simulate::{self, Next};
 pub enum Verb {
     /// Creates a service, from flags, a file, or both.
     Create {
-        /// Its name.
+        /// The name.
         #[arg(required_unless_present = "file")]
         name: Option<String>,
-        /// CreateService's input as a file (JSON or YAML, `-` is stdin). Flags win over it.
+        /// CreateService's input as a file (JSON or YAML, `-` is stdin). Flags override the file.
         #[arg(short, long, value_name = "FILE")]
         file: Option<PathBuf>,
         /// What else it is told.
@@ -52,7 +52,7 @@ pub enum Verb {
         /// Name or ARN.
         #[arg(required_unless_present = "file")]
         service: Option<String>,
-        /// UpdateService's input as a file (JSON or YAML, `-` is stdin). Flags win over it.
+        /// UpdateService's input as a file (JSON or YAML, `-` is stdin). Flags override the file.
         #[arg(short, long, value_name = "FILE")]
         file: Option<PathBuf>,
         /// What else it is told.
@@ -62,7 +62,7 @@ pub enum Verb {
         #[command(flatten)]
         wait: Wait,
     },
-    /// Deploys: a task definition, a file that is registered first, or the present one anew.
+    /// Deploys a registered task definition, or registers and deploys a file. Without either, redeploys the current task definition.
     Deploy {
         /// Name or ARN.
         service: String,
@@ -72,36 +72,36 @@ pub enum Verb {
         /// A task definition to register first (JSON or YAML, `-` is stdin).
         #[arg(short, long, value_name = "FILE")]
         file: Option<PathBuf>,
-        /// Plays the deployment in virtual time first. If an expectation fails, asks on a terminal, and elsewhere ends with exit code
-        /// 1 and changes nothing. A scenario may bring expectations of its own.
+        /// Rehearses the deployment in virtual time first. If an expectation fails, asks for confirmation on a terminal, and otherwise
+        /// exits with code 1 and changes nothing. A scenario can add its own expectations.
         #[arg(long, value_name = "SCENARIO", require_equals = true)]
         rehearse: Option<Option<PathBuf>>,
         /// Whether to wait.
         #[command(flatten)]
         wait: Wait,
     },
-    /// Goes back to the task definition that worked before, or to the one that is named.
+    /// Rolls back to the last successful service revision, or to the given task definition.
     Rollback {
         /// Name or ARN.
         service: String,
-        /// FAMILY:REVISION, a revision's number, or an ARN; else that of the last deployment that succeeded with another one than
-        /// the present.
+        /// FAMILY:REVISION, a revision number or an ARN [default: the last successful service revision that differs from the current
+        /// revision].
         #[arg(long, value_name = "TASK_DEFINITION")]
         to: Option<String>,
         /// Whether to wait.
         #[command(flatten)]
         wait: Wait,
     },
-    /// Prints the address at which a service answers, and opens it in a browser where there is a desktop.
+    /// Prints a service's URL, and opens the URL in a browser if there is a desktop.
     Open {
         /// Name or ARN.
         service: String,
     },
-    /// Sets how many tasks a service has.
+    /// Sets a service's desired count.
     Scale {
         /// Name or ARN.
         service: String,
-        /// desiredCount.
+        /// The number of tasks.
         #[arg(allow_negative_numbers = true)]
         count: i32,
         /// Whether to wait.
@@ -111,7 +111,7 @@ pub enum Verb {
     /// Lists the services of the cluster.
     #[command(visible_alias = "ls")]
     List {
-        /// Only those whose name has this text.
+        /// Only services whose name contains this text.
         #[arg(long, value_name = "TEXT")]
         filter: Option<String>,
     },
@@ -121,38 +121,38 @@ pub enum Verb {
         #[arg(required = true, num_args = 1..=10)]
         services: Vec<String>,
     },
-    /// Says what a service waits for and until when, why its tasks aren't placed, how its deployment stands.
+    /// Explains a service's deployment status, pending steps, timeouts and placement failures.
     Explain {
         /// Name or ARN.
         service: String,
     },
-    /// Deletes a service that is scaled to 0, or any with --force.
+    /// Deletes a service. The service must be scaled to 0 unless you give --force.
     Delete {
         /// Name or ARN.
         service: String,
-        /// Stops its tasks, too.
+        /// Also stops the service's tasks.
         #[arg(long)]
         force: bool,
     },
-    /// Shows a service's own events, the newest 100, oldest first.
+    /// Shows a service's latest 100 events, oldest first.
     Events {
         /// Name or ARN.
         service: String,
-        /// Only the last so many.
+        /// Only this many of the most recent entries.
         #[arg(long, value_name = "EVENTS")]
         tail: Option<usize>,
     },
-    /// Shows a service's revisions, newest first, each with what differs from the one before.
+    /// Shows a service's revisions, newest first, with the changes in each revision.
     Revisions {
         /// Name or ARN.
         service: String,
     },
-    /// Shows the addresses that lead to a service, each target group's share of the requests, and how healthy its targets are.
+    /// Shows a service's addresses, each target group's share of the requests, and the health of the targets.
     Traffic {
         /// Name or ARN.
         service: String,
     },
-    /// Shows the events and deployments of services and their tasks that failed, oldest first.
+    /// Shows the events, deployments and failed tasks of services, oldest first.
     Timeline(timeline::Arguments),
     /// The same as `drydock logs`.
     #[command(hide = true)]
@@ -186,13 +186,13 @@ impl Verb {
 /// Whether and how to wait for a deployment.
 #[derive(Debug, Clone, Copy, Args)]
 pub struct Wait {
-    /// Waits until the deployment is COMPLETED; fails (exit code 4) when it FAILED or took too long.
+    /// Waits until the deployment is COMPLETED. Exits with code 4 if the deployment fails or the wait times out.
     #[arg(long)]
     pub wait: bool,
-    /// Waits no longer than this.
+    /// The maximum time to wait.
     #[arg(long, default_value = "10m", value_parser = flags::duration, requires = "wait")]
     pub timeout: Duration,
-    /// How the wait is shown.
+    /// How to show progress.
     #[arg(long, value_enum, default_value_t, requires = "wait")]
     pub progress: Progress,
 }

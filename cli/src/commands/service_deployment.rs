@@ -29,25 +29,25 @@ pub enum Verb {
     },
     /// Describes a deployment: its stage, hooks, circuit breaker and rollback.
     Describe {
-        /// SERVICE/ID or ARN of the deployment; or the name of the service, for its newest.
+        /// The deployment's SERVICE/ID or ARN. A service's name selects its newest deployment.
         deployment: String,
     },
-    /// Stops a deployment that goes on; by default it is rolled back to the one that completed last.
+    /// Stops a deployment in progress. By default, the service is rolled back to the last completed deployment.
     Stop {
-        /// SERVICE/ID or ARN of the deployment; or the name of the service, for its newest.
+        /// The deployment's SERVICE/ID or ARN. A service's name selects its newest deployment.
         deployment: String,
-        /// ROLLBACK, or ABORT: both revisions are left as they are.
+        /// Whether to roll back, or to leave both revisions as they are.
         #[arg(long, value_enum, default_value_t = StopType::Rollback)]
         stop_type: StopType,
     },
-    /// Acts on a lifecycle hook at which a deployment is paused.
+    /// Continues or rolls back a deployment that is paused at a lifecycle hook.
     Continue {
-        /// SERVICE/ID or ARN of the deployment; or the name of the service, for its newest.
+        /// The deployment's SERVICE/ID or ARN. A service's name selects its newest deployment.
         deployment: String,
-        /// The hook's id; the one that waits where there is only one.
+        /// The hook's id. Optional if only one hook is waiting.
         #[arg(long)]
         hook_id: Option<String>,
-        /// CONTINUE, or ROLLBACK.
+        /// Whether to continue or to roll back.
         #[arg(long, value_enum, default_value_t = Action::Continue)]
         action: Action,
     },
@@ -70,9 +70,9 @@ impl Verb {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 #[value(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum StopType {
-    /// Goes back.
+    /// Rolls the deployment back.
     Rollback,
-    /// Stays where it is.
+    /// Leaves both revisions as they are.
     Abort,
 }
 
@@ -80,9 +80,9 @@ pub enum StopType {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 #[value(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum Action {
-    /// Goes on.
+    /// Continues the deployment.
     Continue,
-    /// Goes back.
+    /// Rolls the deployment back.
     Rollback,
 }
 

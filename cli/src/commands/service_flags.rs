@@ -19,9 +19,9 @@ use super::flags;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 #[value(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum LaunchTypeFlag {
-    /// On the container instances of the cluster, by their resources.
+    /// On the cluster's container instances.
     Ec2,
-    /// By the task's own CPU and memory.
+    /// On Fargate hosts, with the task's own CPU and memory.
     Fargate,
     /// On instances that are registered as external.
     External,
@@ -74,7 +74,7 @@ pub struct PlacementFlags {
     /// more.
     #[arg(long, value_name = "CONSTRAINT", value_parser = flags::constraint)]
     pub placement_constraint: Vec<PlacementConstraint>,
-    /// Which instance is taken first: spread=FIELD, binpack=FIELD or random; repeat for more.
+    /// The order in which instances are chosen: spread=FIELD, binpack=FIELD or random; repeat for more.
     #[arg(long, value_name = "STRATEGY", value_parser = flags::strategy)]
     pub placement_strategy: Vec<PlacementStrategy>,
 }
@@ -94,26 +94,26 @@ impl PlacementFlags {
 /// How a deployment proceeds.
 #[derive(Debug, Clone, Default, Args)]
 pub struct DeploymentFlags {
-    /// Percent of desiredCount that must be healthy during a deployment (ECS: 100).
+    /// The percentage of desiredCount that must be healthy during a deployment [initially 100].
     #[arg(long, value_name = "PERCENT")]
     pub minimum_healthy_percent: Option<i32>,
-    /// Percent of desiredCount that may run during a deployment (ECS: 200).
+    /// The percentage of desiredCount that may run during a deployment [initially 200].
     #[arg(long, value_name = "PERCENT")]
     pub maximum_percent: Option<i32>,
-    /// Lets a deployment fail whose tasks don't start; `rollback` also goes back to the last one that completed.
+    /// Fails a deployment whose tasks don't start. `rollback` also returns to the last completed deployment.
     #[arg(long, value_enum, value_name = "MODE")]
     pub circuit_breaker: Option<Breaker>,
-    /// When the circuit breaker trips: percent of desiredCount from 3 to 200 tasks (BOUNDED_PERCENT, ECS: 50), without these
-    /// bounds (UNBOUNDED_PERCENT), or a COUNT.
+    /// The failures that trip the circuit breaker: a percentage of desiredCount limited to between 3 and 200 tasks (BOUNDED_PERCENT, 50 by
+    /// default), a percentage without these limits (UNBOUNDED_PERCENT), or a COUNT.
     #[arg(long, value_name = "TYPE=VALUE", value_parser = threshold, requires = "circuit_breaker")]
     pub circuit_breaker_threshold: Option<ThresholdConfiguration>,
-    /// Failures count all together: a task that becomes healthy doesn't set the circuit breaker back.
+    /// Counts all failures: a task that becomes healthy doesn't reset the circuit breaker.
     #[arg(long, requires = "circuit_breaker")]
     pub circuit_breaker_no_reset: bool,
-    /// How the new revision takes the place of the old one.
+    /// How the new revision replaces the old revision.
     #[arg(long, value_enum, value_name = "STRATEGY")]
     pub deployment_strategy: Option<StrategyFlag>,
-    /// How long both revisions run beside each other once the new one serves (BLUE_GREEN), in minutes.
+    /// The minutes for which both revisions keep running after traffic has shifted (BLUE_GREEN).
     #[arg(long, value_name = "MINUTES")]
     pub bake_time: Option<i32>,
     /// A stage at which the deployment pauses until `service-deployment continue`; repeat for more.
@@ -161,7 +161,7 @@ fn pause(text: &str) -> Result<DeploymentLifecycleHookStage, String> {
 /// Modes of the circuit breaker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum Breaker {
-    /// No breaker.
+    /// No circuit breaker.
     Off,
     /// The deployment fails.
     On,
@@ -201,7 +201,7 @@ impl DeploymentFlags {
 /// Whether tasks are spread evenly over zones again where they aren't.
 #[derive(Debug, Clone, Copy, Default, Args)]
 pub struct ZoneFlags {
-    /// Whether the tasks of a service in steady state move where they are spread unevenly over Availability Zones.
+    /// Whether a service in steady state moves tasks to spread them evenly across Availability Zones.
     #[arg(long, value_enum)]
     pub availability_zone_rebalancing: Option<RebalancingFlag>,
 }
@@ -221,16 +221,16 @@ impl ZoneFlags {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 #[value(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum RebalancingFlag {
-    /// They move.
+    /// Tasks are rebalanced.
     Enabled,
-    /// They stay.
+    /// Tasks stay in their zones.
     Disabled,
 }
 
 /// Whether commands may be run in the containers of tasks.
 #[derive(Debug, Clone, Copy, Default, Args)]
 pub struct ExecFlags {
-    /// Lets `drydock exec` and ExecuteCommand run commands in the containers; `=false` no longer.
+    /// Lets `drydock exec` and ExecuteCommand run commands in the containers; `=false` turns this off.
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub enable_execute_command: Option<bool>,
 }
@@ -238,10 +238,10 @@ pub struct ExecFlags {
 /// Tags that tasks get beside their own.
 #[derive(Debug, Clone, Copy, Default, Args)]
 pub struct TagFlags {
-    /// Where tags of the tasks come from.
+    /// The resource whose tags are copied to the tasks.
     #[arg(long, value_enum)]
     pub propagate_tags: Option<PropagateFlag>,
-    /// Gives each task the tags aws:ecs:clusterName and aws:ecs:serviceName; `=false` no longer.
+    /// Gives each task the tags aws:ecs:clusterName and aws:ecs:serviceName; `=false` turns this off.
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub enable_ecs_managed_tags: Option<bool>,
 }
@@ -266,7 +266,7 @@ pub enum PropagateFlag {
     Service,
     /// The task definition.
     TaskDefinition,
-    /// Nowhere.
+    /// No tags are copied.
     None,
 }
 
@@ -274,9 +274,9 @@ pub enum PropagateFlag {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 #[value(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum SchedulingFlag {
-    /// desiredCount of them.
+    /// Runs the desired number of tasks.
     Replica,
-    /// One on each instance.
+    /// Runs one task on each instance.
     Daemon,
 }
 
@@ -286,7 +286,7 @@ pub enum SchedulingFlag {
 pub enum ControllerFlag {
     /// ECS.
     Ecs,
-    /// Whoever makes task sets.
+    /// An external controller, through task sets.
     External,
 }
 
@@ -306,7 +306,7 @@ pub struct CreateFlags {
     /// FAMILY, FAMILY:REVISION or ARN.
     #[arg(short, long)]
     pub task_definition: Option<String>,
-    /// How many tasks (1 where neither flag nor file say).
+    /// The number of tasks [default: the file's desiredCount, or 1].
     #[arg(short = 'n', long, allow_negative_numbers = true)]
     pub desired_count: Option<i32>,
     /// Where the tasks run.
@@ -318,7 +318,7 @@ pub struct CreateFlags {
     /// REPLICA or DAEMON.
     #[arg(long, value_enum)]
     pub scheduling_strategy: Option<SchedulingFlag>,
-    /// Who deploys: ECS, or somebody else by task sets (EXTERNAL); then the service has no task definition of its own.
+    /// The deployment controller. With EXTERNAL, you deploy through task sets, and the service has no task definition of its own.
     #[arg(long, value_enum, value_name = "CONTROLLER")]
     pub deployment_controller: Option<ControllerFlag>,
     /// Network of the tasks.
@@ -379,13 +379,13 @@ pub struct UpdateFlags {
     /// FAMILY, FAMILY:REVISION or ARN.
     #[arg(short, long)]
     pub task_definition: Option<String>,
-    /// How many tasks.
+    /// The number of tasks.
     #[arg(short = 'n', long, allow_negative_numbers = true)]
     pub desired_count: Option<i32>,
     /// A capacity provider and its share: NAME, NAME=WEIGHT or NAME=WEIGHT:BASE; repeat or separate by commas for more.
     #[arg(long, value_name = "ITEM", value_delimiter = ',', value_parser = flags::strategy_item)]
     pub capacity_provider_strategy: Vec<CapacityProviderStrategyItem>,
-    /// Replaces all tasks, even where nothing else changes.
+    /// Replaces all tasks, even if nothing else changes.
     #[arg(long)]
     pub force_new_deployment: bool,
     /// Network of the tasks.

@@ -28,28 +28,28 @@ const VPC: &str = "vpc-0";
 pub enum Verb {
     /// Creates a target group, from flags, a file, or both.
     Create {
-        /// Its name: up to 32 letters, digits and hyphens.
+        /// The name: up to 32 letters, digits and hyphens.
         #[arg(required_unless_present = "file")]
         name: Option<String>,
-        /// CreateTargetGroup's input as a file (JSON or YAML, `-` is stdin). Flags win over it.
+        /// CreateTargetGroup's input as a file (JSON or YAML, `-` is stdin). Flags override the file.
         #[arg(short, long, value_name = "FILE")]
         file: Option<PathBuf>,
-        /// The port of targets that name none (80).
+        /// The port of targets that don't specify a port [default: 80].
         #[arg(long)]
         port: Option<i32>,
-        /// Of a network load balancer: the targets get bytes, not HTTP.
+        /// Uses TCP instead of HTTP, for a network load balancer.
         #[arg(long)]
         tcp: bool,
-        /// What its targets are: tasks in awsvpc mode are of type ip, others of type instance (ip).
+        /// The target type: ip for tasks in awsvpc mode, and instance for other tasks [default: ip].
         #[arg(long, value_enum)]
         r#type: Option<Type>,
-        /// Its VPC (that of the first load balancer).
+        /// The VPC [default: the first load balancer's VPC].
         #[arg(long, value_name = "ID")]
         vpc: Option<String>,
-        /// The path that health checks ask for (/).
+        /// The path that health checks request [default: /].
         #[arg(long, value_name = "PATH")]
         health_check_path: Option<String>,
-        /// Seconds between two health checks (30).
+        /// The seconds between health checks [default: 30].
         #[arg(long, value_name = "SECONDS")]
         health_check_interval: Option<i32>,
         /// A tag; repeat for more.
@@ -68,30 +68,30 @@ pub enum Verb {
     Set {
         /// Name or ARN.
         name: String,
-        /// One or more.
+        /// One or more attributes.
         #[arg(required = true, value_name = "KEY=VALUE", value_parser = flags::pair)]
         attributes: Vec<(String, String)>,
     },
-    /// Registers targets that are no tasks of a service.
+    /// Registers targets that don't belong to a service.
     Register {
         /// Name or ARN.
         name: String,
-        /// An address or instance, with its port where it isn't the group's: ID or ID:PORT.
+        /// An address or an instance id. Write ID:PORT if the port differs from the group's port.
         #[arg(required = true, value_name = "ID[:PORT]", value_parser = target)]
         targets: Vec<TargetDescription>,
-        /// Their Availability Zone; `all` for addresses outside the VPC.
+        /// The targets' Availability Zone, or `all` for addresses outside the VPC.
         #[arg(long)]
         zone: Option<String>,
     },
-    /// Deregisters targets: requests under way have the group's deregistration delay.
+    /// Deregisters targets. Requests in progress can finish within the group's deregistration delay.
     Deregister {
         /// Name or ARN.
         name: String,
-        /// As they were registered.
+        /// The targets, as they were registered.
         #[arg(required = true, value_name = "ID[:PORT]", value_parser = target)]
         targets: Vec<TargetDescription>,
     },
-    /// Deletes a target group that nothing leads to.
+    /// Deletes a target group that isn't in use.
     Delete {
         /// Name or ARN.
         name: String,
@@ -101,7 +101,7 @@ pub enum Verb {
 /// `targetType` of a group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Type {
-    /// Addresses.
+    /// IP addresses.
     Ip,
     /// Container instances.
     Instance,

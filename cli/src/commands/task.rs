@@ -28,26 +28,26 @@ use crate::output::{Format, Room, Table};
 pub enum Verb {
     /// Runs tasks of a task definition.
     Run(Box<Run>),
-    /// Stops a task. It is asked to stop; --wait waits until it has.
+    /// Tells a task to stop.
     Stop {
-        /// Id, the start of an id, or ARN.
+        /// Id, id prefix or ARN.
         task: String,
-        /// What to remember as the reason.
+        /// The reason to store with the task.
         #[arg(long)]
         reason: Option<String>,
-        /// Waits until it is STOPPED.
+        /// Waits until the task is STOPPED.
         #[arg(long)]
         wait: bool,
-        /// Waits no longer than this.
+        /// The maximum time to wait.
         #[arg(long, default_value = "10m", value_parser = flags::duration, requires = "wait")]
         timeout: Duration,
     },
-    /// Protects tasks of services from scale-in and deployments, for two hours unless --for says otherwise.
+    /// Protects service tasks from scale-in and deployments, for two hours unless you give --for.
     Protect {
-        /// Ids, the starts of ids, or ARNs.
+        /// Ids, id prefixes or ARNs.
         #[arg(required = true, num_args = 1..=10)]
         tasks: Vec<String>,
-        /// How long, in whole minutes: 1m to 48h.
+        /// The duration in whole minutes, from 1m to 48h.
         #[arg(long = "for", value_name = "DURATION", value_parser = flags::duration)]
         lasting: Option<Duration>,
         /// Ends the protection.
@@ -56,17 +56,16 @@ pub enum Verb {
     },
     /// Shows whether tasks are protected, and until when.
     Protection {
-        /// Ids, the starts of ids, or ARNs.
+        /// Ids, id prefixes or ARNs.
         #[arg(required = true, num_args = 1..=100)]
         tasks: Vec<String>,
     },
-    /// Interrupts a task of FARGATE_SPOT, as AWS does when it takes the capacity back: it is warned, and ends within two
-    /// minutes.
+    /// Interrupts a FARGATE_SPOT task, as AWS does when it reclaims capacity. The task is warned, and stops within two minutes.
     Interrupt {
-        /// Id, the start of an id, or ARN.
+        /// Id, id prefix or ARN.
         task: String,
     },
-    /// Lists the tasks of the cluster: those that should run, or with --desired-status STOPPED those that shouldn't.
+    /// Lists the cluster's tasks. For stopping and stopped tasks, give --desired-status STOPPED.
     #[command(visible_alias = "ls")]
     List {
         /// Only tasks of this service.
@@ -81,26 +80,26 @@ pub enum Verb {
         /// Only tasks with this startedBy.
         #[arg(long)]
         started_by: Option<String>,
-        /// Tasks with this desiredStatus.
+        /// Only tasks with this desiredStatus.
         #[arg(long, value_enum, default_value_t)]
         desired_status: Desired,
-        /// Prints whole ids only, one a line.
+        /// Prints only the full ids, one per line.
         #[arg(short, long)]
         quiet: bool,
     },
-    /// Says what a task waits for and until when, why it isn't placed, who decided that it stops.
+    /// Explains why a task is waiting, can't be placed, or was stopped.
     Explain {
-        /// Id, the start of an id, or ARN.
+        /// Id, id prefix or ARN.
         task: String,
     },
     /// Shows when each step of a task began, from its placement to its end, and how long it took.
     Timeline {
-        /// Id, the start of an id, or ARN.
+        /// Id, id prefix or ARN.
         task: String,
     },
     /// Describes tasks.
     Describe {
-        /// Ids, the starts of ids, or ARNs.
+        /// Ids, id prefixes or ARNs.
         #[arg(required = true, num_args = 1..=100)]
         tasks: Vec<String>,
     },
@@ -110,10 +109,10 @@ pub enum Verb {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]
 #[value(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum Desired {
-    /// Should run.
+    /// Tasks that are starting or running.
     #[default]
     Running,
-    /// Should be stopped, or is; ECS remembers them for an hour.
+    /// Tasks that are stopping or stopped. As in ECS, they are listed for an hour.
     Stopped,
 }
 
@@ -126,10 +125,10 @@ pub struct Run {
     /// RunTask's input as a file (JSON or YAML, `-` is stdin).
     #[arg(short, long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// How many tasks: 1 to 10.
+    /// The number of tasks, from 1 to 10.
     #[arg(short = 'n', long, allow_negative_numbers = true)]
     count: Option<i32>,
-    /// Where they run.
+    /// Where the tasks run.
     #[arg(long, value_enum)]
     launch_type: Option<LaunchTypeFlag>,
     /// A capacity provider and its share: NAME, NAME=WEIGHT or NAME=WEIGHT:BASE; repeat or separate by commas for more.
@@ -139,13 +138,13 @@ pub struct Run {
     network: NetworkFlags,
     #[command(flatten)]
     placement: PlacementFlags,
-    /// The group they are counted with; `family:FAMILY` otherwise.
+    /// The task group [default: family:FAMILY].
     #[arg(long)]
     group: Option<String>,
-    /// Who started them, up to 128 characters.
+    /// Who started the tasks, in up to 128 characters.
     #[arg(long)]
     started_by: Option<String>,
-    /// The container that --env and the command are for; a task's only one needs no name.
+    /// The container that gets --env and the command. Optional if the task has only one container.
     #[arg(long, value_name = "NAME")]
     container: Option<String>,
     /// An environment variable for the container; repeat for more.
@@ -158,20 +157,19 @@ pub struct Run {
     tags: TagFlags,
     #[command(flatten)]
     exec: ExecFlags,
-    /// Runs nothing: says where the tasks would go, or why they would find no place.
+    /// Shows where the tasks would be placed, or why placement would fail, without running them.
     #[arg(long, conflicts_with = "wait")]
     dry_run: bool,
-    /// Prints whole ids only, one a line.
+    /// Prints only the full ids, one per line.
     #[arg(short, long, conflicts_with = "dry_run")]
     quiet: bool,
-    /// Waits until all are STOPPED, and fails (exit code 4) if one ended with anything but 0; with =running until all
-    /// are RUNNING.
+    /// Waits until all tasks are STOPPED, and exits with code 4 if any exit code isn't 0. With =running, waits until all tasks are RUNNING.
     #[arg(long, value_enum, num_args = 0..=1, require_equals = true, default_missing_value = "stopped")]
     wait: Option<wait::TaskGoal>,
-    /// Waits no longer than this.
+    /// The maximum time to wait.
     #[arg(long, default_value = "10m", value_parser = flags::duration, requires = "wait")]
     timeout: Duration,
-    /// How the wait is shown.
+    /// How to show progress.
     #[arg(long, value_enum, default_value_t, requires = "wait")]
     progress: Progress,
     /// The command for the container, after `--`.

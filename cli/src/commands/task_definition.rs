@@ -29,19 +29,19 @@ pub enum Verb {
         #[arg(short, long, value_name = "FILE")]
         file: PathBuf,
     },
-    /// Lists revisions, the latest of each family last.
+    /// Lists the revisions of each family, oldest first.
     #[command(visible_alias = "ls")]
     List {
-        /// Only those of this family.
+        /// Only the revisions of this family.
         #[arg(long)]
         family: Option<String>,
-        /// Only those of this status.
+        /// Filters by status.
         #[arg(long, value_enum, default_value_t)]
         status: Status,
-        /// The newest first.
+        /// Lists the newest revision first.
         #[arg(long)]
         newest_first: bool,
-        /// Lists the families and not their revisions.
+        /// Lists families instead of revisions.
         #[arg(long, conflicts_with = "newest_first")]
         families: bool,
     },
@@ -50,7 +50,7 @@ pub enum Verb {
         /// FAMILY (its latest ACTIVE revision), FAMILY:REVISION or ARN.
         task_definition: String,
     },
-    /// Makes a revision INACTIVE: what runs with it runs on, nothing new uses it.
+    /// Makes a revision INACTIVE. Existing tasks and services keep running, but new tasks and services can't use the revision.
     Deregister {
         /// FAMILY:REVISION or ARN.
         task_definition: String,
@@ -72,7 +72,7 @@ pub enum Status {
     Active,
     /// Deregistered.
     Inactive,
-    /// Deleted, but still used by something.
+    /// Deleted, but still in use.
     DeleteInProgress,
 }
 

@@ -26,12 +26,12 @@ use crate::output::words::{age, name_of, now, number, spelling, text};
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// Creates a task set, from flags, a file, or both. Without a scale it holds no task.
+    /// Creates a task set, from flags, a file, or both. Without a scale, the task set runs no tasks.
     Create {
-        /// Its service: name or ARN.
+        /// Name or ARN of the service.
         #[arg(required_unless_present = "file")]
         service: Option<String>,
-        /// CreateTaskSet's input as a file (JSON or YAML, `-` is stdin). Flags win over it.
+        /// CreateTaskSet's input as a file (JSON or YAML, `-` is stdin). Flags override the file.
         #[arg(short, long, value_name = "FILE")]
         file: Option<PathBuf>,
         /// What else it is told.
@@ -41,26 +41,26 @@ pub enum Verb {
         #[command(flatten)]
         wait: Wait,
     },
-    /// Sets the share of its service's desired count that a task set holds.
+    /// Sets a task set's share of its service's desired count.
     Update {
-        /// Its service: name or ARN.
+        /// Name or ARN of the service.
         service: String,
         /// Id (ecs-svc/NUMBER, or the number alone) or ARN.
         task_set: String,
-        /// Percent of desiredCount, from 0 to 100.
+        /// The percentage of desiredCount, from 0 to 100.
         #[arg(long, value_name = "PERCENT", value_parser = percent)]
         scale: f64,
         /// Whether to wait.
         #[command(flatten)]
         wait: Wait,
     },
-    /// Deletes a task set that is scaled to 0 and isn't the primary one, or any with --force. Its tasks stop.
+    /// Deletes a task set and stops its tasks. Without --force, the task set must be scaled to 0 and must not be primary.
     Delete {
-        /// Its service: name or ARN.
+        /// Name or ARN of the service.
         service: String,
         /// Id (ecs-svc/NUMBER, or the number alone) or ARN.
         task_set: String,
-        /// Also one that has tasks, or is the primary one.
+        /// Deletes the task set even if it has tasks or is primary.
         #[arg(long)]
         force: bool,
         /// Whether to wait.
@@ -69,17 +69,17 @@ pub enum Verb {
     },
     /// Describes the task sets of a service.
     Describe {
-        /// Their service: name or ARN.
+        /// Name or ARN of the service.
         service: String,
-        /// Ids or ARNs; all of the service where none is named.
+        /// Ids or ARNs [default: all task sets of the service].
         task_sets: Vec<String>,
-        /// Prints ids only, one a line.
+        /// Prints only the ids, one per line.
         #[arg(short, long)]
         quiet: bool,
     },
-    /// Makes a task set the primary one: the service shows what it runs as its own.
+    /// Makes a task set primary, so that the service shows the task set's configuration.
     SetPrimary {
-        /// Its service: name or ARN.
+        /// Name or ARN of the service.
         service: String,
         /// Id (ecs-svc/NUMBER, or the number alone) or ARN.
         task_set: String,
@@ -107,10 +107,10 @@ pub struct CreateFlags {
     /// FAMILY, FAMILY:REVISION or ARN.
     #[arg(short, long)]
     pub task_definition: Option<String>,
-    /// Percent of the service's desiredCount, from 0 to 100 (ECS: 0).
+    /// The percentage of the service's desiredCount, from 0 to 100 [default: 0].
     #[arg(long, value_name = "PERCENT", value_parser = percent)]
     pub scale: Option<f64>,
-    /// What it is called elsewhere.
+    /// The task set's id in an external system.
     #[arg(long, value_name = "ID")]
     pub external_id: Option<String>,
     /// Where the tasks run.
@@ -133,11 +133,10 @@ pub struct CreateFlags {
 /// Whether and how long to wait for a task set.
 #[derive(Debug, Clone, Copy, Args)]
 pub struct Wait {
-    /// Waits until the task set is in STEADY_STATE, or gone where it is deleted; fails (exit code 4) when that takes too
-    /// long.
+    /// Waits until the task set is in STEADY_STATE, or until its deletion is complete. Exits with code 4 on a timeout.
     #[arg(long)]
     pub wait: bool,
-    /// Waits no longer than this.
+    /// The maximum time to wait.
     #[arg(long, default_value = "10m", value_parser = flags::duration, requires = "wait")]
     pub timeout: Duration,
 }

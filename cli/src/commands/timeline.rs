@@ -23,15 +23,15 @@ use crate::output::{Format, Table};
 /// Arguments of the command.
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// Name or ARN; else all, and deleted ones for as long as a task of theirs is remembered.
+    /// Name or ARN [default: all services, including deleted services whose tasks are still listed].
     service: Option<String>,
-    /// Services of all clusters, not only of --cluster.
+    /// Shows the services of all clusters, not only of --cluster.
     #[arg(long)]
     all_clusters: bool,
-    /// Only what happened in this last time (10m, 2h), or since a moment (2026-01-23T17:57:58Z).
+    /// Only entries newer than a duration (10m, 2h) or a timestamp (2026-01-23T17:57:58Z).
     #[arg(long, value_name = "TIME", value_parser = logs::since)]
     since: Option<Timestamp>,
-    /// Only lines with this text.
+    /// Only lines that contain this text.
     #[arg(long, value_name = "TEXT")]
     filter: Option<String>,
 }

@@ -10,12 +10,12 @@ use super::terminal;
 /// Progress as asked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]
 pub enum Progress {
-    /// Redrawn in place on a terminal; elsewhere only what holds the wait up, once.
+    /// Redraws the progress on a terminal. Elsewhere, prints each cause of a delay once.
     #[default]
     Auto,
-    /// One line a change, anywhere.
+    /// Prints one line per change.
     Plain,
-    /// Nothing.
+    /// Prints no progress.
     None,
 }
 

@@ -20,12 +20,12 @@ pub use table::{Room, Table};
 /// The form of a command's answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]
 pub enum Format {
-    /// Aligned columns for people. What they hold may change between versions.
+    /// Aligned columns for people. The columns may change between versions.
     #[default]
     Table,
-    /// ECS's shape as JSON, times as ISO 8601 (what the AWS CLI prints).
+    /// ECS's response as JSON with ISO 8601 times, as the AWS CLI prints it.
     Json,
-    /// The same as YAML.
+    /// The same response as YAML.
     Yaml,
 }
 

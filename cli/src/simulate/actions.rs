@@ -12,19 +12,20 @@ use crate::output::words::name_of;
 /// What happens at the beginning.
 #[derive(Debug, Clone, Default, Args)]
 pub struct Actions {
-    /// Deploys a task definition's file or a registered `FAMILY[:REVISION]` to a service; without either, its present one anew.
+    /// Deploys a task definition file or a registered `FAMILY[:REVISION]` to a service. Without either, redeploys the current task
+    /// definition.
     #[arg(long, value_name = "SERVICE[=DEFINITION]", group = "what")]
     pub deploy: Vec<String>,
-    /// Gives a service another desired count.
+    /// Changes a service's desired count.
     #[arg(long, value_name = "SERVICE=COUNT", value_parser = count, group = "what")]
     pub scale: Vec<(String, u32)>,
-    /// Drains the instances of a zone, or one by its id, the start of its id, or its name in the timeline.
+    /// Drains all instances in a zone, or one instance given by its id, its id prefix or its name in the timeline.
     #[arg(long, value_name = "ZONE|INSTANCE", group = "what")]
     pub drain: Vec<String>,
-    /// Lets the machines of a zone, or one, lose power.
+    /// Cuts the power of all machines in a zone, or of one machine.
     #[arg(long, value_name = "ZONE|INSTANCE", group = "what")]
     pub lose: Vec<String>,
-    /// With --lose: only the agents are away, and their containers go on.
+    /// With --lose: only the agents go down, and their containers keep running.
     #[arg(long, requires = "lose")]
     pub agent_only: bool,
 }

@@ -43,28 +43,28 @@ const SEEDS_BEFORE_DEPLOYMENT: u32 = 10;
 #[derive(Debug, Clone, Args)]
 #[command(group = ArgGroup::new("what").required(true).multiple(true))]
 pub struct Arguments {
-    /// The scenario, YAML or JSON; `-` is stdin. docs/simulator.md says what it may hold. Without one, the live cluster is rehearsed.
+    /// The scenario as YAML or JSON (see docs/simulator.md); `-` is stdin. Without a scenario, the live cluster is rehearsed.
     #[arg(value_name = "SCENARIO", group = "what")]
     pub scenario: Option<PathBuf>,
-    /// Begins with the instances and services of the live cluster instead of the scenario's, at the pace of its tasks.
+    /// Takes the instances, services and task timings from the live cluster instead of the scenario.
     #[arg(long, group = "what")]
     pub from_cluster: bool,
     /// What happens at the beginning.
     #[command(flatten)]
     pub actions: Actions,
-    /// How long it lasts, such as 90s or 1h30m [default: the scenario's, or until everything is over]
+    /// The simulated duration, such as 90s or 1h30m [default: the scenario's duration, or until everything has finished]
     #[arg(long, value_name = "TIME", value_parser = span)]
     pub until: Option<Span>,
-    /// Decides what is drawn by chance: the same seed gives the same output, byte for byte [default: the scenario's, or 1]
+    /// The random seed. The same seed gives exactly the same output [default: the scenario's seed, or 1]
     #[arg(long, value_name = "NUMBER")]
     pub seed: Option<u64>,
-    /// Plays it with so many seeds, from --seed on, and tells what comes of it how often. Expectations must hold with all.
+    /// Runs this many seeds, starting at --seed, and reports how often each outcome occurs. Expectations must be met in every run.
     #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=i64::from(SEEDS_MAX)))]
     pub seeds: u32,
-    /// Writes a page with plots: one HTML file that needs nothing else.
+    /// Writes a self-contained HTML report with plots.
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
-    /// Writes what is rehearsed as a scenario that needs no cluster, and its task definitions beside it.
+    /// Saves the rehearsal as a scenario that needs no cluster, with its task definitions beside it.
     #[arg(long, value_name = "FILE")]
     pub write: Option<PathBuf>,
 }

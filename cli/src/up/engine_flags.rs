@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 /// Whether engines run, and from which images.
 #[derive(Debug, Default, Clone, clap::Args)]
 pub struct EngineFlags {
-    /// Whether new databases and caches run: `auto` only records those whose image can't be pulled, and `run` lets them fail [auto
-    /// in a new data folder, later as it was].
+    /// Whether new databases and caches run. If an image can't be pulled, `auto` only records the resource, and `run` lets it fail
+    /// [default: auto, or the previous value].
     #[arg(long, value_name = "MODE", value_parser = ["auto", "run", "record"])]
     pub engines: Option<String>,
-    /// The image of new databases or caches in place of the official image, as postgres=postgis/postgis:16-3.5; repeat for more.
+    /// An image for new databases or caches instead of the official image, such as postgres=postgis/postgis:16-3.5; repeat for more.
     #[arg(long, value_name = "ENGINE=IMAGE", value_parser = engine_image)]
     engine_image: Vec<(String, String)>,
 }

@@ -38,7 +38,7 @@ pub enum Example {
     Shop,
     /// A service whose worker waits for two other containers of its task.
     Worker,
-    /// Two tasks that do their work and end.
+    /// Two tasks that do their work and exit.
     Job,
 }
 

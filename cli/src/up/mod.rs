@@ -57,84 +57,83 @@ const LOOK: Duration = Duration::from_millis(500);
 /// Arguments of the command.
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// Controllers: 1 to 7, best an odd number [3 at the first run, later as it was].
+    /// The number of controllers, from 1 to 7 and preferably odd [default: 3, or the previous value].
     #[arg(long, value_name = "N")]
     controllers: Option<u16>,
-    /// Container instances, an agent each: 0 to 64 [3 at the first run, later as it was].
+    /// The number of container instances, from 0 to 64, each with its own agent [default: 3, or the previous value].
     #[arg(long, value_name = "N")]
     instances: Option<u16>,
-    /// Container instances that one process pretends, to see how much a control plane bears: each with a session, an
-    /// engine and simulated containers of its own, 16 vCPU and 64 GiB [0 at the first run, later as it was; with it,
-    /// --instances is 0 at the first run].
+    /// The number of container instances to simulate in one process, to test how much the control plane can handle. Each has its own
+    /// session, simulated containers, 16 vCPU and 64 GiB. On a first run with this option, --instances defaults to 0 [default: 0, or the
+    /// previous value].
     #[arg(long, value_name = "N")]
     simulated_instances: Option<u32>,
-    /// What runs the containers; `auto` is Docker where an engine is reachable, else simulated.
+    /// The container runtime. `auto` uses Docker if an engine is reachable, and otherwise simulates containers.
     #[arg(long, value_enum, default_value_t)]
     runtime: Runtime,
-    /// Where everything is kept between runs [~/.local/share/drydock/up].
+    /// The folder that keeps the cluster's data between runs [default: ~/.local/share/drydock/up].
     #[arg(long, value_name = "FOLDER")]
     data_dir: Option<PathBuf>,
-    /// Starts an example and shows it becoming RUNNING.
+    /// Starts an example, and shows its progress until it runs.
     #[arg(long, value_enum, value_name = "NAME")]
     example: Option<Example>,
-    /// Stops everything and ends as soon as all is ready and the example runs.
+    /// Stops everything and exits as soon as the cluster is ready and the example runs.
     #[arg(long)]
     once: bool,
-    /// Removes what runs left that were killed (containers, networks, volumes, our images, folders that were set aside), and
-    /// ends. The data of the cluster stays.
+    /// Removes the leftovers of killed runs (containers, networks, volumes, Drydock's own images and folders that were set aside), and
+    /// exits. The cluster's data is kept.
     #[arg(long, conflicts_with_all = ["once", "example"])]
     clean: bool,
-    /// API port of the first controller; each further one has the port 10 higher, its peers' port is 1 higher. 0 picks
-    /// free ones [7700 at the first run, later as it was].
+    /// The first controller's API port. Each further controller adds 10, and a peer port is the API port plus 1. With 0, free ports are
+    /// chosen [default: 7700, or the previous value].
     #[arg(long, value_name = "PORT")]
     api_port: Option<u16>,
-    /// Port of the first controller for the AWS CLI, the AWS SDKs and Terraform; each further one has the port 10 higher. 0
-    /// picks free ones [4566 at the first run, later as it was].
+    /// The first controller's port for the AWS CLI, the AWS SDKs and Terraform. Each further controller adds 10. With 0, free ports are
+    /// chosen [default: 4566, or the previous value].
     #[arg(long, value_name = "PORT")]
     aws_port: Option<u16>,
     #[command(flatten)]
     aws: AwsFlags,
     #[command(flatten)]
     engines: engine_flags::EngineFlags,
-    /// Address that the APIs listen on. There is no authentication: anybody who reaches it commands the cluster.
+    /// The address that the APIs listen on. There is no authentication: anybody who reaches this address controls the cluster.
     #[arg(long, value_name = "ADDRESS")]
     listen: Option<IpAddr>,
-    /// A name by which others reach the APIs, as ecs.example.com; repeat for more. Addresses, names without a dot, and those under
-    /// .localhost and .internal need none.
+    /// A host name by which clients reach the APIs, such as ecs.example.com; repeat for more. Addresses, names without a dot, and names
+    /// under .localhost and .internal are always accepted.
     #[arg(long, value_name = "NAME", value_parser = public_name)]
     public_name: Vec<String>,
-    /// Region of ARNs and zones [us-east-1 at the first run, later as it was].
+    /// The region in ARNs and zones [default: us-east-1, or the previous value].
     #[arg(long)]
     region: Option<String>,
-    /// Account of ARNs, twelve digits [000000000000 at the first run, later as it was].
+    /// The twelve-digit account id in ARNs [default: 000000000000, or the previous value].
     #[arg(long, value_name = "DIGITS")]
     account_id: Option<String>,
-    /// Shortens the waits that ECS makes long to a twentieth: 40 s to count as healthy, back-offs; first run only.
+    /// On the first run, shortens ECS's long waits to a twentieth, such as back-offs and the 40 s before a task counts as healthy.
     #[arg(long)]
     fast: bool,
     #[command(flatten)]
     traffic: TrafficFlags,
-    /// Describes subnets, security groups and roles, as `drydock names put` does: JSON or YAML.
+    /// A JSON or YAML file that declares subnets, security groups and roles, as for `drydock names put`.
     #[arg(long, value_name = "FILE")]
     names: Option<PathBuf>,
-    /// Refuses subnets, security groups and roles that nobody has described, as AWS would; until `drydock names put`
-    /// says otherwise.
+    /// Refuses undeclared subnets, security groups and roles, as AWS would, until `drydock names put` changes the setting.
     #[arg(long)]
     strict: bool,
-    /// A folder that stands for S3, with a folder a bucket: where tasks get their environmentFiles from.
+    /// A folder that stands in for S3 when tasks load environmentFiles, with a subfolder for each bucket.
     #[arg(long, value_name = "FOLDER")]
     s3_folder: Option<PathBuf>,
-    /// Addresses of this machine for tasks that ask for a public one (assignPublicIp=ENABLED), as 127.31.0.0/16. Nobody else can
-    /// listen on a task's port for all addresses then [none].
+    /// A range of this machine's addresses for tasks with assignPublicIp=ENABLED, such as 127.31.0.0/16. While such a task runs, no other
+    /// program can listen on the task's port on all addresses [default: none].
     #[arg(long, value_name = "RANGE")]
     public_addresses: Option<Cidr>,
-    /// Time in RUNNING after which a task without health check counts as healthy [ECS's 40s]; first run only.
+    /// On the first run, sets how long a task without a health check must run to count as healthy [default: 40s].
     #[arg(long, value_name = "DURATION", value_parser = flags::duration)]
     healthy_after: Option<Duration>,
-    /// CPU units that each instance offers, 1024 a vCPU [its share of the machine, at least 2048].
+    /// The CPU units that each instance offers, at 1024 per vCPU [default: its share of the machine, at least 2048].
     #[arg(long, value_name = "UNITS")]
     instance_cpu: Option<u32>,
-    /// Memory that each instance offers, in MiB [its share of the machine, at least 4096].
+    /// The memory that each instance offers, in MiB [default: its share of the machine, at least 4096].
     #[arg(long, value_name = "MIB")]
     instance_memory: Option<u32>,
 }
@@ -142,10 +141,11 @@ pub struct Arguments {
 /// Where load balancers are to be quicker than AWS's or just as unkind, and what they write down.
 #[derive(Debug, Clone, Default, Args)]
 pub struct TrafficFlags {
-    /// A task that leaves its load balancer stops once no request is under way [after the whole deregistration delay, as on AWS].
+    /// Stops a draining task as soon as its requests have finished, instead of after the whole deregistration delay as on AWS.
     #[arg(long)]
     end_drains_early: bool,
-    /// Answers 502, as AWS does, where a target closes an idle connection just as a request is sent [it is sent once more].
+    /// Responds with 502, as AWS does, if a target closes an idle connection just as a request is sent. By default, the request is retried
+    /// once.
     #[arg(long)]
     never_resend: bool,
     /// Writes the access logs of load balancers into this folder.
@@ -156,12 +156,12 @@ pub struct TrafficFlags {
 /// What runs the containers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]
 pub enum Runtime {
-    /// Docker where an engine is reachable, else simulated.
+    /// Docker if an engine is reachable, and otherwise simulated containers.
     #[default]
     Auto,
     /// Real containers.
     Docker,
-    /// Pretended ones: states, times and exit codes as labels of the task definition say.
+    /// Simulated containers, whose states, timings and exit codes follow labels in the task definition.
     Simulated,
 }
 

@@ -525,7 +525,7 @@ fn every_command_has_a_manual_page() {
     assert_eq!(ran.code, 0, "{ran:?}");
     let page = |name: &str| std::fs::read_to_string(folder.path().join("man1").join(name));
     let scale = page("drydock-service-scale.1").unwrap();
-    assert!(scale.contains(r"\-\-wait") && scale.contains("Any of them takes any request"), "{scale}");
+    assert!(scale.contains(r"\-\-wait") && scale.contains("Any controller accepts any request"), "{scale}");
     assert!(page("drydock.1").is_ok() && page("drydock-serve-hello.1").is_err());
 }
 

@@ -118,7 +118,7 @@ fn is_default<T: DeserializeOwned + Debug + PartialEq>(file: &Value, setting: &s
 
 fn flags(noun: &str) -> BTreeSet<String> {
     let help = Ran::of(command(&[noun, "--help"]).output().unwrap()).out;
-    let (own, _) = help.split_once("Options of every command").unwrap();
+    let (own, _) = help.split_once("Global options").unwrap();
     let lines = own.lines().map(str::trim).filter(|line| line.starts_with('-'));
     let found = lines.filter_map(|line| line.split_whitespace().find(|word| word.starts_with("--")));
     found.filter(|flag| !OTHER_FLAGS.contains(flag)).map(str::to_owned).collect()

@@ -25,35 +25,34 @@ const LAST_WORDS_MAX: Duration = Duration::from_secs(3);
 /// Arguments of the command.
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// Id, the start of an id, or ARN; or the name of a service, for all its tasks.
+    /// A task's id, id prefix or ARN. A service's name selects all its tasks.
     #[arg(required = true, value_name = "TASK", conflicts_with = "service")]
     task: Option<String>,
-    /// More tasks, in the same stream.
+    /// More tasks to show in the same stream.
     #[arg(value_name = "TASK", conflicts_with = "service")]
     others: Vec<String>,
-    /// All tasks of this service (name or ARN) in one stream: new ones join, stopped ones are there as long as they are
-    /// remembered.
+    /// Shows all tasks of this service (name or ARN) in one stream, including new tasks and recently stopped tasks.
     #[arg(long)]
     service: Option<String>,
-    /// Of a service, only the tasks of this task definition: FAMILY:REVISION, or the revision's number.
+    /// Only the service's tasks with this task definition: FAMILY:REVISION, or the revision number.
     #[arg(long, value_name = "TASK_DEFINITION", conflicts_with = "others")]
     revision: Option<String>,
-    /// Goes on with lines as they come: of a task until its containers have stopped, of a service until it is interrupted.
+    /// Keeps printing new lines: for a task until its containers stop, and for a service until interrupted.
     #[arg(short, long)]
     follow: bool,
     /// Only this container.
     #[arg(long, value_name = "NAME")]
     container: Option<String>,
-    /// Only lines of this last time (10m, 2h), or since a moment (2026-01-23T17:57:58Z).
+    /// Only lines newer than a duration (10m, 2h) or a timestamp (2026-01-23T17:57:58Z).
     #[arg(long, value_name = "TIME", value_parser = since)]
     since: Option<Timestamp>,
-    /// Only lines that have this text.
+    /// Only lines that contain this text.
     #[arg(long, value_name = "TEXT")]
     filter: Option<String>,
-    /// Only the last lines of what is there.
+    /// Starts with this many of the most recent lines.
     #[arg(long, value_name = "LINES")]
     tail: Option<u32>,
-    /// Puts the time before each line.
+    /// Prefixes each line with its timestamp.
     #[arg(long)]
     timestamps: bool,
 }
