@@ -53,7 +53,7 @@ async fn the_aws_cli_finds_the_network_and_is_refused_in_aws_s_words() {
             "The filter 'colour' is invalid",
         ),
         ("ec2 describe-vpcs --dry-run", "DryRunOperation", "Request would have succeeded"),
-        ("ec2 describe-snapshots", "UnsupportedOperation", "Drydock has a part of EC2 only."),
+        ("ec2 describe-snapshots", "UnsupportedOperation", "Drydock implements only part of EC2."),
         (
             "iam create-service-linked-role --aws-service-name ecs.amazonaws.com",
             "InvalidInput",

@@ -34,7 +34,7 @@ async fn ready(test: &str) -> Option<DockerRuntime> {
     let capabilities = u64::from_str_radix(capabilities.trim(), 16).unwrap();
     // CAP_NET_ADMIN and CAP_SYS_ADMIN.
     if [12, 21].iter().any(|bit| capabilities & (1 << bit) == 0) {
-        crate::busybox::skipped("it enters containers' networks, which takes root");
+        crate::busybox::skipped("it enters containers' networks, which needs root");
         crate::busybox::remove_image(test).await;
         return None;
     }

@@ -91,7 +91,7 @@ impl Report {
         let word = if self.code.is_none() { "passed" } else { "failed" };
         let (all, took) = (self.checks.len(), self.took.as_secs_f64());
         let on = if self.runtime.is_empty() { String::new() } else { format!(", with {} containers", self.runtime) };
-        format!("{word}: {passed} of {all} checks hold after {took:.1} s{on}")
+        format!("{word}: {passed} of {all} checks passed after {took:.1} s{on}")
     }
 }
 

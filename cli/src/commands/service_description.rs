@@ -125,7 +125,7 @@ pub fn description(service: &Service, beside: &Beside, room: Room, colour: bool)
     if let Some(explained) = &beside.explained {
         let waits = if explained.steady { Vec::new() } else { wait_lines(explained) };
         if !waits.is_empty() {
-            lines.push("It waits:".to_owned());
+            lines.push("Waiting for:".to_owned());
         }
         lines.extend(waits);
         lines.extend(drydock_words::warnings::lines(explained));

@@ -86,7 +86,8 @@ pub fn of_controllers(status: &StatusResponse, room: Room, colour: bool) -> Stri
     let leads = controllers.iter().find(|one| one.id == status.leader_id && one.reachable);
     let agents = status.connected_agents.map(|count| format!(", {count} agents connected")).unwrap_or_default();
     let time = stamped(status.time_ahead_ms.unwrap_or_default());
-    let line = format!("controllers: {well} of {} well{agents}{time}; version {}; ", controllers.len(), status.version);
+    let line =
+        format!("controllers: {well} of {} healthy{agents}{time}; version {}; ", controllers.len(), status.version);
     let columns = if let Room::Columns(columns) = room { columns } else { usize::MAX };
     let left = columns.saturating_sub(line.chars().count() + " leads".len()).max(NAME_MIN);
     let leads = leads.map_or("none leads".to_owned(), |leader| format!("{} leads", middle(&leader.name, left)));

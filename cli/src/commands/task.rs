@@ -193,7 +193,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 let arns = [arn];
                 let ended = wait::tasks(context, &arns, wait::TaskGoal::Stopped, timeout, Progress::Auto);
                 let id = stopped_name(answer.task.as_ref());
-                let left = || format!("Task {id} stops by itself: `drydock task explain {id}` shows how it stands.");
+                let left = || format!("Task {id} stops by itself: `drydock task explain {id}` shows its status.");
                 interrupt::unless(context, ended, left).await?;
             }
             let line =

@@ -263,8 +263,7 @@ async fn say(
 ) -> Result<(), Failure> {
     let task_set = match task_set {
         Some(task_set) if wait.wait => {
-            let left =
-                format!("The task set goes on by itself: `drydock task-set describe {service}` shows how it stands.");
+            let left = format!("The task set continues: `drydock task-set describe {service}` shows its status.");
             Some(interrupt::unless(context, settled(context, &service, task_set, wait.timeout), || left).await?)
         }
         task_set => task_set,

@@ -183,7 +183,7 @@ fn prepare(root: &mut Node, shape: Shape, name: &str, notes: &mut Vec<String>) -
         .map(|member| member.name)
         .collect();
     if !dropped.is_empty() {
-        notes.push(format!("{name}: left out what only answers have: {}", dropped.join(", ")));
+        notes.push(format!("{name}: ignored read-only fields: {}", dropped.join(", ")));
     }
     Ok(())
 }

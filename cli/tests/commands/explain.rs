@@ -100,19 +100,19 @@ fn every_wait_of_a_service_has_its_sentence() {
         &expect![[r#"
             service web: ACTIVE, 3 desired, 2 running, 1 pending
             deployment ecs-svc/1 of web:4: IN_PROGRESS (stage SCALE_UP)
-              It fails unless this stage is over in 60 min and the deployment in 30 d.
-            It waits:
-            - No instance takes 2 tasks. Tried again when one has room, or in 38 s.
+              This stage times out in 60 min.
+            Waiting for:
+            - No instance takes 2 tasks. Retrying when there is room, or in 38 s.
               1 of 4 instances ruled out by AGENT (the agent isn't connected).
               2 of 4 instances ruled out by RESOURCE:CPU (too few CPU units left).
               1 of 4 instances ruled out by RESOURCE:PORTS (a port is taken).
               The closest is fedcba987654: 512 CPU units needed, 256 left; 4096 MiB needed, and it has 2048 in all; port 80 taken; it lacks ecs.capability.x.
-            - No instance takes 1 task. Tried again when one has room, or in 38 s.
+            - No instance takes 1 task. Retrying when there is room, or in 38 s.
               The cluster has no ACTIVE container instance.
-            - Tasks fail to start, 3 in a row: the next one starts in 38 s.
+            - Tasks fail to start (consecutive failures: 3). The next attempt is in 38 s.
             - 2 tasks on the way to RUNNING.
             - 2 tasks RUNNING, not long enough to count as healthy; the next in 38 s.
-            - 2 tasks RUNNING, whose health checks haven't decided yet.
+            - 2 tasks RUNNING, waiting for a health check result.
             - 2 tasks failing health checks within the grace period, which ends in 38 s.
             - 2 tasks of an old revision, kept until new ones are healthy.
             - 2 tasks on instances that take no tasks any more, until others are healthy.
@@ -121,18 +121,18 @@ fn every_wait_of_a_service_has_its_sentence() {
             - 2 tasks stopping.
             - 2 tasks on 1 instance whose agent isn't connected; given up in 38 s.
             - 2 tasks on 9 instances whose agent isn't connected; so many that replacement pauses for 38 s.
-            - 2 tasks may not start (maximumPercent: 3 tasks, minimumHealthyPercent: 3). Nothing under way changes that: raise the one or lower the other.
-            - 2 tasks may not start: maximumPercent allows 4, those that stop included.
+            - 2 tasks can't start (maximumPercent: 3 tasks, minimumHealthyPercent: 3). The deployment is stuck: raise the maximum or lower the minimum.
+            - 2 tasks can't start yet: stopping tasks count towards the maximum of 4.
             - 2 tasks protected from scale-in; the next protection ends in 38 s.
             - The deployment has failed and starts no more tasks: update the service.
             - The hook ecs-pause-1 of stage PRE_SCALE_UP waits for ContinueServiceDeployment; without it the deployment goes on in 38 s.
             - The bake time of BAKE_TIME, which ends in 38 s.
-            - The rollback to ecs-svc/2; it has 38 s, and fails then.
+            - The rollback to ecs-svc/2, which times out in 38 s.
             - 2 tasks take the place of others in zones that have more, once healthy: 3 tasks in a, 1 task in b.
             - Zones aren't balanced, and can't be now: 3 tasks in a, 1 task in b. The last event about it says why; tried again in 38 s.
             - 2 tasks wait for the first, which finds the images' digests; it has 38 s.
             - 2 tasks more than a service launches in a minute; the next start in 38 s.
-            - 2 tasks PROVISIONING: no instance yet; what has none in 30 min is stopped.
+            - 2 tasks PROVISIONING: waiting for an instance; the timeout is in 30 min.
             Try:
               drydock service deploy web --wait
         "#]],
@@ -154,7 +154,7 @@ fn a_service_that_is_steady_says_so() {
         &expect![[r#"
         service web: ACTIVE, 3 desired, 2 running, 1 pending
         deployment ecs-svc/1 of web:4: COMPLETED
-        It is in steady state: nothing is to be done.
+        The service is in steady state: there is nothing to do.
     "#]],
     );
 }
@@ -261,7 +261,7 @@ fn tasks_say_where_they_are_and_who_ended_them() {
             task 0123456789abcdef0123456789abcdef: RUNNING, HEALTHY, for 10 min
               web:1, service:web, ecs-svc/1
               on fedcba987654 in us-east-1a (ACTIVE)
-              container main exited with 143: why
+              container main exited with code 143: why
         "#]],
     );
     let until = NOW + 30.0;
@@ -288,18 +288,18 @@ fn tasks_say_where_they_are_and_who_ended_them() {
             task 0123456789abcdef0123456789abcdef: PENDING, HEALTHY, created 15 min ago
               web:1, service:web, ecs-svc/1
               on fedcba987654 in us-east-1a (ACTIVE)
-              container main exited with 143: why
+              container main exited with code 143: why
             No instance takes it; given up in 30 s.
               1 of 4 instances ruled out by AGENT (the agent isn't connected).
               2 of 4 instances ruled out by RESOURCE:CPU (too few CPU units left).
               1 of 4 instances ruled out by RESOURCE:PORTS (a port is taken).
               The closest is fedcba987654: 512 CPU units needed, 256 left; 4096 MiB needed, and it has 2048 in all; port 80 taken; it lacks ecs.capability.x.
-            Its agent hasn't said anything of it yet; stopped if it isn't RUNNING in 30 s.
+            Its agent hasn't reported it yet; stopped if it isn't RUNNING in 30 s.
             Its agent is starting it; stopped if it isn't RUNNING in 30 s.
             It counts as healthy in 30 s.
-            Its health checks haven't decided yet.
+            Its health checks have no result yet.
             It fails its health checks; the grace period ends in 30 s.
-            Its service goes to another revision and is going to replace it.
+            Its service is deploying another revision and will replace it.
             Its instance takes no tasks any more: its service is going to replace it.
             It fails its health checks: its service is going to replace it.
             Its agent isn't connected; given up in 30 s unless it comes back.
@@ -319,7 +319,7 @@ fn tasks_say_where_they_are_and_who_ended_them() {
               on fedcba987654 in us-east-1a (ACTIVE)
             Deployment ecs-svc/2 replaced it, 120 s ago.
               ServiceSchedulerInitiated: the reason
-              container main exited with 143: why
+              container main exited with code 143: why
         "#]],
     );
 }
@@ -346,8 +346,8 @@ fn every_decider_has_its_sentence() {
         ESSENTIAL_CONTAINER: An essential container ended, 9 s ago.
         START_FAILURE: It couldn't be started, 9 s ago.
         START_DEADLINE: The controllers stopped it: it wasn't RUNNING in time, 9 s ago.
-        STOP_DEADLINE: The controllers gave it up: its agent didn't say in time that it stopped, 9 s ago.
-        INSTANCE_LOST: The controllers gave it up: the agent of its instance didn't come back, 9 s ago.
+        STOP_DEADLINE: The controllers marked it STOPPED: its agent didn't confirm the stop in time, 9 s ago.
+        INSTANCE_LOST: The controllers marked it STOPPED: its agent didn't reconnect, 9 s ago.
         INSTANCE_DEREGISTERED: Its instance was deregistered, 9 s ago.
         INFRASTRUCTURE: Its host failed, 9 s ago.
         SPOT_INTERRUPTION: Its Spot capacity was taken back, 9 s ago.

@@ -51,17 +51,17 @@ fn an_interrupted_wait_says_what_goes_on_and_what_ends_it() {
     };
     assert_eq!(
         says("IN_PROGRESS", 2, &["service", "deploy", "web", "--wait"]),
-        "The deployment goes on by itself: `drydock service explain web` shows how it stands, \
+        "The deployment continues: `drydock service explain web` shows its status, \
          `drydock service-deployment stop web` rolls it back.\n"
     );
     assert_eq!(
         says("IN_PROGRESS", 1, &["--cluster", "prod", "service", "create", "web", "-t", "web", "--wait"]),
-        "The deployment goes on by itself: `drydock service explain web --cluster prod` shows how it stands, \
+        "The deployment continues: `drydock service explain web --cluster prod` shows its status, \
          `drydock service delete web --force --cluster prod` ends it.\n"
     );
     assert_eq!(
         says("COMPLETED", 1, &["service", "scale", "web", "2", "--wait"]),
-        "web goes on to 2 tasks by itself: `drydock service explain web` shows how it stands, \
+        "web continues scaling to 2 tasks: `drydock service explain web` shows its status, \
          `drydock service scale web COUNT` changes it.\n"
     );
 
@@ -72,7 +72,7 @@ fn an_interrupted_wait_says_what_goes_on_and_what_ends_it() {
     assert_eq!(ran.code, 130, "{ran:?}");
     assert_eq!(
         ran.err,
-        "Task 0123456789ab goes on by itself: `drydock task explain 0123456789ab` shows how it stands, \
+        "Task 0123456789ab continues: `drydock task explain 0123456789ab` shows its status, \
          `drydock task stop 0123456789ab` ends it.\n"
     );
 }

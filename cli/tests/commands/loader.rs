@@ -86,7 +86,7 @@ fn the_output_of_describe_can_be_registered_again() {
     assert_eq!(request.family.as_deref(), Some("f"));
     assert_eq!(request.tags.len(), 1);
     expect![[r#"
-        f.json: left out what only answers have: taskDefinitionArn, revision, status, registeredAt, compatibilities, requiresAttributes"#]]
+        f.json: ignored read-only fields: taskDefinitionArn, revision, status, registeredAt, compatibilities, requiresAttributes"#]]
     .assert_eq(&notes.join("\n"));
 }
 

@@ -136,7 +136,7 @@ fn status_begins_with_what_runs() {
             000000000000  connected  us-east-1b       13  1216/2048  6371/8035    book…ral-1
             000000000000  connected  us-east-1c       13  1216/2048  6371/8035    book…ral-1
 
-            controllers: 3 of 3 well, 3 agents connected; version 0.1.0; booksh…al-1-2 leads
+            controllers: 3 of 3 healthy, 3 agents connected; version 0.1.0; booksh…al-1-2 leads
         "#]],
     );
 }
@@ -206,8 +206,8 @@ fn tasks_that_stopped_say_why() {
         &task::table(&tasks, room).fitted(room).render(false),
         &expect![[r#"
                     TASK  AGE  REASON                          TASK DEFINITION
-            000000100000  8d   app exited with 127 (there is…  bookshop-produ…u-central-1:12
-            000000200000  8d   app exited with 0               bookshop-produ…u-central-1:12
+            000000100000  8d   app exited with code 127 (there is…  bookshop-produ…u-central-1:12
+            000000200000  8d   app exited with code 0               bookshop-produ…u-central-1:12
             000000300000  8d   app was UNHEALTHY               bookshop-produ…u-central-1:12
             000000400000  8d   Scaling activity                bookshop-produ…u-central-1:12
             000000500000  8d   CannotPullContainerError: no …  bookshop-produ…u-central-1:12
@@ -237,7 +237,7 @@ fn a_service_with_all_that_is_known_of_it() {
             ACTIVE   COMPLETED         40       37        3       0  bookshop-pr…entral-1:11
             00:01:00  has reached a steady state.
             00:01:00  has started 20 tasks: (task 000000000000) and 39 more.
-            It waits:
+            Waiting for:
             - 3 tasks: sidecar waits for app to be HEALTHY.
               app has been UNHEALTHY for 60 s: health check exited with 1.
               A startTimeout of app would end that; the task is given up in 3 h.
@@ -393,7 +393,7 @@ fn events() {
         &expect![[r#"
             17:57:58  task 0123456789ab  PENDING  bookshop-production-frontend-eu-central-1
             17:57:58  task 0123456789ab  RUNNING  bookshop-production-frontend-eu-central-1
-            17:57:58  task 0123456789ab  STOPPED  app exited with 127 (th…  bookshop…ntral-1
+            17:57:58  task 0123456789ab  STOPPED  app exited with code 127 (th…  bookshop…ntral-1
             17:57:58  task 0123456789ab  STOPPED  bookshop-production-frontend-eu-central-1
             17:57:58  task 0123456789ab  PROVISIONING  bookshop-productio…ntend-eu-central-1
             17:57:58  SERVICE_STEADY_STATE  bookshop-production-frontend-eu-central-1

@@ -130,7 +130,7 @@ fn status_covers_all_regions_and_the_services_that_it_does_not_list() {
         server.fake.answers("list_clusters", &[clusters(&[]), clusters(&["shop"])]);
         server.run(words)
     };
-    let problems = "worker isn't well: 1 task failing health checks within the grace period, which ends in 30 s.\n\
+    let problems = "worker is unhealthy: 1 task failing health checks within the grace period, which ends in 30 s.\n\
                     worker depends on SQS queue jobs, which is only recorded: it is idle.\n";
     let piped = run(&["status"]);
     assert!(piped.out.contains("cluster shop  ACTIVE  0 services, no tasks  in eu\n"), "{piped:?}");

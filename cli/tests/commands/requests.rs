@@ -83,7 +83,7 @@ fn a_definition_is_registered_from_stdin() {
         child.stdin.take().unwrap().write_all(text.as_bytes()).unwrap();
         let ran = Ran::of(child.wait_with_output().unwrap());
         assert_eq!((ran.code, ran.out.as_str()), (0, "registered web:4\n"), "{ran:?}");
-        assert!(ran.err.contains("note: stdin: left out what only answers have: "), "{ran:?}");
+        assert!(ran.err.contains("note: stdin: ignored read-only fields: "), "{ran:?}");
         assert_eq!(server.fake.take_asked(), [r#"register_task_definition {"family":"web"}"#]);
     }
 }
@@ -433,7 +433,7 @@ fn a_job_that_fails_fails_the_command() {
     let ran = server.run(&["task", "run", "--wait", "job"]);
     assert!(ran.code == 4 && ran.err.starts_with("error: task 0123456789ab failed\n"), "{ran:?}");
     assert!(
-        ran.err.contains("\n  Container job exited with 3.\nTry:\n  drydock task explain 0123456789ab\n"),
+        ran.err.contains("\n  Container job exited with code 3.\nTry:\n  drydock task explain 0123456789ab\n"),
         "{ran:?}"
     );
 }

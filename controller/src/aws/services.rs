@@ -195,7 +195,7 @@ impl Service {
         let text = if self.signing == "sts" {
             format!("Could not find operation {name} for version {version}")
         } else {
-            format!("{name} isn't supported: Drydock has a part of {} only.", self.title)
+            format!("{name} isn't supported: Drydock implements only part of {}.", self.title)
         };
         AwsError::new(self.unsupported, text).into()
     }

@@ -114,7 +114,7 @@ impl Requests {
     pub(super) fn show(&self, page: &mut Page) {
         let help = "ECS requests that clients sent to this controller. face is aws or grpc, code is OK or the name of the exception";
         page.add("drydock_requests", help, None, self.answered.clone());
-        let help = "Time from a request to its answer, without the time in which gRPC reads the body";
+        let help = "Time from a request to its response, without the time in which gRPC reads the body";
         page.add("drydock_request_duration", help, Some(Unit::Seconds), self.took.clone());
         let help = "Requests that other controllers forwarded to this one as the leader";
         page.add("drydock_requests_forwarded", help, None, self.forwarded.clone());

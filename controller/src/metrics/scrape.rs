@@ -168,7 +168,7 @@ fn rows(state: &State, page: &mut Page) {
             (labels, u64::from(census.instances(*status, connected)))
         })
     });
-    let help = "Container instances and Fargate hosts. agent_connected is false if the agent is away";
+    let help = "Container instances and Fargate hosts. agent_connected is false if the agent is disconnected";
     page.gauges("drydock_container_instances", help, None, instances);
     let services = ServiceStatus::ALL.iter();
     let services = services.map(|status| (vec![("status", status.as_str())], u64::from(census.services(*status))));

@@ -144,7 +144,7 @@ fn ended(container: &Container) -> Option<String> {
     if container.health_status() == HealthStatus::Unhealthy {
         return Some("was UNHEALTHY".to_owned());
     }
-    container.exit_code.map(|code| format!("exited with {code}{}", meaning(code)))
+    container.exit_code.map(|code| format!("exited with code {code}{}", meaning(code)))
 }
 
 /// What happened to a container, for a line whose end may be cut: a long name comes last.
@@ -257,7 +257,7 @@ pub(crate) fn runs_ill(failure: &TaskFailure) -> bool {
 const fn meaning(code: i32) -> &'static str {
     match code {
         126 => " (its command can't be run)",
-        127 => " (there is no such command)",
+        127 => " (command not found)",
         137 => " (killed)",
         139 => " (a segmentation fault)",
         143 => " (told to stop)",

@@ -55,7 +55,7 @@ fn meaning(reason: &str) -> &'static str {
         "RESOURCE:PORTS" | "RESOURCE:PORTS_UDP" => "a port is taken",
         "RESOURCE:GPU" => "too few GPUs left",
         "RESOURCE:ENI" => "no network interface left",
-        "RESOURCE:DISK" => "the disk takes no more",
+        "RESOURCE:DISK" => "the disk is full",
         "AGENT" => "the agent isn't connected",
         "AGENT_VERSION" => "the agent is too old for load balancers",
         "LOCATION" => "in another zone than the task's subnets",

@@ -5,6 +5,7 @@ use drydock_proto::ecs::{
     ContainerCondition, DeploymentRolloutState, HealthStatus, Service, ServiceDeploymentCircuitBreaker,
     ServiceDeploymentLifecycleStage, ServiceDeploymentRollbackMonitorsStatus, ServiceDeploymentStatus,
 };
+use prost_types::Timestamp;
 
 use crate::ended;
 use crate::failure::{self, failure_lines, log_lines};
@@ -12,6 +13,9 @@ use crate::placement::placement_lines;
 use crate::short::{name_of, number, sentence, short_id, spelling, tasks, text, until};
 use crate::waits::{dependency_lines, wait_line};
 use crate::warnings;
+
+/// The timeout of a deployment or a stage is shown once it is this many seconds away.
+const TIMEOUT_NEAR_S: i64 = 3_600;
 
 /// How a service stands: what it waits for, what went wrong last, and what one can type. `log`: the last lines of the container
 /// that failed, where somebody has fetched them.
@@ -30,12 +34,12 @@ pub fn service_text(answer: &ExplainServiceResponse, log: &[LogLine]) -> String 
     }
     let warnings = warnings::lines(answer);
     if answer.steady {
-        let rest = if warnings.is_empty() { ": nothing is to be done" } else { ", but may not work" };
-        lines.push(format!("It is in steady state{rest}."));
+        let rest = if warnings.is_empty() { ": there is nothing to do" } else { ", but may not work" };
+        lines.push(format!("The service is in steady state{rest}."));
     }
     let waits = wait_lines(answer);
     if !waits.is_empty() {
-        lines.push(if answer.steady { "Worth knowing:" } else { "It waits:" }.to_owned());
+        lines.push(if answer.steady { "Worth knowing:" } else { "Waiting for:" }.to_owned());
     }
     lines.extend(waits);
     lines.extend(warnings);
@@ -130,19 +134,19 @@ pub fn given_up(answer: &ExplainServiceResponse) -> Option<String> {
     let stays = present.rollout_state() == DeploymentRolloutState::Completed;
     let of = name_of(failed.task_definition_arn());
     (is_other && stays)
-        .then(|| format!("The deployment of {of} was given up; the service is back at {}.", present.task_definition))
+        .then(|| format!("The deployment of {of} was abandoned; the service is back at {}.", present.task_definition))
 }
 
 /// What becomes of a change that nobody waits for any longer, and what shows or ends it.
 #[must_use]
 pub fn goes_on(service: &Service) -> String {
     let name = service.service_name();
-    let shows = format!("`drydock service explain {name}` shows how it stands");
+    let shows = format!("`drydock service explain {name}` shows its status");
     let primary = service.deployments.iter().find(|one| one.status() == "PRIMARY");
     if primary.is_none_or(|primary| primary.rollout_state() != DeploymentRolloutState::InProgress) {
         let change = format!("`drydock service scale {name} COUNT` changes it");
         return format!(
-            "{name} goes on to {} by itself: {shows}, {change}.",
+            "{name} continues scaling to {}: {shows}, {change}.",
             tasks(service.desired_count().unsigned_abs())
         );
     }
@@ -151,7 +155,7 @@ pub fn goes_on(service: &Service) -> String {
         1 => format!("`drydock service delete {name} --force` ends it"),
         _ => format!("`drydock service-deployment stop {name}` rolls it back"),
     };
-    format!("The deployment goes on by itself: {shows}, {end}.")
+    format!("The deployment continues: {shows}, {end}.")
 }
 
 fn to_type(answer: &ExplainServiceResponse) -> Vec<String> {
@@ -238,13 +242,10 @@ pub fn deployment_lines(answer: &ExplainServiceResponse) -> Vec<String> {
             breaker.threshold()
         )
     }));
-    let limits = [("this stage", &deployment.stage_deadline), ("the deployment", &deployment.deadline)];
-    let limits = limits.iter().filter_map(|(what, at)| Some((what, until(now, at.as_ref()?))));
-    // The verb once.
-    let limits: Vec<String> =
-        limits.zip([" is over", ""]).map(|((what, left), verb)| format!("{what}{verb} in {left}")).collect();
-    if in_progress && !limits.is_empty() {
-        lines.push(format!("  It fails unless {}.", limits.join(" and ")));
+    for (what, deadline) in [("This stage", &deployment.stage_deadline), ("The deployment", &deployment.deadline)] {
+        let is_near = |at: &&Timestamp| now.is_none_or(|now| at.seconds.saturating_sub(now.seconds) <= TIMEOUT_NEAR_S);
+        let near = deadline.as_ref().filter(|_| in_progress).filter(is_near);
+        lines.extend(near.map(|at| format!("  {what} times out in {}.", until(now, at))));
     }
     lines
 }

@@ -49,13 +49,12 @@ pub fn go_on(arns: &[String]) -> String {
         [only] => {
             let id = short_id(only);
             format!(
-                "Task {id} goes on by itself: `drydock task explain {id}` shows how it stands, `drydock task stop {id}` ends it."
+                "Task {id} continues: `drydock task explain {id}` shows its status, `drydock task stop {id}` ends it."
             )
         }
-        _ => format!(
-            "{} tasks go on by themselves: `drydock task list` shows them, `drydock task stop TASK` ends one.",
-            arns.len()
-        ),
+        _ => {
+            format!("{} tasks continue: `drydock task list` shows them, `drydock task stop TASK` ends one.", arns.len())
+        }
     }
 }
 
@@ -96,7 +95,7 @@ fn place_line(answer: &ExplainTaskResponse, task: &Task) -> Vec<String> {
 fn decided(ending: &Ending, now: Option<&Timestamp>) -> String {
     let deployment = ending.deployment_id();
     let who = match ending.decider() {
-        Decider::Unspecified => "Nobody said why it stops".to_owned(),
+        Decider::Unspecified => "No reason for the stop was recorded".to_owned(),
         Decider::User => "A user stopped it".to_owned(),
         Decider::ServiceDeleted => "Its service was deleted".to_owned(),
         Decider::ScaledIn => format!("Its service had one task too many (deployment {deployment})"),
@@ -107,8 +106,10 @@ fn decided(ending: &Ending, now: Option<&Timestamp>) -> String {
         Decider::EssentialContainer => "An essential container ended".to_owned(),
         Decider::StartFailure => "It couldn't be started".to_owned(),
         Decider::StartDeadline => "The controllers stopped it: it wasn't RUNNING in time".to_owned(),
-        Decider::StopDeadline => "The controllers gave it up: its agent didn't say in time that it stopped".to_owned(),
-        Decider::InstanceLost => "The controllers gave it up: the agent of its instance didn't come back".to_owned(),
+        Decider::StopDeadline => {
+            "The controllers marked it STOPPED: its agent didn't confirm the stop in time".to_owned()
+        }
+        Decider::InstanceLost => "The controllers marked it STOPPED: its agent didn't reconnect".to_owned(),
         Decider::InstanceDeregistered => "Its instance was deregistered".to_owned(),
         Decider::Infrastructure => "Its host failed".to_owned(),
         Decider::SpotInterruption => "Its Spot capacity was taken back".to_owned(),
@@ -127,7 +128,7 @@ fn container_lines(task: &Task) -> Vec<String> {
         let mut line = format!("  container {}", text(container.name.as_deref()));
         let plain = line.len();
         if let Some(code) = container.exit_code {
-            line.push_str(&format!(" exited with {code}"));
+            line.push_str(&format!(" exited with code {code}"));
         }
         if container.health_status() == HealthStatus::Unhealthy {
             line.push_str(if container.exit_code.is_some() { ", and was UNHEALTHY" } else { " is UNHEALTHY" });
@@ -146,24 +147,24 @@ fn task_wait_line(wait: &TaskWait, now: Option<&Timestamp>) -> String {
     let left = wait.until.as_ref().map(|at| until(now, at));
     let by = |what: &str| left.as_ref().map(|left| format!("; {what} in {left}")).unwrap_or_default();
     match wait.kind() {
-        TaskWaitKind::Unspecified => "It waits for what this version of the command has no words for.".to_owned(),
+        TaskWaitKind::Unspecified => {
+            "The task is waiting for a reason that this version of drydock doesn't know.".to_owned()
+        }
         TaskWaitKind::Placement => format!("No instance takes it{}.", by("given up")),
         TaskWaitKind::Agent => {
-            format!("Its agent hasn't said anything of it yet{}.", by("stopped if it isn't RUNNING"))
+            format!("Its agent hasn't reported it yet{}.", by("stopped if it isn't RUNNING"))
         }
         TaskWaitKind::Start => format!("Its agent is starting it{}.", by("stopped if it isn't RUNNING")),
         TaskWaitKind::Healthy => format!("It counts as healthy in {}.", left.unwrap_or_default()),
-        TaskWaitKind::HealthCheck => "Its health checks haven't decided yet.".to_owned(),
+        TaskWaitKind::HealthCheck => "Its health checks have no result yet.".to_owned(),
         TaskWaitKind::Grace => {
             format!("It fails its health checks; the grace period ends in {}.", left.unwrap_or_default())
         }
         TaskWaitKind::Replacement => match wait.leaver() {
-            Leaver::Outdated => "Its service goes to another revision and is going to replace it.".to_owned(),
+            Leaver::Outdated => "Its service is deploying another revision and will replace it.".to_owned(),
             Leaver::Draining => "Its instance takes no tasks any more: its service is going to replace it.".to_owned(),
             Leaver::Unhealthy => "It fails its health checks: its service is going to replace it.".to_owned(),
-            Leaver::Last => {
-                "Its instance drains: as its service's type is DAEMON it stops once no other task is there.".to_owned()
-            }
+            Leaver::Last => "Its instance is draining, and a DAEMON task stops after all other tasks.".to_owned(),
             Leaver::Unspecified => "Its service is going to replace it.".to_owned(),
         },
         TaskWaitKind::Disconnected => match left {

@@ -41,7 +41,7 @@ pub fn of(answer: &ExplainServiceResponse) -> Option<String> {
             format!("has {} failing the health check of target group {}", tasks(targets.tasks), group_name(targets));
         (what, targets.description.clone())
     } else {
-        ("isn't well".to_owned(), wait_line(stuck?, now))
+        ("is unhealthy".to_owned(), wait_line(stuck?, now))
     };
     Some(format!("{what}: {}", fit::end(quoted(&why), WHY_CHARS_MAX)))
 }

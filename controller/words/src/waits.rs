@@ -15,22 +15,22 @@ pub fn wait_line(wait: &Wait, now: Option<&Timestamp>) -> String {
     let left = wait.until.as_ref().map(|at| until(now, at)).unwrap_or_default();
     let who = tasks(wait.tasks());
     match wait.kind() {
-        WaitKind::Unspecified => format!("{who}: something that this version of the command has no words for."),
+        WaitKind::Unspecified => format!("{who}: waiting for a reason that this version of drydock doesn't know."),
         WaitKind::Placement => {
-            format!("No instance takes {who}. Tried again when one has room, or in {left}.")
+            format!("No instance takes {who}. Retrying when there is room, or in {left}.")
         }
         WaitKind::BackOff => {
-            format!("Tasks fail to start, {} in a row: the next one starts in {left}.", wait.failures())
+            format!("Tasks fail to start (consecutive failures: {}). The next attempt is in {left}.", wait.failures())
         }
         WaitKind::Capacity => {
-            format!("{who} PROVISIONING: no instance yet; what has none in {left} is stopped.")
+            format!("{who} PROVISIONING: waiting for an instance; the timeout is in {left}.")
         }
         WaitKind::Starting if is_far(wait, now) => format!("{who} on the way to RUNNING."),
-        WaitKind::Starting => format!("{who} on the way to RUNNING; what isn't there in {left} is stopped."),
+        WaitKind::Starting => format!("{who} on the way to RUNNING; the start times out in {left}."),
         WaitKind::Healthy => {
             format!("{who} RUNNING, not long enough to count as healthy; the next in {left}.")
         }
-        WaitKind::HealthCheck => format!("{who} RUNNING, whose health checks haven't decided yet."),
+        WaitKind::HealthCheck => format!("{who} RUNNING, waiting for a health check result."),
         WaitKind::Grace => {
             format!("{who} failing health checks within the grace period, which ends in {left}.")
         }
@@ -47,7 +47,7 @@ pub fn wait_line(wait: &Wait, now: Option<&Timestamp>) -> String {
             "{who} draining: SIGTERM in {left}, after the target group's deregistration delay or the TTL in Cloud Map."
         ),
         WaitKind::Stopping if is_far(wait, now) => format!("{who} stopping."),
-        WaitKind::Stopping => format!("{who} stopping; what isn't STOPPED in {left} is declared so."),
+        WaitKind::Stopping => format!("{who} stopping; the stop times out in {left}."),
         WaitKind::Disconnected => {
             let of = format!("{who} on {} whose agent isn't connected", times(wait.instances(), "instance"));
             if wait.paused() {
@@ -79,10 +79,10 @@ pub fn wait_line(wait: &Wait, now: Option<&Timestamp>) -> String {
             format!("{who} more than a service launches in a minute; the next start in {left}.")
         }
         WaitKind::Stage => {
-            format!("The stage {} of the deployment, which fails in {left} if it isn't over.", wait.stage())
+            format!("The stage {} of the deployment, which times out in {left}.", wait.stage())
         }
         WaitKind::Rollback => {
-            format!("The rollback to {}; it has {left}, and fails then.", wait.deployment())
+            format!("The rollback to {}, which times out in {left}.", wait.deployment())
         }
         WaitKind::Failed => "The deployment has failed and starts no more tasks: update the service.".to_owned(),
     }
@@ -117,10 +117,10 @@ fn zones_line(zones: &[Zone]) -> String {
 fn bounds_line(wait: &Wait, who: &str) -> String {
     let bounds = wait.bounds.unwrap_or_default();
     if !bounds.deadlock {
-        return format!("{who} may not start: maximumPercent allows {}, those that stop included.", bounds.upper);
+        return format!("{who} can't start yet: stopping tasks count towards the maximum of {}.", bounds.upper);
     }
     format!(
-        "{who} may not start (maximumPercent: {}, minimumHealthyPercent: {}). Nothing under way changes that: raise the one or lower the other.",
+        "{who} can't start (maximumPercent: {}, minimumHealthyPercent: {}). The deployment is stuck: raise the maximum or lower the minimum.",
         tasks(bounds.upper),
         bounds.lower
     )
@@ -142,9 +142,7 @@ pub fn dependency_lines(of: &Dependency, given_up: Option<&Timestamp>, now: Opti
         lines.push(if is_ill { ill(of, now) } else { undecided(other) });
     }
     lines.extend(match of.start_timeout {
-        Some(seconds) => {
-            Some(format!("It waits no longer than {seconds} s from the start of {other} on (startTimeout)."))
-        }
+        Some(seconds) => Some(format!("The wait times out {seconds} s after {other} starts (startTimeout).")),
         // Most come to it soon.
         None if !is_ill => None,
         None => {

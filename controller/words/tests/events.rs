@@ -60,7 +60,7 @@ fn each_change_is_one_line() {
         task 0123456789ab  ACTIVATING  app RUNNING, sidecar PENDING  web
         task 0123456789ab  RUNNING  web
         task 0123456789ab  RUNNING, told to stop  web
-        task 0123456789ab  STOPPED  app exited with 127 (there is no such command)  web"#]]
+        task 0123456789ab  STOPPED  app exited with code 127 (command not found)  web"#]]
     .assert_eq(&told.iter().map(|told| told.line(usize::MAX)).collect::<Vec<_>>().join("\n"));
     // On a narrow terminal the code is there, and something of the name.
     assert_eq!(

@@ -36,7 +36,7 @@ fn a_crash_has_its_code_and_its_last_words() {
             The last task that failed was 0123456789ab, 12 s ago.
               Task definition: web:3
               Essential container in task exited.
-              Container app exited with 127 (there is no such command).
+              Container app exited with code 127 (command not found).
               The last lines of its log:
                 1
                 2
@@ -119,7 +119,7 @@ fn a_service_that_runs_what_was_there_before_says_so() {
     };
     assert_eq!(
         answer("ecs-svc/1").as_deref(),
-        Some("The deployment of web:3 was given up; the service is back at web:2.")
+        Some("The deployment of web:3 was abandoned; the service is back at web:2.")
     );
     assert_eq!(answer("ecs-svc/2"), None);
 }
@@ -180,7 +180,7 @@ fn a_task_that_somebody_ran_says_the_same_of_itself() {
     expect![[r#"
           Task definition: web:3
           Essential container in task exited.
-          Container app exited with 2.
+          Container app exited with code 2.
         Try:
           drydock task explain 0123456789ab"#]]
     .assert_eq(&lines("Essential container in task exited", json!({"name": "app", "exitCode": 2})));
@@ -247,7 +247,7 @@ fn what_a_container_waited_for_in_vain_is_to_blame() {
         The last task that failed was 0123456789ab.
           Task definition: web:3
           CannotStartContainerError: dependency app of container sidecar exited with code 3.
-          Container app exited with 3.
+          Container app exited with code 3.
         app exited with code 3"#]]
     .assert_eq(&told("exited with code 3", json!({"name": "app", "runtimeId": "1", "exitCode": 3})));
     let never = json!({"name": "app", "image": "app:9", "reason": "CannotPullContainerError: no such host"});
@@ -310,7 +310,7 @@ fn a_long_name_leaves_the_exit_code_at_the_beginning() {
     let name = Some("a-very-long-container-name-of-forty-char".to_owned());
     let container = drydock_proto::ecs::Container { name, exit_code: Some(3), ..Default::default() };
     let told = in_short("Essential container in task exited", &[container]);
-    assert_eq!(told, "exited with 3 in container a-very-long-container-name-of-forty-char");
+    assert_eq!(told, "exited with code 3 in container a-very-long-container-name-of-forty-char");
 }
 
 #[test]

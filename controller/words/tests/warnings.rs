@@ -35,7 +35,7 @@ fn a_steady_service_is_told_each_missing_rule_and_recorded_dependency() {
         "recordedDependencies": [{ "resource": database, "source": "the variable DB" }] }));
     expect![[r#"
         service api: ACTIVE, 2 desired, 2 running, 0 pending
-        It is in steady state, but may not work.
+        The service is in steady state, but may not work.
         Warnings:
         - It can't be reached by load balancer shop: security group shop-api (sg-1) has no rule for TCP port 80 from shop-alb (sg-2) or 10.0.0.1.
         - It can't be reached by service front: security group shop-api (sg-1) has no rule for TCP port 80 from sg-3.
@@ -61,7 +61,7 @@ fn failing_health_checks_are_trouble_from_the_start_and_name_the_rule() {
     ];
     expect![[r#"
         has 2 tasks failing the health check of target group api: Request timed out
-        isn't well: 2 tasks failing health checks within the grace period, which ends in 30 s
+        is unhealthy: 2 tasks failing health checks within the grace period, which ends in 30 s
         is failing: failed the health check of target group api: security group shop-api (sg-1) has no rule for TCP port 80 from shop-alb (sg-2) or 10.0.0.1
     "#]]
     .assert_eq(&cases.map(|case| trouble::of(&api(case)).unwrap_or_default() + "\n").concat());

@@ -238,7 +238,7 @@ impl Wanted {
         let address = self.address.map(|address| address.to_string()).unwrap_or_default();
         match error.kind() {
             ErrorKind::PermissionDenied => format!(
-                "port {port} needs a right that this process lacks; `sudo sysctl net.ipv4.ip_unprivileged_port_start={port}` gives it to \
+                "port {port} needs root; `sudo sysctl net.ipv4.ip_unprivileged_port_start={port}` opens the port to \
                  all programs"
             ),
             ErrorKind::AddrInUse => {

@@ -70,7 +70,7 @@ impl Answers {
     }
 
     async fn made(&self, channel: &Channel, query: LogQuery) -> Result<LogAnswer, String> {
-        let store = self.store.clone().ok_or("this container instance is pretended as a whole: it keeps no logs")?;
+        let store = self.store.clone().ok_or("this container instance is fully simulated and keeps no logs")?;
         let LogQuery { query_id, group_arn, query } = query;
         let query = query.ok_or("a newer controller asks what this agent doesn't know")?;
         let events = match &query {

@@ -50,7 +50,8 @@ async fn an_image_that_cannot_be_pulled_is_rolled_back() -> Result<()> {
         format!("(service web) (deployment {first}) deployment completed."),
     ];
     says(&cluster, &["service", "events", SERVICE], &texts.each_ref().map(String::as_str)).await?;
-    says(&cluster, &["service", "explain", SERVICE], &["of web:1: COMPLETED", "It is in steady state"]).await?;
+    says(&cluster, &["service", "explain", SERVICE], &["of web:1: COMPLETED", "The service is in steady state"])
+        .await?;
 
     // One task after the other was to find the image: three tries.
     let failed = wait::until("what failed is STOPPED", SETTLE_MAX, async || {

@@ -92,7 +92,7 @@ async fn a_good_deployment_passes() -> Result<()> {
     let project = Project::new(&json!({}))?;
     let ran = Run::of(&mut project.ci(&["--image", "app=shop:2", "--get", "shop_web:8080/health=200"]))?;
     ensure!(ran.code == 0, "{ran:?}");
-    let verdict = "passed: 3 of 3 checks hold after ";
+    let verdict = "passed: 3 of 3 checks passed after ";
     holds(&ran.stdout, &["passed  shop_web: its tasks are healthy", "registered web:2", verdict])?;
     let counts = "tests=\"3\" failures=\"0\" errors=\"0\" skipped=\"0\"";
     let case = "classname=\"shop_web\" name=\"GET :8080/health is answered with 200\"";
@@ -119,7 +119,7 @@ async fn what_needs_an_account_is_replaced_or_left_out() -> Result<()> {
     let ran = Run::of(&mut project.ci(&["--start-image", "app=shop:1", "--summary", "reports/new/page.md"]))?;
     ensure!(ran.code == 0, "{ran:?}");
     holds(&ran.stdout, &["the secret TOKEN of app", "launchType FARGATE", "left out serviceConnectConfiguration"])?;
-    holds(&project.read("reports/new/page.md")?, &["passed: 1 of 1 checks hold"])
+    holds(&project.read("reports/new/page.md")?, &["passed: 1 of 1 checks passed"])
 }
 
 /// What `aws ecs describe-…` wrote of an application in another region and cluster.
@@ -173,7 +173,7 @@ async fn a_broken_deployment_fails_with_its_reason() -> Result<()> {
     let why = ["Health checks failed with these codes: [404]", "The last lines of its log:", "app: line"];
     holds(
         &ran.stdout,
-        &["FAILED  shop_web: its new image takes the place of the old one", "failed: 1 of 3 checks hold"],
+        &["FAILED  shop_web: its new image takes the place of the old one", "failed: 1 of 3 checks passed"],
     )?;
     holds(&ran.stdout, &why)?;
     let cause = format!("a task failed: failed the health check of target group ci-0-0: {}", why[0]);
@@ -214,7 +214,7 @@ async fn a_task_that_answers_and_then_crashes_fails_the_run() -> Result<()> {
     let project = Project::new(&json!({ "drydock.sim/run-for-ms": "15000", "drydock.sim/exit-code": "7" }))?;
     let ran = Run::of(&mut project.ci(&["--get", "shop_web:8080/health=200", "--healthy-after", "90s"]))?;
     ensure!(ran.code == FAILED, "{ran:?}");
-    holds(&ran.stdout, &["exited with 7"])
+    holds(&ran.stdout, &["exited with code 7"])
 }
 
 #[tokio::test(flavor = "multi_thread")]

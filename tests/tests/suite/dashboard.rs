@@ -129,7 +129,7 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
 
     // It stays under way for as long as anybody looks.
     deploy(&ecs, "shop:2", &json!({ "drydock.sim/start-ms": "170000" })).await?;
-    let moving = ["3 old, running", "new, starting", "minimum 3", "maximum 9", "counted 0 of 3", "It fails unless"];
+    let moving = ["3 old, running", "new, starting", "minimum 3", "maximum 9", "counted 0 of 3"];
     browser.shows("#deployment", &moving).await?;
     let difference = "containerDefinitions[app].image shop:1 → shop:2";
     its_command_shows(&mut browser, &cluster, &[difference, &url, "100 %", unused], "registeredAt").await?;
@@ -141,10 +141,10 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
 
     let crashes = json!({ "drydock.sim/run-for-ms": "50", "drydock.sim/exit-code": "3" });
     deploy(&ecs, "shop:3", &crashes).await?;
-    browser.shows("h1", &["web ", "app exited with 3"]).await?;
+    browser.shows("h1", &["web ", "app exited with code 3"]).await?;
     browser.shows("#failure", &["app: exits with code 3"]).await?;
     tour(&mut browser, &site, "failing", ["exits with code 3", "has started", "app: exits with code 3"]).await?;
-    browser.shows("h1", &["stopped because: app exited with 3"]).await?;
+    browser.shows("h1", &["stopped because: app exited with code 3"]).await?;
     its_command_shows(&mut browser, &cluster, &["started from shop", "Placed", "Starting", "shop:3"], "shop:1").await?;
     browser.go_by(&["l"]).await?;
     browser.go_by(&["/", "e", "x", "i", "t", "Enter"]).await?;
@@ -159,7 +159,7 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
     browser.open(&format!("{site}/?text=we")).await?;
     its_command_shows(&mut browser, &cluster, &["app: exits with code 3"], "error").await?;
     browser.open(&format!("{site}/_drydock/events?service=web&text=exited")).await?;
-    its_command_shows(&mut browser, &cluster, &["failed: app exited with 3"], "has started").await?;
+    its_command_shows(&mut browser, &cluster, &["failed: app exited with code 3"], "has started").await?;
     hostile_texts_and_no_place(&mut browser, &ecs, &site).await?;
     browser.open(&format!("{site}/_drydock/fleet?zone=us-east-1a")).await?;
     its_command_shows(&mut browser, &cluster, &["us-east-1a", "too few CPU units left"], "us-east-1c").await?;

@@ -30,10 +30,10 @@ async fn a_task_without_a_place_is_explained_by_any_controller() -> Result<()> {
     ecs.create_service("big", "big:1", 3).await?;
     let parts = [
         "service big: ACTIVE, 3 desired, 2 running, 0 pending",
-        "No instance takes 1 task. Tried again when one has room, or in ",
+        "No instance takes 1 task. Retrying when there is room, or in ",
         "2 of 2 instances ruled out by RESOURCE:CPU",
         "3000 CPU units needed, 1096 left",
-        "It fails unless this stage is over in",
+        "of big:1: IN_PROGRESS",
     ];
     says(&cluster, &["service", "explain", "big"], &parts).await?;
     for address in cluster.addresses() {
@@ -56,7 +56,7 @@ async fn a_task_without_a_place_is_explained_by_any_controller() -> Result<()> {
 
     let ran = cluster.command(&["service", "scale", "big", "2", "--wait"])?;
     assert!(ran.code == 0, "{}", ran.stderr);
-    says(&cluster, &["service", "explain", "big"], &["COMPLETED", "It is in steady state"]).await?;
+    says(&cluster, &["service", "explain", "big"], &["COMPLETED", "The service is in steady state"]).await?;
     cluster.finish().await
 }
 
@@ -71,8 +71,13 @@ async fn each_end_of_a_task_has_somebody_who_decided_it() -> Result<()> {
 
     let ended = ecs.run("ends", 1).await?[0].task_arn().to_owned();
     ecs.reaches(&ended, "STOPPED").await?;
-    let parts =
-        ["STOPPED", "An essential container ended", "EssentialContainerExited", "main exited with 3", "remembered"];
+    let parts = [
+        "STOPPED",
+        "An essential container ended",
+        "EssentialContainerExited",
+        "main exited with code 3",
+        "remembered",
+    ];
     says(&cluster, &["task", "explain", &ended], &parts).await?;
 
     let broken = ecs.run("broken", 1).await?[0].task_arn().to_owned();
@@ -98,7 +103,7 @@ async fn each_end_of_a_task_has_somebody_who_decided_it() -> Result<()> {
     says(&cluster, &["task", "explain", &second], &["Its service had one task too many"]).await?;
 
     ecs.create_service("never", "broken:1", 1).await?;
-    says(&cluster, &["service", "explain", "never"], &["Tasks fail to start", "the next one starts in"]).await?;
+    says(&cluster, &["service", "explain", "never"], &["Tasks fail to start", "The next attempt is in"]).await?;
     cluster.finish().await
 }
 
@@ -136,7 +141,7 @@ async fn a_wait_that_fails_says_why() -> Result<()> {
     for (family, parts) in [
         (
             "crash",
-            ["Container main exited with 127 (there is no such command).", "The last lines of its log:", "main: line"],
+            ["Container main exited with code 127 (command not found).", "The last lines of its log:", "main: line"],
         ),
         ("gone", ["no such host", "Container main never ran; its image is image.", "drydock task explain "]),
     ] {
@@ -147,13 +152,13 @@ async fn a_wait_that_fails_says_why() -> Result<()> {
         }
         says(&cluster, &["service", "describe", family], &parts).await?;
         let ran = cluster.command(&["service", "explain", family])?;
-        assert!(!ran.stdout.contains("the next one starts"), "nothing does: {}", ran.stdout);
+        assert!(!ran.stdout.contains("The next attempt"), "nothing does: {}", ran.stdout);
     }
     // Without a breaker it may never end: a log is told meanwhile.
     let command = cluster.client(&["service", "create", "again", "-t", "crash", "--circuit-breaker", "off", "--wait"]);
     let waiting = drydock_tests::process::Process::start("wait", command, &cluster.folder().join("wait.log"))?;
     drydock_tests::wait::holds("it says why", drydock_tests::ecs_client::SETTLE_MAX, async || {
-        anyhow::ensure!(waiting.output().contains("exited with 127"), "{}", waiting.output());
+        anyhow::ensure!(waiting.output().contains("exited with code 127"), "{}", waiting.output());
         Ok(())
     })
     .await?;

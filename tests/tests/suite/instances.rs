@@ -97,7 +97,7 @@ async fn an_instance_that_drains_is_emptied_within_the_bounds() -> Result<()> {
     run(&cluster, &["container-instance", "drain", &drained])?;
     let parts = [
         "2 tasks on instances that take no tasks any more, until others are healthy.",
-        "2 tasks may not start (maximumPercent: 6 tasks, minimumHealthyPercent: 6).",
+        "2 tasks can't start (maximumPercent: 6 tasks, minimumHealthyPercent: 6).",
     ];
     says(&cluster, &["service", "explain", SERVICE], &parts).await?;
     assert_eq!(identities(&ecs.tasks_of(SERVICE).await?), before);
@@ -121,7 +121,7 @@ async fn an_instance_that_drains_is_emptied_within_the_bounds() -> Result<()> {
     let shown: serde_json::Value = serde_json::from_str(&shown).with_context(|| shown.clone())?;
     let instance = &shown["containerInstances"][0];
     assert_eq!((&instance["status"], &instance["runningTasksCount"]), (&"DRAINING".into(), &0.into()), "{shown:#}");
-    says(&cluster, &["service", "explain", SERVICE], &["It is in steady state"]).await?;
+    says(&cluster, &["service", "explain", SERVICE], &["The service is in steady state"]).await?;
     cluster.finish().await
 }
 

@@ -24,7 +24,7 @@ pub(super) async fn try_on(up: &Up, home: &Path, cluster: &str, wrong_group: &Va
     // The commands have to find the region and the cluster by the name of the service.
     wait::holds("the service is steady", WAIT, async || {
         let explained = up.drydock(&["service", "explain", "api"])?;
-        ensure!(explained.contains("It is in steady state"), "{explained}");
+        ensure!(explained.contains("The service is in steady state"), "{explained}");
         Ok(())
     })
     .await?;

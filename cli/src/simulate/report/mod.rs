@@ -30,7 +30,7 @@ pub(super) fn page(record: &Record, waits: &[WaitedFor], story: &[Told]) -> Stri
     let frame = Frame::new(from, until, marks(record));
     let mut body = format!(
         "<header><h1>{title}</h1><p>A rehearsal by Drydock: {} of virtual time, seed {}. The control plane is the real one; \
-         machines, containers and time are pretended.</p></header>",
+         machines, containers and time are simulated.</p></header>",
         clock(record.until),
         record.seed,
     );

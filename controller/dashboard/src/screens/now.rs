@@ -112,7 +112,7 @@ impl Now {
                 @for region in regions {
                     @let there = Address { region: region.clone(), ..Address::default() };
                     a href=(there.href()) aria-current=[(*region == address.region).then_some("page")] {
-                        (region) @if self.troubled_regions.contains(region) { " " span .bad { "(not well)" } }
+                        (region) @if self.troubled_regions.contains(region) { " " span .bad { "(unhealthy)" } }
                     }
                 }
             }
@@ -194,7 +194,7 @@ impl Now {
         );
         for one in beside.status.controllers.iter().filter(|one| !is_well(one)) {
             let why =
-                if one.reachable { format!(" isn't well: {}", one.trouble) } else { " doesn't answer".to_owned() };
+                if one.reachable { format!(" is unhealthy: {}", one.trouble) } else { " doesn't answer".to_owned() };
             wrong.push(plain(format!("Controller {}{why}", one.name)));
         }
         let without_edge = beside.machines_without_edge.iter();
@@ -231,7 +231,7 @@ impl Now {
             section #failures {
                 h2 { "Last failures" }
                 table {
-                    (head(&["When", "Of", "Task", "Exit code", "Why, and its last log line"]))
+                    (head(&["When", "Service", "Task", "Exit code", "Why, and its last log line"]))
                     tbody { @for (failure, all) in &self.failures { @if let Some(task) = &failure.task {
                         @let service = task.group().strip_prefix("service:");
                         @let place = Place::of(task.task_arn(), &self.region);
@@ -285,8 +285,8 @@ impl Now {
         let place = Place { region: &service.region, cluster: &service.cluster };
         let answer = self.explained.iter().find(|answer| placed(answer, &self.region) == (place, &*service.name));
         let (class, state) = match answer {
-            Some(answer) if trouble::of(answer).is_some() => ("bad", "not well"),
-            _ if service.has_warnings => ("bad", "not well"),
+            Some(answer) if trouble::of(answer).is_some() => ("bad", "unhealthy"),
+            _ if service.has_warnings => ("bad", "unhealthy"),
             Some(answer) if trouble::is_deploying(answer) => ("moving", "deploying"),
             _ if service.is_steady => ("good", "steady"),
             _ => ("moving", "changing"),
@@ -349,7 +349,7 @@ fn deployment(answer: &ExplainServiceResponse, own_region: &str) -> Markup {
         div .card id={ "deploying-" (place.id()) "/" (name) } {
             h3 {
                 (place.service_link(name))
-                @if let Some(deployment) = &answer.deployment { " goes to " (deployment.task_definition) }
+                @if let Some(deployment) = &answer.deployment { " is deploying " (deployment.task_definition) }
             }
             p { (new) @if new <= desired { " of " (desired) } " new tasks run" @if old > 0 { ", and " (old) " of the old ones" } "." }
             (bars(desired, &[("new", 0, new)]))

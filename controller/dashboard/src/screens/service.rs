@@ -173,7 +173,7 @@ impl Service {
                     }
                     @if let Some(line) = given_up(answer) { p { (line) } }
                     @if !waits.is_empty() {
-                        h3 { @if answer.steady { "Worth knowing" } @else { "It waits" } }
+                        h3 { @if answer.steady { "Worth knowing" } @else { "Waiting for" } }
                         (sentences(waits.iter().map(String::as_str)))
                     }
                 }

@@ -62,7 +62,7 @@ impl Task {
             }
             div #beside .beside {
                 div {
-                    section #story { h2 { "How it stands" } (sentences(task_text(&self.explained).lines().map(str::trim_start))) }
+                    section #story { h2 { "Status" } (sentences(task_text(&self.explained).lines().map(str::trim_start))) }
                     (steps(&task, self.explained.now.as_ref()))
                     (containers(&task))
                     (tags(&self.tags))
@@ -109,7 +109,7 @@ fn steps(task: &ecs::Task, now: Option<&Timestamp>) -> Markup {
     };
     html! {
         section #steps {
-            h2 { "Line of time" }
+            h2 { "Timeline" }
             table .steps {
                 (head(&["Step", "Began", "Took"]))
                 tbody {

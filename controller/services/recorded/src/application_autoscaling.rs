@@ -74,7 +74,7 @@ pub(super) const TABLE: Table = Table {
                  scalable dimension: {ScalableDimension}, scheduled action name: {ScheduledActionName}",
             ),
             of: Some(TARGET),
-            promises: "its time passes without it",
+            promises: "the action never runs",
             ..Kind::PLAIN
         },
     ],

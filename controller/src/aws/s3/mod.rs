@@ -91,7 +91,7 @@ pub(super) async fn answer(port: &Port, request: Request) -> Response {
         None if is_form(&head.method, &head.headers) => {
             Err(refused("NotImplemented", "Uploads through a form (presigned POST) aren't supported: presign a PUT."))
         }
-        None => Err(refused("NotImplemented", "This operation isn't supported: Drydock has a part of S3 only.")),
+        None => Err(refused("NotImplemented", "This operation isn't supported: Drydock implements only part of S3.")),
     };
     let counted = found.and_then(|(service, operation)| service.name_of(operation)).unwrap_or(UNKNOWN);
     let exception = answered.as_ref().err().map(Failure::exception);

@@ -73,7 +73,7 @@ pub(super) const TABLE: Table = Table {
             }"#,
             missing: (INVALID, "Scheduled Update Group Action name not found - no such action: {key}"),
             of: Some(GROUP),
-            promises: "its time passes without it",
+            promises: "the action never runs",
             ..Kind::PLAIN
         },
         Kind {

@@ -145,7 +145,7 @@ pub(super) const TABLE: Table = Table {
 };
 
 fn unsupported(what: &str) -> AwsError {
-    refused("NotImplemented", format!("{what} isn't supported: Drydock has a part of S3 only."))
+    refused("NotImplemented", format!("{what} isn't supported: Drydock implements only part of S3."))
 }
 
 /// The blobs of all objects, and of the parts that are to become some.
