@@ -22,7 +22,7 @@ def names(cell):
 def verdict_of(is_refused, values, note):
     if is_refused:
         return "partly" if values else "refused"
-    return "kept" if note.startswith("Kept") else "obeyed"
+    return "kept" if note.startswith("Stored only") else "obeyed"
 
 
 def read_page():
@@ -45,7 +45,7 @@ def read_page():
                 for name, values in re.findall(r"`(\w+)`([^,]*)", cells[0]):
                     for section in names(cells[1]):
                         verdicts.setdefault(section, {})[name] = verdict_of(columns[0] == "refused", values, cells[2])
-            elif columns == ["why", "members"]:
+            elif columns == ["why", "fields"]:
                 for name in names(cells[1]):
                     shape, member = name.split(".")
                     absent.setdefault(shape, set()).add(member)

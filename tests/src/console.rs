@@ -2,7 +2,7 @@
 //! that end in `\` or stand between single quotes, and what follows is its output.
 
 /// Pages whose commands the suite `documents` runs, from the first to the last, against a cluster of their own.
-pub const PAGES_RUN: [&str; 12] = [
+pub const PAGES_RUN: [&str; 13] = [
     "README.md",
     "docs/ci.md",
     "docs/cli.md",
@@ -15,6 +15,7 @@ pub const PAGES_RUN: [&str; 12] = [
     "docs/simulator.md",
     "docs/secrets.md",
     "docs/testing.md",
+    "docs/tutorial.md",
 ];
 
 /// Commands that it doesn't run, by how they begin, each with the reason.

@@ -4,7 +4,7 @@
 //!
 //! **A page** lists operations in paragraphs that begin with `Operations:`. Its tables are of two kinds. `| refused | of | because |`
 //! has members with the operations or shapes that they are of; words behind a member say which of its values are refused.
-//! `| member | of | |` has a note, which begins with `Refused`, `Kept` or `Ignored` where the member isn't obeyed.
+//! `| field | of | |` has a note, which begins with `Refused`, `Stored only` or `Ignored` where the member isn't obeyed.
 //!
 //! **Members without a row** do what they do in AWS. `tests/obeyed` lists them, an operation or shape a line, so that a new
 //! member is in neither place until somebody has decided.
@@ -110,8 +110,8 @@ fn read_table(paragraph: &str, told: &mut Told) {
     let head = rows.next().unwrap_or_default();
     let is_refused = match head.as_slice() {
         ["refused", "of", "because"] => true,
-        ["member", "of", ""] => false,
-        ["refused" | "member", ..] => panic!("another table than this test reads: {head:?}"),
+        ["field", "of", ""] => false,
+        ["refused" | "field", ..] => panic!("another table than this test reads: {head:?}"),
         _ => return,
     };
     for row in rows.skip(1) {
@@ -123,7 +123,7 @@ fn read_table(paragraph: &str, told: &mut Told) {
                 _ if is_refused && values.is_empty() => Verdict::Refused,
                 _ if is_refused => Verdict::Partly,
                 Some("Refused") => Verdict::Refused,
-                Some("Kept" | "Ignored") => Verdict::Kept,
+                Some("Stored" | "Ignored") => Verdict::Kept,
                 _ => Verdict::Obeyed,
             };
             sections.split(", ").for_each(|section| told.add(section, name, verdict, note));

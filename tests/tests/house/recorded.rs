@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use drydock_services::ALL;
 use drydock_tests::workspace;
 
-const RESOURCES: &str = "| service | resource | verdict | what to expect |\n|---|---|---|---|\n";
+const RESOURCES: &str = "| service | resource | status | what to expect |\n|---|---|---|---|\n";
 const OPERATIONS: &str = "| service | operations |\n|---|---|\n";
 
 /// The page with one of its tables as it should be.
@@ -23,7 +23,7 @@ fn every_recorded_resource_is_told() {
     let (mut resources, mut all) = (String::new(), String::new());
     for service in ALL.tables() {
         for kind in service.kinds {
-            let verdict = if kind.acts { "acts" } else { "recorded" };
+            let verdict = if kind.acts { "works" } else { "recorded" };
             let _ = writeln!(resources, "| {} | {} | {verdict} | {} |", service.title, kind.name, kind.promises);
         }
         let names: Vec<&str> = service.public_operations().map(|operation| operation.name).collect();
