@@ -26,9 +26,9 @@ const OLD_AGENT: &str = "AGENT_VERSION";
 
 /// Explains what is in one version of the state.
 pub(crate) struct Explainer<'a> {
-    state: &'a State,
+    pub(crate) state: &'a State,
     index: u64,
-    scope: &'a Scope,
+    pub(crate) scope: &'a Scope,
     now: Millis,
 }
 

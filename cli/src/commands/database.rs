@@ -60,6 +60,7 @@ struct Database {
     host: String,
     task: String,
     problem: String,
+    unhealthy: bool,
     needs_password: bool,
 }
 
@@ -93,10 +94,8 @@ async fn fetch(context: &Context) -> Result<(Value, Vec<Database>), Failure> {
 /// Warns about each database or cache that should answer but doesn't. Controllers of earlier releases can't be asked.
 pub async fn warn(context: &Context) {
     let (_, all) = fetch(context).await.unwrap_or_default();
-    for Database { name, engine, status, problem, .. } in all {
-        if !problem.is_empty() && !["recorded", "stopped", "available"].contains(&&*status) {
-            context.screen.note(&format!("warning: {engine}/{name} has the status {status}. {problem}"));
-        }
+    for Database { name, engine, status, problem, .. } in all.iter().filter(|one| one.unhealthy) {
+        context.screen.note(&format!("warning: {engine}/{name} has the status {status}. {problem}"));
     }
 }
 

@@ -4,6 +4,8 @@
 pub const VALUE_BYTES_MAX: usize = 1_024;
 /// Services in the table of *Now*: first those that aren't well.
 pub const SERVICES_MAX: usize = 50;
+/// Databases and caches on *Now*, unhealthy ones first.
+pub const DATABASES_MAX: usize = 20;
 /// Services that are asked why they aren't steady, for one page: first those with failures, then those that lack tasks.
 pub const EXPLAINED_MAX: usize = 12;
 /// Services and families whose last failure *Now* shows.

@@ -1,5 +1,6 @@
 //! What pages say: each screen as a snapshot, the first sentence, and that users' texts stay texts.
 
+use drydock_dashboard::screens::databases::Database;
 use drydock_dashboard::screens::now::Now;
 use drydock_dashboard::screens::service::Service;
 use drydock_dashboard::screens::{Phase, Square, Squares};
@@ -182,4 +183,16 @@ fn a_service_of_another_region_that_depends_on_a_recorded_resource_is_not_well()
     assert!(inside(&one, "verdict").starts_with("All is well in us-east-1: "), "{one}");
     assert!(one.contains(r#"<a href="/?region=">All regions</a>"#), "{one}");
     assert!(one.contains(r#"eu-west-1 <span class="bad">(unhealthy)</span>"#), "{one}");
+}
+
+#[test]
+fn a_failed_database_is_the_headline_even_behind_many_healthy_databases() {
+    let mut all = vec![json!({ "name": "other", "status": "available" }); 30];
+    all.push(
+        json!({ "name": "shop", "engine": "mysql", "status": "failed", "problem": "No data.", "unhealthy": true }),
+    );
+    let now = Now { databases: Database::all_in(&json!({ "databases": all })), ..Now::default() };
+    let html = Page::of(&Address::default(), &View::Now(Box::new(now)), &Beside::default()).changing;
+    assert_eq!(inside(&html, "verdict"), "mysql/shop has the status failed.");
+    assert!(html.contains("No data.") && html.contains("11 more databases"), "{html}");
 }

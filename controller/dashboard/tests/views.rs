@@ -1,5 +1,6 @@
 //! A view of each screen, of a service whose deployment fails. Every text that a user could have chosen is the same one.
 
+use drydock_dashboard::screens::databases::Database;
 use drydock_dashboard::screens::events::{Bar, Event, Events, Lane};
 use drydock_dashboard::screens::fleet::{Fleet, Machine, Room, Zone};
 use drydock_dashboard::screens::logs::Stream;
@@ -74,6 +75,10 @@ fn now(text: &str) -> Now {
         services: vec![Brief { cluster, name: text.to_owned(), definition, desired: 3, tasks, ..Brief::default() }],
         matching: 4,
         all_services: 4,
+        databases: Database::all_in(
+            &json!({ "databases": [{ "name": text, "region": "us-east-1", "engine": "postgres",
+            "status": "available", "endpoint": text, "task": "1", "problem": text }] }),
+        ),
         failures: vec![(failing(text).last_failure.unwrap(), 2)],
         ..Now::default()
     }

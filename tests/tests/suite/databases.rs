@@ -131,6 +131,8 @@ async fn keeps_its_data(engine: &str, script: &str) -> Result<()> {
     becomes(&cluster, "shop", "failed").await?;
     assert!(!data.exists());
     crate::says(&cluster, &["status"], &["Its data is missing"]).await?;
+    let page = crate::guests::first_page(&cluster.controllers[0].aws_address).await?;
+    assert!(page.contains("shop has the status failed") && page.contains("Its data is missing"), "{page}");
     std::fs::rename(&aside, &data)?;
     assert_eq!(read(&host(&cluster, "shop").await?, "another-password")?, "book");
 

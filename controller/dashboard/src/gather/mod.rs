@@ -38,6 +38,9 @@ pub trait Explains {
     /// # Errors
     /// There is no such task.
     fn of_task(&self, scope: &Scope, cluster: &str, task: &str) -> Result<ExplainTaskResponse, AwsError>;
+
+    /// The response of ListDatabases.
+    fn databases(&self) -> serde_json::Value;
 }
 
 /// What there is to see.

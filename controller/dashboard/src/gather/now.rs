@@ -16,6 +16,7 @@ use crate::address::Address;
 use crate::limits::{FAILURE_COUNTS_MS, FAILURES_MAX, SERVICES_MAX};
 use crate::page::Refusal;
 use crate::parts::count;
+use crate::screens::databases::Database;
 use crate::screens::now::{Brief, Now};
 
 pub(super) fn now(sight: &PageContext<'_>, address: &Address) -> Result<Now, Refusal> {
@@ -59,6 +60,9 @@ fn filtered(sight: &PageContext<'_>, address: &Address) -> Result<Now, Refusal> 
         is_steady: row.progress.steady,
         has_warnings: concerns.warned.contains(&row.key),
     });
+    // Databases belong to a region, but to no cluster.
+    let mut databases = Database::all_in(&sight.explains.databases());
+    databases.retain(|one| address.cluster.is_empty() && (address.region.is_empty() || one.region == address.region));
     Ok(Now {
         now: timestamp(sight.now),
         region: sight.scope.region.clone(),
@@ -69,6 +73,7 @@ fn filtered(sight: &PageContext<'_>, address: &Address) -> Result<Now, Refusal> 
         services: briefs.collect(),
         matching: services.len(),
         all_services,
+        databases,
         running: clusters.iter().map(|cluster| state.cluster_counts(cluster.id).tasks.running).sum(),
         waiting: clusters.iter().map(|cluster| state.waiting_count(cluster.id)).sum(),
         machines: count(machines.len()),

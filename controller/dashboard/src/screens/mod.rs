@@ -1,5 +1,6 @@
 //! The screens: for each, what it shows as plain data, and its HTML. None of them reads the state.
 
+pub mod databases;
 mod deployment;
 pub mod events;
 pub mod fleet;

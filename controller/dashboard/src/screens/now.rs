@@ -11,8 +11,9 @@ use drydock_words::warnings;
 use maud::{Markup, html};
 use prost_types::Timestamp;
 
+use super::databases::{self, Database};
 use crate::address::{Address, Screen, cluster_in, region_in};
-use crate::limits::COMMANDS_MAX;
+use crate::limits::{COMMANDS_MAX, DATABASES_MAX};
 use crate::logs::Wish;
 use crate::page::Beside;
 use crate::parts::{self, Place, ago, bars, count, excerpt, head, more, printable, sentences};
@@ -43,6 +44,8 @@ pub struct Now {
     pub matching: usize,
     /// All services.
     pub all_services: u32,
+    /// The databases and caches, unhealthy ones first.
+    pub databases: Vec<Database>,
     /// Tasks that run.
     pub running: u32,
     /// Tasks that wait for a machine.
@@ -97,10 +100,15 @@ pub(crate) fn placed<'a>(answer: &'a ExplainServiceResponse, own: &str) -> (Plac
 }
 
 impl Now {
-    /// The regions of the services that it shows as not well.
+    fn unhealthy_databases(&self) -> impl Iterator<Item = &Database> {
+        self.databases.iter().filter(|database| database.is_unhealthy)
+    }
+
+    /// The regions of the unhealthy services, databases and caches.
     pub(crate) fn regions_in_trouble(&self) -> BTreeSet<String> {
         let wrong = self.explained.iter().filter(|answer| trouble::of(answer).is_some());
-        wrong.filter_map(|answer| answer.service.as_ref()).map(|one| region_in(one.service_arn()).to_owned()).collect()
+        let regions = wrong.filter_map(|answer| answer.service.as_ref()).map(|one| region_in(one.service_arn()));
+        regions.chain(self.unhealthy_databases().map(|database| &*database.region)).map(str::to_owned).collect()
     }
 
     /// Leads to the page of all regions, and to that of each. The first of `regions` is that of the controllers.
@@ -144,6 +152,7 @@ impl Now {
             }
             @if !self.failures.is_empty() { (self.last_failures(beside)) }
             (self.table(address))
+            @if !self.databases.is_empty() { (databases::table(&self.databases, &self.region)) }
             (controllers(&beside.status))
         };
         (title, main)
@@ -169,6 +178,7 @@ impl Now {
             let words = format!("service list{}", parts::filter_option(&address.text));
             commands.extend(parts::in_each_cluster(&words, address, &self.clusters));
         }
+        commands.extend((!self.databases.is_empty()).then(|| parts::typed("database list", "")));
         parts::commands(&commands)
     }
 
@@ -176,6 +186,8 @@ impl Now {
         let plain = |what: String| Wrong { what, service: None, page: None };
         let mut wrong: Vec<Wrong<'_>> = Vec::new();
         wrong.extend(beside.is_leaderless.then(|| plain(LEADERLESS.to_owned())));
+        // A failed database comes before the services, because it is often the reason why they fail.
+        wrong.extend(self.unhealthy_databases().take(DATABASES_MAX).map(|database| plain(database.headline())));
         for answer in &self.explained {
             let (place, name) = placed(answer, &self.region);
             wrong.extend(trouble::of(answer).map(|why| Wrong {

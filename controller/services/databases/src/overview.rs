@@ -1,5 +1,7 @@
 //! Tells people which databases and caches run, and why the others don't. No write depends on this.
 
+use drydock_kit::State;
+use drydock_kit::managed::Workload;
 use drydock_kit::table::rows::set;
 use drydock_kit::table::template::{number, text, texts};
 use drydock_kit::table::{Answered, Described, Members, Records};
@@ -69,10 +71,25 @@ fn warning(resource: &Resource, records: &Records<'_>, row: &Members) -> Entry {
     entry
 }
 
-/// The databases and caches of all regions, for `drydock database`.
-pub(crate) fn list(asked: &Records<'_>, _: &Members) -> Answered {
-    let (state, mut found) = (asked.state, Vec::new());
-    for scope in state.scopes().filter(|scope| scope.account == asked.scope.account) {
+/// Whether something keeps a server from accepting connections. An ordinary start or restart doesn't count.
+fn is_unhealthy(state: &State, workload: &Workload) -> bool {
+    match workload.status(state) {
+        "available" | "stopped" => false,
+        "failed" => true,
+        _ => workload.failures > 0 || workload.instance(state).is_none_or(|host| !host.agent_connected),
+    }
+}
+
+/// ListDatabases.
+pub(crate) fn answer(asked: &Records<'_>, _: &Members) -> Answered {
+    Ok(list(asked.state, &asked.scope.account))
+}
+
+/// The databases and caches of all regions, for `drydock database` and the dashboard.
+#[must_use]
+pub fn list(state: &State, account: &str) -> Members {
+    let mut found = Vec::new();
+    for scope in state.scopes().filter(|scope| scope.account == account) {
         for resource in [&rds::INSTANCE, &rds::CLUSTER, &elasticache::CLUSTER, &elasticache::GROUP] {
             let records = resource.records(state, scope);
             for row in resource.all(state, scope).filter(|row| !is_member(resource, row)) {
@@ -91,10 +108,11 @@ pub(crate) fn list(asked: &Records<'_>, _: &Members) -> Answered {
                     "volume": running.map(|workload| &workload.volume).filter(|volume| !volume.is_empty()),
                     "image": workload.as_ref().map(|workload| &workload.image),
                     "problem": problem.as_deref().or(idle),
+                    "unhealthy": running.is_some_and(|workload| is_unhealthy(state, workload)),
                     "needsPassword": workload.is_none() && !row.contains_key("MasterUserSecret"),
                 })));
             }
         }
     }
-    Ok(set(json!({ "databases": found })))
+    set(json!({ "databases": found }))
 }

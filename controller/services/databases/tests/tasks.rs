@@ -113,3 +113,17 @@ fn a_database_returns_to_a_full_host_without_a_reservation() {
     assert_eq!(second.instance, first.instance);
     assert_eq!([first, second].map(|task| task.launch.needs.memory_mib), [512, 0]);
 }
+
+#[test]
+fn a_crash_makes_a_database_unhealthy_but_a_reboot_does_not() {
+    let is_unhealthy =
+        |site: &Site| drydock_databases::list(&site.0.state, &scope().account)["databases"][0]["unhealthy"] == true;
+    let mut site = Site::with_shop(json!({}));
+    site.shop("RebootDBInstance", json!({})).unwrap();
+    assert!(!is_unhealthy(&site));
+    site.settle();
+    site.end(&site.live()[0], 137, "killed");
+    assert!(is_unhealthy(&site));
+    site.settle();
+    assert!(!is_unhealthy(&site));
+}

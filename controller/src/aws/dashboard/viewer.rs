@@ -41,6 +41,10 @@ impl Explains for Explainer<'_> {
     fn of_task(&self, scope: &Scope, cluster: &str, task: &str) -> Result<ExplainTaskResponse, AwsError> {
         self.within(scope).task(&ExplainTaskRequest { cluster: cluster.to_owned(), task: task.to_owned() })
     }
+
+    fn databases(&self) -> serde_json::Value {
+        drydock_databases::list(self.state, &self.scope.account).into()
+    }
 }
 
 /// The region and account of a page.

@@ -238,7 +238,7 @@ pub(crate) const TABLE: Table = Table {
         Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "TagList": "{tags}" }"#),
         Operation::new("AddTagsToResource", Does::Tag, "", "{}"),
         Operation::new("RemoveTagsFromResource", Does::Untag, "", "{}"),
-        Operation::new(OVERVIEW, Does::Answer(overview::list), INSTANCE.kind, "").internal(),
+        Operation::new(OVERVIEW, Does::Answer(overview::answer), INSTANCE.kind, "").internal(),
         Operation::added(RUN_INSTANCE, atomic!(Owner::run, OF_INSTANCE), INSTANCE.kind, "")
             .forgets(FORGOTTEN)
             .internal(),
