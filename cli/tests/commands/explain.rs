@@ -109,7 +109,7 @@ fn every_wait_of_a_service_has_its_sentence() {
               The closest is fedcba987654: 512 CPU units needed, 256 left; 4096 MiB needed, and it has 2048 in all; port 80 taken; it lacks ecs.capability.x.
             - No instance takes 1 task. Retrying when there is room, or in 38 s.
               The cluster has no ACTIVE container instance.
-            - Tasks fail to start (consecutive failures: 3). The next attempt is in 38 s.
+            - Tasks fail to start (consecutive failures: 3). The next retry is in 38 s.
             - 2 tasks on the way to RUNNING.
             - 2 tasks RUNNING, not long enough to count as healthy; the next in 38 s.
             - 2 tasks RUNNING, waiting for a health check result.

@@ -136,7 +136,7 @@ fn status_begins_with_what_runs() {
             000000000000  connected  us-east-1b       13  1216/2048  6371/8035    book…ral-1
             000000000000  connected  us-east-1c       13  1216/2048  6371/8035    book…ral-1
 
-            controllers: 3 of 3 healthy, 3 agents connected; version 0.1.0; booksh…al-1-2 leads
+            controllers: 3 of 3 healthy, 3 agents connected; version 0.1.0; books…-1-2 leads
         "#]],
     );
 }
@@ -206,8 +206,8 @@ fn tasks_that_stopped_say_why() {
         &task::table(&tasks, room).fitted(room).render(false),
         &expect![[r#"
                     TASK  AGE  REASON                          TASK DEFINITION
-            000000100000  8d   app exited with code 127 (there is…  bookshop-produ…u-central-1:12
-            000000200000  8d   app exited with code 0               bookshop-produ…u-central-1:12
+            000000100000  8d   app exited with code 127 (com…  bookshop-produ…u-central-1:12
+            000000200000  8d   app exited with code 0          bookshop-produ…u-central-1:12
             000000300000  8d   app was UNHEALTHY               bookshop-produ…u-central-1:12
             000000400000  8d   Scaling activity                bookshop-produ…u-central-1:12
             000000500000  8d   CannotPullContainerError: no …  bookshop-produ…u-central-1:12
@@ -393,7 +393,7 @@ fn events() {
         &expect![[r#"
             17:57:58  task 0123456789ab  PENDING  bookshop-production-frontend-eu-central-1
             17:57:58  task 0123456789ab  RUNNING  bookshop-production-frontend-eu-central-1
-            17:57:58  task 0123456789ab  STOPPED  app exited with code 127 (th…  bookshop…ntral-1
+            17:57:58  task 0123456789ab  STOPPED  app exited with 127 (co…  bookshop…ntral-1
             17:57:58  task 0123456789ab  STOPPED  bookshop-production-frontend-eu-central-1
             17:57:58  task 0123456789ab  PROVISIONING  bookshop-productio…ntend-eu-central-1
             17:57:58  SERVICE_STEADY_STATE  bookshop-production-frontend-eu-central-1

@@ -46,7 +46,10 @@ impl Told {
         let length = |text: &str| text.chars().count();
         let gap = |text: &str| if text.is_empty() { 0 } else { GAP.len() };
         let left = room.saturating_sub(length(&self.what) + gap(&self.why) + gap(&self.of));
-        let why = fit::end(&self.why, left.saturating_sub(length(&self.of).min(NAME_MIN)).max(1));
+        let width = left.saturating_sub(length(&self.of).min(NAME_MIN)).max(1);
+        // An exit code that is cut short would read as another code, so a word makes room for it.
+        let is_tight = length(&self.why) > width;
+        let why = fit::end(&if is_tight { self.why.replace(" with code ", " with ") } else { self.why.clone() }, width);
         let of = fit::middle(&self.of, left.saturating_sub(length(&why)).max(1));
         let parts = [self.what.as_str(), &why, &of];
         fit::end(&parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(GAP), room)

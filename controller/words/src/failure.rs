@@ -139,7 +139,7 @@ fn container_line(task: &Task, container: &Container) -> String {
     }
 }
 
-/// How a container ended, where it has: `exited with 127 (there is no such command)`.
+/// How a container ended, where it has: `exited with code 127 (command not found)`.
 fn ended(container: &Container) -> Option<String> {
     if container.health_status() == HealthStatus::Unhealthy {
         return Some("was UNHEALTHY".to_owned());

@@ -20,7 +20,7 @@ pub fn wait_line(wait: &Wait, now: Option<&Timestamp>) -> String {
             format!("No instance takes {who}. Retrying when there is room, or in {left}.")
         }
         WaitKind::BackOff => {
-            format!("Tasks fail to start (consecutive failures: {}). The next attempt is in {left}.", wait.failures())
+            format!("Tasks fail to start (consecutive failures: {}). The next retry is in {left}.", wait.failures())
         }
         WaitKind::Capacity => {
             format!("{who} PROVISIONING: waiting for an instance; the timeout is in {left}.")

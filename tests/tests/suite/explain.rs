@@ -103,7 +103,7 @@ async fn each_end_of_a_task_has_somebody_who_decided_it() -> Result<()> {
     says(&cluster, &["task", "explain", &second], &["Its service had one task too many"]).await?;
 
     ecs.create_service("never", "broken:1", 1).await?;
-    says(&cluster, &["service", "explain", "never"], &["Tasks fail to start", "The next attempt is in"]).await?;
+    says(&cluster, &["service", "explain", "never"], &["Tasks fail to start", "The next retry is in"]).await?;
     cluster.finish().await
 }
 
