@@ -103,7 +103,7 @@ const KEYS = {
   },
   p() {
     paused = !paused;
-    say(paused ? "Updates are paused: p goes on." : "");
+    say(paused ? "Updates are paused. Press p to resume." : "");
     listen();
   },
   "?"() {

@@ -39,7 +39,7 @@ pub fn write(sight: &PageContext<'_>, address: &Address, form: &[u8]) -> Result<
     match (address.screen, field("do")) {
         (Screen::Service, "scale") => {
             let count = field("count").parse::<i32>().ok().filter(|count| *count >= 0);
-            let wrong = || Refusal::bad("The number of tasks must be a whole number from 0 on.".to_owned());
+            let wrong = || Refusal::bad("The number of tasks must be a whole number, 0 or greater.".to_owned());
             request.desired_count = Some(count.ok_or_else(wrong)?);
         }
         (Screen::Service, "stop") => request.desired_count = Some(0),

@@ -83,7 +83,7 @@ impl Address {
         for (name, value) in fields(query.as_bytes())? {
             match name.as_str() {
                 "region" if !value.is_empty() && !is_region_name(&value) => {
-                    return Err(Refusal::bad("region must be the name of one, such as eu-west-1.".to_owned()));
+                    return Err(Refusal::bad("region must be a region's name, such as eu-west-1.".to_owned()));
                 }
                 "region" => address.region = value,
                 "cluster" => address.cluster = value,

@@ -33,7 +33,7 @@ const KEYS: [(&str, &str); 10] = [
     ("o", "open the load balancer's address"),
     ("j k", "the next and the previous link of the page; Enter opens it"),
     ("c", "copy the page's command"),
-    ("p", "pause updates, or go on"),
+    ("p", "pause or resume updates"),
     ("?", "these keys"),
     ("Esc", "close, or leave a field"),
 ];
@@ -212,7 +212,7 @@ impl Page {
                                 dd { (what) }
                             } }
                         }
-                        p { "Times are UTC." noscript { " Without its script, the page changes when you reload it." } }
+                        p { "Times are UTC." noscript { " Without JavaScript, reload the page to update it." } }
                     }
                 }
             }

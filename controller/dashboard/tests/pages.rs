@@ -111,15 +111,15 @@ fn the_first_sentence_says_what_is_wrong_and_why() {
         format!("{}\n", inside(&page.changing, "verdict"))
     };
     expect![[r#"
-        All is well: 1 service, 3 tasks running on 2 machines.
-        All is well: 1 service, 3 tasks running on 2 machines; web is deploying.
+        Everything is healthy: 1 service, 3 tasks running on 2 machines.
+        Everything is healthy: 1 service, 3 tasks running on 2 machines; web is deploying.
         web lost a task: app exited with code 3: app.
         web was rolled back: app exited with code 3: app.
         web failed to deploy: app exited with code 3: app.
         web can't start its tasks: db is UNHEALTHY.
         web is unhealthy: 2 tasks on 1 instance whose agent isn't connected; given up in 30 s.
         web has no place for 1 task: 2 of 2 instances ruled out by ATTRIBUTE (an attribute is missing).
-        No controller leads: tasks keep running, but nothing can change, and this page may be out of date; one more thing is wrong.
+        No controller leads: tasks keep running, but nothing can change, and this page may be out of date; there is one more problem.
     "#]].assert_eq(&cases.map(verdict).concat());
 }
 
@@ -180,7 +180,7 @@ fn a_service_of_another_region_that_depends_on_a_recorded_resource_is_not_well()
     assert!(all.contains("drydock --region=eu-west-1 service explain web --cluster=shop"), "{all}");
 
     let one = page(&Address { region: "us-east-1".to_owned(), ..Address::default() }, Vec::new());
-    assert!(inside(&one, "verdict").starts_with("All is well in us-east-1: "), "{one}");
+    assert!(inside(&one, "verdict").starts_with("Everything is healthy in us-east-1: "), "{one}");
     assert!(one.contains(r#"<a href="/?region=">All regions</a>"#), "{one}");
     assert!(one.contains(r#"eu-west-1 <span class="bad">(unhealthy)</span>"#), "{one}");
 }

@@ -112,7 +112,7 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
     let site = format!("http://{address}");
     let mut browser = Browser::start(cluster.folder()).await?;
     browser.open(&site).await?;
-    browser.shows("h1", &["All is well: 0 services"]).await?;
+    browser.shows("h1", &["Everything is healthy: 0 services"]).await?;
 
     ecs.register(&definition("web", "shop:1", &json!({ "drydock.sim/log-every-ms": "5000" }))).await?;
     let service = json!({ "serviceName": "web", "taskDefinition": "web", "desiredCount": 3,
@@ -121,7 +121,7 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
         "deploymentConfiguration": { "maximumPercent": 300, "deploymentCircuitBreaker": { "enable": true, "rollback": false } },
         "tags": [{ "key": "team", "value": "shop" }] });
     done(&address, "CreateService", &service)?;
-    browser.shows("h1", &["All is well: 1 service, 3 tasks running on 3 machines."]).await?;
+    browser.shows("h1", &["Everything is healthy: 1 service, 3 tasks running on 3 machines."]).await?;
     browser.go_by(&["j", "Enter"]).await?;
     // One task is in a zone that the load balancer isn't in.
     let (url, unused) = (format!("http://{}", balancer.address), "Availability Zone that is not enabled");
@@ -233,7 +233,9 @@ async fn only_its_own_pages_press_buttons_and_aws_keeps_its_paths() -> Result<()
 
     // Without any script.
     let page = ask(address, "GET /", &[html], "").await?;
-    ensure!(String::from_utf8_lossy(&page.body).contains("All is well: 1 service, 1 task running on 1 machine."));
+    ensure!(
+        String::from_utf8_lossy(&page.body).contains("Everything is healthy: 1 service, 1 task running on 1 machine.")
+    );
     ensure!(page.header("content-security-policy").is_some_and(|policy| policy.contains("frame-ancestors 'none'")));
     let signed = "Authorization: AWS4-HMAC-SHA256 Credential=any/20261126/us-east-1/s3/aws4_request";
     for (line, headers, form) in [

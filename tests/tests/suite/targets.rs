@@ -201,7 +201,7 @@ async fn status_names_a_machine_whose_edge_has_stopped() -> Result<()> {
     crate::says(&cluster, &["status"], &[warning]).await?;
     assert_eq!(cluster.command(&["status"])?.code, 1);
     let page = crate::guests::first_page(&cluster.controllers[0].aws_address).await?;
-    ensure!(page.contains(warning) && !page.contains("All is well"), "{page}");
+    ensure!(page.contains(warning) && !page.contains("Everything is healthy"), "{page}");
 
     let traffic = cluster.command(&["service", "traffic", "web", "--wide"])?.ok()?;
     ensure!(traffic.contains("PRIORITY") && traffic.contains("default"), "{traffic}");

@@ -75,9 +75,7 @@ fn task(sight: &PageContext<'_>, address: &Address) -> Result<Task, Refusal> {
     let cluster = sight.cluster(address.one_cluster())?;
     let missing = |_| {
         let (task, cluster) = (&address.task, &cluster.name);
-        Refusal::missing(format!(
-            "There is no task {task} in cluster {cluster}. Stopped tasks are forgotten after a while."
-        ))
+        Refusal::missing(format!("There is no task {task} in cluster {cluster}. Stopped tasks expire after a while."))
     };
     // Ids are shown shortened, and typed as they are shown.
     let begins_so = |row: &&Arc<TaskRow>| row.key.to_string().starts_with(&address.task);

@@ -108,7 +108,7 @@ impl Events {
             h1 { (title) }
             (parts::commands(&commands))
             (self.filter(address))
-            @if self.lanes.is_empty() { p .soft { "Nothing of the kind happened in that time." } } @else {
+            @if self.lanes.is_empty() { p .soft { "No events match these filters." } } @else {
                 (self.line_of_time())
                 section #events {
                     table {

@@ -100,7 +100,7 @@ impl Fleet {
             (self.unplaced())
             (parts::filter(Screen::Fleet, &[], &fields))
             ul .legend {
-                li { i .square .new {} "used by containers, where they are real" }
+                li { i .square .new {} "used by containers (Docker only)" }
                 li { i .square .old {} "reserved by tasks" }
             }
             @if self.has_shared_hosts { p .soft { "This includes the machines of other clusters that run its Fargate tasks." } }
@@ -138,7 +138,7 @@ impl Fleet {
                 }
             } }
         };
-        html! { @if !cards.0.is_empty() { section #unplaced { h2 { "Tasks without a place" } (cards) } } }
+        html! { @if !cards.0.is_empty() { section #unplaced { h2 { "Tasks that can't be placed" } (cards) } } }
     }
 }
 
@@ -172,7 +172,7 @@ impl Machine {
                 h3 { span .id { (short_id(&self.id)) } " " span .soft { (tasks(self.tasks)) } }
                 p {
                     @if !self.name.is_empty() { (self.name) ": " } (self.status)
-                    @if self.is_of_fargate { ", host of Fargate" }
+                    @if self.is_of_fargate { ", Fargate host" }
                     @if self.cluster != DEFAULT_CLUSTER { ", cluster " (self.cluster) }
                     @if !self.is_connected { ", " span .bad { "its agent isn't connected" } }
                 }

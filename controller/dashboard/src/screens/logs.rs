@@ -57,7 +57,7 @@ impl Stream {
             (parts::command(&format!("logs {whose}{} --follow", parts::filter_option(&address.text)), cluster))
             (self.filter(address))
             section #lines {
-                @if lines.is_empty() { p .soft { "There are no such lines." } } @else { (parts::log_lines(&lines)) }
+                @if lines.is_empty() { p .soft { "No log lines match these filters." } } @else { (parts::log_lines(&lines)) }
                 @for (why, of) in &silent { p .soft { "The log of " (tasks(*of)) " can't be read now: " (why) } }
                 p .soft {
                     "At most the last " (LOG_LINES_MAX) " lines of " (tasks(count(self.chosen(address).count())))

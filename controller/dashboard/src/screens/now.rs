@@ -137,7 +137,7 @@ impl Now {
         let wrong = self.wrong(beside);
         let deploying: Vec<_> = self.explained.iter().filter(|answer| trouble::is_deploying(answer)).collect();
         let well = all_is_well(address);
-        let title = if wrong.is_empty() { well.clone() } else { format!("{} wrong", things(wrong.len())) };
+        let title = if wrong.is_empty() { well.clone() } else { times(count(wrong.len()), "problem") };
         let main = html! {
             @if beside.regions.len() > 1 { (self.tabs(address, &beside.regions)) }
             h1 #verdict .verdict .good[wrong.is_empty()] .bad[!wrong.is_empty()] aria-live="polite" {
@@ -145,7 +145,7 @@ impl Now {
             }
             (self.commands(address, &wrong, &deploying))
             @if wrong.iter().any(|one| one.page.is_some()) || wrong.len() > 1 {
-                section #wrong { h2 { "What is wrong" } @for one in &wrong { (self.card(one, beside)) } }
+                section #wrong { h2 { "Problems" } @for one in &wrong { (self.card(one, beside)) } }
             }
             @if !deploying.is_empty() {
                 section #deploying { h2 { "Deploying" } @for answer in &deploying { (deployment(answer, &self.region)) } }
@@ -218,8 +218,8 @@ impl Now {
         if let [first, others @ ..] = wrong {
             let others = match others.len() {
                 0 => String::new(),
-                1 => "; one more thing is wrong".to_owned(),
-                more => format!("; {more} more things are wrong"),
+                1 => "; there is one more problem".to_owned(),
+                more => format!("; there are {more} more problems"),
             };
             return format!("{}{others}.", first.what);
         }
@@ -241,9 +241,9 @@ impl Now {
     fn last_failures(&self, beside: &Beside) -> Markup {
         html! {
             section #failures {
-                h2 { "Last failures" }
+                h2 { "Recent failures" }
                 table {
-                    (head(&["When", "Service", "Task", "Exit code", "Why, and its last log line"]))
+                    (head(&["When", "Service", "Task", "Exit code", "Reason and last log line"]))
                     tbody { @for (failure, all) in &self.failures { @if let Some(task) = &failure.task {
                         @let service = task.group().strip_prefix("service:");
                         @let place = Place::of(task.task_arn(), &self.region);
@@ -279,9 +279,9 @@ impl Now {
                 h2 { "Services" }
                 (parts::filter(Screen::Now, &[], &fields))
                 @if self.all_services == 0 {
-                    p .soft { "There is none yet. " code { "drydock service create --help" } " says how to make one." }
+                    p .soft { "There are no services yet. " code { "drydock service create --help" } " explains how to create a service." }
                 } @else if self.services.is_empty() {
-                    p .soft { "No service has such a name." }
+                    p .soft { "No service matches this name." }
                 } @else {
                     table {
                         (head(&["Service", "State", "Running", "Task definition"]))
@@ -333,15 +333,11 @@ impl Now {
 /// A page that is filtered speaks only for what it shows.
 fn all_is_well(address: &Address) -> String {
     match (address.cluster.as_str(), address.region.as_str()) {
-        ("", "") => "All is well".to_owned(),
-        ("", region) => format!("All is well in {region}"),
-        (cluster, "") => format!("All is well in cluster {cluster}"),
-        (cluster, region) => format!("All is well in cluster {cluster} of {region}"),
+        ("", "") => "Everything is healthy".to_owned(),
+        ("", region) => format!("Everything is healthy in {region}"),
+        (cluster, "") => format!("Everything is healthy in cluster {cluster}"),
+        (cluster, region) => format!("Everything is healthy in cluster {cluster} of {region}"),
     }
-}
-
-fn things(wrong: usize) -> String {
-    times(count(wrong), "thing")
 }
 
 fn last_line(beside: &Beside, wish: Option<&Wish>) -> Markup {

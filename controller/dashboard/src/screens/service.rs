@@ -137,15 +137,15 @@ impl Service {
     fn buttons(&self, address: &Address, service: &ecs::Service) -> Markup {
         let has_count = service.scheduling_strategy() != SchedulingStrategy::Daemon;
         let scale = html! { label { "Tasks" input type="number" name="count" min="0" required value=(service.desired_count()); } };
-        let redeploy = html! { p { "Replaces all tasks by new ones of " (name_of(service.task_definition())) "." } };
-        let stop = html! { p { "Stops all tasks by scaling to 0. The service stays." } };
+        let redeploy = html! { p { "Replaces all tasks with new tasks of " (name_of(service.task_definition())) "." } };
+        let stop = html! { p { "Stops all tasks by scaling to 0. The service isn't deleted." } };
         html! {
             div #actions .actions {
                 @if has_count { (button(address, "Scale", "+", "scale", &scale)) }
                 // Task sets are deployed by whoever makes them.
                 @if self.squares.bounds.is_some() { (button(address, "Redeploy", "d", "redeploy", &redeploy)) }
                 @if let Some(to) = &self.worked_before {
-                    @let fields = html! { input type="hidden" name="to" value=(to); p { "Goes back to " (to) ", which worked before." } };
+                    @let fields = html! { input type="hidden" name="to" value=(to); p { "Rolls back to " (to) ", which worked before." } };
                     (button(address, "Roll back", "b", "roll-back", &fields))
                 }
                 @if has_count && service.desired_count() > 0 { (button(address, "Stop", "x", "stop", &stop)) }
@@ -191,10 +191,10 @@ impl Service {
         html! {
             @if !lines.is_empty() {
                 section #failure {
-                    h2 { @if failed.is_some() { "What failed last" } @else { "What to look at" } }
+                    h2 { @if failed.is_some() { "Latest failure" } @else { "Next steps" } }
                     (sentences(told.iter().map(String::as_str)))
-                    @if log.is_some() { (parts::one_log(beside.logs.get(log.as_ref()), "Its log is empty.")) }
-                    @if let Some(task) = failed { p { "More of task " (parts::task_link(task.task_arn())) } }
+                    @if log.is_some() { (parts::one_log(beside.logs.get(log.as_ref()), "The log is empty.")) }
+                    @if let Some(task) = failed { p { "Details of task " (parts::task_link(task.task_arn())) } }
                     @for command in commands.iter().skip(1) { p .command { span { "Try" } " " code .typed { (here(command).trim()) } } }
                 }
             }
@@ -205,7 +205,7 @@ impl Service {
         html! {
             section #tasks {
                 h2 { "Tasks" }
-                @if self.tasks.is_empty() { p .soft { "It has none." } } @else {
+                @if self.tasks.is_empty() { p .soft { "The service has no tasks." } } @else {
                     table {
                         (head(&["Task", "Status", "Task definition", "Zone", "Created", "Stopped because"]))
                         tbody { @for task in &self.tasks {
@@ -294,8 +294,8 @@ impl Revision {
                     span .soft { (when(Some(&self.created_at), now)) " " (self.status) @if self.is_target { " (current)" } }
                 }
                 @match &self.differences {
-                    None => { p .soft { "The first one that is remembered." } },
-                    Some(differences) if differences.is_empty() => { p .soft { "The same as the one before." } },
+                    None => { p .soft { "This is the oldest stored revision." } },
+                    Some(differences) if differences.is_empty() => { p .soft { "Nothing differs from the previous revision." } },
                     Some(differences) => {
                         ul .differences { @for one in differences.iter().take(DIFFERENCES_MAX) {
                             li {

@@ -52,7 +52,8 @@ impl Task {
         let logs = format!("logs {id}{container}{}", parts::filter_option(&address.text));
         let of_task = ["explain", "timeline", "describe"].map(|verb| format!("task {verb} {id}"));
         let commands: Vec<String> = of_task.iter().chain([&logs]).map(|words| typed(words, cluster)).collect();
-        let stop = html! { p { "Stops this task." @if self.service.is_some() { " Its service starts another." } } };
+        let stop =
+            html! { p { "Stops this task." @if self.service.is_some() { " Its service will start a replacement." } } };
         let main = html! {
             @if let Some(service) = &self.service { (parts::service_tabs(cluster, service, Screen::Task)) }
             h1 #verdict class={ "verdict " (class) } aria-live="polite" { "Task " (id) " " (sentence(&verdict)) }
@@ -83,9 +84,9 @@ impl Task {
         };
         let wish = self.wish(address);
         let empty = match &wish {
-            None => "No container of it has run.",
-            Some(_) if address.text.is_empty() => "Its log is empty.",
-            Some(_) => "No line has that text.",
+            None => "None of the task's containers has started.",
+            Some(_) if address.text.is_empty() => "The log is empty.",
+            Some(_) => "No log lines match this text.",
         };
         html! {
             section #log {
