@@ -30,7 +30,7 @@ struct Stage {
 
 impl Stage {
     fn new(test: &'static str, number: u32) -> Self {
-        Self { test, vpc: format!("10.{}", 100 + (std::process::id() * 5 + number) % 150) }
+        Self { test, vpc: format!("10.{}", 100 + (std::process::id() * 6 + number) % 150) }
     }
 
     async fn agent(&self, name: &str) -> Option<DockerRuntime> {
@@ -335,6 +335,25 @@ async fn a_task_that_asks_for_a_public_address_answers_there() {
     answers_soon(&format!("{}.1.7", stage.vpc), taken).await;
     stage.sweep(&[&agent], &[&tasks[0], &tasks[1], &quiet, &unlucky]).await;
     assert!(!answers(&addresses[0], port));
+}
+
+/// A network of another name stands for a network that Docker no longer shows because another agent is removing it.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_task_waits_for_a_range_that_docker_is_releasing() {
+    let stage = Stage::new("releasing", 5);
+    let Some(agent) = stage.agent("one").await else { return };
+    let (docker, name) = (Docker::connect_with_defaults().unwrap(), format!("drydock-test-{}", stage.vpc));
+    let request =
+        serde_json::json!({ "Name": name, "IPAM": { "Config": [{ "Subnet": format!("{}.0.0/16", stage.vpc) }] } });
+    docker
+        .create_network(serde_json::from_value::<bollard::models::NetworkCreateRequest>(request).unwrap())
+        .await
+        .unwrap();
+    let task = Arc::new(stage.task("1.4", &[], SERVER));
+    let early = tokio::time::timeout(SILENCE, provide(&agent, &task)).await;
+    let (removed, provided) = tokio::join!(docker.remove_network(&name), provide(&agent, &task));
+    stage.sweep(&[&agent], &[&task]).await;
+    assert!(early.is_err() && removed.is_ok() && provided.is_ok(), "{early:?}, {removed:?}, {provided:?}");
 }
 
 /// A task like the others, in another network mode, that maps a port.

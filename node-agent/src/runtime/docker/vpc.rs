@@ -18,9 +18,9 @@ use super::{DockerRuntime, error, failed};
 /// The range of a network that agents made, by which these networks are found.
 pub const LABEL_VPC_CIDR: &str = "drydock.vpc-cidr";
 
-/// Looks for a network that another agent is making, and the time between two.
-const SHOWN_TRIES: u32 = 40;
-const SHOWN_EVERY: Duration = Duration::from_millis(50);
+/// How often an agent retries while a Docker network holds the range, and the pause before each retry.
+const RETRIES: u32 = 100;
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// Where Linux tells its IPv4 routes.
 const ROUTES: &str = "/proc/net/route";
@@ -38,9 +38,7 @@ pub(crate) async fn ensure(runtime: &DockerRuntime, subnet: Cidr) -> Result<Stri
     // Held while one is made: the others of this agent wait for it instead of making it, too.
     let mut known = runtime.vpcs.lock().await;
     if !known.contains(&range) {
-        if !is_there(runtime, &name).await? {
-            make(runtime, range, &name).await?;
-        }
+        find_or_make(runtime, range, &name).await?;
         known.insert(range);
     }
     Ok(name)
@@ -63,6 +61,21 @@ async fn is_there(runtime: &DockerRuntime, name: &str) -> Result<bool, RuntimeEr
     }
 }
 
+/// While another agent creates or removes the network, Docker doesn't show the network, but its range and its route are taken.
+async fn find_or_make(runtime: &DockerRuntime, range: Cidr, name: &str) -> Result<(), RuntimeError> {
+    let is_lasting =
+        |route: &Route| route.range.overlaps(range) && (route.range != range || !route.device.starts_with("br-"));
+    let mut retries = if routes().iter().any(is_lasting) { 0 } else { RETRIES };
+    while !is_there(runtime, name).await? {
+        match make(runtime, range, name).await {
+            Err(error) if error.kind == FailureKind::Failed && retries > 0 => retries -= 1,
+            result => return result,
+        }
+        tokio::time::sleep(RETRY_PAUSE).await;
+    }
+    Ok(())
+}
+
 async fn make(runtime: &DockerRuntime, range: Cidr, name: &str) -> Result<(), RuntimeError> {
     if let Some(taken) = routes().into_iter().find(|route| route.range.overlaps(range)) {
         return Err(conflict(range, &format!("a route of this machine, {} by {}", taken.range, taken.device)));
@@ -80,13 +93,6 @@ async fn make(runtime: &DockerRuntime, range: Cidr, name: &str) -> Result<(), Ru
     let cause = error(&cause);
     if cause.kind == FailureKind::Unavailable {
         return Err(cause);
-    }
-    // Another agent may have been faster: Docker gives a range to one network only, and shows that a moment later.
-    for _ in 0..SHOWN_TRIES {
-        if is_there(runtime, name).await? {
-            return Ok(());
-        }
-        tokio::time::sleep(SHOWN_EVERY).await;
     }
     Err(conflict(range, &format!("a network of Docker's ({})", cause.message)))
 }
