@@ -101,7 +101,7 @@ async fn behind_a_backlog(address: &str, is_fifo: bool) -> Result<()> {
             times.push(cycle(&mut queue, message("free")).await?);
         }
         let [send, receive, delete] = [0, 1, 2].map(|step| median(times.iter().map(|cycle| cycle[step]).collect()));
-        println!("{name} with {backlog} messages: send {send:.0?}, receive {receive:.0?}, delete {delete:.0?}");
+        println!("{name} with {backlog} messages: send {send:.2?}, receive {receive:.2?}, delete {delete:.2?}");
     }
     queue.call("DeleteQueue", json!({})).await.map(drop)
 }
