@@ -221,9 +221,8 @@ EMIT_EMPTY = {
 }
 # Lists of answers that are left out where they are empty, unlike all others.
 OMIT_EMPTY = {"DescribeSecretResponse": "CrossAccountReplicas"}
-# Messages that are given back as they were registered, and therefore note which of their lists and maps came empty: in a
-# member that AWS doesn't have.
-KEEP_EMPTY = ("RegisterTaskDefinitionRequest", "TaskDefinition")
+# Messages in which an empty list or map differs from an absent one. They note the empty ones in a member that AWS doesn't have.
+KEEP_EMPTY = ("RegisterTaskDefinitionRequest", "TaskDefinition", "UpdateDeploymentGroupInput")
 # How a file of rpcs begins.
 API_HEAD = """\
 // The API over gRPC: one rpc an operation, with AWS's own names and shapes. Written by proto/from_botocore.py.

@@ -7,9 +7,9 @@ use clap::{Arg, Args, CommandFactory as _, FromArgMatches as _, Parser, Subcomma
 
 use crate::commands::locate::Subject;
 use crate::commands::{
-    account_setting, attribute, capacity_provider, cluster, container_instance, controller, database, discover, edge,
-    events, exec, listener, load_balancer, logs, names, parameter, secret, service, service_deployment, target_group,
-    task, task_definition, task_set,
+    account_setting, attribute, automation, capacity_provider, cluster, container_instance, controller, database,
+    discover, edge, events, exec, listener, load_balancer, logs, names, parameter, secret, service, service_deployment,
+    target_group, task, task_definition, task_set,
 };
 use crate::hello;
 use crate::output::{Format, help};
@@ -254,6 +254,9 @@ pub enum Command {
     /// Lists the databases of RDS and the caches of ElastiCache, connects to them, and dumps their data.
     #[command(subcommand)]
     Database(database::Verb),
+    /// Lists scaling policies, alarms, rules and schedules, and activates those of an earlier release.
+    #[command(subcommand)]
+    Automation(automation::Verb),
     /// Shows the DNS records that a task gets for a name of Cloud Map or Route 53.
     Discover(discover::Arguments),
     /// Shows the events of tasks, container instances and services.

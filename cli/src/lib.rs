@@ -115,6 +115,7 @@ async fn carry_out(context: Context, command: Command) -> Result<(), Failure> {
         Command::AccountSetting(verb) => commands::account_setting::run(&context, verb).await,
         Command::Names(verb) => commands::names::run(&context, verb).await,
         Command::Database(verb) => commands::database::run(&context, verb).await,
+        Command::Automation(verb) => commands::automation::run(&context, verb).await,
         Command::Discover(arguments) => commands::discover::run(&context, arguments).await,
         Command::Events(arguments) => commands::events::run(&context, arguments).await,
         Command::Exec(arguments) => commands::exec::run(&context, arguments).await,

@@ -18,6 +18,7 @@ use crate::aws::session::tickets::Tickets;
 use crate::blobs::Blobs;
 use crate::certificates::Certificates;
 use crate::clock::Clock;
+use crate::cloudwatch::CloudWatch;
 use crate::config::BootstrapSettings;
 use crate::disk::Disk;
 use crate::edges::Edges;
@@ -79,6 +80,7 @@ pub(crate) struct Core {
     /// Opens what parameters and secrets hold.
     pub(crate) vault: Vault,
     pub(crate) metrics: Metrics,
+    pub(crate) cloudwatch: CloudWatch,
     pub(crate) execs: Execs,
     pub(crate) messaging: Messaging,
     pub(crate) edges: Edges,
@@ -95,6 +97,7 @@ impl Core {
             never = self.standstill.watch(&self.clock) => never,
             never = peer_watch::watch(self) => never,
             never = self.watch_queues() => never,
+            never = Box::pin(self.collect_metrics()) => never,
             never = self.disk.watch() => never,
         }
     }

@@ -19,6 +19,7 @@ use drydock_state::query::{Arns, Query, Survey, health, rollout_state, timestamp
 use drydock_state::row::{ClusterRow, DeploymentRow, ServiceRow};
 use drydock_state::{InstanceKey, Millis, ServiceKey, State};
 
+use crate::cloudwatch::CloudWatch;
 use crate::view::Version;
 
 /// Why an instance takes no task behind a load balancer. ECS has no word for it, and its event speaks of a constraint.
@@ -30,17 +31,18 @@ pub(crate) struct Explainer<'a> {
     index: u64,
     pub(crate) scope: &'a Scope,
     now: Millis,
+    cloudwatch: Option<&'a CloudWatch>,
 }
 
 impl<'a> Explainer<'a> {
     /// For the moment `now`, which is no earlier than the state's own time.
-    pub(crate) const fn new(version: &'a Version, scope: &'a Scope, now: Millis) -> Self {
-        Self { state: &version.state, index: version.index, scope, now }
+    pub(crate) const fn new(version: &'a Version, scope: &'a Scope, now: Millis, cloudwatch: &'a CloudWatch) -> Self {
+        Self { state: &version.state, index: version.index, scope, now, cloudwatch: Some(cloudwatch) }
     }
 
     /// The same version and moment, for another region.
     pub(crate) const fn within<'b>(&'b self, scope: &'b Scope) -> Explainer<'b> {
-        Explainer { state: self.state, index: self.index, scope, now: self.now }
+        Explainer { scope, ..*self }
     }
 
     fn survey(&self) -> Survey<'a> {
@@ -86,7 +88,16 @@ impl<'a> Explainer<'a> {
             unwell_targets: unwell_targets(self.state, row.key),
             recorded_dependencies: survey.recorded_dependencies(row),
             missing_rules: survey.missing_rules(row),
+            auto_scaling: self.auto_scaling(&arns.service(&row.name)),
         })
+    }
+
+    fn auto_scaling(&self, service_arn: &str) -> Option<control::AutoScalingExplanation> {
+        let metrics = self.cloudwatch?.read();
+        drydock_automation::explain(
+            &Query { metrics: Some(&*metrics), ..Query::at(self.state, self.scope, self.now) },
+            service_arn,
+        )
     }
 
     /// The deployment that is under way, or the one that the service is at.
@@ -178,7 +189,7 @@ pub fn of_service(
     now: Millis,
     request: &control::ExplainServiceRequest,
 ) -> Result<control::ExplainServiceResponse, AwsError> {
-    Explainer { state, index: state.applied_index(), scope, now }.service(request)
+    Explainer { state, index: state.applied_index(), scope, now, cloudwatch: None }.service(request)
 }
 
 fn zones_of(zones: &BTreeMap<Arc<str>, u32>) -> Vec<control::Zone> {

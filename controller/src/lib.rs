@@ -28,6 +28,7 @@ mod caller_identity;
 mod certificates;
 mod clock;
 mod clock_watch;
+mod cloudwatch;
 pub mod config;
 mod core;
 mod data_types;

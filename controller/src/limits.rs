@@ -380,3 +380,11 @@ pub const STOP_GRACE: Duration = Duration::from_secs(2);
 pub const RUNTIME_WORKERS: usize = 2;
 /// Threads for what may block (opening disks, reading snapshots). More work waits.
 pub const RUNTIME_BLOCKING_THREADS_MAX: usize = 16;
+/// The other controllers get this long to take measurements. A controller that is slower lacks them.
+pub const SHARE_MAX: Duration = Duration::from_millis(400);
+/// Samples of containers in one message between controllers. More go in further messages.
+pub const SHARED_SAMPLES_MAX: usize = 2_000;
+/// Samples that wait on the leader to be shared. Further samples are dropped.
+pub const WAITING_SAMPLES_MAX: usize = 400_000;
+/// Log events of rules that are on their way to agents at one time. Others wait.
+pub const TIMER_LOG_CALLS_MAX: usize = 16;

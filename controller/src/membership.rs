@@ -93,7 +93,11 @@ impl Core {
                     .encode_to_vec())
             }
             "FinishUpgrade" => Ok(self.finish_upgrade_here("finish-upgrade, or a read of EC2").await?.encode_to_vec()),
-            "Reset" => self.reset_here().await.map(|()| Vec::new()),
+            "Reset" => {
+                self.reset_here().await?;
+                Box::pin(self.share(drydock_proto::raft::Measurements { reset: true, ..Default::default() })).await;
+                Ok(Vec::new())
+            }
             "TransferLeadership" => {
                 let leader_id =
                     self.transfer(&TransferLeadershipRequest::decode(body).map_err(bad)?.controller).await?;

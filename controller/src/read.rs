@@ -38,6 +38,9 @@ impl Core {
             self.finish_upgrade().await?;
         }
         let version = self.version(freshness).await?;
+        if let Some(response) = self.serve_metrics(&request, &caller.scope).await? {
+            return Ok(Answer { response, index: version.index });
+        }
         let answer = self.read_in(&version, &request, caller);
         if freshness == Freshness::default()
             && misses(&answer)

@@ -385,7 +385,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     check_name(&directory, node.id(), config)?;
     let credentials = Credentials::new(node.identity(), addresses.peer.clone());
     tracing::info!(name = config.name, id = node.id(), api = addresses.api, peer = addresses.peer, "controller starts");
-    let unreachable = handle.clone();
+    let (unreachable, forwarded) = (handle.clone(), Forwarded::default());
     links.begin(credentials.clone(), move |peer| unreachable.unreachable(peer));
     let core = Arc::new(Core {
         me: credentials.id,
@@ -416,13 +416,13 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         vault: Vault::of(config.secrets_key.as_deref())?,
         metrics,
         execs: Execs::default(),
+        cloudwatch: Default::default(),
         messaging: Default::default(),
         edges: Edges::default(),
         certificates: Certificates::default(),
         tickets: Tickets::default(),
         leader: arc_swap::ArcSwapOption::empty(),
     });
-    let forwarded = Forwarded::default();
     forwarded.begin(Arc::clone(&core));
     let Addresses { api: api_address, peer: peer_address, .. } = addresses;
     let announcement = AddControllerRequest { id: core.me, name: config.name.clone(), api_address, peer_address };

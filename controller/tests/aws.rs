@@ -237,7 +237,7 @@ async fn clients_are_answered_in_the_protocol_that_they_speak() {
         assert!(refused.status == 400 && refused.body.contains(&error), "{body}: {} {}", refused.status, refused.body);
     }
     // What CloudWatch's newer clients send: they read nothing but CBOR.
-    let path = "/service/GraniteServiceVersion20100801/operation/PutMetricData";
+    let path = "/service/GraniteServiceVersion20100801/operation/PutMetricStream";
     let refused = raw(member, post(path, "application/cbor", "").as_bytes()).await;
     assert_eq!((refused.status, refused.header("content-type")), (400, Some("application/cbor")));
     assert_eq!(refused.header("smithy-protocol"), Some("rpc-v2-cbor"));

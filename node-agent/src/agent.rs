@@ -12,7 +12,8 @@ use drydock_model::placement::TROUBLE;
 use drydock_proto::agent::agent_message::Message as Up;
 use drydock_proto::agent::controller_message::Message as Down;
 use drydock_proto::agent::{
-    Ack, AgentMessage, Capacity, Heartbeat, Hello, ManifestRequest, Refused, Reports, Serves, StopVerification, Welcome,
+    Ack, AgentMessage, Capacity, ContainerSamples, Heartbeat, Hello, ManifestRequest, Refused, Reports, Serves,
+    StopVerification, Welcome,
 };
 use drydock_proto::ecs::{Attribute, Tag};
 use tokio::sync::{Semaphore, mpsc, oneshot};
@@ -90,6 +91,7 @@ pub(crate) struct Agent<R> {
     fetcher: Arc<Fetcher>,
     execs: Execs,
     measuring: Option<AbortHandle>,
+    sampling: Option<AbortHandle>,
     disk: Disk,
 }
 
@@ -162,6 +164,7 @@ pub(crate) async fn run<R: ContainerRuntime>(
         fetcher: Arc::new(made.fetcher),
         execs: Execs::default(),
         measuring: None,
+        sampling: None,
         disk: made.disk,
     };
     let ended = agent.serve(&mut sources, std::pin::pin!(shutdown)).await;
@@ -412,7 +415,16 @@ impl<R: ContainerRuntime> Agent<R> {
                 return Ok(());
             }
             Down::MeasureUsage(_) => {
-                self.measure();
+                let runtime = Arc::clone(&self.runtime);
+                self.measuring =
+                    self.measure(self.measuring.clone(), async move { runtime.usage().await.map(Up::Usage) });
+                return Ok(());
+            }
+            Down::SampleContainers(_) => {
+                let runtime = Arc::clone(&self.runtime);
+                let samples =
+                    async move { Some(Up::ContainerSamples(ContainerSamples { samples: runtime.samples().await })) };
+                self.sampling = self.measure(self.sampling.clone(), samples);
                 return Ok(());
             }
             // The session's own, taken there.
@@ -421,18 +433,22 @@ impl<R: ContainerRuntime> Agent<R> {
         self.step(input).await
     }
 
-    /// Answers MeasureUsage beside the loop, one at a time.
-    fn measure(&mut self) {
-        let is_free = self.measuring.as_ref().is_none_or(AbortHandle::is_finished);
-        let Some(session) = self.session.as_ref().filter(|_| is_free) else { return };
-        let (runtime, to) = (Arc::clone(&self.runtime), session.to.downgrade());
+    /// Sends a measurement from beside the loop, unless the `previous` measurement of its kind is still under way.
+    fn measure(
+        &self,
+        previous: Option<AbortHandle>,
+        measurement: impl Future<Output = Option<Up>> + Send + 'static,
+    ) -> Option<AbortHandle> {
+        let is_free = previous.as_ref().is_none_or(AbortHandle::is_finished);
+        let Some(session) = self.session.as_ref().filter(|_| is_free) else { return previous };
+        let to = session.to.downgrade();
         let measuring = tokio::spawn(async move {
-            if let Some((usage, to)) = runtime.usage().await.zip(to.upgrade()) {
-                // Whoever still looks asks again.
-                let _ = to.try_send(AgentMessage { message: Some(Up::Usage(usage)) });
+            if let Some((message, to)) = measurement.await.zip(to.upgrade()) {
+                // The leader asks again.
+                let _ = to.try_send(AgentMessage { message: Some(message) });
             }
         });
-        self.measuring = Some(measuring.abort_handle());
+        Some(measuring.abort_handle())
     }
 
     fn hello(&self) -> Result<Hello, AgentError> {
@@ -460,6 +476,7 @@ impl<R: ContainerRuntime> Agent<R> {
             capacity_provider: self.fixed.capacity_provider.clone(),
             region: self.fixed.region.clone(),
             measures_usage: R::MEASURES_USAGE,
+            samples_containers: true,
         })
     }
 

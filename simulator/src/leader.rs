@@ -9,6 +9,7 @@ use drydock_leader::opening::{Given, Opening};
 use drydock_leader::reconciler::{self, Reconciler};
 use drydock_leader::reports::Reports;
 use drydock_leader::session::{Act, CALLER, End, Input, Place, Session};
+use drydock_leader::timers::Timers;
 use drydock_leader::{Fate, Moment, Next, Proposal, Sight};
 use drydock_model::arn::Scope;
 use drydock_proto::agent::controller_message::Message as Down;
@@ -17,6 +18,7 @@ use drydock_state::{InstanceKey, Key, Millis, State};
 
 use crate::bend;
 use crate::bugs::Bug;
+use crate::timers::{self, SharedMetrics};
 
 /// Names a connection between an agent and a controller.
 pub(crate) type Conn = u64;
@@ -29,10 +31,11 @@ pub(crate) enum Who {
     Liveness,
     Reports,
     Checkpoints,
+    Timers,
     Session(Conn),
 }
 
-const PARTS: [Who; 5] = [Who::Opening, Who::Reconciler, Who::Liveness, Who::Reports, Who::Checkpoints];
+const PARTS: [Who; 6] = [Who::Opening, Who::Reconciler, Who::Liveness, Who::Reports, Who::Checkpoints, Who::Timers];
 
 /// What the leader wants of the controller around it.
 #[derive(Debug)]
@@ -60,6 +63,7 @@ pub(crate) struct Leader {
     fleet: Fleet<Conn>,
     reports: Reports,
     checkpoints: Checkpoints,
+    timers: Timers,
     sessions: BTreeMap<Conn, Held>,
     /// Sessions that have a deadline: their hello is to come.
     silent: BTreeSet<Conn>,
@@ -87,6 +91,7 @@ impl Leader {
             fleet: Fleet::new(state, now),
             reports: Reports::default(),
             checkpoints: Checkpoints::new(now),
+            timers: Timers::default(),
             sessions: BTreeMap::new(),
             silent: BTreeSet::new(),
             busy: BTreeSet::new(),
@@ -199,7 +204,7 @@ impl Leader {
     }
 
     /// Asks every part what it wants. Gives when to ask again.
-    pub(crate) fn poll(&mut self, sight: &Sight<'_>) -> Option<Moment> {
+    pub(crate) fn poll(&mut self, sight: &Sight<'_>, metrics: Option<&SharedMetrics>) -> Option<Moment> {
         let mut wake: Option<Moment> = None;
         let mut sooner = |at: Moment| wake = Some(wake.map_or(at, |wake| wake.min(at)));
         for who in PARTS {
@@ -212,6 +217,9 @@ impl Leader {
                 Who::Liveness => self.fleet.next(sight),
                 Who::Reports => self.reports.next(sight),
                 Who::Checkpoints => self.checkpoints.next(sight),
+                Who::Timers => {
+                    metrics.map_or(Next::Until(None), |metrics| timers::next(&mut self.timers, metrics, sight))
+                }
                 Who::Session(_) => continue,
             };
             match next {
@@ -268,6 +276,7 @@ impl Leader {
             Who::Reconciler => self.reconciler.settled(&fate, now),
             Who::Liveness => drop(self.fleet.settled(&fate, now)),
             Who::Checkpoints => self.checkpoints.settled(&fate),
+            Who::Timers => {}
             Who::Reports => {
                 for ((key, session), ack) in self.reports.settled(fate, now) {
                     if let Some(conn) = self.fleet.numbered(key, session) {

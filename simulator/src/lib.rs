@@ -39,6 +39,8 @@ mod queues;
 mod random;
 pub mod rehearsal;
 mod replace;
+mod rest;
+mod schedules;
 mod sharing;
 mod shrink;
 mod stand_in;
@@ -46,6 +48,7 @@ mod standing;
 mod story;
 mod streams;
 mod tables;
+mod timers;
 mod unlike;
 mod world;
 
@@ -54,6 +57,7 @@ pub use campaign::{Campaign, Found, campaign, find_planted, planted};
 pub use faults::{Fault, Plan};
 pub use night::{Figures, Violation, night, told};
 pub use random::Random;
+pub use schedules::{Firings, fire_through_failovers};
 pub use shrink::{Shrunk, shrink};
 pub use world::World;
 

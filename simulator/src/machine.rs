@@ -68,8 +68,12 @@ pub(crate) fn remember(history: &mut History, agreed: Agreed) {
 }
 
 /// Simulations use no other service, so editing one never rebuilds the simulator.
-pub(crate) static SERVICES: Registry =
-    Registry(&[&drydock_elb::SERVICE, &drydock_discovery::SERVICE, &drydock_messaging::SERVICE]);
+pub(crate) static SERVICES: Registry = Registry(&[
+    &drydock_elb::SERVICE,
+    &drydock_discovery::SERVICE,
+    &drydock_messaging::SERVICE,
+    &drydock_automation::SERVICE,
+]);
 
 /// The state of one replica.
 pub(crate) struct Machine {

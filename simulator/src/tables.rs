@@ -22,3 +22,25 @@ pub(crate) fn write(service: &str, operation: &str, request: &Value) -> Command 
         WriteResourceRequest { service: service.into(), operation: operation.into(), request: request.to_string() };
     Command::Call(Call { operation: WriteResourceRequest::PATH.to_owned(), request: request.encode_to_vec() })
 }
+
+/// Holds a request of a scenario to AWS's model. Unlike AWS, a scenario refuses a field that the operation doesn't have.
+pub(crate) fn checked(service: &str, operation: &str, request: &Value) -> Result<Value, String> {
+    let wire = crate::machine::SERVICES.wires().find(|(package, _)| *package == service);
+    let model = wire
+        .and_then(|(_, wire)| drydock_protocols::Model::read(wire).ok())
+        .ok_or_else(|| format!("there is no service {service}"))?;
+    let held = model
+        .held(operation, request.to_string().as_bytes())
+        .map_err(|misfit| format!("{}: {}", misfit.path, misfit.text))?;
+    dropped_field(request, &held).map_or(Ok(held), |name| Err(format!("{operation} has no field {name}")))
+}
+
+fn dropped_field<'a>(given: &'a Value, held: &Value) -> Option<&'a str> {
+    match given {
+        Value::Object(fields) => fields
+            .iter()
+            .find_map(|(name, field)| held.get(name).map_or(Some(&**name), |kept| dropped_field(field, kept))),
+        Value::Array(items) => items.iter().enumerate().find_map(|(at, item)| dropped_field(item, &held[at])),
+        _ => None,
+    }
+}

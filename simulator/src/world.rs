@@ -26,6 +26,7 @@ use crate::network::{Network, Node};
 use crate::random::Random;
 use crate::rehearsal::{Watch, scope};
 use crate::replace::Replacement;
+use crate::rest::Rest;
 use crate::standing::Standing;
 use crate::story::Story;
 
@@ -131,6 +132,7 @@ pub struct World {
     pub(crate) requests: u64,
     /// Takes what is committed in the ledger's place, in a rehearsal.
     pub(crate) watch: Option<Watch>,
+    pub(crate) rest: Rest,
 }
 
 /// Snapshots so often that every night has some.
@@ -144,6 +146,11 @@ impl World {
     /// # Errors
     /// The plan has no controllers.
     pub fn new(seed: u64, plan: Plan) -> Result<Self, String> {
+        Self::starting_at(0, seed, plan)
+    }
+
+    /// Like [`Self::new`], at a later time than the epoch.
+    pub(crate) fn starting_at(now: Time, seed: u64, plan: Plan) -> Result<Self, String> {
         let ids = 1..=plan.controllers;
         let addresses: Vec<String> = ids.clone().map(|id| format!("c{id}")).collect();
         let members = ids.clone().map(|id| (id, format!("c{id}").into_bytes()));
@@ -159,7 +166,7 @@ impl World {
             plan,
             config: config(),
             random: Random::new(seed),
-            now: 0,
+            now,
             queue: BTreeMap::new(),
             queued: 0,
             controllers: ids.clone().map(controller).collect(),
@@ -190,6 +197,7 @@ impl World {
             faults: 0,
             requests: 0,
             watch: None,
+            rest: Rest::default(),
         };
         let has_releases = plan.edition > 5 && plan.bad_every > 0 && !plan.spares(Fault::Release);
         if has_releases && world.random.chance(500) {
@@ -261,7 +269,7 @@ impl World {
                 });
             }
             Event::Tick(id, life) => {
-                if self.lives(id, life) {
+                if self.lives(id, life) && !self.pauses_ticks(id, life) {
                     // Clocks run up to a tenth too slow or too fast, each its own way.
                     self.at(45 + (id * 7) % 11, Event::Tick(id, life));
                     let now = self.now;
@@ -380,6 +388,7 @@ impl World {
 
     /// A controller's process ends, and with it its streams.
     pub(crate) fn crash(&mut self, id: RaftId, survive: usize) {
+        self.resume_ticks();
         if let Some(controller) = self.controllers.get_mut(&id) {
             controller.crash(survive);
         }
@@ -440,6 +449,7 @@ impl World {
         match out {
             Out::Peer(message) => self.send(&message),
             Out::Sync => {
+                self.resume_ticks();
                 let delay = 1 + self.random.below(self.plan.sync_most);
                 self.at(delay, Event::Synced(id, life));
             }

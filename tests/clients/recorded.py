@@ -15,13 +15,14 @@ class Service:
 
     def __init__(self, name):
         clients = [boto3.client(name, endpoint_url=url, region_name="us-east-1") for url in sys.argv[1:]]
+        self.marker = None if name == "cloudwatch" else "true"
         self.clients = itertools.cycle(clients)
 
     def __getattr__(self, operation):
         def call(**arguments):
             answer = getattr(next(self.clients), operation)(**arguments)
             headers = answer.pop("ResponseMetadata")["HTTPHeaders"]
-            assert headers["x-drydock-recorded"] == "true", headers
+            assert headers.get("x-drydock-recorded") == self.marker, headers
             return answer
         return call
 

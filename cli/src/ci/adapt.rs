@@ -187,6 +187,10 @@ impl Target {
                 let found = self.recorded("efs", "DescribeAccessPoints", &request).await?;
                 found.is_some_and(|found| found["AccessPoints"][0].is_object())
             }
+            Resource::Alarm(name) => {
+                let found = self.recorded("cloudwatch", "DescribeAlarms", &json!({ "AlarmNames": [name] })).await?;
+                found.is_some_and(|found| found["MetricAlarms"][0].is_object())
+            }
             Resource::Architecture(_) => plan::is_on_this_machine(resource),
             Resource::TargetGroup(arn) => {
                 let request = DescribeTargetGroupsInput { target_group_arns: vec![arn.clone()], ..Default::default() };

@@ -4,12 +4,11 @@ use std::path::PathBuf;
 
 use clap::Subcommand;
 use drydock_kit::managed;
-use drydock_kit::proto::recorded::{ReadResourceRequest, WriteResourceRequest};
 use drydock_model::managed::CLUSTER;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{Context, exec, secret};
+use super::{Context, exec, secret, tables};
 use crate::client::Kind;
 use crate::failure::Failure;
 use crate::output::Table;
@@ -84,9 +83,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
 }
 
 async fn fetch(context: &Context) -> Result<(Value, Vec<Database>), Failure> {
-    let (service, operation, request) = ("rds".to_owned(), "ListDatabases".to_owned(), "{}".to_owned());
-    let response = context.client.ask(Kind::Read, ReadResourceRequest { service, operation, request }).await?;
-    let response: Value = serde_json::from_str(&response.json).unwrap_or_default();
+    let response = tables::call(&context.client, Kind::Read, "rds", "ListDatabases", &json!({})).await?;
     let all = Vec::<Database>::deserialize(&response["databases"]).unwrap_or_default();
     Ok((response, all))
 }
@@ -156,13 +153,8 @@ impl Database {
             context.screen.note(&format!("{name} starts empty, and needs a password for its master user."));
             request["MasterUserPassword"] = json!(secret::value(file.as_deref(), false, &context.screen).await?);
         }
-        let write = WriteResourceRequest {
-            service: "rds".to_owned(),
-            operation: format!("Run{kind}"),
-            request: request.to_string(),
-        };
-        let response = context.client.in_region(Some(&self.region))?.ask(Kind::Once, write).await?;
-        let response: Value = serde_json::from_str(&response.json).unwrap_or_default();
+        let client = context.client.in_region(Some(&self.region))?;
+        let response = tables::call(&client, Kind::Once, "rds", &format!("Run{kind}"), &request).await?;
         context
             .screen
             .answer_line(&response, || format!("{name} is starting; `drydock database list` shows its status"))

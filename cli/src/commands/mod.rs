@@ -3,6 +3,7 @@
 
 pub mod account_setting;
 pub mod attribute;
+pub mod automation;
 pub mod balancers;
 pub mod capacity_provider;
 pub mod cluster;
@@ -39,6 +40,7 @@ pub mod service_traffic;
 pub mod status;
 pub mod status_overview;
 pub mod status_problems;
+pub mod tables;
 pub mod target_group;
 pub mod task;
 pub mod task_definition;

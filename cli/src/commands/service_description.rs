@@ -128,6 +128,7 @@ pub fn description(service: &Service, beside: &Beside, room: Room, colour: bool)
             lines.push("Waiting for:".to_owned());
         }
         lines.extend(waits);
+        lines.extend(drydock_words::scaling::lines(explained));
         lines.extend(drydock_words::warnings::lines(explained));
         lines.extend(given_up(explained));
         lines.extend(what_failed(explained, &beside.log));

@@ -45,6 +45,8 @@ pub enum Resource {
     Registry(String),
     /// A Cloud Map namespace, by name or ARN.
     Namespace(String),
+    /// A CloudWatch alarm, by name.
+    Alarm(String),
     /// A capacity provider that is associated with the service's cluster.
     CapacityProvider(String),
     /// The default capacity provider strategy of the service's cluster.
@@ -228,12 +230,14 @@ pub fn adapt_service(request: &mut CreateServiceRequest, exists: Exists<'_>) -> 
         changes.push("left out serviceConnectConfiguration, whose namespace isn't here".to_owned().into());
     }
     let alarms = request.deployment_configuration.as_mut().map(|configuration| &mut configuration.alarms);
+    let mut has_any = |names: &[String]| names.iter().any(|name| exists(Resource::Alarm(name.clone())));
+    if alarms.and_then(|alarms| alarms.take_if(|one| one.enable() && !has_any(&one.alarm_names))).is_some() {
+        changes.push("left out deploymentConfiguration.alarms, whose alarms aren't here".to_owned().into());
+    }
     let left_out = [
-        ("deploymentConfiguration.alarms", alarms.and_then(|alarms| alarms.take_if(|one| one.enable())).is_some()),
         ("vpcLatticeConfigurations", removes(&mut request.vpc_lattice_configurations, |_| true)),
         ("volumeConfigurations", removes(&mut request.volume_configurations, |_| true)),
         ("gatewayConnectors", removes(&mut request.gateway_connectors, |_| true)),
-        ("monitoring", request.monitoring.take().is_some()),
     ];
     changes.extend(left_out.into_iter().filter(|(_, was_there)| *was_there).map(|(field, _)| unsupported(field)));
     changes

@@ -38,10 +38,17 @@ pub(super) fn adapt(scenario: &mut Scenario, materials: &mut Materials, has_real
 }
 
 fn services(scenario: &mut Scenario, materials: &mut Materials) {
+    let alarms: Vec<_> = scenario
+        .services
+        .iter()
+        .flat_map(|service| &service.alarms)
+        .filter_map(|alarm| alarm.get("AlarmName").cloned())
+        .collect();
     let providers = &mut scenario.capacity_providers;
     let mut exists = |resource| match resource {
         // The rehearsal creates target groups of its own, and lets Lambda hooks succeed.
         Resource::TargetGroup(_) | Resource::Function(_) => true,
+        Resource::Alarm(name) => alarms.contains(&name.into()),
         Resource::CapacityProvider(name) if is_fargate(&name) => {
             if !providers.contains(&name) {
                 providers.push(name);

@@ -14,6 +14,7 @@ use drydock_simulator::rehearsal::{ARCHITECTURE, ARM64, DEREGISTRATION_DELAY, Ma
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::policies::Policies;
 use crate::client::Kind;
 use crate::commands::{Context, balancers, names, pages, task_definition};
 use crate::failure::Failure;
@@ -38,6 +39,7 @@ pub(super) struct Live {
     subnets: BTreeMap<String, String>,
     /// What the target groups of the services have of their own, by ARN.
     target_groups: BTreeMap<String, TargetGroup>,
+    policies: Policies,
 }
 
 /// Reads the cluster of the command.
@@ -79,6 +81,7 @@ pub(super) async fn read(context: &Context) -> Result<Live, Failure> {
     }
     live.subnets = subnets(context, &live.services).await?;
     live.target_groups = target_groups(context, &live.services).await?;
+    live.policies = Policies::read(context).await.or_else(Failure::unless_unimplemented)?;
     Ok(live)
 }
 
@@ -228,12 +231,23 @@ impl Live {
         materials.definitions.extend(self.definitions.clone());
         for request in self.services.clone() {
             let name = request.service_name.clone().unwrap_or_default();
+            let described = self.described.iter().find(|service| service.service_name() == name);
+            // Without a load, the policies have nothing to follow, and a load with `most` sets the count itself.
+            let has_load = scenario.load.iter().any(|load| load.service == name && load.most.is_none());
+            let scaling = described.and_then(|service| self.policies.scaling(service));
+            if scaling.is_some() && !has_load {
+                materials
+                    .notes
+                    .push(format!("the auto scaling of {name} is left out: it needs a `load` without `most`"));
+            }
             scenario.services.push(scenario::Service {
                 name: Some(name.clone()),
                 task_definition: request.task_definition.clone().unwrap_or_default(),
                 file: Some(name.clone()),
                 request: None,
                 desired_count: None,
+                scaling: scaling.filter(|_| has_load),
+                alarms: described.map(|service| self.policies.alarms(service)).unwrap_or_default(),
             });
             materials.services.insert(name, request);
         }

@@ -10,6 +10,7 @@ mod materials;
 mod memory;
 mod numbers;
 mod play;
+mod policies;
 mod report;
 mod story;
 mod text;

@@ -1,9 +1,11 @@
 //! What happened in a rehearsal and why, in sentences: what its report begins with, and what a terminal shows last. Pure.
 
+use std::collections::BTreeMap;
+
 use drydock_simulator::rehearsal::units::Span;
 use drydock_simulator::rehearsal::{DeploymentRecord, Failure, Kind, Line, Record, Requested, Unsteady};
 use drydock_words::fit::{event, short_ids, without_service};
-use drydock_words::short::sentence;
+use drydock_words::short::{sentence, tasks};
 
 use super::text::{between, clock, lasting, short_times};
 use super::waits::Failures;
@@ -31,7 +33,7 @@ pub(super) fn of(record: &Record, failures: &Failures) -> Vec<Told> {
     let broken = record.verdicts.iter().filter(|verdict| !verdict.held);
     let broken = broken.map(|one| (true, sentence(&format!("It didn't hold that {}: {}", one.expected, one.seen))));
     let deployments = record.deployments.iter().map(|one| deployment(record, one, failures));
-    let unsteady = record.unsteady.iter().map(|one| {
+    let unsteady = record.unsteady.iter().filter(|one| !is_routine_scaling(record, one)).map(|one| {
         let until = one.until.map_or_else(|| "and so to the end".to_owned(), |until| format!("until {}", clock(until)));
         let cause = before(record, one.from).map(|text| format!(", after this: {text}")).unwrap_or_default();
         let text = format!("{} wasn't in steady state from {} {until}{cause}", one.service, clock(one.from));
@@ -40,7 +42,8 @@ pub(super) fn of(record: &Record, failures: &Failures) -> Vec<Told> {
     });
     let requests = record.requests.iter().map(requests);
     let told = |(wrong, text): (bool, String)| Told { wrong, text: short_ids(&short_times(&text)) };
-    let mut story: Vec<Told> = broken.chain(requests).chain(deployments).chain(unsteady).map(told).collect();
+    let mut story: Vec<Told> =
+        broken.chain(requests).chain(scaling(record)).chain(deployments).chain(unsteady).map(told).collect();
     if story.is_empty() {
         let text = "Nothing went wrong: every service was in steady state all the time.".to_owned();
         story.push(Told { wrong: false, text });
@@ -60,6 +63,39 @@ fn deployment(record: &Record, one: &DeploymentRecord, failures: &Failures) -> (
     let why = failures.get(&(one.service.clone(), one.number)).cloned().or_else(|| why(record, one));
     let why = why.map(|why| format!(" {why}")).unwrap_or_default();
     (true, format!("The deployment of {what}, begun at {begun}, failed after {took} ({}).{why}", one.status))
+}
+
+/// Whether a service left its steady state only to scale, and had room for its new tasks.
+pub(super) fn is_routine_scaling(record: &Record, span: &Unsteady) -> bool {
+    let is_cause = |line: &Line| {
+        line.kind == Kind::Scaling
+            && line.service.as_ref() == Some(&span.service)
+            && line.at.0.abs_diff(span.from.0) <= CAUSE_MS
+    };
+    record.lines.iter().any(is_cause) && unplaced(record, span).is_none()
+}
+
+/// A sentence for each service that scaled.
+fn scaling(record: &Record) -> impl Iterator<Item = (bool, String)> {
+    let mut activities: BTreeMap<&String, usize> = BTreeMap::new();
+    for service in record.lines.iter().filter(|line| line.kind == Kind::Scaling).flat_map(|line| &line.service) {
+        *activities.entry(service).or_default() += 1;
+    }
+    activities.into_iter().filter_map(|(service, count)| {
+        let counts =
+            || record.samples.iter().filter_map(|sample| Some((sample.services.get(service)?.desired, sample.at)));
+        let (least, _) = counts().min()?;
+        let (peak, at) = counts().rev().max_by_key(|(desired, _)| *desired)?;
+        let times = if count == 1 { "once".to_owned() } else { format!("{count} times") };
+        Some((
+            false,
+            format!(
+                "{service} scaled {times}, between {least} and {}, and reached its peak at {}.",
+                tasks(peak),
+                clock(at)
+            ),
+        ))
+    })
 }
 
 /// What the users of a service saw.

@@ -20,7 +20,7 @@ pub(super) fn for_people(record: &Record, story: &[Told], futures: Option<&Futur
 /// All of it, as programs may search it.
 #[must_use]
 pub(super) fn timeline(record: &Record, futures: Option<&Futures>) -> String {
-    let unsteady = record.unsteady.iter().map(|time| {
+    let unsteady = record.unsteady.iter().filter(|time| !super::story::is_routine_scaling(record, time)).map(|time| {
         let until = match time.until {
             Some(until) => format!("until {until}"),
             None => "and so to the end".to_owned(),
@@ -146,6 +146,7 @@ pub(super) const fn word(kind: Kind) -> &'static str {
         Kind::Note => "note",
         Kind::Event => "event",
         Kind::Deployment => "deployment",
+        Kind::Scaling => "scaling",
         Kind::Task => "task",
         Kind::Instance => "instance",
         Kind::Controller => "controller",

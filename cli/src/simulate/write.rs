@@ -85,6 +85,11 @@ fn members(draft: &Draft, files: &BTreeMap<&String, String>) -> Map<String, Valu
             &json!({ "name": name, "desired_count": count, "task_definition": files.get(&service.task_definition) }),
         );
         written["request"] = json!(request);
+        for (name, part) in [("scaling", json!(service.scaling)), ("alarms", json!(service.alarms))] {
+            if says_something(&part) {
+                written[name] = part;
+            }
+        }
         written
     });
     // One in a zone without instances can't be said, and no task starts there.

@@ -49,7 +49,8 @@ pub struct Due {
     pub scope: Arc<Scope>,
     /// A [`Next::Call`] or a [`Next::Write`].
     pub action: Next,
-    key: DocumentKey,
+    /// The document that asks.
+    pub key: DocumentKey,
     version: u64,
 }
 
@@ -68,8 +69,8 @@ impl Due {
 }
 
 impl Timers {
-    /// Asks the documents that have changed or whose time has come, until one has a call.
-    pub fn next(&mut self, state: &State, now: Millis) -> Turn {
+    /// Asks the documents that have changed or whose time has come, until one has a call. For `metrics`, see [`Query::metrics`].
+    pub fn next(&mut self, state: &State, now: Millis, metrics: Option<&dyn std::any::Any>) -> Turn {
         let (timers, now) = (state.timers(), now.max(state.now()));
         self.note_changes(state, now);
         for _ in 0..TIMERS_PER_TURN {
@@ -83,7 +84,7 @@ impl Timers {
             let Some(((timer, row), scope)) = timer.zip(state.document_row(&key)).zip(state.scope(key.scope)) else {
                 continue;
             };
-            let action = match (timer.next)(row, &Query::at(state, scope, now)) {
+            let action = match (timer.next)(row, &Query { metrics, ..Query::at(state, scope, now) }) {
                 Next::Idle => continue,
                 Next::At(at) => {
                     self.schedule(&key, Some(at.max(now + 1)));

@@ -3,13 +3,13 @@
 //! One table a request: a member, when it counts as given, and why it is refused. Whoever builds what a row names deletes
 //! the row. docs/compatibility.md is checked against [`all`].
 
-use drydock_proto::ecs::{ClusterConfiguration, ClusterSetting};
+use drydock_proto::ecs::ClusterConfiguration;
 use drydock_proto::ecs::{
     Compatibility, ContainerDefinition, CreateCapacityProviderRequest, CreateClusterRequest, CreateServiceRequest,
-    CreateTaskSetRequest, DeploymentConfiguration, ExecuteCommandConfiguration, IsolationMode, LaunchType,
-    ListTasksRequest, LoadBalancer, RegisterTaskDefinitionRequest, ResourceRequirement, ResourceType, RunTaskRequest,
-    Setting, SettingName, StartTaskRequest, SubmitTaskStateChangeRequest, TaskDefinition, TaskOverride,
-    UpdateCapacityProviderRequest, UpdateClusterRequest, UpdateServiceRequest,
+    CreateTaskSetRequest, ExecuteCommandConfiguration, IsolationMode, LaunchType, ListTasksRequest, LoadBalancer,
+    RegisterTaskDefinitionRequest, ResourceRequirement, ResourceType, RunTaskRequest, Setting, SettingName,
+    StartTaskRequest, SubmitTaskStateChangeRequest, TaskDefinition, TaskOverride, UpdateCapacityProviderRequest,
+    UpdateClusterRequest, UpdateServiceRequest,
 };
 
 use crate::error::AwsError;
@@ -80,7 +80,6 @@ const NO_KMS_FOR_SESSIONS: &str = "there is no KMS whose key could encrypt a ses
 const NO_S3_FOR_SESSIONS: &str = "the log of a session isn't written to a bucket";
 const NO_SHARED_GPUS: &str = "a container has its GPUs for itself";
 const NO_GATEWAYS: &str = "there are no gateways";
-const NO_INSIGHTS: &str = "there are no figures of single tasks";
 
 /// SubmitTaskStateChange.
 pub const SUBMIT_TASK_STATE_CHANGE: &[Refusal<SubmitTaskStateChangeRequest>] = &[Refusal {
@@ -106,11 +105,6 @@ pub const CREATE_CLUSTER: &[Refusal<CreateClusterRequest>] = &[
         reason: "there is no managed storage",
         given: |request| has_managed_storage(request.configuration.as_ref()),
     },
-    Refusal {
-        field: "settings: containerInsights enhanced",
-        reason: NO_INSIGHTS,
-        given: |request| has_enhanced_insights(&request.settings),
-    },
 ];
 
 /// UpdateCluster, and UpdateClusterSettings by its settings.
@@ -129,11 +123,6 @@ pub const UPDATE_CLUSTER: &[Refusal<UpdateClusterRequest>] = &[
         field: "configuration.managedStorageConfiguration",
         reason: "there is no managed storage",
         given: |request| has_managed_storage(request.configuration.as_ref()),
-    },
-    Refusal {
-        field: "settings: containerInsights enhanced",
-        reason: NO_INSIGHTS,
-        given: |request| has_enhanced_insights(&request.settings),
     },
 ];
 
@@ -211,11 +200,6 @@ pub const USE_TASK_DEFINITION: &[Refusal<TaskDefinition>] = &[Refusal {
 /// CreateService.
 pub const CREATE_SERVICE: &[Refusal<CreateServiceRequest>] = &[
     Refusal {
-        field: "deploymentConfiguration.alarms.enable: true",
-        reason: "there is no CloudWatch whose alarms could be read",
-        given: |request| request.deployment_configuration.as_ref().is_some_and(has_alarms),
-    },
-    Refusal {
         field: "launchType: MANAGED_INSTANCES",
         reason: NO_MANAGED_INSTANCES,
         given: |request| request.launch_type() == LaunchType::ManagedInstances,
@@ -248,20 +232,10 @@ pub const CREATE_SERVICE: &[Refusal<CreateServiceRequest>] = &[
         reason: NO_GATEWAYS,
         given: |request| !request.gateway_connectors.is_empty(),
     },
-    Refusal {
-        field: "monitoring",
-        reason: "there is no CloudWatch that would take a service's figures",
-        given: |request| request.monitoring.as_ref().is_some_and(|given| !given.metric_configurations.is_empty()),
-    },
 ];
 
 /// UpdateService.
 pub const UPDATE_SERVICE: &[Refusal<UpdateServiceRequest>] = &[
-    Refusal {
-        field: "deploymentConfiguration.alarms.enable: true",
-        reason: "there is no CloudWatch whose alarms could be read",
-        given: |request| request.deployment_configuration.as_ref().is_some_and(has_alarms),
-    },
     Refusal {
         field: "loadBalancers: loadBalancerName",
         reason: NO_CLASSIC,
@@ -289,11 +263,6 @@ pub const UPDATE_SERVICE: &[Refusal<UpdateServiceRequest>] = &[
         field: "gatewayConnectors",
         reason: NO_GATEWAYS,
         given: |request| !request.gateway_connectors.is_empty(),
-    },
-    Refusal {
-        field: "monitoring",
-        reason: "there is no CloudWatch that would take a service's figures",
-        given: |request| request.monitoring.as_ref().is_some_and(|given| !given.metric_configurations.is_empty()),
     },
 ];
 
@@ -358,11 +327,6 @@ pub const OVERRIDES: &[Refusal<TaskOverride>] = &[
 /// PutAccountSetting and PutAccountSettingDefault: names and values that nothing here could obey.
 pub const ACCOUNT_SETTING: &[Refusal<Setting>] = &[
     Refusal {
-        field: "value: enhanced, of containerInsights",
-        reason: NO_INSIGHTS,
-        given: |setting| setting.name() == SettingName::ContainerInsights && setting.value() == "enhanced",
-    },
-    Refusal {
         field: "value: enabled, of awsvpcTrunking",
         reason: "there are no network interfaces whose number could grow",
         given: |setting| setting.name() == SettingName::AwsvpcTrunking && setting.value() != "disabled",
@@ -423,14 +387,6 @@ fn logs_sessions_to_s3(configuration: Option<&ClusterConfiguration>) -> bool {
     log.is_some_and(|log| log.s3_bucket_name.as_deref().is_some_and(|name| !name.is_empty()))
 }
 
-fn has_enhanced_insights(settings: &[ClusterSetting]) -> bool {
-    settings.iter().any(|setting| setting.value.as_deref() == Some("enhanced"))
-}
-
 fn is_classic(balancers: &[LoadBalancer]) -> bool {
     balancers.iter().any(|balancer| balancer.load_balancer_name.is_some())
-}
-
-fn has_alarms(configuration: &DeploymentConfiguration) -> bool {
-    configuration.alarms.as_ref().is_some_and(|alarms| alarms.enable == Some(true))
 }

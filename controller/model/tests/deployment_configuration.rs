@@ -191,13 +191,10 @@ fn members_belong_to_strategies_and_services() {
     }
 }
 
-// rule: 2.3/alarms-refused
 #[test]
-fn what_nothing_here_could_do_is_refused_by_name() {
-    let alarms = "UnsupportedFeatureException: deploymentConfiguration.alarms.enable: true isn't supported: there is no \
-                  CloudWatch whose alarms could be read.";
+fn alarms_and_bake_times_are_accepted() {
     for (given, expected) in [
-        (r#"{"alarms": {"enable": true, "rollback": true, "alarmNames": ["a"]}}"#, alarms),
+        (r#"{"alarms": {"enable": true, "rollback": true, "alarmNames": ["a"]}}"#, "ok"),
         (r#"{"alarms": {"enable": false, "rollback": false, "alarmNames": ["a"]}}"#, "ok"),
         (r#"{"strategy": "BLUE_GREEN", "bakeTimeInMinutes": 1}"#, "ok"),
     ] {

@@ -50,10 +50,7 @@ fn clusters() {
             (&format!(r#"{{"clusterName": "{long}"}}"#), "invalid: Cluster name must match…"),
             (r#"{"settings": [{"name": "containerInsights", "value": "disabled"}]}"#, "ok"),
             (r#"{"settings": [{"name": "containerInsights", "value": "enabled"}]}"#, "ok"),
-            (
-                r#"{"settings": [{"name": "containerInsights", "value": "enhanced"}]}"#,
-                "unsupported: settings: containerInsights…",
-            ),
+            (r#"{"settings": [{"name": "containerInsights", "value": "enhanced"}]}"#, "ok"),
             (r#"{"settings": [{"name": "containerInsights", "value": "yes"}]}"#, "invalid: Invalid setting…"),
             (r#"{"capacityProviders": ["FARGATE"]}"#, "ok"),
             (r#"{"configuration": {}}"#, "ok"),
@@ -166,11 +163,6 @@ fn create_service() {
 fn what_create_service_cannot_do_yet() {
     let mut seen = Vec::new();
     for (patch, field) in [
-        // rule: 2.3/alarms-refused
-        (
-            r#"{"deploymentConfiguration": {"alarms": {"enable": true, "alarmNames": ["a"], "rollback": false}}}"#,
-            "deploymentConfiguration.alarms.enable: true",
-        ),
         (r#"{"launchType": "MANAGED_INSTANCES"}"#, "launchType: MANAGED_INSTANCES"),
         // rule: 2.6/action-error-health-unknown
         (r#"{"loadBalancers": [{"loadBalancerName": "x"}]}"#, "loadBalancers: loadBalancerName"),
@@ -182,7 +174,6 @@ fn what_create_service_cannot_do_yet() {
             "serviceConnectConfiguration.containerConfigurations",
         ),
         (r#"{"gatewayConnectors": [{"portName": "p"}]}"#, "gatewayConnectors"),
-        (r#"{"monitoring": {"metricConfigurations": [{"resolutionSeconds": 20}]}}"#, "monitoring"),
     ] {
         let base = json!({"serviceName": "web", "taskDefinition": "web:1", "desiredCount": 3});
         check(services::create_service, &base, &[(patch, &format!("unsupported: {field} isn't supported: …"))]);
@@ -197,7 +188,7 @@ fn what_create_service_cannot_do_yet() {
 fn refusals_read_well_and_are_listed_once() {
     let mut rows: Vec<_> = refusals::all().into_iter().map(|row| (row.operation, row.field)).collect();
     let count = rows.len();
-    assert!(count > 50);
+    assert!(count > 40);
     rows.sort_unstable();
     rows.dedup();
     assert_eq!(rows.len(), count);

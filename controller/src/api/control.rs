@@ -184,7 +184,9 @@ impl Control for ControlApi {
     ) -> Result<Response<ExplainServiceResponse>, Status> {
         let (version, now) = self.moment(request.metadata()).await?;
         let scope = self.scope(request.metadata())?;
-        let answer = Explainer::new(&version, &scope, now).service(request.get_ref()).map_err(ApiError::from)?;
+        let answer = Explainer::new(&version, &scope, now, &self.core.cloudwatch)
+            .service(request.get_ref())
+            .map_err(ApiError::from)?;
         Ok(with_index(answer, version.index))
     }
 
@@ -194,7 +196,9 @@ impl Control for ControlApi {
     ) -> Result<Response<ExplainTaskResponse>, Status> {
         let (version, now) = self.moment(request.metadata()).await?;
         let scope = self.scope(request.metadata())?;
-        let answer = Explainer::new(&version, &scope, now).task(request.get_ref()).map_err(ApiError::from)?;
+        let answer = Explainer::new(&version, &scope, now, &self.core.cloudwatch)
+            .task(request.get_ref())
+            .map_err(ApiError::from)?;
         Ok(with_index(answer, version.index))
     }
 
@@ -205,7 +209,7 @@ impl Control for ControlApi {
         let (version, now) = self.moment(request.metadata()).await?;
         let scope = self.scope(request.metadata())?;
         let seed = self.core.seeds.next();
-        let explainer = Explainer::new(&version, &scope, now);
+        let explainer = Explainer::new(&version, &scope, now, &self.core.cloudwatch);
         let answer = explainer.run_task(request.into_inner(), seed).map_err(ApiError::from)?;
         Ok(with_index(answer, version.index))
     }

@@ -11,6 +11,7 @@ use drydock_proto::edge::edge_control_server::EdgeControl;
 use drydock_proto::edge::edge_message::Message;
 use drydock_proto::edge::{EdgeMessage, Table};
 use drydock_proto::elasticloadbalancingv2::TargetHealthStateEnum as State;
+use drydock_proto::raft::Measurements;
 use futures_util::future::join_all;
 use futures_util::stream::{BoxStream, StreamExt as _};
 use tokio::sync::mpsc;
@@ -19,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::transport::Endpoint;
 use tonic::{Request, Response, Status, Streaming};
 
+use crate::caller::Caller;
 use crate::core::Core;
 use crate::edges::EdgeSession;
 use crate::limits::{EDGE_HELLO_MAX, EDGE_LEADERLESS_MAX, EDGE_TABLE_PAUSE, LEADER_WAIT_MAX, STATUS_PEER_MAX};
@@ -74,6 +76,12 @@ async fn hold(
                 Some(Message::Checked(checked)) => {
                     drop(core.membership::<_, ()>("NoteChecked", &checked).await);
                 }
+                Some(Message::Traffic(traffic)) => {
+                    core.share(Measurements { traffic: Some(traffic), ..Default::default() }).await
+                }
+                Some(Message::Demand(demand)) => {
+                    drop(join_all(demand.target_group_arns.iter().map(|group| wake(&core, group))).await)
+                }
                 // A newer edge may say what nobody here knows.
                 Some(Message::Hello(_)) | None => {}
             }
@@ -83,6 +91,13 @@ async fn hold(
         () = sending => {}
         () = hearing => {}
         () = stop.cancelled() => {}
+    }
+}
+
+/// Starts the service of a target group if the service is asleep. The edge repeats its demand, so an error may be dropped.
+async fn wake(core: &Arc<Core>, group: &str) {
+    if let Some((scope, operation, request)) = drydock_automation::wake_request(&core.view.now().state, group) {
+        drop(core.ask_table(&Caller::root(scope), "application-autoscaling", operation, request).await);
     }
 }
 

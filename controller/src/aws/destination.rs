@@ -10,7 +10,19 @@ use super::{address, scope, services};
 const NAME_CHARS_MAX: usize = 64;
 
 /// Services of which something acts here, and another cloud has more. RDS always stays, because it names Drydock's subnets.
-const IN_PART: [&str; 7] = ["dynamodb", "elasticache", "route53", "s3", "servicediscovery", "sns", "sqs"];
+const IN_PART: [&str; 11] = [
+    "application-autoscaling",
+    "dynamodb",
+    "elasticache",
+    "events",
+    "monitoring",
+    "route53",
+    "s3",
+    "scheduler",
+    "servicediscovery",
+    "sns",
+    "sqs",
+];
 
 /// Whether another cloud can take the place of a service that Drydock has.
 pub(super) fn can_be_handed_on(service: &Service) -> bool {

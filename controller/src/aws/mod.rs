@@ -220,7 +220,8 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     // Held until the answer is rendered, which counts from then on.
     let mut share = core.held.share();
     let bytes = body_of(body, core, &mut share).await?;
-    let parameters = address.parameters(&head.uri, &bytes);
+    let plain = decompressed(head, &bytes, &mut share)?;
+    let parameters = address.parameters(&head.uri, plain.as_deref().unwrap_or(&bytes));
     let (service, operation) = address.open(&parameters)?;
     let Parts { method, uri, headers, .. } = head;
     let received = Received { method: method.as_str(), uri, headers, payload: Payload::Whole(&bytes) };
@@ -241,6 +242,18 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     let answer = protocol.answer(service.model(), &operation.name, document, id);
     let answer = answer.map_err(|error| service.words(Failure::internal(error.to_string())))?;
     Ok(rendered(core, answer, protocol))
+}
+
+/// The body of a request that is compressed, as SDKs compress a large PutMetricData.
+fn decompressed(head: &Parts, body: &[u8], share: &mut Share) -> Result<Option<Vec<u8>>, Failure> {
+    use std::io::Read as _;
+    if streams::header(&head.headers, "content-encoding") != Some("gzip") {
+        return Ok(None);
+    }
+    let mut plain = Vec::new();
+    let read = flate2::read::GzDecoder::new(body).take(API_MESSAGE_BYTES_MAX as u64 + 1).read_to_end(&mut plain);
+    share.add(read.map_err(|_| drydock_kit::refused("SerializationException", "The body isn't valid gzip."))?);
+    if plain.len() > API_MESSAGE_BYTES_MAX { Err(Failure::too_large(API_MESSAGE_BYTES_MAX)) } else { Ok(Some(plain)) }
 }
 
 fn rendered(core: &Core, answer: Answer, protocol: Protocol) -> Response {

@@ -1,10 +1,11 @@
-//! With `end_drains_early`: lets tasks stop as soon as every edge says that their targets have no request under way.
+//! Lets tasks stop as soon as every edge says that their targets have no request under way. That applies with `end_drains_early`, and
+//! to services that can sleep, where a draining task could keep the next task from starting.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use drydock_proto::control::Edge;
-use drydock_state::balancing;
+use drydock_state::{State, balancing};
 use tokio::time::Instant;
 
 use crate::api::edges;
@@ -21,7 +22,12 @@ pub(super) async fn watch(core: Arc<Core>, term: u64) {
     // Edges that have lost their controller with the last leader have found another by then.
     tokio::time::sleep(DRAINS_IDLE_LOOK).await;
     let mut next_look = Instant::now();
-    while core.view.now().state.settings().end_drains_early {
+    let applies = |state: &State| state.settings().end_drains_early || balancing::on_demand(state).next().is_some();
+    loop {
+        if !applies(&core.view.now().state) {
+            tokio::time::sleep(DRAINS_IDLE_LOOK).await;
+            continue;
+        }
         let leaving = balancing::leaving(&core.view.now().state);
         if !leaving.is_empty() || next_look <= Instant::now() {
             next_look = Instant::now() + DRAINS_IDLE_LOOK;

@@ -10,6 +10,7 @@ pub(crate) mod logs;
 mod outbox;
 mod parts;
 pub(crate) mod reports;
+mod samplers;
 pub(crate) mod sessions;
 mod timers;
 mod usages;
@@ -30,6 +31,7 @@ use log_queries::LogQueries;
 use logs::LogBroker;
 use parts::{Liveness, Merging, PartContext, Reconciling};
 use reports::SharedReports;
+use samplers::Samplers;
 use sessions::registry::Sessions;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -56,6 +58,7 @@ pub(crate) struct Leader {
     pub(crate) logs: LogBroker,
     pub(crate) log_queries: LogQueries,
     pub(crate) usages: Meters,
+    pub(crate) samplers: Samplers,
     functions: Functions,
     asked: OpenQuestions,
     /// Moments are counted from here.
@@ -127,6 +130,7 @@ impl Scope {
             logs: LogBroker::default(),
             log_queries: LogQueries::default(),
             usages: Meters::default(),
+            samplers: Samplers::default(),
             functions: Functions::default(),
             asked: OpenQuestions::default(),
             since: Instant::now(),

@@ -1,5 +1,6 @@
 //! Runs the timers of documents: a call that is due takes the same path as a client's write, and enters the log with its document.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,20 +11,39 @@ use drydock_requests::Request;
 use drydock_services::ALL;
 use drydock_state::Command;
 use drydock_state::timer::{Next, Refusal};
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
 
 use crate::api::errors::ApiError;
 use crate::caller::Caller;
 use crate::core::Core;
+use crate::limits::TIMER_LOG_CALLS_MAX;
 use crate::propose::Stamp;
 
 /// Runs until the leader's scope drops it.
 pub(super) async fn run(core: Arc<Core>, term: u64) {
     let (mut timers, mut applied) = (Timers::default(), core.view.subscribe());
+    let (mut log_calls, mut calling, slots) =
+        (JoinSet::new(), BTreeSet::new(), Arc::new(Semaphore::new(TIMER_LOG_CALLS_MAX)));
     loop {
+        while let Some(Ok(key)) = log_calls.try_join_next() {
+            calling.remove(&key);
+        }
         applied.mark_unchanged();
         let now = core.clock.now_ms();
-        let turn = timers.next(&core.view.now().state, now);
+        let turn = timers.next(&core.view.now().state, now, Some(&*core.cloudwatch.read()));
         match turn {
+            // Log events go to an agent, and a slow agent must not hold up the other timers.
+            Turn::Call(due) if matches!(&due.action, Next::Call { operation, .. } if operation == "PutLogEvents") => {
+                if calling.insert(due.key.clone()) {
+                    let (core, slot) = (Arc::clone(&core), Arc::clone(&slots).acquire_owned());
+                    log_calls.spawn(async move {
+                        let _slot = slot.await;
+                        drop(call(&core, term, &due).await);
+                        due.key
+                    });
+                }
+            }
             Turn::Call(due) => {
                 if let Err(error) = call(&core, term, &due).await {
                     tracing::debug!(%error, "a timer's call will be repeated");
@@ -73,6 +93,16 @@ async fn decide(core: &Core, action: &Next, caller: &Caller, stamp: &Stamp) -> R
     let request =
         request.filter(Request::is_write).ok_or_else(|| AwsError::client("A timer can only call a write."))?;
     crate::write::check(&request, &caller.scope)?;
+    if let Request::Logs(request) = &request
+        && let Some(result) = core.log_events(request, caller).await
+    {
+        return match result {
+            // The entry has nothing to do but tell the document.
+            Ok(_) => Ok(Command::Reap(Vec::new())),
+            Err(error @ ApiError::Aws(_)) => Err(error),
+            Err(error) => Err(drydock_kit::refused("ServiceUnavailableException", error.to_string()).into()),
+        };
+    }
     let request = core.prepared(&request, caller, stamp.term).await?;
     core.decide(&request, caller, stamp.seed).await
 }

@@ -1,6 +1,5 @@
-//! Container Insights' counts, for the clusters that have `containerInsights` on: their names are labels, which no other
-//! figure has, since whoever may create clusters and services makes them up. What a cluster doesn't ask for isn't shown, and
-//! what is shown is bounded. Read from indices when somebody asks; no task is looked at.
+//! Container Insights' counts, for the clusters that have `containerInsights` on: their names are labels, so
+//! the number that is shown is bounded. Read from indices when somebody asks; no task is looked at.
 
 use drydock_model::status::ServiceStatus;
 use drydock_state::State;

@@ -4,6 +4,7 @@
 //! but for those of Container Insights and Service Connect. docs/metrics.md lists
 //! the other figures, each with the help text that it has here.
 
+mod cloudwatch;
 mod insights;
 mod page;
 mod process;
@@ -238,6 +239,7 @@ pub(crate) fn text(core: &Core) -> Result<String, std::fmt::Error> {
     let mut page = Page::default();
     scrape::show(core, &mut page);
     core.metrics.show(&mut page);
+    cloudwatch::show(core, &mut page);
     process::show(&mut page);
     let mut text = String::new();
     text::encode(&mut text, &page.registry())?;

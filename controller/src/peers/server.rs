@@ -4,8 +4,8 @@ use bytes::Bytes;
 use drydock_consensus::{Handle, RaftId, SnapshotReader};
 use drydock_proto::raft::peer_server::Peer;
 use drydock_proto::raft::{
-    FetchSnapshotRequest, ForwardRequest, ForwardResponse, IdentifyRequest, IdentifyResponse, PeerClosed, PeerHello,
-    PeerMessage, SnapshotChunk, forward_response, peer_message,
+    FetchSnapshotRequest, ForwardRequest, ForwardResponse, IdentifyRequest, IdentifyResponse, Measurements, PeerClosed,
+    PeerHello, PeerMessage, ShareResponse, SnapshotChunk, forward_response, peer_message,
 };
 use drydock_state::Outcome;
 use tokio::sync::{mpsc, oneshot};
@@ -132,6 +132,12 @@ impl Peer for PeerService {
             Err(error) => (0, forward_response::Result::Failure(error.to_failure())),
         };
         Ok(Response::new(ForwardResponse { index, result: Some(result) }))
+    }
+
+    async fn share(&self, request: Request<Measurements>) -> Result<Response<ShareResponse>, Status> {
+        let core = self.forwarded.core().ok_or_else(|| Status::unavailable("starting"))?;
+        core.cloudwatch.write().take(&core.view.now().state, request.get_ref());
+        Ok(Response::new(ShareResponse {}))
     }
 
     async fn identify(&self, request: Request<IdentifyRequest>) -> Result<Response<IdentifyResponse>, Status> {

@@ -6,7 +6,7 @@ use drydock_model::fargate;
 use drydock_proto::ecs::{CpuArchitecture, LaunchType};
 
 use crate::key::{ClusterId, Millis, ServiceKey};
-use crate::row::{CostKey, DefinitionRow, TaskRow};
+use crate::row::{CostKey, DefinitionRow, TaskLaunch, TaskRow};
 use crate::tables::State;
 
 /// The capacity provider whose tasks have Spot's price.
@@ -20,24 +20,35 @@ const SPOT: &str = "FARGATE_SPOT";
 pub fn bill(row: &TaskRow, definition: &DefinitionRow, now: Millis) -> Option<Bill> {
     let from = begun(row)?;
     let until = row.times.stopped_at.unwrap_or(now);
+    bill_of_launch(&row.launch, definition, row.capacity_provider.as_deref() == Some(SPOT), until.saturating_sub(from))
+}
+
+/// The bill of a task that is launched in this way and runs for `duration`.
+#[must_use]
+pub fn bill_of_launch(
+    launch: &TaskLaunch,
+    definition: &DefinitionRow,
+    is_spot: bool,
+    duration: Millis,
+) -> Option<Bill> {
     let platform = definition.document.runtime_platform;
     let windows = platform.is_some_and(|platform| fargate::is_windows(platform.operating_system_family()));
     let arm = platform.is_some_and(|platform| platform.cpu_architecture() == CpuArchitecture::Arm64);
-    let needs = &row.launch.needs;
-    let (cpu, memory_mib) = match row.launch.launch_type {
+    let needs = &launch.needs;
+    let (cpu, memory_mib) = match launch.launch_type {
         _ if needs.gpus > 0 => return None,
         LaunchType::Fargate => (needs.cpu, needs.memory_mib),
         _ => billing::smallest_size(needs.cpu, needs.memory_mib, windows)?,
     };
-    let overridden = row.launch.overrides.as_ref().and_then(|overrides| overrides.ephemeral_storage);
+    let overridden = launch.overrides.as_ref().and_then(|overrides| overrides.ephemeral_storage);
     let storage = overridden.or(definition.document.ephemeral_storage).and_then(|storage| storage.size_in_gi_b);
     let storage = storage.and_then(|gib| u32::try_from(gib).ok()).unwrap_or(STORAGE_FREE_GIB);
     Some(Bill {
-        rate: Rate::of(windows, arm, row.capacity_provider.as_deref() == Some(SPOT)),
+        rate: Rate::of(windows, arm, is_spot),
         cpu,
         memory_mib,
         storage_gib: storage.saturating_sub(STORAGE_FREE_GIB),
-        seconds: billing::seconds(until.saturating_sub(from)),
+        seconds: billing::seconds(duration),
     })
 }
 

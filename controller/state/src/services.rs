@@ -11,6 +11,7 @@ use drydock_proto::agent::RootCreation;
 use crate::apply::{Answer, Apply, ClockShift};
 use crate::command::Call;
 use crate::document::DocumentKind;
+use crate::event::Event;
 use crate::key::Millis;
 use crate::network::MadeWithRules;
 use crate::query::Query;
@@ -116,6 +117,17 @@ pub trait Integration: Sync {
         Vec::new()
     }
 
+    /// The CloudWatch alarm with this name, if the alarm is evaluated.
+    fn alarm(&self, state: &State, scope: &Scope, name: &str) -> Option<Alarm> {
+        None
+    }
+
+    /// Reports the metrics of a region's resources for CloudWatch. Every service is asked, once a minute.
+    fn measure(&self, query: &Query<'_>, report: &mut dyn FnMut(Reading<'_>)) {}
+
+    /// Announces ECS's events at the end of their entry. The service must not cause further events of ECS here.
+    fn events_emitted(&self, apply: &mut Apply<'_>, events: &[Event]) {}
+
     /// Announces that a log group is being deleted.
     fn log_group_deleted(&self, apply: &mut Apply<'_>, group: &str) {}
 
@@ -124,6 +136,30 @@ pub trait Integration: Sync {
 
     /// Announces that the clock was set, for times that [`crate::Document::shift_times`] can't reach.
     fn clock_set(&self, apply: &mut Apply<'_>, shift: &ClockShift) {}
+}
+
+/// A CloudWatch alarm, as deployments see it.
+#[derive(Debug, Clone, Copy)]
+pub struct Alarm {
+    /// The alarm's state is ALARM.
+    pub is_firing: bool,
+    /// The longest time that the alarm takes to notice a breach.
+    pub reaction_ms: Millis,
+}
+
+/// The metrics of one resource.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Reading<'a> {
+    /// Such as `AWS/SQS`.
+    pub namespace: &'a str,
+    /// Names and values.
+    pub dimensions: &'a [(&'a str, &'a str)],
+    /// The name, the unit and the current value of each metric.
+    pub gauges: &'a [(&'a str, &'static str, u64)],
+    /// The names and values of counters. Their growth is the metric.
+    pub counters: &'a [(&'a str, u64)],
+    /// The names of counts that edges report. Without traffic, these counts are zero instead of missing.
+    pub traffic: &'a [&'a str],
 }
 
 /// A state's services. They are code rather than data, so they take no part in comparisons, digests or snapshots.
@@ -170,7 +206,15 @@ impl State {
         self.integrations().into_iter().find_map(question)
     }
 
-    pub(crate) fn integrations(&self) -> Vec<&'static dyn Integration> {
+    /// The CloudWatch alarm with this name, if the alarm is evaluated.
+    #[must_use]
+    pub fn alarm(&self, scope: &Scope, name: &str) -> Option<Alarm> {
+        self.ask(|service| service.alarm(self, scope, name))
+    }
+
+    /// The services that answer questions.
+    #[must_use]
+    pub fn integrations(&self) -> Vec<&'static dyn Integration> {
         self.other_services().map(Services::integrations).unwrap_or_default()
     }
 

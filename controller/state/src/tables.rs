@@ -54,6 +54,7 @@ macro_rules! tables {
             /// Derived from the tables: not part of snapshots or digests.
             pub(crate) index: Indices,
             pub(crate) attached: Attached,
+            pub(crate) cache: crate::cache::Cache,
         }
 
         impl State {

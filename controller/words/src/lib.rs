@@ -10,6 +10,7 @@ pub mod failure;
 pub mod fit;
 pub mod placement;
 pub mod rollback;
+pub mod scaling;
 pub mod service;
 pub mod short;
 pub mod steps;

@@ -42,6 +42,7 @@ pub fn service_text(answer: &ExplainServiceResponse, log: &[LogLine]) -> String 
         lines.push(if answer.steady { "Worth knowing:" } else { "Waiting for:" }.to_owned());
     }
     lines.extend(waits);
+    lines.extend(crate::scaling::lines(answer));
     lines.extend(warnings);
     lines.extend(given_up(answer));
     lines.extend(what_failed(answer, log));

@@ -9,6 +9,7 @@ use drydock_routing::{Balancer, Routes};
 use crate::access_log::AccessLog;
 use crate::config::Config;
 use crate::link::Link;
+use crate::waiting_room::WaitingRoom;
 
 /// One running edge.
 #[derive(Debug)]
@@ -22,6 +23,7 @@ pub(crate) struct Edge {
     pub(crate) routes: ArcSwap<Routes<Link>>,
     /// Bytes that connections and requests hold of large heads.
     pub(crate) head_bytes: Arc<AtomicUsize>,
+    pub(crate) waiting_room: WaitingRoom,
     /// Of clients.
     connections: AtomicUsize,
     connections_max: usize,
@@ -39,6 +41,7 @@ impl Edge {
             resends: !config.never_resend,
             routes: ArcSwap::default(),
             head_bytes: Arc::default(),
+            waiting_room: WaitingRoom::default(),
             connections: AtomicUsize::new(0),
             connections_max,
         }))

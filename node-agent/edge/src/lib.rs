@@ -29,8 +29,10 @@ mod simulated;
 mod stream;
 mod tcp;
 mod tls;
+mod traffic;
 mod tunnel;
 mod udp;
+mod waiting_room;
 mod wire;
 
 use std::future::Future;
@@ -87,7 +89,7 @@ pub async fn run(config: Config, shutdown: impl Future<Output = ()>) -> Result<(
     }
     let (to, mut news) = mpsc::channel(NEWS_MAX);
     let (report, reported) = watch::channel(serving::Report::default());
-    let session = tokio::spawn(session::run(config.controllers, hello, to.clone(), reported));
+    let session = tokio::spawn(session::run(edge.clone(), config.controllers, hello, to.clone(), reported));
     let mut shutdown = std::pin::pin!(shutdown);
     let first = tokio::select! {
         first = first_table(&mut news, &kept) => first,

@@ -44,3 +44,7 @@ pub(crate) const BACKLOG: u32 = 4_096;
 pub(crate) const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// How often idle connections to targets are looked through, and ports that were taken are tried again.
 pub(crate) const TIDY_EVERY: Duration = Duration::from_secs(5);
+/// Requests and connections that wait for sleeping services. One more is treated as if its service didn't start on demand.
+pub(crate) const HELD_MAX: usize = 1_000;
+/// A request waits this long for a sleeping service, or until shortly before its idle timeout. It then gets 503.
+pub(crate) const HOLD_MAX: Duration = Duration::from_secs(300);

@@ -32,8 +32,8 @@ const HEAD_MAX: Duration = Duration::from_secs(10);
 type OfBalancer = (&'static str, &'static str, fn(&BalancerFigures) -> &Figure);
 type OfGroup = (&'static str, &'static str, fn(&GroupFigures) -> &Figure);
 
-/// What only grows, of a load balancer.
-const BALANCER_COUNTERS: [OfBalancer; 21] = [
+/// What only grows, of a load balancer. Each description starts with CloudWatch's name.
+pub(crate) const BALANCER_COUNTERS: [OfBalancer; 21] = [
     ("request_count", "RequestCount: requests that had a target", |f| &f.requests),
     ("httpcode_elb_3xx_count", "HTTPCode_ELB_3XX_Count: redirects", |f| &f.elb_3xx),
     ("httpcode_elb_4xx_count", "HTTPCode_ELB_4XX_Count", |f| &f.elb_4xx),
@@ -60,7 +60,7 @@ const BALANCER_COUNTERS: [OfBalancer; 21] = [
 ];
 
 /// The same of a target group.
-const GROUP_COUNTERS: [OfGroup; 8] = [
+pub(crate) const GROUP_COUNTERS: [OfGroup; 8] = [
     ("target_request_count", "RequestCount by target group", |f| &f.requests),
     ("httpcode_target_2xx_count", "HTTPCode_Target_2XX_Count", |f| &f.target_2xx),
     ("httpcode_target_3xx_count", "HTTPCode_Target_3XX_Count", |f| &f.target_3xx),
@@ -157,7 +157,10 @@ fn response_times(page: &mut Page, groups: &[(String, &Group<Link>)]) {
             page.line(format_args!("drydock_elb_{name}_bucket{{{labels},le=\"{bound}\"}} {count}"));
         }
         page.line(format_args!("drydock_elb_{name}_count{{{labels}}} {count}"));
-        page.line(format_args!("drydock_elb_{name}_sum{{{labels}}} {}", seconds(figures.response_micros.get())));
+        page.line(format_args!(
+            "drydock_elb_{name}_sum{{{labels}}} {}",
+            seconds(figures.response_micros.iter().map(Figure::get).sum())
+        ));
     }
 }
 

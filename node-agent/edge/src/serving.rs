@@ -154,7 +154,7 @@ impl Serving {
             tracing::warn!(fault, "a part of the table can't be obeyed");
         }
         self.edge.routes.store(Arc::clone(&routes));
-        self.ports.update(&routes);
+        self.edge.waiting_room.switch_to(&routes, || self.ports.update(&routes));
         self.checks.update(&self.table, &routes);
         self.site.checked.retain(|name, _| self.checks.has(name));
         self.neighbours.update(&routes);

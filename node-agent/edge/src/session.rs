@@ -1,18 +1,21 @@
 //! The session with the controllers: any of them sends tables and hears what is served. When one goes away the next is asked, after a while
 //! that grows and differs from edge to edge; the last table goes on meanwhile.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use drydock_proto::edge::edge_control_client::EdgeControlClient;
 use drydock_proto::edge::edge_message::Message;
-use drydock_proto::edge::{EdgeMessage, Hello, Table};
+use drydock_proto::edge::{Demand, EdgeMessage, Hello, Table};
 use tokio::sync::{mpsc, watch};
 use tokio_stream::StreamExt as _;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::{Channel, Endpoint};
 
 use crate::clock;
+use crate::edge::Edge;
 use crate::serving::{News, Report};
+use crate::traffic::{Reporter, until_next_report};
 
 /// A connection must stand within this.
 const CONNECT_MAX: Duration = Duration::from_secs(2);
@@ -33,6 +36,7 @@ const OUT_MAX: usize = 4;
 
 /// Asks one controller after the other, for ever.
 pub(crate) async fn run(
+    edge: Arc<Edge>,
     controllers: Vec<String>,
     hello: Hello,
     news: mpsc::Sender<News>,
@@ -40,11 +44,11 @@ pub(crate) async fn run(
 ) {
     // Edges that start together ask different ones.
     let first = usize::try_from(clock::draw()).unwrap_or_default() % controllers.len().max(1);
-    let mut pause = PAUSE_MIN;
+    let (mut pause, mut reporter) = (PAUSE_MIN, Reporter::default());
     let (mut since, mut said): (Option<Instant>, Option<Instant>) = (None, None);
     for address in controllers.iter().cycle().skip(first) {
         let mut held = false;
-        let why = attend(address, &hello, &news, &mut report, &mut held).await.err();
+        let why = attend(address, &hello, &edge, &mut reporter, &news, &mut report, &mut held).await.err();
         if news.is_closed() {
             return;
         }
@@ -70,6 +74,8 @@ pub(crate) async fn run(
 async fn attend(
     address: &str,
     hello: &Hello,
+    edge: &Edge,
+    reporter: &mut Reporter,
     news: &mpsc::Sender<News>,
     report: &mut watch::Receiver<Report>,
     held: &mut bool,
@@ -97,8 +103,23 @@ async fn attend(
     take(whole.clone()).await?;
     // All that is known is said again to each controller.
     report.mark_changed();
+    // After a long outage, the traffic of the whole outage would look like a sudden peak.
+    reporter.skip_if_late(&edge.routes.load());
+    let demand = async || {
+        let target_group_arns = edge.waiting_room.demand();
+        if target_group_arns.is_empty() { Ok(()) } else { say(Message::Demand(Demand { target_group_arns })).await }
+    };
+    let mut second = std::pin::pin!(tokio::time::sleep(until_next_report()));
     loop {
         tokio::select! {
+            () = edge.waiting_room.new_demand.notified() => demand().await?,
+            () = second.as_mut() => {
+                second.set(tokio::time::sleep(until_next_report()));
+                demand().await?;
+                if let Some(traffic) = reporter.report(&edge.routes.load_full()) {
+                    say(Message::Traffic(traffic)).await?;
+                }
+            }
             table = tables.next() => match table {
                 Some(Ok(next)) => {
                     drydock_routing::change::apply(&mut whole, next);

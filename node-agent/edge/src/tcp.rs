@@ -59,6 +59,12 @@ pub(crate) async fn serve(admitted: Admitted, port: Arc<Port>, stream: Stream, c
     // Small pieces mustn't wait; where it can't be set they do.
     let _ = client_side.stream.socket().set_nodelay(true);
     let listener = port.listener.load_full();
+    let is_served = listener.groups().any(|group| !group.is_asleep && !group.targets.is_empty());
+    let sleeping = listener.groups().find(|group| group.is_asleep && !is_served);
+    if let Some(group) = sleeping {
+        admitted.edge.waiting_room.hold(&group.arn, listener.tcp_idle).await;
+    }
+    let listener = port.listener.load_full();
     let chosen = {
         let chance = Chance { now: clock::now(), zone: admitted.edge.zone.as_deref(), draw: &clock::draw };
         let chosen = listener.decide_flow(clock::draw(), number_of(client), &chance);

@@ -41,6 +41,8 @@ pub const RELEASE_TIMEOUT_MS: Millis = MINUTE;
 pub const INSPECT_TIMEOUT_MS: Millis = 30 * SECOND;
 /// A new target that has never answered its load balancer's health check is asked so often, if its interval isn't shorter.
 pub const INITIAL_CHECK_MS: Millis = SECOND;
+/// The same wait while edges may be holding requests for the target. It grows by an eighth each time, up to [`INITIAL_CHECK_MS`].
+pub const AWAITED_CHECK_MS: Millis = 16;
 /// What the result of a health check may take beyond the check's own time-out.
 pub const CHECK_SLACK_MS: Millis = 5 * SECOND;
 /// A task that is told to stop serves so long at least: whoever sends it requests must have heard of it.

@@ -25,6 +25,8 @@ pub(crate) struct Registered {
     against: u32,
     /// When the last check that counted began.
     counted_at: Option<Millis>,
+    /// The wait after the latest failed check of an awaited target.
+    retry_ms: Millis,
     look: Look,
 }
 
@@ -38,7 +40,14 @@ impl Registered {
     fn new(now: Millis) -> Self {
         let health =
             health(State::Initial, Some(Reason::ElbInitialHealthChecking), "Initial health checks in progress");
-        Self { health, address: String::new(), against: 0, counted_at: None, look: Look::Due(now) }
+        Self {
+            health,
+            address: String::new(),
+            against: 0,
+            counted_at: None,
+            retry_ms: limits::AWAITED_CHECK_MS,
+            look: Look::Due(now),
+        }
     }
 
     /// All targets of a task.
@@ -55,7 +64,7 @@ impl Registered {
 
     /// Takes in what a check that began then has found. A new target is healthy after its first success; one that never had any is
     /// asked more often, and its failures count as if it weren't.
-    fn judge(&mut self, check: &TargetCheck, failure: Option<TargetHealth>, since: Millis) {
+    fn judge(&mut self, check: &TargetCheck, failure: Option<TargetHealth>, since: Millis, is_awaited: bool) {
         let interval = seconds(check.interval_s);
         let state = self.health.state();
         let mut next = since + interval;
@@ -69,7 +78,8 @@ impl Registered {
                 if self.against >= check.unhealthy_threshold {
                     self.turn(why);
                 } else {
-                    next = next.min(since + limits::INITIAL_CHECK_MS);
+                    self.retry_ms = (self.retry_ms + self.retry_ms / 8).min(limits::INITIAL_CHECK_MS);
+                    next = next.min(since + if is_awaited { self.retry_ms } else { limits::INITIAL_CHECK_MS });
                 }
             }
             (State::Healthy, None) => self.against = 0,
@@ -155,9 +165,9 @@ impl Task {
     }
 
     fn answered(&mut self, at: usize, answer: &Answer, since: Millis) {
-        let Some(check) = self.spec.assigned.targets.get(at).and_then(|told| told.check.as_ref()) else { return };
+        let Some(Told { check: Some(check), is_awaited, .. }) = self.spec.assigned.targets.get(at) else { return };
         if let Some(registered) = self.registered.get_mut(at) {
-            registered.judge(check, failure(check, answer), since);
+            registered.judge(check, failure(check, answer), since, *is_awaited);
             self.touched = true;
         }
     }

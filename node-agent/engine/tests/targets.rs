@@ -28,6 +28,7 @@ fn assign<M: Mischief>(world: &mut World<M>, containers: &str, deregistration_de
         container_port: 80,
         check: Some(check),
         deregistration_delay_s,
+        is_awaited: false,
     }];
     world.send_manifest();
 }

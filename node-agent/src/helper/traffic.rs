@@ -53,7 +53,7 @@ impl Counted {
                 responses_3xx: requests.target_3xx.take(),
                 responses_4xx: requests.target_4xx.take(),
                 responses_5xx: requests.target_5xx.take(),
-                response_micros: requests.response_micros.take(),
+                response_micros: requests.response_micros.iter().map(|micros| micros.take()).sum(),
                 connection_errors: requests.connection_errors.take(),
                 ..EndpointTraffic::default()
             };

@@ -12,7 +12,7 @@ use drydock_engine::limits::Millis;
 use drydock_engine::{
     ContainerSpec, Listed, Observation, Outcome, Probed, ProvidedNetwork, RuntimeError, RuntimeOp, TaskSpec,
 };
-use drydock_proto::agent::Usage;
+use drydock_proto::agent::{ContainerSample, Usage};
 use drydock_proto::control::{ExecCommand, TerminalSize, exec_output};
 use tokio::sync::mpsc;
 
@@ -99,6 +99,9 @@ pub trait ContainerRuntime: Send + Sync + 'static {
     fn usage(&self) -> impl Future<Output = Option<Usage>> + Send {
         async { None }
     }
+
+    /// The counters of its running containers. A container that can't be sampled is left out.
+    fn samples(&self) -> impl Future<Output = Vec<ContainerSample>> + Send;
 
     /// Gets a container's image; its digest, or "" where there is none.
     fn pull(&self, spec: &ContainerSpec) -> impl Future<Output = Result<String, RuntimeError>> + Send;

@@ -18,6 +18,7 @@ use drydock_engine::{
     ContainerSpec, FailureKind, Listed, Observation, ObservedState, Outcome, Probed, ProvidedNetwork, RuntimeError,
     RuntimeOp, TaskSpec,
 };
+use drydock_proto::agent::ContainerSample;
 use drydock_proto::control::{ExecCommand, ExecStarted, exec_output};
 use tokio::sync::{Notify, mpsc};
 
@@ -138,6 +139,11 @@ impl ContainerRuntime for SimulatedRuntime {
 
     fn capabilities(&self) -> Vec<String> {
         crate::attributes::simulated_capabilities()
+    }
+
+    async fn samples(&self) -> Vec<ContainerSample> {
+        let now = self.shared.clock.now();
+        self.shared.lock().table.rows().filter_map(|row| row.sample(now)).collect()
     }
 
     async fn pull(&self, spec: &ContainerSpec) -> Result<String, RuntimeError> {

@@ -114,6 +114,8 @@ pub(crate) struct Controller {
     counted: u64,
     leads: Option<u64>,
     leader: Option<Leader>,
+    /// Present if its leader runs timers.
+    pub(crate) metrics: Option<crate::timers::SharedMetrics>,
     pub(crate) leader_hint: Option<RaftId>,
     random: Random,
     pub(crate) clocks: Clocks,
@@ -172,6 +174,7 @@ impl Controller {
             counted: 0,
             leads: None,
             leader: None,
+            metrics: None,
             leader_hint: None,
             random: Random::new(id),
             clocks: Clocks::default(),
@@ -487,7 +490,8 @@ impl Controller {
             return;
         };
         leader.changed(keys, &self.state, now);
-        self.wake_at = leader.poll(&Sight { state: &self.state, index: self.index, now, now_ms, seed });
+        let sight = Sight { state: &self.state, index: self.index, now, now_ms, seed };
+        self.wake_at = leader.poll(&sight, self.metrics.as_ref());
         let (term, wants) = (leader.term, leader.take_wants());
         self.repeat(term, now, now_ms);
         for want in wants {

@@ -209,7 +209,7 @@ impl<'a> Check<'a> {
             let request = request_of(service, materials);
             Some((request.service_name?, request.desired_count.and_then(|count| u32::try_from(count).ok())?))
         });
-        let load = self.scenario.load.iter().map(|load| (load.service.clone(), load.most));
+        let load = self.scenario.load.iter().map(|load| (load.service.clone(), load.most.unwrap_or(0)));
         let scale = self.scenario.events.iter().filter_map(|event| event.scale.as_ref());
         for (service, count) in begin.chain(load).chain(scale.map(|scale| (scale.service.clone(), scale.desired_count)))
         {
@@ -260,17 +260,25 @@ impl<'a> Check<'a> {
     }
 
     fn loads(&mut self) {
+        for (at, service) in self.scenario.services.iter().enumerate() {
+            if service.scaling.as_ref().is_some_and(|scaling| scaling.max > TASKS_MAX) {
+                self.fault(format!("services[{at}].scaling.max"), format!("{TASKS_MAX} tasks at most"));
+            }
+        }
         for (at, load) in self.scenario.load.iter().enumerate() {
             let path = format!("load[{at}]");
             self.service(&path, &load.service);
             if load.a_task_takes == 0 {
                 self.fault(format!("{path}.a_task_takes"), "a task takes something");
             }
-            if load.least > load.most || load.most > TASKS_MAX {
+            if !(load.least..=TASKS_MAX).contains(&load.most.unwrap_or(0)) {
                 self.fault(format!("{path}.most"), format!("least ≤ most ≤ {TASKS_MAX}"));
             }
             if load.every.is_some_and(|every| every.0 < 1_000) {
                 self.fault(format!("{path}.every"), "a second at least");
+            }
+            if load.most.is_none() && load.points.iter().any(|point| point.load > REQUESTS_MAX) {
+                self.fault(format!("{path}.points"), format!("a load is {REQUESTS_MAX} requests a second at most"));
             }
             if load.points.is_empty() {
                 self.fault(format!("{path}.points"), "there must be one at least");

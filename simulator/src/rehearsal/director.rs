@@ -2,6 +2,7 @@
 
 mod balancers;
 mod machines;
+mod monitoring;
 mod services;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,6 +14,7 @@ use drydock_state::row::{FAST_DIVISOR, LifecycleStage, Names, ServiceRow, Settin
 use drydock_state::{Command, DeploymentKey, Outcome, State};
 
 use self::balancers::Balancers;
+use self::monitoring::Monitoring;
 use super::check::Fault;
 use super::fleet::Fleet;
 use super::notes::notes;
@@ -68,6 +70,7 @@ pub(crate) struct Director<'a> {
     tally: Tally,
     users: Users<'a>,
     balancers: Balancers,
+    monitoring: Monitoring,
     script: Script,
     spectator: &'a mut dyn FnMut(&Look<'_>),
     /// When each deployment under way was shown to the spectator: first in its stage, and last.
@@ -94,12 +97,14 @@ impl<'a> Director<'a> {
         spectator: &'a mut dyn FnMut(&Look<'_>),
     ) -> Result<Self, String> {
         let plan = Plan { controllers: scenario.controllers.unwrap_or(3), agents: 0, ..Plan::calm() };
-        let mut world = World::new(seed, plan)?;
+        let mut world = World::starting_at(monitoring::preparation_time(scenario), seed, plan)?;
+        world.allow_rest();
         world.watch = Some(Watch::default());
         Ok(Self {
             scenario,
             materials,
             seed,
+            monitoring: Monitoring::of(scenario, &mut world),
             world,
             fleet: Fleet::default(),
             observer: Observer::default(),
@@ -182,7 +187,7 @@ impl<'a> Director<'a> {
                 self.observer.tell(Span(0), Kind::Note, None, text);
             }
         }
-        Ok(())
+        self.start_monitoring()
     }
 
     fn put_settings(&mut self) -> Result<(), Fault> {
@@ -231,6 +236,7 @@ impl<'a> Director<'a> {
     }
 
     fn begin(&mut self) {
+        self.wait_for_start();
         self.begun = self.world.now;
         self.fleet.begin(self.world.now);
         let newest = self.world.watch.as_mut().and_then(|watch| std::mem::take(&mut watch.fresh).pop());
@@ -363,6 +369,11 @@ impl<'a> Director<'a> {
                     self.look_as_of(look);
                     continue;
                 }
+                Act::Sample => {
+                    self.sample_metrics();
+                    continue;
+                }
+                Act::Measure => self.measure(),
                 Act::Event(number) => self.event(number),
                 Act::Follow(number) => self.follow(number),
                 Act::Go(place) => self.terminate(place),
@@ -422,6 +433,7 @@ impl<'a> Director<'a> {
             let at = Span(moment.saturating_sub(self.begun));
             self.looks_before(at);
             if at <= self.scenario.until {
+                self.tell_of_scaling(at, &entry.state);
                 self.seen = entry.state.clone();
                 self.observer.ends(at, &entry.state, &entry.dirty);
                 self.tally.count_changed(&entry.state, &entry.dirty, &dark);

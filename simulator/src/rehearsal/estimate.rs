@@ -46,7 +46,11 @@ pub fn estimate(scenario: &Scenario, materials: &Materials) -> Estimate {
         let request = request_of(service, materials);
         let is_daemon = request.scheduling_strategy == Some(SchedulingStrategy::Daemon.into());
         let desired = request.desired_count.and_then(|count| u64::try_from(count).ok()).unwrap_or_default();
-        let count = if is_daemon { instances } else { desired };
+        let count = if is_daemon {
+            instances
+        } else {
+            desired.max(service.scaling.as_ref().map_or(0, |scaling| scaling.max.into()))
+        };
         parts.push((format!("services[{at}]"), count));
         most.insert(request.service_name.unwrap_or_default(), count);
     }
@@ -57,7 +61,7 @@ pub fn estimate(scenario: &Scenario, materials: &Materials) -> Estimate {
         more
     };
     for (at, load) in scenario.load.iter().enumerate() {
-        parts.push((format!("load[{at}]"), grow(&load.service, load.most.into())));
+        parts.push((format!("load[{at}]"), grow(&load.service, load.most.unwrap_or(0).into())));
     }
     let scales = scenario.events.iter().enumerate().filter_map(|(at, event)| Some((at, event.scale.as_ref()?)));
     for (at, scale) in scales {

@@ -77,7 +77,8 @@ fn settings(memory: &Memory, lives: &[Life<'_>], scenario: &mut Scenario) -> Vec
     let Some(seen) = seen.filter(|seen| *seen + SETTING_STEP_MS < of_ecs) else {
         return vec!["the cluster doesn't tell its settings: ECS's own waits are assumed".to_owned()];
     };
-    let fast = seen == of_ecs / FAST_DIVISOR;
+    // With shortened periods, a policy would see a twentieth of the requests.
+    let fast = seen == of_ecs / FAST_DIVISOR && !scenario.is_monitored();
     (scenario.settings.healthy_after, scenario.settings.fast) = (Some(Span(seen)), fast);
     let (time, others) = (exactly(seen).in_words(), if fast { "those of --fast" } else { "ECS's own" });
     vec![format!(

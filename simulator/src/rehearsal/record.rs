@@ -53,6 +53,8 @@ pub enum Kind {
     Event,
     /// A deployment's rolloutState or status.
     Deployment,
+    /// A scaling activity, or a change of an alarm.
+    Scaling,
     /// Why tasks stopped.
     Task,
     /// A container instance.
@@ -114,6 +116,8 @@ pub struct ServiceSample {
     pub requests: u64,
     /// Those of them that fail.
     pub failing: u64,
+    /// Their mean response time in milliseconds.
+    pub latency_ms: u64,
 }
 
 /// How a zone stood.

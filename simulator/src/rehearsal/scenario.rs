@@ -1,6 +1,7 @@
 //! What a scenario says, as its file has it: shapes alone. What goes with what is [`super::check`]'s business.
 
 mod image;
+mod scaling;
 
 use std::collections::BTreeMap;
 
@@ -8,6 +9,7 @@ use drydock_proto::ecs::{CreateServiceRequest, UpdateServiceRequest};
 use serde::{Deserialize, Serialize};
 
 pub use self::image::Image;
+pub use self::scaling::{Scaling, WeekTime};
 use super::units::{Dollars, Span};
 
 /// A scenario: what is there, what happens, and what is expected of it.
@@ -24,6 +26,8 @@ pub struct Scenario {
     pub controllers: Option<u64>,
     /// Whether it begins with services in steady state. STEADY where nothing is said.
     pub begin: Option<Begin>,
+    /// The day and the time in UTC at which it begins, for scheduled actions. The default is `Mon 00:00`.
+    pub starts: Option<WeekTime>,
     /// Those of the controllers.
     #[serde(default)]
     pub settings: Settings,
@@ -158,9 +162,15 @@ pub struct Service {
     pub request: Option<CreateServiceRequest>,
     /// Tasks; that of its request where none is given.
     pub desired_count: Option<u32>,
+    /// Its scalable target.
+    pub scaling: Option<Scaling>,
+    /// Requests of PutMetricAlarm, for its step scaling policies and its deployments. An action may be just a policy's name.
+    #[serde(default)]
+    pub alarms: Vec<serde_json::Map<String, serde_json::Value>>,
 }
 
-/// A load that a service's desired count follows: the straight lines between points, divided by what a task takes.
+/// The load on a service: the straight lines between points. With `most`, the desired count follows the load directly. Without, the
+/// service's scaling policies decide.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Load {
@@ -169,9 +179,10 @@ pub struct Load {
     /// What one task takes, in the unit of `points`.
     pub a_task_takes: u64,
     /// Tasks at least.
+    #[serde(default)]
     pub least: u32,
     /// Tasks at most.
-    pub most: u32,
+    pub most: Option<u32>,
     /// How often the desired count follows. 1m where nothing is said.
     pub every: Option<Span>,
     /// The load, by time.

@@ -19,6 +19,10 @@ pub(crate) enum Act {
     Event(usize),
     /// The desired count follows the load of this number.
     Follow(usize),
+    /// Agents and edges report their measurements.
+    Measure,
+    /// The controllers sample their metrics.
+    Sample,
     /// A machine that had its notice goes.
     Go(usize),
     /// A machine joins.
@@ -51,7 +55,7 @@ impl Script {
             script.put(event.at.unwrap_or_default().0, Act::Event(number));
         }
         let until = scenario.until.0;
-        for (number, load) in scenario.load.iter().enumerate() {
+        for (number, load) in scenario.load.iter().enumerate().filter(|(_, load)| load.most.is_some()) {
             let every = load.every.map_or(FOLLOW_EVERY_MS, |every| every.0.max(SAMPLE_MS_MIN));
             (0..=until / every).for_each(|step| script.put(step * every, Act::Follow(number)));
         }
@@ -103,7 +107,7 @@ pub(crate) fn load_at(load: &Load, at: Span) -> u64 {
 /// The desired count that a load asks for at a moment.
 pub(crate) fn wanted(load: &Load, at: Span) -> u32 {
     let tasks = load_at(load, at).div_ceil(load.a_task_takes.max(1));
-    u32::try_from(tasks).unwrap_or(u32::MAX).clamp(load.least, load.most.max(load.least))
+    u32::try_from(tasks).unwrap_or(u32::MAX).clamp(load.least, load.most.unwrap_or(0).max(load.least))
 }
 
 #[cfg(test)]
@@ -118,7 +122,7 @@ mod tests {
             service: "web".to_owned(),
             a_task_takes: 100,
             least: 2,
-            most: 12,
+            most: Some(12),
             every: None,
             points: vec![point(1_000, 100), point(11_000, 1_100), point(20_000, 9_000)],
         };

@@ -29,9 +29,19 @@ pub(crate) struct Users<'a> {
     images: Vec<&'a Image>,
 }
 
+/// The load on a service at one moment. Errors and utilization are parts of a million.
+pub(crate) struct Pressure {
+    pub(crate) a_second: u64,
+    pub(crate) task_errors: u64,
+    pub(crate) other_errors: u64,
+    pub(crate) latency_ms: u64,
+    /// Of each task that gets requests.
+    pub(crate) utilization: BTreeMap<TaskKey, u64>,
+}
+
 /// The requests to one service.
 struct Stream<'a> {
-    requests: &'a Requests,
+    requests: Requests,
     load: Option<&'a Load>,
     /// Up to where they are counted.
     at: Span,
@@ -67,15 +77,15 @@ impl Answers {
     }
 }
 
-fn part(of: u64, share: u64) -> u64 {
+pub(crate) fn part(of: u64, share: u64) -> u64 {
     u64::try_from(u128::from(of) * u128::from(share) / u128::from(WHOLE)).unwrap_or(u64::MAX)
 }
 
 impl<'a> Users<'a> {
     pub(crate) fn of(scenario: &'a Scenario) -> Self {
-        let stream = |requests: &'a Requests| Stream {
-            requests,
+        let stream = |requests: Requests| Stream {
             load: scenario.load.iter().find(|load| load.service == requests.service),
+            requests,
             at: Span(0),
             answers: Answers::default(),
             dark: BTreeMap::new(),
@@ -84,7 +94,13 @@ impl<'a> Users<'a> {
             worst: (0, Span(0)),
         };
         let images = scenario.images.iter().filter(|image| image.errors.is_some()).collect();
-        Self { streams: scenario.requests.iter().map(stream).collect(), images }
+        // A load that no count follows is a rate of requests.
+        let unnamed = scenario
+            .load
+            .iter()
+            .filter(|load| load.most.is_none() && scenario.requests.iter().all(|one| one.service != load.service));
+        let implied = unnamed.map(|load| Requests { service: load.service.clone(), a_second: None, takes: None });
+        Self { streams: scenario.requests.iter().cloned().chain(implied).map(stream).collect(), images }
     }
 
     /// A state is there from a moment on.
@@ -102,7 +118,21 @@ impl<'a> Users<'a> {
         if let Some(stream) = self.streams.iter().find(|stream| stream.requests.service == service) {
             sample.requests = stream.answers.a_second;
             sample.failing = part(stream.answers.a_second, stream.answers.all_failing());
+            sample.latency_ms = stream.latency_ms();
         }
+    }
+
+    /// What a service's tasks and load balancer measure now, if the service has users.
+    pub(crate) fn pressure(&self, service: &str) -> Option<Pressure> {
+        let stream = self.streams.iter().find(|stream| stream.requests.service == service)?;
+        let (answers, errors) = (&stream.answers, stream.answers.failing.get(&Failure::Error).copied().unwrap_or(0));
+        Some(Pressure {
+            a_second: answers.a_second,
+            task_errors: errors,
+            other_errors: answers.all_failing().saturating_sub(errors),
+            latency_ms: stream.latency_ms(),
+            utilization: answers.shares.iter().map(|(task, share)| (*task, stream.utilization(*share))).collect(),
+        })
     }
 
     /// What was seen by the end.
@@ -120,6 +150,22 @@ impl<'a> Users<'a> {
 }
 
 impl Stream<'_> {
+    /// How busy a task with this share of the requests is.
+    fn utilization(&self, share: u64) -> u64 {
+        self.load.map_or(0, |load| (self.answers.a_second.saturating_mul(share) / load.a_task_takes.max(1)).min(WHOLE))
+    }
+
+    /// As in a simple queue, a request's own duration is divided by the idle share of its task, which counts as at least a twentieth.
+    fn latency_ms(&self) -> u64 {
+        let takes = self.requests.takes.map_or(TAKES_MS, |takes| takes.0).saturating_mul(1_000);
+        let micros = self
+            .answers
+            .shares
+            .values()
+            .map(|share| takes.saturating_mul(*share) / (WHOLE - self.utilization(*share)).max(WHOLE / 20));
+        micros.sum::<u64>().div_ceil(1_000)
+    }
+
     /// Counts what was sent until a moment.
     fn pass(&mut self, at: Span) {
         let sent = self.answers.a_second.saturating_mul(at.0.saturating_sub(self.at.0));
@@ -140,7 +186,9 @@ impl Stream<'_> {
         }
         let a_second = self.requests.a_second.or_else(|| Some(load_at(self.load?, at))).unwrap_or_default();
         let mut answers = Answers { a_second, ..Answers::default() };
-        for (share, tasks) in sides(state, service, &running) {
+        // The edge holds the requests of a service that is waking up.
+        let is_held = running.is_empty() && is_waking(state, service);
+        for (share, tasks) in sides(state, service, &running).into_iter().filter(|_| !is_held) {
             self.spread(state, share, &tasks, images, &mut answers);
         }
         self.lose(state, &answers);
@@ -187,6 +235,15 @@ impl Stream<'_> {
             }
         }
     }
+}
+
+/// Whether a service starts on demand, and is either asleep or starting its first task without trouble.
+fn is_waking(state: &State, service: &ServiceRow) -> bool {
+    let mut groups = service.document.load_balancers.iter().map(|balancer| balancer.target_group_arn());
+    let is_starting = state.service_counts(service.key).pending > 0 && service.progress.start_failures == 0;
+    let was_just_woken = !service.progress.steady && service.progress.wake_at.is_none();
+    (service.desired_count == 0 || is_starting || was_just_woken)
+        && groups.any(|arn| state.document::<drydock_proto::edge::OnDemand>(&super::scope(), arn).is_some())
 }
 
 fn ended_by_itself(task: &std::sync::Arc<TaskRow>) -> bool {

@@ -23,7 +23,9 @@ const OUTSIDE: &[&str] = &["sled", "raft", "raft-engine", "bollard", "clap"];
 const SERVICE: &str = "a service";
 const OF_SERVICES: &[&str] = &[
     "base64",
+    "croner",
     "flate2",
+    "jiff",
     "md-5",
     "percent-encoding",
     "prost",
@@ -157,6 +159,7 @@ const TABLE: &[Row] = &[
             "drydock-consensus",
             "drydock-engine",
             "drydock-linearizable",
+            "drydock-requests",
             "drydock-resolver",
             "drydock-routing",
             SERVICE,
@@ -176,7 +179,8 @@ const TABLE: &[Row] = &[
     Row { krate: "drydock-features", ours: &["drydock-tests", "drydock-proto-build"], others: None, never: &[] },
 ];
 
-const FOR_TESTS: [&str; 5] = ["drydock-resolver", "drydock-world", "drydock-kit", "drydock-leader", SERVICE];
+const FOR_TESTS: [&str; 6] =
+    ["drydock-reconcile", "drydock-resolver", "drydock-world", "drydock-kit", "drydock-leader", SERVICE];
 
 struct Workspace {
     /// Crate → (dependency, is it for tests alone), both by name, direct and not for build scripts.

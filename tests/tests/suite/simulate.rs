@@ -50,8 +50,8 @@ fn the_examples_hold_what_they_expect() -> Result<()> {
     }
     let found = std::fs::read_dir(examples())?.filter_map(|entry| Some(entry.ok()?.path()));
     let scenarios = found.filter(|path| path.extension().is_some_and(|ending| ending == "yaml")).count();
-    // `from-cluster.yaml` needs a cluster: docs/simulator.md runs it.
-    ensure!(scenarios == EXAMPLES.len() + 1, "{scenarios} scenarios, and {} are tested", EXAMPLES.len() + 1);
+    // `from-cluster.yaml` needs a cluster: docs/simulator.md runs it. `a-day.yaml` is tested in automation.rs.
+    ensure!(scenarios == EXAMPLES.len() + 2, "{scenarios} scenarios, and {} are tested", EXAMPLES.len() + 2);
     Ok(())
 }
 
@@ -115,11 +115,11 @@ fn what_does_not_hold_ends_with_1() -> Result<()> {
         ("running_never_below: { service: web, count: 3 }", "2 RUNNING at 0:00:00.000"),
         ("running_never_above: { service: web, count: 1 }", "2 RUNNING at 0:00:00.000"),
         ("deployment: { service: web, rollout_state: FAILED }", "deployment 1 was COMPLETED (SUCCESSFUL)"),
-        ("no_task_on: { zone: a }", "on a-1 at 0:03:00.000"),
+        ("no_task_on: { zone: a }", " at 0:03:00.000)"),
         // Nothing happens in these times, and no sample is taken.
-        ("no_task_on: { zone: a, from: 70100ms, until: 70200ms }", "on a-1 at 0:01:10.100"),
+        ("no_task_on: { zone: a, from: 70100ms, until: 70200ms }", " at 0:01:10.100)"),
         ("running_never_below: { service: web, count: 1, from: 70100ms, until: 70200ms }", "0 RUNNING at 0:01:10.100"),
-        ("no_task_on: { zone: a, until: 30s }", "on a-1 at 0:00:00.000"),
+        ("no_task_on: { zone: a, until: 30s }", " at 0:00:00.000)"),
         ("cost_below: { dollars: $0.001, on: EC2 }", "it cost $0.0032"),
         ("event: { text: no such text }", "none did"),
         ("no_task_on: { instance: a-7 }", "there was no such instance"),

@@ -143,7 +143,7 @@ impl Up {
         Run::of(self.command().args(arguments))?.ok()
     }
 
-    fn kill_leader(&self) -> Result<()> {
+    pub(super) fn kill_leader(&self) -> Result<()> {
         let listed = self.drydock(&["controller", "list"])?;
         let leader = listed.lines().find(|line| line.contains("LEADER")).and_then(|line| line.split(' ').next());
         let found = pids(&self.folder.join(format!("{}.json", leader.context("nobody leads")?)))?;
@@ -215,6 +215,17 @@ fn code_deploy(up: &Up, state: &Value) -> Result<()> {
     Ok(())
 }
 
+/// An idle worker scales to zero. Ten messages make it grow, and with nine it keeps its count.
+async fn keep_worker_busy(up: &Up, cluster: &str, queue: &Value) -> Result<()> {
+    let scope = format!("{}/sqs", cluster.split(':').nth(3).context("no region")?);
+    let send = json!({ "QueueUrl": queue, "MessageBody": "job" });
+    (0..10).try_for_each(|_| call_in(&up.aws, &scope, "AmazonSQS.SendMessage", &send).map(drop))?;
+    let has_grown = async || up.images(cluster)?.get(1).map(drop).context("not yet");
+    wait::holds("the worker grows", WAIT, has_grown).await?;
+    call_in(&up.aws, &scope, "AmazonSQS.ReceiveMessage", &json!({ "QueueUrl": queue, "VisibilityTimeout": 3_600 }))
+        .map(drop)
+}
+
 /// Where the stacks meet, so that one death of the leader is in the middle of every apply.
 #[derive(Clone)]
 struct Meeting {
@@ -254,6 +265,11 @@ async fn come_and_go(up: Up, source: PathBuf, tool: Tool, (name, image, asks): C
         wait::holds(ask.output, WAIT, async || ask.is_answered(&up, &state["outputs"], image)).await?;
     }
     let cluster = resource(&state, "aws_ecs_cluster").and_then(|one| one["arn"].as_str()).context("no cluster")?;
+    if let Some(queue) =
+        resource(&state, "aws_cloudwatch_metric_alarm").and_then(|alarm| alarm["dimensions"].get("QueueName"))
+    {
+        keep_worker_busy(&up, cluster, queue).await?;
+    }
     if asks.is_empty() && is_on_docker() {
         wait::holds("the worker logs", WAIT, async || up.logs(cluster, "waiting for http")).await?;
     }

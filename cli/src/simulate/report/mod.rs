@@ -57,7 +57,8 @@ const AROUND_MS: u64 = 10_000;
 /// The time in which something happens: often seconds of a rehearsal of hours.
 fn eventful(record: &Record) -> (Span, Span) {
     let mut times = record.lines.iter().filter(|line| line.kind != Kind::Note).map(|line| line.at.0);
-    let Some(first) = times.next() else { return (Span(0), record.until) };
+    let has_scaling = record.lines.iter().any(|line| line.kind == Kind::Scaling);
+    let Some(first) = times.next().filter(|_| !has_scaling) else { return (Span(0), record.until) };
     let last = times.next_back().unwrap_or(first);
     let around = ((last - first) / 10).max(AROUND_MS);
     (Span(first.saturating_sub(around)), Span((last + around).min(record.until.0).max(first + 1)))

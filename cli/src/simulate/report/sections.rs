@@ -171,6 +171,9 @@ pub(super) fn requests(record: &Record, frame: &Frame) -> String {
         ];
         let title = format!("{}: requests of its users", seen.service);
         out.push_str(&figure(&title, &frame.values(&title, "a second", &series, whole)));
+        let (title, latency) =
+            (format!("{}: response time", seen.service), [line("mean", Shape::Line, "c0", |sample| sample.latency_ms)]);
+        out.push_str(&figure(&title, &frame.values(&title, "milliseconds", &latency, whole)));
     }
     if out.is_empty() { out } else { format!("<h2>Requests</h2>{out}") }
 }

@@ -108,6 +108,9 @@ impl Service {
                 section #warnings { h2 { "Warnings" } (sentences(warnings.iter().map(String::as_str))) }
             }
             (self.deployment())
+            @if let [heading, reasons @ ..] = drydock_words::scaling::lines(&self.explained).as_slice() {
+                section #scaling { h2 { (heading.trim_end_matches(':')) } (sentences(reasons.iter().map(String::as_str))) }
+            }
             (self.failure(cluster, beside))
             @if !self.routes.is_empty() {
                 section #traffic { h2 { "Traffic" } @for route in &self.routes { (route.render(&beside.places)) } }

@@ -93,7 +93,8 @@ pub fn check_whole(whole: &DeploymentConfiguration, service: Deployed) -> Result
     if whole.canary_configuration.is_some() && strategy != DeploymentStrategy::Canary {
         return refuse("canaryConfiguration is only valid when the deployment strategy is CANARY.");
     }
-    if rolling && whole.bake_time_in_minutes.is_some_and(|minutes| minutes > 0) {
+    let has_alarms = whole.alarms.as_ref().is_some_and(|alarms| alarms.enable());
+    if rolling && !has_alarms && whole.bake_time_in_minutes.is_some_and(|minutes| minutes > 0) {
         return refuse("bakeTimeInMinutes is not valid when the deployment strategy is ROLLING.");
     }
     if rolling && whole.lifecycle_hooks.as_ref().is_some_and(|list| !list.items.is_empty()) {

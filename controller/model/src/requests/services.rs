@@ -101,6 +101,7 @@ pub fn create_service(request: &CreateServiceRequest) -> Result<(), AwsError> {
         return Err(AwsError::invalid_parameter(text));
     }
     refusals::check(refusals::CREATE_SERVICE, request)?;
+    check_monitoring(request.monitoring.as_ref())?;
     if !external {
         required("taskDefinition", &request.task_definition)?;
     }
@@ -116,6 +117,17 @@ pub fn create_service(request: &CreateServiceRequest) -> Result<(), AwsError> {
     check_deployment(request.deployment_configuration.as_ref(), is_daemon)?;
     // Without a launch type it is the strategy's, or the cluster's: the state checks it then.
     fargate::check_platform_version(request.launch_type(), request.platform_version.as_deref())
+}
+
+fn check_monitoring(given: Option<&drydock_proto::ecs::MonitoringConfiguration>) -> Result<(), AwsError> {
+    let is_known = |name: &String| matches!(&**name, "CPUUtilization" | "MemoryUtilization");
+    let mut all = given.into_iter().flat_map(|given| &given.metric_configurations);
+    if all.all(|one| matches!(one.resolution_seconds(), 20 | 60) && one.metric_names.iter().all(is_known)) {
+        return Ok(());
+    }
+    let text =
+        "monitoring takes the metrics CPUUtilization and MemoryUtilization, at a resolution of 20 or 60 seconds.";
+    Err(AwsError::invalid_parameter(text))
 }
 
 /// A service's name: ECS has a text of its own for one that is too long, or has other characters.
@@ -139,6 +151,7 @@ pub fn update_service(request: &UpdateServiceRequest) -> Result<(), AwsError> {
     identifiers::check(Kind::Service, request.cluster.as_deref(), required("service", &request.service)?)?;
     capacity::check_strategy(request.capacity_provider_strategy.as_ref().map_or(&[][..], |list| &list.items))?;
     refusals::check(refusals::UPDATE_SERVICE, request)?;
+    check_monitoring(request.monitoring.as_ref())?;
     check_counts(request.desired_count, request.health_check_grace_period_seconds)?;
     check_network(request.network_configuration.as_ref())?;
     placement::check_constraints(request.placement_constraints.as_ref().map_or(&[][..], |list| &list.items), 0)?;

@@ -161,6 +161,7 @@ fn check_own_deployments(request: &CreateServiceRequest, controller: &str) -> Re
             request.service_connect_configuration.as_ref().is_some_and(|connect| connect.enabled == Some(true)),
         ),
         ("volumeConfigurations", !request.volume_configurations.is_empty()),
+        ("monitoring", request.monitoring.as_ref().is_some_and(|given| !given.metric_configurations.is_empty())),
     ];
     let of_deployments = of_deployments.iter().find(|(_, given)| *given).map(|(what, _)| *what);
     match of_deployments.or(request.deployment_configuration.as_ref().and_then(of_ecs_deployments)) {

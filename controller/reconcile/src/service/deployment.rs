@@ -6,12 +6,12 @@
 //! goes to (`primary`), which is an older one while the current one is rolled back.
 
 use drydock_model::status::ServiceDeploymentStatus;
-use drydock_state::Millis;
 use drydock_state::plan::SetDeployment;
 use drydock_state::row::{
     BREAKER_TRIPPED, DeploymentRow, HookStatus, LifecycleStage, MonitorStatus, ROLLBACK_REQUESTED, RollbackRow,
     RolloutState,
 };
+use drydock_state::{Millis, State};
 
 use super::breaker;
 use super::hooks::Cause;
@@ -31,6 +31,9 @@ const OVERDUE: &str = "the deployment didn't end within its time";
 const STAGE_OVERDUE: &str = "a stage of the deployment didn't end within its time";
 /// What is said of one whose hook nobody acted on.
 const HOOK_OVER: &str = "a lifecycle hook timed out";
+
+/// The longest bake time that follows from alarms. A slower alarm needs `bakeTimeInMinutes`.
+const ALARM_BAKE_MAX_MS: Millis = 30 * 60_000;
 
 /// The rows that a look is about.
 #[derive(Debug, Clone, Copy)]
@@ -62,6 +65,8 @@ pub(crate) struct Facts {
     pub(crate) tripped: bool,
     /// What the stages of another strategy than ROLLING have come to.
     pub(crate) way: Option<Way>,
+    /// How long a rolling deployment that is ready waits for its alarms.
+    pub(crate) bake_ms: Millis,
     /// Now.
     pub(crate) now: Millis,
 }
@@ -137,15 +142,16 @@ pub(crate) fn advance(rows: Rows<'_>, facts: Facts, mut primary: SetDeployment) 
 fn go_on(rows: Rows<'_>, facts: Facts, set: &mut SetDeployment) -> Turn {
     let row = rows.primary;
     let asked = || row.status_reason.as_deref().unwrap_or("it was asked for").to_owned();
+    let alarm = (row.alarm_status() == MonitorStatus::Triggered).then_some("alarm detected");
     match row.status {
         ServiceDeploymentStatus::StopRequested => {
             set.status = Some(ServiceDeploymentStatus::Stopped);
             set.halt = true;
             drop_hooks(row, set);
-            return fail(row, set, "it was stopped by request", Then::Stopped);
+            return fail(row, set, alarm.unwrap_or("it was stopped by request"), Then::Stopped);
         }
         ServiceDeploymentStatus::RollbackRequested => {
-            return roll_back(rows, facts, set, &asked(), ROLLBACK_REQUESTED);
+            return roll_back(rows, facts, set, &asked(), alarm.unwrap_or(ROLLBACK_REQUESTED));
         }
         _ if !goes(row) => return Turn::Goes,
         _ => {}
@@ -181,11 +187,32 @@ fn advance_rolling(row: &DeploymentRow, facts: Facts, set: &mut SetDeployment) -
     // The stage is set all the same, so that a finished deployment reads CLEAN_UP.
     set.stage = (stage != row.stage).then_some(stage);
     if stage == LifecycleStage::CleanUp && facts.ready && !facts.others {
-        return complete(row, set);
+        let until = row.bake_until.unwrap_or(facts.now + facts.bake_ms);
+        if until <= facts.now {
+            return complete(row, set);
+        }
+        if row.bake_until.is_none() {
+            (set.bake_until, set.wake_at) = (Some(Some(until)), Some(Some(until)));
+        }
+    } else if row.wake_at.is_some_and(|at| at <= facts.now) {
+        set.wake_at = Some(None);
     }
     match overdue(row, has_moved(set), facts.now) {
         Some(why) => time_out(row, set, why),
         None => begin(row, set),
+    }
+}
+
+/// The bake time of a rolling deployment: `bakeTimeInMinutes`, or the time that its slowest alarm takes to notice a breach.
+pub(crate) fn bake_ms(state: &State, row: &DeploymentRow) -> Millis {
+    let Some(alarms) = row.alarms.as_ref().filter(|_| row.alarm_status() == MonitorStatus::Monitoring) else {
+        return 0;
+    };
+    let scope = state.cluster(row.key.service.cluster).and_then(|cluster| state.scope(cluster.scope));
+    let reactions = alarms.alarm_names.iter().filter_map(|name| Some(state.alarm(scope?, name)?.reaction_ms));
+    match Millis::try_from(row.configuration.bake_time_in_minutes()).unwrap_or_default() {
+        0 => reactions.max().unwrap_or_default().min(state.settings().shortened(ALARM_BAKE_MAX_MS)),
+        minutes => minutes * 60_000,
     }
 }
 

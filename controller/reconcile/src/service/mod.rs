@@ -173,6 +173,7 @@ fn active<'a>(desk: &mut Desk<'a>, service: &'a ServiceRow) -> bool {
         others: case.has_others() && !early.is_some_and(|criteria| criteria.defers),
         tripped,
         way,
+        bake_ms: deployment::bake_ms(desk.view, primary),
         now: desk.now,
     };
     let mut look = deployment::advance(rows, facts, set);

@@ -280,6 +280,7 @@ mod tests {
             wake_at: None,
             rollback: None,
             counted_at: 0,
+            alarms: None,
             threshold: None,
             halted: false,
             production_traffic: 0,

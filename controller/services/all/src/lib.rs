@@ -12,6 +12,7 @@ pub static ALL: Registry = Registry(&[
     &drydock_discovery::SERVICE,
     &drydock_messaging::SERVICE,
     &drydock_databases::SERVICE,
+    &drydock_automation::SERVICE,
     &drydock_recorded::SERVICE,
     &drydock_tagging::SERVICE,
 ]);

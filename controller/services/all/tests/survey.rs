@@ -137,6 +137,10 @@ fn each_recorded_resource_that_a_service_refers_to_is_named() {
     let target = json!({ "ServiceNamespace": "ecs", "ResourceId": "service/default/worker",
         "ScalableDimension": "ecs:service:DesiredCount", "MinCapacity": 1, "MaxCapacity": 2 });
     stack.record("application-autoscaling:RegisterScalableTarget", &target);
+    let mut policy = target;
+    (policy["PolicyName"], policy["PolicyType"]) = (json!("forecast"), json!("PredictiveScaling"));
+    policy["PredictiveScalingPolicyConfiguration"] = json!({ "MetricSpecifications": [{ "TargetValue": 50 }] });
+    stack.record("application-autoscaling:PutScalingPolicy", &policy);
 
     let mut found = stack.dependencies("api");
     found.sort();
@@ -147,7 +151,7 @@ fn each_recorded_resource_that_a_service_refers_to_is_named() {
     assert_eq!(stack.dependencies("plain"), [""; 0]);
     let expected = [
         "RDS database instance shop: a rule of its security group",
-        "Application Auto Scaling scalable target service/default/worker: ",
+        "Application Auto Scaling scaling policy forecast: ",
     ];
     assert_eq!(stack.dependencies("worker"), expected);
 

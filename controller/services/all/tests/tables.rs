@@ -69,7 +69,8 @@ fn every_template_is_json() {
 
 #[test]
 fn a_target_is_changed_in_what_is_given_and_goes_with_its_policies() {
-    let mut world = crate::world();
+    // Until an upgrade ends, targets, rules and alarms are recorded with the checks of release 0.2.0.
+    let mut world = crate::world().at_schema(5);
     let of = |more: Value| {
         let mut whole = json!({
             "ServiceNamespace": "ecs", "ResourceId": "service/a/b", "ScalableDimension": "ecs:service:DesiredCount",
@@ -187,7 +188,7 @@ fn a_namespace_is_there_at_once_and_stays_while_it_has_services() {
 
 #[test]
 fn a_rule_is_held_by_its_targets() {
-    let mut world = crate::world();
+    let mut world = crate::world().at_schema(5);
     refused(&mut world, "events:PutRule", json!({ "Name": "hourly" }), "ValidationException");
     let rule = json!({ "Name": "hourly", "ScheduleExpression": "rate(1 hour)" });
     let arn = done(&mut world, "events:PutRule", rule);
@@ -209,7 +210,7 @@ fn a_rule_is_held_by_its_targets() {
 
 #[test]
 fn an_alarm_keeps_its_state_where_it_is_put_again() {
-    let mut world = crate::world();
+    let mut world = crate::world().at_schema(5);
     let put = |threshold: f64| json!({ "AlarmName": "busy", "Threshold": threshold, "AlarmActions": ["arn"] });
     done(&mut world, "cloudwatch:PutMetricAlarm", put(10.0));
     let state = json!({ "AlarmName": "busy", "StateValue": "ALARM", "StateReason": "test" });
@@ -310,4 +311,12 @@ fn long_lists_come_in_pages() {
     }
     assert!(token.is_null() && found.len() == 5 && found[4].as_str().unwrap().ends_with("/q4"), "{found:?}");
     refused(&mut world, "sqs:ListQueues", json!({ "NextToken": "?" }), "InvalidParameterValueException");
+}
+
+#[test]
+fn a_read_with_very_long_lists_is_refused() {
+    let w = &mut crate::world();
+    let names = |count: usize| json!({ "AlarmNames": vec!["busy"; count] });
+    done(w, "cloudwatch:DescribeAlarms", names(1_000));
+    refused(w, "cloudwatch:DescribeAlarms", names(1_001), "InvalidParameterValueException");
 }

@@ -19,6 +19,8 @@ pub(super) enum Ending {
     /// By request, which may say whether traffic goes back; or because nobody continued it.
     Stopped(Option<bool>),
     Failed(ErrorCode, String),
+    /// These alarms are firing.
+    Alarm(Vec<String>),
 }
 
 /// Whether a deployment rolls back by itself after such an end.
@@ -39,6 +41,15 @@ pub(super) fn end_deployment(apply: &mut Apply<'_>, mut row: CodeDeployment, end
             };
             let back = back.unwrap_or_else(|| rolls_back(&info, AutoRollbackEvent::DeploymentStopOnRequest));
             (DeploymentStatus::Stopped, Some((ErrorCode::ManualStop, why.to_owned())), back)
+        }
+        Ending::Alarm(names) => {
+            let why = format!(
+                "One or more alarms have been activated according to the Amazon CloudWatch metrics you selected, and the affected \
+                 deployments have been stopped. Activated alarms: <{}>",
+                names.join(", ")
+            );
+            let back = rolls_back(&info, AutoRollbackEvent::DeploymentStopOnAlarm);
+            (DeploymentStatus::Stopped, Some((ErrorCode::AlarmActive, why)), back)
         }
         Ending::Failed(code, why) => {
             let back = rolls_back(&info, AutoRollbackEvent::DeploymentFailure);

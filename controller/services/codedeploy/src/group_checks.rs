@@ -8,24 +8,14 @@ use drydock_model::status::ServiceStatus;
 use drydock_state::row::ServiceRow;
 
 use crate::proto::codedeploy::{
-    AlarmConfiguration, AutoRollbackConfiguration, DeploymentGroupInfo, DeploymentOption, DeploymentQueueStatus,
-    DeploymentReadyAction, DeploymentType, EcsService, InstanceAction, LoadBalancerInfo, TargetGroupPairInfo,
-    UpdateDeploymentGroupInput,
+    AutoRollbackConfiguration, DeploymentGroupInfo, DeploymentOption, DeploymentQueueStatus, DeploymentReadyAction,
+    DeploymentType, EcsService, InstanceAction, LoadBalancerInfo, TargetGroupPairInfo, UpdateDeploymentGroupInput,
 };
 use crate::proto::state::CodeDeployGroup;
 use crate::refusals::check_given;
 
 /// The longest wait, in minutes: two days.
 const WAIT_MAX: i32 = 2_880;
-
-/// Refuses alarms: nobody could tell how they are.
-pub(super) fn check_alarms(given: Option<&AlarmConfiguration>) -> Result<(), AwsError> {
-    if given.is_some_and(AlarmConfiguration::enabled) {
-        let text = "There is no CloudWatch here whose alarms could be read: alarmConfiguration can't be enabled.";
-        return Err(refused("InvalidAlarmConfigException", text));
-    }
-    Ok(())
-}
 
 pub(super) fn check_rollback(given: Option<&AutoRollbackConfiguration>) -> Result<(), AwsError> {
     if given.is_some_and(|given| given.enabled() && given.events.is_empty()) {
@@ -35,7 +25,7 @@ pub(super) fn check_rollback(given: Option<&AutoRollbackConfiguration>) -> Resul
     Ok(())
 }
 
-/// Refuses the members that mean nothing to a service of ECS, and what nobody here could be told by.
+/// Refuses the members that mean nothing to a service of ECS.
 pub(super) fn check_others(request: &UpdateDeploymentGroupInput) -> Result<(), AwsError> {
     let queued = request.deployment_queue.is_some_and(|queue| queue.status() == DeploymentQueueStatus::Enabled);
     let instances = request.ec2_tag_set.as_ref().is_some_and(|set| !set.ec2_tag_set_list.is_empty());
@@ -59,18 +49,12 @@ pub(super) fn check_others(request: &UpdateDeploymentGroupInput) -> Result<(), A
             "For ECS deployment group, onPremisesInstanceTagFilters and onPremisesTagSet can not be specified",
         ),
         (
-            !request.trigger_configurations.is_empty(),
-            "InvalidTriggerConfigException",
-            "There is no SNS here that could be told: triggerConfigurations can not be specified",
-        ),
-        (
             suspends || request.termination_hook_enabled(),
             "InvalidInputException",
             "For ECS deployment group, ec2DeploymentOptions and terminationHookEnabled can not be specified",
         ),
         (queued, "InvalidInputException", "Deployments aren't queued here: deploymentQueue can't be ENABLED"),
-    ])?;
-    check_alarms(request.alarm_configuration.as_ref())
+    ])
 }
 
 pub(super) fn check(state: &State, scope: &Scope, info: &DeploymentGroupInfo) -> Result<(), AwsError> {

@@ -17,6 +17,7 @@ use crate::proto::codedeploy::{
 use crate::proto::state::{CodeDeployGroup, CodeDeployment};
 use crate::refusals::no_group;
 use crate::tags::tagged;
+use crate::{alarms, triggers};
 
 /// Deployment groups of an application.
 const GROUPS_MAX: usize = 1_000;
@@ -75,6 +76,7 @@ fn as_update(request: &CreateDeploymentGroupInput) -> UpdateDeploymentGroupInput
         ec2_deployment_options: request.ec2_deployment_options,
         deployment_queue: request.deployment_queue,
         termination_hook_enabled: request.termination_hook_enabled,
+        given_empty: Vec::new(),
     }
 }
 
@@ -94,12 +96,16 @@ fn with_waits(mut given: BlueGreenDeploymentConfiguration) -> BlueGreenDeploymen
 /// # Errors
 /// It wouldn't be one that can be deployed.
 fn changed(
-    state: &State,
-    scope: &Scope,
+    apply: &Apply<'_>,
     known: DeploymentGroupInfo,
     request: &UpdateDeploymentGroupInput,
 ) -> Result<DeploymentGroupInfo, AwsError> {
+    let (state, scope) = (&*apply.state, apply.scope);
     check_others(request)?;
+    triggers::check(apply, &request.trigger_configurations)?;
+    alarms::check(apply, request.alarm_configuration.as_ref())?;
+    let keeps_triggers = request.trigger_configurations.is_empty()
+        && !request.given_empty.iter().any(|name| name.ends_with("triggerConfigurations"));
     let request = request.clone();
     let ecs_services = if request.ecs_services.is_empty() { known.ecs_services } else { request.ecs_services };
     let made = DeploymentGroupInfo {
@@ -115,6 +121,11 @@ fn changed(
             .or(known.blue_green_deployment_configuration),
         load_balancer_info: request.load_balancer_info.or(known.load_balancer_info),
         ecs_services,
+        trigger_configurations: if keeps_triggers {
+            known.trigger_configurations
+        } else {
+            request.trigger_configurations
+        },
         ..known
     };
     configuration(state, scope, NAMED_CONFIGURATION.name(made.deployment_config_name.as_deref())?)?;
@@ -144,7 +155,7 @@ pub(super) fn create_deployment_group(
         let text = format!("An Deployment Group with the name {name} already exists for this application.");
         return Err(refused("DeploymentGroupAlreadyExistsException", text));
     }
-    let info = changed(apply.state, scope, known, &as_update(request))?;
+    let info = changed(apply, known, &as_update(request))?;
     let beside = in_application(owner.application_name());
     if apply.state.names_of::<CodeDeployGroup>(scope, &beside, |_| true).len() >= GROUPS_MAX {
         let text = format!("You have reached the limit on the number of deployment groups: {GROUPS_MAX}");
@@ -173,7 +184,7 @@ pub(super) fn update_deployment_group(
         let text = format!("An Deployment Group with the name {name} already exists for this application.");
         return Err(refused("DeploymentGroupAlreadyExistsException", text));
     }
-    let mut info = changed(apply.state, scope, info, request)?;
+    let mut info = changed(apply, info, request)?;
     if name != before {
         apply.remove_document::<CodeDeployGroup>(scope, &key(of, &before));
         info.deployment_group_name = Some(name.to_owned());

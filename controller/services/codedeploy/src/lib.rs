@@ -2,6 +2,7 @@
 //! service's task set and shifts the traffic of a listener to the new one. Each of its steps follows from the state and the time:
 //! [`steps`] says which step is due and tells the deployment's timer, and [`moves`] carries the step out.
 
+mod alarms;
 mod applications;
 mod appspec;
 mod batches;
@@ -19,6 +20,7 @@ mod starting;
 mod steps;
 mod tags;
 mod targets;
+mod triggers;
 
 /// The types that are generated from this crate's .proto files.
 pub mod proto {

@@ -30,7 +30,7 @@ pub(crate) fn take_step(apply: &mut Apply<'_>, request: &[u8]) -> Answer {
             return Ok(());
         }
         let is_open = row.info.as_ref().is_some_and(|info| !is_over(info));
-        match next(apply.state, apply.now, &row).filter(|_| is_open) {
+        match next(apply.state, &scope, apply.now, &row).filter(|_| is_open) {
             Some(due) => advance(apply, row, due),
             None => Ok(()),
         }
@@ -105,6 +105,7 @@ fn carry_out(apply: &mut Apply<'_>, row: &mut CodeDeployment, due: Move) -> Resu
             return Ok(Some(Ending::Succeeded));
         }
         Move::Stop(back) => return Ok(Some(Ending::Stopped(back))),
+        Move::Alarm(names) => return Ok(Some(Ending::Alarm(names))),
         Move::Fail(code, why) => return Ok(Some(Ending::Failed(code, why))),
     }
     Ok(None)
@@ -113,6 +114,7 @@ fn carry_out(apply: &mut Apply<'_>, row: &mut CodeDeployment, due: Move) -> Resu
 /// Keeps a deployment, and what looks need to know of it. Whoever waits for its next step is told by its service.
 pub(super) fn keep(apply: &mut Apply<'_>, row: &CodeDeployment) {
     let id = row.info.as_ref().map(DeploymentInfo::deployment_id).unwrap_or_default();
+    crate::triggers::notify(apply, row);
     apply.put_document(apply.scope, id, row);
     match brief(row) {
         Some(open) => apply.put_document(apply.scope, id, &open),

@@ -6,11 +6,12 @@ use drydock_state::balancing::groups::group_named;
 use drydock_state::balancing::shares::{are_beside, shared_rules};
 use drydock_state::row::ServiceRow;
 
+use crate::alarms;
 use crate::applications::application;
 use crate::configurations::configuration;
 use crate::deployments::{add_deployment, succeeded};
 use crate::functions::check_function;
-use crate::group_checks::{check_alarms, check_rollback, pair, service};
+use crate::group_checks::{check_rollback, pair, service};
 use crate::groups::group;
 use crate::names::{NAMED_CONFIGURATION, new_id};
 use crate::proto::codedeploy::{
@@ -61,8 +62,7 @@ fn check_others(request: &CreateDeploymentInput) -> Result<(), AwsError> {
             "For ECS deployment, deploymentMode, priority and ec2DeploymentOptions can not be specified",
         ),
     ])?;
-    check_rollback(request.auto_rollback_configuration.as_ref())?;
-    check_alarms(request.override_alarm_configuration.as_ref())
+    check_rollback(request.auto_rollback_configuration.as_ref())
 }
 
 /// The listeners of a deployment and the target groups on both sides.
@@ -213,6 +213,7 @@ pub(super) fn create_deployment(
     let owner = application(state, scope, of)?.info.unwrap_or_default();
     let group = group(state, scope, of, name)?.info.unwrap_or_default();
     check_others(request)?;
+    alarms::check(apply, request.override_alarm_configuration.as_ref())?;
     let info = begin(&group, request);
     let named = NAMED_CONFIGURATION.name(info.deployment_config_name.as_deref())?;
     let routing = configuration(state, scope, named)?.traffic_routing_config;
@@ -253,6 +254,8 @@ pub(super) fn create_deployment(
         production_listener: route.production,
         test_listener: route.test,
         routing,
+        alarms: alarms::names(request.override_alarm_configuration.as_ref().or(group.alarm_configuration.as_ref())),
+        triggers: group.trigger_configurations.clone(),
         updated_at: apply.now,
         application: owner.application_id().to_owned(),
         group: group.deployment_group_id().to_owned(),

@@ -28,7 +28,7 @@ pub(super) const PATIENCE_MS: Millis = 60 * MINUTE_MS;
 
 /// Between two looks at whether the replacement has become steady.
 const REPLACEMENT_CHECK_MS: Millis = 100;
-/// Between two looks at whether the service still exists, while a deployment waits for something else.
+/// Between two looks at the service and the alarms, while a deployment waits for something else.
 const SERVICE_CHECK_MS: Millis = 1_000;
 
 /// Under the deployment's id.
@@ -62,6 +62,8 @@ pub(super) enum Move {
     /// Somebody stopped it, or nobody continued; whether traffic goes back.
     Stop(Option<bool>),
     Fail(ErrorCode, String),
+    /// These alarms are firing.
+    Alarm(Vec<String>),
 }
 
 fn key(cluster: u64, number: u64) -> ServiceKey {
@@ -99,13 +101,17 @@ fn minutes(now: Millis, minutes: i32) -> Millis {
     now.saturating_add(Millis::try_from(minutes).unwrap_or_default().saturating_mul(MINUTE_MS))
 }
 
-pub(super) fn next(state: &State, now: Millis, row: &CodeDeployment) -> Option<Move> {
+pub(super) fn next(state: &State, scope: &Scope, now: Millis, row: &CodeDeployment) -> Option<Move> {
     if let Some(back) = row.stopped {
         return Some(Move::Stop(Some(back)));
     }
     let Some(service) = service(state, row) else {
         return Some(Move::Fail(ErrorCode::InvalidEcsService, "The ECS service is not ACTIVE any more.".to_owned()));
     };
+    let firing = crate::alarms::firing(state, scope, &row.alarms);
+    if !firing.is_empty() {
+        return Some(Move::Alarm(firing));
+    }
     let is_over = row.until.is_some_and(|until| until <= now);
     let Some(event) = current(row) else {
         let stays = waits(row).terminate_blue_instances_on_deployment_success.unwrap_or_default();
@@ -185,7 +191,7 @@ pub(super) fn open(
 impl Timed for CodeDeployment {
     fn next(&self, id: &str, query: &Query<'_>) -> Next {
         let Some(open) = brief(self) else { return Next::Idle };
-        if next(query.state, query.now, self).is_some() {
+        if next(query.state, query.scope, query.now, self).is_some() {
             return Next::Write(hooks::step(query.scope, id, None));
         }
         let check = query.now + if open.replacement == 0 { SERVICE_CHECK_MS } else { REPLACEMENT_CHECK_MS };

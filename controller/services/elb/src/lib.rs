@@ -15,6 +15,7 @@ mod listener_attributes;
 mod listeners;
 mod load_balancer_attributes;
 mod load_balancers;
+mod metrics;
 mod network;
 mod pages;
 mod quotas;
@@ -35,8 +36,8 @@ pub use acm::issuing;
 use certificates::*;
 pub(crate) use certificates::{certificates_of, users_of_certificate};
 use drydock_kit::{
-    Api, DocumentKind, ExceptionName, Integration, Protocol, Rpc, SCHEMA_CALLS, Service, State, apply_message,
-    operations,
+    Api, DocumentKind, ExceptionName, Integration, Protocol, Query, Reading, Rpc, SCHEMA_CALLS, Service, State,
+    apply_message, operations,
 };
 use drydock_proto::elasticloadbalancingv2;
 use drydock_state::row::Sealed;
@@ -91,14 +92,18 @@ pub static SERVICE: Service = Service {
         DocumentKind::of::<elasticloadbalancingv2::TargetGroup>(),
         DocumentKind::of::<state::RegisteredTarget>(),
     ],
-    integration: Some(&Certificates),
+    integration: Some(&Balancing),
     tagged: |query| [tags::all_tagged(query), acm::all_tagged(query)].concat(),
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };
 
-struct Certificates;
+struct Balancing;
 
-impl Integration for Certificates {
+impl Integration for Balancing {
+    fn measure(&self, query: &Query<'_>, report: &mut dyn FnMut(Reading<'_>)) {
+        metrics::measure(query, report);
+    }
+
     fn sealed(&self, state: &State) -> Vec<Sealed> {
         issuing::sealed(state)
     }

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use drydock_kit::{Document, Scope, State};
-use drydock_proto::edge::{Certificate, Checked, CheckedTarget, Listener, LoadBalancer, Table, TargetGroup};
+use drydock_proto::edge::{Certificate, Checked, CheckedTarget, Listener, LoadBalancer, OnDemand, Table, TargetGroup};
 use drydock_proto::elasticloadbalancingv2 as elb;
 use drydock_state::balancing::shares::rules_of;
 use drydock_state::balancing::{arns, associations};
@@ -147,6 +147,7 @@ fn target_group(state: &State, scope: &Scope, found: elb::TargetGroup) -> Target
     TargetGroup {
         attributes: attributes_of_target_group(state, scope, &found),
         targets: targets.into_iter().map(|one| placed(state, scope, one.target)).collect(),
+        starts_on_demand: state.document::<OnDemand>(scope, found.target_group_arn()).is_some(),
         target_group: Some(found),
     }
 }

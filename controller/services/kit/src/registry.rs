@@ -68,10 +68,10 @@ impl Registry {
     ///
     /// # Errors
     /// AWS's exception if the service can't prepare the request for the log.
-    pub fn command(&self, path: &str, request: Vec<u8>) -> Result<Command, AwsError> {
+    pub fn command(&self, path: &str, request: Vec<u8>, now: crate::Millis) -> Result<Command, AwsError> {
         let request = match self.services().flat_map(|service| service.prepared).find(|(known, _)| *known == path) {
             Some((_, prepare)) => prepare(&request)?,
-            None if path == table::WRITE => crate::convert(&request, |request| table::prepare(self, request))?,
+            None if path == table::WRITE => crate::convert(&request, |request| table::prepare(self, request, now))?,
             None => request,
         };
         Ok(Command::Call(Call { operation: path.to_owned(), request }))

@@ -3,4 +3,5 @@
 
 mod lists;
 mod patterns;
+mod patterns_against_reference;
 mod timers;

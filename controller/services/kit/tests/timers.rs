@@ -101,7 +101,7 @@ fn is_exactly_once(killed_at: usize, ending: Ending, bug: Option<Bug>) -> bool {
     add_job(&mut world, "a", 0);
     add_job(&mut world, "b", 0);
     for entry in 0.. {
-        let Turn::Call(due) = timers.next(&world.state, world.now) else { break };
+        let Turn::Call(due) = timers.next(&world.state, world.now, None) else { break };
         let Command::ForDocument(mut call) = world.command_for(&due) else { panic!("the call has no document") };
         let commits = if entry == killed_at { ending as usize } else { 1 };
         for _ in 0..commits {
@@ -137,14 +137,14 @@ fn a_call_happens_exactly_once_wherever_the_leader_is_killed() {
 #[test]
 fn a_document_waits_as_long_as_it_said_even_if_the_clock_is_set() {
     let (mut world, mut timers) = (World::with(&[&JOBS]), Timers::default());
-    assert!(matches!(timers.next(&world.state, world.now), Turn::Until(None)));
+    assert!(matches!(timers.next(&world.state, world.now, None), Turn::Until(None)));
     add_job(&mut world, "a", 5_000);
     for to in [world.now, world.now + 900_000, world.now - 900_000] {
         world.apply(Command::SetClock(to));
         world.now = to;
-        assert!(matches!(timers.next(&world.state, to), Turn::Until(Some(at)) if at == to + 5_000));
+        assert!(matches!(timers.next(&world.state, to, None), Turn::Until(Some(at)) if at == to + 5_000));
     }
-    assert!(matches!(timers.next(&world.state, world.now + 5_000), Turn::Call(_)));
+    assert!(matches!(timers.next(&world.state, world.now + 5_000, None), Turn::Call(_)));
 }
 
 #[test]
@@ -152,8 +152,8 @@ fn a_call_that_changes_nothing_is_repeated_less_and_less_often() {
     let (mut world, mut timers) = (World::with(&[&JOBS]), Timers::default());
     add_job(&mut world, "a", 0);
     for wait in [200, 400, 800] {
-        assert!(matches!(timers.next(&world.state, world.now), Turn::Call(_)));
-        assert!(matches!(timers.next(&world.state, world.now), Turn::Until(Some(at)) if at == world.now + wait));
+        assert!(matches!(timers.next(&world.state, world.now, None), Turn::Call(_)));
+        assert!(matches!(timers.next(&world.state, world.now, None), Turn::Until(Some(at)) if at == world.now + wait));
         world.now += wait;
     }
 }

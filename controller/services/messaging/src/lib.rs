@@ -40,6 +40,7 @@ pub static SERVICE: Service = Service {
         DocumentKind::of::<SubscriptionLosses>(),
     ],
     timers: &[Timer::of::<MessageSweeper>(), Timer::of::<MessageMoveTask>(), Timer::of::<RequestPart>()],
+    integration: Some(&sqs::metrics::Queues),
     described: &[sns::subscriptions::UNDELIVERED],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
 };

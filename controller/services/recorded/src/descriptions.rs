@@ -5,33 +5,16 @@ use drydock_kit::table::template::text;
 use drydock_kit::table::{Described, Members, Records};
 use drydock_state::query::catalog::{Entry, Reference};
 
-use crate::{application_autoscaling, cloudfront, events, kms, scheduler, wafv2};
+use crate::{cloudfront, kms, wafv2};
 
 pub(crate) const DESCRIBED: &[Described] = &[
     Described { service: &kms::TABLE, kind: "key", is_notable: false, describe: key },
-    Described {
-        service: &application_autoscaling::TABLE,
-        kind: "scalable target",
-        is_notable: false,
-        describe: scalable_target,
-    },
-    Described { service: &scheduler::TABLE, kind: "schedule", is_notable: true, describe: trigger },
-    Described { service: &events::TABLE, kind: "rule", is_notable: true, describe: trigger },
     Described { service: &cloudfront::TABLE, kind: "distribution", is_notable: true, describe: distribution },
     Described { service: &wafv2::TABLE, kind: "web ACL association", is_notable: true, describe: firewall },
 ];
 
 fn key(_: &Records<'_>, members: &Members) -> Entry {
     Entry::new(text(members, "KeyId"), "it can't encrypt or decrypt", vec![arn(members, "Arn")])
-}
-
-fn scalable_target(_: &Records<'_>, members: &Members) -> Entry {
-    let id = text(members, "ResourceId");
-    Entry::new(id, "nothing is scaled automatically", vec![Reference::Scaled(id.to_owned())])
-}
-
-fn trigger(_: &Records<'_>, members: &Members) -> Entry {
-    Entry::new(text(members, "Name"), "it will never run its targets", Vec::new())
 }
 
 fn distribution(_: &Records<'_>, members: &Members) -> Entry {

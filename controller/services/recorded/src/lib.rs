@@ -1,17 +1,13 @@
 //! Services whose resources are only recorded, so that whole stacks apply: what is created is given back exactly, changed and deleted,
 //! and has no other effect. Each service is a table (`drydock_kit::table`).
 
-mod application_autoscaling;
 mod cloudfront;
-mod cloudwatch;
 mod codestar_connections;
 mod descriptions;
 mod efs;
-mod events;
 mod kms;
 mod logs;
 mod redshift;
-mod scheduler;
 mod wafv2;
 
 /// The types that are generated from this crate's .proto files.
@@ -26,12 +22,8 @@ use drydock_proto::agent::RootCreation;
 pub static SERVICE: Service = Service {
     tables: &[
         &redshift::TABLE,
-        &application_autoscaling::TABLE,
-        &cloudwatch::TABLE,
-        &events::TABLE,
         &kms::TABLE,
         &efs::TABLE,
-        &scheduler::TABLE,
         &wafv2::TABLE,
         &cloudfront::TABLE,
         &codestar_connections::TABLE,

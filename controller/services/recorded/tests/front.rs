@@ -95,11 +95,3 @@ fn entries_that_the_last_release_applies_too_create_none_of_the_newer_kinds() {
         refused(w, operation, json!({}), "UnknownOperationException");
     }
 }
-
-#[test]
-fn a_read_with_very_long_lists_is_refused() {
-    let w = &mut crate::world();
-    let names = |count: usize| json!({ "AlarmNames": vec!["busy"; count] });
-    done(w, "cloudwatch:DescribeAlarms", names(1_000));
-    refused(w, "cloudwatch:DescribeAlarms", names(1_001), "InvalidParameterValueException");
-}

@@ -96,9 +96,14 @@ impl World {
 
     /// Like [`Self::run_timers`], as a leader that remembers when to ask each document.
     pub fn run_timers_of(&mut self, timers: &mut Timers) -> usize {
+        self.run_timers_with(timers, None)
+    }
+
+    /// Like [`Self::run_timers_of`], as a leader that has CloudWatch's metrics.
+    pub fn run_timers_with(&mut self, timers: &mut Timers, metrics: Option<&dyn std::any::Any>) -> usize {
         for calls in 0..10_000 {
             let due = loop {
-                match timers.next(&self.state, self.now) {
+                match timers.next(&self.state, self.now, metrics) {
                     Turn::Call(due) => break due,
                     Turn::Again => {}
                     Turn::Until(_) => return calls,

@@ -142,15 +142,18 @@ impl World {
     }
 
     pub fn join(&mut self, label: &str, capacity: Available, zone: &str) -> Outcome {
+        self.join_with(label, capacity, zone, &[])
+    }
+
+    /// Registers an instance that has capabilities.
+    pub fn join_with(&mut self, label: &str, capacity: Available, zone: &str, capabilities: &[&str]) -> Outcome {
+        let attribute = |name: &str, value| ecs::Attribute { name: Some(name.into()), value, ..Default::default() };
+        let capabilities = capabilities.iter().map(|name| attribute(name, None));
         let outcome = self.apply(Command::RegisterInstance(Box::new(RegisterInstance {
             cluster: "default".into(),
             token: label.into(),
             capacity,
-            attributes: vec![ecs::Attribute {
-                name: Some("ecs.availability-zone".into()),
-                value: Some(zone.into()),
-                ..Default::default()
-            }],
+            attributes: capabilities.chain([attribute("ecs.availability-zone", Some(zone.into()))]).collect(),
             ec2_instance_id: String::new(),
             agent_version: "0.1.0".into(),
             docker_version: String::new(),

@@ -62,7 +62,12 @@ pub(super) fn seen<T>(
     core.takes_part().map_err(|error| super::refusal(&error))?;
     let version = core.view.now();
     let now = core.clock.now_ms().max(version.state.now());
-    look(&PageContext { state: &version.state, scope, now, explains: &Explainer::new(&version, scope, now) })
+    look(&PageContext {
+        state: &version.state,
+        scope,
+        now,
+        explains: &Explainer::new(&version, scope, now, &core.cloudwatch),
+    })
 }
 
 impl Viewer {

@@ -30,12 +30,14 @@ pub(crate) async fn run(core: Arc<Core>, leader: Arc<Leader>, mut up: Streaming<
         session,
         place: None,
         measures_usage: false,
+        samples_containers: false,
     };
     let end = tokio::select! {
         end = held.hold(&mut up) => end,
         () = cancelled.cancelled() => End::NotLeader,
     };
     held.place.iter().for_each(|place| held.leader.usages.leave(place.key, place.number));
+    held.place.iter().for_each(|place| held.leader.samplers.leave(place.key, place.number));
     drop(held);
     tracing::debug!(reason = %end, "a session ends");
     let text = end.to_string();
@@ -78,6 +80,7 @@ struct OpenSession {
     place: Option<Registered>,
     /// As its hello has said.
     measures_usage: bool,
+    samples_containers: bool,
 }
 
 impl OpenSession {
@@ -131,7 +134,12 @@ impl OpenSession {
             figures.heartbeats_missed.inc_by(u64::from(place.heard(self.leader.now())));
         }
         match &message.message {
-            Some(agent_message::Message::Hello(hello)) => self.measures_usage = hello.measures_usage,
+            Some(agent_message::Message::Hello(hello)) => {
+                (self.measures_usage, self.samples_containers) = (hello.measures_usage, hello.samples_containers);
+            }
+            Some(agent_message::Message::ContainerSamples(sampled)) if self.place.is_some() => {
+                self.leader.samplers.note(&sampled.samples)
+            }
             Some(agent_message::Message::Usage(usage)) => {
                 self.place.iter().for_each(|place| self.leader.usages.note(place.key, *usage));
             }
@@ -182,6 +190,9 @@ impl OpenSession {
         let default_aws_url = self.core.aws_url.clone().filter(|_| is_default).unwrap_or_default();
         if self.measures_usage {
             self.leader.usages.join(key, number);
+        }
+        if self.samples_containers {
+            self.leader.samplers.join(key, number);
         }
         let (controllers, membership) = (members.api_addresses(), members.mark());
         Some(Place { number, heartbeat_ms, controllers, membership, aws_url_for_tasks, default_aws_url })

@@ -91,6 +91,7 @@ impl Apply<'_> {
         self.mark(Key::Deployment(deployment));
         self.mark(Key::Service(service.key));
         self.emit_deployment(&service, &row)?;
+        self.warn_of_alarms(&row)?;
         Ok(service)
     }
 
@@ -150,6 +151,7 @@ impl Apply<'_> {
             wake_at: None,
             rollback: None,
             counted_at: 0,
+            alarms: self.initial_alarms(&configuration),
             threshold: None,
             halted: false,
             production_traffic: 0,

@@ -17,6 +17,7 @@ mod lifecycle;
 mod log;
 mod lookup;
 mod managed;
+mod monitoring;
 mod outside;
 mod parameter;
 mod plan;
@@ -109,6 +110,8 @@ pub struct Apply<'a> {
     pub scope: &'a Scope,
     /// [`Envelope::caller`].
     pub caller: &'a str,
+    /// Counts the calls that this entry has fanned out to, so that a service can bound them.
+    pub fan_out: usize,
     pub(crate) texts: Texts,
     events: Vec<Event>,
     dirty: BTreeSet<Key>,
@@ -153,6 +156,7 @@ impl State {
             schema: envelope.schema,
             scope: &envelope.scope,
             caller: &envelope.caller,
+            fan_out: 0,
             texts: Texts::default(),
             events: Vec::new(),
             dirty: BTreeSet::new(),
@@ -161,6 +165,7 @@ impl State {
         let outcome = match apply.command(&envelope.command) {
             Ok(outcome) => {
                 apply.say_registrations()?;
+                apply.announce_events();
                 outcome
             }
             Err(Fail::Refused(error)) => Outcome::Refused(error),
@@ -193,6 +198,7 @@ impl State {
 
 impl Apply<'_> {
     pub(crate) fn command(&mut self, command: &Command) -> Answer {
+        self.check_monitoring_is_available(command)?;
         match command {
             Command::CreateCluster(request) => self.create_cluster(request),
             Command::DeleteCluster(request) => self.delete_cluster(request),
@@ -295,12 +301,14 @@ impl Apply<'_> {
             schema: self.schema,
             scope,
             caller: self.caller,
+            fan_out: self.fan_out,
             texts: std::mem::take(&mut self.texts),
             events: std::mem::take(&mut self.events),
             dirty: std::mem::take(&mut self.dirty),
             registrations: std::mem::take(&mut self.registrations),
         };
         let done = act(&mut inner);
+        self.fan_out = inner.fan_out;
         let Apply { ids, texts, events, dirty, registrations, .. } = inner;
         (self.ids, self.texts, self.events, self.dirty, self.registrations) =
             (ids, texts, events, dirty, registrations);

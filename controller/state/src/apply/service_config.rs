@@ -137,6 +137,7 @@ impl Config {
             service_connect_configuration: request.service_connect_configuration.clone(),
             volume_configurations: request.volume_configurations.clone(),
             vpc_lattice_configurations: request.vpc_lattice_configurations.clone(),
+            monitoring: request.monitoring.clone().filter(|given| !given.metric_configurations.is_empty()),
             ..ecs::ServiceRevision::default()
         };
         Self::finish(count(request.desired_count).unwrap_or_default(), document, definition, revision, true)
@@ -178,6 +179,9 @@ impl Config {
         let mut parts = ecs::ServiceRevision { resolved_configuration: None, ..(*revision.document).clone() };
         if request.service_connect_configuration.is_some() {
             parts.service_connect_configuration.clone_from(&request.service_connect_configuration);
+        }
+        if let Some(given) = request.monitoring.as_ref().filter(|given| !given.metric_configurations.is_empty()) {
+            parts.monitoring = Some(given.clone());
         }
         if let Some(volumes) = &request.volume_configurations {
             parts.volume_configurations.clone_from(&volumes.items);

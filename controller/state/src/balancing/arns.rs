@@ -37,3 +37,15 @@ pub fn listeners_in(load_balancer: &str) -> String {
 pub fn rules_in(arn: &str) -> String {
     related(arn, "listener-rule", LISTENER_PARTS) + "/"
 }
+
+/// A load balancer or a target group as CloudWatch names it: `app/NAME/ID` or `targetgroup/NAME/ID`.
+#[must_use]
+pub fn dimension(arn: &str) -> &str {
+    arn.rsplit(':').next().unwrap_or_default().trim_start_matches("loadbalancer/")
+}
+
+/// The namespace of a load balancer's metrics.
+#[must_use]
+pub fn metric_namespace(load_balancer: &str) -> &'static str {
+    if dimension(load_balancer).starts_with("net/") { "AWS/NetworkELB" } else { "AWS/ApplicationELB" }
+}

@@ -59,3 +59,9 @@ impl Document for TargetGroup {
     const KIND: &'static str = "elasticloadbalancing:targetgroup";
     const KEYS: Option<Keys<Self>> = Some(|group| vec![group.target_group_name().to_owned()]);
 }
+
+/// Under the target group's ARN. Application Auto Scaling writes these documents.
+impl Document for drydock_proto::edge::OnDemand {
+    const KIND: &'static str = "elasticloadbalancing:on-demand";
+    const KEYS: Option<Keys<Self>> = Some(|group| vec![group.resource_id.clone()]);
+}

@@ -69,10 +69,27 @@ pub fn drained_at(state: &State, row: &TaskRow) -> Option<Millis> {
     Some(row.times.stopping_at?.saturating_add(Millis::from(delay) * 1_000))
 }
 
-/// The tasks that wait for their deregistration delay, by ARN, each with its targets as [`target_name`] has them.
+/// The ARNs of the target groups whose services can sleep.
+pub fn on_demand(state: &State) -> impl Iterator<Item = &str> {
+    state.scopes().flat_map(|scope| state.documents_from::<edge::OnDemand>(scope, "", "")).map(|(arn, _)| arn)
+}
+
+/// The tasks that wait for a deregistration delay that may end early, by ARN, each with its targets as [`target_name`] has them.
 #[must_use]
 pub fn leaving(state: &State) -> Vec<(String, Vec<String>)> {
-    let keys: BTreeSet<TaskKey> = state.index.targets.iter().map(|(_, key)| *key).collect();
+    let keys: BTreeSet<TaskKey> = match state.settings().end_drains_early {
+        true => state.index.targets.iter().map(|(_, key)| *key).collect(),
+        false => {
+            let of_group = |arn| {
+                state
+                    .index
+                    .targets
+                    .range((Arc::<str>::from(arn), FIRST)..)
+                    .take_while(move |(group, _)| &**group == arn)
+            };
+            on_demand(state).flat_map(of_group).map(|(_, key)| *key).collect()
+        }
+    };
     let drains = |row: &&Arc<TaskRow>| {
         row.desired_status == DesiredStatus::Stopped
             && row.last_status <= TaskStatus::Deactivating
@@ -116,6 +133,7 @@ pub(crate) fn targets(state: &State, row: &TaskRow) -> Vec<agent::Target> {
             container: balancer.container_name().to_owned(),
             container_port: u32::try_from(balancer.container_port()).unwrap_or_default(),
             check: group.as_ref().and_then(check_of),
+            is_awaited: state.document::<edge::OnDemand>(scope, arn).is_some(),
             // Where no load balancer leads to it any more, nothing is under way.
             deregistration_delay_s: group
                 .filter(|group| !group.load_balancer_arns.is_empty() && !row.has_drained())

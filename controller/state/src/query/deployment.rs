@@ -11,7 +11,7 @@ use drydock_proto::ecs;
 use super::{Arns, Query, list, lookup, task, time};
 use crate::key::ServiceKey;
 use crate::row::{
-    ClusterRow, DeploymentRow, HookRow, MonitorStatus, ROLLBACK_REQUESTED, ROLLED_BACK_BY_USER, RevisionRow, ServiceRow,
+    ClusterRow, DeploymentRow, HookRow, ROLLBACK_REQUESTED, ROLLED_BACK_BY_USER, RevisionRow, ServiceRow,
 };
 
 /// How far back the times of ListServiceDeployments may go: three months of 31 days.
@@ -295,11 +295,10 @@ fn breaker(service: &ServiceRow, row: &DeploymentRow) -> ecs::ServiceDeploymentC
     breaker
 }
 
-/// Alarms may only be named: nothing reads them.
 fn alarms(row: &DeploymentRow) -> Option<ecs::ServiceDeploymentAlarms> {
     let alarm_names = row.configuration.alarms.as_ref()?.alarm_names.clone();
-    let mut alarms = ecs::ServiceDeploymentAlarms { alarm_names, ..ecs::ServiceDeploymentAlarms::default() };
-    alarms.set_status(MonitorStatus::Disabled);
+    let mut alarms = ecs::ServiceDeploymentAlarms { alarm_names, ..row.alarms.as_deref().cloned().unwrap_or_default() };
+    alarms.set_status(row.alarm_status());
     Some(alarms)
 }
 

@@ -125,6 +125,8 @@ pub struct DeploymentRow {
     pub failure_count: u32,
     /// The circuit breaker.
     pub breaker: MonitorStatus,
+    /// Its alarms, if they were enabled when it started.
+    pub alarms: Option<Arc<ecs::ServiceDeploymentAlarms>>,
     /// Whether any task of it ever got to RUNNING (the breaker's second stage).
     pub ever_ran: bool,
     /// `stopped_at` of the newest stopped task that `failed_tasks` has seen.
@@ -285,6 +287,15 @@ impl DeploymentRow {
     #[must_use]
     pub fn started_by_of(id: u64) -> Arc<str> {
         deployment_id(id).into()
+    }
+
+    /// The status of the deployment's alarms.
+    #[must_use]
+    pub fn alarm_status(&self) -> MonitorStatus {
+        match self.alarms.as_ref().map_or(MonitorStatus::Disabled, |alarms| alarms.status()) {
+            MonitorStatus::Monitoring if self.is_final() => MonitorStatus::MonitoringComplete,
+            status => status,
+        }
     }
 
     /// Whether it has ended.

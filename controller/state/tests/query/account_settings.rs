@@ -105,7 +105,7 @@ fn what_nothing_here_obeys_is_refused() {
         ("serviceLongArnFormat", "enabled", ""),
         ("serviceLongArnFormat", "disabled", "InvalidParameterException: You can no longer disable Long Arn settings"),
         ("taskLongArnFormat", "disabled", "InvalidParameterException: You can no longer disable Long Arn settings"),
-        ("containerInsights", "enhanced", "UnsupportedFeatureException: value: enhanced, of containerInsights"),
+        ("containerInsights", "enhanced", ""),
         ("containerInsights", "on", "InvalidParameterException: Invalid setting 'value'"),
         ("awsvpcTrunking", "enabled", "UnsupportedFeatureException"),
         ("fargateFIPSMode", "enabled", "UnsupportedFeatureException"),

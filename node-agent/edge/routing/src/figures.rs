@@ -99,8 +99,8 @@ pub struct GroupFigures {
     pub connection_errors: Figure,
     pub non_sticky: Figure,
     pub unhealthy_routing: Figure,
-    /// Microseconds of all answers.
-    pub response_micros: Figure,
+    /// The total microseconds of the answers in each bucket of `responses`.
+    pub response_micros: [Figure; RESPONSE_BUCKETS_MS.len() + 1],
     /// Answers by time, each in one bucket; the last has all that were slower than the highest bound.
     pub responses: [Figure; RESPONSE_BUCKETS_MS.len() + 1],
 }
@@ -115,8 +115,9 @@ impl GroupFigures {
             5 => self.target_5xx.count(),
             _ => {}
         }
-        self.response_micros.add(micros);
         let bucket = RESPONSE_BUCKETS_MS.iter().position(|bound| micros <= bound * 1_000);
-        self.responses[bucket.unwrap_or(RESPONSE_BUCKETS_MS.len())].count();
+        let bucket = bucket.unwrap_or(RESPONSE_BUCKETS_MS.len());
+        self.response_micros[bucket].add(micros);
+        self.responses[bucket].count();
     }
 }

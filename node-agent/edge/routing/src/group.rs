@@ -52,6 +52,10 @@ pub struct Group<L> {
     pub arn: String,
     /// `targetgroup/NAME/ID`, as CloudWatch names it.
     pub name: String,
+    /// The ARN of its load balancer.
+    pub balancer_arn: String,
+    /// Its service starts on demand, and no target has passed or failed its first health check yet.
+    pub is_asleep: bool,
     /// What its targets speak.
     pub version: Version,
     /// Its targets expect TLS.

@@ -77,6 +77,19 @@ pub enum Outcome<'r, L> {
     Refused(Refusal, Option<&'r Arc<Group<L>>>),
 }
 
+impl<'r, L> Outcome<'r, L> {
+    /// The group that the request is for, if the group has to wake up first.
+    #[must_use]
+    pub fn sleeping_group(&self) -> Option<&'r Arc<Group<L>>> {
+        match self {
+            Self::Forward(chosen) => Some(chosen.group),
+            Self::Refused(refusal, group) if refusal.status == StatusCode::SERVICE_UNAVAILABLE => *group,
+            _ => None,
+        }
+        .filter(|group| group.is_asleep)
+    }
+}
+
 /// Where a request goes.
 #[derive(Debug)]
 pub struct Chosen<'r, L> {

@@ -184,6 +184,9 @@ impl<L> Routes<L> {
         let (zones, elsewhere) = crews(&within_reach(&targets, site), crosses_zones, &attributes);
         Group {
             name: arn.rsplit_once(':').map_or(&*arn, |(_, name)| name).to_owned(),
+            balancer_arn: group.load_balancer_arns.first().cloned().unwrap_or_default(),
+            is_asleep: row.starts_on_demand
+                && !targets.iter().any(|target| is_well(target) || target.state == State::Unhealthy),
             version: match group.protocol_version.as_deref() {
                 Some("HTTP2") => Version::Http2,
                 Some("GRPC") => Version::Grpc,

@@ -80,6 +80,7 @@ pub(crate) fn group(name: &str, attributes: &[&str], targets: Vec<Target>) -> ed
         TargetGroupAttribute { key, value }
     };
     edge::TargetGroup {
+        starts_on_demand: false,
         target_group: Some(TargetGroup {
             target_group_arn: Some(group_arn(name)),
             protocol: Some(ProtocolEnum::Http.into()),

@@ -67,10 +67,14 @@ async fn respond(
         Ok(verdict) => verdict,
         Err(refusal) => return answer::refuse(&listener, refusal, record),
     };
-    let decided = {
-        let chance = Chance { now: clock::now(), zone: client.edge.zone.as_deref(), draw: &clock::draw };
-        listener.decide(&seen, &chance)
-    };
+    let chance = || Chance { now: clock::now(), zone: client.edge.zone.as_deref(), draw: &clock::draw };
+    let awake;
+    let mut decided = listener.decide(&seen, &chance());
+    if let Some(group) = decided.outcome.sleeping_group() {
+        Box::pin(client.edge.waiting_room.hold(&group.arn, listener.balancer.idle)).await;
+        awake = client.port.listener.load_full();
+        decided = awake.decide(&seen, &chance());
+    }
     listener.balancer.figures.rule_evaluations.add(decided.evaluated);
     if let Some(record) = &mut record {
         record.what().priority = Some(decided.priority);

@@ -45,6 +45,7 @@ pub(crate) fn forwards(at: Ipv4Addr, port: u16, protocol: ProtocolEnum, targets:
             listeners: vec![listener],
         }],
         target_groups: vec![TargetGroup {
+            starts_on_demand: false,
             target_group: Some(elb::TargetGroup {
                 target_group_arn: Some(GROUP.to_owned()),
                 protocol: Some(protocol.into()),

@@ -17,9 +17,13 @@
 //! | `stop-ms` | it takes so long to exit after SIGTERM; more than its stopTimeout means SIGKILL | 10 |
 //! | `stop-exit-code` | … with this code | 0 |
 //! | `log-every-ms` | it writes a line so often | never |
+//! | `check-status` | the status of its responses to a target group's health checks | its `http-status` |
 //! | `http-status` | what it answers to requests by way of a load balancer | 200 |
 //! | `http-delay-ms` | … after so long | 0 |
 //! | `http-body` | … with this text | its image and task |
+//! | `http-cpu-ms` | … and each request adds this much processor time to its metrics | 0 |
+//! | `cpu` | the CPU units that it uses without requests | 0 |
+//! | `memory-mib` | the memory that it uses | 0 |
 //!
 //! Each is a Docker label `drydock.sim/KNOB` of the container definition, or a setting of a [`StageRow`] of the agent's
 //! configuration. A time may be a range, `100-500`: which value it is follows from the task, the container and the knob.
@@ -85,9 +89,17 @@ pub struct Knobs {
     #[serde(default = "ok")]
     pub(crate) http_status: u16,
     #[serde(default)]
+    pub(crate) check_status: Option<u16>,
+    #[serde(default)]
     pub(crate) http_delay_ms: Millis,
     #[serde(default)]
     pub(crate) http_body: Option<String>,
+    #[serde(default)]
+    pub(crate) http_cpu_ms: Millis,
+    #[serde(default)]
+    pub(crate) cpu: u32,
+    #[serde(default)]
+    pub(crate) memory_mib: u32,
 }
 
 /// HTTP's status of an answer with which all is well.
@@ -114,8 +126,12 @@ impl Default for Knobs {
             stop_exit_code: 0,
             log_every_ms: None,
             http_status: ok(),
+            check_status: None,
             http_delay_ms: 0,
             http_body: None,
+            http_cpu_ms: 0,
+            cpu: 0,
+            memory_mib: 0,
         }
     }
 }
@@ -182,7 +198,17 @@ impl Knobs {
                 takes: "an exit code from 0 to 255",
             })
         };
+        let number = || {
+            value.trim().parse().map_err(|_| BadKnob::Value {
+                knob: knob.into(),
+                value: value.into(),
+                takes: "a whole number",
+            })
+        };
         match knob {
+            "cpu" => self.cpu = number()?,
+            "memory-mib" => self.memory_mib = number()?,
+            "http-cpu-ms" => self.http_cpu_ms = time()?,
             "pull-ms" => self.pull_ms = time()?,
             "pull-error" => self.pull_error = Some(value.to_owned()),
             "digest" => self.digest = Some(value.to_owned()),
@@ -198,11 +224,11 @@ impl Knobs {
             "unhealthy-after-ms" => self.unhealthy_after_ms = Some(time()?),
             "stop-ms" => self.stop_ms = time()?,
             "stop-exit-code" => self.stop_exit_code = code()?,
-            "http-status" => {
+            "http-status" | "check-status" => {
                 let status = value.trim().parse().ok().filter(|status| (200..=599).contains(status));
                 let takes = "a status of HTTP from 200 to 599";
-                self.http_status =
-                    status.ok_or_else(|| BadKnob::Value { knob: knob.into(), value: value.into(), takes })?;
+                let status = status.ok_or_else(|| BadKnob::Value { knob: knob.into(), value: value.into(), takes })?;
+                if knob == "http-status" { self.http_status = status } else { self.check_status = Some(status) }
             }
             "http-delay-ms" => self.http_delay_ms = time()?,
             "http-body" => self.http_body = Some(value.to_owned()),

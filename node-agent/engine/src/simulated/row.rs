@@ -2,7 +2,7 @@
 
 use drydock_model::arn::short_name;
 use drydock_model::status::HealthStatus;
-use drydock_proto::agent::TargetCheck;
+use drydock_proto::agent::{ContainerSample, TargetCheck};
 use drydock_proto::ecs::{NetworkBinding, TransportProtocol};
 use serde::{Deserialize, Serialize};
 
@@ -158,6 +158,20 @@ impl Row {
         }
     }
 
+    /// The container's counters, while it runs.
+    #[must_use]
+    pub fn sample(&self, now: Millis) -> Option<ContainerSample> {
+        let started_at = self.started_at.filter(|_| self.observe(now).state == ObservedState::Running)?;
+        Some(ContainerSample {
+            task_id: short_name(&self.task_arn).to_owned(),
+            container: self.container.clone(),
+            at: now,
+            cpu_micros: now.saturating_sub(started_at).saturating_mul(u64::from(self.knobs.cpu) * 1_000) / 1_024,
+            memory_bytes: u64::from(self.knobs.memory_mib) << 20,
+            request_cpu_ms: self.knobs.http_cpu_ms,
+        })
+    }
+
     /// Where load balancers reach it: nobody listens, so this says what it would answer: `simulated:STATUS:DELAY_MS:BODY`.
     pub(crate) fn address(&self) -> String {
         let Knobs { http_status, http_delay_ms, http_body, .. } = &self.knobs;
@@ -181,8 +195,10 @@ impl Row {
             return Answer::Failed;
         }
         match (check.protocol.as_str(), check.protocol_version.as_str()) {
-            ("HTTP" | "HTTPS", "GRPC") if self.knobs.http_status == 200 => Answer::Status(GRPC_UNIMPLEMENTED),
-            ("HTTP" | "HTTPS", _) => Answer::Status(self.knobs.http_status),
+            ("HTTP" | "HTTPS", "GRPC") if self.knobs.check_status.unwrap_or(self.knobs.http_status) == 200 => {
+                Answer::Status(GRPC_UNIMPLEMENTED)
+            }
+            ("HTTP" | "HTTPS", _) => Answer::Status(self.knobs.check_status.unwrap_or(self.knobs.http_status)),
             _ => Answer::Connected,
         }
     }

@@ -72,7 +72,7 @@ use drydock_engine::{
     RuntimeError, TaskSpec,
 };
 use drydock_model::arn::short_name;
-use drydock_proto::agent::{Usage, Welcome};
+use drydock_proto::agent::{ContainerSample, Usage, Welcome};
 use drydock_proto::control::ExecCommand;
 use drydock_proto::ecs::NetworkMode;
 use tokio::sync::mpsc;
@@ -409,6 +409,10 @@ impl ContainerRuntime for DockerRuntime {
         self.own_registry.is_at(controller);
         self.helper.iter().for_each(|helper| helper.session(controller));
         self.endpoint.iter().for_each(|endpoint| endpoint.aws_port().is_at(controller, welcome));
+    }
+
+    async fn samples(&self) -> Vec<ContainerSample> {
+        usage::samples(self).await.unwrap_or_default()
     }
 
     async fn usage(&self) -> Option<Usage> {

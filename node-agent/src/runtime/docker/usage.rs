@@ -1,47 +1,59 @@
-//! What the containers of an instance use, from two of Docker's samples of each.
+//! The processor time and memory that containers use, from Docker's statistics.
 
+use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
+use bollard::models::ContainerSummary;
 use bollard::query_parameters::{ListContainersOptionsBuilder, StatsOptionsBuilder};
-use drydock_proto::agent::Usage;
+use drydock_model::arn::short_name;
+use drydock_proto::agent::{ContainerSample, Usage};
 use futures_util::{StreamExt as _, stream};
 
-use super::{DockerRuntime, connection};
+use super::{DockerRuntime, LABEL_CONTAINER, LABEL_TASK, connection};
 
-/// Between the two samples.
+/// Between the two samples of [`measure`].
 const SPAN: Duration = Duration::from_secs(1);
 /// Containers that are asked for at a time.
 const AT_ONCE: usize = 4;
-/// A measurement that takes longer is given up.
-const MEASURE_MAX: Duration = Duration::from_secs(20);
+/// Sampling all containers is given up after this time.
+const SAMPLING_MAX: Duration = Duration::from_secs(15);
 
-struct Sample {
-    at: Instant,
-    cpu_ns: u64,
-    memory_bytes: u64,
-}
+/// The origin of the samples' times.
+static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
 
+/// What all containers of the instance use together.
 pub(super) async fn measure(runtime: &DockerRuntime) -> Option<Usage> {
-    let measuring = async {
-        let options = ListContainersOptionsBuilder::default().filters(&runtime.mine()).build();
-        let running = connection::list(&runtime.docker, options).await.ok()?;
-        let ids: Vec<String> = running.into_iter().filter_map(|one| one.id).collect();
-        let all = || stream::iter(ids.clone()).map(|id| sample(runtime, id)).buffered(AT_ONCE).collect::<Vec<_>>();
-        let before = all().await;
-        tokio::time::sleep(SPAN).await;
-        let (mut cpu, mut memory_bytes) = (0, 0);
-        // One that has ended meanwhile counts for nothing.
-        for (before, after) in before.into_iter().zip(all().await).filter_map(|(before, after)| before.zip(after)) {
-            cpu += u128::from(after.cpu_ns.saturating_sub(before.cpu_ns)) * 1_024
-                / (after.at - before.at).as_nanos().max(1);
+    let earlier = samples(runtime).await?;
+    tokio::time::sleep(SPAN).await;
+    let (mut cpu, mut memory_bytes) = (0, 0);
+    for after in samples(runtime).await? {
+        if let Some(before) =
+            earlier.iter().find(|one| one.task_id == after.task_id && one.container == after.container)
+        {
+            cpu += after.cpu_micros.saturating_sub(before.cpu_micros) * 1_024 / ((after.at - before.at) * 1_000).max(1);
             memory_bytes += after.memory_bytes;
         }
-        Some(Usage { cpu: u32::try_from(cpu).ok()?, memory_mib: u32::try_from(memory_bytes.div_ceil(1 << 20)).ok()? })
-    };
-    tokio::time::timeout(MEASURE_MAX, measuring).await.ok()?
+    }
+    Some(Usage { cpu: u32::try_from(cpu).ok()?, memory_mib: u32::try_from(memory_bytes.div_ceil(1 << 20)).ok()? })
 }
 
-async fn sample(runtime: &DockerRuntime, id: String) -> Option<Sample> {
+pub(super) async fn samples(runtime: &DockerRuntime) -> Option<Vec<ContainerSample>> {
+    let sampling = async {
+        let options = ListContainersOptionsBuilder::default().filters(&runtime.mine()).build();
+        let running = connection::list(&runtime.docker, options).await.ok()?;
+        let all: Vec<_> = stream::iter(running).map(|one| sample(runtime, one)).buffered(AT_ONCE).collect().await;
+        Some(all.into_iter().flatten().collect())
+    };
+    tokio::time::timeout(SAMPLING_MAX, sampling).await.ok()?
+}
+
+async fn sample(runtime: &DockerRuntime, container: ContainerSummary) -> Option<ContainerSample> {
+    let (id, mut labels) = (container.id?, container.labels?);
+    let (task_id, container) = (short_name(labels.get(LABEL_TASK)?).to_owned(), labels.remove(LABEL_CONTAINER)?);
+    // The container that holds a task's namespaces does no work.
+    if container.starts_with('~') {
+        return None;
+    }
     let options = StatsOptionsBuilder::default().stream(false).one_shot(true).build();
     let stats = std::pin::pin!(runtime.docker.stats(&id, Some(options))).next().await?.ok()?;
     let memory = stats.memory_stats?;
@@ -49,6 +61,12 @@ async fn sample(runtime: &DockerRuntime, id: String) -> Option<Sample> {
     let details = memory.stats.unwrap_or_default();
     let cache =
         details.get("total_inactive_file").or_else(|| details.get("inactive_file")).copied().unwrap_or_default();
-    let cpu_ns = stats.cpu_stats?.cpu_usage?.total_usage?;
-    Some(Sample { at: Instant::now(), cpu_ns, memory_bytes: memory.usage?.saturating_sub(cache) })
+    Some(ContainerSample {
+        task_id,
+        container,
+        at: u64::try_from(ORIGIN.elapsed().as_millis()).ok()?,
+        cpu_micros: stats.cpu_stats?.cpu_usage?.total_usage? / 1_000,
+        memory_bytes: memory.usage?.saturating_sub(cache),
+        request_cpu_ms: 0,
+    })
 }

@@ -2,10 +2,12 @@
 //! any of its conditions holds for any of the document's values.
 
 mod condition;
+mod set;
 
 use condition::Condition;
 pub use condition::millionths;
 use serde_json::{Map, Value};
+pub use set::PatternSet;
 
 /// A parsed pattern.
 #[derive(Debug)]

@@ -8,7 +8,7 @@ use drydock_model::error::AwsError;
 use serde_json::Value;
 
 use super::{Decided, Members, Records};
-use crate::{Api, Apply, ExceptionName, Protocol, SCHEMA_STRICTER};
+use crate::{Api, Apply, ExceptionName, Millis, Protocol, SCHEMA_STRICTER};
 
 /// A service, with the kinds of its resources and what its operations do with them.
 pub struct Table {
@@ -216,6 +216,10 @@ pub struct Operation {
     pub only: Option<(&'static str, &'static str)>,
     /// Refuses or normalizes the request before anything else sees it. Entries before [`SCHEMA_STRICTER`] skip this step.
     pub prepare: Prepare,
+    /// Refuses a write before it enters the log, given the time. Only the leader runs this step, so the result may differ between releases.
+    pub screen: Screen,
+    /// Runs after a write has changed the table. Entries before [`SCHEMA_STRICTER`] skip this step.
+    pub then: Option<Then>,
     /// What it does in entries before [`SCHEMA_STRICTER`]; `None` if the operation didn't exist then.
     formerly: Option<Does>,
     is_internal: bool,
@@ -223,6 +227,19 @@ pub struct Operation {
 
 /// Checks the members of a request, and may change them.
 pub type Prepare = fn(&Records<'_>, &mut Members) -> Result<(), AwsError>;
+
+/// Reacts to one changed resource, and may add to the response.
+type Then = fn(&mut Apply<'_>, &Changed, &mut Members);
+
+/// A resource that a write has created, changed or removed.
+pub struct Changed {
+    /// The name in the state.
+    pub name: String,
+    /// The resource's fields before the write, unless the resource is new.
+    pub before: Option<Members>,
+}
+
+type Screen = fn(&Members, Millis) -> Result<(), AwsError>;
 
 const AS_GIVEN: Prepare = |_, _| Ok(());
 
@@ -303,6 +320,8 @@ impl Operation {
             by: &[],
             only: None,
             prepare: AS_GIVEN,
+            screen: |_, _| Ok(()),
+            then: None,
             formerly: Some(does),
             is_internal: false,
         }
@@ -318,7 +337,7 @@ impl Operation {
         if schema >= SCHEMA_STRICTER {
             return Some(*self);
         }
-        self.formerly.map(|does| Self { does, prepare: AS_GIVEN, ..*self })
+        self.formerly.map(|does| Self { does, prepare: AS_GIVEN, then: None, ..*self })
     }
 
     /// Only controllers call the operation, and AWS's model doesn't have it.
@@ -329,6 +348,16 @@ impl Operation {
     /// Sets `prepare`.
     pub const fn prepared(self, prepare: Prepare) -> Self {
         Self { prepare, ..self }
+    }
+
+    /// Sets `screen`.
+    pub const fn screened(self, screen: Screen) -> Self {
+        Self { screen, ..self }
+    }
+
+    /// Sets `then`.
+    pub const fn then(self, then: Then) -> Self {
+        Self { then: Some(then), ..self }
     }
 
     /// Sets what the operation did in released schemas.

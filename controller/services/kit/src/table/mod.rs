@@ -14,7 +14,9 @@ mod subnet_groups;
 pub mod template;
 
 pub use changes::{Change, Decided};
-pub use declaration::{Answered, By, Does, Endpoint, Kind, Operation, Pages, Prepare, Refusal, Table, Tagging, WHOLE};
+pub use declaration::{
+    Answered, By, Changed, Does, Endpoint, Kind, Operation, Pages, Prepare, Refusal, Table, Tagging, WHOLE,
+};
 use drydock_model::arn::partition;
 use drydock_proto::Operation as _;
 pub(crate) use inventory::describe;
@@ -104,8 +106,19 @@ pub fn write(apply: &mut Apply<'_>, service: &'static Table, operation: &Operati
     if let Does::Apply(write) = operation.does {
         return write(apply, &given);
     }
-    let (changes, answer) = changes::decide(records, operation, &given)?;
+    let (changes, mut answer) = changes::decide(records, operation, &given)?;
+    let follow_up = |change: &Change| match change {
+        Change::Put(name, _) | Change::Remove(name) => Some((
+            operation.then?,
+            Changed { name: name.clone(), before: records.get(name).map(|known| known.members) },
+        )),
+        Change::Other(_) => None,
+    };
+    let follow_ups: Vec<_> = changes.iter().filter_map(follow_up).collect();
     make(apply, scope, changes);
+    for (then, changed) in follow_ups {
+        then(apply, &changed, &mut answer);
+    }
     Ok(answer)
 }
 
@@ -131,9 +144,14 @@ fn read_resource(query: &Query<'_>, request: &ReadResourceRequest) -> Result<Ans
 }
 
 /// A write as it enters the log: without what isn't kept, such as passwords.
-pub(crate) fn prepare(registry: &Registry, request: &WriteResourceRequest) -> Result<WriteResourceRequest, AwsError> {
+pub(crate) fn prepare(
+    registry: &Registry,
+    request: &WriteResourceRequest,
+    now: crate::Millis,
+) -> Result<WriteResourceRequest, AwsError> {
     let (_, operation) = find(registry, &request.service, &request.operation, true)?;
     let mut given = members(&request.request)?;
+    (operation.screen)(&given, now)?;
     given.retain(|name, _| !operation.forgets.contains(&name.as_str()));
     Ok(WriteResourceRequest { request: Value::Object(given).to_string(), ..request.clone() })
 }

@@ -1,6 +1,7 @@
 //! SQS. This file declares the table of queues and operations. The messages are documents of their own (see [`store`]).
 
 mod attributes;
+pub(crate) mod metrics;
 mod moves;
 mod queues;
 mod receipts;

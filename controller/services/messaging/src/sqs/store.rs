@@ -155,6 +155,7 @@ impl<'a> Queue<'a> {
             store.bytes += message.bytes;
         });
         self.contents.messages += 1;
+        self.contents.arrivals += 1;
         self.contents.bytes += message.bytes;
         self.announce(apply);
         let (queue, sequence) = (self.contents.id.clone(), totals.sequence);

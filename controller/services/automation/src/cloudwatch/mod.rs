@@ -1,14 +1,25 @@
-//! CloudWatch: alarms and dashboards. No metric comes, so that no alarm changes its state by itself.
+//! CloudWatch's table: alarms and dashboards. Metrics are in [`crate::metrics`].
 
+mod alarms;
+mod evaluation;
+mod transition;
+
+pub(crate) use alarms::{
+    ALARMS, all_actions, check, current_actions, for_deployments, forget_policy, load_alarm, policy_in, watch,
+};
 use drydock_kit::table::{By, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging};
 use drydock_kit::{AwsError, Protocol};
 use drydock_model::error::ExceptionName;
+pub(crate) use evaluation::Condition;
 use serde_json::{Value, json};
+pub(crate) use transition::{TRANSITION, is_supported, take_transition};
 
 const ALARM: &str = "alarm";
 const DASHBOARD: &str = "dashboard";
+/// A controller responds from its own metrics (see [`crate::metrics::is_operation`]), and never asks the state.
+const BY_CONTROLLER: Does = Does::Answer(|records, _| Err(records.invalid("The replicated state has no metrics.")));
 
-pub(super) const TABLE: Table = Table {
+pub(crate) static TABLE: Table = Table {
     name: "cloudwatch",
     title: "CloudWatch",
     endpoint: Endpoint::new(
@@ -34,7 +45,8 @@ pub(super) const TABLE: Table = Table {
             changed: r#"{ "AlarmConfigurationUpdatedTimestamp": "{now}" }"#,
             arn: "AlarmArn",
             missing: ("ResourceNotFound", "There is no alarm {key}."),
-            promises: "it has no data, and calls nobody",
+            acts: true,
+            promises: "see [CloudWatch](cloudwatch.md); an alarm on anomaly detection or a search is only stored",
             ..Kind::PLAIN
         },
         Kind {
@@ -50,21 +62,23 @@ pub(super) const TABLE: Table = Table {
         },
     ],
     operations: &[
-        Operation::new("PutMetricAlarm", Does::Put, ALARM, "{}"),
-        Operation::new("DescribeAlarms", Does::List, ALARM, r#"{ "MetricAlarms": ["{*}"], "CompositeAlarms": [] }"#)
-            .by(&[
-                By::Is("AlarmNames", "AlarmName"),
-                By::Begins("AlarmNamePrefix", "AlarmName"),
-                By::Is("StateValue", "StateValue"),
-            ]),
-        Operation::new("DeleteAlarms", Does::Forget, ALARM, "{}").each("AlarmNames", "AlarmName"),
+        Operation::new("PutMetricAlarm", Does::Put, ALARM, "{}").prepared(check).then(alarms::changed),
+        Operation::new("DescribeAlarms", Does::Answer(alarms::describe), ALARM, "{}"),
+        Operation::new("DescribeAlarmsForMetric", Does::Answer(alarms::for_metric), ALARM, "{}"),
+        Operation::new("DescribeAlarmHistory", Does::Answer(alarms::describe_history), ALARM, "{}"),
+        Operation::new("PutMetricData", BY_CONTROLLER, "", "{}"),
+        Operation::new("GetMetricData", BY_CONTROLLER, "", "{}"),
+        Operation::new("GetMetricStatistics", BY_CONTROLLER, "", "{}"),
+        Operation::new("ListMetrics", BY_CONTROLLER, "", "{}"),
+        Operation::new("DeleteAlarms", Does::Forget, ALARM, "{}").then(alarms::changed).each("AlarmNames", "AlarmName"),
         Operation::new("EnableAlarmActions", Does::Change, ALARM, "{}")
             .each("AlarmNames", "AlarmName")
             .sets(r#"{ "ActionsEnabled": true }"#),
         Operation::new("DisableAlarmActions", Does::Change, ALARM, "{}")
             .each("AlarmNames", "AlarmName")
             .sets(r#"{ "ActionsEnabled": false }"#),
-        Operation::new("SetAlarmState", Does::Change, ALARM, "{}")
+        Operation::new("SetAlarmState", Does::Apply(transition::set_state), ALARM, "{}")
+            .formerly(Some(Does::Change))
             .sets(r#"{ "StateUpdatedTimestamp": "{now}", "StateTransitionedTimestamp": "{now}" }"#),
         Operation::new("PutDashboard", Does::Put, DASHBOARD, r#"{ "DashboardValidationMessages": [] }"#),
         Operation::new(

@@ -1,14 +1,27 @@
-//! EventBridge: rules and their targets. No event comes, and no time either.
+//! EventBridge's table: event buses, rules and their targets.
 
+mod bus;
+mod input;
+mod invocation;
+mod rules;
+mod targets;
+
+pub(crate) use bus::{announce, envelope, fire_rule, publish_from_ecs};
 use drydock_kit::table::{By, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging, WHOLE};
 use drydock_kit::{AwsError, Protocol};
+pub(crate) use invocation::{Cause, invoke, keep_trigger, measure, update_trigger};
+pub(crate) use rules::{RULES, follow, is_name, targets_of};
 use serde_json::{Value, json};
+pub(crate) use targets::{Kind as TargetKind, check as check_target};
 
+use crate::{activation, overview};
+
+const BUS: &str = "event bus";
 const RULE: &str = "rule";
 const TARGET: &str = "target";
 const DEFAULT_BUS: &str = "default";
 
-pub(super) const TABLE: Table = Table {
+pub(crate) static TABLE: Table = Table {
     name: "events",
     title: "EventBridge",
     endpoint: Endpoint::new(&[Protocol::Json11], "events", "AWSEvents."),
@@ -25,7 +38,8 @@ pub(super) const TABLE: Table = Table {
             completed: of_bus,
             arn: "Arn",
             missing: ("ResourceNotFoundException", "Rule {key} does not exist on EventBus {EventBusName}."),
-            promises: "neither schedule nor pattern starts anything",
+            acts: true,
+            promises: "see [events and schedules](events.md)",
             ..Kind::PLAIN
         },
         Kind {
@@ -35,19 +49,49 @@ pub(super) const TABLE: Table = Table {
             defaults: r#"{ "EventBusName": "default" }"#,
             of: Some(RULE),
             holds: Some(("ValidationException", "Rule can't be deleted since it has targets.")),
-            promises: "it is never called",
+            acts: true,
+            promises: "tasks, queues, topics, log groups and buses are invoked; any other target is only stored",
+            ..Kind::PLAIN
+        },
+        Kind {
+            name: BUS,
+            key: &["Name"],
+            canonical: |_, name| last(name),
+            made: r#"{ "Arn": "arn:{partition}:events:{region}:{account}:event-bus/{Name}", "CreationTime": "{now}" }"#,
+            changed: r#"{ "LastModifiedTime": "{now}" }"#,
+            arn: "Arn",
+            missing: ("ResourceNotFoundException", "Event bus {key} does not exist."),
+            exists: ("ResourceAlreadyExistsException", "Event bus {Name} already exists."),
+            acts: true,
+            promises: "it carries events; its encryption and logging are only stored",
             ..Kind::PLAIN
         },
     ],
     operations: &[
-        Operation::new("PutRule", Does::Put, RULE, r#"{ "RuleArn": "{Arn}" }"#),
+        Operation::added("CreateEventBus", Does::Create, BUS, r#"{ "EventBusArn": "{Arn}" }"#)
+            .prepared(rules::check_new_bus),
+        Operation::new("DescribeEventBus", Does::Answer(rules::describe_bus), BUS, "{}"),
+        Operation::new("ListEventBuses", Does::Answer(rules::list_buses), BUS, "{}"),
+        Operation::added("UpdateEventBus", Does::Change, BUS, WHOLE),
+        Operation::added("DeleteEventBus", Does::Forget, BUS, "{}").prepared(rules::check_bus_is_unused),
+        Operation::added("PutEvents", Does::Apply(bus::put_events), BUS, "{}"),
+        Operation::new("TestEventPattern", Does::Answer(rules::test_pattern), RULE, "{}"),
+        Operation::new("ListRuleNamesByTarget", Does::Answer(rules::names_by_target), RULE, "{}"),
+        Operation::new(overview::LIST, Does::Answer(overview::list), RULE, "{}").internal(),
+        Operation::added(activation::ACTIVATE, Does::Apply(activation::activate), RULE, "{}").internal(),
+        Operation::new("PutRule", Does::Put, RULE, r#"{ "RuleArn": "{Arn}" }"#)
+            .screened(rules::screen_rule)
+            .prepared(rules::check_rule)
+            .then(rules::changed),
         Operation::new("DescribeRule", Does::Get, RULE, WHOLE),
         Operation::new("ListRules", Does::List, RULE, r#"{ "Rules": ["{*}"] }"#)
             .by(&[By::Is("EventBusName", "EventBusName"), By::Begins("NamePrefix", "Name")]),
-        Operation::new("EnableRule", Does::Change, RULE, "{}").sets(r#"{ "State": "ENABLED" }"#),
-        Operation::new("DisableRule", Does::Change, RULE, "{}").sets(r#"{ "State": "DISABLED" }"#),
-        Operation::new("DeleteRule", Does::Forget, RULE, "{}"),
-        Operation::new("PutTargets", Does::Put, TARGET, NONE_FAILED).each("Targets", "Id"),
+        Operation::new("EnableRule", Does::Change, RULE, "{}").sets(r#"{ "State": "ENABLED" }"#).then(rules::changed),
+        Operation::new("DisableRule", Does::Change, RULE, "{}").sets(r#"{ "State": "DISABLED" }"#).then(rules::changed),
+        Operation::new("DeleteRule", Does::Forget, RULE, "{}").then(rules::changed),
+        Operation::new("PutTargets", Does::Put, TARGET, NONE_FAILED)
+            .each("Targets", "Id")
+            .prepared(rules::check_targets),
         Operation::new("ListTargetsByRule", Does::List, TARGET, r#"{ "Targets": ["{*}"] }"#).by(&[By::Owner]),
         Operation::new("RemoveTargets", Does::Forget, TARGET, NONE_FAILED).each("Ids", "Id"),
         Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "Tags": "{tags}" }"#),

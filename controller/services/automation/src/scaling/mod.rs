@@ -1,8 +1,26 @@
-//! Application Auto Scaling: targets with their policies and scheduled actions. Nothing is scaled by them.
+//! Application Auto Scaling's table: scalable targets with their policies and scheduled actions. Only those of ECS services act.
 
-use drydock_kit::table::{By, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging};
-use drydock_kit::{AwsError, Protocol};
+mod activities;
+mod advice;
+mod decision;
+mod policies;
+mod sleep;
+mod target;
+
+pub(crate) use activities::{STEP, take_step};
+pub use decision::explain;
+use drydock_kit::table::{
+    Answered, By, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging, reads,
+};
+use drydock_kit::{AwsError, Millis, Protocol};
+pub(crate) use policies::notify;
 use serde_json::{Value, json};
+pub use sleep::wake_request;
+pub(crate) use target::{ACTIONS, POLICIES, TARGETS, activate, fire_action};
+
+use crate::cloudwatch::load_alarm;
+use crate::proto::state::AlarmWatch;
+use crate::resource::Fields as _;
 
 const TARGET: &str = "scalable target";
 const POLICY: &str = "scaling policy";
@@ -12,7 +30,7 @@ const ACTION: &str = "scheduled action";
 const ROLES: [(&str, &str); 4] =
     [("ecs", "ECSService"), ("dynamodb", "DynamoDBTable"), ("rds", "RDSCluster"), ("lambda", "LambdaConcurrency")];
 
-pub(super) const TABLE: Table = Table {
+pub(crate) static TABLE: Table = Table {
     name: "application-autoscaling",
     title: "Application Auto Scaling",
     endpoint: Endpoint::new(&[Protocol::Json11], "application-autoscaling", "AnyScaleFrontendService."),
@@ -41,7 +59,8 @@ pub(super) const TABLE: Table = Table {
                 "No scalable target registered for service namespace: {ServiceNamespace}, resource ID: {ResourceId}, \
                  scalable dimension: {ScalableDimension}",
             ),
-            promises: "the desired count stays what UpdateService makes it",
+            acts: true,
+            promises: "see [scaling](scaling.md); a target outside ECS is only stored",
             ..Kind::PLAIN
         },
         Kind {
@@ -58,7 +77,8 @@ pub(super) const TABLE: Table = Table {
                  dimension: {ScalableDimension}, policy name: {PolicyName}",
             ),
             of: Some(TARGET),
-            promises: "no metric is followed, and no alarm is made for it",
+            acts: true,
+            promises: "target tracking and step scaling work; predictive scaling is only stored",
             ..Kind::PLAIN
         },
         Kind {
@@ -74,7 +94,8 @@ pub(super) const TABLE: Table = Table {
                  scalable dimension: {ScalableDimension}, scheduled action name: {ScheduledActionName}",
             ),
             of: Some(TARGET),
-            promises: "the action never runs",
+            acts: true,
+            promises: "it sets the bounds of its target",
             ..Kind::PLAIN
         },
     ],
@@ -84,35 +105,38 @@ pub(super) const TABLE: Table = Table {
             Does::Merge,
             TARGET,
             r#"{ "ScalableTargetARN": "{ScalableTargetARN}" }"#,
-        ),
+        )
+        .prepared(target::check_target)
+        .then(target::changed),
         Operation::new("DescribeScalableTargets", Does::List, TARGET, r#"{ "ScalableTargets": ["{*}"] }"#).by(&[
             By::Is("ServiceNamespace", "ServiceNamespace"),
             By::Is("ResourceIds", "ResourceId"),
             By::Is("ScalableDimension", "ScalableDimension"),
         ]),
-        Operation::new("DeregisterScalableTarget", Does::Delete, TARGET, "{}"),
+        Operation::new("DeregisterScalableTarget", Does::Delete, TARGET, "{}").then(target::changed),
         Operation::new(
             "PutScalingPolicy",
             Does::Merge,
             POLICY,
             r#"{ "PolicyARN": "{PolicyARN}", "Alarms": "{Alarms}" }"#,
-        ),
-        Operation::new("DescribeScalingPolicies", Does::List, POLICY, r#"{ "ScalingPolicies": ["{*}"] }"#).by(&[
-            By::Is("ServiceNamespace", "ServiceNamespace"),
-            By::Is("ResourceId", "ResourceId"),
-            By::Is("ScalableDimension", "ScalableDimension"),
-            By::Is("PolicyNames", "PolicyName"),
-        ]),
-        Operation::new("DeleteScalingPolicy", Does::Delete, POLICY, "{}"),
-        Operation::new("PutScheduledAction", Does::Put, ACTION, "{}"),
+        )
+        .prepared(policies::check)
+        .then(target::changed),
+        Operation::new("DescribeScalingPolicies", Does::Answer(describe_policies), POLICY, "{}"),
+        Operation::new("DeleteScalingPolicy", Does::Delete, POLICY, "{}").then(target::changed),
+        Operation::new("PutScheduledAction", Does::Put, ACTION, "{}")
+            .screened(target::screen_action)
+            .prepared(target::check_action)
+            .then(target::changed),
         Operation::new("DescribeScheduledActions", Does::List, ACTION, r#"{ "ScheduledActions": ["{*}"] }"#).by(&[
             By::Is("ServiceNamespace", "ServiceNamespace"),
             By::Is("ResourceId", "ResourceId"),
             By::Is("ScalableDimension", "ScalableDimension"),
             By::Is("ScheduledActionNames", "ScheduledActionName"),
         ]),
-        Operation::new("DeleteScheduledAction", Does::Delete, ACTION, "{}"),
-        Operation::new("DescribeScalingActivities", Does::Answer(no_activities), "", "{}"),
+        Operation::new("DeleteScheduledAction", Does::Delete, ACTION, "{}").then(target::changed),
+        Operation::new("DescribeScalingActivities", Does::Answer(activities::describe), "", "{}"),
+        Operation::added(sleep::WAKE, Does::Apply(sleep::wake), "", "{}").internal(),
         Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "Tags": "{tags}" }"#),
         Operation::new("TagResource", Does::Tag, "", "{}"),
         Operation::new("UntagResource", Does::Untag, "", "{}"),
@@ -147,6 +171,28 @@ fn with_role(records: &Records<'_>, members: &mut Members) -> Result<(), AwsErro
     Ok(())
 }
 
-fn no_activities(_: &Records<'_>, _: &Members) -> Result<Members, AwsError> {
-    Ok(Members::from_iter([("ScalingActivities".to_owned(), json!([]))]))
+/// A policy lists all alarms that have it as an action.
+fn describe_policies(records: &Records<'_>, given: &Members) -> Answered {
+    const LIST: Operation = Operation::new("", Does::List, POLICY, r#"{ "ScalingPolicies": ["{*}"] }"#).by(&[
+        By::Is("ServiceNamespace", "ServiceNamespace"),
+        By::Is("ResourceId", "ResourceId"),
+        By::Is("ScalableDimension", "ScalableDimension"),
+        By::Is("PolicyNames", "PolicyName"),
+    ]);
+    let mut response = reads::answer(records, &LIST, given)?;
+    for policy in response.get_mut("ScalingPolicies").and_then(Value::as_array_mut).into_iter().flatten() {
+        let watches = records.state.documents_by::<AlarmWatch>(records.scope, policy.text("PolicyARN"));
+        let alarms = watches.iter().filter_map(|(name, _)| load_alarm(records.state, records.scope, name));
+        policy["Alarms"] = alarms.map(|alarm| policies::reference(&alarm)).collect();
+    }
+    Ok(response)
+}
+
+/// A rounded duration for people.
+fn duration(millis: Millis) -> String {
+    match (millis + 500) / 1_000 {
+        seconds @ ..120 => format!("{seconds} s"),
+        seconds @ 120..7_200 => format!("{} min", seconds / 60),
+        seconds => format!("{} h", seconds / 3_600),
+    }
 }

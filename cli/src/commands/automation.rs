@@ -1,0 +1,78 @@
+//! `drydock automation`: lists what acts by itself, and activates what an earlier release only recorded.
+
+use clap::Subcommand;
+use serde_json::{Value, json};
+
+use super::{Context, tables};
+use crate::client::Kind;
+use crate::failure::Failure;
+use crate::output::Table;
+
+/// Resources that one request activates.
+const BATCH: usize = 50;
+
+/// The verbs of the command.
+#[derive(Debug, Subcommand)]
+pub enum Verb {
+    /// Lists the scaling, alarms, rules and schedules of all regions, with their next times and latest failures.
+    List,
+    /// Lists the resources that release 0.2.0 only recorded. With --yes, they begin to act.
+    Activate {
+        /// Activates the listed resources. Services may be scaled, and tasks started, at once.
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// Those of the calls.
+pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
+    let mut all = fetch(context).await?;
+    let Verb::Activate { yes } = verb else { return show(context, &all) };
+    all.retain(|one| one["state"] == "RECORDED");
+    show(context, &all)?;
+    for batch in all.chunks(BATCH).filter(|_| yes) {
+        tables::call(&context.client, Kind::Idempotent, "events", "Activate", &json!({ "resources": batch })).await?;
+    }
+    context.screen.note(match (all.is_empty(), yes) {
+        (true, _) => "Nothing is waiting to be activated.",
+        (false, true) => "These resources are now active.",
+        (false, false) => {
+            "Nothing has changed. Delete the resources that shouldn't act, and then run this command with --yes."
+        }
+    });
+    Ok(())
+}
+
+async fn fetch(context: &Context) -> Result<Vec<Value>, Failure> {
+    let mut all = Vec::new();
+    loop {
+        let page = tables::call(&context.client, Kind::Read, "events", "ListAutomation", &json!({ "skip": all.len() }))
+            .await?;
+        let Some(resources) = page["resources"].as_array().filter(|resources| !resources.is_empty()) else {
+            return Ok(all);
+        };
+        all.extend_from_slice(resources);
+    }
+}
+
+fn show(context: &Context, all: &[Value]) -> Result<(), Failure> {
+    let text = |one: &Value, name: &str| one[name].as_str().unwrap_or_default().to_owned();
+    context.screen.answer(&json!({ "resources": all }), || {
+        let mut table = Table::new(&["KIND", "NAME", "REGION", "STATE", "NEXT", "INVOKED", "FAILED", "SUMMARY"])
+            .spare(&["INVOKED", "FAILED", "REGION"]);
+        for one in all {
+            let [kind, name, region, state, next, summary] =
+                ["kind", "name", "region", "state", "next", "summary"].map(|name| text(one, name));
+            let count = |name| one["invocations"].get(name).map(Value::to_string).unwrap_or_default();
+            table.row([kind, name, region, state, next, count("succeeded"), count("failed"), summary]);
+        }
+        table
+    })?;
+    for one in all.iter().filter(|one| one["problem"].is_string()) {
+        context.screen.note(&format!("The latest problem of {}: {}", text(one, "name"), text(one, "problem")));
+    }
+    Ok(())
+}

@@ -1,0 +1,211 @@
+//! The leader's evaluation of an alarm against its metrics. Only a change of the state becomes a write.
+
+use drydock_kit::{ClockShift, Document, Keys, Millis, Next, Query, Scope, State, Timed};
+use serde_json::{Value, json};
+
+use super::{TRANSITION, load_alarm};
+use crate::metrics::{Grid, Metrics, Problem, Queries, shortened};
+use crate::proto::state::{AlarmTransition, AlarmWatch};
+use crate::resource::{Fields, format_time};
+
+/// An alarm looks this many periods further back for datapoints, in place of those that are missing.
+const SPARE_PERIODS: usize = 2;
+/// A period is evaluated this long after its end.
+const DELAY_MS: Millis = 100;
+/// Datapoints that a reason lists.
+const LISTED_MAX: usize = 15;
+pub(super) const TIME_FORMAT: &str = "%Y-%m-%dT%H:%M:%S%.3f+0000";
+
+impl Document for AlarmWatch {
+    const KIND: &'static str = "cloudwatch:watch";
+    const KEYS: Option<Keys<Self>> = Some(|watch| watch.policies.clone());
+
+    fn shift_times(&mut self, shift: &ClockShift) {
+        shift.past(&mut self.configured_at);
+        shift.past(&mut self.settled_until);
+    }
+}
+
+/// The parts of an alarm that decide its state.
+pub(crate) struct Condition {
+    pub(super) queries: Vec<Value>,
+    /// The id of the query that is compared.
+    id: String,
+    /// Seconds, before `--fast` shortens them.
+    pub(super) period: u64,
+    pub(crate) periods: usize,
+    breaches_needed: usize,
+    threshold: f64,
+    /// Such as `greater than`.
+    comparison: &'static str,
+}
+
+impl Condition {
+    pub(crate) fn of(alarm: &impl Fields) -> Result<Self, Problem> {
+        let comparison = match alarm.text("ComparisonOperator") {
+            "GreaterThanThreshold" => "greater than",
+            "GreaterThanOrEqualToThreshold" => "greater than or equal to",
+            "LessThanThreshold" => "less than",
+            "LessThanOrEqualToThreshold" => "less than or equal to",
+            _ => return Err(Problem::Unsupported("an alarm without a fixed threshold".to_owned())),
+        };
+        let mut queries = alarm.list("Metrics").to_vec();
+        if queries.is_empty() {
+            let statistic = alarm.field("ExtendedStatistic").as_str().unwrap_or(alarm.text("Statistic"));
+            let metric: Value = ["Namespace", "MetricName", "Dimensions"]
+                .into_iter()
+                .map(|name| (name, alarm.field(name).clone()))
+                .collect();
+            let wanted = json!({ "Metric": metric, "Stat": statistic, "Period": alarm.field("Period"), "Unit": alarm.field("Unit") });
+            queries.push(json!({ "Id": "m1", "MetricStat": wanted }));
+        }
+        let mut parsed = Queries::parse(&queries)?;
+        let [returned] = queries.iter().filter(|query| query["ReturnData"] != false).collect::<Vec<_>>()[..] else {
+            return Err(Problem::Invalid("Exactly one element of the metrics list should return data.".to_owned()));
+        };
+        let (id, period) = (returned.text("Id").to_owned(), parsed.period(returned));
+        // An evaluation without data finds unknown ids and cycles.
+        let nowhere = Scope { region: String::new(), account: String::new() };
+        parsed.evaluate(&Metrics::default(), &nowhere, &id, Grid { start: 0, period: 1, length: 0 })?;
+        let periods = alarm.count("EvaluationPeriods").unwrap_or(1).clamp(1, 10_000) as usize;
+        let breaches_needed =
+            alarm.count("DatapointsToAlarm").map_or(periods, |count| (count as usize).clamp(1, periods));
+        let threshold = alarm.field("Threshold").as_f64().unwrap_or_default();
+        Ok(Self { queries, id, period, periods, breaches_needed, threshold, comparison })
+    }
+
+    /// The time between two evaluations.
+    pub(crate) fn interval_ms(&self, state: &State) -> Millis {
+        shortened(state, self.period.min(60)) * 1_000
+    }
+
+    pub(crate) fn window_ms(&self, state: &State) -> Millis {
+        shortened(state, self.period) * self.periods as u64 * 1_000
+    }
+
+    /// The end of the newest period that can be evaluated.
+    pub(crate) fn newest_end(&self, query: &Query<'_>) -> Millis {
+        let interval = self.interval_ms(query.state);
+        query.now.saturating_sub(DELAY_MS) / interval * interval
+    }
+
+    /// The datapoints that count, newest first.
+    pub(crate) fn datapoints(&self, query: &Query<'_>) -> Vec<Datapoint> {
+        let (period, length) = (shortened(query.state, self.period), self.periods + SPARE_PERIODS);
+        let grid =
+            Grid { start: (self.newest_end(query) / 1_000).saturating_sub(period * length as u64), period, length };
+        let evaluate =
+            |metrics| Queries::parse(&self.queries).ok()?.evaluate(metrics, query.scope, &self.id, grid).ok()?.pop();
+        let values = Metrics::of(query).and_then(evaluate).unwrap_or_default().into_iter().enumerate().rev();
+        let present = values
+            .filter_map(|(at, value)| Some(Datapoint { at: grid.time(at) * 1_000, age: length - at, value: value? }));
+        present.take(self.periods).collect()
+    }
+
+    fn is_breached_by(&self, value: f64) -> bool {
+        match value == self.threshold {
+            true => self.comparison.ends_with("equal to"),
+            false => (value > self.threshold) == self.comparison.starts_with("greater"),
+        }
+    }
+
+    /// The state that follows from the datapoints, or `None` if the alarm keeps its state.
+    fn state(&self, points: &[Datapoint], treatment: &str) -> Option<&'static str> {
+        let breaches = points.iter().filter(|point| self.is_breached_by(point.value)).count();
+        let missing = self.periods - points.len();
+        match treatment {
+            _ if breaches >= self.breaches_needed => Some("ALARM"),
+            "breaching" if breaches + missing >= self.breaches_needed => Some("ALARM"),
+            "breaching" | "notBreaching" => Some("OK"),
+            _ if breaches < points.len() => Some("OK"),
+            "ignore" => None,
+            // All datapoints breach, but they are too few. The alarm fires once the breach is old enough.
+            _ => points
+                .last()
+                .map_or(Some("INSUFFICIENT_DATA"), |oldest| (oldest.age >= self.breaches_needed).then_some("ALARM")),
+        }
+    }
+
+    fn transition(&self, alarm: &Value, state: &str, points: &[Datapoint], now: Millis) -> AlarmTransition {
+        let (Self { periods, threshold, comparison, .. }, fires) = (self, state == "ALARM");
+        let (not, change, needed) = match fires {
+            true => ("", "OK -> ALARM", self.breaches_needed),
+            false => ("not ", "ALARM -> OK", periods - self.breaches_needed + 1),
+        };
+        let deciding: Vec<_> =
+            points.iter().filter(|point| self.is_breached_by(point.value) == fires).take(needed).collect();
+        let listed = || deciding.iter().take(LISTED_MAX);
+        let shown: Vec<_> = listed()
+            .map(|point| format!("{:?} ({})", point.value, format_time("%d/%m/%y %H:%M:%S", point.at)))
+            .collect();
+        let noun = |count: usize| if count == 1 { "datapoint" } else { "datapoints" };
+        let verb = |count: usize| if count == 1 { "was" } else { "were" };
+        let reason = match (deciding.len(), periods - points.len()) {
+            _ if state == "INSUFFICIENT_DATA" => {
+                format!("Insufficient Data: {periods} {} {} unknown.", noun(*periods), verb(*periods))
+            }
+            (0, missing) => {
+                let treated = if fires { "Breaching" } else { "NonBreaching" };
+                format!(
+                    "Threshold Crossed: {missing} missing {} {} treated as [{treated}].",
+                    noun(missing),
+                    verb(missing)
+                )
+            }
+            (count, _) => format!(
+                "Threshold Crossed: {count} out of the last {periods} datapoints [{}] {} {not}{comparison} the threshold ({threshold:?}) \
+                 (minimum {needed} {} for {change} transition).",
+                shown.join(", "),
+                verb(count),
+                noun(needed)
+            ),
+        };
+        let evaluated: Value = listed()
+            .map(|point| json!({ "timestamp": format_time(TIME_FORMAT, point.at), "value": point.value }))
+            .collect();
+        let recent: Value = points.iter().take(LISTED_MAX).rev().map(|point| point.value).collect();
+        let data = json!({
+            "version": "1.0", "queryDate": format_time(TIME_FORMAT, now), "statistic": alarm["Statistic"], "period": self.period,
+            "recentDatapoints": recent, "threshold": threshold, "evaluatedDatapoints": evaluated,
+        });
+        AlarmTransition {
+            name: alarm.text("AlarmName").to_owned(),
+            state: state.to_owned(),
+            reason,
+            reason_data: data.to_string(),
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Datapoint {
+    /// The start of its period.
+    pub(crate) at: Millis,
+    /// 1 for the newest period.
+    pub(crate) age: usize,
+    pub(crate) value: f64,
+}
+
+impl Timed for AlarmWatch {
+    fn next(&self, name: &str, query: &Query<'_>) -> Next {
+        let Some((alarm, metrics)) = load_alarm(query.state, query.scope, name).zip(Metrics::of(query)) else {
+            return Next::Idle;
+        };
+        let Ok(condition) = Condition::of(&alarm) else { return Next::Idle };
+        let end = condition.newest_end(query);
+        let later = Next::At(end + condition.interval_ms(query.state) + DELAY_MS);
+        if end <= self.settled_until {
+            return later;
+        }
+        // Data from before this controller started is unknown rather than missing, and changes no state.
+        let since = metrics.complete_since(query.now);
+        let is_blind = self.configured_at < since && end < since + condition.window_ms(query.state);
+        let points = condition.datapoints(query);
+        match condition.state(&points, if is_blind { "ignore" } else { alarm.text("TreatMissingData") }) {
+            Some(state) if state != alarm["StateValue"] => {
+                crate::write(TRANSITION, &condition.transition(&alarm, state, &points, query.now))
+            }
+            _ => later,
+        }
+    }
+}

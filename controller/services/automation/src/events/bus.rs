@@ -1,0 +1,195 @@
+//! Events on their way to rules. An event is matched in the entry that causes it, and is never stored.
+
+use std::sync::Arc;
+
+use drydock_kit::pattern::{Pattern, PatternSet};
+use drydock_kit::proto::state::RecordedResource;
+use drydock_kit::table::rows::set;
+use drydock_kit::table::{Answered, Members};
+use drydock_kit::{Apply, Document, Millis, refused};
+use drydock_proto::json::{TimeFormat, with_times};
+use drydock_state::{Event, EventKind};
+use serde_json::{Value, json};
+
+use super::invocation::{self, Cause};
+use super::rules::{BUSES, bus_in};
+use super::{DEFAULT_BUS, RULES, input, targets_of};
+use crate::proto::state::{Ancestry, TimetableFiring, Trigger};
+use crate::resource::{self, Fields as _, ISO, format_time};
+
+/// Entries of PutEvents, and their bytes together. More are refused.
+const ENTRIES_MAX: usize = 10;
+const BYTES_MAX: usize = 256 * 1_024;
+/// Rules that may lead to each other in a chain. The next rule is skipped.
+const DEPTH_MAX: usize = 16;
+/// A rule may trigger itself this many times at once, and gains one more time each minute. Beyond that, the rule is skipped.
+const SELF_TRIGGERS_MAX: Millis = 10;
+/// Matches of rules and invocations of targets in one entry. As many further matches count as failures, and the rest are dropped.
+const FAN_OUT_MAX: usize = 5_000;
+const MINUTE_MS: Millis = 60_000;
+
+impl Document for Ancestry {
+    const KIND: &'static str = "events:ancestry";
+}
+
+/// The enabled, active rules of a bus: their names in the state and their ARNs, by pattern.
+fn rules(apply: &mut Apply<'_>, bus: &str) -> Arc<PatternSet<(String, String)>> {
+    let (prefix, scope) = (format!("{RULES}{bus}\0"), apply.scope);
+    apply.cached(&prefix, |state| {
+        let rules = resource::load_all(state, scope, &prefix).into_iter();
+        let active = rules
+            .filter(|(name, rule)| rule["State"] != "DISABLED" && state.document::<Trigger>(scope, name).is_some());
+        let parsed = active.filter_map(|(name, rule)| {
+            Some((Pattern::parse(rule.text("EventPattern")).ok()?, (name, rule.text("Arn").to_owned())))
+        });
+        PatternSet::new(parsed.collect())
+    })
+}
+
+pub(super) fn exists(apply: &Apply<'_>, bus: &str) -> bool {
+    bus == DEFAULT_BUS || apply.state.document::<RecordedResource>(apply.scope, &[BUSES, bus].concat()).is_some()
+}
+
+pub(crate) fn envelope(
+    apply: &mut Apply<'_>,
+    source: &str,
+    kind: &str,
+    resources: &[&str],
+    detail: Value,
+    at: Millis,
+) -> Value {
+    let mut event = json!({
+        "version": "0", "id": apply.ids.uuid(), "detail-type": kind, "source": source, "account": apply.scope.account,
+        "time": format_time(ISO, at), "region": apply.scope.region, "resources": resources,
+    });
+    event["detail"] = detail;
+    event
+}
+
+/// Publishes an event of one of Drydock's services on the default bus.
+pub(crate) fn announce(apply: &mut Apply<'_>, source: &str, kind: &str, resources: &[&str], detail: &Value) {
+    let event = envelope(apply, source, kind, resources, detail.clone(), apply.now);
+    publish(apply, DEFAULT_BUS, &event, &Ancestry::default());
+}
+
+pub(super) fn publish(apply: &mut Apply<'_>, bus: &str, event: &Value, ancestry: &Ancestry) {
+    for (name, arn) in rules(apply, bus).matching(event) {
+        let at = apply.now;
+        apply.fan_out += 1;
+        match apply.fan_out / FAN_OUT_MAX {
+            0 => trigger(apply, Cause { trigger: name, arn, ancestry, at }, event),
+            1 => invocation::update_trigger(apply, name, |trigger| {
+                let problem = "The rule was skipped, because one write caused too many invocations.".to_owned();
+                (trigger.failures, trigger.problem, trigger.problem_at) = (trigger.failures + 1, problem, at);
+            }),
+            _ => return,
+        }
+    }
+}
+
+/// Publishes ECS's events. An event about a task has the task's ancestry, and so have the events of instances in the same entry.
+pub(crate) fn publish_from_ecs(apply: &mut Apply<'_>, events: &[Event]) {
+    for events in events.chunk_by(|one, other| one.scope == other.scope) {
+        apply.in_scope(&events[0].scope, |apply| {
+            let is_heard = !rules(apply, DEFAULT_BUS).is_empty();
+            let own: Vec<Option<Ancestry>> = events.iter().map(|event| ancestry_of_task(apply, event)).collect();
+            let shared = own.iter().flatten().next();
+            for (event, own) in events.iter().zip(&own).filter(|_| is_heard) {
+                let ancestry = own.as_ref().or(shared.filter(|_| matches!(event.kind, EventKind::Instance { .. })));
+                let rendered = with_times(TimeFormat::Iso8601, || {
+                    serde_json::to_value(drydock_state::query::event::render(event))
+                });
+                publish(apply, DEFAULT_BUS, &rendered.unwrap_or_default(), ancestry.unwrap_or(&Ancestry::default()));
+            }
+        });
+    }
+}
+
+/// The ancestry of the task that an event is about. The task's last event removes it.
+fn ancestry_of_task(apply: &mut Apply<'_>, event: &Event) -> Option<Ancestry> {
+    let EventKind::Task { task, .. } = &event.kind else { return None };
+    let id = task.service.is_none().then(|| task.key.to_string())?;
+    let ancestry = apply.state.document(apply.scope, &id)?;
+    if task.is_stopped() {
+        apply.remove_document::<Ancestry>(apply.scope, &id);
+    }
+    Some(ancestry)
+}
+
+pub(crate) fn fire_rule(apply: &mut Apply<'_>, firing: &TimetableFiring) {
+    let Some(rule) = resource::load(apply.state, apply.scope, &firing.name) else { return };
+    let event = envelope(apply, "aws.events", "Scheduled Event", &[rule.text("Arn")], json!({}), firing.due);
+    trigger(
+        apply,
+        Cause { trigger: &firing.name, arn: rule.text("Arn"), ancestry: &Ancestry::default(), at: firing.due },
+        &event,
+    );
+}
+
+/// Invokes the targets of a rule, unless the rule is in a loop.
+fn trigger(apply: &mut Apply<'_>, cause: Cause<'_>, event: &Value) {
+    let (now, is_own_cause) = (apply.now, cause.ancestry.triggers.iter().any(|name| name == cause.trigger));
+    let mut is_allowed = cause.ancestry.triggers.len() < DEPTH_MAX;
+    invocation::update_trigger(apply, cause.trigger, |trigger| {
+        trigger.firings += 1;
+        let full_at = trigger.allowance_full_at.max(now) + MINUTE_MS;
+        is_allowed &= !is_own_cause || full_at <= now + SELF_TRIGGERS_MAX * MINUTE_MS;
+        if is_own_cause && is_allowed {
+            trigger.allowance_full_at = full_at;
+        }
+    });
+    for (_, target) in resource::load_all(apply.state, apply.scope, &targets_of(cause.trigger)) {
+        let input = match is_allowed {
+            true => input::for_target(&target, event, cause.arn, now),
+            false => Err("The rule was skipped, because it keeps triggering itself.".to_owned()),
+        };
+        apply.fan_out += 1;
+        invocation::invoke(apply, cause, &target, input, event);
+    }
+}
+
+pub(super) fn put_events(apply: &mut Apply<'_>, given: &Members) -> Answered {
+    let entries = given.list("Entries");
+    let texts = entries.iter().flat_map(|entry| {
+        entry.list("Resources").iter().chain([&entry["Source"], &entry["DetailType"], &entry["Detail"]])
+    });
+    let bytes: usize = texts.filter_map(Value::as_str).map(str::len).sum();
+    resource::first_problem(&[
+        (!(1..=ENTRIES_MAX).contains(&entries.len()), "Parameter Entries must have 1 to 10 members."),
+        (bytes > BYTES_MAX, "Total size of the entries in the request is over the limit."),
+    ])
+    .map_err(|text| refused("ValidationException", text))?;
+    let result = |entry| match put_event(apply, entry) {
+        Ok(id) => json!({ "EventId": id }),
+        Err((code, message)) => json!({ "ErrorCode": code, "ErrorMessage": message }),
+    };
+    let results: Vec<Value> = entries.iter().map(result).collect();
+    Ok(set(
+        json!({ "FailedEntryCount": results.iter().filter(|one| one.has("ErrorCode")).count(), "Entries": results }),
+    ))
+}
+
+fn put_event(apply: &mut Apply<'_>, entry: &Value) -> Result<Value, (&'static str, String)> {
+    if let Some(name) = ["Source", "DetailType", "Detail"].into_iter().find(|name| entry.text(name).is_empty()) {
+        return Err((
+            "InvalidArgument",
+            format!("Parameter {name} is not valid. Reason: {name} is a required argument."),
+        ));
+    }
+    if entry.text("Source").starts_with("aws.") {
+        return Err(("NotAuthorizedForSourceException", "Not authorized for the source.".to_owned()));
+    }
+    let detail: Members = serde_json::from_str(entry.text("Detail"))
+        .map_err(|_| ("MalformedDetail", "Detail is malformed.".to_owned()))?;
+    let (resources, at): (Vec<_>, _) =
+        (entry.list("Resources").iter().filter_map(Value::as_str).collect(), entry.time("Time").unwrap_or(apply.now));
+    let (event, bus) = (
+        envelope(apply, entry.text("Source"), entry.text("DetailType"), &resources, detail.into(), at),
+        bus_in(&entry["EventBusName"]),
+    );
+    // As on AWS, an event for a bus that doesn't exist is accepted and dropped.
+    if exists(apply, &bus) {
+        publish(apply, &bus, &event, &Ancestry::default());
+    }
+    Ok(event["id"].clone())
+}

@@ -1,0 +1,153 @@
+//! The targets of rules and schedules: their checks, and the request that invokes each kind.
+
+use drydock_kit::Scope;
+use drydock_kit::table::rows::{set, some};
+use serde_json::{Value, json};
+
+use super::input;
+use super::invocation::Cause;
+use crate::resource::{Arn, Fields as _, first_problem};
+
+/// The kinds of targets that Drydock invokes.
+pub(crate) enum Kind<'a> {
+    Task,
+    Queue(&'a str),
+    Topic,
+    LogGroup(&'a str),
+    Bus(&'a str),
+    /// Scheduler's universal target: a service's package and an operation.
+    Any(&'a str, String),
+}
+
+impl<'a> Kind<'a> {
+    /// Returns `None` for a target of another kind, region or account.
+    pub(crate) fn of(arn: &'a str, scope: &Scope) -> Option<Self> {
+        let arn = Arn::parse(arn)?;
+        if let Some((service, action)) = arn.resource.strip_prefix("aws-sdk:").and_then(|rest| rest.split_once(':')) {
+            let package = match service {
+                "applicationautoscaling" => "application-autoscaling",
+                "cloudwatchlogs" => "logs",
+                "eventbridge" | "cloudwatchevents" => "events",
+                other => other,
+            };
+            return action.split_at_checked(1).map(|(first, rest)| Self::Any(package, first.to_uppercase() + rest));
+        }
+        match arn.service {
+            _ if arn.scope != *scope => None,
+            "ecs" => Some(Self::Task),
+            "sqs" => Some(Self::Queue(arn.resource)),
+            "sns" => Some(Self::Topic),
+            "logs" => arn.resource.strip_prefix("log-group:").map(|name| Self::LogGroup(name.trim_end_matches(":*"))),
+            "events" => arn.resource.strip_prefix("event-bus/").map(Self::Bus),
+            _ => None,
+        }
+    }
+}
+
+/// The checks that rules and schedules share.
+pub(crate) fn check(target: &Value) -> Result<(), String> {
+    let arn = Arn::parse(target.text("Arn"))
+        .ok_or("Parameter Arn is not valid. Reason: Provided Arn is not in correct format.")?;
+    let (ecs, retries) = (&target["EcsParameters"], &target["RetryPolicy"]);
+    let is_outside = |fields: &Value, name, min, max| {
+        fields.has(name) && !fields.count(name).is_some_and(|count| (min..=max).contains(&count))
+    };
+    let is_public = ecs["NetworkConfiguration"]["awsvpcConfiguration"]["AssignPublicIp"] == "ENABLED";
+    let is_fifo = arn.service == "sqs" && arn.resource.ends_with(".fifo");
+    first_problem(&[
+        (arn.service == "ecs" && ecs.is_null(), "Parameter(s) EcsParameters must be specified for the target."),
+        (
+            is_public && ecs["LaunchType"] == "EC2",
+            "Parameter AssignPublicIp for the target is not supported when launch type is EC2",
+        ),
+        (is_outside(ecs, "TaskCount", 1, 10), "Parameter TaskCount must be from 1 to 10."),
+        (
+            is_fifo && !target["SqsParameters"].has("MessageGroupId"),
+            "Parameter(s) SqsParameters must be specified for a FIFO queue.",
+        ),
+        (is_outside(retries, "MaximumRetryAttempts", 0, 185), "Parameter MaximumRetryAttempts must be from 0 to 185."),
+        (
+            is_outside(retries, "MaximumEventAgeInSeconds", 60, 86_400),
+            "Parameter MaximumEventAgeInSeconds must be from 60 to 86400.",
+        ),
+    ])
+}
+
+pub(super) fn check_of_rule(target: &Value) -> Result<(), String> {
+    first_problem(&[
+        (
+            !super::is_name(target.text("Id"), 64),
+            "Parameter Id must have 1 to 64 letters, digits, dots, hyphens or underscores.",
+        ),
+        (target.text("Arn").contains(":aws-sdk:"), "Only schedules can have universal targets."),
+    ])?;
+    check(target).and_then(|()| input::check(target))
+}
+
+/// Scheduler spells all fields in PascalCase, unlike some services.
+pub(super) fn in_spelling_of(service: &str, request: Value) -> Value {
+    match service {
+        "ecs" | "ecr" | "logs" | "codedeploy" => in_ecs_spelling(request),
+        "rds" => set(request).into_iter().map(|(name, field)| (name.replace("Db", "DB"), field)).collect(),
+        _ => request,
+    }
+}
+
+/// Gives the names of all fields the lower-case first letter that ECS uses.
+fn in_ecs_spelling(value: Value) -> Value {
+    let respelled = |name: &str| match name {
+        "EnableEcsManagedTags" => "enableECSManagedTags".to_owned(),
+        _ => name.split_at_checked(1).map_or_else(|| name.to_owned(), |(first, rest)| first.to_lowercase() + rest),
+    };
+    match value {
+        Value::Object(fields) => {
+            fields.into_iter().map(|(name, field)| (respelled(&name), in_ecs_spelling(field))).collect()
+        }
+        Value::Array(items) => items.into_iter().map(in_ecs_spelling).collect(),
+        other => other,
+    }
+}
+
+/// Replaces the strings that are paths with the event's values.
+pub(super) fn with_paths(value: &Value, event: &Value) -> Value {
+    match value {
+        Value::Object(fields) => fields.iter().map(|(name, field)| (name, with_paths(field, event))).collect(),
+        Value::Array(items) => items.iter().map(|item| with_paths(item, event)).collect(),
+        Value::String(path) if path.starts_with("$.") => input::at_path(event, path).unwrap_or_default().into_owned(),
+        other => other.clone(),
+    }
+}
+
+/// The `startedBy` of the tasks that a rule or a schedule starts.
+pub(super) fn started_by(cause: Cause<'_>) -> String {
+    let kind = if cause.is_schedule() { "chronos-schedule" } else { "events-rule" };
+    format!("{:.36}", format!("{kind}/{}", super::last(cause.arn).replace('.', "-")))
+}
+
+/// The request of RunTask. The input is the task's overrides, as far as it has their fields.
+pub(super) fn run_task(target: &Value, cause: Cause<'_>, input: &str, event: &Value) -> Result<Value, String> {
+    let input = serde_json::from_str(input).map_err(|error| format!("The input of the task isn't JSON: {error}."))?;
+    let names = ["containerOverrides", "cpu", "memory", "taskRoleArn", "executionRoleArn", "ephemeralStorage"];
+    let overrides = some(&set(in_ecs_spelling(input)), &names);
+    let mut request = set(in_ecs_spelling(with_paths(&target["EcsParameters"], event)));
+    // Scheduler has each tag as a map, either from the key to the value or with the fields `key` and `value`.
+    let tags = target["EcsParameters"].list("Tags").iter().flat_map(|tag| match tag.has("key") || tag.has("Key") {
+        true => vec![in_ecs_spelling(with_paths(tag, event))],
+        false => set(tag.clone()).into_iter().map(|(key, value)| json!({ "key": key, "value": value })).collect(),
+    });
+    let own = json!({
+        "cluster": target["Arn"], "taskDefinition": request.remove("taskDefinitionArn"), "count": request.remove("taskCount").unwrap_or(json!(1)),
+        "startedBy": started_by(cause), "overrides": (!overrides.is_empty()).then_some(overrides), "tags": tags.collect::<Value>(),
+    });
+    request.extend(set(own));
+    request.retain(|_, value| value != "" && value.as_array().is_none_or(|items| !items.is_empty()));
+    Ok(request.into())
+}
+
+/// The request of PutLogEvents. A transformed input has the fields `timestamp` and `message`.
+pub(super) fn put_log_events(target: &Value, cause: Cause<'_>, group: &str, input: &str) -> Value {
+    let parsed: Value =
+        target.get("InputTransformer").and_then(|_| serde_json::from_str(input).ok()).unwrap_or_default();
+    let event = json!({ "timestamp": cause.at, "message": parsed["message"].as_str().unwrap_or(input) });
+    json!({ "logGroupName": group, "logStreamName": super::last(cause.arn), "logEvents": [event] })
+}

@@ -1,0 +1,77 @@
+//! CloudWatch, Application Auto Scaling, EventBridge and Scheduler. These services share a crate because each acts on the others within
+//! one entry of the log.
+//!
+//! Metrics and time zones stay outside the log. The leader's timers read them, and the entries carry the results: an alarm's new state, a
+//! desired count, or a due time.
+
+mod activation;
+mod calendar;
+mod cloudwatch;
+mod events;
+mod history;
+pub mod metrics;
+mod overview;
+mod resource;
+mod scaling;
+mod scheduler;
+mod timetable;
+
+/// The types that are generated from this crate's .proto files.
+pub mod proto {
+    include!(concat!(env!("OUT_DIR"), "/proto.rs"));
+}
+
+use drydock_kit::{
+    Apply, Call, DocumentKind, Integration, Next, Query, Reading, SCHEMA_STRICTER, Scope, Service, State, Timer,
+    apply_message,
+};
+use drydock_state::Event;
+use drydock_state::services::Alarm;
+use proto::state::{AlarmWatch, Ancestry, HistoryItem, Invocation, InvocationBacklog, Scaler, Timetable, Trigger};
+pub use scaling::{explain, wake_request};
+
+/// The four services.
+pub static SERVICE: Service = Service {
+    tables: &[&scaling::TABLE, &cloudwatch::TABLE, &events::TABLE, &scheduler::TABLE],
+    internal: &[
+        (cloudwatch::TRANSITION, |apply, request| apply_message(apply, request, cloudwatch::take_transition)),
+        (scaling::STEP, |apply, request| apply_message(apply, request, scaling::take_step)),
+        (timetable::FIRE, |apply, request| apply_message(apply, request, timetable::fire)),
+    ],
+    kinds: &[
+        DocumentKind::of::<AlarmWatch>(),
+        DocumentKind::of::<HistoryItem>(),
+        DocumentKind::of::<Scaler>(),
+        DocumentKind::of::<drydock_proto::edge::OnDemand>(),
+        DocumentKind::of::<Timetable>(),
+        DocumentKind::of::<Trigger>(),
+        DocumentKind::of::<Invocation>(),
+        DocumentKind::of::<InvocationBacklog>(),
+        DocumentKind::of::<Ancestry>(),
+    ],
+    timers: &[Timer::of::<AlarmWatch>(), Timer::of::<Scaler>(), Timer::of::<Timetable>(), Timer::of::<Invocation>()],
+    integration: Some(&Automation),
+    described: activation::DESCRIBED,
+    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
+};
+
+struct Automation;
+
+impl Integration for Automation {
+    fn alarm(&self, state: &State, scope: &Scope, name: &str) -> Option<Alarm> {
+        cloudwatch::for_deployments(state, scope, name)
+    }
+
+    fn measure(&self, query: &Query<'_>, report: &mut dyn FnMut(Reading<'_>)) {
+        events::measure(query, report);
+    }
+
+    fn events_emitted(&self, apply: &mut Apply<'_>, emitted: &[Event]) {
+        events::publish_from_ecs(apply, emitted);
+    }
+}
+
+/// A timer's request for one of the internal writes.
+fn write(path: &str, request: &impl prost::Message) -> Next {
+    Next::Write(Call { operation: path.to_owned(), request: request.encode_to_vec() })
+}

@@ -1,0 +1,79 @@
+//! The list behind `drydock automation`: the alarms, scaling, rules and schedules of all regions.
+
+use drydock_kit::table::rows::set;
+use drydock_kit::table::{Answered, Members, Records};
+use drydock_kit::{Scope, State};
+use serde_json::{Value, json};
+
+use crate::activation::{is_active, syntax_problem};
+use crate::cloudwatch::ALARMS;
+use crate::events::{RULES, targets_of};
+use crate::proto::state::{Timetable, Trigger};
+use crate::resource::{Fields as _, ISO, format_time, load_all};
+use crate::scaling::{ACTIONS, POLICIES, TARGETS};
+use crate::scheduler::SCHEDULES;
+
+pub(crate) const LIST: &str = "ListAutomation";
+/// Resources in one response. The request's `skip` continues the list.
+const PAGE_MAX: usize = 1_000;
+/// The start of each kind's names in the state, the kind's name, and the field that names a resource.
+const KINDS: [(&str, &str, &str); 6] = [
+    (TARGETS, "scalable target", "ResourceId"),
+    (POLICIES, "scaling policy", "PolicyName"),
+    (ACTIONS, "scheduled action", "ScheduledActionName"),
+    (ALARMS, "alarm", "AlarmName"),
+    (RULES, "rule", "Name"),
+    (SCHEDULES, "schedule", "Name"),
+];
+
+pub(crate) fn list(records: &Records<'_>, given: &Members) -> Answered {
+    let state = records.state;
+    let kinds = state
+        .scopes()
+        .filter(|scope| scope.account == records.scope.account)
+        .flat_map(|scope| KINDS.map(|kind| (scope, kind)));
+    let all = kinds
+        .flat_map(|(scope, kind)| load_all(state, scope, kind.0).into_iter().map(move |found| (scope, kind, found)));
+    let own = all.filter(|(_, _, (_, fields))| !fields.text("AlarmName").starts_with("TargetTracking-"));
+    let page = own.skip(given.count("skip").unwrap_or(0) as usize).take(PAGE_MAX).map(|(scope, (prefix, kind, name), (key, fields))| {
+        let invalid = syntax_problem(&fields);
+        let own_state = invalid.as_ref().map(|_| "INVALID").or(fields["StateValue"].as_str()).or(fields["State"].as_str()).unwrap_or("ENABLED");
+        let trigger = state.document::<Trigger>(scope, &key);
+        let problem = trigger.as_ref().filter(|one| !one.problem.is_empty()).map(|one| format!("{}: {}", format_time(ISO, one.problem_at), one.problem));
+        set(json!({
+            "region": scope.region, "kind": kind, "name": fields[name], "key": key, "summary": summary(state, scope, prefix, &key, &fields),
+            "state": if is_active(state, scope, &key) { own_state } else { "RECORDED" },
+            "next": state.document::<Timetable>(scope, &key).and_then(|times| times.next_due()).map(|due| format_time(ISO, due)),
+            "invocations": trigger.map(|one| json!({ "succeeded": one.successes, "failed": one.failures, "waiting": one.pending })),
+            "problem": invalid.or(problem),
+        }))
+    });
+    Ok(set(json!({ "resources": page.collect::<Value>() })))
+}
+
+fn summary(state: &State, scope: &Scope, prefix: &str, key: &str, fields: &Value) -> String {
+    let short = |target: &Value| {
+        let arn = target["EcsParameters"]["TaskDefinitionArn"].as_str().unwrap_or(target.text("Arn"));
+        arn.splitn(6, ':').last().unwrap_or_default().to_owned()
+    };
+    let event = format!("a match on the bus {}", fields.text("EventBusName"));
+    let when = fields["ScheduleExpression"].as_str().unwrap_or(&event);
+    match prefix {
+        TARGETS => format!("{} to {} tasks", fields["MinCapacity"], fields["MaxCapacity"]),
+        POLICIES => format!("{} of {}", fields.text("PolicyType"), fields.text("ResourceId")),
+        ACTIONS => format!("{} for {}", fields.text("Schedule"), fields.text("ResourceId")),
+        ALARMS => {
+            let operator = fields.text("ComparisonOperator");
+            let sign = [("Less", "<"), ("Greater", ">"), ("Equal", "=")]
+                .map(|(word, sign)| if operator.contains(word) { sign } else { "" })
+                .concat();
+            format!("{} {sign} {}", fields["MetricName"].as_str().unwrap_or("an expression"), fields["Threshold"])
+        }
+        SCHEDULES => format!("{when} invokes {}", short(&fields["Target"])),
+        _ => {
+            let targets: Vec<_> =
+                load_all(state, scope, &targets_of(key)).iter().map(|(_, target)| short(target)).collect();
+            format!("{when} invokes {}", if targets.is_empty() { "nothing".to_owned() } else { targets.join(", ") })
+        }
+    }
+}
