@@ -23,6 +23,7 @@ pub mod process;
 pub mod queues;
 pub mod registry;
 pub mod releases;
+pub mod scaling;
 pub mod stage;
 pub mod tasks;
 pub mod wait;

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::print_stdout, reason = "tests")]
 
 mod auto_scaling;
+mod automation;
 mod aws;
 mod blobs;
 mod breaker;
