@@ -251,13 +251,13 @@ pub enum Command {
     /// Declares subnets, security groups and roles that exist outside Drydock.
     #[command(subcommand)]
     Names(names::Verb),
-    /// Lists the databases of RDS and the caches of ElastiCache, connects to them, and dumps their data.
+    /// Lists RDS databases and ElastiCache caches, connects to them, and dumps their data.
     #[command(subcommand)]
     Database(database::Verb),
-    /// Lists scaling policies, alarms, rules and schedules, and activates those of an earlier release.
+    /// Lists scaling policies, alarms, rules and schedules, and activates those created by an earlier release.
     #[command(subcommand)]
     Automation(automation::Verb),
-    /// Shows the DNS records that a task gets for a name of Cloud Map or Route 53.
+    /// Shows the DNS records that a task gets for a Cloud Map or Route 53 name.
     Discover(discover::Arguments),
     /// Shows the events of tasks, container instances and services.
     Events(events::Arguments),
@@ -272,7 +272,7 @@ pub enum Command {
     ///
     /// Exits with the command's exit code.
     Exec(exec::Arguments),
-    /// Prints the completion script of a shell.
+    /// Prints the completion script for a shell.
     Completion {
         /// The shell.
         shell: clap_complete::Shell,

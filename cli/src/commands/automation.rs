@@ -14,9 +14,9 @@ const BATCH: usize = 50;
 /// The verbs of the command.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// Lists the scaling, alarms, rules and schedules of all regions, with their next times and latest failures.
+    /// Lists scaling policies, alarms, rules and schedules in all regions, with their next runs and latest failures.
     List,
-    /// Lists the resources that release 0.2.0 only recorded. With --yes, they begin to act.
+    /// Lists the resources that release 0.2.0 only recorded. With --yes, activates them.
     Activate {
         /// Activates the listed resources. Services may be scaled, and tasks started, at once.
         #[arg(long)]

@@ -85,7 +85,7 @@ pub struct Scaling {
     /// The maximum number of instances to add at once [initially 10000].
     #[arg(long, value_name = "INSTANCES")]
     maximum_scaling_step_size: Option<i32>,
-    /// The seconds for which requested instances count as present [initially 300].
+    /// How long requested instances count as present, in seconds [initially 300].
     #[arg(long, value_name = "SECONDS")]
     instance_warmup_period: Option<i32>,
     /// Whether instances that run tasks other than daemons are protected from scale-in [initially DISABLED].

@@ -16,7 +16,7 @@ use crate::output::Table;
 /// The verbs of the command.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// Lists the databases and caches of all regions, and says why any of them doesn't work.
+    /// Lists the databases and caches of all regions, with the reason for any problem.
     List,
     /// Opens psql, the MySQL or MariaDB client, or the Redis or Valkey client. No password is needed.
     Connect {
@@ -26,7 +26,7 @@ pub enum Verb {
         #[arg(last = true)]
         arguments: Vec<String>,
     },
-    /// Writes the database that DBName names to stdout as SQL.
+    /// Writes the initial database (DBName) to stdout as SQL.
     Dump {
         /// The identifier.
         name: String,

@@ -23,7 +23,7 @@ pub struct Arguments {
     /// The record type [default: A, AAAA and SRV].
     #[arg(long = "type", value_name = "TYPE", value_parser = record_type)]
     kind: Option<RecordType>,
-    /// The VPC of the task that asks [default: any VPC].
+    /// The VPC to resolve the name from [default: any VPC].
     #[arg(long, value_name = "ID")]
     vpc: Option<String>,
 }

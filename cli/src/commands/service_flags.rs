@@ -113,7 +113,7 @@ pub struct DeploymentFlags {
     /// How the new revision replaces the old revision.
     #[arg(long, value_enum, value_name = "STRATEGY")]
     pub deployment_strategy: Option<StrategyFlag>,
-    /// The minutes for which both revisions keep running after traffic has shifted (BLUE_GREEN).
+    /// How many minutes both revisions keep running after traffic has shifted (BLUE_GREEN).
     #[arg(long, value_name = "MINUTES")]
     pub bake_time: Option<i32>,
     /// A stage at which the deployment pauses until `service-deployment continue`; repeat for more.

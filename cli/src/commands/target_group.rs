@@ -49,7 +49,7 @@ pub enum Verb {
         /// The path that health checks request [default: /].
         #[arg(long, value_name = "PATH")]
         health_check_path: Option<String>,
-        /// The seconds between health checks [default: 30].
+        /// The interval between health checks, in seconds [default: 30].
         #[arg(long, value_name = "SECONDS")]
         health_check_interval: Option<i32>,
         /// A tag; repeat for more.

@@ -26,7 +26,7 @@ use crate::output::{Format, Room, Table};
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// Runs tasks of a task definition.
+    /// Runs tasks from a task definition.
     Run(Box<Run>),
     /// Tells a task to stop.
     Stop {
