@@ -140,7 +140,7 @@ impl Client {
     pub fn in_region(&self, region: Option<&str>) -> Result<Self, Failure> {
         let checked = |name: &str| {
             let value = name.parse().ok().filter(|_| drydock_model::arn::is_region_name(name));
-            value.ok_or_else(|| Failure::Usage(format!("--region: {name:?} is no region, such as eu-west-1")))
+            value.ok_or_else(|| Failure::Usage(format!("--region: {name:?} isn't a region name, such as eu-west-1")))
         };
         Ok(Self { region: region.map(checked).transpose()?, ..self.clone() })
     }
@@ -242,7 +242,7 @@ impl Client {
 
 /// An answer that is no protobuf: a write may have been carried out all the same.
 fn unreadable(kind: Kind, error: &prost::DecodeError) -> Failure {
-    let text = format!("the controller's answer can't be read: {error}");
+    let text = format!("the controller's response can't be read: {error}");
     if kind == Kind::Read { Failure::Other(text) } else { Failure::Uncertain(text) }
 }
 
@@ -314,7 +314,10 @@ impl<'a> Attempts<'a> {
     async fn unanswered(&mut self, limit: Duration) -> Result<(), Failure> {
         self.silence().store(true, Ordering::Relaxed);
         self.client.forget(self.turn).await;
-        self.failed(Attempt::Lost(format!("{} gave no answer in {limit:?}", self.client.shared.addresses[self.turn])))
+        self.failed(Attempt::Lost(format!(
+            "{} didn't respond within {limit:?}",
+            self.client.shared.addresses[self.turn]
+        )))
     }
 
     /// An error where no other attempt may follow.
@@ -428,7 +431,7 @@ fn judge(status: &Status) -> Attempt {
         (_, Some(exception)) => Attempt::Final(ecs_failure(exception, text)),
         (Code::Internal, None) => Attempt::Lost(text),
         (Code::Unimplemented, None) if text.is_empty() => {
-            let text = "the controller is of an earlier release, which doesn't know this request: upgrade all of them; \
+            let text = "the controller runs an earlier release that doesn't support this request: upgrade all controllers; \
                         `drydock controller list --wide` shows their versions";
             let text = text.to_owned();
             Attempt::Final(Failure::Refused { code: Code::Unimplemented, message: text })

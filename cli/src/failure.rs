@@ -81,7 +81,7 @@ pub enum Failure {
     #[error("no controller could take the request: {0}")]
     Unavailable(String),
     /// The connection broke after the request was sent, and sending it again could do it twice.
-    #[error("no answer came, and the request may or may not have been carried out: {0}")]
+    #[error("no response arrived, and the request may or may not have been carried out: {0}")]
     Uncertain(String),
     /// What was waited for failed or didn't come in time.
     #[error("{0}")]
@@ -191,26 +191,26 @@ impl Failure {
             Failure::Ecs { exception, message } => return advice(exception, message).map(str::to_owned),
             Failure::Elsewhere { hint, .. } => hint.as_str(),
             Failure::Missing { noun, .. } => {
-                let stopped = if noun == "task" { ", with --desired-status STOPPED those that ended" } else { "" };
+                let stopped = if noun == "task" { ", with --desired-status STOPPED the stopped ones" } else { "" };
                 let elsewhere = if noun == "cluster" { "" } else { "; --cluster names another cluster" };
-                return Some(format!("`drydock {noun} list` shows what is there{stopped}{elsewhere}"));
+                return Some(format!("`drydock {noun} list` shows the existing ones{stopped}{elsewhere}"));
             }
             Failure::Unreachable { .. } => {
                 "is a cluster running? `drydock up` starts one here; --endpoint or DRYDOCK_ENDPOINT names another"
             }
             Failure::Unavailable(_) => {
-                "a majority of the controllers must run: see `drydock controller list`; reads work with --stale meanwhile. Where most are lost \
-                 for good, `drydock controller recover` makes a new cluster of one that is left"
+                "a majority of the controllers must run: see `drydock controller list`; reads work with --stale meanwhile. If the majority is \
+                 permanently lost, `drydock controller recover` creates a new cluster from a surviving controller"
             }
             Failure::Lost(_) => {
-                "where most of the controllers are lost, none can be removed: then `drydock controller recover` makes a new cluster of \
-                 one that still has its folder, and `drydock controller restore` one of a backup. If you were putting \
+                "no controller can be removed without a majority: `drydock controller recover` creates a new cluster from a controller \
+                 that still has its folder, and `drydock controller restore` creates one from a backup. If you were putting \
                  folders back, stop all controllers, and put all folders back again"
             }
             Failure::Partly(text) if text.ends_with(": MISSING") => {
-                "it isn't in the cluster, or not any more: `list` shows what is; --cluster names another"
+                "the resource isn't in this cluster: `list` shows the existing ones; --cluster names another"
             }
-            Failure::Uncertain(_) => "look whether it was done (list or describe) before you repeat it",
+            Failure::Uncertain(_) => "check whether the request succeeded (with list or describe) before you retry",
             _ => return None,
         };
         Some(text.to_owned())
@@ -224,7 +224,7 @@ fn advice(exception: &str, message: &str) -> Option<&'static str> {
         (
             "ClusterNotFoundException",
             "",
-            "`drydock cluster list` shows what there is; `drydock cluster create NAME` makes one",
+            "`drydock cluster list` shows the clusters; `drydock cluster create NAME` creates one",
         ),
         (
             "ServiceNotFoundException",
@@ -248,8 +248,8 @@ fn advice(exception: &str, message: &str) -> Option<&'static str> {
             "TaskDefinition is inactive",
             "register it again: `drydock task-definition register -f FILE`",
         ),
-        ("ClientException", "TaskDefinition not found", "`drydock task-definition list` shows what there is"),
-        ("ClientException", "Unable to describe task definition", "`drydock task-definition list` shows what there is"),
+        ("ClientException", "TaskDefinition not found", "`drydock task-definition list` shows them all"),
+        ("ClientException", "Unable to describe task definition", "`drydock task-definition list` shows them all"),
         (
             "InvalidParameterException",
             "was not idempotent",
@@ -277,18 +277,18 @@ fn advice(exception: &str, message: &str) -> Option<&'static str> {
         (
             "InvalidParameterException",
             "taskId length should be",
-            "no task has an id that starts so: `drydock task list` shows the tasks; stopped ones with --desired-status STOPPED",
+            "no task has an id with this prefix: `drydock task list` shows the tasks; stopped ones with --desired-status STOPPED",
         ),
         (
             "InvalidParameterException",
             "instanceId length should be",
-            "no container instance has an id that starts so: `drydock container-instance list` shows them",
+            "no container instance has an id with this prefix: `drydock container-instance list` shows them",
         ),
         (
             "InvalidParameterException",
             "execute command was not enabled",
-            "tasks get it as they start: of a service by `drydock service update SERVICE --enable-execute-command \
-             --force-new-deployment --wait`, others by `drydock task run --enable-execute-command`",
+            "only new tasks can have exec enabled: for a service use `drydock service update SERVICE --enable-execute-command \
+             --force-new-deployment --wait`, otherwise `drydock task run --enable-execute-command`",
         ),
         ("InvalidParameterException", "No Container Instances", "start an agent: `drydock agent --help`"),
         ("ThrottlingException", "", "the control plane is busy; try again in a moment"),
@@ -320,7 +320,7 @@ mod tests {
             (Failure::Missing { noun: "service".into(), name: "x".into() }, 1, Some("`drydock service list`")),
             (Failure::Usage("x".into()), 2, None),
             (unreachable(), 3, Some("drydock up")),
-            (Failure::Uncertain("x".into()), 3, Some("before you repeat")),
+            (Failure::Uncertain("x".into()), 3, Some("before you retry")),
             (Failure::Wait("x".into()), 4, None),
             (Failure::OutputClosed, 0, None),
         ];

@@ -418,7 +418,7 @@ fn controller_config(flags: ControllerFlags) -> Result<ControllerConfig, Failure
         (None, port) => port,
     };
     if config.aws.is_none() && (flags.aws_reset || flags.aws.are_given()) {
-        let text = "AWS's clients are listened to nowhere: give --aws-listen, too, or `aws` in the file";
+        let text = "the AWS endpoint has no listen address: add --aws-listen, or `aws` in the file";
         return Err(Failure::Usage(text.to_owned()));
     }
     config.aws = config.aws.map(|port| AwsPort { reset: port.reset || flags.aws_reset, ..flags.aws.over(port) });

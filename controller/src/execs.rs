@@ -104,7 +104,7 @@ impl WaitingExec {
                     // What a newer agent says.
                     Ok(Some(_)) => {}
                     Ok(None) | Err(_) => {
-                        return Some((Err(Status::unavailable("the agent that ran the command went away")), None));
+                        return Some((Err(Status::unavailable("the agent that ran the command disconnected")), None));
                     }
                 }
             };

@@ -83,7 +83,7 @@ impl Core {
         let (index, body) = self.forward_raw(leader, method, known.encode().into(), caller.clone()).await?;
         let response = request
             .decode_response(&body)
-            .map_err(|error| ApiError::Unknown(format!("the leader's answer can't be read: {error}")))?;
+            .map_err(|error| ApiError::Unknown(format!("the leader's response can't be read: {error}")))?;
         Ok(Answer { response, index })
     }
 
@@ -134,14 +134,14 @@ impl Core {
             Some(Err(status)) => return Err(lost(&status)),
             None => {
                 return Err(ApiError::Unknown(
-                    "the leader didn't answer in time; retry with the same token".to_owned(),
+                    "the leader didn't respond in time; retry with the same token".to_owned(),
                 ));
             }
         };
         match response.result {
             Some(forward_response::Result::Body(body)) => Ok((response.index, body)),
             Some(forward_response::Result::Failure(failure)) => Err(ApiError::from_failure(failure)),
-            None => Err(ApiError::Unknown("the leader's answer is empty".to_owned())),
+            None => Err(ApiError::Unknown("the leader's response is empty".to_owned())),
         }
     }
 }

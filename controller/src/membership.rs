@@ -189,8 +189,8 @@ impl Core {
         Err(refused(
             Code::FailedPrecondition,
             format!(
-                "without {} the controllers would have no majority: {live} of the {} that are left answer (not {}). Start \
-                 what is down, or remove that first",
+                "without {} the controllers would have no majority: {live} of the {} that would remain respond (not {}). \
+                 Start or remove the unreachable controllers first",
                 leaving.name,
                 left.len(),
                 silent.join(", ")

@@ -304,7 +304,7 @@ async fn fingerprint_of(address: &str, config: &Config) -> Result<u128, RunError
                 if let Some(fingerprint) = from_hex(&status.fingerprint) {
                     return Ok(fingerprint);
                 }
-                tracing::warn!(address, "the cluster to join tells no fingerprint");
+                tracing::warn!(address, "the cluster to join reports no fingerprint");
             }
             Err(status) => {
                 tracing::info!(address, reason = status.message(), "the cluster to join can't be reached yet")
@@ -536,7 +536,7 @@ fn port_ended(port: Option<Result<Result<(), ServeError>, tokio::task::JoinError
     match port {
         Some(Ok(Err(error))) => error.into(),
         Some(Err(error)) => RunError::Panicked(error.to_string()),
-        Some(Ok(Ok(()))) | None => RunError::Panicked("a port stopped by itself".to_owned()),
+        Some(Ok(Ok(()))) | None => RunError::Panicked("a listener stopped unexpectedly".to_owned()),
     }
 }
 

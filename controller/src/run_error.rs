@@ -120,7 +120,7 @@ pub enum RunError {
     /// Another controller goes on from the same lost cluster, or from the same backup.
     #[error(
         "{address} leads this cluster already, and the disk under {path} knows nothing of that: both were recovered or restored, each \
-         on its own. Only one may go on. To let this one join the other: `drydock controller remove` there what has its name, and start it with an \
+         on its own. Only one may continue. To join the other cluster, remove this controller's name there with `drydock controller remove`, and start this controller with an \
          empty data folder"
     )]
     Twin {

@@ -247,7 +247,7 @@ pub(crate) fn key_of(sealed: &Sealed) -> Option<String> {
 fn no_key(name: ExceptionName) -> AwsError {
     AwsError::new(
         name,
-        "The controller that carries this out, for a write the leader, has no key for secrets: start all controllers with the same --secrets-key FILE.",
+        "The controller that handles this request (the leader, for a write) has no key for secrets: start all controllers with the same --secrets-key FILE.",
     )
 }
 

@@ -94,7 +94,7 @@ pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
     let start = Instant::now();
     let console = Console::new(&screen);
     if arguments.service.is_empty() {
-        return Err(Failure::Usage("name what is deployed: --task-definition FILE --service FILE".to_owned()));
+        return Err(Failure::Usage("specify the files to deploy: --task-definition FILE --service FILE".to_owned()));
     }
     let plan = plan::read(&arguments)?;
     for file in arguments.junit.iter().chain(&arguments.summary) {

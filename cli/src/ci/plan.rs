@@ -216,7 +216,7 @@ fn planned(
         own.push((answer.clone(), container.name().to_owned()));
     }
     if own.len() > ANSWERS_A_SERVICE_MAX {
-        return Err(Failure::Usage(format!("--get: at most {ANSWERS_A_SERVICE_MAX} answers of a service")));
+        return Err(Failure::Usage(format!("--get: at most {ANSWERS_A_SERVICE_MAX} checks per service")));
     }
     Ok(Planned { name, request, definition, answers: own })
 }

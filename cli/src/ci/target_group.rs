@@ -98,5 +98,5 @@ pub fn explained(description: String, group: &LoadBalancer) -> String {
         return description;
     }
     let (container, port) = (group.container_name(), group.container_port());
-    format!("container {container} gave no HTTP answer on port {port}: does it listen there in time, and on 0.0.0.0?")
+    format!("container {container} sent no HTTP response on port {port}: does it listen there in time, and on 0.0.0.0?")
 }

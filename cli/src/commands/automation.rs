@@ -40,7 +40,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         (true, _) => "Nothing is waiting to be activated.",
         (false, true) => "These resources are now active.",
         (false, false) => {
-            "Nothing has changed. Delete the resources that shouldn't act, and then run this command with --yes."
+            "Nothing has changed. Delete the resources that shouldn't take effect, and then run this command with --yes."
         }
     });
     Ok(())

@@ -51,7 +51,7 @@ pub fn of_all(sum: &CostSum, for_people: bool) -> String {
         return in_cents(sum);
     }
     format!(
-        "on Fargate its {} tasks would have cost ${} so far, and ${} an hour now",
+        "on Fargate its tasks ({}) would have cost ${} so far, and ${} an hour now",
         sum.tasks, sum.dollars, sum.dollars_an_hour
     )
 }

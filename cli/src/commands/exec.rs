@@ -80,7 +80,7 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
     let shell = arguments.command.is_empty();
     let tty = arguments.tty || (shell && on_terminal);
     if tty && !on_terminal {
-        return Err(Failure::Usage("-t gives the command this terminal, and stdin is none: leave it out".to_owned()));
+        return Err(Failure::Usage("-t needs a terminal, but stdin isn't a terminal: omit -t".to_owned()));
     }
     let input = arguments.interactive || shell;
     let command = ExecCommand {
@@ -135,7 +135,7 @@ async fn task(context: &Context, given: String) -> Result<String, Failure> {
     let (tasks, _) = pages::tasks(&context.client, &context.cluster, &arns).await?;
     let runs = tasks.into_iter().filter(|task| task.last_status.as_deref() == Some("RUNNING"));
     let newest = runs.max_by_key(|task| task.started_at.map(|at| (at.seconds, at.nanos)));
-    let none = || Failure::Partly(format!("service {given} has no task that runs"));
+    let none = || Failure::Partly(format!("service {given} has no running task"));
     let arn = newest.and_then(|task| task.task_arn).ok_or_else(none)?;
     context.screen.note(&format!("task {} of {given}", short_id(&arn)));
     Ok(arn)
@@ -176,7 +176,7 @@ impl Session {
                 }
                 message = outputs.message() => match message {
                     Ok(Some(message)) => message.item,
-                    Ok(None) => return Err(lost("the controller that passed it on went away")),
+                    Ok(None) => return Err(lost("the controller that relayed it disconnected")),
                     Err(status) if status.code() == tonic::Code::Unavailable => return Err(lost(status.message())),
                     Err(status) => return Err(refused(&status)),
                 },

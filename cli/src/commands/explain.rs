@@ -56,7 +56,7 @@ pub async fn dry_run(context: &Context, request: RunTaskRequest) -> Result<(), F
     show(context, &answer, run_text)?;
     match answer.unplaced {
         0 => Ok(()),
-        unplaced => Err(Failure::Partly(format!("{} would find no place", tasks(unplaced)))),
+        unplaced => Err(Failure::Partly(format!("{} couldn't be placed", tasks(unplaced)))),
     }
 }
 

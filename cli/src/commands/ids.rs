@@ -86,7 +86,9 @@ fn the_one(what: &str, given: &str, arns: &[String]) -> Result<String, Failure> 
     match found[..] {
         [] => Ok(given.to_owned()),
         [one] => Ok(one.to_owned()),
-        _ => Err(Failure::Usage(format!("{} {what} have ids that start with {given}: give more of it", found.len()))),
+        _ => {
+            Err(Failure::Usage(format!("{} {what} have ids that start with {given}: use a longer prefix", found.len())))
+        }
     }
 }
 

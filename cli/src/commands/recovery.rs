@@ -228,7 +228,7 @@ pub fn recover(context: &Context, folder: &Path, force: bool) -> Result<(), Fail
         [] => (String::new(), ""),
         others => (
             format!(", a controller beside {}", others.join(", ")),
-            " What the others acknowledged after that, without this controller, isn't in it, and nobody can tell what that was.",
+            " Any later writes that the other controllers acknowledged without this one are missing and can't be identified.",
         ),
     };
     context.screen.line(&format!(
@@ -248,6 +248,8 @@ pub fn recover(context: &Context, folder: &Path, force: bool) -> Result<(), Fail
     let recovered =
         Recovered { controller: name, others, index, last_write: written.to_string(), secrets_keys, kept_in };
     context.screen.answer_line(&recovered, || {
-        format!("It is a cluster of one controller now: start it. {JOIN} What the folder held is kept in {kept}")
+        format!(
+            "It is a cluster of one controller now: start it. {JOIN} The folder's previous contents are kept in {kept}"
+        )
     })
 }

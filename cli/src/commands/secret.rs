@@ -117,7 +117,10 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             screen.answer_line(&answer, || match force {
                 true => format!("deleted {name}"),
                 false => {
-                    format!("{name} goes on {}", answer.deletion_date.map(|at| at.to_string()).unwrap_or_default())
+                    format!(
+                        "{name} will be deleted on {}",
+                        answer.deletion_date.map(|at| at.to_string()).unwrap_or_default()
+                    )
                 }
             })
         }

@@ -223,8 +223,8 @@ fn awaited(answer: &DescribeServiceDeploymentsResponse) -> Result<String, Failur
     let mut waiting = hooks.filter(|hook| hook.status() == DeploymentLifecycleHookStatus::AwaitingAction);
     match (waiting.next().and_then(|hook| hook.hook_id.clone()), waiting.next()) {
         (Some(hook_id), None) => Ok(hook_id),
-        (Some(_), Some(_)) => Err(Failure::Partly("several hooks wait: name one by --hook-id".to_owned())),
-        (None, _) => Err(Failure::Partly("no lifecycle hook of the deployment waits".to_owned())),
+        (Some(_), Some(_)) => Err(Failure::Partly("several hooks are waiting: select one with --hook-id".to_owned())),
+        (None, _) => Err(Failure::Partly("no lifecycle hook of the deployment is waiting".to_owned())),
     }
 }
 

@@ -88,7 +88,7 @@ async fn show_all(context: &Context, control_plane: StatusResponse, regions: &[S
     let found = clusters(context, &control_plane.region, regions).await?;
     let survey = status_problems::survey(context, regions, !is_table).await?;
     if is_table && control_plane.leader_id == 0 {
-        context.screen.line("nothing can be decided; what follows is as one controller knew it last")?;
+        context.screen.line("no changes can be made; this is the last state known to one controller")?;
     }
     let (mut clusters, mut problems) = (Vec::new(), Vec::new());
     for (place, cluster) in found {
@@ -135,7 +135,7 @@ pub(super) async fn clusters(
 /// Nobody leads; or one more loss would have that effect, though it isn't made of one alone; or a controller is in trouble.
 fn health(status: &StatusResponse) -> Result<(), Failure> {
     if status.leader_id == 0 {
-        return Err(Failure::Unavailable("nobody leads: a majority of the controllers must be up".to_owned()));
+        return Err(Failure::Unavailable("there is no leader: a majority of the controllers must be up".to_owned()));
     }
     let ill = status.controllers.iter().filter(|one| !one.trouble.is_empty());
     let mut troubles: Vec<String> = ill.map(|one| format!("{} {}", one.name, one.trouble)).collect();
@@ -147,17 +147,22 @@ fn health(status: &StatusResponse) -> Result<(), Failure> {
         return Err(Failure::Partly(troubles.join("; ")));
     }
     if let Some(gone) = status.controllers.iter().find(|one| one.id == status.leader_id && !one.reachable) {
-        return Err(Failure::Partly(format!("can't reach {}, which led: the others are electing a leader", gone.name)));
+        return Err(Failure::Partly(format!(
+            "can't reach {}, the last leader: the others are electing a leader",
+            gone.name
+        )));
     }
     let voters: Vec<_> = status.controllers.iter().filter(|controller| controller.votes).collect();
     let away: Vec<&str> = voters.iter().filter(|voter| !voter.reachable).map(|voter| voter.name.as_str()).collect();
     if away.is_empty() && voters.len() == 2 {
-        let text = "two controllers vote: if one is lost, nobody leads. Add a third, or remove one";
+        let text = "two controllers vote: if one is lost, no leader can be elected. Add a third, or remove one";
         return Err(Failure::Partly(text.to_owned()));
     }
     if !away.is_empty() && voters.len() - away.len() <= voters.len() / 2 + 1 {
         let names = away.join(", ");
-        return Err(Failure::Partly(format!("can't reach {names}: if one more controller is lost, nobody leads")));
+        return Err(Failure::Partly(format!(
+            "can't reach {names}: if one more controller is lost, no leader can be elected"
+        )));
     }
     Ok(())
 }
@@ -184,7 +189,7 @@ fn summary(status: &StatusResponse) -> String {
 pub(super) fn notes(status: &StatusResponse) -> Vec<String> {
     let other = |region: &String| format!("{region} has clusters; `drydock status --region {region}` shows only those");
     let upgrade = status.can_go_back.then(|| {
-        "the way back to the release before is open: `drydock controller finish-upgrade`, or a new feature, closes it".to_owned()
+        "you can downgrade to the previous release until you run `drydock controller finish-upgrade` or use a new feature".to_owned()
     });
     status.other_regions.iter().map(other).chain(recorded(status)).chain(upgrade).collect()
 }

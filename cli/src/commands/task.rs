@@ -282,7 +282,7 @@ async fn run_tasks(context: &Context, arguments: Run) -> Result<(), Failure> {
         let wanted = asked.count.and_then(|count| u32::try_from(count).ok()).unwrap_or(1);
         if explain::unplaced(context, asked, answer.failures.len()).await && context.screen.is_for_people() {
             // ECS has a failure for each instance that was asked.
-            let reason = Some(format!("{} found no place", counted(wanted.saturating_sub(placed))));
+            let reason = Some(format!("{} couldn't be placed", counted(wanted.saturating_sub(placed))));
             answer.failures = vec![EcsFailure { reason, ..EcsFailure::default() }];
         }
     }

@@ -196,7 +196,7 @@ async fn ended(context: &Context, service: &Service, wait: Wait) -> Result<Servi
             }
             Stage::Going(what) if is_late => {
                 let waited = wait.timeout.as_secs();
-                return Err(Failure::Wait(format!("service {name}: not there after {waited} s; it waits for {what}")));
+                return Err(Failure::Wait(format!("service {name}: timed out after {waited} s waiting for {what}")));
             }
             Stage::Going(_) => tokio::time::sleep(POLL).await,
         }

@@ -63,7 +63,7 @@ pub enum LoadError {
         source: std::io::Error,
     },
     /// The file is longer than [`super::FILE_BYTES_MAX`].
-    #[error("{name} is larger than {} MiB, which is the most that is read", super::FILE_BYTES_MAX / 1024 / 1024)]
+    #[error("{name} is larger than {} MiB, which is the limit", super::FILE_BYTES_MAX / 1024 / 1024)]
     TooLarge {
         /// The file's name as given.
         name: String,

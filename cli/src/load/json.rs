@@ -93,9 +93,9 @@ impl Reader<'_> {
             self.blanks();
             let at = self.at;
             if self.next != Some('"') {
-                let complaint = self.expected("a member's name in double quotes");
+                let complaint = self.expected("a field name in double quotes");
                 let dangling = self.next == Some('}') && !members.is_empty();
-                return Err(if dangling { complaint.hint("no comma after the last member") } else { complaint });
+                return Err(if dangling { complaint.hint("no comma after the last field") } else { complaint });
             }
             let name = self.text()?;
             if let Some(first) = names.insert(name.clone(), at) {
@@ -103,7 +103,7 @@ impl Reader<'_> {
             }
             self.blanks();
             if self.next != Some(':') {
-                return Err(self.expected("':' after a member's name"));
+                return Err(self.expected("':' after a field name"));
             }
             self.advance();
             members.push(Member { name, at, node: self.value(depth + 1)? });
@@ -224,7 +224,7 @@ impl Reader<'_> {
     }
 
     fn unicode(&mut self, at: Position) -> Result<char, Complaint> {
-        let lone = || Complaint::at(at, "malformed JSON: half of a UTF-16 pair stands alone");
+        let lone = || Complaint::at(at, "malformed JSON: unpaired UTF-16 surrogate");
         let first = self.four_digits()?;
         if !(0xD800..0xE000).contains(&first) {
             return char::from_u32(first).ok_or_else(lone);

@@ -40,7 +40,7 @@ fn message(error: &serde_saphyr::Error) -> String {
         _ => text,
     };
     if text.starts_with("budget breached: Nodes") {
-        return format!("more than {NODES_MAX} values, those that aliases repeat included");
+        return format!("more than {NODES_MAX} values, including those repeated by aliases");
     }
     let advice = [", set DuplicateKeyPolicy", "; use from_str"].iter().filter_map(|advice| text.find(advice)).min();
     text[..advice.unwrap_or(text.len())].trim().to_owned()

@@ -34,7 +34,7 @@ impl Changed {
     /// # Errors
     /// stdin is no terminal.
     pub fn silent() -> Result<Self, Failure> {
-        Self::by("can't hide what is typed", |modes| modes.local_modes.remove(LocalModes::ECHO))
+        Self::by("can't turn off terminal echo", |modes| modes.local_modes.remove(LocalModes::ECHO))
     }
 
     fn by(doing: &str, change: impl FnOnce(&mut Termios)) -> Result<Self, Failure> {

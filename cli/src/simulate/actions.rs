@@ -85,9 +85,9 @@ pub(super) fn which(given: &str, scenario: &Scenario, live: Option<&Live>) -> Re
         [] => {
             let zones: std::collections::BTreeSet<&str> = scenario.instances.iter().map(|group| &*group.zone).collect();
             let zones = Vec::from_iter(zones).join(", ");
-            Err(format!("there is no such zone, nor such an ACTIVE instance with an agent; the zones are {zones}"))
+            Err(format!("no zone or ACTIVE instance with an agent has this name; the zones are {zones}"))
         }
-        _ => Err(format!("the ids of {} instances start so", found.len())),
+        _ => Err(format!("{} instances have ids with this prefix", found.len())),
     }
 }
 

@@ -54,9 +54,9 @@ pub(super) async fn ask(live: &Live, tasks: &[Task], scenario: &Scenario, materi
         return;
     }
     let docker = if may_use_docker(live, tasks) {
-        engine().await.map_err(|why| format!("this machine has no Docker to ask ({why})"))
+        engine().await.map_err(|why| format!("Docker isn't available on this machine ({why})"))
     } else {
-        Err("the cluster's containers are simulated, and need none".to_owned())
+        Err("the cluster's containers are simulated and need no image".to_owned())
     };
     let is_ours = match &docker {
         Ok(docker) => runs(docker, tasks).await,
@@ -69,10 +69,10 @@ pub(super) async fn ask(live: &Live, tasks: &[Task], scenario: &Scenario, materi
             known => known,
         };
         materials.notes.push(match answer {
-            Answer::There(who) => format!("{image} is there: {who}"),
-            Answer::Unknown(why) => format!("not known whether {image} is there (that it is is assumed): {why}"),
+            Answer::There(who) => format!("{image} is available: {who}"),
+            Answer::Unknown(why) => format!("{image} is assumed to be available: {why}"),
             Answer::Missing(who, error) => {
-                let note = format!("{image} isn't there: {who} ({error})");
+                let note = format!("{image} isn't available: {who} ({error})");
                 let (image, pull) = (image.clone(), Some(SpanRange(REFUSAL, REFUSAL)));
                 materials.images.push(Image { image, pull, pull_error: Some(error), ..Image::default() });
                 note
@@ -110,7 +110,7 @@ async fn of_docker(docker: Result<&Docker, &String>, is_ours: bool, container: &
     let image = container.image();
     // It becomes part of a path of Docker's API.
     if image.contains("..") || !image.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-/:@".contains(&byte)) {
-        return Answer::Missing("no image can have this name", "invalid reference format".to_owned());
+        return Answer::Missing("the image name is invalid", "invalid reference format".to_owned());
     }
     if is_ours && is_there(docker, image).await {
         return Answer::There("this machine's Docker, which runs the cluster's tasks, has it");
@@ -124,23 +124,23 @@ async fn of_docker(docker: Result<&Docker, &String>, is_ours: bool, container: &
     };
     let has_own_login = container.repository_credentials.is_some() || is_ecr(image);
     match tokio::time::timeout(ANSWER_MAX, question).await {
-        Ok(Ok(_)) => Answer::There("its registry has it; whether the instances may pull it wasn't asked"),
+        Ok(Ok(_)) => Answer::There("its registry has it; the instances' pull permissions weren't checked"),
         Ok(Err(Error::DockerResponseServerError { message, .. })) if message.contains("manifest unknown") => {
-            Answer::Missing("its registry says so", message)
+            Answer::Missing("its registry doesn't have it", message)
         }
         // Podman has no such question, and says 404 to all.
         Ok(Err(Error::DockerResponseServerError { status_code, message }))
             if is_ours && !has_own_login && status_code != 404 =>
         {
             Answer::Missing(
-                "this machine's Docker, which runs the cluster's tasks, neither has it nor gets it",
+                "this machine's Docker, which runs the cluster's tasks, doesn't have it and can't pull it",
                 one_line(&message),
             )
         }
         Ok(Err(error)) => {
-            Answer::Unknown(format!("this machine can't ask its registry ({})", one_line(&error.to_string())))
+            Answer::Unknown(format!("this machine can't query its registry ({})", one_line(&error.to_string())))
         }
-        Err(_) => Answer::Unknown(format!("its registry didn't answer within {} s", ANSWER_MAX.as_secs())),
+        Err(_) => Answer::Unknown(format!("its registry didn't respond within {} s", ANSWER_MAX.as_secs())),
     }
 }
 
@@ -154,7 +154,7 @@ fn remembered(image: &str, tasks: &[Task]) -> Option<Answer> {
         let container = task.containers.iter().find(|container| container.image() == image)?;
         match container.reason().strip_prefix(CANNOT_PULL) {
             Some(error) => {
-                Some(Answer::Missing("its last pull failed, and its registry wasn't heard since", error.to_owned()))
+                Some(Answer::Missing("its last pull failed, and its registry hasn't responded since", error.to_owned()))
             }
             None => task.started_at.map(|_| Answer::There("it has run in this cluster")),
         }

@@ -198,11 +198,9 @@ impl Live {
     pub(super) fn put_into(&self, scenario: &mut Scenario, materials: &mut Materials) -> Result<(), String> {
         let hosts = std::mem::take(&mut scenario.instances);
         if hosts.iter().any(|group| group.serves != Some(Serves::Fargate)) || !scenario.services.is_empty() {
-            return Err(
-                "with --from-cluster, instances and services are the cluster's: take the scenario's out, but for \
-                        instances that say `serves: FARGATE`"
-                    .to_owned(),
-            );
+            return Err("with --from-cluster, instances and services come from the cluster: remove them from the \
+                        scenario, except for instances with `serves: FARGATE`"
+                .to_owned());
         }
         let mut instances = self.instances.clone();
         if !hosts.is_empty() {

@@ -124,7 +124,7 @@ pub(crate) async fn before_deployment(
     // Meanwhile this thread must go on answering the controller, or the connection is gone when the deployment needs it.
     let screen = context.screen;
     let decided = tokio::task::spawn_blocking(move || decide(draft, &screen)).await;
-    decided.map_err(|error| Failure::Other(format!("the rehearsal broke off: {error}")))?
+    decided.map_err(|error| Failure::Other(format!("the rehearsal was aborted: {error}")))?
 }
 
 fn decide(mut draft: Draft, screen: &Screen) -> Result<(), Failure> {
@@ -148,7 +148,7 @@ fn is_wanted(screen: &Screen) -> bool {
     if !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
         return false;
     }
-    screen.note("Deploy all the same? [y/N]");
+    screen.note("Deploy anyway? [y/N]");
     let mut answer = String::new();
     std::io::stdin().read_line(&mut answer).is_ok() && matches!(answer.trim().to_lowercase().as_str(), "y" | "yes")
 }
@@ -161,7 +161,7 @@ fn tell(arguments: &Arguments, mut draft: Draft, screen: &Screen) -> Result<(), 
         let whole = |file: &PathBuf| file.canonicalize().ok();
         if whole(file).is_some() && whole(file) == arguments.scenario.as_ref().and_then(whole) {
             return Err(Failure::Usage(format!(
-                "--write would replace {}, which is rehearsed: name another file",
+                "--write would replace {}, which is an input of the rehearsal: choose another file",
                 file.display()
             )));
         }

@@ -38,7 +38,7 @@ pub(super) fn of_seeds(seen: &Prospect, seeds: usize) -> Vec<String> {
         vec![format!("{}: {told}; {}", seen.service, counts(seen.breaker_after, seen.running, seen.healthy))];
     if seen.futures.len() > 1 {
         let firsts = seen.futures.iter().filter_map(|future| future.seeds.first()).map(|seed| format!("--seed {seed}"));
-        lines.push(format!("  to see one of each: {}", firsts.collect::<Vec<_>>().join(", ")));
+        lines.push(format!("  to reproduce each outcome: {}", firsts.collect::<Vec<_>>().join(", ")));
     }
     lines
 }
@@ -52,7 +52,7 @@ pub(super) fn odds(odds: &Odds, seeds: usize) -> String {
     let seen = match odds.broken_by.first() {
         None => format!("in all {seeds}"),
         Some(seed) => {
-            format!("holds in {} of {seeds}; with --seed {seed}, {}", seeds - odds.broken_by.len(), odds.verdict.seen)
+            format!("held in {} of {seeds}; with --seed {seed}, {}", seeds - odds.broken_by.len(), odds.verdict.seen)
         }
     };
     verdict(&odds.verdict, &seen)
@@ -62,7 +62,7 @@ fn steady(ends_steady: bool, after: Option<(Span, Span)>) -> String {
     match after {
         _ if !ends_steady => "not steady at the end".to_owned(),
         Some(time) => format!("steady after {}", took(time)),
-        None => "steady all the time".to_owned(),
+        None => "steady throughout".to_owned(),
     }
 }
 

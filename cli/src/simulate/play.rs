@@ -41,8 +41,8 @@ impl Played {
         };
         match broken {
             0 => None,
-            1 => Some("an expectation didn't hold".to_owned()),
-            many => Some(format!("{many} expectations didn't hold")),
+            1 => Some("an expectation wasn't met".to_owned()),
+            many => Some(format!("{many} expectations weren't met")),
         }
     }
 }
@@ -56,7 +56,7 @@ pub(super) fn play(draft: &mut Draft, first: u64, seeds: u32, screen: &Screen) -
     if time.0 * u64::from(seeds) >= TOLD_FROM_MS {
         let time = lasting(Span(time.0 * u64::from(seeds)));
         screen.note(&format!(
-            "{tasks} tasks are started on {instances} instances: this takes about {time} of a processor, and {memory_mib} MiB"
+            "{tasks} tasks are started on {instances} instances: this takes about {time} of CPU time and {memory_mib} MiB"
         ));
     }
     // Until a lost machine's tasks are given up nothing may show: the shortest isn't enough for that.

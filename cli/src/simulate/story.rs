@@ -31,11 +31,12 @@ pub(super) struct Told {
 #[must_use]
 pub(super) fn of(record: &Record, failures: &Failures) -> Vec<Told> {
     let broken = record.verdicts.iter().filter(|verdict| !verdict.held);
-    let broken = broken.map(|one| (true, sentence(&format!("It didn't hold that {}: {}", one.expected, one.seen))));
+    let broken =
+        broken.map(|one| (true, sentence(&format!("The expectation that {} wasn't met: {}", one.expected, one.seen))));
     let deployments = record.deployments.iter().map(|one| deployment(record, one, failures));
     let unsteady = record.unsteady.iter().filter(|one| !is_routine_scaling(record, one)).map(|one| {
-        let until = one.until.map_or_else(|| "and so to the end".to_owned(), |until| format!("until {}", clock(until)));
-        let cause = before(record, one.from).map(|text| format!(", after this: {text}")).unwrap_or_default();
+        let until = one.until.map_or_else(|| "until the end".to_owned(), |until| format!("until {}", clock(until)));
+        let cause = before(record, one.from).map(|text| format!(", following: {text}")).unwrap_or_default();
         let text = format!("{} wasn't in steady state from {} {until}{cause}", one.service, clock(one.from));
         let unplaced = unplaced(record, one).map(|text| format!(" It {}", sentence(&text)));
         (one.until.is_none(), sentence(&text) + &unplaced.unwrap_or_default())
@@ -45,7 +46,7 @@ pub(super) fn of(record: &Record, failures: &Failures) -> Vec<Told> {
     let mut story: Vec<Told> =
         broken.chain(requests).chain(scaling(record)).chain(deployments).chain(unsteady).map(told).collect();
     if story.is_empty() {
-        let text = "Nothing went wrong: every service was in steady state all the time.".to_owned();
+        let text = "Nothing went wrong: every service was in steady state throughout.".to_owned();
         story.push(Told { wrong: false, text });
     }
     story.sort_by_key(|told| !told.wrong);
@@ -55,14 +56,14 @@ pub(super) fn of(record: &Record, failures: &Failures) -> Vec<Told> {
 fn deployment(record: &Record, one: &DeploymentRecord, failures: &Failures) -> (bool, String) {
     let (what, begun) = (format!("{} to {}", one.task_definition, one.service), clock(one.created));
     let Some(took) = one.finished.map(|at| lasting(between(one.created, at))) else {
-        return (false, format!("The deployment of {what}, begun at {begun}, was under way at the end."));
+        return (false, format!("The deployment of {what}, started at {begun}, was still in progress at the end."));
     };
     if one.rollout_state != "FAILED" {
         return (false, format!("{} was deployed to {} at {begun}, in {took}.", one.task_definition, one.service));
     }
     let why = failures.get(&(one.service.clone(), one.number)).cloned().or_else(|| why(record, one));
     let why = why.map(|why| format!(" {why}")).unwrap_or_default();
-    (true, format!("The deployment of {what}, begun at {begun}, failed after {took} ({}).{why}", one.status))
+    (true, format!("The deployment of {what}, started at {begun}, failed after {took} ({}).{why}", one.status))
 }
 
 /// Whether a service left its steady state only to scale, and had room for its new tasks.
@@ -107,15 +108,15 @@ fn requests(seen: &Requested) -> (bool, String) {
     let reasons: Vec<(&Failure, &u64)> = seen.failed.iter().filter(|(_, count)| **count > 0).collect();
     let why = reasons.iter().map(|(why, count)| {
         let why = match why {
-            Failure::NoTask => "while no task was there for them",
-            Failure::Gone => "as their task had ended or its machine had no power",
-            Failure::Error => "with an error of the image",
-            Failure::TooMany => "as the tasks had more than they take",
+            Failure::NoTask => "while no task was available",
+            Failure::Gone => "because their task had stopped or its machine had lost power",
+            Failure::Error => "with an application error",
+            Failure::TooMany => "because the tasks were overloaded",
         };
         if reasons.len() == 1 { why.to_owned() } else { format!("{} {why}", grouped(**count)) }
     });
     let why: Vec<String> = why.collect();
-    let worst = format!(" At worst, at {}, it was {} %.", clock(seen.worst_at), seen.worst_percent);
+    let worst = format!(" The failure rate peaked at {}, reaching {} %.", clock(seen.worst_at), seen.worst_percent);
     let worst = if seen.worst_percent > 0 { worst } else { String::new() };
     let between = if reasons.len() == 1 { " " } else { ": " };
     (true, format!("{} of {sent} requests to {service} failed{between}{}.{worst}", grouped(failed), why.join(", ")))
@@ -183,7 +184,7 @@ mod tests {
         assert_eq!(told(&[(Failure::Error, 0)]), "None of 2,430,000 requests to web failed.");
         assert_eq!(
             told(&[(Failure::NoTask, 18_048)]),
-            "18,048 of 2,430,000 requests to web failed while no task was there for them. At worst, at 2:00, it was 34 %."
+            "18,048 of 2,430,000 requests to web failed while no task was available. The failure rate peaked at 2:00, reaching 34 %."
         );
         let both = told(&[(Failure::NoTask, 900), (Failure::Error, 100)]);
         assert!(both.starts_with("1,000 of 2,430,000 requests to web failed: 900 while"), "{both}");
@@ -221,8 +222,8 @@ mod tests {
         assert_eq!(
             told,
             [
-                "web wasn't in steady state from 1:00 until 1:20, after this: web:2 is deployed to web.",
-                "web wasn't in steady state from 2:01 until 5:00, after this: instance a-1 loses power; instance a-2 loses \
+                "web wasn't in steady state from 1:00 until 1:20, following: web:2 is deployed to web.",
+                "web wasn't in steady state from 2:01 until 5:00, following: instance a-1 loses power; instance a-2 loses \
                  power. It was unable to place a task: the closest (container-instance 0123456789ab) has insufficient \
                  CPU units available.",
             ]

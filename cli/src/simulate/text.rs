@@ -23,7 +23,7 @@ pub(super) fn timeline(record: &Record, futures: Option<&Futures>) -> String {
     let unsteady = record.unsteady.iter().filter(|time| !super::story::is_routine_scaling(record, time)).map(|time| {
         let until = match time.until {
             Some(until) => format!("until {until}"),
-            None => "and so to the end".to_owned(),
+            None => "until the end".to_owned(),
         };
         format!("\n{} wasn't in steady state from {} {until}", time.service, time.from)
     });
@@ -104,7 +104,7 @@ fn lines(record: &Record, time: impl Fn(Span) -> String) -> String {
         out.push_str(&format!("{}  {:<10}  {}\n", time(line.at), word(line.kind), line.text));
     }
     if record.lines_left_out > 0 {
-        out.push_str(&format!("… and {} lines more\n", record.lines_left_out));
+        out.push_str(&format!("… and {} more lines\n", record.lines_left_out));
     }
     out
 }

@@ -184,7 +184,7 @@ impl Children {
                     return Err(taken(ip, port, &error));
                 }
                 if !told {
-                    console.line(&format!("waiting for port {port}, which something still holds"));
+                    console.line(&format!("waiting for port {port}, which is still in use"));
                     told = true;
                 }
                 tokio::time::sleep(PORTS_LOOK).await;

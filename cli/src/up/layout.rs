@@ -274,7 +274,7 @@ impl DataDir {
     }
 
     fn read(&self, file: &Path, bytes: &[u8]) -> Result<Layout, Failure> {
-        let wrong = |why: String| Failure::Other(format!("{}: {why}; remove the folder to start anew", file.display()));
+        let wrong = |why: String| Failure::Other(format!("{}: {why}; remove the folder to start over", file.display()));
         let layout: Layout = serde_json::from_slice(bytes).map_err(|error| wrong(error.to_string()))?;
         match layout.version {
             VERSION => Ok(layout),
@@ -314,10 +314,10 @@ impl DataDir {
             return Err(fixed("--account-id", layout.account_id));
         }
         if wishes.fast && !layout.fast {
-            notes.push("note: --fast counts at the first run of a data folder only".to_owned());
+            notes.push("note: --fast applies only to the first run of a data folder".to_owned());
         }
         if wishes.healthy_after_ms.is_some() && wishes.healthy_after_ms != layout.healthy_after_ms {
-            notes.push("note: --healthy-after counts at the first run of a data folder only".to_owned());
+            notes.push("note: --healthy-after applies only to the first run of a data folder".to_owned());
         }
         if let Some(wanted) = wishes.instances {
             check_instances(wanted)?;
@@ -355,14 +355,14 @@ pub fn taken(ip: IpAddr, port: u16, error: &std::io::Error) -> Failure {
 
 fn check_instances(wanted: u16) -> Result<(), Failure> {
     if wanted > INSTANCES_MAX {
-        return Err(Failure::Usage(format!("--instances is 0 to {INSTANCES_MAX}")));
+        return Err(Failure::Usage(format!("--instances must be from 0 to {INSTANCES_MAX}")));
     }
     Ok(())
 }
 
 fn check_simulated(wanted: u32) -> Result<(), Failure> {
     if wanted > FLEET_MAX {
-        return Err(Failure::Usage(format!("--simulated-instances is 0 to {FLEET_MAX}")));
+        return Err(Failure::Usage(format!("--simulated-instances must be from 0 to {FLEET_MAX}")));
     }
     Ok(())
 }
@@ -370,7 +370,7 @@ fn check_simulated(wanted: u32) -> Result<(), Failure> {
 fn fresh(wishes: &Wishes) -> Result<Layout, Failure> {
     let count = wishes.controllers.unwrap_or(3);
     if count == 0 || count > CONTROLLERS_MAX {
-        return Err(Failure::Usage(format!("--controllers is 1 to {CONTROLLERS_MAX}")));
+        return Err(Failure::Usage(format!("--controllers must be from 1 to {CONTROLLERS_MAX}")));
     }
     let simulated_instances = wishes.simulated_instances.unwrap_or(0);
     check_simulated(simulated_instances)?;
@@ -404,7 +404,7 @@ fn fresh(wishes: &Wishes) -> Result<Layout, Failure> {
     let region = wishes.region.clone().unwrap_or_else(|| "us-east-1".to_owned());
     let account_id = wishes.account_id.clone().unwrap_or_else(account_default);
     if account_id.len() != 12 || !account_id.bytes().all(|digit| digit.is_ascii_digit()) {
-        return Err(Failure::Usage(format!("--account-id is twelve digits, not {account_id:?}")));
+        return Err(Failure::Usage(format!("--account-id must be twelve digits, not {account_id:?}")));
     }
     let (version, fast, healthy_after_ms) = (VERSION, wishes.fast, wishes.healthy_after_ms);
     let layout = Layout {

@@ -241,7 +241,7 @@ pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
         }
         false if docker.is_some() => {
             console.line(
-                "not waiting any longer: containers may run on. The next start takes them up again; this removes them:",
+                "not waiting any longer: containers may keep running. The next start adopts them; this removes them:",
             );
             console.line(&format!("  {}", clean_up(&arguments)));
         }
@@ -255,7 +255,7 @@ async fn note_container(docker: Option<&Docker>, layout: &Layout, console: &Cons
     if let Some(docker) = docker.filter(|_| layout.listen.is_loopback())
         && forwards::is_on_bridge(docker).await
     {
-        console.line("note: nobody outside this container reaches its 127.0.0.1: for that, give `docker run`");
+        console.line("note: this container's 127.0.0.1 isn't reachable from outside: either give `docker run`");
         console.line("  --network host, or give `up` --listen 0.0.0.0 and a new data folder");
     }
 }

@@ -64,7 +64,7 @@ pub async fn leader(layout: &Layout, lost: impl Fn() -> Vec<String>) -> Result<S
             let said = left.zip(&found).map(|(place, found)| format!("\n  {}: {}", place.name, said(found)));
             let gone = gone.iter().map(|name| format!("\n  {name}: ended, and can't come back as it is"));
             return Err(Failure::Other(format!(
-                "the controllers agree on no leader{}",
+                "the controllers haven't elected a leader{}",
                 said.chain(gone).collect::<String>()
             )));
         }

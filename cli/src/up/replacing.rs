@@ -85,14 +85,14 @@ impl Replacing {
         if gone && !self.told_of_majority {
             let way_out = match children.folders().find(|(name, _)| !lost.contains(name) && !self.away.contains(name)) {
                 Some((_, left)) => format!(
-                    "End this, then `drydock controller recover --data-dir {} --force` goes on with what is left, and start this again",
+                    "Stop this command, run `drydock controller recover --data-dir {} --force` to continue with the remaining data, and start again",
                     left.display()
                 ),
                 None => "Put back one of their folders from a backup and start this again".to_owned(),
             };
             console.line(&format!(
-                "{} of {all} controllers can't come back as they are ({}): the others are no majority and can decide nothing. \
-                 Tasks run on. {way_out}; or begin anew with another --data-dir",
+                "{} of {all} controllers can't come back as they are ({}): the others don't form a majority and can't accept \
+                 changes. Tasks keep running. {way_out}; or start over with another --data-dir",
                 lost.len(),
                 lost.join(", ")
             ));

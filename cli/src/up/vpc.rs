@@ -35,7 +35,7 @@ pub async fn choose(client: &Client, docker: &Docker, console: &Console) -> Resu
             Ok(())
         }
         Err(error) => {
-            console.line(&format!("Docker doesn't tell its networks: {error}"));
+            console.line(&format!("can't list Docker's networks: {error}"));
             Ok(())
         }
     }

@@ -34,7 +34,7 @@ fn what_cannot_be_deployed_is_said_before_anything_starts() {
     let (web, shop) = (["--task-definition", "web.json"], ["--service", "service.yaml"]);
     let both = [web, shop].concat();
     for (arguments, part) in [
-        (web.to_vec(), "name what is deployed"),
+        (web.to_vec(), "specify the files to deploy"),
         (shop.to_vec(), "service.yaml: its task definition \"web\" is in no file"),
         ([&web[..], &["--service", "other.yaml"]].concat(), "its task definition \"api\" is in no file"),
         ([&web[..], &["--service", "wrong.yaml"]].concat(), "wrong.yaml:3"),

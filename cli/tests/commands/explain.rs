@@ -302,7 +302,7 @@ fn tasks_say_where_they_are_and_who_ended_them() {
             Its service is deploying another revision and will replace it.
             Its instance takes no tasks any more: its service is going to replace it.
             It fails its health checks: its service is going to replace it.
-            Its agent isn't connected; given up in 30 s unless it comes back.
+            Its agent isn't connected; the task will be considered lost in 30 s unless the agent reconnects.
             Its agent isn't connected; left as it is until it comes back.
             It is stopping; declared STOPPED in 30 s.
             It is remembered for another 59 min.
@@ -382,7 +382,7 @@ fn a_run_without_a_place_says_why() {
           2 of 4 instances ruled out by RESOURCE:CPU (too few CPU units left).
           1 of 4 instances ruled out by RESOURCE:PORTS (a port is taken).
           The closest is fedcba987654: 512 CPU units needed, 256 left; 4096 MiB needed, and it has 2048 in all; port 80 taken; it lacks ecs.capability.x.
-        error: 1 task would find no place
+        error: 1 task couldn't be placed
         1
     "#]].assert_eq(&said);
 }

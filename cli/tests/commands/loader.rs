@@ -246,10 +246,10 @@ fn malformed_json_is_shown_in_its_place() {
         "web.json",
         "{\n  \"family\": \"web\",\n}",
         &expect![[r#"
-            web.json:3:1: malformed JSON: expected a member's name in double quotes, found '}'
+            web.json:3:1: malformed JSON: expected a field name in double quotes, found '}'
                 3 | }
                   | ^
-                  = no comma after the last member"#]],
+                  = no comma after the last field"#]],
     );
     refused(
         "web.json",
@@ -335,9 +335,9 @@ fn malformed_yaml_is_shown_in_its_place() {
 fn a_file_that_holds_no_object_is_refused() {
     for (name, text, expected) in [
         ("a.json", "", "a.json:1:1: malformed JSON: expected a value, found the end of the file"),
-        ("a.json", "{}", "a.json:1:1: there is nothing in this file"),
-        ("a.yaml", "", "a.yaml:1:1: there is nothing in this file"),
-        ("a.yaml", "# only a comment\n", "a.yaml:1:1: there is nothing in this file"),
+        ("a.json", "{}", "a.json:1:1: the file is empty"),
+        ("a.yaml", "", "a.yaml:1:1: the file is empty"),
+        ("a.yaml", "# only a comment\n", "a.yaml:1:1: the file is empty"),
         ("a.json", "[]", "a.json:1:1: expected an object, found a list"),
         ("a.yaml", "web", "a.yaml:1:1: expected an object, found the string \"web\""),
     ] {
@@ -369,7 +369,7 @@ fn files_are_bounded_and_must_be_text() {
         error.replace(&format!("{}/", folder.path().display()), "")
     };
     let ten_mib = vec![b' '; 10 * 1024 * 1024];
-    assert_eq!(error("big.json", &ten_mib), "big.json is larger than 4 MiB, which is the most that is read");
+    assert_eq!(error("big.json", &ten_mib), "big.json is larger than 4 MiB, which is the limit");
     assert!(ten_mib.len() as u64 > FILE_BYTES_MAX);
     assert_eq!(
         error("latin1.json", b"{\n\"family\": \"\xe9\"}"),

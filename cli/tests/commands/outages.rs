@@ -73,7 +73,7 @@ fn status_without_a_leader_shows_what_a_controller_knew_last() {
     let ran = server.run(&["status"]);
     assert_eq!(ran.code, 3, "{ran:?}");
     assert!(ran.out.contains("no leader, term 4") && ran.out.contains("cluster default  ACTIVE"), "{ran:?}");
-    assert!(ran.out.contains("as one controller knew it last"), "{ran:?}");
+    assert!(ran.out.contains("the last state known to one controller"), "{ran:?}");
     let asked = server.fake.take_asked();
     let reads: Vec<&String> = asked.iter().filter(|asked| !asked.starts_with("status")).collect();
     assert!(!reads.is_empty() && reads.iter().all(|asked| !asked.contains("(strong)")), "{asked:?}");
@@ -126,7 +126,7 @@ fn a_refusal_for_want_of_a_leader_does_not_hide_that_another_was_silent() {
     let ran = frozen.run_before(&server, &["cluster", "create", "a"]);
     assert_eq!(ran.code, 3, "{ran:?}");
     assert!(ran.err.contains("may or may not have been carried out"), "{ran:?}");
-    assert!(ran.err.contains("gave no answer in 2.5s; a later attempt: no controller has led for 2s"), "{ran:?}");
+    assert!(ran.err.contains("didn't respond within 2.5s; a later attempt: no controller has led for 2s"), "{ran:?}");
 
     // Without that one nothing was done for sure.
     let refusal = Answer::Error(Code::Unavailable, "ServerException", "no controller has led for 2s");
@@ -146,6 +146,6 @@ fn a_frozen_controller_beside_dead_ones_is_waited_for_and_named() {
     let endpoints = format!("{},{dead_address}", frozen.0.local_addr().unwrap());
     let ran = Ran::of(server.command(&["cluster", "list"]).env("DRYDOCK_ENDPOINT", endpoints).output().unwrap());
     assert_eq!(ran.code, 3, "{ran:?}");
-    assert!(ran.err.contains("no controller could take the request") && ran.err.contains("gave no answer"), "{ran:?}");
+    assert!(ran.err.contains("no controller could take the request") && ran.err.contains("didn't respond"), "{ran:?}");
     assert!(frozen.connections() > 1);
 }

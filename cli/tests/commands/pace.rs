@@ -156,17 +156,13 @@ fn has(ran: &Ran, code: i32, parts: &[&str]) {
 fn a_new_tag_takes_the_times_of_the_old_one() {
     let mut tasks = running();
     let without_stop = Cluster::new(tasks.clone(), None).run("simulate --deploy web=new.json");
-    has(
-        &without_stop,
-        0,
-        &["not known of r.example/web:1 in web: how long it takes to stop (its stopTimeout, 30 s, is assumed)"],
-    );
+    has(&without_stop, 0, &["unknown for r.example/web:1 in web: stop time (assuming its stopTimeout, 30 s)"]);
     tasks.push(ended(task("c", 60, 0), "ServiceSchedulerInitiated", 200));
     let told = [
         // The two beside each other took twice as long as each would have alone.
         "r.example/web:1 in web is pulled in 5 s, starts in 2 to 4 s, is healthy after 20 s, stops in 7 s (3 tasks)",
-        "r.example/web:2 in web takes the times of r.example/web:1",
-        "not known whether r.example/web:2 is there (that it is is assumed): the cluster's containers are simulated",
+        "r.example/web:2 in web uses the timings of r.example/web:1",
+        "r.example/web:2 is assumed to be available: the cluster's containers are simulated",
         "held    expect[0]: the newest deployment of web is COMPLETED",
     ];
     has(&Cluster::new(tasks, None).run("simulate --deploy web=new.json"), 0, &told);
@@ -175,7 +171,7 @@ fn a_new_tag_takes_the_times_of_the_old_one() {
     has(
         &Cluster::new(Vec::new(), None).run("simulate --scale web=3"),
         0,
-        &["nothing is known of r.example/web:1 in web"],
+        &["no measurements for r.example/web:1 in web"],
     );
 }
 
@@ -195,11 +191,17 @@ fn what_has_always_failed_fails_again_but_no_other_revision() {
 fn whether_an_image_is_there_is_asked_of_who_can_know() {
     let (yes, no, denied) = ((200, ""), (404, "manifest unknown"), (401, "denied"));
     for (runs_tasks, has_image, registry, code, told) in [
-        (true, true, no, 0, "r.example/web:2 is there: this machine's Docker, which runs the cluster's tasks, has it"),
-        (true, false, denied, 1, "neither has it nor gets it (denied)"),
-        (false, true, no, 1, "r.example/web:2 isn't there: its registry says so"),
-        (false, false, yes, 0, "its registry has it; whether the instances may pull it wasn't asked"),
-        (false, true, denied, 0, "not known whether r.example/web:2 is there"),
+        (
+            true,
+            true,
+            no,
+            0,
+            "r.example/web:2 is available: this machine's Docker, which runs the cluster's tasks, has it",
+        ),
+        (true, false, denied, 1, "doesn't have it and can't pull it (denied)"),
+        (false, true, no, 1, "r.example/web:2 isn't available: its registry doesn't have it"),
+        (false, false, yes, 0, "its registry has it; the instances' pull permissions weren't checked"),
+        (false, true, denied, 0, "r.example/web:2 is assumed to be available"),
     ] {
         let ran =
             Cluster::new(running(), docker(runs_tasks, has_image, registry)).run("simulate --deploy web=new.json");
@@ -227,13 +229,9 @@ fn the_command_line_names_instances_and_is_told_what_is_wrong() {
     let cluster = Cluster::new(running(), None);
     for (line, code, told) in [
         ("--drain ab --until 1m", 1, "instance z-1 is drained"),
-        ("--lose z --agent-only --until 1m", 0, "web: steady all the time; 2 running"),
+        ("--lose z --agent-only --until 1m", 0, "web: steady throughout; 2 running"),
         ("--lose z-1 --until 1m", 1, "web: not steady at the end; 0 to 2 running"),
-        (
-            "--drain y",
-            2,
-            "--drain y: there is no such zone, nor such an ACTIVE instance with an agent; the zones are z",
-        ),
+        ("--drain y", 2, "--drain y: no zone or ACTIVE instance with an agent has this name; the zones are z"),
         ("--scale wep=3", 2, "--scale wep=3: there is no service wep"),
         ("--scale web=5001", 2, "--scale web=5001: 5000 tasks at most"),
         ("--scale web", 2, "such as web=12"),
@@ -305,7 +303,7 @@ fn stages_take_as_long_as_on_a_machine() {
     ] {
         // A scale-out is no loss of healthy tasks, which these flags expect.
         let ran = rehearse(3, &format!("images: [{{ image: \"*\", {does} }}]"), &flags);
-        has(&ran, 0, &[told, "never has fewer healthy than minimumHealthyPercent"]);
+        has(&ran, 0, &[told, "never has fewer healthy tasks than minimumHealthyPercent"]);
     }
 }
 
@@ -316,13 +314,13 @@ fn an_agent_that_is_away_is_missed_only_when_its_tasks_are_given_up() {
     has(
         &rehearse(3, &back, &["--until", "5m"]),
         0,
-        &["instance a-1 starts again", "web: steady all the time; 3 running"],
+        &["instance a-1 starts again", "web: steady throughout; 3 running"],
     );
     has(&rehearse(3, &format!("{away}]"), &["--until", "5m"]), 0, &["web: steady after 2 min ", "2 to 3 running"]);
     has(
         &rehearse(3, &format!("{}]", away.replace("lose", "drain")), &[]),
         2,
-        &["events[0].drain.agent_only: only lose takes it"],
+        &["events[0].drain.agent_only: this field is valid only for lose"],
     );
 }
 
@@ -337,7 +335,7 @@ fn many_seeds_tell_their_futures_and_how_often_an_expectation_holds() {
     let slow = futures.iter().find(|future| future["steadyAfter"][0].as_u64() > Some(15_000)).unwrap();
     assert_eq!((futures.len(), &slow["seeds"]), (2, &told["futures"]["verdicts"][0]["brokenBy"]), "{futures:?}");
     let (count, seed) = (slow["seeds"].as_array().unwrap().len(), slow["seeds"][0].to_string());
-    let (future, odds) = (format!(" 20 s ({count}"), format!("(holds in {} of 8; with --seed {seed}, ", 8 - count));
+    let (future, odds) = (format!(" 20 s ({count}"), format!("(held in {} of 8; with --seed {seed}, ", 8 - count));
     has(&rehearse(3, rest, &flags), 1, &[&future, &odds, "at the end (in all 8)"]);
     has(&rehearse(3, rest, &["--scale", "web=4", "--seed", &seed]), 1, &["web: steady after 20 s"]);
 }

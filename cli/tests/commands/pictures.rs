@@ -240,7 +240,7 @@ fn a_service_with_all_that_is_known_of_it() {
             Waiting for:
             - 3 tasks: sidecar waits for app to be HEALTHY.
               app has been UNHEALTHY for 60 s: health check exited with 1.
-              A startTimeout of app would end that; the task is given up in 3 h.
+              A startTimeout of app would end that; the task times out in 3 h.
             - 3 tasks RUNNING, not long enough to count as healthy; the next in 30 s.
             The last task that failed was 0123456789ab, 12 s ago.
               Task definition: bookshop-production-frontend-eu-central-1:12
@@ -273,7 +273,7 @@ fn a_deployment_that_is_waited_for() {
             34 s: waits for 40 of 40 tasks to be RUNNING
             - 3 tasks: sidecar waits for app to be HEALTHY.
               app has been UNHEALTHY for 60 s: health check exited with 1.
-              A startTimeout of app would end that; the task is given up in 3 h.
+              A startTimeout of app would end that; the task times out in 3 h.
             - 3 tasks RUNNING, not long enough to count as healthy; the next in 30 s.
             - The last task failed 12 s ago: app was UNHEALTHY: health check exited with 1:
               wget: server returned error: HTTP/1.1 404 Not Found

@@ -114,7 +114,7 @@ fn where_nothing_can_be_taken_it_says_so_and_no_expectation_is_broken() {
     for (server, scenario, told) in [
         (cluster(&[], 1), "until: 1m", "the cluster has no ACTIVE container instances whose agents are connected"),
         (cluster(&some, 0), "until: 1m", "the cluster has no ACTIVE services with a task definition"),
-        (cluster(&some, 1), of_its_own, "with --from-cluster, instances and services are the cluster's"),
+        (cluster(&some, 1), of_its_own, "with --from-cluster, instances and services come from the cluster"),
     ] {
         let ran = rehearse(&server, scenario);
         assert_eq!((ran.code, ran.out.as_str()), (2, ""), "{ran:?}");

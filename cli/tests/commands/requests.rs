@@ -222,7 +222,10 @@ fn the_start_of_an_id_is_completed() {
     let asked = server.fake.take_asked();
     assert_eq!(asked[2], r#"stop_task {"cluster":"default","task":"0123456789abcdef0123456789abcdef"}"#);
     let ran = server.run(&["task", "stop", "0123"]);
-    assert_eq!((ran.code, ran.err.as_str()), (2, "error: 2 tasks have ids that start with 0123: give more of it\n"));
+    assert_eq!(
+        (ran.code, ran.err.as_str()),
+        (2, "error: 2 tasks have ids that start with 0123: use a longer prefix\n")
+    );
 }
 
 #[test]
@@ -358,7 +361,7 @@ fn a_missing_thing_is_a_failure() {
     server.fake.ok("describe_services", json!({"failures": [{"arn": "arn:…/nope", "reason": "MISSING"}]}));
     let ran = server.run(&["service", "describe", "nope"]);
     assert_eq!((ran.code, ran.out.as_str()), (1, ""), "{ran:?}");
-    assert!(ran.err.starts_with("error: arn:…/nope: MISSING\nhint: it isn't in the cluster"), "{ran:?}");
+    assert!(ran.err.starts_with("error: arn:…/nope: MISSING\nhint: the resource isn't in this cluster"), "{ran:?}");
     server.fake.ok("update_container_instances_state", json!({"failures": [{"arn": "arn:…/x", "reason": "MISSING"}]}));
     let ran = server.run(&["container-instance", "drain", "fedcba9876543210fedcba9876543210"]);
     assert_eq!((ran.code, ran.out.as_str()), (1, ""), "no empty table: {ran:?}");
@@ -403,7 +406,7 @@ fn a_wait_ends_when_the_deployment_does() {
     server.fake.answers("describe_services", &[described("IN_PROGRESS", 1)]);
     let ran = server.run(&["service", "scale", "web", "3", "--wait", "--timeout", "500ms"]);
     assert_eq!(ran.code, 4, "{ran:?}");
-    assert!(ran.err.contains("it waits for 2 of 3 tasks to be RUNNING"), "{ran:?}");
+    assert!(ran.err.contains("waiting for 2 of 3 tasks to be RUNNING"), "{ran:?}");
 }
 
 #[test]
@@ -446,7 +449,7 @@ fn exceptions_come_with_their_name_and_advice() {
     let ran = server.run(&["service", "list"]);
     expect![[r"
         error: ClusterNotFoundException: Cluster not found.
-        hint: `drydock cluster list` shows what there is; `drydock cluster create NAME` makes one
+        hint: `drydock cluster list` shows the clusters; `drydock cluster create NAME` creates one
     "]]
     .assert_eq(&ran.err);
     assert_eq!((ran.code, ran.out.as_str()), (1, ""));

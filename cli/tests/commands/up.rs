@@ -430,7 +430,7 @@ fn a_lost_majority_is_said() {
     let mut up = Up::start(&folder, &[]);
     assert_eq!(up.ended(), Some(1), "{}", up.said.join("\n"));
     let said = up.said.join("\n");
-    assert!(said.contains("agree on no leader") && said.contains("controller-3: knows no leader"), "{said}");
+    assert!(said.contains("haven't elected a leader") && said.contains("controller-3: knows no leader"), "{said}");
     for name in ["controller-1", "controller-2"] {
         assert!(said.contains(&format!("{name}: ended, and can't come back as it is")), "{said}");
     }

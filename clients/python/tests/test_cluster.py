@@ -54,7 +54,7 @@ def test_a_failed_deployment_says_why(drydock: Cluster):
 
 def test_a_service_that_takes_too_long_says_what_it_waits_for(drydock: Cluster):
     service = {"serviceName": "web", "desiredCount": 1}
-    with pytest.raises(DeploymentError, match="not there after 1 s; it waits for 1 of 1 tasks to be RUNNING"):
+    with pytest.raises(DeploymentError, match="timed out after 1 s waiting for 1 of 1 tasks to be RUNNING"):
         drydock.deploy(service, FAILS, timeout=1)
 
 

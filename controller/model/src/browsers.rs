@@ -55,7 +55,7 @@ pub enum Refusal {
     Page,
     /// It asks for a name that may be anybody's, who may have pointed it here after his page was loaded.
     #[error(
-        "Nobody said that this port is called {0}: `--public-name {0}` of `drydock up` and `drydock controller` lets that name in."
+        "The host name {0} isn't allowed on this port. To allow it, pass `--public-name {0}` to `drydock up` or `drydock controller`."
     )]
     Name(String),
 }

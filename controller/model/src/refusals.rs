@@ -71,15 +71,15 @@ pub fn all() -> Vec<Row> {
     .concat()
 }
 
-const NO_MANAGED_INSTANCES: &str = "there are no ECS Managed Instances";
+const NO_MANAGED_INSTANCES: &str = "Drydock has no ECS Managed Instances";
 const NO_EBS: &str = "there are no EBS volumes";
-const NO_CLASSIC: &str = "there are no Classic Load Balancers";
-const NO_PROXY_CONTAINER: &str = "the proxy of Service Connect has no container";
-const NO_LATTICE: &str = "there is no VPC Lattice";
-const NO_KMS_FOR_SESSIONS: &str = "there is no KMS whose key could encrypt a session or its log";
-const NO_S3_FOR_SESSIONS: &str = "the log of a session isn't written to a bucket";
-const NO_SHARED_GPUS: &str = "a container has its GPUs for itself";
-const NO_GATEWAYS: &str = "there are no gateways";
+const NO_CLASSIC: &str = "Drydock has no Classic Load Balancers";
+const NO_PROXY_CONTAINER: &str = "the Service Connect proxy doesn't run in a container";
+const NO_LATTICE: &str = "Drydock doesn't implement VPC Lattice";
+const NO_KMS_FOR_SESSIONS: &str = "sessions and their logs can't be encrypted with KMS keys";
+const NO_S3_FOR_SESSIONS: &str = "session logs aren't written to S3";
+const NO_SHARED_GPUS: &str = "containers can't share GPUs";
+const NO_GATEWAYS: &str = "Drydock has no ECS gateways";
 
 /// SubmitTaskStateChange.
 pub const SUBMIT_TASK_STATE_CHANGE: &[Refusal<SubmitTaskStateChangeRequest>] = &[Refusal {
@@ -102,7 +102,7 @@ pub const CREATE_CLUSTER: &[Refusal<CreateClusterRequest>] = &[
     },
     Refusal {
         field: "configuration.managedStorageConfiguration",
-        reason: "there is no managed storage",
+        reason: "Drydock has no managed storage",
         given: |request| has_managed_storage(request.configuration.as_ref()),
     },
 ];
@@ -121,7 +121,7 @@ pub const UPDATE_CLUSTER: &[Refusal<UpdateClusterRequest>] = &[
     },
     Refusal {
         field: "configuration.managedStorageConfiguration",
-        reason: "there is no managed storage",
+        reason: "Drydock has no managed storage",
         given: |request| has_managed_storage(request.configuration.as_ref()),
     },
 ];
@@ -150,7 +150,7 @@ pub const UPDATE_CAPACITY_PROVIDER: &[Refusal<UpdateCapacityProviderRequest>] = 
 pub const REGISTER_TASK_DEFINITION: &[Refusal<RegisterTaskDefinitionRequest>] = &[
     Refusal {
         field: "inferenceAccelerators",
-        reason: "AWS has ended Elastic Inference",
+        reason: "AWS has discontinued Elastic Inference",
         given: |request| {
             let mut needs = request.container_definitions.iter().flat_map(|c| &c.resource_requirements);
             !request.inference_accelerators.is_empty()
@@ -185,7 +185,7 @@ pub const REGISTER_TASK_DEFINITION: &[Refusal<RegisterTaskDefinitionRequest>] = 
     },
     Refusal {
         field: "enableFaultInjection: true",
-        reason: "there is no fault injection endpoint",
+        reason: "Drydock has no fault injection endpoint",
         given: |request| request.enable_fault_injection == Some(true),
     },
 ];
@@ -292,7 +292,11 @@ pub const RUN_TASK: &[Refusal<RunTaskRequest>] = &[
         reason: NO_EBS,
         given: |request| !request.volume_configurations.is_empty(),
     },
-    Refusal { field: "referenceId", reason: "ECS keeps it to itself", given: |request| request.reference_id.is_some() },
+    Refusal {
+        field: "referenceId",
+        reason: "the field is for ECS's internal use",
+        given: |request| request.reference_id.is_some(),
+    },
 ];
 
 /// StartTask.
@@ -302,14 +306,18 @@ pub const START_TASK: &[Refusal<StartTaskRequest>] = &[
         reason: NO_EBS,
         given: |request| !request.volume_configurations.is_empty(),
     },
-    Refusal { field: "referenceId", reason: "ECS keeps it to itself", given: |request| request.reference_id.is_some() },
+    Refusal {
+        field: "referenceId",
+        reason: "the field is for ECS's internal use",
+        given: |request| request.reference_id.is_some(),
+    },
 ];
 
 /// The overrides of RunTask and StartTask.
 pub const OVERRIDES: &[Refusal<TaskOverride>] = &[
     Refusal {
         field: "inferenceAcceleratorOverrides",
-        reason: "AWS has ended Elastic Inference",
+        reason: "AWS has discontinued Elastic Inference",
         given: |overrides| !overrides.inference_accelerator_overrides.is_empty(),
     },
     Refusal {
@@ -328,12 +336,12 @@ pub const OVERRIDES: &[Refusal<TaskOverride>] = &[
 pub const ACCOUNT_SETTING: &[Refusal<Setting>] = &[
     Refusal {
         field: "value: enabled, of awsvpcTrunking",
-        reason: "there are no network interfaces whose number could grow",
+        reason: "there is no network interface limit to raise",
         given: |setting| setting.name() == SettingName::AwsvpcTrunking && setting.value() != "disabled",
     },
     Refusal {
         field: "value: enabled, of fargateFIPSMode",
-        reason: "nothing here is validated for FIPS 140",
+        reason: "Drydock isn't validated for FIPS 140",
         given: |setting| setting.name() == SettingName::FargateFipsMode && setting.value() != "disabled",
     },
     Refusal {
@@ -351,7 +359,7 @@ pub const ACCOUNT_SETTING: &[Refusal<Setting>] = &[
 /// ListTasks.
 pub const LIST_TASKS: &[Refusal<ListTasksRequest>] = &[Refusal {
     field: "daemonName",
-    reason: "there are no daemons of managed instances",
+    reason: "Drydock has no Managed Instances daemons",
     given: |request| request.daemon_name.is_some(),
 }];
 

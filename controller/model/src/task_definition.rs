@@ -174,7 +174,7 @@ fn check_given_empty(request: &RegisterTaskDefinitionRequest) -> Result<(), AwsE
     let noted: BTreeSet<String> = again.map(|again| again.given_empty.into_iter().collect()).unwrap_or_default();
     match request.given_empty.iter().all(|note| noted.contains(note)) {
         true => Ok(()),
-        false => Err(AwsError::invalid_parameter("givenEmpty names something else than empty lists and maps.")),
+        false => Err(AwsError::invalid_parameter("givenEmpty may name only empty lists and maps.")),
     }
 }
 

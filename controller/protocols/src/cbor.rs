@@ -28,7 +28,7 @@ pub(crate) fn read(body: &[u8]) -> Result<Value, Malformed> {
     let header = reader.next()?;
     let document = reader.value(header, 0)?;
     if reader.decoder.offset() < body.len() {
-        return Err(malformed("There is more after the end of the CBOR document."));
+        return Err(malformed("The CBOR document has trailing data."));
     }
     if document.is_object() { Ok(document) } else { Err(malformed("The CBOR document isn't a structure.")) }
 }
@@ -44,7 +44,7 @@ impl Reader<'_> {
         if self.count > CBOR_VALUES_MAX {
             return Err(malformed(format!("The CBOR document has more than {CBOR_VALUES_MAX} values.")));
         }
-        self.decoder.pull().map_err(|_| malformed("The body isn't CBOR, or isn't whole."))
+        self.decoder.pull().map_err(|_| malformed("The body isn't CBOR, or is truncated."))
     }
 
     /// The next item of a list or a map; `None` at its end.
@@ -91,12 +91,12 @@ impl Reader<'_> {
             Header::Map(mut left) => {
                 let mut map = Map::new();
                 while let Some(header) = self.item(&mut left)? {
-                    let Header::Text(length) = header else { return Err(malformed("A member's name isn't a text.")) };
+                    let Header::Text(length) = header else { return Err(malformed("A field name isn't a string.")) };
                     let name = self.text(length)?;
                     let header = self.next()?;
                     let value = self.value(header, depth + 1)?;
                     if map.contains_key(&name) {
-                        return Err(malformed(format!("The member {name} comes twice.")));
+                        return Err(malformed(format!("The field {name} appears twice.")));
                     }
                     map.insert(name, value);
                 }
@@ -110,7 +110,7 @@ impl Reader<'_> {
 
     fn text(&mut self, length: Option<usize>) -> Result<String, Malformed> {
         let (mut whole, mut part) = (String::new(), [0; PART]);
-        let broken = |_| malformed("A text isn't whole, or isn't UTF-8.");
+        let broken = |_| malformed("A string is truncated or isn't UTF-8.");
         let mut segments = self.decoder.text(length);
         while let Some(mut segment) = segments.pull().map_err(broken)? {
             while let Some(read) = segment.pull(&mut part).map_err(broken)? {
@@ -122,7 +122,7 @@ impl Reader<'_> {
 
     fn bytes(&mut self, length: Option<usize>) -> Result<Vec<u8>, Malformed> {
         let (mut whole, mut part) = (Vec::new(), [0; PART]);
-        let broken = |_| malformed("A member of bytes isn't whole.");
+        let broken = |_| malformed("A byte string is truncated.");
         let mut segments = self.decoder.bytes(length);
         while let Some(mut segment) = segments.pull().map_err(broken)? {
             while let Some(read) = segment.pull(&mut part).map_err(broken)? {
@@ -204,7 +204,7 @@ impl Writer<'_> {
                 self.number(seconds)
             }
             (Type::Integer | Type::Float, Value::Number(number)) => self.number(number),
-            _ => Err(Unwritable(format!("{value} isn't what AWS's model says"))),
+            _ => Err(Unwritable(format!("{value} doesn't match AWS's model"))),
         }
     }
 

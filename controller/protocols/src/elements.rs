@@ -48,15 +48,15 @@ pub(crate) fn read(document: &[u8]) -> Result<Element, Malformed> {
         // A text is counted as an element is: it takes as much.
         if open.len() > XML_DEPTH_MAX + 1 || count > 2 * XML_ELEMENTS_MAX {
             return Err(malformed(format!(
-                "The XML has more than {XML_ELEMENTS_MAX} elements, or more than {XML_DEPTH_MAX} inside each other."
+                "The XML has more than {XML_ELEMENTS_MAX} elements, or more than {XML_DEPTH_MAX} levels of nesting."
             )));
         }
     }
-    let (Some(document), true) = (open.pop(), open.is_empty()) else { return Err(malformed("The XML isn't whole.")) };
+    let (Some(document), true) = (open.pop(), open.is_empty()) else { return Err(malformed("The XML is incomplete.")) };
     let mut elements = document.children.into_iter();
     match (elements.next(), elements.next()) {
         (Some(root), None) if document.text.trim().is_empty() => Ok(root),
-        _ => Err(malformed("The XML isn't one element.")),
+        _ => Err(malformed("The XML must have exactly one root element.")),
     }
 }
 
@@ -83,7 +83,7 @@ struct Reader<'a> {
 impl<'a> Reader<'a> {
     /// What is before `end`, which is passed, too.
     fn until(&mut self, end: &str) -> Result<&'a str, Malformed> {
-        let (before, after) = self.rest.split_once(end).ok_or_else(|| malformed("The XML isn't whole."))?;
+        let (before, after) = self.rest.split_once(end).ok_or_else(|| malformed("The XML is incomplete."))?;
         self.rest = after;
         Ok(before)
     }
@@ -105,7 +105,7 @@ impl<'a> Reader<'a> {
             return self.until("?>").map(|_| Piece::Nothing);
         }
         if self.rest.starts_with("<!") {
-            return Err(malformed("The XML has a document type, which AWS doesn't take."));
+            return Err(malformed("The XML has a document type, which AWS doesn't accept."));
         }
         if self.passes("</") {
             return self.until(">").map(|name| Piece::End(local(name.trim_end()).to_owned()));
@@ -162,7 +162,7 @@ fn resolved(text: &str) -> Result<String, Malformed> {
     out.push_str(&plain(parts.next().unwrap_or_default()));
     for part in parts {
         let (reference, after) =
-            part.split_once(';').ok_or_else(|| malformed("An & in the XML stands for nothing."))?;
+            part.split_once(';').ok_or_else(|| malformed("An & in the XML isn't a valid entity."))?;
         let number = |digits: &str, radix| u32::from_str_radix(digits, radix).ok().and_then(char::from_u32);
         let letter = match reference {
             "amp" => Some('&'),
@@ -177,7 +177,7 @@ fn resolved(text: &str) -> Result<String, Malformed> {
                 None => None,
             },
         };
-        out.push(letter.ok_or_else(|| malformed(format!("&{}; in the XML stands for nothing.", shown(reference))))?);
+        out.push(letter.ok_or_else(|| malformed(format!("&{}; in the XML isn't a valid entity.", shown(reference))))?);
         out.push_str(&plain(after));
     }
     Ok(out)
@@ -206,20 +206,20 @@ mod tests {
         let deep = "<a>".repeat(40);
         let many = format!("<a>{}</a>", "<b/>".repeat(200_001));
         for (document, part) in [
-            ("", "isn't one element"),
-            ("<a/><b/>", "isn't one element"),
-            ("a<b/>", "isn't one element"),
-            ("<a>", "isn't whole"),
-            ("<a", "isn't whole"),
+            ("", "one root element"),
+            ("<a/><b/>", "one root element"),
+            ("a<b/>", "one root element"),
+            ("<a>", "is incomplete"),
+            ("<a", "is incomplete"),
             ("<a b=c/>", "isn't quoted"),
-            ("<a b='c/>", "isn't whole"),
+            ("<a b='c/>", "is incomplete"),
             ("</a>", "isn't open"),
             ("<a></b>", "b is closed"),
             ("<a></a></a>", "isn't open"),
             ("< a/>", "no name"),
             ("<a>&b;</a>", "&b;"),
-            ("<a>&</a>", "stands for nothing"),
-            ("<a>&#1114112;</a>", "stands for nothing"),
+            ("<a>&</a>", "isn't a valid entity"),
+            ("<a>&#1114112;</a>", "isn't a valid entity"),
             ("<!DOCTYPE a [<!ENTITY b 'c'>]><a>&b;</a>", "document type"),
             (&deep, "more than"),
             (&many, "more than"),

@@ -85,7 +85,7 @@ fn tree(form: &[u8]) -> Result<Node, Malformed> {
             return Err(malformed(format!("The form has more than {FORM_PARTS_MAX} parameters.")));
         }
         if node.text.replace(value).is_some() {
-            return Err(malformed(format!("The parameter {name} comes twice.")));
+            return Err(malformed(format!("The parameter {name} appears twice.")));
         }
     }
     Ok(root)

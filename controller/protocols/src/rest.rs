@@ -197,7 +197,7 @@ fn value_of(model: &Model<'_>, of: &Type<'_>, named: &[&Element], name: &str) ->
             Value::Array(named.iter().map(|element| one(of, element)).collect::<Result<_, _>>()?)
         }
         _ if named.len() > 1 && !matches!(of, Type::Map { is_flat: true, .. }) => {
-            return Err(elements::malformed(format!("The element {name} comes twice.")));
+            return Err(elements::malformed(format!("The element {name} appears twice.")));
         }
         Type::List { item: Some(item), of } => {
             let items = first.children.iter().filter(|child| child.name == *item);
@@ -270,7 +270,7 @@ pub(crate) fn answer(model: &Model<'_>, operation: &str, document: &Value, is_xm
             }
             MemberLocation::Status => {
                 let status = value.as_u64().and_then(|status| u16::try_from(status).ok());
-                answer.status = status.ok_or_else(|| Unwritable(format!("{value} is no HTTP status")))?;
+                answer.status = status.ok_or_else(|| Unwritable(format!("{value} isn't an HTTP status")))?;
             }
             _ => {}
         }
@@ -304,7 +304,7 @@ fn header_of(of: &Type<'_>, value: &Value) -> Result<String, Unwritable> {
     match (of, value) {
         (Type::Time, Value::Number(seconds)) => {
             let time = seconds.as_f64().map(DateTime::from_secs_f64).and_then(|time| time.fmt(Format::HttpDate).ok());
-            time.ok_or_else(|| Unwritable(format!("{seconds} is no time")))
+            time.ok_or_else(|| Unwritable(format!("{seconds} isn't a valid time")))
         }
         (Type::List { of, .. }, Value::Array(items)) => {
             let items = items.iter().map(|item| header_of(of, item)).collect::<Result<Vec<_>, _>>()?;
@@ -408,7 +408,7 @@ LoadAnswer Kind=s@header:x-kind Owner=Owner@payload:TheOwner";
             (json, "/files/a?name=%ff", "", "SerializationException", "UTF-8"),
             (json, "/files/a", "{", "SerializationException", "EOF"),
             (json, "/files/a", "[]", "SerializationException", "isn't a structure"),
-            (xml, "/files/a", "{}", "MalformedXML", "isn't one element"),
+            (xml, "/files/a", "{}", "MalformedXML", "one root element"),
             (xml, "/files/a", "<a><Parts/><Parts/></a>", "MalformedXML", "Parts comes twice"),
             (xml, "/files/a", "<a><Parts><Part>x</Part></Parts></a>", "InvalidParameterValue", "an integer"),
             (xml, "/files/a", "<a><Map><entry><key>x</key></entry></Map></a>", "MalformedXML", "no value"),

@@ -164,7 +164,7 @@ impl Writer<'_> {
 }
 
 fn unlike(name: &str) -> Unwritable {
-    Unwritable(format!("the answer's {name} isn't what AWS's model says"))
+    Unwritable(format!("the response's {name} doesn't match AWS's model"))
 }
 
 /// To the millisecond, as documents have times.

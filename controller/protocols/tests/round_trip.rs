@@ -124,7 +124,7 @@ fn forms_that_are_wrong_are_refused() {
     let many: String = (0..100_001).map(|at| format!("a{at}&")).collect();
     for (form, exception, part) in [
         ("MaxResults=five", "InvalidParameterValue", "Value (five) for parameter MaxResults is invalid."),
-        ("MaxResults=1&MaxResults=2", "MalformedQueryString", "comes twice"),
+        ("MaxResults=1&MaxResults=2", "MalformedQueryString", "appears twice"),
         ("MaxResults.1=1", "InvalidParameterValue", "without parts"),
         ("DryRun=maybe", "InvalidParameterValue", "true or false"),
         ("VpcId=a", "InvalidParameterValue", "parts"),
@@ -209,17 +209,17 @@ fn cbor_that_is_wrong_is_refused() {
     for (body, part) in [
         (&b"{}"[..], "isn't"),
         (&[0x80], "isn't a structure"),
-        (&[0xa0, 0xa0], "more after the end"),
-        (&[0xa1, 0x01, 0x01], "isn't a text"),
-        (&[0xa2, 0x61, b'a', 0x01, 0x61, b'a', 0x01], "comes twice"),
+        (&[0xa0, 0xa0], "trailing data"),
+        (&[0xa1, 0x01, 0x01], "isn't a string"),
+        (&[0xa2, 0x61, b'a', 0x01, 0x61, b'a', 0x01], "appears twice"),
         (&[0xa1, 0x61, b'a', 0xc0, 0x01], "AWS doesn't use"),
         (&[0xa1, 0x61, b'a', 0xc1, 0x61, b'a'], "a number of seconds"),
         (&[0xa1, 0x61, b'a', 0xf9, 0x7e, 0x00], "out of range"),
         (&[0xa1, 0x61, b'a', 0x3b, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff], "out of range"),
         (&[0xa1, 0x61, 0xff, 0x01], "UTF-8"),
         // Lengths that nothing follows.
-        (&[0xbb, 0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff], "isn't whole"),
-        (&[0xa1, 0x7b, 0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff], "isn't whole"),
+        (&[0xbb, 0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff], "is truncated"),
+        (&[0xa1, 0x7b, 0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff], "is truncated"),
         (&deep, "more than 32 deep"),
         (&many, "more than 100000 values"),
     ] {

@@ -125,7 +125,8 @@ impl AgentControl for AgentApi {
             };
             // Not the end of the log: the agent went away in the middle of it.
             let Ok(Some(chunk)) = chunk else {
-                let _ = feed.send(Err(Status::unavailable("the agent that sent the logs went away; ask again"))).await;
+                let _ =
+                    feed.send(Err(Status::unavailable("the agent that sent the logs disconnected; try again"))).await;
                 return Err(Status::cancelled("the last chunk didn't come"));
             };
             next = chunk;

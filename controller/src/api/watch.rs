@@ -86,7 +86,7 @@ impl Watcher {
                 Next::Events(entries) => self.take(&entries),
                 Next::Gone(_) if self.began => {
                     return Some(Err(Status::aborted(format!(
-                        "this watcher is too slow: what came after entry {} is no longer kept; watch again from there",
+                        "this watcher is too slow: the events after entry {} are no longer kept; watch again from there",
                         self.after
                     ))));
                 }

@@ -104,7 +104,7 @@ impl Failure {
     /// The other cloud has the request, and no whole answer came: nobody knows what became of it.
     pub(super) fn broken_off(url: &str, why: &str) -> Self {
         let text = format!(
-            "{url}, which --fallback-endpoint names for services that Drydock doesn't have, gave no answer: {why}"
+            "{url}, which --fallback-endpoint names for services that Drydock doesn't have, didn't respond: {why}"
         );
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, ExceptionName::Server.as_str(), text)
     }
@@ -139,7 +139,7 @@ impl Failure {
 
     /// A defect of ours.
     pub(super) fn internal(message: String) -> Self {
-        tracing::error!(message, "an answer can't be written");
+        tracing::error!(message, "the response can't be encoded");
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, ExceptionName::Server.as_str(), message)
     }
 

@@ -175,7 +175,7 @@ impl Profile {
 
     /// A further line of the setting read last.
     fn goes_on(&self) -> Result<(), String> {
-        if self.of_key { Err("a key goes over more than one line".to_owned()) } else { Ok(()) }
+        if self.of_key { Err("a key spans more than one line".to_owned()) } else { Ok(()) }
     }
 
     fn key(self) -> Result<Option<(String, Key)>, String> {

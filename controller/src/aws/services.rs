@@ -184,7 +184,7 @@ impl Service {
         if self.is_ecs() {
             return match unsupported(&asked.name) {
                 Some((name, what)) => {
-                    AwsError::unsupported(format!("{name} isn't supported: Drydock has no part in {what}.")).into()
+                    AwsError::unsupported(format!("{name} isn't supported: Drydock doesn't implement {what}.")).into()
                 }
                 None => Failure::unknown_operation(),
             };

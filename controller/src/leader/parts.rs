@@ -180,7 +180,7 @@ impl Part for PartContext<Reconciling> {
             tracing::warn!(
                 off,
                 to,
-                "the state's time isn't that of the clocks: it is set, and what waits goes on waiting"
+                "the state's time differs from the clocks: correcting it, while pending timers keep waiting"
             );
         }
         if let Some(stepped) = self.part.reconciler.take_stepped() {

@@ -90,8 +90,9 @@ async fn decide(core: &Core, action: &Next, caller: &Caller, stamp: &Stamp) -> R
         Next::Call { service, operation, request } => Some(Request::by_name(&ALL, service, operation, request)?),
         Next::Idle | Next::At(_) => None,
     };
-    let request =
-        request.filter(Request::is_write).ok_or_else(|| AwsError::client("A timer can only call a write."))?;
+    let request = request
+        .filter(Request::is_write)
+        .ok_or_else(|| AwsError::client("A timer can only call a write operation."))?;
     crate::write::check(&request, &caller.scope)?;
     if let Request::Logs(request) = &request
         && let Some(result) = core.log_events(request, caller).await

@@ -45,7 +45,7 @@ impl PeerService {
             return refuse(format!("controller {} listens here, not {}", us.id, hello.to));
         }
         let Some(marker) = from_hex(&hello.storage_marker) else {
-            return refuse(format!("controller {} tells no storage marker", hello.from));
+            return refuse(format!("controller {} reports no storage marker", hello.from));
         };
         let (tell, told) = oneshot::channel();
         self.handle.check_peer(hello.from, marker, move |same| {

@@ -168,7 +168,9 @@ fn task_wait_line(wait: &TaskWait, now: Option<&Timestamp>) -> String {
             Leaver::Unspecified => "Its service is going to replace it.".to_owned(),
         },
         TaskWaitKind::Disconnected => match left {
-            Some(left) => format!("Its agent isn't connected; given up in {left} unless it comes back."),
+            Some(left) => format!(
+                "Its agent isn't connected; the task will be considered lost in {left} unless the agent reconnects."
+            ),
             None => "Its agent isn't connected; left as it is until it comes back.".to_owned(),
         },
         TaskWaitKind::Stop => format!("It is stopping{}.", by("declared STOPPED")),

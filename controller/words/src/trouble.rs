@@ -30,7 +30,7 @@ pub fn of(answer: &ExplainServiceResponse) -> Option<String> {
     let unplaced = answer.waits.iter().find_map(|wait| Some((wait.tasks(), wait.placement.as_ref()?)));
     let unhealthy = answer.unwell_targets.iter().find(|targets| targets.state == "unhealthy");
     let (what, why) = if let Some((count, placement)) = unplaced {
-        (format!("has no place for {}", tasks(count)), placement_lines(placement).into_iter().next()?)
+        (format!("can't place {}", tasks(count)), placement_lines(placement).into_iter().next()?)
     } else if let Some(ill) = ill {
         ("can't start its tasks".to_owned(), dependency_lines(ill, None, now).into_iter().nth(1)?)
     } else if let Some(failure) = failure {

@@ -146,7 +146,7 @@ pub fn dependency_lines(of: &Dependency, given_up: Option<&Timestamp>, now: Opti
         // Most come to it soon.
         None if !is_ill => None,
         None => {
-            let left = given_up.map(|at| format!("; the task is given up in {}", until(now, at))).unwrap_or_default();
+            let left = given_up.map(|at| format!("; the task times out in {}", until(now, at))).unwrap_or_default();
             Some(format!("A startTimeout of {other} would end that{left}."))
         }
     });

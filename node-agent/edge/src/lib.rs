@@ -118,7 +118,10 @@ async fn first_table(news: &mut mpsc::Receiver<News>, kept: &Kept) -> Option<New
     match kept.read() {
         Ok(table) => {
             let table = table?;
-            tracing::info!(number = table.number, "no controller answers yet: the table of the last run is served");
+            tracing::info!(
+                number = table.number,
+                "no controller responds yet: serving the routing table of the last run"
+            );
             Some(News::Table(Box::new(table)))
         }
         Err(error) => {

@@ -63,7 +63,7 @@ pub(crate) enum Failed {
     Unreachable,
     #[error("no connection to the target stood in time")]
     Unconnected,
-    #[error("the target closed the connection, or what it said is no answer")]
+    #[error("the target closed the connection, or sent an invalid response")]
     Broken,
     #[error("the target was silent for too long")]
     Silent,

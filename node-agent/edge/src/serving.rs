@@ -151,7 +151,7 @@ impl Serving {
         let before = self.edge.routes.load_full();
         let routes = Arc::new(Routes::compile(&self.table, &self.site, &before, &mut Link::default));
         for fault in routes.faults.iter().filter(|fault| !before.faults.contains(fault)) {
-            tracing::warn!(fault, "a part of the table can't be obeyed");
+            tracing::warn!(fault, "part of the routing table can't be applied");
         }
         self.edge.routes.store(Arc::clone(&routes));
         self.edge.waiting_room.switch_to(&routes, || self.ports.update(&routes));

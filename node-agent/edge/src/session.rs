@@ -61,7 +61,7 @@ pub(crate) async fn run(
             if silent > PAUSE_MAX && said.is_none_or(|said| said.elapsed() >= SILENCE_SAID_EVERY) {
                 said = Some(Instant::now());
                 let seconds = silent.as_secs();
-                tracing::warn!(seconds, last = %address, why, "no controller answers: the last table goes on");
+                tracing::warn!(seconds, last = %address, why, "no controller responds: keeping the last routing table");
             }
         }
         let half = pause / 2;

@@ -232,7 +232,7 @@ impl Endpoint {
             tracing::debug!(%error, container = id, "169.254.170.2 isn't served");
             return;
         }
-        let text = "169.254.170.2 can't be served to containers (it takes the network helper, or root on Docker's own machine): they run without their metadata, credentials and task protection";
+        let text = "169.254.170.2 can't be served to containers (this needs the network helper, or root on Docker's own machine): they run without their metadata, credentials and task protection";
         tracing::warn!(%error, container = id, "{text}");
     }
 

@@ -44,7 +44,7 @@ pub fn check(scenario: &Scenario, materials: &Materials) -> Vec<Fault> {
     if scenario.instances.is_empty() && scenario.services.is_empty() {
         return vec![Fault::at(
             "",
-            "there are neither instances nor services: say them, or take a live cluster's (--from-cluster)",
+            "there are neither instances nor services: define them, or load them from a live cluster (--from-cluster)",
         )];
     }
     let mut check = Check { scenario, faults: Vec::new(), services: BTreeSet::new(), end: scenario.until };
@@ -101,18 +101,18 @@ impl<'a> Check<'a> {
             self.fault("until", "a rehearsal lasts from 1s to 168h");
         }
         if !matches!(scenario.controllers, None | Some(1 | 3 | 5)) {
-            self.fault("controllers", "there are 1, 3 or 5");
+            self.fault("controllers", "must be 1, 3 or 5");
         }
         if scenario.instances.is_empty() {
-            self.fault("instances", "there must be one at least");
+            self.fault("instances", "at least one is required");
         }
         if scenario.services.is_empty() {
-            self.fault("services", "there must be one at least");
+            self.fault("services", "at least one is required");
         }
         if self.scenario.groups().map(|group| u64::from(group.count.unwrap_or(1))).sum::<u64>()
             > u64::from(INSTANCES_MAX)
         {
-            self.fault("instances", format!("there are more than {INSTANCES_MAX}, those that join later included"));
+            self.fault("instances", format!("there are more than {INSTANCES_MAX}, including those that join later"));
         }
     }
 
@@ -128,13 +128,13 @@ impl<'a> Check<'a> {
         let (cpu, memory) = room(group);
         if cpu == 0 || memory == 0 {
             let what = match &group.instance_type {
-                Some(name) => format!("the type {name} isn't known here: say cpu and memory_mib, and price_an_hour"),
-                None => "say type, or cpu and memory_mib".to_owned(),
+                Some(name) => format!("the type {name} is unknown: specify cpu, memory_mib and price_an_hour"),
+                None => "specify type, or cpu and memory_mib".to_owned(),
             };
             self.fault(path, what);
         }
         if group.count == Some(0) {
-            self.fault(format!("{path}.count"), "there must be one at least");
+            self.fault(format!("{path}.count"), "at least one is required");
         }
         if let Some(name) = group.attributes.keys().find(|name| name.starts_with("ecs.") && *name != ARCHITECTURE) {
             self.fault(
@@ -143,11 +143,11 @@ impl<'a> Check<'a> {
             );
         }
         if group.spot && group.serves == Some(Serves::Fargate) {
-            let instead = "hosts of Fargate's get no notice: interrupt_tasks gives one to tasks on Fargate Spot";
+            let instead = "Fargate hosts get no interruption notice: use interrupt_tasks for tasks on Fargate Spot";
             self.fault(format!("{path}.spot"), instead);
         }
         if group.zone.is_empty() {
-            self.fault(format!("{path}.zone"), "a zone has a name");
+            self.fault(format!("{path}.zone"), "a zone needs a name");
         }
     }
 
@@ -156,11 +156,11 @@ impl<'a> Check<'a> {
             if let (Some(healthy), Some(unhealthy)) = (image.healthy_after, image.unhealthy_after)
                 && unhealthy.0 < healthy.1
             {
-                let never = "it can be earlier than healthy_after: leave that out where the container never is healthy";
+                let never = "this time could come before healthy_after: omit healthy_after if the container never becomes healthy";
                 self.fault(format!("images[{at}].unhealthy_after"), never);
             }
             if image.healthy_after.is_some() && image.ready_after.is_some() {
-                self.fault(format!("images[{at}].ready_after"), "say ready_after or healthy_after, and not both");
+                self.fault(format!("images[{at}].ready_after"), "specify either ready_after or healthy_after");
             }
             if let Err(bad) = Knobs::check(&[image.stage()]) {
                 self.fault(format!("images[{at}]"), bad.to_string());
@@ -172,7 +172,7 @@ impl<'a> Check<'a> {
         for (at, service) in self.scenario.services.iter().enumerate() {
             let path = format!("services[{at}]");
             if service.file.is_some() && service.request.is_some() {
-                self.fault(format!("{path}.request"), "say file or request, and not both");
+                self.fault(format!("{path}.request"), "specify either file or request");
             }
             let mut request = request_of(service, materials);
             request.task_definition = Some(service.task_definition.clone());
@@ -185,11 +185,11 @@ impl<'a> Check<'a> {
             if on_fargate(&request)
                 && !self.scenario.groups().any(|group| matches!(group.serves, Some(Serves::Fargate | Serves::Both)))
             {
-                let lacks = "a service on Fargate needs hosts: instances that say `serves: FARGATE` or `serves: BOTH`";
+                let lacks = "a service on Fargate needs hosts: add instances with `serves: FARGATE` or `serves: BOTH`";
                 self.fault(request_path(&path, service), lacks);
             }
             match request.service_name {
-                None => self.fault(&path, "a service has a name, here or in its request"),
+                None => self.fault(&path, "a service needs a name, here or in its request"),
                 Some(name) => {
                     if !self.services.insert(name.clone()) {
                         self.fault(&path, format!("another service is called {name}, too"));
@@ -229,7 +229,7 @@ impl<'a> Check<'a> {
             let all = format!("{tasks} tasks are started in all, most of them here");
             self.fault(
                 place,
-                format!("{all}: that takes about {memory_mib} MiB, and {MEMORY_MIB_MAX} MiB are the most"),
+                format!("{all}: that takes about {memory_mib} MiB, but the limit is {MEMORY_MIB_MAX} MiB"),
             );
         }
     }
@@ -245,7 +245,7 @@ impl<'a> Check<'a> {
             if requests.a_second.is_none() && !scenario.load.iter().any(|load| load.service == requests.service) {
                 self.fault(
                     &path,
-                    format!("{} has no load that says how many there are: say a_second", requests.service),
+                    format!("{} has no load that sets the request rate: specify a_second", requests.service),
                 );
             }
             if requests.a_second.is_some_and(|count| count > REQUESTS_MAX) {
@@ -255,7 +255,7 @@ impl<'a> Check<'a> {
         for (at, _) in
             scenario.images.iter().enumerate().filter(|(_, image)| image.errors.is_some_and(|errors| errors > 100))
         {
-            self.fault(format!("images[{at}].errors"), "a percentage is 100 at most");
+            self.fault(format!("images[{at}].errors"), "a percentage can't exceed 100");
         }
     }
 
@@ -269,22 +269,22 @@ impl<'a> Check<'a> {
             let path = format!("load[{at}]");
             self.service(&path, &load.service);
             if load.a_task_takes == 0 {
-                self.fault(format!("{path}.a_task_takes"), "a task takes something");
+                self.fault(format!("{path}.a_task_takes"), "must be greater than 0");
             }
             if !(load.least..=TASKS_MAX).contains(&load.most.unwrap_or(0)) {
                 self.fault(format!("{path}.most"), format!("least ≤ most ≤ {TASKS_MAX}"));
             }
             if load.every.is_some_and(|every| every.0 < 1_000) {
-                self.fault(format!("{path}.every"), "a second at least");
+                self.fault(format!("{path}.every"), "must be at least 1s");
             }
             if load.most.is_none() && load.points.iter().any(|point| point.load > REQUESTS_MAX) {
-                self.fault(format!("{path}.points"), format!("a load is {REQUESTS_MAX} requests a second at most"));
+                self.fault(format!("{path}.points"), format!("a load can't exceed {REQUESTS_MAX} requests per second"));
             }
             if load.points.is_empty() {
-                self.fault(format!("{path}.points"), "there must be one at least");
+                self.fault(format!("{path}.points"), "at least one is required");
             }
             if load.points.iter().zip(load.points.iter().skip(1)).any(|(a, b)| a.at >= b.at) {
-                self.fault(format!("{path}.points"), "each is later than the one before");
+                self.fault(format!("{path}.points"), "each point must be later than the previous one");
             }
         }
     }
@@ -297,7 +297,7 @@ impl<'a> Check<'a> {
 
     fn moment(&mut self, path: &str, at: Option<Span>) {
         if at.is_some_and(|at| at > self.end) {
-            self.fault(path, format!("the rehearsal is over at {}", self.end));
+            self.fault(path, format!("the rehearsal ends at {}", self.end));
         }
     }
 
@@ -325,18 +325,18 @@ impl<'a> Check<'a> {
         let said =
             which.iter().filter(|(_, which)| which.is_some()).count() + others.iter().filter(|said| **said).count();
         if said != 1 {
-            self.fault(path, format!("an event is exactly one thing, such as deploy, scale or lose; here are {said}"));
+            self.fault(path, format!("an event needs exactly one action, such as deploy, scale or lose; found {said}"));
         }
         for (name, which) in which.into_iter().filter_map(|(name, which)| Some((name, which.as_ref()?))) {
             self.which(&format!("{path}.{name}"), which);
             if which.agent_only && name != "lose" {
-                self.fault(format!("{path}.{name}.agent_only"), "only lose takes it");
+                self.fault(format!("{path}.{name}.agent_only"), "this field is valid only for lose");
             }
         }
         if let Some(deploy) = &event.deploy {
             self.service(&format!("{path}.deploy"), &deploy.service);
             if deploy.task_definition.is_none() && deploy.request.is_none() {
-                self.fault(format!("{path}.deploy"), "say task_definition, or request, or both");
+                self.fault(format!("{path}.deploy"), "specify task_definition, request or both");
             }
             let mut request = deploy.request.clone().unwrap_or_default();
             request.service = Some(deploy.service.clone());
@@ -354,7 +354,7 @@ impl<'a> Check<'a> {
             let which = Which { zone: reclaim.zone.clone(), group: reclaim.group.clone(), ..Which::default() };
             self.named(&format!("{path}.reclaim_spot"), &which);
             if !self.scenario.groups().any(|group| group.spot) {
-                self.fault(format!("{path}.reclaim_spot"), "no instances are spot: true");
+                self.fault(format!("{path}.reclaim_spot"), "no instances have spot: true");
             }
         }
         if let Some(interrupt) = &event.interrupt_tasks {
@@ -370,7 +370,7 @@ impl<'a> Check<'a> {
 
     fn which(&mut self, path: &str, which: &Which) {
         if which.instance.is_none() && which.group.is_none() && which.zone.is_none() {
-            self.fault(path, "say which: instance, group or zone");
+            self.fault(path, "specify instance, group or zone");
         }
         self.named(path, which);
     }
@@ -415,7 +415,7 @@ impl<'a> Check<'a> {
         if said != 1 {
             self.fault(
                 path,
-                format!("an expectation is exactly one thing, such as deployment or steady; here are {said}"),
+                format!("an expectation needs exactly one condition, such as deployment or steady; found {said}"),
             );
         }
         if let Some(of) = &expected.deployment {
@@ -423,11 +423,11 @@ impl<'a> Check<'a> {
             self.service(&path, &of.service);
             self.moment(&format!("{path}.by"), of.by);
             if of.rollout_state.is_none() && of.status.is_none() {
-                self.fault(&path, "say rollout_state, or status, or both");
+                self.fault(&path, "specify rollout_state, status or both");
             }
             let known: Vec<&str> = ServiceDeploymentStatus::ALL.iter().map(|status| status.as_str()).collect();
             if let Some(status) = of.status.as_ref().filter(|status| !known.contains(&status.as_str())) {
-                self.fault(format!("{path}.status"), format!("{status} is none of {}", known.join(", ")));
+                self.fault(format!("{path}.status"), format!("{status} isn't one of {}", known.join(", ")));
             }
         }
         let counts = [
@@ -451,7 +451,7 @@ impl<'a> Check<'a> {
             let path = format!("{path}.requests_failed_at_most");
             self.service(&path, &of.service);
             if !self.scenario.requests.iter().any(|requests| requests.service == of.service) {
-                self.fault(path, format!("nobody sends requests to {}: say requests", of.service));
+                self.fault(path, format!("no requests are sent to {}: specify requests", of.service));
             }
         }
         if let Some(of) = &expected.no_task_on {
@@ -468,7 +468,7 @@ impl<'a> Check<'a> {
             self.moment(&format!("{path}.{name}.after"), of.after);
             self.moment(&format!("{path}.{name}.by"), of.by);
             if of.after.zip(of.by).is_some_and(|(after, by)| after > by) {
-                self.fault(format!("{path}.{name}.by"), "it is before after");
+                self.fault(format!("{path}.{name}.by"), "must not precede `after`");
             }
         }
     }
@@ -482,7 +482,7 @@ impl<'a> Check<'a> {
         self.moment(&format!("{path}.from"), from);
         self.moment(&format!("{path}.until"), until);
         if from.zip(until).is_some_and(|(from, until)| from > until) {
-            self.fault(format!("{path}.until"), "it is before from");
+            self.fault(format!("{path}.until"), "must not precede `from`");
         }
     }
 }

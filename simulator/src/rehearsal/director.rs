@@ -342,7 +342,7 @@ impl<'a> Director<'a> {
         let request = self.materials.definitions.get(file).cloned().ok_or_else(|| format!("{file} isn't read"))?;
         let outcome = self.ask(Command::RegisterTaskDefinition(Box::new(request)));
         let Outcome::Definition(row) = outcome.map_err(|why| format!("{file}: {why}"))? else {
-            return Err(format!("{file}: another answer came than RegisterTaskDefinition's"));
+            return Err(format!("{file}: unexpected response to RegisterTaskDefinition"));
         };
         let name = row.key.to_string();
         self.registered.insert(file.to_owned(), name.clone());
@@ -361,7 +361,7 @@ impl<'a> Director<'a> {
             if let Act::Event(number) = &act
                 && late.0 >= LATE_MS
             {
-                self.tell(None, format!("events[{number}] comes {late} late: what was asked before had no answer yet"));
+                self.tell(None, format!("events[{number}] comes {late} late: the previous request was still pending"));
             }
             self.place = "events".to_owned();
             match act {

@@ -90,7 +90,7 @@ impl Ending {
         let marked = |one: &Summary| {
             let marks = [
                 (one.breaker_after.is_some(), "the circuit breaker trips"),
-                (one.unplaced, "a task finds no place"),
+                (one.unplaced, "a task can't be placed"),
                 (one.rebalanced, "zones are rebalanced"),
             ];
             let marks = marks.into_iter().filter(|(is, _)| *is).map(|(_, mark)| mark.to_owned());

@@ -15,24 +15,24 @@ pub(crate) fn notes(scenario: &Scenario, materials: &Materials) -> Vec<String> {
     let mut notes = materials.notes.clone();
     let subnets = named_subnets(scenario, materials);
     for id in scenario.subnets.keys().filter(|id| !subnets.contains(*id)) {
-        notes.push(format!("subnets.{id} changes nothing: no service names it"));
+        notes.push(format!("subnets.{id} has no effect: no service refers to it"));
     }
     let named = named_target_groups(scenario, materials);
     for arn in scenario.target_groups.keys().filter(|arn| !named.contains(*arn)) {
-        notes.push(format!("target_groups.{arn} changes nothing: no service names it"));
+        notes.push(format!("target_groups.{arn} has no effect: no service refers to it"));
     }
     let groups = || scenario.groups().filter(|group| group.serves != Some(Serves::Fargate));
     let types: BTreeSet<&String> = groups().filter_map(|group| group.instance_type.as_ref()).collect();
     for name in scenario.prices.keys().filter(|name| !types.contains(name)) {
-        notes.push(format!("prices.{name} changes nothing: no instance has this type"));
+        notes.push(format!("prices.{name} has no effect: no instance has this type"));
     }
     let unknown = groups().filter(|group| price(group, &scenario.prices).is_none());
     let unknown: BTreeSet<&String> = unknown.filter_map(|group| group.instance_type.as_ref()).collect();
     for name in unknown {
-        notes.push(format!("nothing says what an instance of type {name} costs: it counts as $0.00 (prices)"));
+        notes.push(format!("the instance type {name} has no price: it counts as $0.00 (prices)"));
     }
     for (at, image) in scenario.images.iter().enumerate().filter(|(_, image)| !materials.have(image)) {
-        notes.push(format!("images[{at}] changes nothing: no container has the image {}", image.image));
+        notes.push(format!("images[{at}] has no effect: no container has the image {}", image.image));
     }
     for (at, _) in scenario.images.iter().enumerate().filter(|(_, image)| is_between_checks(image, materials)) {
         notes.push(format!(

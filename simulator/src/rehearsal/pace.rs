@@ -75,14 +75,14 @@ fn settings(memory: &Memory, lives: &[Life<'_>], scenario: &mut Scenario) -> Vec
     let of_ecs = Settings::default().healthy_after_ms;
     let seen = memory.healthy_unchecked(lives).map(|ms| ms / SETTING_STEP_MS * SETTING_STEP_MS);
     let Some(seen) = seen.filter(|seen| *seen + SETTING_STEP_MS < of_ecs) else {
-        return vec!["the cluster doesn't tell its settings: ECS's own waits are assumed".to_owned()];
+        return vec!["the cluster doesn't report its settings: assuming ECS's default delays".to_owned()];
     };
     // With shortened periods, a policy would see a twentieth of the requests.
     let fast = seen == of_ecs / FAST_DIVISOR && !scenario.is_monitored();
     (scenario.settings.healthy_after, scenario.settings.fast) = (Some(Span(seen)), fast);
     let (time, others) = (exactly(seen).in_words(), if fast { "those of --fast" } else { "ECS's own" });
     vec![format!(
-        "tasks without a check count as healthy after {time} here; the other waits are assumed to be {others}"
+        "tasks without a check count as healthy after {time} here; the other delays are assumed to be {others}"
     )]
 }
 
@@ -231,22 +231,22 @@ impl<'a> Lesson<'a> {
             self.health();
         }
         let (stop, timeout) = (self.stage(Life::stop), exactly(stop_timeout_ms(self.play.main)));
-        let unknown = format!("how long it takes to stop (its stopTimeout, {}, is assumed)", timeout.in_words());
+        let unknown = format!("stop time (assuming its stopTimeout, {})", timeout.in_words());
         self.main.stop = self.tell(stop, "stops in", &unknown).or(Some(timeout));
     }
 
     fn start(&mut self, lives: &[Life<'_>]) {
-        let unknown = "how long it takes to start (no time is assumed)";
+        let unknown = "start time (assuming 0 s)";
         let awaited = awaited(self.play.definition);
         if awaited.is_empty() {
             let pull = self.stage(|life| life.first_pull);
-            self.main.pull = self.tell(pull, "is pulled in", "how long a pull takes (no time is assumed)");
+            self.main.pull = self.tell(pull, "is pulled in", "pull time (assuming 0 s)");
             let start = self.stage(|life| Some(life.provisioning() + life.start_alone(lives)?));
             self.main.start = self.tell(start, "starts in", unknown);
             return;
         }
         let start = self.stage(Life::start);
-        let mut wait = self.tell(start, "is pulled and starts, with what it waits for, in", unknown);
+        let mut wait = self.tell(start, "is pulled and starts, including its dependencies, in", unknown);
         for (container, for_health) in awaited {
             let (entry, time) = (self.play.entry(container), wait.take().or(Some(exactly(0))));
             self.others.push(if for_health {
@@ -262,7 +262,7 @@ impl<'a> Lesson<'a> {
         if own.is_none() && target.is_none() {
             return;
         }
-        let unknown = "when it is healthy (at its first check is assumed)";
+        let unknown = "time to become healthy (assuming the first check passes)";
         let same_check = |life: &Life<'_>| {
             life.healthy(false).filter(|_| interval(life.main) == own).map(|time| in_time(life.main, time))
         };
@@ -280,7 +280,7 @@ impl<'a> Lesson<'a> {
         let (image, family) = (self.play.main.image(), self.play.definition.family());
         let unknown = self.unknown.join("; ");
         if self.known.is_empty() {
-            return vec![format!("nothing is known of {image} in {family}: {unknown}")];
+            return vec![format!("no measurements for {image} in {family}: {unknown}")];
         }
         let others: BTreeSet<&str> = self.sources.values().copied().filter(|other| *other != image).collect();
         let others = Vec::from_iter(others).join(", ");
@@ -290,13 +290,13 @@ impl<'a> Lesson<'a> {
         let known = match (has_run, others.is_empty()) {
             (true, true) => format!("{image} in {family} {known} ({tasks})"),
             (true, false) => format!("{image} in {family} {known} ({tasks}, some of {others})"),
-            (false, _) => format!("{image} in {family} takes the times of {others}: it {known} ({tasks})"),
+            (false, _) => format!("{image} in {family} uses the timings of {others}: it {known} ({tasks})"),
         };
         let is_new = !self.alike.iter().any(|life| self.play.is_of(life.definition));
         let works =
-            is_new.then(|| "whether it works, for no task has run like this (that it does is assumed)".to_owned());
+            is_new.then(|| "whether it works (assuming so; no task has run with this configuration)".to_owned());
         let unknown = works.into_iter().chain(self.unknown.clone()).collect::<Vec<_>>().join("; ");
-        let unknown = (!unknown.is_empty()).then(|| format!("not known of {image} in {family}: {unknown}"));
+        let unknown = (!unknown.is_empty()).then(|| format!("unknown for {image} in {family}: {unknown}"));
         [known].into_iter().chain(unknown).collect()
     }
 }

@@ -145,7 +145,7 @@ macro_rules! read_from_text {
 read_from_text! {
     Span, "a time, such as 250ms, 90s or 1h30m, of 720h at most";
     SpanRange, "a time, such as 90s, or a range of two, such as 2s-4s";
-    Dollars, "an amount, such as $0.0416, with nine places and a million dollars at most";
+    Dollars, "an amount, such as $0.0416, with at most nine decimal places, up to a million dollars";
 }
 
 /// Milliseconds.

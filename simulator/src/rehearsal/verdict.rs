@@ -185,7 +185,7 @@ impl Track {
         match (self.broken, worst) {
             (Some(broken), worst) => (false, format!("{broken}; {}", worst.unwrap_or_default())),
             (None, Some(worst)) => (true, worst),
-            (None, None) => (false, "that time never came".to_owned()),
+            (None, None) => (false, "that time was never reached".to_owned()),
         }
     }
 }
@@ -219,7 +219,7 @@ fn verdict(place: usize, expected: &Expectation, track: Track, record: &Record) 
     } else if let Some(of) = &expected.healthy_never_below_minimum {
         let window = window(of.from, of.until);
         (
-            format!("{} never has fewer healthy than minimumHealthyPercent asks for{window}", of.service),
+            format!("{} never has fewer healthy tasks than minimumHealthyPercent requires{window}", of.service),
             track.bounded("lowest"),
         )
     } else if let Some(of) = &expected.steady {
@@ -240,7 +240,7 @@ fn verdict(place: usize, expected: &Expectation, track: Track, record: &Record) 
     } else if let Some(of) = &expected.no_event {
         (format!("no event says {:?}{}", of.text, window(of.after, of.by)), event(&track, false))
     } else {
-        ("nothing".to_owned(), (false, "an expectation must say what is expected".to_owned()))
+        ("nothing".to_owned(), (false, "an expectation must have a condition".to_owned()))
     };
     Verdict { place: format!("expect[{place}]"), expected, held, seen }
 }

@@ -203,7 +203,7 @@ async fn a_port_on_which_nothing_answers_is_named() -> Result<()> {
     let project = Project::new(&json!({ "drydock.sim/healthy-after-ms": "600000" }))?;
     let ran = Run::of(&mut project.ci(&["--get", "shop_web:8080/health=200"]))?;
     ensure!(ran.code == FAILED, "{ran:?}");
-    holds(&project.read("junit.xml")?, &["<failure message=\"container app gave no HTTP answer on port 8080: "])
+    holds(&project.read("junit.xml")?, &["<failure message=\"container app sent no HTTP response on port 8080: "])
 }
 
 /// To ECS, a task behind a load balancer is healthy from its first answer on.

@@ -158,8 +158,8 @@ async fn up_and_controllers_are_told_by_flags() -> Result<()> {
     let table = [
         ("up --data-dir data --require-signature wrong", "wrong:2: a setting is written NAME = VALUE"),
         ("up --data-dir data --require-signature nowhere", "the file of keys nowhere: "),
-        ("controller --name a --data-dir data --require-signature keys", "give --aws-listen, too"),
-        ("controller --name a --data-dir data --aws-throttling", "give --aws-listen, too"),
+        ("controller --name a --data-dir data --require-signature keys", "add --aws-listen"),
+        ("controller --name a --data-dir data --aws-throttling", "add --aws-listen"),
     ];
     for (arguments, part) in table {
         let ran = Run::of(&mut drydock(home, arguments))?;

@@ -124,7 +124,8 @@ async fn a_deployment_says_what_it_waits_for_and_a_lost_agent_is_told() -> Resul
     says(&cluster, &["service", "explain", "slow"], &parts).await?;
     let ran = cluster.command(&["task", "run", "slow"])?;
     assert!(ran.stderr.contains("ruled out by AGENT (the agent isn't connected)"), "{}", ran.stderr);
-    says(&cluster, &["task", "explain", &task], &["Its agent isn't connected; given up in "]).await?;
+    says(&cluster, &["task", "explain", &task], &["Its agent isn't connected; the task will be considered lost in "])
+        .await?;
     cluster.finish().await
 }
 

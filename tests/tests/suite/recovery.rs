@@ -82,7 +82,7 @@ async fn one_of_three_disks_is_enough_to_go_on() -> Result<()> {
     assert!(asked.code == 1 && asked.stderr.contains("nothing is done yet"), "{asked:?}");
     let others = lost.iter().all(|at| asked.stdout.contains(&cluster.controllers[*at].name));
     assert!(others && asked.stdout.contains("the last write in it is of 20"), "{asked:?}");
-    assert!(asked.stdout.contains("nobody can tell"), "{asked:?}");
+    assert!(asked.stdout.contains("can't be identified"), "{asked:?}");
     cluster.command(&recover)?.ok()?;
 
     cluster.controllers[left].start()?;

@@ -83,9 +83,9 @@ fn the_report_needs_nothing_else() -> Result<()> {
     for part in [
         "web: tasks by status",
         "web: healthy tasks against the deployment&#x27;s minimum and maximum",
-        "CPU held by tasks, by zone",
-        "Times in which a service wasn&#x27;t in steady state",
-        "Cost since the beginning, on Fargate and on EC2",
+        "CPU reserved by tasks, by zone",
+        "Periods in which a service wasn&#x27;t in steady state",
+        "Cumulative cost on Fargate and on EC2",
         "What deployment 2 of web (web:2) waited for",
         "rolling back to deployment",
         ">virtual time<",
@@ -134,7 +134,7 @@ fn what_does_not_hold_ends_with_1() -> Result<()> {
         let run = simulate(&file, &[])?;
         ensure!(run.code == 1, "{expected}: {:?} {}{}", run.code, run.stdout, run.stderr);
         ensure!(run.stdout.contains("BROKEN  expect[0]: ") && run.stdout.contains(told), "{expected}: {}", run.stdout);
-        ensure!(run.stderr.contains("an expectation didn't hold"), "{}", run.stderr);
+        ensure!(run.stderr.contains("an expectation wasn't met"), "{}", run.stderr);
     }
     Ok(())
 }
@@ -157,7 +157,7 @@ fn what_the_script_does_is_told_and_what_it_can_not_do() -> Result<()> {
         ),
         (
             "lose: { zone: a }",
-            "0:00:00.000  note        images[0] changes nothing: no container has the image registry.example/web:2",
+            "0:00:00.000  note        images[0] has no effect: no container has the image registry.example/web:2",
         ),
     ] {
         let images = "images:\n  - { image: \"registry.example/web:2\", pull_error: no such image }";
@@ -212,16 +212,16 @@ fn what_is_wrong_is_told_with_its_place_and_ends_with_2() -> Result<()> {
         ),
         (
             "events:\n  - { at: 4m, scale: { service: web, desired_count: 3 } }",
-            "events[0].at: the rehearsal is over at 0:03:00.000",
+            "events[0].at: the rehearsal ends at 0:03:00.000",
         ),
         ("events:\n  - { lose: { zone: a } }", "events[0]: say when: at"),
         (
             "expect:\n  - running_never_below: { service: web, count: 1, from: 2m, until: 1m }",
-            "expect[0].running_never_below.until: it is before from",
+            "expect[0].running_never_below.until: must not precede `from`",
         ),
-        ("events:\n  - { at: 1m }", "events[0]: an event is exactly one thing"),
+        ("events:\n  - { at: 1m }", "events[0]: an event needs exactly one action"),
         ("events:\n  - { at: 1m, lose: { zone: b } }", "events[0].lose.zone: there is no zone b"),
-        ("events:\n  - { at: 1m, reclaim_spot: { zone: a } }", "events[0].reclaim_spot: no instances are spot: true"),
+        ("events:\n  - { at: 1m, reclaim_spot: { zone: a } }", "events[0].reclaim_spot: no instances have spot: true"),
         (
             "events:\n  - { at: 1m, deploy: { service: web, task_definition: none.json } }",
             "scenario.yaml:7:56: events[0].deploy.task_definition: can't read",
@@ -232,18 +232,18 @@ fn what_is_wrong_is_told_with_its_place_and_ends_with_2() -> Result<()> {
         ),
         (
             "events:\n  - { at: 1m, add: { zone: b, type: m5.large, spot: true, serves: FARGATE } }",
-            "events[0].add.spot: hosts of Fargate's get no notice",
+            "events[0].add.spot: Fargate hosts get no interruption notice",
         ),
-        ("expect:\n  - no_event: { text: x, after: 2m, by: 1m }", "expect[0].no_event.by: it is before after"),
-        ("expect:\n  - { }", "expect[0]: an expectation is exactly one thing"),
+        ("expect:\n  - no_event: { text: x, after: 2m, by: 1m }", "expect[0].no_event.by: must not precede `after`"),
+        ("expect:\n  - { }", "expect[0]: an expectation needs exactly one condition"),
         ("expect:\n  - cost_below: { dollars: 5, on: EC2 }", "expect[0].cost_below.dollars: expected a string"),
-        ("expect:\n  - deployment: { service: web, status: DONE }", "expect[0].deployment.status: DONE is none of"),
-        ("controllers: 2", "controllers: there are 1, 3 or 5"),
+        ("expect:\n  - deployment: { service: web, status: DONE }", "expect[0].deployment.status: DONE isn't one of"),
+        ("controllers: 2", "controllers: must be 1, 3 or 5"),
         ("capacity_providers: [mine]", "capacity_providers: "),
         ("images:\n  - { image: x, pull: 5s-2s }", "images[0].pull: \"5s-2s\" isn't a time"),
         (
             "images:\n  - { image: x, healthy_after: 5s-9s, unhealthy_after: 8s }",
-            ":7:56: images[0].unhealthy_after: it can be earlier than healthy_after",
+            ":7:56: images[0].unhealthy_after: this time could come before healthy_after",
         ),
         ("subnets: { subnet-1: b }", "subnets.subnet-1: there is no zone b"),
         (
@@ -259,15 +259,15 @@ fn what_is_wrong_is_told_with_its_place_and_ends_with_2() -> Result<()> {
     let (_folder, file) = written("until: 3m\ninstances:\n  - { zone: a, type: m5.nano }\nservices: []\n")?;
     let run = simulate(&file, &[])?;
     ensure!(run.code == 2, "{:?}", run.code);
-    ensure!(run.stderr.contains("the type m5.nano isn't known here"), "{}", run.stderr);
-    ensure!(run.stderr.contains("services: there must be one at least"), "{}", run.stderr);
+    ensure!(run.stderr.contains("the type m5.nano is unknown"), "{}", run.stderr);
+    ensure!(run.stderr.contains("services: at least one is required"), "{}", run.stderr);
     let (_folder, file) = written("until: 3m\n")?;
     let run = simulate(&file, &[])?;
-    ensure!(run.code == 2 && run.stderr.contains("take a live cluster's (--from-cluster)"), "{}", run.stderr);
+    ensure!(run.code == 2 && run.stderr.contains("load them from a live cluster (--from-cluster)"), "{}", run.stderr);
     let on_fargate = small("").replace("desired_count: 2", "desired_count: 2, request: { launchType: FARGATE }");
     let (_folder, file) = written(&on_fargate)?;
     let run = simulate(&file, &[])?;
-    ensure!(run.code == 2 && run.stderr.contains("instances that say `serves: FARGATE`"), "{}", run.stderr);
+    ensure!(run.code == 2 && run.stderr.contains("add instances with `serves: FARGATE`"), "{}", run.stderr);
     let request = "request: { deploymentConfiguration: { minimumHealthyPercent: 500 } }";
     let (_folder, file) = written(&small("").replace("desired_count: 2", &format!("desired_count: 2, {request}")))?;
     let run = simulate(&file, &[])?;
@@ -433,7 +433,7 @@ fn what_an_instance_costs_is_said_or_told_to_be_missing() -> Result<()> {
     {
         let (_folder, file) = written(scenario)?;
         let run = simulate(&file, &[])?;
-        let told = run.stdout.contains("nothing says what an instance of type x9.large costs");
+        let told = run.stdout.contains("the instance type x9.large has no price");
         ensure!(run.code == 0 && told == missing && run.stdout.contains(cost), "{}{}", run.stdout, run.stderr);
     }
     Ok(())
@@ -444,9 +444,9 @@ fn what_an_instance_costs_is_said_or_told_to_be_missing() -> Result<()> {
 fn what_changes_nothing_is_told_at_the_beginning() -> Result<()> {
     let later = "events:\n  - { at: 1m, add: { zone: a, type: x9.large, cpu: 1024, memory_mib: 2048 } }";
     for (said, told) in [
-        ("subnets: { subnet-1: a }", "subnets.subnet-1 changes nothing: no service names it"),
-        ("prices: { m5.larg: $1 }", "prices.m5.larg changes nothing: no instance has this type"),
-        (later, "nothing says what an instance of type x9.large costs"),
+        ("subnets: { subnet-1: a }", "subnets.subnet-1 has no effect: no service refers to it"),
+        ("prices: { m5.larg: $1 }", "prices.m5.larg has no effect: no instance has this type"),
+        (later, "the instance type x9.large has no price"),
     ] {
         let (_folder, file) = written(&small(said))?;
         let run = simulate(&file, &[])?;
@@ -548,7 +548,7 @@ fn verdicts_are_about_more_than_the_lines_that_are_told() -> Result<()> {
     ensure!(run.code == 1, "{:?} {}", run.code, run.stderr);
     let last = run.stdout.lines().rev().take(2).collect::<Vec<_>>().join("\n");
     ensure!(run.stdout.contains("BROKEN  expect[0]") && run.stdout.contains("held    expect[1]"), "{last}");
-    ensure!(run.stdout.contains("lines more"), "all lines are told: {last}");
+    ensure!(run.stdout.contains("more lines"), "all lines are told: {last}");
     Ok(())
 }
 

@@ -22,7 +22,7 @@ fn what_takes_long_says_so_before_and_what_takes_too_much_is_refused() -> Result
     let large = small("capacity_providers: [nobodys]\n").replace("desired_count: 2", "desired_count: 5000");
     let (_folder, file) = written(&large)?;
     let run = simulate(&file, &[])?;
-    let is_told = run.stderr.contains("5000 tasks are started on") && run.stderr.contains(" s of a processor");
+    let is_told = run.stderr.contains("5000 tasks are started on") && run.stderr.contains(" s of CPU time");
     ensure!(run.code == 2 && is_told, "{:?} {}", run.code, run.stderr);
     let deploy = |at: u32| format!("  - {{ at: {at}s, deploy: {{ service: web, task_definition: web-2.json }} }}\n");
     let deploys: String = (1..=30).map(deploy).collect();

@@ -247,7 +247,7 @@ async fn there_and_back(
 }
 
 fn can_go_back(cluster: &Cluster) -> Result<bool> {
-    Ok(cluster.command(&["status"])?.stdout.contains("the way back"))
+    Ok(cluster.command(&["status"])?.stdout.contains("you can downgrade"))
 }
 
 /// Writes by the new member what the old ones must take in the same way, to the byte: one of everything, and what this program

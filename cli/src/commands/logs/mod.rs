@@ -131,7 +131,7 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
             if is_service(context, &given).await {
                 return service::run(context, &given, &arguments).await;
             }
-            let hint = "`drydock task list` and `drydock service list` show what is there";
+            let hint = "`drydock task list` and `drydock service list` list the tasks and services";
             let cluster = name_of(&context.cluster);
             Err(Failure::Partly(format!("there is no task and no service {given} in cluster {cluster}\nhint: {hint}")))
         }

@@ -90,7 +90,7 @@ pub(super) fn happened(story: &[Told]) -> String {
 /// What was expected, and what came of it.
 pub(super) fn verdicts(record: &Record) -> String {
     if record.verdicts.is_empty() {
-        return "<h2>Expectations</h2><p>The scenario expects nothing.</p>".to_owned();
+        return "<h2>Expectations</h2><p>The scenario has no expectations.</p>".to_owned();
     }
     let rows = record.verdicts.iter().map(|verdict| {
         let (class, word) = if verdict.held { ("held", "held") } else { ("broken", "broken") };
@@ -113,8 +113,8 @@ pub(super) fn script(frame: &Frame) -> String {
     }
     let one = |mark: &super::Mark| format!("<li>{}: {}</li>", clock(mark.at), escaped(&mark.text));
     format!(
-        "<h2>What the scenario did</h2><p>The numbers are those on the plots, which show the time in which something \
-         happened.</p><ol class=\"script\">{}</ol>",
+        "<h2>Scenario events</h2><p>The numbers match the markers on the plots, which cover the period of \
+         activity.</p><ol class=\"script\">{}</ol>",
         frame.marks.iter().map(one).collect::<String>()
     )
 }
@@ -138,7 +138,7 @@ pub(super) fn services(record: &Record, frame: &Frame) -> String {
         let by_status = [
             series("RUNNING", Shape::Area, "c0", |sample| sample.running),
             series("RUNNING on machines without power", Shape::Area, "c5", |sample| sample.lost),
-            series("on the way to RUNNING", Shape::Area, "c1", |sample| sample.pending),
+            series("starting", Shape::Area, "c1", |sample| sample.pending),
             series("told to stop", Shape::Area, "c2", |sample| sample.stopping),
             series("desired", Shape::Bound, "ink", |sample| sample.desired),
         ];
@@ -146,7 +146,7 @@ pub(super) fn services(record: &Record, frame: &Frame) -> String {
         out.push_str(&figure(&title, &frame.values(&title, "tasks", &by_status, whole)));
         let healthy = [
             series("healthy", Shape::Line, "c3", |sample| sample.healthy),
-            series("RUNNING or on the way to it", Shape::Line, "c0", |sample| sample.running + sample.pending),
+            series("RUNNING or starting", Shape::Line, "c0", |sample| sample.running + sample.pending),
             series("minimum (minimumHealthyPercent)", Shape::Bound, "c5", |sample| sample.minimum),
             series("maximum (maximumPercent)", Shape::Bound, "c6", |sample| sample.maximum),
         ];
@@ -169,7 +169,7 @@ pub(super) fn requests(record: &Record, frame: &Frame) -> String {
             line("answered", Shape::Area, "c3", |sample| sample.requests - sample.failing),
             line("failed", Shape::Area, "c5", |sample| sample.failing),
         ];
-        let title = format!("{}: requests of its users", seen.service);
+        let title = format!("{}: user requests", seen.service);
         out.push_str(&figure(&title, &frame.values(&title, "a second", &series, whole)));
         let (title, latency) =
             (format!("{}: response time", seen.service), [line("mean", Shape::Line, "c0", |sample| sample.latency_ms)]);
@@ -201,10 +201,10 @@ pub(super) fn zones(record: &Record, frame: &Frame) -> String {
     let cpu = lines(|zone| share(zone.cpu_held, zone.cpu));
     let memory = lines(|zone| share(zone.memory_held, zone.memory));
     let instances = lines(|zone| f64::from(zone.instances));
-    let mut out = "<h2>Zones</h2><p>What tasks hold of the instances whose agents are connected.</p>".to_owned();
+    let mut out = "<h2>Zones</h2><p>Resources that tasks reserve on instances with a connected agent.</p>".to_owned();
     for (title, label, series, number) in [
-        ("CPU held by tasks, by zone", "CPU held (%)", cpu, percent as fn(f64) -> String),
-        ("Memory held by tasks, by zone", "memory held (%)", memory, percent),
+        ("CPU reserved by tasks, by zone", "CPU held (%)", cpu, percent as fn(f64) -> String),
+        ("Memory reserved by tasks, by zone", "memory held (%)", memory, percent),
         ("Connected instances, by zone", "instances", instances, whole),
     ] {
         out.push_str(&figure(title, &frame.values(title, label, &series, number)));
@@ -216,7 +216,7 @@ pub(super) fn zones(record: &Record, frame: &Frame) -> String {
 pub(super) fn steady(record: &Record, frame: &Frame) -> String {
     let heading = "<h2>Time to steady state</h2>";
     if record.unsteady.is_empty() {
-        return format!("{heading}<p>Every service was in steady state all the time.</p>");
+        return format!("{heading}<p>Every service was in steady state throughout.</p>");
     }
     let names: BTreeSet<&String> = record.unsteady.iter().map(|time| &time.service).collect();
     let end = |time: &Unsteady| time.until.unwrap_or(record.until);
@@ -233,9 +233,9 @@ pub(super) fn steady(record: &Record, frame: &Frame) -> String {
                 .collect(),
         })
         .collect();
-    let title = "Times in which a service wasn't in steady state";
+    let title = "Periods in which a service wasn't in steady state";
     let lines = record.unsteady.iter().map(|time| {
-        let until = time.until.map_or_else(|| "<td>not until the end</td>".to_owned(), self::time);
+        let until = time.until.map_or_else(|| "<td>not reached</td>".to_owned(), self::time);
         vec![cell(&time.service), self::time(time.from), until, duration(between(time.from, end(time)))]
     });
     let table = table(&["service", "left it at", "was back at", "took"], lines);
@@ -246,7 +246,7 @@ pub(super) fn steady(record: &Record, frame: &Frame) -> String {
 pub(super) fn deployments(record: &Record, waits: &[WaitedFor], frame: &Frame) -> String {
     let heading = "<h2>Deployments</h2>";
     if record.deployments.is_empty() {
-        return format!("{heading}<p>None was under way.</p>");
+        return format!("{heading}<p>No deployment was in progress.</p>");
     }
     let rows = record.deployments.iter().map(|one| {
         let took =
@@ -279,7 +279,7 @@ pub(super) fn deployments(record: &Record, waits: &[WaitedFor], frame: &Frame) -
             let sum = wait.stretches.iter().map(|(from, until)| until.0 - from.0).sum();
             vec![cell(&wait.kind.to_lowercase().replace('_', " ")), time(first), duration(Span(sum)), cell(&wait.text)]
         });
-        out.push_str(&table(&["waited for", "first at", "in all", "as it was told then"], words));
+        out.push_str(&table(&["waited for", "first at", "in all", "as reported at the time"], words));
     }
     out
 }
@@ -296,7 +296,7 @@ pub(super) fn costs(record: &Record, frame: &Frame) -> String {
         line("the tasks on Fargate", "c4", |sample| sample.costs.fargate),
         line("the instances on EC2", "c0", |sample| sample.costs.ec2),
     ];
-    let title = "Cost since the beginning, on Fargate and on EC2";
+    let title = "Cumulative cost on Fargate and on EC2";
     let costs = record.costs;
     let sum = format!(
         "<p>The tasks would have cost {} on Fargate; the instances cost {}. Prices are those of us-east-1, or the scenario's own.</p>",
@@ -312,7 +312,7 @@ pub(super) fn events(record: &Record) -> String {
         record.lines.iter().map(|line| vec![time(line.at), cell(word(line.kind)), cell(&fit::event(&line.text))]);
     let table = table(&["at", "what", "in words"], rows);
     let left = record.lines_left_out;
-    let more = if left > 0 { format!("<p>{left} more lines are left out.</p>") } else { String::new() };
+    let more = if left > 0 { format!("<p>{left} more lines are omitted.</p>") } else { String::new() };
     format!("<h2>Events</h2><details open><summary>{} lines</summary>{table}{more}</details>", record.lines.len())
 }
 

@@ -22,8 +22,12 @@ const EXISTS: &str = "EntityAlreadyExistsException";
 const CONFLICT: &str = "DeleteConflictException";
 
 /// The part that users share with the kinds that belong to them. IAM ignores the case of names.
-const OF_USER: Kind =
-    Kind { canonical: |_, name| name.to_lowercase(), of: Some(USER), promises: "it isn't enforced", ..Kind::PLAIN };
+const OF_USER: Kind = Kind {
+    canonical: |_, name| name.to_lowercase(),
+    of: Some(USER),
+    promises: "the policy isn't enforced",
+    ..Kind::PLAIN
+};
 
 pub(super) const TABLE: Table = Table {
     name: "iam",
@@ -57,7 +61,7 @@ pub(super) const TABLE: Table = Table {
             missing: (MISSING, "The user with name {UserName} cannot be found."),
             exists: (EXISTS, "User with name {UserName} already exists."),
             of: None,
-            promises: "it can't sign in, join a group or be renamed",
+            promises: "the user can't sign in, join a group or be renamed",
             ..OF_USER
         },
         Kind {
@@ -83,7 +87,7 @@ pub(super) const TABLE: Table = Table {
             needs: &["UserName"],
             missing: (MISSING, "The Access Key with id {AccessKeyId} cannot be found."),
             holds: Some((CONFLICT, "Cannot delete entity, must delete access keys first.")),
-            promises: "it is refused where [signatures](access.md) are required",
+            promises: "the key is refused where [signatures](access.md) are required",
             ..OF_USER
         },
     ],

@@ -50,7 +50,7 @@ pub(super) const TABLE: Table = Table {
             unique: &["CallerReference"],
             missing: ("NoSuchDistribution", "The specified distribution does not exist."),
             exists: ("DistributionAlreadyExists", "The caller reference is associated with another distribution."),
-            promises: "nothing answers at its domain name; the ids of its policies and functions aren't checked",
+            promises: "its domain name serves no content; the ids of its policies and functions aren't checked",
             ..VERSIONED
         },
         Kind {

@@ -17,7 +17,7 @@ pub(super) const TABLE: Table = Table {
         made: r#"{ "OwnerAccountId": "{account}", "ConnectionStatus": "PENDING" }"#,
         arn: "ConnectionArn",
         missing: MISSING,
-        promises: "it stays `PENDING`, because nobody can complete it",
+        promises: "the connection stays `PENDING`, because the handshake can't be completed",
         ..Kind::PLAIN
     }],
     operations: &[

@@ -31,7 +31,7 @@ pub(super) const TABLE: Table = Table {
             completed: with_policy,
             arn: "Arn",
             missing: ("NotFoundException", "Key 'arn:{partition}:kms:{region}:{account}:key/{key}' does not exist"),
-            promises: "nothing is encrypted by it",
+            promises: "the key isn't used for encryption",
             ..Kind::PLAIN
         },
         Kind {
@@ -47,7 +47,7 @@ pub(super) const TABLE: Table = Table {
             missing: ("NotFoundException", "Alias arn:{partition}:kms:{region}:{account}:{key} is not found."),
             exists: ("AlreadyExistsException", "An alias with the name {AliasArn} already exists"),
             of: Some(KEY),
-            promises: "another name of a key",
+            promises: "an alternative name for a key",
             ..Kind::PLAIN
         },
     ],

@@ -42,7 +42,7 @@ pub(super) const TABLE: Table = Table {
             missing: ("ResourceNotFoundException", "Requested resource not found: Table: {key} not found"),
             exists: ("ResourceInUseException", "Table already exists: {TableName}"),
             acts: true,
-            promises: "it holds items; indices, streams, backups and times to live have no effect",
+            promises: "the table stores items; indexes, streams, backups and TTL have no effect",
             ..Kind::PLAIN
         },
         Kind {
@@ -50,7 +50,7 @@ pub(super) const TABLE: Table = Table {
             key: &["TableName", "Key"],
             of: Some(TABLE_KIND),
             acts: true,
-            promises: "it is put, read and deleted by its key, [as locks are](s3.md#dynamodb)",
+            promises: "items can be written, read and deleted by key, [as needed for locking](s3.md#dynamodb)",
             ..Kind::PLAIN
         },
     ],

@@ -49,7 +49,7 @@ pub(super) const TABLE: Table = Table {
             promises: "it [holds images](images.md), which are neither scanned nor encrypted",
             ..Kind::PLAIN
         },
-        Kind { name: IMAGE, acts: true, promises: "tasks run it", ..Kind::PLAIN },
+        Kind { name: IMAGE, acts: true, promises: "tasks can run the image", ..Kind::PLAIN },
         Kind {
             name: LIFECYCLE,
             key: &["repositoryName"],
@@ -73,7 +73,7 @@ pub(super) const TABLE: Table = Table {
                 "Repository policy does not exist for the repository with name '{key}' in the registry with id '{account}'",
             ),
             of: Some(REPOSITORY),
-            promises: "nobody is kept out",
+            promises: "the policy isn't enforced",
             ..Kind::PLAIN
         },
     ],

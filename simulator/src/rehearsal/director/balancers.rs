@@ -148,7 +148,7 @@ impl Director<'_> {
         let call = Call { operation: format!("{PATH}{operation}"), request: request.encode_to_vec() };
         match self.ask(Command::Call(call))? {
             Outcome::Answered(answer) => A::decode(&*answer).map_err(|error| error.to_string()),
-            _ => Err(format!("{operation} has another answer than its own")),
+            _ => Err(format!("{operation} returned an unexpected response")),
         }
     }
 }

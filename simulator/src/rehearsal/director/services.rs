@@ -41,7 +41,7 @@ impl Director<'_> {
         let service = &deploy.service;
         let done = match (&request.task_definition, request.force_new_deployment) {
             (Some(definition), _) => format!("{definition} is deployed to {service}"),
-            (None, Some(true)) => format!("{service} is deployed anew"),
+            (None, Some(true)) => format!("{service} is redeployed"),
             (None, _) => format!("other settings are deployed to {service}"),
         };
         self.ask_in_play(name, Some(done), Command::UpdateService(Box::new(request)));

@@ -23,7 +23,7 @@ pub(super) fn learn(play: &Play<'_>, lives: &[Life<'_>], now_ms: u64, entry: &mu
         .or_else(|| no_start(&lives, entry))?;
     let (image, family) = (play.main.image(), play.definition.family());
     if !play.alone {
-        return Some(format!("{image} in {family} {how}; that is left out, for another revision has the same image"));
+        return Some(format!("{image} in {family} {how}; this is ignored because another revision has the same image"));
     }
     *entry = failed;
     Some(format!("{image} in {family} {how}: it is assumed to do so again"))

@@ -62,7 +62,7 @@ pub(super) const TABLE: Table = Table {
             defaults: r#"{ "PolicyType": "SimpleScaling", "Enabled": true, "Alarms": [] }"#,
             missing: (INVALID, "Policy '{key}' not found"),
             of: Some(GROUP),
-            promises: "no metric is followed",
+            promises: "the policy never triggers scaling",
             ..Kind::PLAIN
         },
         Kind {
@@ -83,7 +83,7 @@ pub(super) const TABLE: Table = Table {
             needs: &["LifecycleTransition"],
             missing: (INVALID, "No Lifecycle Hook found with name '{key}'"),
             of: Some(GROUP),
-            promises: "no machine waits for it",
+            promises: "the hook never delays a launch or termination",
             ..Kind::PLAIN
         },
         Kind {
@@ -92,7 +92,7 @@ pub(super) const TABLE: Table = Table {
             defaults: r#"{ "MinSize": 0, "PoolState": "Stopped" }"#,
             missing: (INVALID, "No warm pool found for group {key}"),
             of: Some(GROUP),
-            promises: "it has no machines",
+            promises: "the pool has no instances",
             ..Kind::PLAIN
         },
         Kind {
@@ -114,7 +114,7 @@ pub(super) const TABLE: Table = Table {
                  {LaunchConfigurationName}",
             ),
             acts: true,
-            promises: "image, instance type and user data count; the rest is recorded",
+            promises: "image, instance type and user data take effect; other fields are only stored",
             ..Kind::PLAIN
         },
     ],

@@ -47,7 +47,7 @@ pub(super) const INSTANCE: Kind = Kind {
         "HibernationOptions": { "Configured": false }
     }"#,
     missing: ("InvalidInstanceID.NotFound", "The instance ID '{key}' does not exist"),
-    promises: "no machine runs, so it joins no cluster and is no healthy target; its address isn't reserved",
+    promises: "no machine runs, so the instance never joins a cluster or becomes a healthy target; its address isn't reserved",
     ..Kind::PLAIN
 };
 
@@ -58,7 +58,7 @@ pub(super) const VOLUME: Kind = Kind {
     made: r#"{ "CreateTime": "{now}", "State": "in-use" }"#,
     defaults: r#"{ "Size": 8, "VolumeType": "gp2", "Encrypted": false }"#,
     missing: ("InvalidVolume.NotFound", "The volume '{key}' does not exist."),
-    promises: "it holds nothing, and always goes with its instance",
+    promises: "the volume stores no data, and is always deleted with its instance",
     ..Kind::PLAIN
 };
 
@@ -97,7 +97,7 @@ pub(super) fn run(records: &Records<'_>, given: &Members) -> Result<Decided, Aws
     if let Some(member) = ["LaunchTemplate", "InstanceMarketOptions"].into_iter().find(|one| given.contains_key(*one)) {
         return Err(refused(
             "UnsupportedOperation",
-            format!("Instances are only recorded here, and not with {member}."),
+            format!("Drydock only records instances, and doesn't support {member}."),
         ));
     }
     if text(given, "ImageId").is_empty() {
@@ -351,7 +351,7 @@ fn attribute(given: &Members) -> Result<&'static str, AwsError> {
     let asked = text(given, "Attribute");
     let found = ATTRIBUTES.into_iter().find(|name| name.eq_ignore_ascii_case(asked));
     found.ok_or_else(|| {
-        refused("UnsupportedOperation", format!("Instances are only recorded here, and without '{asked}'."))
+        refused("UnsupportedOperation", format!("Drydock only records instances, and doesn't support '{asked}'."))
     })
 }
 
@@ -374,7 +374,10 @@ pub(super) fn modify_attribute(records: &Records<'_>, given: &Members) -> Result
         changed.insert("SecurityGroups".to_owned(), groups);
     }
     if changed.is_empty() {
-        return Err(refused("UnsupportedOperation", "Instances are only recorded here, and without this attribute."));
+        return Err(refused(
+            "UnsupportedOperation",
+            "Drydock only records instances, and doesn't support this attribute.",
+        ));
     }
     members.extend(changed);
     Ok((vec![records.put(&INSTANCE, members)?], Members::new()))

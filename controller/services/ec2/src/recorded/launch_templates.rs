@@ -37,7 +37,7 @@ pub(super) const VERSION: Kind = Kind {
     missing: ("InvalidLaunchTemplateId.VersionNotFound", "The specified launch template version {key} does not exist."),
     of: Some(TEMPLATE.name),
     acts: true,
-    promises: "image, instance type and user data count; the rest is recorded",
+    promises: "image, instance type and user data take effect; other fields are only stored",
     ..Kind::PLAIN
 };
 

@@ -56,7 +56,7 @@ pub(super) const VPN_GATEWAY: Kind = Kind {
     made: r#"{ "State": "available" }"#,
     defaults: r#"{ "AmazonSideAsn": 64512, "VpcAttachments": [] }"#,
     missing: ("InvalidVpnGatewayID.NotFound", "The vpnGateway ID '{key}' does not exist"),
-    promises: "no route can lead to it",
+    promises: "routes can't target the gateway",
     ..Kind::PLAIN
 };
 
@@ -69,7 +69,7 @@ pub(super) const PREFIX_LIST: Kind = Kind {
     }"#,
     defaults: r#"{ "State": "create-complete", "Version": 1, "Entries": [] }"#,
     missing: ("InvalidPrefixListID.NotFound", "The prefix list ID '{key}' does not exist"),
-    promises: "a rule that names it lets nothing in",
+    promises: "rules that refer to the list allow no traffic",
     ..Kind::PLAIN
 };
 

@@ -214,7 +214,8 @@ impl Writing<'_, '_> {
         let (row, limit) = (self.records.bounded(kind, record)?, ExceptionName::Own(self.records.service.limit));
         let is_new = self.records.get(&name).is_none();
         if is_new && self.records.count(kind) + self.changes.len() >= RESOURCES_MAX {
-            let text = format!("A region can have at most {RESOURCES_MAX} of this kind here: {}.", kind.name);
+            let text =
+                format!("A region can have at most {RESOURCES_MAX} resources of this type in Drydock: {}.", kind.name);
             return Err(AwsError::new(limit, text));
         }
         self.changes.push(Change::Put(name, row));

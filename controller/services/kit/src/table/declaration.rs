@@ -173,7 +173,7 @@ impl Kind {
         needs: &[],
         unique: &[],
         missing: ("ResourceNotFoundException", "There is no such resource."),
-        exists: ("ResourceAlreadyExistsException", "There is such a resource already."),
+        exists: ("ResourceAlreadyExistsException", "The resource already exists."),
         of: None,
         holds: None,
         acts: false,

@@ -66,7 +66,9 @@ fn find(
 ) -> Result<(&'static Table, &'static Operation), AwsError> {
     let found = registry.table(package).and_then(|table| Some((table, table.operation(name)?)));
     let found = found.filter(|(_, operation)| operation.does.is_write() == is_write);
-    found.ok_or_else(|| refused("UnknownOperationException", format!("Nothing is recorded by {package}'s {name}.")))
+    found.ok_or_else(|| {
+        refused("UnknownOperationException", format!("The {package} service has no operation named {name}."))
+    })
 }
 
 fn members(request: &str) -> Result<Members, AwsError> {

@@ -109,7 +109,7 @@ impl<'a> Records<'a> {
                 Some(given) => (kind.canonical)(self, given),
                 None => kind.constant(names).and_then(|value| value.as_str().map(str::to_owned)).ok_or_else(|| {
                     let name = names.split('|').next_back().unwrap_or_default();
-                    self.invalid(format!("The request must have the member {name}."))
+                    self.invalid(format!("The field {name} is required."))
                 })?,
             };
             if part.contains(char::is_control) || part.len() > NAME_BYTES_MAX {

@@ -428,7 +428,7 @@ pub(super) fn check_layers(records: &Records<'_>, given: &Members) -> Answered {
 pub(super) fn keep_layer(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let name = text(given, "repositoryName");
     repository(records, name)?;
-    let blob: Blob = typed(given, "blob").ok_or_else(|| records.invalid("The request must have the member blob."))?;
+    let blob: Blob = typed(given, "blob").ok_or_else(|| records.invalid("The field blob is required."))?;
     if Layer::count(records, &within(name)) >= LAYERS_MAX {
         return Err(refused("LimitExceededException", format!("A repository can have at most {LAYERS_MAX} layers.")));
     }

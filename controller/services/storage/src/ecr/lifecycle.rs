@@ -80,7 +80,7 @@ pub(super) fn check_members(text: &str) -> Result<(), String> {
         for (path, part, known) in parts {
             for (name, value) in part.as_object().into_iter().flatten() {
                 if value.is_null() {
-                    return Err(format!("{INVALID}: rules[{at}].{path}{name} is null; leave the member out instead"));
+                    return Err(format!("{INVALID}: rules[{at}].{path}{name} is null; omit the field instead"));
                 }
                 if known.is_some_and(|known| !known.contains(&name.as_str())) {
                     return Err(format!("{INVALID}: rules[{at}].{path}{name} is not a member of the schema"));

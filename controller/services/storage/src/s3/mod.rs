@@ -40,13 +40,13 @@ pub(super) const TABLE: Table = Table {
     endpoint: Endpoint::new(&[Protocol::RestXml], "s3", ""),
     kinds: &[
         Kind { name: BUCKET, acts: true, promises: "it [holds objects](s3.md)", ..Kind::PLAIN },
-        Kind { name: OBJECT, acts: true, promises: "its bytes are kept, in one version", ..Kind::PLAIN },
+        Kind { name: OBJECT, acts: true, promises: "the content is stored, without versioning", ..Kind::PLAIN },
         Kind {
             name: SETTING,
             promises: "no policy, versioning, lifecycle rule, encryption, website or other setting has an effect",
             ..Kind::PLAIN
         },
-        Kind { name: GRANTS, promises: "nobody is let in or kept out", ..Kind::PLAIN },
+        Kind { name: GRANTS, promises: "the ACL isn't enforced", ..Kind::PLAIN },
     ],
     operations: &[
         Operation::new("CreateBucket", Does::Decide(buckets::create), BUCKET, "{}").prepared(tags::check_of_bucket),
