@@ -35,7 +35,7 @@ async fn send(address: String, client: u32, batch: u32, rules: u32) -> Result<()
     let mut ticks = tokio::time::interval_at((Instant::now() + pause * client).into(), pause * CLIENTS);
     for first in (0..SECONDS * EVENTS_A_SECOND / CLIENTS).step_by(batch as usize) {
         let detail = |number: u32| {
-            json!({ "tenant": format!("t{}", (number * CLIENTS + client) % rules), "total": 25 }).to_string()
+            json!({ "tenant": format!("t{}", (number * CLIENTS + client) % rules.max(1)), "total": 25 }).to_string()
         };
         let entries: Value = (first..first + batch)
             .map(|number| json!({ "Source": "shop", "DetailType": "order", "Detail": detail(number) }))
@@ -46,9 +46,9 @@ async fn send(address: String, client: u32, batch: u32, rules: u32) -> Result<()
     Ok(())
 }
 
-/// Each event matches one rule, which sends it to a queue.
+/// Each event matches one rule, which sends it to a queue. The runs without rules show what the requests alone cost.
 pub(crate) async fn rules() -> Result<()> {
-    for (rules, batch) in [(100, 10), (1_000, 10), (1_000, 1)] {
+    for (rules, batch) in [(0, 10), (100, 10), (1_000, 10), (0, 1), (1_000, 1)] {
         let mut cluster = Cluster::start(Options { instances: 0, alone: true, ..Options::default() }).await?;
         let leader = cluster.leader().await?;
         let address = cluster.controllers[leader].aws_address.clone();
@@ -107,12 +107,13 @@ fn large_state() -> Result<State> {
         for _ in 0..3 {
             let commands = drydock_reconcile::step(&world.state, &dirty, world.now, 1, 100).commands();
             commands.into_iter().try_for_each(|command| apply(&mut world, command))?;
+            for task in world.state.clone().live_tasks_of(world.service(&name)).filter(|task| task.is_pending()) {
+                let report = world.report(task.key, drydock_model::status::TaskStatus::Running);
+                apply(&mut world, drydock_state::Command::ReportStatuses(vec![report]))?;
+            }
         }
     }
-    for task in world.state.clone().all_tasks() {
-        let report = world.report(task.key, drydock_model::status::TaskStatus::Running);
-        apply(&mut world, drydock_state::Command::ReportStatuses(vec![report]))?;
-    }
+    ensure!(world.state.all_tasks().filter(|task| task.is_running()).count() == 10_000);
     Ok(world.state)
 }
 

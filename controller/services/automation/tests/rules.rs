@@ -43,7 +43,11 @@ fn matching_events_reach_queues_and_topics_while_the_rule_is_enabled() {
     assert_eq!(event, expected);
     rule(&mut cloud, "large", orders(), json!({ "Arn": QUEUE, "Input": "7" }));
     send(&mut cloud, json!({}));
-    assert_eq!(cloud.inbox(), [7]);
+    cloud.done("events:PutTargets", json!({ "Rule": "large", "Targets": [{ "Id": "1", "Arn": QUEUE, "Input": "8" }] }));
+    send(&mut cloud, json!({}));
+    cloud.done("events:RemoveTargets", json!({ "Rule": "large", "Ids": ["1"] }));
+    send(&mut cloud, json!({}));
+    assert_eq!(cloud.inbox(), [7, 8]);
 }
 
 #[test]

@@ -165,7 +165,7 @@ fn a_larger_step_in_a_cooldown_adds_only_the_difference_even_after_a_restart() {
     add_steps(&mut cloud, "Greater", &[(Some(0), Some(20), 2), (Some(20), None, 5)], json!({}));
     assert_eq!(counts(&mut cloud, [60]), [2]);
     cloud.restart();
-    assert_eq!(counts(&mut cloud, [60, 80, 80, 80, 80, 80, 80]), [2, 5, 5, 5, 5, 6, 6]);
+    assert_eq!(counts(&mut cloud, [60, 80, 80, 80, 80, 80, 80]), [2, 5, 5, 5, 6, 6, 6]);
     cloud.explains("at its maximum capacity");
 }
 

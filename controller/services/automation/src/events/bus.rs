@@ -63,6 +63,7 @@ pub(crate) fn envelope(
         "time": format_time(ISO, at), "region": apply.scope.region, "resources": resources,
     });
     event["detail"] = detail;
+    event.sort_all_objects();
     event
 }
 
@@ -72,6 +73,7 @@ pub(crate) fn announce(apply: &mut Apply<'_>, source: &str, kind: &str, resource
     publish(apply, DEFAULT_BUS, &event, &Ancestry::default());
 }
 
+/// The fields of `event` are sorted, so that every replica renders the same text.
 pub(super) fn publish(apply: &mut Apply<'_>, bus: &str, event: &Value, ancestry: &Ancestry) {
     for (name, arn) in rules(apply, bus).matching(event) {
         let at = apply.now;
@@ -96,10 +98,11 @@ pub(crate) fn publish_from_ecs(apply: &mut Apply<'_>, events: &[Event]) {
             let shared = own.iter().flatten().next();
             for (event, own) in events.iter().zip(&own).filter(|_| is_heard) {
                 let ancestry = own.as_ref().or(shared.filter(|_| matches!(event.kind, EventKind::Instance { .. })));
-                let rendered = with_times(TimeFormat::Iso8601, || {
-                    serde_json::to_value(drydock_state::query::event::render(event))
+                let mut rendered = with_times(TimeFormat::Iso8601, || {
+                    serde_json::to_value(drydock_state::query::event::render(event)).unwrap_or_default()
                 });
-                publish(apply, DEFAULT_BUS, &rendered.unwrap_or_default(), ancestry.unwrap_or(&Ancestry::default()));
+                rendered.sort_all_objects();
+                publish(apply, DEFAULT_BUS, &rendered, ancestry.unwrap_or(&Ancestry::default()));
             }
         });
     }
@@ -138,13 +141,14 @@ fn trigger(apply: &mut Apply<'_>, cause: Cause<'_>, event: &Value) {
             trigger.allowance_full_at = full_at;
         }
     });
-    for (_, target) in resource::load_all(apply.state, apply.scope, &targets_of(cause.trigger)) {
+    let (prefix, scope) = (targets_of(cause.trigger), apply.scope);
+    for (_, target) in apply.cached(&prefix, |state| resource::load_all(state, scope, &prefix)).iter() {
         let input = match is_allowed {
-            true => input::for_target(&target, event, cause.arn, now),
+            true => input::for_target(target, event, cause.arn, now),
             false => Err("The rule was skipped, because it keeps triggering itself.".to_owned()),
         };
         apply.fan_out += 1;
-        invocation::invoke(apply, cause, &target, input, event);
+        invocation::invoke(apply, cause, target, input, event);
     }
 }
 

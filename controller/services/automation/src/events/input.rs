@@ -78,9 +78,8 @@ pub(super) fn for_target(target: &Value, event: &Value, rule_arn: &str, now: Mil
         return Ok(constant.to_owned());
     }
     if transformer.is_null() {
-        return Ok(render(
-            at_path(event, target["InputPath"].as_str().unwrap_or("$")).map_or(json!({}), Cow::into_owned),
-        ));
+        return Ok(at_path(event, target["InputPath"].as_str().unwrap_or("$"))
+            .map_or_else(|| "{}".to_owned(), |part| part.to_string()));
     }
     fill(transformer.text("InputTemplate"), |name| match name.strip_prefix("aws.events.") {
         Some("rule-arn") => Some(json!(rule_arn)),

@@ -3,8 +3,10 @@
 
 use drydock_kit::proto::state::RecordedResource;
 use drydock_kit::table::rows::set;
-use drydock_kit::table::write_by_name;
-use drydock_kit::{Apply, ClockShift, Document, Millis, Next, Outcome, Query, Reading, Refusal, Timed};
+use drydock_kit::table::{self, Answered};
+use drydock_kit::{
+    Apply, ClockShift, Document, Millis, Next, Outcome, Query, Reading, Refusal, Registry, Timed, refused,
+};
 use serde_json::{Value, json};
 
 use super::targets::{self, Kind};
@@ -80,6 +82,16 @@ pub(crate) fn keep_trigger(apply: &mut Apply<'_>, name: &str, exists: bool) {
         }
         _ => {}
     }
+}
+
+/// Calls SQS or SNS without rendering and parsing the request.
+fn send(apply: &mut Apply<'_>, service: &str, operation: &str, request: &Value) -> Answered {
+    let found = Registry::of(apply.state)
+        .table(service)
+        .and_then(|table| Some((table, table.operation(operation)?.in_schema(apply.schema)?)));
+    let (service, operation) =
+        found.ok_or_else(|| refused("NO_RESOURCE", format!("There is no service {service}.")))?;
+    table::write(apply, service, &operation, set(request.clone()))
 }
 
 fn refusal(exception: &str, message: impl Into<String>) -> Refusal {
@@ -173,12 +185,12 @@ impl Invocation {
                 (*service, &**operation, targets::in_spelling_of(service, request))
             }
         };
-        (self.service, self.operation, self.request) = (service.to_owned(), operation.to_owned(), render(request));
-        if !matches!(kind, Kind::Queue(_) | Kind::Topic) {
-            return Ok(false);
+        let is_direct = matches!(kind, Kind::Queue(_) | Kind::Topic);
+        let result = if is_direct { send(apply, service, operation, &request).map(|_| true) } else { Ok(false) };
+        if !matches!(result, Ok(true)) {
+            (self.service, self.operation, self.request) = (service.to_owned(), operation.to_owned(), render(request));
         }
-        write_by_name(apply, service, operation, &self.request)?;
-        Ok(true)
+        Ok(result?)
     }
 
     /// As on AWS, an event that came from another bus isn't forwarded again.
@@ -264,7 +276,7 @@ impl Invocation {
             let request =
                 json!({ "QueueName": queue, "MessageBody": self.dead_letter, "MessageAttributes": attributes });
             // Nothing more can be done if the dead-letter queue is gone too.
-            drop(write_by_name(apply, "sqs", "SendMessage", &request.to_string()));
+            drop(send(apply, "sqs", "SendMessage", &request));
         }
         if self.ancestry.iter().flat_map(|ancestry| &ancestry.triggers).all(|name| name != FAILED) {
             let detail = json!({ "targetArn": self.target_arn, "errorCode": why.exception, "errorMessage": why.message, "retryAttempts": self.retries });

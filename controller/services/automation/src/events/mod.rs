@@ -91,9 +91,12 @@ pub(crate) static TABLE: Table = Table {
         Operation::new("DeleteRule", Does::Forget, RULE, "{}").then(rules::changed),
         Operation::new("PutTargets", Does::Put, TARGET, NONE_FAILED)
             .each("Targets", "Id")
-            .prepared(rules::check_targets),
+            .prepared(rules::check_targets)
+            .then(rules::target_changed),
         Operation::new("ListTargetsByRule", Does::List, TARGET, r#"{ "Targets": ["{*}"] }"#).by(&[By::Owner]),
-        Operation::new("RemoveTargets", Does::Forget, TARGET, NONE_FAILED).each("Ids", "Id"),
+        Operation::new("RemoveTargets", Does::Forget, TARGET, NONE_FAILED)
+            .each("Ids", "Id")
+            .then(rules::target_changed),
         Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "Tags": "{tags}" }"#),
         Operation::new("TagResource", Does::Tag, "", "{}"),
         Operation::new("UntagResource", Does::Untag, "", "{}"),

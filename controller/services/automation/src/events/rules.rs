@@ -92,9 +92,15 @@ pub(super) fn changed(apply: &mut Apply<'_>, changed: &Changed, _: &mut Members)
     }
 }
 
+/// Drops the cached targets of the target's rule.
+pub(super) fn target_changed(apply: &mut Apply<'_>, changed: &Changed, _: &mut Members) {
+    apply.drop_cached(changed.name.trim_end_matches(|letter| letter != '\0'));
+}
+
 /// Makes a rule act as it is configured.
 pub(crate) fn follow(apply: &mut Apply<'_>, name: &str) {
     apply.drop_cached(name.split_inclusive('\0').next().unwrap_or_default());
+    apply.drop_cached(&targets_of(name));
     let rule = resource::load(apply.state, apply.scope, name);
     super::invocation::keep_trigger(apply, name, rule.is_some());
     match rule.filter(|rule| rule["State"] != "DISABLED" && rule.has("ScheduleExpression")) {
