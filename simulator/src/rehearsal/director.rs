@@ -263,7 +263,7 @@ impl<'a> Director<'a> {
             request.task_definition = Some(definition);
             request.cluster = Some(CLUSTER.to_owned());
             let name = request.service_name.clone().unwrap_or_default();
-            request.client_token = Some(format!("create-{name}"));
+            request.client_token = Some(format!("create-{path}"));
             let asked = self.ask(Command::CreateService(Box::new(request)));
             self.world.sound()?;
             asked.map_err(|why| Fault::at(request_path(&path, service), format!("service {name}: {why}")))?;
