@@ -30,8 +30,8 @@ pub(crate) struct Explainer<'a> {
     pub(crate) state: &'a State,
     index: u64,
     pub(crate) scope: &'a Scope,
-    now: Millis,
-    cloudwatch: Option<&'a CloudWatch>,
+    pub(crate) now: Millis,
+    pub(crate) cloudwatch: Option<&'a CloudWatch>,
 }
 
 impl<'a> Explainer<'a> {

@@ -362,6 +362,8 @@ pub const DASHBOARD_BYTES_A_SECOND: u32 = 16_000;
 pub const DASHBOARD_BEAT: Duration = Duration::from_secs(2);
 /// A page waits so long for log lines; then it says that they didn't come.
 pub const DASHBOARD_LOG_MAX: Duration = Duration::from_secs(2);
+/// A rehearsal from the dashboard is stopped after this time.
+pub const DASHBOARD_REHEARSAL_MAX: Duration = Duration::from_secs(60);
 /// Bytes of one answer: 100 described tasks with all they have are well below.
 pub const API_RESPONSE_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Requests and streams at once on one connection. More wait on the client's side.

@@ -333,7 +333,7 @@ impl<R: ContainerRuntime> Agent<R> {
         match session.to.try_send(AgentMessage { message: Some(message) }) {
             Ok(()) => session.pulse.said(self.clock.now()),
             Err(error) => {
-                tracing::warn!(%error, "the controller takes no messages: the session is given up");
+                tracing::warn!(%error, "the controller takes no messages: closing the session");
                 self.session = None;
             }
         }

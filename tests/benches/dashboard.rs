@@ -1,8 +1,8 @@
 //! What the dashboard costs: how large and how quick each first page is, and what an open one takes of a controller while tasks
 //! change all the time. Containers are simulated.
 //!
-//! `cargo bench -p drydock-tests --bench dashboard -- [--tasks N] [--seconds N]`, 10,000 and 20 by default. Tasks are those of
-//! services of 500 each, and are stopped at a steady rate, so that others take their place. A page is open on one follower and none
+//! `cargo bench -p drydock-tests --bench dashboard -- [--tasks N] [--services N] [--seconds N]`, 9,000, 300 and 20 by default. Each
+//! service uses a queue. Tasks are divided among the services, and are stopped at a steady rate, so that others take their place. A page is open on one follower and none
 //! on the other: both apply the same log, so the page costs what the first one takes more.
 #![allow(
     clippy::print_stdout,
@@ -29,8 +29,6 @@ use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-/// Tasks of a service: as many as one launches in a minute.
-const TASKS_A_SERVICE: u32 = 500;
 /// Tasks on an instance.
 const TASKS_AN_INSTANCE: u32 = 50;
 /// Between two StopTasks. Each makes some five changes: of that task, and of the next.
@@ -48,24 +46,22 @@ const PAINTED: &str =
     "new Promise((done) => new PerformanceObserver((seen) => seen.getEntriesByName('first-contentful-paint')
     .forEach((paint) => done(Math.round(paint.startTime)))).observe({ type: 'paint', buffered: true }))";
 
-fn arguments() -> Result<(u32, Duration)> {
-    let (mut tasks, mut seconds) = (10_000, 20);
+fn arguments() -> Result<(u32, u32, Duration)> {
+    let (mut tasks, mut services, mut seconds) = (9_000_u32, 300, 20);
     let mut given = std::env::args().skip(1);
     while let Some(flag) = given.next() {
         let mut value = || given.next().with_context(|| format!("{flag} needs a value"));
         match flag.as_str() {
             "--tasks" => tasks = value()?.parse()?,
+            "--services" => services = value()?.parse()?,
             "--seconds" => seconds = value()?.parse()?,
             // What `cargo bench` puts in.
             "--bench" => {}
             other => bail!("unknown argument {other}"),
         }
     }
-    ensure!(
-        tasks > 0 && tasks % TASKS_A_SERVICE == 0,
-        "--tasks: a multiple of {TASKS_A_SERVICE}, which each service has"
-    );
-    Ok((tasks, Duration::from_secs(seconds)))
+    ensure!(tasks > 0 && tasks.is_multiple_of(services), "--tasks must be a multiple of --services");
+    Ok((tasks, services, Duration::from_secs(seconds)))
 }
 
 fn request(address: &str, path: &str, kind: &str) -> Vec<u8> {
@@ -179,8 +175,8 @@ async fn open_pages(
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let (tasks, time) = arguments()?;
-    let (services, instances) = (tasks / TASKS_A_SERVICE, tasks / TASKS_AN_INSTANCE);
+    let (tasks, services, time) = arguments()?;
+    let instances = tasks / TASKS_AN_INSTANCE;
     let processors = std::thread::available_parallelism()?;
     println!(
         "{tasks} simulated tasks of {services} services on {instances} instances, three controllers; {processors} processors"
@@ -192,10 +188,12 @@ async fn main() -> Result<()> {
     let address = cluster.controllers[followers[0]].aws_address.clone();
     let api = Api::new(&cluster.controllers[leader].api_address)?;
     let ecs = Ecs { apis: vec![api.clone()] };
-    let container = json!({ "name": "app", "image": "app:1", "cpu": 64, "memory": 64, "dockerLabels": { "drydock.sim/log-every-ms": "1000" } });
-    ecs.register(&json!({ "family": "app", "containerDefinitions": [container] })).await?;
-    for service in 0..services {
-        ecs.create_service(&format!("service-{service}"), "app", TASKS_A_SERVICE.cast_signed()).await?;
+    let mut container = json!({ "name": "app", "image": "app:1", "cpu": 64, "memory": 64, "dockerLabels": { "drydock.sim/log-every-ms": "1000" } });
+    for (name, queue) in (0..services).map(|number| (format!("service-{number}"), format!("queue-{}", number / 3))) {
+        drydock_tests::queues::Queue::create(&address, &queue, &json!({})).await?;
+        container["environment"] = json!([{ "name": "QUEUE_NAME", "value": queue }]);
+        ecs.register(&json!({ "family": name, "containerDefinitions": [container] })).await?;
+        ecs.create_service(&name, &name, (tasks / services).cast_signed()).await?;
     }
     let all_run = async || {
         let found = done(&address, "DescribeClusters", &json!({ "clusters": [CLUSTER] }))?;
@@ -205,7 +203,8 @@ async fn main() -> Result<()> {
     wait::holds("all simulated tasks are RUNNING", PATIENCE, all_run).await?;
     let task = ecs.task_arns(Some("service-0"), DesiredStatus::Running).await?.pop().context("a task")?;
     let pages = [
-        ("Now", "/".to_owned()),
+        ("Overview", "/".to_owned()),
+        ("Queues", "/_drydock/queues".to_owned()),
         ("Service", "/_drydock/service?service=service-0".to_owned()),
         ("Task", format!("/_drydock/task?task={task}")),
         ("Logs", "/_drydock/logs?service=service-0".to_owned()),

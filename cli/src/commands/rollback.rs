@@ -34,7 +34,7 @@ pub async fn run(context: &Context, service: String, to: Option<String>, wait: W
     if to == present {
         return runs_already(context, found, wait).await;
     }
-    context.screen.note(&format!("{service} goes from {} to {}", name_of(&present), name_of(&to)));
+    context.screen.note(&format!("{service} is rolling back from {} to {}", name_of(&present), name_of(&to)));
     if let Some(arn) = begun_from(context, &found, &to).await? {
         return stop(context, found, arn, wait).await;
     }
@@ -88,7 +88,7 @@ async fn to_last_good(context: &Context, service: Service, wait: Wait) -> Result
     let request = restore(&present, to);
     context.screen.note(&match (name_of(present.task_definition()), name_of(to.task_definition())) {
         (from, to) if from == to => format!("{name} keeps {to}, and returns to its previous settings"),
-        (from, to) => format!("{name} goes from {from} to {to}"),
+        (from, to) => format!("{name} is rolling back from {from} to {to}"),
     });
     let request = UpdateServiceRequest { cluster: context.in_cluster(), service: Some(name), ..request };
     update(context, request, wait, "rolled back").await

@@ -110,7 +110,7 @@ fn every_wait_of_a_service_has_its_sentence() {
             - No instance takes 1 task. Retrying when there is room, or in 38 s.
               The cluster has no ACTIVE container instance.
             - Tasks fail to start (consecutive failures: 3). The next retry is in 38 s.
-            - 2 tasks on the way to RUNNING.
+            - 2 tasks starting.
             - 2 tasks RUNNING, not long enough to count as healthy; the next in 38 s.
             - 2 tasks RUNNING, waiting for a health check result.
             - 2 tasks failing health checks within the grace period, which ends in 38 s.
@@ -119,7 +119,7 @@ fn every_wait_of_a_service_has_its_sentence() {
             - 2 tasks failing health checks, until others are healthy.
             - 2 tasks draining: SIGTERM in 38 s, after the target group's deregistration delay or the TTL in Cloud Map.
             - 2 tasks stopping.
-            - 2 tasks on 1 instance whose agent isn't connected; given up in 38 s.
+            - 2 tasks on 1 instance whose agent isn't connected; times out in 38 s.
             - 2 tasks on 9 instances whose agent isn't connected; so many that replacement pauses for 38 s.
             - 2 tasks can't start (maximumPercent: 3 tasks, minimumHealthyPercent: 3). The deployment is stuck: raise the maximum or lower the minimum.
             - 2 tasks can't start yet: stopping tasks count towards the maximum of 4.
@@ -289,7 +289,7 @@ fn tasks_say_where_they_are_and_who_ended_them() {
               web:1, service:web, ecs-svc/1
               on fedcba987654 in us-east-1a (ACTIVE)
               container main exited with code 143: why
-            No instance takes it; given up in 30 s.
+            No instance can run the task; placement times out in 30 s.
               1 of 4 instances ruled out by AGENT (the agent isn't connected).
               2 of 4 instances ruled out by RESOURCE:CPU (too few CPU units left).
               1 of 4 instances ruled out by RESOURCE:PORTS (a port is taken).
@@ -305,7 +305,7 @@ fn tasks_say_where_they_are_and_who_ended_them() {
             Its agent isn't connected; the task will be considered lost in 30 s unless the agent reconnects.
             Its agent isn't connected; left as it is until it comes back.
             It is stopping; declared STOPPED in 30 s.
-            It is remembered for another 59 min.
+            The task stays listed for another 59 min.
         "#]],
     );
     let ending = json!({"decider": "DEPLOYMENT", "at": 880.0, "deploymentId": "ecs-svc/2"});

@@ -247,7 +247,7 @@ fn the_command_line_names_instances_and_is_told_what_is_wrong() {
 fn a_script_deploys_only_what_holds_in_the_rehearsal() {
     for (registry, rehearse, code, told) in [
         ((200, ""), "--rehearse", 0, "web: steady after 29 s (10 of 10)"),
-        ((404, "manifest unknown"), "--rehearse", 1, "didn't hold in the rehearsal: nothing is deployed"),
+        ((404, "manifest unknown"), "--rehearse", 1, " met in the rehearsal: nothing is deployed"),
         (
             (404, "manifest unknown"),
             "--rehearse",

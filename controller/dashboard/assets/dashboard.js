@@ -2,6 +2,7 @@
 "use strict";
 
 const RETRY_MS = 2000;
+const COPIED_MS = 1500;
 // The controller says something every two seconds.
 const SILENCE_MS = 10000;
 const byId = (id) => document.getElementById(id);
@@ -50,7 +51,7 @@ function close() {
 
 function lost(why) {
   close();
-  say(`${why} This page is as of ${heard.toISOString().slice(11, 19)}. Trying again…`);
+  say(`${why} This page was last updated at ${heard.toISOString().slice(11, 19)}. Trying again…`);
   timer = setTimeout(listen, RETRY_MS);
 }
 
@@ -60,7 +61,7 @@ function listen() {
   if (paused || document.hidden || !("live" in document.body.dataset)) return;
   let pieces = [];
   let wasHeard = false;
-  const silent = () => lost("The controller doesn't answer.");
+  const silent = () => lost("The controller isn't responding.");
   const alive = () => {
     wasHeard = true;
     heard = new Date();
@@ -95,12 +96,6 @@ function step(by) {
 const KEYS = {
   j: () => step(1),
   k: () => step(-1),
-  c() {
-    if (!byId("command")) return;
-    getSelection().selectAllChildren(byId("command"));
-    // Where the browser gives no clipboard, it is selected at least.
-    navigator.clipboard?.writeText(byId("command").textContent).catch(() => {});
-  },
   p() {
     paused = !paused;
     say(paused ? "Updates are paused. Press p to resume." : "");
@@ -134,6 +129,14 @@ document.addEventListener("keydown", (event) => {
   event.preventDefault();
   if (element) press(element);
   else KEYS[event.key]();
+});
+document.addEventListener("click", async ({ target }) => {
+  if (!target.matches(".copy")) return;
+  getSelection().selectAllChildren(target.previousSibling);
+  // Browsers offer the clipboard only to secure pages.
+  const copied = await navigator.clipboard?.writeText(target.previousSibling.textContent).then(() => true, () => false);
+  target.textContent = copied || document.execCommand("copy") ? "Copied" : "Selected";
+  setTimeout(() => { target.textContent = "Copy"; }, COPIED_MS);
 });
 document.addEventListener("visibilitychange", listen);
 addEventListener("pagehide", close);

@@ -2,7 +2,8 @@
 
 use drydock_model::status::ServiceDeploymentStatus;
 use drydock_proto::ecs::{
-    StopServiceDeploymentRequest, StopServiceDeploymentStopType, StopTaskRequest, UpdateServiceRequest,
+    DescribeTaskDefinitionRequest, StopServiceDeploymentRequest, StopServiceDeploymentStopType, StopTaskRequest,
+    UpdateServiceRequest,
 };
 use drydock_state::query::Arns;
 
@@ -21,6 +22,8 @@ pub enum Write {
     UpdateService(Box<UpdateServiceRequest>),
     StopServiceDeployment(Box<StopServiceDeploymentRequest>),
     StopTask(Box<StopTaskRequest>),
+    /// The arguments of `drydock` for a rehearsal, which writes nothing.
+    Rehearse(Vec<String>),
 }
 
 /// Reads a form.
@@ -42,6 +45,7 @@ pub fn write(sight: &PageContext<'_>, address: &Address, form: &[u8]) -> Result<
             let wrong = || Refusal::bad("The number of tasks must be a whole number, 0 or greater.".to_owned());
             request.desired_count = Some(count.ok_or_else(wrong)?);
         }
+        (Screen::Service, "rehearse") => return rehearsal(sight, address, field("to")).map(Write::Rehearse),
         (Screen::Service, "stop") => request.desired_count = Some(0),
         (Screen::Service, "redeploy") => request.force_new_deployment = Some(true),
         // The form names what its reader was shown: sent twice, it doesn't go back twice.
@@ -60,6 +64,22 @@ pub fn write(sight: &PageContext<'_>, address: &Address, form: &[u8]) -> Result<
         _ => return Err(Refusal::bad("This page has no such button.".to_owned())),
     }
     Ok(Write::UpdateService(Box::new(request)))
+}
+
+/// Only names from the state become arguments, since the command would also take a file's path.
+fn rehearsal(sight: &PageContext<'_>, address: &Address, to: &str) -> Result<Vec<String>, Refusal> {
+    let (cluster, service) = sight.service(address)?;
+    let request = DescribeTaskDefinitionRequest { task_definition: Some(to.to_owned()), ..Default::default() };
+    let found = sight.query().describe_task_definition(&request).ok().and_then(|found| found.task_definition);
+    let definition = found.ok_or_else(|| Refusal::bad(format!("There is no task definition {to:?}.")))?;
+    let name = format!("{}:{}", definition.family(), definition.revision());
+    let is_current = sight.state.revision(service.target_key()).is_some_and(|row| row.definition.to_string() == name);
+    Ok(vec![
+        "simulate".to_owned(),
+        format!("--region={}", sight.scope.region),
+        format!("--cluster={}", cluster.name),
+        if is_current { format!("--deploy={}", service.name) } else { format!("--deploy={}={name}", service.name) },
+    ])
 }
 
 /// ARN of the service's deployment, where it goes on and left that task definition: its tasks that are still there can stay.

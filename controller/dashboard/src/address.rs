@@ -2,6 +2,7 @@
 
 use drydock_model::arn::is_region_name;
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
+use drydock_state::query::component::{Category, Component};
 
 use crate::limits::{MINUTES_MAX, VALUE_BYTES_MAX};
 use crate::page::Refusal;
@@ -22,11 +23,24 @@ pub enum Screen {
     Events,
     /// The machines.
     Fleet,
+    /// Load balancers, databases, queues or schedules.
+    Resources(Category),
 }
 
 impl Screen {
     /// All of them.
-    pub const ALL: [Self; 6] = [Self::Now, Self::Service, Self::Task, Self::Logs, Self::Events, Self::Fleet];
+    pub const ALL: [Self; 10] = [
+        Self::Now,
+        Self::Service,
+        Self::Task,
+        Self::Logs,
+        Self::Events,
+        Self::Fleet,
+        Self::Resources(Category::LoadBalancer),
+        Self::Resources(Category::Database),
+        Self::Resources(Category::Queue),
+        Self::Resources(Category::Schedule),
+    ];
 
     /// Its path: but for the first, one that no AWS service has.
     #[must_use]
@@ -38,6 +52,10 @@ impl Screen {
             Self::Logs => "/_drydock/logs",
             Self::Events => "/_drydock/events",
             Self::Fleet => "/_drydock/fleet",
+            Self::Resources(Category::LoadBalancer) => "/_drydock/load-balancers",
+            Self::Resources(Category::Database) => "/_drydock/databases",
+            Self::Resources(Category::Queue) => "/_drydock/queues",
+            Self::Resources(Category::Schedule) => "/_drydock/schedules",
         }
     }
 
@@ -114,6 +132,14 @@ impl Address {
     /// A screen about a service.
     pub(crate) fn of_service(screen: Screen, cluster: &str, service: &str) -> Self {
         Self { cluster: said(cluster), service: service.to_owned(), ..Self::of(screen) }
+    }
+
+    pub(crate) fn of_component(component: &Component) -> Self {
+        Self {
+            region: component.region.clone(),
+            text: component.name.clone(),
+            ..Self::of(Screen::Resources(component.category))
+        }
     }
 
     /// The page of the task with this ARN.

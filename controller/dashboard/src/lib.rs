@@ -25,3 +25,4 @@ mod trouble;
 pub use address::{Address, Screen};
 pub use gather::{Explains, PageContext, gather};
 pub use page::{ASSETS, Beside, CONTENT_SECURITY_POLICY, Page, Refusal, View};
+pub use trouble::Status;

@@ -4,8 +4,16 @@
 pub const VALUE_BYTES_MAX: usize = 1_024;
 /// Services in the table of *Now*: first those that aren't well.
 pub const SERVICES_MAX: usize = 50;
-/// Databases and caches on *Now*, unhealthy ones first.
-pub const DATABASES_MAX: usize = 20;
+/// Maps on the first page, unhealthy ones first.
+pub const APPLICATIONS_MAX: usize = 8;
+/// Services and resources on one map, unhealthy ones first.
+pub const TILES_MAX: usize = 24;
+/// Resources on the page of their category, and failing resources on the first page.
+pub const RESOURCES_MAX: usize = 20;
+/// Services and resources that a resource lists as connected.
+pub const NEIGHBOURS_MAX: usize = 12;
+/// Minutes that a chart shows.
+pub const CHART_MINUTES: u64 = 60;
 /// Services that are asked why they aren't steady, for one page: first those with failures, then those that lack tasks.
 pub const EXPLAINED_MAX: usize = 12;
 /// Services and families whose last failure *Now* shows.
@@ -18,8 +26,8 @@ pub const SQUARES_MAX: u32 = 100;
 pub const TASKS_MAX: usize = 12;
 /// Events on the page of a service.
 pub const SERVICE_EVENTS_MAX: usize = 15;
-/// Rules of load balancers on the page of a service.
-pub const ROUTES_MAX: usize = 8;
+/// Rules of load balancers that are shown for a service or a load balancer.
+pub const ROUTES_MAX: usize = 12;
 /// Revisions of a service, the newest first.
 pub const REVISIONS_MAX: usize = 5;
 /// Differences between two revisions.

@@ -162,13 +162,4 @@ impl Logs {
     pub(crate) fn get(&self, wish: Option<&Wish>) -> Option<&Log> {
         self.0.get(wish?)
     }
-
-    /// The last line of a log that isn't blank. Of its last second one on stderr comes first: Docker reads the two streams apart.
-    pub(crate) fn last_line(&self, wish: Option<&Wish>) -> Option<&str> {
-        let lines = self.get(wish)?.lines.iter().rev().filter(|line| !line.message.trim().is_empty());
-        let last = lines.clone().next()?;
-        let a_second_before = (moment(last).0 - 1, moment(last).1);
-        let mut recent = lines.take_while(|line| moment(line) > a_second_before);
-        Some(&recent.find(|line| line.stream == "stderr").unwrap_or(last).message)
-    }
 }

@@ -2,12 +2,13 @@
 
 use drydock_proto::agent::Usages;
 use drydock_proto::control::{ListenerPlace, StatusResponse};
+use drydock_state::query::component::Category;
 use drydock_words::short::sentence;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use crate::address::{Address, Screen, within_region};
 use crate::logs::{Logs, Wish};
-use crate::screens::{events, fleet, logs, now, service, task};
+use crate::screens::{events, fleet, logs, now, resources, service, task};
 
 /// Nothing but our own files runs or is loaded, nothing inline, and nobody puts the page and its buttons into a frame.
 pub const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; \
@@ -24,15 +25,16 @@ pub const ASSETS: [(&str, &str, &str); 3] = [
     (ICON, "image/svg+xml", include_str!("../assets/icon.svg")),
 ];
 
-/// What the keys do. The script finds all but the last five by `data-key`.
-const KEYS: [(&str, &str); 10] = [
-    ("n e f", "Now, Events, Fleet"),
-    ("s l v", "the service, its logs, its events"),
+/// What the keys do. The script finds most of them by `data-key`.
+const KEYS: [(&str, &str); 11] = [
+    ("n e f", "Overview, Events, Fleet"),
+    ("a t q h", "Load balancers, Databases, Queues, Schedules"),
+    ("s l v", "the service, its logs, its timeline"),
     ("/", "the filter"),
-    ("+ d b x", "scale, redeploy, roll back, stop; Enter confirms"),
+    ("+ r d b x", "scale, rehearse, redeploy, roll back, stop; Enter confirms"),
     ("o", "open the load balancer's address"),
     ("j k", "the next and the previous link of the page; Enter opens it"),
-    ("c", "copy the page's command"),
+    ("c", "show the page's commands; Enter copies the first"),
     ("p", "pause or resume updates"),
     ("?", "these keys"),
     ("Esc", "close, or leave a field"),
@@ -67,6 +69,7 @@ pub enum View {
     Logs(Box<logs::Stream>),
     Events(Box<events::Events>),
     Fleet(Box<fleet::Fleet>),
+    Resources(Box<resources::Resources>),
 }
 
 impl View {
@@ -78,7 +81,7 @@ impl View {
             Self::Service(view) => crate::trouble::log(&view.explained).into_iter().collect(),
             Self::Task(view) => view.wish(address).into_iter().collect(),
             Self::Logs(view) => view.wishes(address),
-            Self::Events(_) | Self::Fleet(_) => Vec::new(),
+            Self::Events(_) | Self::Fleet(_) | Self::Resources(_) => Vec::new(),
         }
     }
 
@@ -98,7 +101,9 @@ impl View {
     /// Whether it shows [`Beside::places`] or [`Beside::machines_without_edge`].
     #[must_use]
     pub fn shows_edges(&self) -> bool {
-        self.shows_controllers() || matches!(self, Self::Service(view) if !view.routes.is_empty())
+        self.shows_controllers()
+            || matches!(self, Self::Resources(view) if view.category == Category::LoadBalancer)
+            || matches!(self, Self::Service(view) if !view.routes.is_empty())
     }
 }
 
@@ -140,11 +145,12 @@ impl Page {
             View::Service(view) => view.render(address, beside),
             View::Task(view) => view.render(address, beside),
             View::Logs(view) => view.render(address, beside),
+            View::Resources(view) => view.render(address, beside),
             View::Events(view) => view.render(address),
             View::Fleet(view) => view.render(address, &beside.usages),
         };
         let main = html! {
-            // There it is the first sentence.
+            // The first page lists this among its problems.
             @if beside.is_leaderless && address.screen != Screen::Now {
                 p #leaderless .notice role="alert" { (now::LEADERLESS) "." }
             }
@@ -171,19 +177,27 @@ impl Page {
 
     fn framed(status: u16, title: String, address: &Address, main: &Markup) -> Self {
         let title = title + " · Drydock";
-        let screens = [(Screen::Now, "Now", "n"), (Screen::Events, "Events", "e"), (Screen::Fleet, "Fleet", "f")];
+        let screens = [
+            (Screen::Now, "Overview", "n"),
+            (Screen::Resources(Category::LoadBalancer), "Load balancers", "a"),
+            (Screen::Resources(Category::Database), "Databases", "t"),
+            (Screen::Resources(Category::Queue), "Queues", "q"),
+            (Screen::Resources(Category::Schedule), "Schedules", "h"),
+            (Screen::Events, "Events", "e"),
+            (Screen::Fleet, "Fleet", "f"),
+        ];
         let changing = html! {
             div #page data-title=(title) {
-                nav aria-label="Screens" {
+                nav aria-label="Pages" {
                     b { "Drydock" }
                     @for (screen, name, key) in screens {
                         a href=(screen.path()) data-key=(key) aria-current=[(screen == address.screen).then_some("page")] { (name) }
                     }
                 }
-                main { (main) }
+                main { (PreEscaped(within_region(&main.0, &address.region))) }
             }
         };
-        Self { status, title, changing: within_region(&changing.0, &address.region) }
+        Self { status, title, changing: changing.0 }
     }
 
     /// The whole document. One that `is_live` asks for its changes.
@@ -206,7 +220,7 @@ impl Page {
                     (PreEscaped(&self.changing))
                     footer {
                         details #keys {
-                            summary { "Keys" }
+                            summary { "Keyboard shortcuts" }
                             dl { @for (keys, what) in KEYS {
                                 dt { @for key in keys.split(' ') { kbd { (key) } " " } }
                                 dd { (what) }

@@ -3,7 +3,7 @@
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_proto::control::LogLine;
 use drydock_words::fit;
-use drydock_words::short::{clock, short_id, since};
+use drydock_words::short::{clock, short_id, since, tasks};
 use maud::{Markup, html};
 use prost_types::Timestamp;
 
@@ -78,12 +78,33 @@ pub(crate) fn command(words: &str, cluster: &str) -> Markup {
 
 /// The same where it takes several.
 pub(crate) fn commands(typed: &[String]) -> Markup {
+    folded_commands("command", "Show this in a terminal", typed)
+}
+
+/// Commands that are folded away, each with a button that copies it.
+pub(crate) fn folded_commands(id: &str, label: &str, typed: &[String]) -> Markup {
     html! {
-        p .command {
-            span { "In a terminal" } " "
-            code #command { @for (at, one) in typed.iter().enumerate() { @if at > 0 { "; " } span .typed { (one) } } }
+        @if !typed.is_empty() {
+            details .commands id=(id) {
+                summary data-key=[(id == "command").then_some("c")] { (label) }
+                ul { @for one in typed { li { code .typed { (one) } button .copy type="button" aria-live="polite" { "Copy" } } } }
+            }
         }
     }
+}
+
+/// `1 of 2 tasks`, or `4 tasks, 2 desired` during a deployment.
+pub(crate) fn running(count: u32, desired: u32) -> String {
+    if count > desired {
+        format!("{}, {desired} desired", tasks(count))
+    } else {
+        format!("{count} of {}", tasks(desired))
+    }
+}
+
+/// A labelled value in a list of facts.
+pub(crate) fn fact(label: &str, value: impl maud::Render) -> Markup {
+    html! { div { dt { (label) } dd { (value) } } }
 }
 
 /// A service's name as people tell it from others.
@@ -153,7 +174,7 @@ impl<'a> Place<'a> {
 
 /// Leads to the pages of one service.
 pub(crate) fn service_tabs(cluster: &str, name: &str, here: Screen) -> Markup {
-    let tabs = [(Screen::Service, "Service", "s"), (Screen::Logs, "Logs", "l"), (Screen::Events, "Events", "v")];
+    let tabs = [(Screen::Service, "Service", "s"), (Screen::Logs, "Logs", "l"), (Screen::Events, "Timeline", "v")];
     html! {
         nav .tabs aria-label={ "Service " (name) } {
             @for (screen, label, key) in tabs {
@@ -280,7 +301,7 @@ pub(crate) fn log_lines(lines: &[(Option<&str>, &LogLine)]) -> Markup {
             @for (task, line) in lines {
                 @let (seconds, nanos) = moment(line);
                 // By it the script leaves a line alone while those around it come and go.
-                li data-at={ (seconds % 86_400) "-" (nanos) } .stderr[line.stream == "stderr"] {
+                li data-at={ (seconds % 86_400) "-" (nanos) } {
                     span { (clock(line.time.as_ref())) " " @if let Some(task) = task { (task_link(task)) " " } (line.container) }
                     " " samp { (printable(&line.message)) }
                 }

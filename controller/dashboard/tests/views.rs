@@ -1,17 +1,19 @@
 //! A view of each screen, of a service whose deployment fails. Every text that a user could have chosen is the same one.
 
-use drydock_dashboard::screens::databases::Database;
+use drydock_dashboard::screens::charts::{Chart, Charts, Mark};
 use drydock_dashboard::screens::events::{Bar, Event, Events, Lane};
 use drydock_dashboard::screens::fleet::{Fleet, Machine, Room, Zone};
 use drydock_dashboard::screens::logs::Stream;
+use drydock_dashboard::screens::map::{Application, Tile};
 use drydock_dashboard::screens::now::{Brief, Now};
+use drydock_dashboard::screens::resources::{Resource, Resources};
 use drydock_dashboard::screens::service::{Group, Revision, Route, Service};
 use drydock_dashboard::screens::task::Task;
 use drydock_dashboard::screens::{Phase, Square, Squares};
-use drydock_dashboard::{Address, Beside, Page, Screen, View};
+use drydock_dashboard::{Address, Beside, Page, Screen, Status, View};
 use drydock_proto::control::{ExplainServiceResponse, LogLine};
 use drydock_proto::ecs::DeploymentRolloutState;
-use drydock_state::TaskCounts;
+use drydock_state::query::component::{Component, Condition};
 use drydock_state::query::timestamp;
 use drydock_words::address::Targets;
 use drydock_words::difference::between;
@@ -64,21 +66,61 @@ pub(crate) fn unplaced(text: &str) -> Value {
     json!({ "steady": false, "waits": [{ "kind": "PLACEMENT", "tasks": 1, "until": 3_660, "placement": placement }] })
 }
 
+fn component(text: &str) -> Component {
+    let [name, status, problem, task] = [text; 4].map(str::to_owned);
+    let (facts, region) = (vec![("Endpoint", text.to_owned())], "us-east-1".to_owned());
+    Component {
+        kind: "Database",
+        region,
+        name,
+        condition: Condition::Failing,
+        status,
+        problem,
+        facts,
+        task,
+        ..Component::default()
+    }
+}
+
+fn charts(text: &str) -> Charts {
+    let charts = vec![Chart { title: "CPU", unit: " %", values: vec![Some(0.0), Some(50.0), None, Some(2.55)] }];
+    Charts {
+        from: 0,
+        until: NOW,
+        charts,
+        marks: vec![Mark { at: NOW / 2, is_deployment: true, text: text.to_owned() }],
+    }
+}
+
 fn now(text: &str) -> Now {
-    let tasks = TaskCounts { running: 3, ..TaskCounts::default() };
-    let (cluster, definition) = ("default".to_owned(), format!("{text}:2"));
+    let (cluster, status) = ("default".to_owned(), Status(Condition::Failing, "failing".to_owned()));
+    let tile = |callees| Tile {
+        name: text.to_owned(),
+        summary: text.to_owned(),
+        status: status.clone(),
+        traffic: Some([12.0, 0.0]),
+        callees,
+        ..Tile::default()
+    };
+    let tiles = [vec![1], vec![], vec![]].map(tile).into();
     Now {
         now: timestamp(NOW),
         region: "us-east-1".to_owned(),
         clusters: vec![cluster.clone(), text.to_owned()],
         explained: vec![failing(text)],
-        services: vec![Brief { cluster, name: text.to_owned(), definition, desired: 3, tasks, ..Brief::default() }],
+        services: vec![Brief {
+            cluster,
+            name: text.to_owned(),
+            status,
+            images: text.to_owned(),
+            desired: 3,
+            running: 3,
+            ..Brief::default()
+        }],
         matching: 4,
         all_services: 4,
-        databases: Database::all_in(
-            &json!({ "databases": [{ "name": text, "region": "us-east-1", "engine": "postgres",
-            "status": "available", "endpoint": text, "task": "1", "problem": text }] }),
-        ),
+        failing: vec![component(text)],
+        applications: vec![Application { name: text.to_owned(), tiles, ..Application::default() }],
         failures: vec![(failing(text).last_failure.unwrap(), 2)],
         ..Now::default()
     }
@@ -104,6 +146,9 @@ fn service(text: &str) -> Service {
         explained: failing(text),
         squares: Squares { kinds, tasks: vec![TASK.to_owned(); 3], bounds: Some((2, 4)) },
         routes: vec![route],
+        failing: vec![component(text)],
+        charts: charts(text),
+        images: text.to_owned(),
         tasks: vec![message(task(text))],
         all_tasks: 4,
         events: vec![message(
@@ -180,6 +225,12 @@ pub(crate) fn page_in(region: &str, screen: Screen, text: &str) -> Page {
             revisions: vec![text.to_owned()],
         })),
         Screen::Events => View::Events(Box::new(events(text))),
+        Screen::Resources(category) => {
+            let neighbours = vec![(text.to_owned(), Address::default())];
+            let shown =
+                vec![Resource { component: component(text), neighbours, charts: charts(text), ..Resource::default() }];
+            View::Resources(Box::new(Resources { category, shown, matching: 1 }))
+        }
         Screen::Fleet => View::Fleet(Box::new(fleet(text))),
     };
     let address =

@@ -409,7 +409,7 @@ LoadAnswer Kind=s@header:x-kind Owner=Owner@payload:TheOwner";
             (json, "/files/a", "{", "SerializationException", "EOF"),
             (json, "/files/a", "[]", "SerializationException", "isn't a structure"),
             (xml, "/files/a", "{}", "MalformedXML", "one root element"),
-            (xml, "/files/a", "<a><Parts/><Parts/></a>", "MalformedXML", "Parts comes twice"),
+            (xml, "/files/a", "<a><Parts/><Parts/></a>", "MalformedXML", "Parts appears twice"),
             (xml, "/files/a", "<a><Parts><Part>x</Part></Parts></a>", "InvalidParameterValue", "an integer"),
             (xml, "/files/a", "<a><Map><entry><key>x</key></entry></Map></a>", "MalformedXML", "no value"),
         ] {

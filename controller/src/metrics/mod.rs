@@ -198,7 +198,7 @@ impl Metrics {
             ),
             (
                 "drydock_agent_heartbeats_missed",
-                "Heartbeats that were due and did not arrive, counted when the agent returns or is given up",
+                "Heartbeats that were due and did not arrive, counted when the agent returns or is declared disconnected",
                 &self.agents.heartbeats_missed,
             ),
             (

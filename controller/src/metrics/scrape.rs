@@ -83,7 +83,7 @@ fn raft(core: &Core, page: &mut Page) {
         ("drydock_raft_members", "Controllers in the cluster, including this one", count(members.by_id.len())),
         (
             "drydock_raft_peers_connected",
-            "Other controllers with an open connection: one less than the members if all is well",
+            "Other controllers with an open connection: one less than the members in a healthy cluster",
             count(core.links.connected()),
         ),
         ("drydock_raft_has_leader", "1 if this controller knows a leader", u64::from(status.leader.is_some())),

@@ -16,6 +16,7 @@ use crate::key::Millis;
 use crate::network::MadeWithRules;
 use crate::query::Query;
 use crate::query::catalog::{Entry, Selection};
+use crate::query::component::{Category, Component};
 use crate::registries::Registry;
 use crate::row::Sealed;
 use crate::service_connect::Namespace;
@@ -124,6 +125,11 @@ pub trait Integration: Sync {
 
     /// Reports the metrics of a region's resources for CloudWatch. Every service is asked, once a minute.
     fn measure(&self, query: &Query<'_>, report: &mut dyn FnMut(Reading<'_>)) {}
+
+    /// Describes a region's resources of one category. Every service is asked.
+    fn components(&self, query: &Query<'_>, category: Category) -> Vec<Component> {
+        Vec::new()
+    }
 
     /// Announces ECS's events at the end of their entry. The service must not cause further events of ECS here.
     fn events_emitted(&self, apply: &mut Apply<'_>, events: &[Event]) {}

@@ -150,7 +150,7 @@ fn task_wait_line(wait: &TaskWait, now: Option<&Timestamp>) -> String {
         TaskWaitKind::Unspecified => {
             "The task is waiting for a reason that this version of drydock doesn't know.".to_owned()
         }
-        TaskWaitKind::Placement => format!("No instance takes it{}.", by("given up")),
+        TaskWaitKind::Placement => format!("No instance can run the task{}.", by("placement times out")),
         TaskWaitKind::Agent => {
             format!("Its agent hasn't reported it yet{}.", by("stopped if it isn't RUNNING"))
         }
@@ -174,6 +174,6 @@ fn task_wait_line(wait: &TaskWait, now: Option<&Timestamp>) -> String {
             None => "Its agent isn't connected; left as it is until it comes back.".to_owned(),
         },
         TaskWaitKind::Stop => format!("It is stopping{}.", by("declared STOPPED")),
-        TaskWaitKind::Retention => format!("It is remembered for another {}.", left.unwrap_or_default()),
+        TaskWaitKind::Retention => format!("The task stays listed for another {}.", left.unwrap_or_default()),
     }
 }

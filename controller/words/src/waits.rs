@@ -25,8 +25,8 @@ pub fn wait_line(wait: &Wait, now: Option<&Timestamp>) -> String {
         WaitKind::Capacity => {
             format!("{who} PROVISIONING: waiting for an instance; the timeout is in {left}.")
         }
-        WaitKind::Starting if is_far(wait, now) => format!("{who} on the way to RUNNING."),
-        WaitKind::Starting => format!("{who} on the way to RUNNING; the start times out in {left}."),
+        WaitKind::Starting if is_far(wait, now) => format!("{who} starting."),
+        WaitKind::Starting => format!("{who} starting; the start times out in {left}."),
         WaitKind::Healthy => {
             format!("{who} RUNNING, not long enough to count as healthy; the next in {left}.")
         }
@@ -53,7 +53,7 @@ pub fn wait_line(wait: &Wait, now: Option<&Timestamp>) -> String {
             if wait.paused() {
                 format!("{of}; so many that replacement pauses for {left}.")
             } else {
-                format!("{of}; given up in {left}.")
+                format!("{of}; times out in {left}.")
             }
         }
         WaitKind::Bounds => bounds_line(wait, &who),

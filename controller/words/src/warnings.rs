@@ -19,7 +19,7 @@ pub fn of_explained(answer: &ExplainServiceResponse) -> Vec<String> {
 /// The same as a list below a heading; nothing if there are none.
 #[must_use]
 pub fn lines(answer: &ExplainServiceResponse) -> Vec<String> {
-    let items: Vec<String> = of_explained(answer).iter().map(|warning| format!("- It {warning}.")).collect();
+    let items: Vec<String> = of_explained(answer).iter().map(|warning| format!("- The service {warning}.")).collect();
     let heading = (!items.is_empty()).then(|| "Warnings:".to_owned());
     heading.into_iter().chain(items).collect()
 }
@@ -41,6 +41,8 @@ fn depends(dependency: &RecordedDependency) -> Option<String> {
 pub(crate) fn blocked(service: &str, rule: &MissingRule) -> String {
     let effect = match (rule.load_balancer.as_str(), rule.caller.as_str()) {
         ("", "") => "can't be reached".to_owned(),
+        // A database is named by its host.
+        ("", _) if rule.callee.contains('.') => format!("can't reach {}", rule.callee),
         ("", caller) if caller == service => format!("can't reach service {}", rule.callee),
         ("", caller) => format!("can't be reached by service {caller}"),
         (balancer, _) => format!("can't be reached by load balancer {balancer}"),

@@ -135,7 +135,7 @@ fn a_container_that_waits_for_another_is_what_is_waited_for() {
         - 1 task: sidecar waits for app to be HEALTHY.
           app has been UNHEALTHY for 60 s: health check exited with 1.
           A startTimeout of app would end that; the task times out in 3 h.
-        - 2 tasks on the way to RUNNING."#]]
+        - 2 tasks starting."#]]
     .assert_eq(&wait_lines(&answer).join("\n"));
 }
 

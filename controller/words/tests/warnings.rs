@@ -37,11 +37,11 @@ fn a_steady_service_is_told_each_missing_rule_and_recorded_dependency() {
         service api: ACTIVE, 2 desired, 2 running, 0 pending
         The service is in steady state, but may not work.
         Warnings:
-        - It can't be reached by load balancer shop: security group shop-api (sg-1) has no rule for TCP port 80 from shop-alb (sg-2) or 10.0.0.1.
-        - It can't be reached by service front: security group shop-api (sg-1) has no rule for TCP port 80 from sg-3.
-        - It can't reach service cache: security group shop-api (sg-1) has no rule for TCP port 80 from sg-3.
-        - It can't be reached: security group shop-api (sg-1) has no rule for TCP port 80.
-        - It depends on RDS database instance shop (see the variable DB), which is only recorded: no database answers at db.
+        - The service can't be reached by load balancer shop: security group shop-api (sg-1) has no rule for TCP port 80 from shop-alb (sg-2) or 10.0.0.1.
+        - The service can't be reached by service front: security group shop-api (sg-1) has no rule for TCP port 80 from sg-3.
+        - The service can't reach service cache: security group shop-api (sg-1) has no rule for TCP port 80 from sg-3.
+        - The service can't be reached: security group shop-api (sg-1) has no rule for TCP port 80.
+        - The service depends on RDS database instance shop (see the variable DB), which is only recorded: no database answers at db.
     "#]]
     .assert_eq(&service_text(&answer, &[]));
 }

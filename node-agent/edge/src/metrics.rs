@@ -54,9 +54,9 @@ pub(crate) const BALANCER_COUNTERS: [OfBalancer; 21] = [
     ("client_tls_negotiation_error_count", "ClientTLSNegotiationErrorCount", |f| &f.tls_errors),
     ("rejected_connection_count", "RejectedConnectionCount: connections above the limit", |f| &f.rejected_connections),
     ("processed_bytes", "ProcessedBytes: bytes from and to clients", |f| &f.processed_bytes),
-    ("tcp_client_reset_count", "TCP_Client_Reset_Count: connections that clients broke off", |f| &f.client_resets),
-    ("tcp_target_reset_count", "TCP_Target_Reset_Count: connections that targets broke off", |f| &f.target_resets),
-    ("tcp_elb_reset_count", "TCP_ELB_Reset_Count: connections that the load balancer broke off", |f| &f.elb_resets),
+    ("tcp_client_reset_count", "TCP_Client_Reset_Count: connections that clients reset", |f| &f.client_resets),
+    ("tcp_target_reset_count", "TCP_Target_Reset_Count: connections that targets reset", |f| &f.target_resets),
+    ("tcp_elb_reset_count", "TCP_ELB_Reset_Count: connections that the load balancer reset", |f| &f.elb_resets),
 ];
 
 /// The same of a target group.
@@ -67,7 +67,7 @@ pub(crate) const GROUP_COUNTERS: [OfGroup; 8] = [
     ("httpcode_target_4xx_count", "HTTPCode_Target_4XX_Count", |f| &f.target_4xx),
     ("httpcode_target_5xx_count", "HTTPCode_Target_5XX_Count", |f| &f.target_5xx),
     ("target_connection_error_count", "TargetConnectionErrorCount", |f| &f.connection_errors),
-    ("non_sticky_request_count", "NonStickyRequestCount: requests that no cookie led to their target", |f| {
+    ("non_sticky_request_count", "NonStickyRequestCount: requests without a usable stickiness cookie", |f| {
         &f.non_sticky
     }),
     (
@@ -146,7 +146,7 @@ fn hosts(page: &mut Page, groups: &[(String, &Group<Link>)]) {
 
 fn response_times(page: &mut Page, groups: &[(String, &Group<Link>)]) {
     let name = "target_response_time_seconds";
-    page.family(name, "histogram", "TargetResponseTime: until the headers of a target's answer came");
+    page.family(name, "histogram", "TargetResponseTime: the time until a target's response headers");
     page.line(format_args!("# UNIT drydock_elb_{name} seconds"));
     for (labels, group) in groups {
         let figures = &group.kept.figures;

@@ -12,9 +12,11 @@ use drydock_tests::chromium::{self, Browser};
 use drydock_tests::cluster::{Cluster, Options, READY_MAX};
 use drydock_tests::ecs_client::Ecs;
 use drydock_tests::http::{Answer, Connection};
+use drydock_tests::queues::Queue;
 use drydock_tests::wait;
 use serde_json::{Value, json};
 
+use crate::guests::first_page;
 use crate::web;
 
 /// What would run, load or end something, if it weren't text.
@@ -38,7 +40,7 @@ async fn deploy(ecs: &Ecs, image: &str, knobs: &Value) -> Result<()> {
 
 /// What must be true of every page, at any moment.
 async fn inspect(browser: &mut Browser, name: &str) -> Result<()> {
-    browser.shows("#command", &["drydock "]).await?;
+    browser.shows("main h1", &[]).await?;
     let foreign = browser.value("document.querySelectorAll('body script, body img').length").await?;
     ensure!(foreign == 0, "{name}: a text became an element");
     let tree = browser.call("Accessibility.getFullAXTree", json!({})).await?;
@@ -47,7 +49,7 @@ async fn inspect(browser: &mut Browser, name: &str) -> Result<()> {
         ensure!(!needs_name || node["name"]["value"] != "", "{name}: a screen reader has no name for {node}");
     }
     let folder = std::env::var_os("DRYDOCK_TEST_PICTURES");
-    for (width, scheme) in [(360, "dark"), (360, "light"), (1_200, "dark"), (1_200, "light")] {
+    for (width, scheme) in [(360, "dark"), (360, "light"), (1_440, "dark"), (1_440, "light")] {
         browser.resize(width, scheme).await?;
         let over = browser.value("document.documentElement.scrollWidth - document.documentElement.clientWidth").await?;
         ensure!(over == 0, "{name} is {over} pixels wider than {width}");
@@ -63,7 +65,7 @@ async fn inspect(browser: &mut Browser, name: &str) -> Result<()> {
 /// The page has these texts, and so has what its command prints, which lacks another one.
 async fn its_command_shows(browser: &mut Browser, cluster: &Cluster, texts: &[&str], lacks: &str) -> Result<()> {
     browser.shows("main", texts).await?;
-    let typed = browser.value("document.querySelector('#command').textContent").await?;
+    let typed = browser.value("[...command.querySelectorAll('code')].map((one) => one.textContent).join('; ')").await?;
     let commands = typed.as_str().context("no command")?;
     // On a busy machine `status` finds a controller slow now and then.
     let shown = wait::holds(commands, READY_MAX, async || {
@@ -82,15 +84,23 @@ async fn its_command_shows(browser: &mut Browser, cluster: &Cluster, texts: &[&s
 /// From the page of the service through all other screens and back; each shows its text.
 async fn tour(browser: &mut Browser, site: &str, during: &str, [logs, events, now]: [&str; 3]) -> Result<()> {
     inspect(browser, &format!("{during}-service")).await?;
-    let screens =
-        [("l", "logs", logs), ("v", "events", events), ("f", "fleet", "CPU units reserved"), ("n", "now", now)];
+    let screens = [
+        ("l", "logs", logs),
+        ("v", "events", events),
+        ("f", "fleet", "CPU units reserved"),
+        ("a", "balancers", "blue"),
+        ("t", "databases", "no databases"),
+        ("q", "queues", "no queues"),
+        ("h", "schedules", "no schedules"),
+        ("n", "now", now),
+    ];
     for (key, name, text) in screens {
         browser.go_by(&[key]).await?;
         browser.shows("main", &[text]).await?;
         inspect(browser, &format!("{during}-{name}")).await?;
     }
     browser.open(&format!("{site}{WEB}")).await?;
-    browser.value("document.querySelector('#failure a.id, #tasks a').focus()").await?;
+    browser.value("document.querySelector('.more summary')?.click(); document.querySelector('#failure a.id, #tasks a').focus()").await?;
     browser.go_by(&["Enter"]).await?;
     browser.shows("#steps", &["Placed"]).await?;
     inspect(browser, &format!("{during}-task")).await
@@ -112,7 +122,7 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
     let site = format!("http://{address}");
     let mut browser = Browser::start(cluster.folder()).await?;
     browser.open(&site).await?;
-    browser.shows("h1", &["Everything is healthy: 0 services"]).await?;
+    browser.shows("header", &["Everything is healthy", "0 services"]).await?;
 
     ecs.register(&definition("web", "shop:1", &json!({ "drydock.sim/log-every-ms": "5000" }))).await?;
     let service = json!({ "serviceName": "web", "taskDefinition": "web", "desiredCount": 3,
@@ -121,8 +131,8 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
         "deploymentConfiguration": { "maximumPercent": 300, "deploymentCircuitBreaker": { "enable": true, "rollback": false } },
         "tags": [{ "key": "team", "value": "shop" }] });
     done(&address, "CreateService", &service)?;
-    browser.shows("h1", &["Everything is healthy: 1 service, 3 tasks running on 3 machines."]).await?;
-    browser.go_by(&["j", "Enter"]).await?;
+    browser.shows("header", &["Everything is healthy", "1 service, 3 tasks running on 3 machines."]).await?;
+    browser.go_by(&["j", "j", "Enter"]).await?;
     // One task is in a zone that the load balancer isn't in.
     let (url, unused) = (format!("http://{}", balancer.address), "Availability Zone that is not enabled");
     browser.shows("#traffic", &[&url, "blue100 %2 of 3", unused, "green0 %"]).await?;
@@ -136,15 +146,15 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
     tour(&mut browser, &site, "rolling", ["app: line 1", "has started", "web is deploying"]).await?;
     browser.go_by(&["s"]).await?;
     browser.go_by(&["b", "Enter"]).await?;
-    browser.shows("#revisions", &["ROLLBACK_"]).await?;
+    browser.shows("#revisions", &["rollback "]).await?;
     ensure!(ecs.service("web").await?.task_definition().ends_with("web:1"));
 
     let crashes = json!({ "drydock.sim/run-for-ms": "50", "drydock.sim/exit-code": "3" });
     deploy(&ecs, "shop:3", &crashes).await?;
-    browser.shows("h1", &["web ", "app exited with code 3"]).await?;
+    browser.shows("#problem", &["app exited with code 3"]).await?;
     browser.shows("#failure", &["app: exits with code 3"]).await?;
     tour(&mut browser, &site, "failing", ["exits with code 3", "has started", "app: exits with code 3"]).await?;
-    browser.shows("h1", &["stopped because: app exited with code 3"]).await?;
+    browser.shows("header", &["failed", "app exited with code 3"]).await?;
     its_command_shows(&mut browser, &cluster, &["started from shop", "Placed", "Starting", "shop:3"], "shop:1").await?;
     browser.go_by(&["l"]).await?;
     browser.go_by(&["/", "e", "x", "i", "t", "Enter"]).await?;
@@ -167,19 +177,19 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
     // The page goes on under another leader, and its buttons work.
     browser.open(&site).await?;
     cluster.controllers[leader].kill()?;
-    browser.shows("#wrong", &[&format!("Controller {} doesn't answer", cluster.controllers[leader].name)]).await?;
+    browser.shows("#problems", &[&format!("Controller {} down", cluster.controllers[leader].name)]).await?;
     browser.shows("#controllers", &["leader"]).await?;
     browser.open(&format!("{site}{WEB}")).await?;
     browser.go_by(&["+", "4", "Enter"]).await?;
     browser.shows("#deployment", &["minimum 4"]).await?;
     // Without a majority it says so.
     cluster.controllers[third].kill()?;
-    browser.shows("#leaderless", &["No controller leads"]).await?;
-    tour(&mut browser, &site, "outage", ["can't be read now", "No controller leads", "No controller leads"]).await?;
+    browser.shows("#leaderless", &["have no leader"]).await?;
+    tour(&mut browser, &site, "outage", ["can't be read now", "have no leader", "have no leader"]).await?;
     // So it does without its own controller, and it comes back with it.
     browser.go_by(&["n"]).await?;
     cluster.controllers[serving].kill()?;
-    browser.shows("#connection", &["The controller doesn't answer"]).await?;
+    browser.shows("#connection", &["The controller isn't responding"]).await?;
     cluster.start_all()?;
     cluster.ready().await?;
     browser.shows("#connection:empty", &[]).await?;
@@ -210,7 +220,7 @@ async fn hostile_texts_and_no_place(browser: &mut Browser, ecs: &Ecs, site: &str
     let task = ecs.run("hostile", 1).await?[0].task_arn().to_owned();
     browser.open(&format!("{site}/_drydock/task?task={}", task.rsplit('/').next().context("an id")?)).await?;
     ecs.stop(&task, HOSTILE).await?;
-    browser.shows("h1", &["stopped because", HOSTILE]).await?;
+    browser.shows("header", &[HOSTILE]).await?;
     inspect(browser, "hostile-task").await
 }
 
@@ -233,9 +243,7 @@ async fn only_its_own_pages_press_buttons_and_aws_keeps_its_paths() -> Result<()
 
     // Without any script.
     let page = ask(address, "GET /", &[html], "").await?;
-    ensure!(
-        String::from_utf8_lossy(&page.body).contains("Everything is healthy: 1 service, 1 task running on 1 machine.")
-    );
+    ensure!(String::from_utf8_lossy(&page.body).contains("1 service, 1 task running on 1 machine."));
     ensure!(page.header("content-security-policy").is_some_and(|policy| policy.contains("frame-ancestors 'none'")));
     let signed = "Authorization: AWS4-HMAC-SHA256 Credential=any/20261126/us-east-1/s3/aws4_request";
     for (line, headers, form) in [
@@ -262,6 +270,7 @@ async fn only_its_own_pages_press_buttons_and_aws_keeps_its_paths() -> Result<()
         (&post, &[&own], "do=scale&count=99999999", 400),
         (&post, &[&own], "do=roll-back&to=none:1", 400),
         (&post, &[&own], "do=delete", 400),
+        (&post, &[&own], "do=rehearse&to=web.json", 400),
     ] {
         assert_eq!(ask(address, line, headers, form).await?.status, status, "{line} {headers:?} {form}");
         let service = ecs.service("web").await?;
@@ -297,6 +306,33 @@ async fn only_its_own_pages_press_buttons_and_aws_keeps_its_paths() -> Result<()
     ensure!(printed(&["service", "revisions", "web"])?.contains("web:1 (current)"));
     printed(&["service", "delete", "web"])?;
     ensure!(printed(&["service", "timeline"])?.contains("web  has started 1 tasks"));
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rehearsal_shows_its_report_and_a_dead_letter_is_a_problem() -> Result<()> {
+    let cluster = Cluster::start(Options { controllers: 1, instances: 1, ..Options::default() }).await?;
+    let (ecs, address) = (Ecs { apis: cluster.apis()? }, &cluster.controllers[0].aws_address);
+    for image in ["shop:1", "shop:2"] {
+        ecs.register(&web("web", image)).await?;
+    }
+    ecs.create_service("web", "web:1", 1).await?;
+    ecs.stable("web").await?;
+    ecs.create_service(&"long".repeat(20), "web:1", 0).await?;
+    let report =
+        ask(address, &format!("POST {WEB}"), &[&format!("Origin: http://{address}")], "do=rehearse&to=web").await?;
+    let text = String::from_utf8_lossy(&report.body);
+    ensure!(report.status == 200 && text.contains("web:2 was deployed to web"), "{text}");
+    ensure!(ecs.service("web").await?.task_definition().ends_with("web:1"));
+
+    let mut dead = Queue::create(address, "dead", &json!({})).await?;
+    let policy = json!({ "deadLetterTargetArn": "arn:aws:sqs:us-east-1:000000000000:dead", "maxReceiveCount": 1 });
+    Queue::create(address, "jobs", &json!({ "RedrivePolicy": policy.to_string() })).await?;
+    ensure!(first_page(address).await?.contains("Everything is healthy"));
+    dead.call("SendMessage", json!({ "MessageBody": "job" })).await?;
+    for page in [first_page(address).await?, aws_port::get(address, "/_drydock/queues?text=dead")?.body] {
+        ensure!(page.contains("1 message that the consumers of jobs failed to process"), "{page}");
+    }
     cluster.finish().await
 }
 

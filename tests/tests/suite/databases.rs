@@ -132,7 +132,7 @@ async fn keeps_its_data(engine: &str, script: &str) -> Result<()> {
     assert!(!data.exists());
     crate::says(&cluster, &["status"], &["Its data is missing"]).await?;
     let page = crate::guests::first_page(&cluster.controllers[0].aws_address).await?;
-    assert!(page.contains("shop has the status failed") && page.contains("Its data is missing"), "{page}");
+    assert!(page.contains(">Database shop<") && page.contains("Its data is missing"), "{page}");
     std::fs::rename(&aside, &data)?;
     assert_eq!(read(&host(&cluster, "shop").await?, "another-password")?, "book");
 
@@ -220,5 +220,29 @@ async fn an_order_of_the_shop_reaches_the_database_and_survives_a_restart() -> R
     lists("one book\n").await?;
     let show = async || up.drydock(&["database", "connect", "orders", "--", "-Atc", "SHOW log_min_duration_statement"]);
     assert_eq!(wait::until("the database is available", WAIT, show).await?.0, "250ms\n");
+    the_dashboard_names_faults(&up, &stack.home).await?;
     running.terminate(WAIT).await.map(drop)
+}
+
+async fn the_dashboard_names_faults(up: &Up, home: &std::path::Path) -> Result<()> {
+    let aws = |words: &str| {
+        let mut command = drydock_tests::aws_clients::client("aws", home);
+        Run::of(command.args(
+            format!("--endpoint-url=http://{} --region=eu-west-1 --output=text {words}", up.aws).split_whitespace(),
+        ))?
+        .ok()
+    };
+    let shows = async |text: &str| {
+        let is_shown = async || crate::guests::first_page(&up.aws).await?.find(text).map(drop).context("not yet");
+        wait::holds(text, WAIT, is_shown).await
+    };
+    let group = aws("rds describe-db-instances --query DBInstances[0].VpcSecurityGroups[0].VpcSecurityGroupId")?;
+    let rules = aws(&format!(
+        "ec2 describe-security-group-rules --filters Name=group-id,Values={group} --query SecurityGroupRules[].SecurityGroupRuleId"
+    ))?;
+    ensure!(!crate::guests::first_page(&up.aws).await?.contains("has no rule"));
+    aws(&format!("ec2 revoke-security-group-ingress --group-id {group} --security-group-rule-ids {rules}"))?;
+    shows("has no rule for TCP port 5432").await?;
+    aws("rds stop-db-instance --db-instance-identifier orders")?;
+    shows("The database is stopped, but these services").await.map(drop)
 }

@@ -120,7 +120,7 @@ async fn a_deployment_says_what_it_waits_for_and_a_lost_agent_is_told() -> Resul
     let task = ecs.tasks_of("slow").await?[0].task_arn().to_owned();
     says(&cluster, &["task", "explain", &task], &["RUNNING, for ", "It counts as healthy in "]).await?;
     cluster.agents[0].kill()?;
-    let parts = ["1 task on 1 instance whose agent isn't connected; given up in "];
+    let parts = ["1 task on 1 instance whose agent isn't connected; times out in "];
     says(&cluster, &["service", "explain", "slow"], &parts).await?;
     let ran = cluster.command(&["task", "run", "slow"])?;
     assert!(ran.stderr.contains("ruled out by AGENT (the agent isn't connected)"), "{}", ran.stderr);

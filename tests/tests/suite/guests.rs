@@ -124,7 +124,12 @@ async fn another_region_has_fargate_with_its_own_zones_and_secrets() -> Result<(
     ensure!(status.contains("1 services, tasks: 3 RUNNING  in eu-west-1"), "{status}");
     let address = &cluster.controllers[0].aws_address;
     let (now, fleet) = (first_page(address).await?, page("/_drydock/fleet?region=eu-west-1")?.body);
-    ensure!(now.contains("Everything is healthy: 1 service, 3 tasks") && now.contains(">web in eu-west-1<"), "{now}");
+    ensure!(
+        now.contains("Everything is healthy")
+            && now.contains("1 service, 3 tasks")
+            && now.contains(">web in eu-west-1<"),
+        "{now}"
+    );
     ensure!(fleet.contains("Fleet: 3 machines"), "{fleet}");
     let request = json!({ "DBInstanceIdentifier": "shop", "Engine": "postgres" }).to_string();
     let database =
@@ -139,10 +144,7 @@ async fn another_region_has_fargate_with_its_own_zones_and_secrets() -> Result<(
     ensure!(explained.contains(warning) && status.stderr.contains(warning), "{explained}{}", status.stderr);
     wait::holds("the dashboard warns", SETTLE_MAX, async || {
         let now = first_page(address).await?;
-        ensure!(
-            now.contains(&format!("web in eu-west-1 {warning}")) && !now.contains("Everything is healthy"),
-            "{now}"
-        );
+        ensure!(now.contains(&format!("The service {warning}")) && !now.contains("Everything is healthy"), "{now}");
         Ok(())
     })
     .await?;

@@ -2,6 +2,8 @@
 
 mod events;
 mod fleet;
+mod graph;
+mod metrics;
 mod now;
 mod service;
 mod traffic;
@@ -14,6 +16,7 @@ use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_model::status::{ServiceStatus, StopCode};
 use drydock_proto::control::{ExplainServiceResponse, ExplainTaskResponse};
+use drydock_proto::ecs::ContainerDefinition;
 use drydock_state::query::{Query, Survey};
 use drydock_state::row::{ClusterRow, ServiceRow, TaskRow};
 use drydock_state::{ClusterId, Millis, ServiceKey, State};
@@ -39,8 +42,11 @@ pub trait Explains {
     /// There is no such task.
     fn of_task(&self, scope: &Scope, cluster: &str, task: &str) -> Result<ExplainTaskResponse, AwsError>;
 
-    /// The response of ListDatabases.
-    fn databases(&self) -> serde_json::Value;
+    /// The latest minutes of a CloudWatch metric, from the oldest. `names` are the namespace, the metric and the statistic.
+    fn metric(&self, scope: &Scope, names: [&str; 3], dimensions: &[(&str, String)], minutes: u64) -> Vec<Option<f64>>;
+
+    /// The times and the descriptions of a service's scaling activities.
+    fn scaling(&self, scope: &Scope, resource_id: &str) -> Vec<(Millis, String)>;
 }
 
 /// What there is to see.
@@ -67,6 +73,9 @@ pub fn gather(sight: &PageContext<'_>, address: &Address) -> Result<View, Refusa
         Screen::Task => View::Task(Box::new(task(sight, address)?)),
         Screen::Logs => View::Logs(Box::new(service::logs(sight, address)?)),
         Screen::Events => View::Events(Box::new(events::events(sight, address)?)),
+        Screen::Resources(category) => View::Resources(Box::new(
+            graph::Graph::of(sight, &Survey::new(sight.state, sight.scope)).resources(address, category),
+        )),
         Screen::Fleet => View::Fleet(Box::new(fleet::fleet(sight, address)?)),
     })
 }
@@ -134,6 +143,27 @@ impl<'a> PageContext<'a> {
     fn within(&self, cluster: ClusterId) -> Self {
         let scope = self.state.cluster(cluster).and_then(|cluster| self.state.scope(cluster.scope));
         Self { scope: scope.map_or(self.scope, |scope| &**scope), ..*self }
+    }
+
+    fn in_region(&self, region: &str) -> Self {
+        let scope = self.state.scopes().find(|scope| scope.region == region && scope.account == self.scope.account);
+        Self { scope: scope.map_or(self.scope, |scope| scope), ..*self }
+    }
+
+    /// The containers of the task definition that a service is meant to run.
+    fn containers(&self, row: &ServiceRow) -> impl Iterator<Item = &'a ContainerDefinition> {
+        let definition =
+            self.state.revision(row.target_key()).and_then(|revision| self.state.definition(&revision.definition));
+        definition.into_iter().flat_map(|row| &row.document.container_definitions)
+    }
+
+    /// The images of a service's essential containers.
+    fn images(&self, row: &ServiceRow) -> String {
+        self.containers(row)
+            .filter(|one| one.essential != Some(false))
+            .map(ContainerDefinition::image)
+            .collect::<Vec<_>>()
+            .join(", ")
     }
 
     /// The region of a cluster; empty if it is the page's own.

@@ -5,19 +5,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use drydock_model::status::InstanceStatus;
-use drydock_proto::control::TaskFailure;
-use drydock_state::query::{Survey, timestamp};
+use drydock_proto::control::{ExplainServiceResponse, TaskFailure};
+use drydock_state::query::component::Condition;
+use drydock_state::query::{Node, Survey, timestamp};
 use drydock_state::row::{ClusterRow, TaskRow};
 use drydock_state::{ClusterId, ServiceKey};
 use drydock_words::failure::of_task;
 
-use super::{Concerns, PageContext, ended_at, has_failed};
-use crate::address::Address;
+use super::graph::Graph;
+use super::metrics::Meter;
+use super::traffic::Rules;
+use super::{Concerns, PageContext, Service, ended_at, has_failed};
+use crate::address::{Address, region_in};
 use crate::limits::{FAILURE_COUNTS_MS, FAILURES_MAX, SERVICES_MAX};
 use crate::page::Refusal;
 use crate::parts::count;
-use crate::screens::databases::Database;
-use crate::screens::now::{Brief, Now};
+use crate::screens::now::{Brief, Now, whose};
+use crate::trouble::Status;
 
 pub(super) fn now(sight: &PageContext<'_>, address: &Address) -> Result<Now, Refusal> {
     let mut now = filtered(sight, address)?;
@@ -48,21 +52,28 @@ fn filtered(sight: &PageContext<'_>, address: &Address) -> Result<Now, Refusal> 
     let concerns = Concerns { failing, warned };
     let (explained, unexplained) = sight.explained(&services, &concerns);
     let all_services = count(services.len());
+    let mut graph = Graph::of(sight, &survey);
+    graph.statuses = services
+        .iter()
+        .filter_map(|one| Some((one.1.key, status(sight, &survey, *one, &concerns, &explained)?)))
+        .collect();
+    let failing = graph.failing(address, &services);
     services.retain(|(_, row)| row.name.contains(&address.text));
+    let ((applications, all_applications), mut rules) = (graph.applications(address, &services), Rules::default());
     services.sort_by_cached_key(|(_, row)| Reverse(sight.urgency(row, &concerns).min(1)));
-    let briefs = services.iter().take(SERVICES_MAX).map(|(cluster, row)| Brief {
+    let briefs = services.iter().take(SERVICES_MAX).map(|&(cluster, row)| Brief {
         region: sight.other_region(cluster),
         cluster: cluster.name.to_string(),
         name: row.name.to_string(),
-        definition: sight.definition(row.key, row.target_revision),
+        status: graph.status(Node::Service(row.key)),
         desired: row.desired_count,
-        tasks: state.service_counts(row.key),
-        is_steady: row.progress.steady,
-        has_warnings: concerns.warned.contains(&row.key),
+        running: state.service_counts(row.key).running,
+        images: sight.images(row),
+        created_at: timestamp(row.created_at),
+        route: rules.of_service(&sight.within(cluster.id), row).into_iter().next(),
+        utilization: ["CPUUtilization", "MemoryUtilization"]
+            .map(|metric| Meter::of_tasks(sight, (cluster, row)).latest(metric)),
     });
-    // Databases belong to a region, but to no cluster.
-    let mut databases = Database::all_in(&sight.explains.databases());
-    databases.retain(|one| address.cluster.is_empty() && (address.region.is_empty() || one.region == address.region));
     Ok(Now {
         now: timestamp(sight.now),
         region: sight.scope.region.clone(),
@@ -73,13 +84,38 @@ fn filtered(sight: &PageContext<'_>, address: &Address) -> Result<Now, Refusal> 
         services: briefs.collect(),
         matching: services.len(),
         all_services,
-        databases,
+        failing,
+        applications,
+        all_applications,
         running: clusters.iter().map(|cluster| state.cluster_counts(cluster.id).tasks.running).sum(),
         waiting: clusters.iter().map(|cluster| state.waiting_count(cluster.id)).sum(),
         machines: count(machines.len()),
         disconnected: count(silent.len()),
         failures: failures.iter().take(FAILURES_MAX).map(|(task, all)| (failure(sight, task), *all)).collect(),
     })
+}
+
+/// The badge of a service that deserves a look. Beyond the services that were explained, the concerns decide.
+fn status(
+    sight: &PageContext<'_>,
+    survey: &Survey<'_>,
+    (cluster, row): Service<'_>,
+    concerns: &Concerns,
+    explained: &[ExplainServiceResponse],
+) -> Option<Status> {
+    let is_own = |answer: &&ExplainServiceResponse| {
+        whose(answer) == (&*cluster.name, &*row.name)
+            && answer.service.iter().any(|one| region_in(one.service_arn()) == sight.state.region_of(cluster.id))
+    };
+    match explained.iter().find(is_own) {
+        Some(answer) => Some(Status::of_service(answer)),
+        None if concerns.failing.contains(&row.key) || row.progress.start_failures > 0 => {
+            Some(Status::new(Condition::Failing, "failing"))
+        }
+        None if !concerns.warned.contains(&row.key) => None,
+        None if survey.missing_rules(row).is_empty() => Some(Status::new(Condition::Warning, "warning")),
+        None => Some(Status::new(Condition::Failing, "blocked")),
+    }
 }
 
 /// Of each group the task that failed last, and how many did; the newest first. So one that crashes all the time hides no other.

@@ -7,11 +7,12 @@ use std::sync::Arc;
 use drydock_model::status::HealthStatus;
 use drydock_proto::ecs::{ServiceEvent, ServiceRevision};
 use drydock_reconcile::service::rolling::{lower_bound, upper_bound};
-use drydock_state::query::{Arns, timestamp};
+use drydock_state::query::{Arns, Survey, timestamp};
 use drydock_state::row::{ClusterRow, RevisionRow, ServiceRow, TargetRow, TaskRow};
 use drydock_words::difference::{between, made_from};
 use serde_json::{Value, json};
 
+use super::graph::Graph;
 use super::{PageContext, no_service, traffic};
 use crate::address::Address;
 use crate::limits::{LOG_TASKS_MAX, REVISIONS_MAX, SERVICE_EVENTS_MAX, SQUARES_MAX, TASKS_MAX};
@@ -34,9 +35,16 @@ pub(super) fn service(sight: &PageContext<'_>, address: &Address) -> Result<Serv
         created_at: Some(timestamp(event.created_at)),
         message: Some(event.message.to_string()),
     });
+    let (graph, own) = (
+        Graph::of(sight, &Survey::new(state, sight.scope)),
+        Address { cluster: cluster.name.to_string(), ..Address::default() },
+    );
     Ok(Service {
+        failing: graph.failing(&own, &[(cluster, row)]),
         squares: squares(sight, cluster, row),
-        routes: explained.service.as_ref().map(|service| traffic::routes(sight, service)).unwrap_or_default(),
+        routes: traffic::with_targets(sight, traffic::Rules::default().of_service(sight, row)),
+        charts: super::metrics::of_service(sight, (cluster, row)),
+        images: sight.images(row),
         tasks: tasks.map(|task| sight.query().render_task(task)).collect(),
         all_tasks: usize::try_from(counts.pending + counts.running + counts.stopping + counts.stopped)
             .unwrap_or_default(),

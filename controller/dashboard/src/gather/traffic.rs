@@ -2,13 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use drydock_proto::ecs;
 use drydock_proto::elasticloadbalancingv2::{
     DescribeListenersInput, DescribeListenersOutput, DescribeLoadBalancersInput, DescribeLoadBalancersOutput,
-    DescribeRulesInput, DescribeRulesOutput, DescribeTargetGroupsInput, DescribeTargetGroupsOutput,
-    DescribeTargetHealthInput, DescribeTargetHealthOutput,
+    DescribeRulesInput, DescribeRulesOutput, DescribeTargetHealthInput, DescribeTargetHealthOutput, TargetGroup,
 };
-use drydock_words::address::{Targets, leads_to, target_groups};
+use drydock_state::row::ServiceRow;
+use drydock_words::address::{Targets, leads_to};
 use prost::Message;
 
 use super::PageContext;
@@ -29,44 +28,65 @@ fn read<A: Message + Default>(sight: &PageContext<'_>, operation: &str, request:
     answer.and_then(Result::ok).and_then(|answer| A::decode(answer.as_slice()).ok()).unwrap_or_default()
 }
 
-pub(super) fn routes(sight: &PageContext<'_>, service: &ecs::Service) -> Vec<Route> {
-    let groups = target_groups(service);
-    let owners = groups.iter().flat_map(|group| {
-        let request = DescribeTargetGroupsInput { target_group_arns: vec![group.clone()], ..Default::default() };
-        read::<DescribeTargetGroupsOutput>(sight, "DescribeTargetGroups", &request).target_groups
+/// The target groups that a service's tasks are in, or will be in after a deployment.
+pub(super) fn groups_of(sight: &PageContext<'_>, service: &ServiceRow) -> Vec<TargetGroup> {
+    let numbers = sight.state.task_sets(service.key).map(|set| set.revision).chain([service.target_revision]);
+    let revisions = numbers.filter_map(|number| sight.state.revision(service.key.revision(number)));
+    let arns = revisions.flat_map(|revision| &revision.document.load_balancers).flat_map(|one| {
+        one.advanced_configuration.iter().map(|more| more.alternate_target_group_arn()).chain([one.target_group_arn()])
     });
-    let owners: BTreeSet<String> = owners.flat_map(|group| group.load_balancer_arns).collect();
-    if owners.is_empty() {
-        return Vec::new();
+    arns.collect::<BTreeSet<_>>().into_iter().filter_map(|arn| sight.state.document(sight.scope, arn)).collect()
+}
+
+/// The rules of load balancers, still without their targets. Each load balancer is read once.
+#[derive(Default)]
+pub(super) struct Rules(BTreeMap<String, Vec<Route>>);
+
+impl Rules {
+    /// The first rules that lead to a service.
+    pub(super) fn of_service(&mut self, sight: &PageContext<'_>, service: &ServiceRow) -> Vec<Route> {
+        let (groups, mut found) = (groups_of(sight, service), Vec::new());
+        for arn in groups.iter().flat_map(|group| &group.load_balancer_arns).collect::<BTreeSet<_>>() {
+            let all = self.0.entry(arn.clone()).or_insert_with(|| rules(sight, arn)).iter();
+            let own = all.filter(|route| groups.iter().any(|group| leads_to(&route.rule, group.target_group_arn())));
+            found.extend(own.take(ROUTES_MAX - found.len()).cloned());
+        }
+        found
     }
-    let request = DescribeLoadBalancersInput { load_balancer_arns: owners.into_iter().collect(), ..Default::default() };
-    let (mut known, mut routes) = (BTreeMap::new(), Vec::new());
+}
+
+pub(super) fn rules(sight: &PageContext<'_>, arn: &str) -> Vec<Route> {
+    let (request, mut routes) =
+        (DescribeLoadBalancersInput { load_balancer_arns: vec![arn.to_owned()], ..Default::default() }, Vec::new());
     for balancer in read::<DescribeLoadBalancersOutput>(sight, "DescribeLoadBalancers", &request).load_balancers {
-        let request =
-            DescribeListenersInput { load_balancer_arn: balancer.load_balancer_arn.clone(), ..Default::default() };
+        let request = DescribeListenersInput { load_balancer_arn: Some(arn.to_owned()), ..Default::default() };
         for listener in read::<DescribeListenersOutput>(sight, "DescribeListeners", &request).listeners {
             let request = DescribeRulesInput { listener_arn: listener.listener_arn.clone(), ..Default::default() };
-            let rules = read::<DescribeRulesOutput>(sight, "DescribeRules", &request).rules;
-            for rule in rules.into_iter().filter(|rule| groups.iter().any(|group| leads_to(rule, group))) {
-                let forwards = rule.actions.iter().filter_map(|action| action.forward_config.as_ref());
-                let groups = forwards.flat_map(|forward| &forward.target_groups).map(|one| Group {
-                    arn: one.target_group_arn().to_owned(),
-                    weight: one.weight().unsigned_abs().into(),
-                    targets: known
-                        .entry(one.target_group_arn().to_owned())
-                        .or_insert_with_key(|arn| targets(sight, arn))
-                        .clone(),
-                });
-                routes.push(Route {
-                    balancer: balancer.clone(),
-                    listener: listener.clone(),
-                    groups: groups.collect(),
-                    rule,
-                });
-            }
+            let rules = read::<DescribeRulesOutput>(sight, "DescribeRules", &request).rules.into_iter();
+            routes.extend(rules.map(|rule| Route {
+                balancer: balancer.clone(),
+                listener: listener.clone(),
+                groups: Vec::new(),
+                rule,
+            }));
         }
     }
+    routes
+}
+
+/// The first of the routes, with the health of their target groups.
+pub(super) fn with_targets(sight: &PageContext<'_>, mut routes: Vec<Route>) -> Vec<Route> {
+    let mut known = BTreeMap::new();
     routes.truncate(ROUTES_MAX);
+    for route in &mut routes {
+        let forwards = route.rule.actions.iter().filter_map(|action| action.forward_config.as_ref());
+        route.groups.extend(forwards.flat_map(|forward| &forward.target_groups).map(|one| Group {
+            arn: one.target_group_arn().to_owned(),
+            weight: one.weight().unsigned_abs().into(),
+            targets:
+                known.entry(one.target_group_arn().to_owned()).or_insert_with_key(|arn| targets(sight, arn)).clone(),
+        }));
+    }
     routes
 }
 

@@ -1,4 +1,4 @@
-//! A service's tasks as squares between its minimum and its maximum: colour says old or new, shape how far a task is.
+//! A service's tasks as squares between its minimum and its maximum: colour and fill say how far a task is, and old tasks are round.
 
 use drydock_words::short::{short_id, tasks};
 use maud::{Markup, html};

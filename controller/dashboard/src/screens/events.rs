@@ -101,18 +101,17 @@ impl Events {
         let typed = |region| Place { region, cluster: &address.cluster }.typed(&words);
         let commands: Vec<String> = regions.into_iter().take(COMMANDS_MAX).map(typed).collect();
         let title =
-            if address.service.is_empty() { "Events".to_owned() } else { format!("Events of {}", address.service) };
+            if address.service.is_empty() { "Events".to_owned() } else { format!("Timeline of {}", address.service) };
         let now = timestamp(self.now);
         let main = html! {
             @if !address.service.is_empty() { (parts::service_tabs(address.one_cluster(), &address.service, Screen::Events)) }
             h1 { (title) }
-            (parts::commands(&commands))
             (self.filter(address))
             @if self.lanes.is_empty() { p .soft { "No events match these filters." } } @else {
                 (self.line_of_time())
                 section #events {
                     table {
-                        (head(&["When", "Service", "What"]))
+                        (head(&["Time", "Service", "Event"]))
                         tbody { @for event in &self.events {
                             tr id=(format!("event-{:x}", event.id >> 64)) {
                                 td .time { (when(Some(&timestamp(event.at)), Some(&now))) }
@@ -124,6 +123,7 @@ impl Events {
                     (more(self.all_events, self.events.len(), "events"))
                 }
             }
+            (parts::commands(&commands))
         };
         (title, main)
     }
@@ -154,7 +154,7 @@ impl Events {
         html! {
             figure #timeline {
                 ul .legend {
-                    li { i .square .well {} "deployed" } li { i .square .new {} "deploying" }
+                    li { i .square .good {} "deployed" } li { i .square .moving {} "deploying" }
                     li { i .square .failed {} "failed" } li { i .tick {} "event" }
                 }
                 ul .lanes {
@@ -174,10 +174,10 @@ impl Events {
         let marks: String = marks.iter().map(|x| format!("M{x} 16v7")).collect();
         let told = |bar: &Bar| {
             let class = match bar.state {
-                DeploymentRolloutState::Completed => "well",
+                DeploymentRolloutState::Completed => "good",
                 DeploymentRolloutState::Failed => "failed",
-                _ if bar.to.is_some() => "old",
-                _ => "new",
+                _ if bar.to.is_some() => "idle",
+                _ => "moving",
             };
             (
                 class,

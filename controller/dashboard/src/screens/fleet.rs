@@ -96,16 +96,16 @@ impl Fleet {
         let commands: Vec<String> = machines.chain(self.explanations().take(COMMANDS_MAX)).collect();
         let main = html! {
             h1 { "Fleet: " (times(count(self.machines), "machine")) }
-            (parts::commands(&commands))
             (self.unplaced())
             (parts::filter(Screen::Fleet, &[], &fields))
             ul .legend {
-                li { i .square .new {} "used by containers (Docker only)" }
-                li { i .square .old {} "reserved by tasks" }
+                li { i .square .data {} "used by containers (Docker only)" }
+                li { i .square .reserved {} "reserved by tasks" }
             }
             @if self.has_shared_hosts { p .soft { "This includes the machines of other clusters that run its Fargate tasks." } }
-            @for zone in &self.zones { (zone.render(usages)) }
+            div .zones { @for zone in &self.zones { (zone.render(usages)) } }
             (more(self.machines, self.zones.iter().map(|zone| zone.all_machines).sum(), "machines in other zones"))
+            (parts::commands(&commands))
         };
         ("Fleet".to_owned(), main)
     }
@@ -124,7 +124,7 @@ impl Fleet {
         let why = |placement: &Placement| html! { @for line in placement_lines(placement) { p .item { (line) } } };
         let cards = html! {
             @for answer in &self.services { @for wait in &answer.waits { @if let Some(placement) = &wait.placement {
-                div .card .bad {
+                div .card .problem .bad {
                     @let (place, name) = placed(answer, &self.region);
                     h3 { (place.service_link(name)) }
                     p { (wait_line(wait, answer.now.as_ref())) }
@@ -132,7 +132,7 @@ impl Fleet {
                 }
             } } }
             @for answer in &self.waiting { @if let Some(task) = &answer.task {
-                div .card .bad {
+                div .card .problem .bad {
                     h3 { "Task " (Place::of(task.task_arn(), &self.region).task_link(task.task_arn())) " waits for a machine" }
                     @for placement in answer.waits.iter().filter_map(|wait| wait.placement.as_ref()) { (why(placement)) }
                 }
@@ -164,11 +164,11 @@ impl Machine {
         let room = |room: Room, used: Option<u32>, unit: &str| {
             html! {
                 p { (room.reserved) " of " (room.all) " " (unit) " reserved" @if let Some(used) = used { ", " (used) " used" } }
-                (bars(room.all, &[("old", 0, room.reserved), ("new", 0, used.unwrap_or_default().into())]))
+                (bars(room.all, &[("reserved", 0, room.reserved), ("data", 0, used.unwrap_or_default().into())]))
             }
         };
         html! {
-            li .card .bad[!self.is_connected] {
+            li .card .problem .bad[!self.is_connected] {
                 h3 { span .id { (short_id(&self.id)) } " " span .soft { (tasks(self.tasks)) } }
                 p {
                     @if !self.name.is_empty() { (self.name) ": " } (self.status)

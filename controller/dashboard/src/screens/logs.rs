@@ -54,7 +54,6 @@ impl Stream {
         let main = html! {
             (parts::service_tabs(cluster, name, Screen::Logs))
             h1 { (title) }
-            (parts::command(&format!("logs {whose}{} --follow", parts::filter_option(&address.text)), cluster))
             (self.filter(address))
             section #lines {
                 @if lines.is_empty() { p .soft { "No log lines match these filters." } } @else { (parts::log_lines(&lines)) }
@@ -66,6 +65,7 @@ impl Stream {
                     "."
                 }
             }
+            (parts::command(&format!("logs {whose}{} --follow", parts::filter_option(&address.text)), cluster))
         };
         (title, main)
     }

@@ -1,11 +1,13 @@
 //! The screens: for each, what it shows as plain data, and its HTML. None of them reads the state.
 
-pub mod databases;
+pub mod charts;
 mod deployment;
 pub mod events;
 pub mod fleet;
 pub mod logs;
+pub mod map;
 pub mod now;
+pub mod resources;
 pub mod service;
 pub mod task;
 

@@ -1,27 +1,29 @@
-//! *Now*: whether all is well, what is deploying, what failed last, the services and the controllers.
+//! The first page: problems, deployments, the maps of the applications, the services and the controllers.
 
 use std::collections::BTreeSet;
 
 use drydock_proto::control::{Controller, ControllerRole, ExplainServiceResponse, StatusResponse, TaskFailure};
-use drydock_state::TaskCounts;
-use drydock_words::failure::{cause, to_blame};
+use drydock_state::query::component::{Component, Condition};
+use drydock_words::failure::cause;
 use drydock_words::service::wait_lines;
-use drydock_words::short::{name_of, number, spelling, tasks, times};
+use drydock_words::short::{name_of, sentence, since, spelling, tasks, times};
 use drydock_words::warnings;
 use maud::{Markup, html};
 use prost_types::Timestamp;
 
-use super::databases::{self, Database};
+use super::charts::figure;
+use super::map::Application;
+use super::service::Route;
 use crate::address::{Address, Screen, cluster_in, region_in};
-use crate::limits::{COMMANDS_MAX, DATABASES_MAX};
+use crate::limits::{COMMANDS_MAX, RESOURCES_MAX};
 use crate::logs::Wish;
 use crate::page::Beside;
-use crate::parts::{self, Place, ago, bars, count, excerpt, head, more, printable, sentences};
-use crate::trouble;
+use crate::parts::{self, Place, ago, bars, count, excerpt, head, more, sentences};
+use crate::trouble::{self, Status};
 
 /// Said on every page while it is so.
 pub(crate) const LEADERLESS: &str =
-    "No controller leads: tasks keep running, but nothing can change, and this page may be out of date";
+    "The controllers have no leader. Tasks keep running, but nothing can change, and this page may be out of date";
 
 /// What it shows.
 #[derive(Debug, Clone, Default)]
@@ -44,8 +46,12 @@ pub struct Now {
     pub matching: usize,
     /// All services.
     pub all_services: u32,
-    /// The databases and caches, unhealthy ones first.
-    pub databases: Vec<Database>,
+    /// The databases, queues and schedules that are failing.
+    pub failing: Vec<Component>,
+    /// The first maps.
+    pub applications: Vec<Application>,
+    /// The number of maps before some were left out.
+    pub all_applications: usize,
     /// Tasks that run.
     pub running: u32,
     /// Tasks that wait for a machine.
@@ -67,25 +73,58 @@ pub struct Brief {
     pub cluster: String,
     /// Its name.
     pub name: String,
-    /// `family:revision`.
-    pub definition: String,
-    /// Tasks wanted.
+    /// Its badge.
+    pub status: Status,
+    /// Its desired count.
     pub desired: u32,
-    /// Tasks that it has.
-    pub tasks: TaskCounts,
-    /// It is in steady state.
-    pub is_steady: bool,
-    /// It depends on a recorded resource, or a security group rule is missing.
-    pub has_warnings: bool,
+    /// Its running tasks.
+    pub running: u32,
+    /// The images of its essential containers.
+    pub images: String,
+    /// The time of its creation.
+    pub created_at: Timestamp,
+    /// The first rule of a load balancer that leads to it.
+    pub route: Option<Route>,
+    /// Its use of CPU and memory, in percent.
+    pub utilization: [Option<f64>; 2],
 }
 
 /// Something that is wrong.
-struct Wrong<'a> {
-    /// Without a full stop.
-    what: String,
+#[derive(Default)]
+struct Problem<'a> {
+    name: String,
+    status: Status,
+    /// Sentences.
+    reasons: Vec<String>,
     service: Option<&'a ExplainServiceResponse>,
-    /// Where more is told.
+    /// The page with the details.
     page: Option<Address>,
+}
+
+impl Problem<'_> {
+    fn new(name: &str, status: &str, reason: &str) -> Self {
+        Self {
+            name: name.to_owned(),
+            status: Status::new(Condition::Failing, status),
+            reasons: vec![sentence(reason)],
+            ..Self::default()
+        }
+    }
+
+    fn render(&self, beside: &Beside) -> Markup {
+        let log = self.service.filter(|answer| has_failure(answer)).and_then(trouble::log);
+        html! {
+            div class={ "card problem " (self.status.class()) } data-at=(self.name) {
+                h2 { @if let Some(page) = &self.page { a href=(page.href()) { (self.name) } } @else { (self.name) } " " (self.status) }
+                @for reason in &self.reasons { p { (reason) } }
+                (trouble::log_tail(beside, log.as_ref()))
+            }
+        }
+    }
+}
+
+fn has_failure(answer: &ExplainServiceResponse) -> bool {
+    drydock_words::trouble::of(answer).is_some()
 }
 
 /// Cluster and name of a service that is explained.
@@ -100,15 +139,11 @@ pub(crate) fn placed<'a>(answer: &'a ExplainServiceResponse, own: &str) -> (Plac
 }
 
 impl Now {
-    fn unhealthy_databases(&self) -> impl Iterator<Item = &Database> {
-        self.databases.iter().filter(|database| database.is_unhealthy)
-    }
-
-    /// The regions of the unhealthy services, databases and caches.
+    /// The regions of the unhealthy services and resources.
     pub(crate) fn regions_in_trouble(&self) -> BTreeSet<String> {
-        let wrong = self.explained.iter().filter(|answer| trouble::of(answer).is_some());
+        let wrong = self.explained.iter().filter(|answer| !trouble::reasons(answer).is_empty());
         let regions = wrong.filter_map(|answer| answer.service.as_ref()).map(|one| region_in(one.service_arn()));
-        regions.chain(self.unhealthy_databases().map(|database| &*database.region)).map(str::to_owned).collect()
+        regions.chain(self.failing.iter().map(|component| &*component.region)).map(str::to_owned).collect()
     }
 
     /// Leads to the page of all regions, and to that of each. The first of `regions` is that of the controllers.
@@ -128,37 +163,49 @@ impl Now {
     }
 
     pub(crate) fn wishes(&self) -> Vec<Wish> {
-        let wrong = self.explained.iter().filter(|answer| trouble::of(answer).is_some());
+        let wrong = self.explained.iter().filter(|answer| has_failure(answer));
         let failures = self.failures.iter().filter_map(|(failure, _)| Wish::of_failure(failure));
         wrong.filter_map(trouble::log).chain(failures).collect()
     }
 
     pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Markup) {
-        let wrong = self.wrong(beside);
-        let deploying: Vec<_> = self.explained.iter().filter(|answer| trouble::is_deploying(answer)).collect();
-        let well = all_is_well(address);
-        let title = if wrong.is_empty() { well.clone() } else { times(count(wrong.len()), "problem") };
+        let problems = self.problems(beside);
+        let deploying: Vec<_> =
+            self.explained.iter().filter(|answer| trouble::is_deploying(answer) && !has_failure(answer)).collect();
+        let title = if problems.is_empty() {
+            all_is_well(address)
+        } else {
+            times(count(problems.len() + self.failing.len().saturating_sub(RESOURCES_MAX)), "problem")
+        };
+        let tone = problems.first().map_or("good", |worst| worst.status.class());
+        let fields = html! {
+            (parts::text_field("Name", &address.text))
+            @if self.clusters.len() > 1 || !address.cluster.is_empty() {
+                (parts::choice("Cluster", "cluster", &address.cluster, &parts::plain(&self.clusters)))
+            }
+        };
         let main = html! {
             @if beside.regions.len() > 1 { (self.tabs(address, &beside.regions)) }
-            h1 #verdict .verdict .good[wrong.is_empty()] .bad[!wrong.is_empty()] aria-live="polite" {
-                (self.verdict(&well, &wrong, &deploying))
+            header {
+                div { h1 #verdict class={ "verdict " (tone) } aria-live="polite" { (title) } p #totals .lead { (self.totals()) } }
+                (parts::filter(Screen::Now, &[], &fields))
             }
-            (self.commands(address, &wrong, &deploying))
-            @if wrong.iter().any(|one| one.page.is_some()) || wrong.len() > 1 {
-                section #wrong { h2 { "Problems" } @for one in &wrong { (self.card(one, beside)) } }
-            }
+            @if !problems.is_empty() { section #problems aria-label="Problems" { @for one in &problems { (one.render(beside)) } } }
+            (more(self.failing.len(), RESOURCES_MAX, "failing resources"))
+            @for application in &self.applications { (application) }
+            (more(self.all_applications, self.applications.len(), "maps. Use the filter to find them"))
             @if !deploying.is_empty() {
-                section #deploying { h2 { "Deploying" } @for answer in &deploying { (deployment(answer, &self.region)) } }
+                section #deploying { h2 { "Deployments in progress" } @for answer in &deploying { (deployment(answer, &self.region)) } }
             }
-            @if !self.failures.is_empty() { (self.last_failures(beside)) }
-            (self.table(address))
-            @if !self.databases.is_empty() { (databases::table(&self.databases, &self.region)) }
+            (self.table(beside))
+            (self.other_failures(beside))
             (controllers(&beside.status))
+            (self.commands(address, &problems, &deploying))
         };
         (title, main)
     }
 
-    fn commands(&self, address: &Address, wrong: &[Wrong<'_>], deploying: &[&ExplainServiceResponse]) -> Markup {
+    fn commands(&self, address: &Address, wrong: &[Problem<'_>], deploying: &[&ExplainServiceResponse]) -> Markup {
         let services = wrong.iter().filter_map(|one| one.service).chain(deploying.iter().copied());
         let failed = self.failures.iter().filter_map(|(failure, _)| failure.task.as_ref()).map(|task| {
             let place = Place::of(task.task_arn(), &self.region);
@@ -178,114 +225,124 @@ impl Now {
             let words = format!("service list{}", parts::filter_option(&address.text));
             commands.extend(parts::in_each_cluster(&words, address, &self.clusters));
         }
-        commands.extend((!self.databases.is_empty()).then(|| parts::typed("database list", "")));
         parts::commands(&commands)
     }
 
-    fn wrong(&self, beside: &Beside) -> Vec<Wrong<'_>> {
-        let plain = |what: String| Wrong { what, service: None, page: None };
-        let mut wrong: Vec<Wrong<'_>> = Vec::new();
-        wrong.extend(beside.is_leaderless.then(|| plain(LEADERLESS.to_owned())));
+    fn problems(&self, beside: &Beside) -> Vec<Problem<'_>> {
+        let mut all: Vec<_> =
+            beside.is_leaderless.then(|| Problem::new("Controllers", "no leader", LEADERLESS)).into_iter().collect();
         // A failed database comes before the services, because it is often the reason why they fail.
-        wrong.extend(self.unhealthy_databases().take(DATABASES_MAX).map(|database| plain(database.headline())));
+        for one in self.failing.iter().take(RESOURCES_MAX) {
+            let problem = Problem::new(&format!("{} {}", one.kind, one.name), &one.status, &excerpt(&one.problem));
+            all.push(Problem { page: Some(Address::of_component(one)), ..problem });
+        }
+        let mut rules = Vec::new();
         for answer in &self.explained {
-            let (place, name) = placed(answer, &self.region);
-            wrong.extend(trouble::of(answer).map(|why| Wrong {
-                what: format!("{} {why}", place.service_name(name)),
+            // A missing rule can affect several services, but is one problem.
+            let mut own = answer.clone();
+            own.missing_rules.retain(|rule| {
+                let key = (
+                    rule.groups.clone(),
+                    rule.protocol.clone(),
+                    rule.port,
+                    rule.callee.clone(),
+                    rule.source_groups.clone(),
+                );
+                let is_new = !rules.contains(&key);
+                rules.push(key);
+                is_new
+            });
+            let ((place, name), status, reasons) =
+                (placed(answer, &self.region), Status::of_service(answer), trouble::reasons(&own));
+            all.push(Problem {
+                name: place.service_name(name),
+                status,
+                reasons,
                 service: Some(answer),
                 page: Some(place.service_page(name)),
-            }));
+            });
         }
-        // A failure comes before a warning, and no leader before both.
-        wrong.sort_by_cached_key(|one| one.service.is_some_and(|answer| drydock_words::trouble::of(answer).is_none()));
-        let of_fleet = |what: String| Wrong { page: Some(Address::of(Screen::Fleet)), ..plain(what) };
-        let silent = format!("No agent is connected on {}", times(self.disconnected, "machine"));
-        wrong.extend((self.disconnected > 0).then(|| of_fleet(silent)));
-        wrong.extend(
-            (self.waiting > 0).then(|| of_fleet(format!("There is no machine yet for {}", tasks(self.waiting)))),
-        );
+        all.retain(|one| !one.reasons.is_empty());
+        for (count, status, reason) in [
+            (
+                self.disconnected,
+                "disconnected",
+                format!("No agent is connected on {}", times(self.disconnected, "machine")),
+            ),
+            (self.waiting, "full", format!("There is no machine yet for {}", tasks(self.waiting))),
+        ] {
+            all.extend(
+                (count > 0).then(|| Problem {
+                    page: Some(Address::of(Screen::Fleet)),
+                    ..Problem::new("Fleet", status, &reason)
+                }),
+            );
+        }
         for one in beside.status.controllers.iter().filter(|one| !is_well(one)) {
-            let why =
-                if one.reachable { format!(" is unhealthy: {}", one.trouble) } else { " doesn't answer".to_owned() };
-            wrong.push(plain(format!("Controller {}{why}", one.name)));
+            let (status, reason) =
+                if one.reachable { ("unhealthy", &*one.trouble) } else { ("down", "The controller doesn't respond") };
+            all.push(Problem::new(&format!("Controller {}", one.name), status, reason));
         }
         let without_edge = beside.machines_without_edge.iter();
-        wrong.extend(without_edge.map(|name| plain(format!("Machine {}", warnings::no_edge(name)))));
-        wrong
+        all.extend(
+            without_edge.map(|name| Problem::new(&format!("Machine {name}"), "no edge", &warnings::no_edge(name))),
+        );
+        all.sort_by_key(|one| one.status.0);
+        all
     }
 
-    fn verdict(&self, well: &str, wrong: &[Wrong<'_>], deploying: &[&ExplainServiceResponse]) -> String {
-        if let [first, others @ ..] = wrong {
-            let others = match others.len() {
-                0 => String::new(),
-                1 => "; there is one more problem".to_owned(),
-                more => format!("; there are {more} more problems"),
-            };
-            return format!("{}{others}.", first.what);
-        }
-        let moving = match deploying {
-            _ if self.unexplained > 0 => {
-                format!("; {} services are changing", count(self.explained.len()) + self.unexplained)
-            }
-            [] => String::new(),
-            [one] => format!("; {} is deploying", whose(one).1),
-            several => format!("; {} services are deploying", several.len()),
-        };
-        let services = times(self.all_services, "service");
+    fn totals(&self) -> String {
         // Its hosts are another cluster's.
         let machines =
             if self.machines == 0 && self.running > 0 { "Fargate".to_owned() } else { times(self.machines, "machine") };
-        format!("{well}: {services}, {} running on {machines}{moving}.", tasks(self.running))
+        let others =
+            (self.unexplained > 0).then(|| format!(" {} more may need attention.", times(self.unexplained, "service")));
+        format!(
+            "{}, {} running on {machines}.{}",
+            times(self.all_services, "service"),
+            tasks(self.running),
+            others.unwrap_or_default()
+        )
     }
 
-    fn last_failures(&self, beside: &Beside) -> Markup {
-        html! {
-            section #failures {
-                h2 { "Recent failures" }
-                table {
-                    (head(&["When", "Service", "Task", "Exit code", "Reason and last log line"]))
-                    tbody { @for (failure, all) in &self.failures { @if let Some(task) = &failure.task {
-                        @let service = task.group().strip_prefix("service:");
-                        @let place = Place::of(task.task_arn(), &self.region);
-                        tr id={ "failure-" (place.id()) "-" (task.group()) } {
-                            td .time { (ago(failure.at.as_ref(), Some(&self.now))) }
-                            td .name {
-                                @if let Some(name) = service { (place.service_link(name)) }
-                                @else { (name_of(task.task_definition_arn())) }
-                                @if *all > 1 { " " span .soft { (all) " times" } }
-                            }
-                            td { (place.task_link(task.task_arn())) }
-                            td data-head="exit code" { (number(to_blame(failure).and_then(|container| container.exit_code))) }
-                            td .wide {
-                                (excerpt(&cause(failure).unwrap_or_default()))
-                                (last_line(beside, Wish::of_failure(failure).as_ref()))
-                            }
+    /// The failures of standalone tasks, and of services that have recovered.
+    fn other_failures(&self, beside: &Beside) -> Markup {
+        let known: Vec<_> = self
+            .explained
+            .iter()
+            .filter(|answer| has_failure(answer))
+            .map(|answer| placed(answer, &self.region))
+            .collect();
+        let cards = html! {
+            @for (failure, all) in &self.failures { @if let Some(task) = &failure.task {
+                @let (place, service) = (Place::of(task.task_arn(), &self.region), task.group().strip_prefix("service:"));
+                @if service.is_none_or(|name| !known.contains(&(place, name))) {
+                    div .card id={ "failure-" (place.id()) "-" (task.group()) } {
+                        h3 {
+                            @if let Some(name) = service { (place.service_link(name)) } @else { (name_of(task.task_definition_arn())) }
+                            " " span .soft { (times(*all, "failure")) ", most recently " (ago(failure.at.as_ref(), Some(&self.now))) }
                         }
-                    } } }
+                        p { "Task " (place.task_link(task.task_arn())) ": " (excerpt(&cause(failure).unwrap_or_default())) }
+                        (trouble::log_tail(beside, Wish::of_failure(failure).as_ref()))
+                    }
                 }
-            }
-        }
+            } }
+        };
+        html! { @if !cards.0.is_empty() { section #failures { h2 { "Earlier failures" } (cards) } } }
     }
 
-    fn table(&self, address: &Address) -> Markup {
-        let fields = html! {
-            (parts::text_field("Name", &address.text))
-            @if self.clusters.len() > 1 || !address.cluster.is_empty() {
-                (parts::choice("Cluster", "cluster", &address.cluster, &parts::plain(&self.clusters)))
-            }
-        };
+    fn table(&self, beside: &Beside) -> Markup {
         html! {
             section #services {
                 h2 { "Services" }
-                (parts::filter(Screen::Now, &[], &fields))
                 @if self.all_services == 0 {
-                    p .soft { "There are no services yet. " code { "drydock service create --help" } " explains how to create a service." }
+                    p .empty { "There are no services yet. " code { "drydock service create --help" } " explains how to create a service." }
                 } @else if self.services.is_empty() {
-                    p .soft { "No service matches this name." }
+                    p .empty { "No service matches this name." }
                 } @else {
                     table {
-                        (head(&["Service", "State", "Running", "Task definition"]))
-                        tbody { @for service in &self.services { (self.row(service)) } }
+                        (head(&["Service", "Status", "Tasks", "CPU", "Memory", "URL", "Image", "Age"]))
+                        tbody { @for service in &self.services { (self.row(service, beside)) } }
                     }
                     (more(self.matching, self.services.len(), "services"))
                 }
@@ -293,38 +350,19 @@ impl Now {
         }
     }
 
-    fn row(&self, service: &Brief) -> Markup {
+    fn row(&self, service: &Brief, beside: &Beside) -> Markup {
         let place = Place { region: &service.region, cluster: &service.cluster };
-        let answer = self.explained.iter().find(|answer| placed(answer, &self.region) == (place, &*service.name));
-        let (class, state) = match answer {
-            Some(answer) if trouble::of(answer).is_some() => ("bad", "unhealthy"),
-            _ if service.has_warnings => ("bad", "unhealthy"),
-            Some(answer) if trouble::is_deploying(answer) => ("moving", "deploying"),
-            _ if service.is_steady => ("good", "steady"),
-            _ => ("moving", "changing"),
-        };
         html! {
             tr id={ "service-" (place.id()) "/" (service.name) } {
                 td .name { (place.service_link(&service.name)) }
-                td class={ "state " (class) } { (state) }
-                td .time data-head="running" { (service.tasks.running) " of " (service.desired) }
-                td { (service.definition) }
-            }
-        }
-    }
-
-    fn card(&self, wrong: &Wrong<'_>, beside: &Beside) -> Markup {
-        let whose = wrong.service.map(|answer| placed(answer, &self.region));
-        html! {
-            div .card .bad id=[whose.map(|(place, name)| format!("wrong-{}/{name}", place.id()))] {
-                h3 { @if let Some(page) = &wrong.page { a href=(page.href()) { (wrong.what) } } @else { (wrong.what) } }
-                @if let Some(answer) = wrong.service {
-                    (last_line(beside, trouble::log(answer).as_ref()))
-                    (sentences(wait_lines(answer).iter().map(String::as_str)))
-                    @for warning in warnings::of_explained(answer).iter().filter(|one| !wrong.what.ends_with(one.as_str())) {
-                        p .item { "It " (warning) "." }
-                    }
+                td { (service.status) }
+                td .time { (parts::running(service.running, service.desired)) }
+                @for (name, percent) in ["CPU", "memory"].iter().zip(service.utilization) {
+                    td .time data-head=(name) { @if let Some(percent) = percent { (figure(percent, " %")) } }
                 }
+                td { @if let Some(route) = &service.route { (route.link(&beside.places)) } }
+                td { code { (excerpt(&service.images)) } }
+                td .time data-head="age" { (since(&service.created_at, &self.now)) }
             }
         }
     }
@@ -338,10 +376,6 @@ fn all_is_well(address: &Address) -> String {
         (cluster, "") => format!("Everything is healthy in cluster {cluster}"),
         (cluster, region) => format!("Everything is healthy in cluster {cluster} of {region}"),
     }
-}
-
-fn last_line(beside: &Beside, wish: Option<&Wish>) -> Markup {
-    html! { @if let Some(line) = beside.logs.last_line(wish) { samp .last { (printable(&excerpt(line))) } } }
 }
 
 fn deployment(answer: &ExplainServiceResponse, own_region: &str) -> Markup {
@@ -359,10 +393,9 @@ fn deployment(answer: &ExplainServiceResponse, own_region: &str) -> Markup {
                 (place.service_link(name))
                 @if let Some(deployment) = &answer.deployment { " is deploying " (deployment.task_definition) }
             }
-            p { (new) @if new <= desired { " of " (desired) } " new tasks run" @if old > 0 { ", and " (old) " of the old ones" } "." }
-            (bars(desired, &[("new", 0, new)]))
-            // Its card among what is wrong has them.
-            @if trouble::of(answer).is_none() { (sentences(wait_lines(answer).iter().map(String::as_str))) }
+            p { "Running tasks: " (new) @if new <= desired { " of " (desired) } " new" @if old > 0 { ", and " (old) " old" } "." }
+            (bars(desired, &[("moving", 0, new)]))
+            (sentences(wait_lines(answer).iter().map(String::as_str)))
         }
     }
 }
@@ -378,14 +411,13 @@ fn controllers(status: &StatusResponse) -> Markup {
         section #controllers {
             h2 { "Controllers" }
             table {
-                (head(&["Controller", "State", "Address", "Version"]))
+                (head(&["Controller", "Status", "Address", "Version"]))
                 tbody { @for one in by_name {
                     tr {
                         td .name { (one.name) @if one.id == status.controller_id { " " span .soft { "serves this page" } } }
-                        td .state .good[is_well(one)] .bad[!is_well(one)] {
-                            @if one.reachable { (spelling::<ControllerRole>(Some(one.role)).to_lowercase()) }
-                            @else { "doesn't answer" }
-                        }
+                        @let role = spelling::<ControllerRole>(Some(one.role)).to_lowercase();
+                        @let condition = if is_well(one) { Condition::Healthy } else { Condition::Failing };
+                        td { (Status::new(condition, if one.reachable { &role } else { "down" })) }
                         td { (one.api_address) }
                         td { (one.version) }
                     }

@@ -3,23 +3,25 @@
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_proto::control::{ExplainServiceResponse, ListenerPlace};
 use drydock_proto::ecs::{self, HealthStatus, SchedulingStrategy, ServiceDeploymentRollbackMonitorsStatus};
-use drydock_proto::elasticloadbalancingv2::{Listener, LoadBalancer, Rule};
+use drydock_proto::elasticloadbalancingv2::{ActionTypeEnum, Listener, LoadBalancer, Rule};
+use drydock_state::query::component::{Component, Condition};
 use drydock_words::address::{Targets, name_in, share, url};
 use drydock_words::difference::Difference;
-use drydock_words::failure::in_short;
+use drydock_words::failure::{cause, in_short};
 use drydock_words::service::{deployment_lines, given_up, wait_lines, what_failed};
-use drydock_words::short::{name_of, sentence, spelling, tasks};
+use drydock_words::short::{name_of, spelling};
 use drydock_words::{fit, typed};
 use maud::{Markup, html};
 use prost_types::Timestamp;
 
 use super::Squares;
+use super::charts::Charts;
 use super::now::whose;
-use crate::address::{Address, Screen};
-use crate::limits::DIFFERENCES_MAX;
+use crate::address::{Address, Screen, region_in};
+use crate::limits::{DIFFERENCES_MAX, NEIGHBOURS_MAX};
 use crate::page::Beside;
-use crate::parts::{self, bars, button, excerpt, head, more, sentences, when};
-use crate::trouble;
+use crate::parts::{self, bars, button, excerpt, fact, head, more, sentences, when};
+use crate::trouble::{self, Status};
 
 /// What it shows.
 #[derive(Debug, Clone, Default)]
@@ -28,6 +30,12 @@ pub struct Service {
     pub explained: ExplainServiceResponse,
     /// Its tasks that haven't stopped.
     pub squares: Squares,
+    /// The failing resources that it is linked to.
+    pub failing: Vec<Component>,
+    /// Its metrics.
+    pub charts: Charts,
+    /// The images of its essential containers.
+    pub images: String,
     /// The rules of load balancers that lead to it.
     pub routes: Vec<Route>,
     /// The newest of its tasks: first those that haven't stopped.
@@ -89,29 +97,41 @@ impl Service {
     pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Markup) {
         let (cluster, name) = whose(&self.explained);
         let service = self.explained.service.clone().unwrap_or_default();
-        let counts =
-            format!("{} of {} running", service.running_count(), tasks(service.desired_count().unsigned_abs()));
-        let (class, verdict) = match trouble::of(&self.explained) {
-            _ if service.status() != "ACTIVE" => ("moving", format!("was deleted, and is {}", service.status())),
-            Some(why) => ("bad", why),
-            None if trouble::is_deploying(&self.explained) => ("moving", format!("is deploying: {counts}")),
-            None if self.explained.steady => ("good", format!("is steady: {counts}")),
-            None => ("moving", format!("is changing: {counts}")),
-        };
-        let title = parts::service_name(cluster, name);
+        let counts = parts::running(service.running_count().unsigned_abs(), service.desired_count().unsigned_abs());
+        let (title, status) = (parts::service_name(cluster, name), Status::of_service(&self.explained));
+        let (reasons, is_failing) =
+            (trouble::reasons(&self.explained), drydock_words::trouble::of(&self.explained).is_some());
         let main = html! {
             (parts::service_tabs(cluster, name, Screen::Service))
-            h1 #verdict class={ "verdict " (class) } aria-live="polite" { (title) " " (sentence(&verdict)) }
-            (self.commands(cluster, name))
-            @if service.status() == "ACTIVE" { (self.buttons(address, &service)) }
-            @if let [_, warnings @ ..] = drydock_words::warnings::lines(&self.explained).as_slice() {
-                section #warnings { h2 { "Warnings" } (sentences(warnings.iter().map(String::as_str))) }
+            header {
+                div { h1 #verdict aria-live="polite" { (name) " " (status) } p .lead { "Running " (counts) } }
+                @if service.status() == "ACTIVE" { (self.buttons(address, &service)) }
             }
+            @if !reasons.is_empty() {
+                section #problem class={ "card problem " (status.class()) } aria-label="Problem" {
+                    @for reason in &reasons { p { (reason) } }
+                    @if is_failing { (self.failure(cluster, beside)) }
+                }
+            }
+            @for one in self.failing.iter().take(NEIGHBOURS_MAX) {
+                p .problem .bad { a href=(Address::of_component(one).href()) { (one.kind) " " (one.name) } ": " (excerpt(&one.problem)) }
+            }
+            dl .card .facts {
+                @if let Some(route) = self.routes.first() { (fact("URL", route.link(&beside.places))) }
+                (fact("Image", html! { code { (excerpt(&self.images)) } }))
+                (fact("Task definition", name_of(service.task_definition())))
+                (fact("Cluster", cluster))
+                (fact("Region", region_in(service.service_arn())))
+                (fact("Created", parts::ago(service.created_at.as_ref(), self.explained.now.as_ref())))
+            }
+            section #metrics aria-label="Metrics" { (self.charts) }
             (self.deployment())
             @if let [heading, reasons @ ..] = drydock_words::scaling::lines(&self.explained).as_slice() {
-                section #scaling { h2 { (heading.trim_end_matches(':')) } (sentences(reasons.iter().map(String::as_str))) }
+                section #scaling { h2 { (heading.trim_end_matches(':')) } div .card { (sentences(reasons.iter().map(String::as_str))) } }
             }
-            (self.failure(cluster, beside))
+            @if let Some(why) = self.explained.last_failure.as_ref().filter(|_| !is_failing).and_then(cause) {
+                section #earlier { h2 { "Earlier failure" } div .card { p { (excerpt(&why)) } (self.failure(cluster, beside)) } }
+            }
             @if !self.routes.is_empty() {
                 section #traffic { h2 { "Traffic" } @for route in &self.routes { (route.render(&beside.places)) } }
             }
@@ -122,6 +142,7 @@ impl Service {
                 @for revision in &self.revisions { (revision.render(self.explained.now.as_ref())) }
             }
             (tags(&self.tags))
+            (self.commands(cluster, name))
         };
         (title, main)
     }
@@ -141,12 +162,19 @@ impl Service {
         let has_count = service.scheduling_strategy() != SchedulingStrategy::Daemon;
         let scale = html! { label { "Tasks" input type="number" name="count" min="0" required value=(service.desired_count()); } };
         let redeploy = html! { p { "Replaces all tasks with new tasks of " (name_of(service.task_definition())) "." } };
+        let rehearse = html! {
+            p { "Simulates a deployment on a copy of the cluster, and shows a report. Running tasks aren't affected." }
+            label { "Task definition" input name="to" required value=(name_of(service.task_definition())); }
+        };
         let stop = html! { p { "Stops all tasks by scaling to 0. The service isn't deleted." } };
         html! {
             div #actions .actions {
                 @if has_count { (button(address, "Scale", "+", "scale", &scale)) }
                 // Task sets are deployed by whoever makes them.
-                @if self.squares.bounds.is_some() { (button(address, "Redeploy", "d", "redeploy", &redeploy)) }
+                @if self.squares.bounds.is_some() {
+                    (button(address, "Rehearse", "r", "rehearse", &rehearse))
+                    (button(address, "Redeploy", "d", "redeploy", &redeploy))
+                }
                 @if let Some(to) = &self.worked_before {
                     @let fields = html! { input type="hidden" name="to" value=(to); p { "Rolls back to " (to) ", which worked before." } };
                     (button(address, "Roll back", "b", "roll-back", &fields))
@@ -168,7 +196,10 @@ impl Service {
             section #deployment {
                 h2 { "Deployment" }
                 figure {
-                    @if let Some(first) = lines.first() { figcaption { (first) } }
+                    @if let Some(deployment) = &answer.deployment {
+                        @let state = spelling::<ecs::DeploymentRolloutState>(Some(deployment.rollout_state));
+                        figcaption title=[lines.first()] { (deployment.task_definition) " " span .soft { (in_words(&state)) } }
+                    }
                     (self.squares.render(is_moving))
                     (sentences(lines.iter().skip(1).map(|line| line.trim_start())))
                     @if let Some(breaker) = breaker {
@@ -176,7 +207,7 @@ impl Service {
                     }
                     @if let Some(line) = given_up(answer) { p { (line) } }
                     @if !waits.is_empty() {
-                        h3 { @if answer.steady { "Worth knowing" } @else { "Waiting for" } }
+                        h3 { @if answer.steady { "Notes" } @else { "Waiting for" } }
                         (sentences(waits.iter().map(String::as_str)))
                     }
                 }
@@ -191,15 +222,14 @@ impl Service {
         let log = trouble::log(&self.explained);
         let here =
             |line: &str| if cluster == DEFAULT_CLUSTER { line.to_owned() } else { typed::in_cluster(line, cluster) };
+        let commands: Vec<_> = commands.iter().skip(1).map(|command| here(command).trim().to_owned()).collect();
         html! {
-            @if !lines.is_empty() {
-                section #failure {
-                    h2 { @if failed.is_some() { "Latest failure" } @else { "Next steps" } }
-                    (sentences(told.iter().map(String::as_str)))
-                    @if log.is_some() { (parts::one_log(beside.logs.get(log.as_ref()), "The log is empty.")) }
-                    @if let Some(task) = failed { p { "Details of task " (parts::task_link(task.task_arn())) } }
-                    @for command in commands.iter().skip(1) { p .command { span { "Try" } " " code .typed { (here(command).trim()) } } }
+            div #failure {
+                (trouble::log_tail(beside, log.as_ref()))
+                @if let Some(task) = failed {
+                    details .more { summary { "Details" } (sentences(told.iter().map(String::as_str))) p { "Open task " (parts::task_link(task.task_arn())) } }
                 }
+                (parts::folded_commands("suggestions", "Commands to try", &commands))
             }
         }
     }
@@ -214,7 +244,7 @@ impl Service {
                         tbody { @for task in &self.tasks {
                             tr id={ "task-" (name_of(task.task_arn())) } {
                                 td { (parts::task_link(task.task_arn())) }
-                                td .time { (task.last_status()) " " (health(task.health_status)) }
+                                td { (lifecycle(task.last_status(), task.health_status)) }
                                 td .name { (name_of(task.task_definition_arn())) }
                                 td .time { (task.availability_zone()) }
                                 td .time data-head="created" { (when(task.created_at.as_ref(), self.explained.now.as_ref())) }
@@ -233,7 +263,7 @@ impl Service {
             section #events {
                 h2 { "Events" }
                 table {
-                    (head(&["When", "What"]))
+                    (head(&["Time", "Event"]))
                     tbody { @for event in &self.events {
                         tr id={ "event-" (event.id()) } {
                             td .time { (when(event.created_at.as_ref(), self.explained.now.as_ref())) }
@@ -246,43 +276,62 @@ impl Service {
     }
 }
 
-/// What health checks say, where they have decided.
-pub(crate) fn health(status: Option<i32>) -> Markup {
-    let word = spelling::<HealthStatus>(status).to_lowercase();
-    html! { @if word.ends_with("healthy") { span .state .good[word == "healthy"] .bad[word != "healthy"] { (word) } } }
+/// `IN_PROGRESS` becomes `in progress`.
+fn in_words(status: &str) -> String {
+    status.to_lowercase().replace('_', " ")
+}
+
+/// The badge of a task or a container. Health checks count only while it runs.
+pub(crate) fn lifecycle(status: &str, health: Option<i32>) -> Status {
+    match (status, &*spelling::<HealthStatus>(health)) {
+        ("RUNNING", "UNHEALTHY") => Status::new(Condition::Failing, "unhealthy"),
+        ("RUNNING", "HEALTHY") => Status::new(Condition::Healthy, "healthy"),
+        ("RUNNING", _) => Status::new(Condition::Healthy, "running"),
+        ("STOPPED", _) => Status::new(Condition::Idle, "stopped"),
+        _ => Status(Condition::Changing, in_words(status)),
+    }
 }
 
 pub(crate) fn tags(tags: &[ecs::Tag]) -> Markup {
     html! {
         @if !tags.is_empty() {
-            section #tags { h2 { "Tags" } dl { @for tag in tags { dt { (tag.key()) } dd { (tag.value()) } } } }
+            section #tags { h2 { "Tags" } dl .card { @for tag in tags { dt { (tag.key()) } dd { (tag.value()) } } } }
         }
     }
 }
 
 impl Route {
-    fn render(&self, places: &[ListenerPlace]) -> Markup {
+    pub(crate) fn link(&self, places: &[ListenerPlace]) -> Markup {
         let url = url(&self.balancer, &self.listener, &self.rule, places);
+        html! { @if url.starts_with("http") { a href=(url) rel="noreferrer" data-key="o" { (url) } } @else { (url) } }
+    }
+
+    pub(crate) fn render(&self, places: &[ListenerPlace]) -> Markup {
+        let action =
+            self.rule.actions.last().map(|action| spelling::<ActionTypeEnum>(action.r#type)).unwrap_or_default();
         let whole: u64 = self.groups.iter().map(|group| group.weight).sum();
         html! {
             figure {
                 figcaption {
-                    @if url.starts_with("http") { a href=(url) rel="noreferrer" data-key="o" { (url) } } @else { (url) }
-                    " " span .soft { "load balancer " (self.balancer.load_balancer_name()) }
+                    (self.link(places))
+                    " " span .soft {
+                        @if self.rule.is_default() { "default rule" } @else { "rule " (self.rule.priority()) }
+                        " of load balancer " (self.balancer.load_balancer_name())
+                    }
                 }
-                table {
+                @if self.groups.is_empty() { p { "The action is " code { (action) } "." } } @else { table {
                     (head(&["Target group", "Share of requests", "Healthy targets"]))
                     tbody { @for group in &self.groups {
                         tr {
                             td .name { (name_in(&group.arn)) }
-                            td .wide { (share(group.weight, whole)) " %" (bars(whole, &[("new", 0, group.weight)])) }
+                            td .wide { (share(group.weight, whole)) " %" (bars(whole, &[("data", 0, group.weight)])) }
                             td data-head="healthy" {
                                 (group.targets.healthy) " of " (group.targets.all)
                                 @if !group.targets.complaint.is_empty() { " " span .bad { (excerpt(&group.targets.complaint)) } }
                             }
                         }
                     } }
-                }
+                } }
             }
         }
     }
@@ -291,10 +340,10 @@ impl Route {
 impl Revision {
     fn render(&self, now: Option<&Timestamp>) -> Markup {
         html! {
-            div .revision id={ "revision-" (self.id) } {
+            div .card id={ "revision-" (self.id) } {
                 h3 {
                     (self.definition) " "
-                    span .soft { (when(Some(&self.created_at), now)) " " (self.status) @if self.is_target { " (current)" } }
+                    span .soft { (when(Some(&self.created_at), now)) " " (in_words(&self.status)) @if self.is_target { " (current)" } }
                 }
                 @match &self.differences {
                     None => { p .soft { "This is the oldest stored revision." } },

@@ -2,6 +2,7 @@
 
 use drydock_proto::control::ExplainTaskResponse;
 use drydock_proto::ecs::{self, Container};
+use drydock_state::query::component::Condition;
 use drydock_words::failure::in_short;
 use drydock_words::short::{duration, millis, name_of, number, sentence, short_id};
 use drydock_words::steps::{Activity, of_task};
@@ -9,11 +10,12 @@ use drydock_words::task::task_text;
 use maud::{Markup, html};
 use prost_types::Timestamp;
 
-use super::service::{health, tags};
+use super::service::{lifecycle, tags};
 use crate::address::{Address, Screen, cluster_in};
 use crate::logs::Wish;
 use crate::page::Beside;
-use crate::parts::{self, bars, excerpt, head, sentences, shell_word, typed, when};
+use crate::parts::{self, bars, excerpt, fact, head, sentences, shell_word, typed, when};
+use crate::trouble::Status;
 
 /// What it shows.
 #[derive(Debug, Clone, Default)]
@@ -37,16 +39,14 @@ impl Task {
         let task = self.explained.task.clone().unwrap_or_default();
         let (cluster, id) = (cluster_in(task.task_arn()), short_id(task.task_arn()));
         let why = excerpt(&in_short(task.stopped_reason(), &task.containers));
-        let (class, verdict) = match task.last_status() {
-            "STOPPED" => ("over", format!("stopped because: {why}")),
-            _ if task.desired_status() == "STOPPED" => ("moving", format!("is stopping because: {why}")),
-            "RUNNING" if task.health_status() == ecs::HealthStatus::Unhealthy => {
-                ("bad", "is running, but unhealthy".to_owned())
-            }
-            "RUNNING" => ("good", "is running".to_owned()),
-            status => ("moving", format!("is starting: {status}")),
+        let status = if self.has_failed {
+            Status::new(Condition::Failing, "failed")
+        } else {
+            lifecycle(task.last_status(), task.health_status)
         };
-        let class = if self.has_failed { "bad" } else { class };
+        // The first lines repeat the heading and the facts.
+        let story = task_text(&self.explained);
+        let story: Vec<_> = story.lines().skip(1).skip_while(|line| line.starts_with(' ')).collect();
         let container = Some(&address.container).filter(|name| !name.is_empty());
         let container = container.map(|name| format!(" --container={}", parts::shell_word(name))).unwrap_or_default();
         let logs = format!("logs {id}{container}{}", parts::filter_option(&address.text));
@@ -56,20 +56,32 @@ impl Task {
             html! { p { "Stops this task." @if self.service.is_some() { " Its service will start a replacement." } } };
         let main = html! {
             @if let Some(service) = &self.service { (parts::service_tabs(cluster, service, Screen::Task)) }
-            h1 #verdict class={ "verdict " (class) } aria-live="polite" { "Task " (id) " " (sentence(&verdict)) }
-            (parts::commands(&commands))
-            @if task.desired_status() != "STOPPED" {
-                div #actions .actions { (parts::button(&Address::of_task(task.task_arn()), "Stop", "x", "stop", &stop)) }
+            header {
+                div { h1 #verdict aria-live="polite" { "Task " (id) " " (status) } @if !why.is_empty() { p .lead { (sentence(&why)) } } }
+                @if task.desired_status() != "STOPPED" {
+                    div #actions .actions { (parts::button(&Address::of_task(task.task_arn()), "Stop", "x", "stop", &stop)) }
+                }
+            }
+            dl .card .facts {
+                (fact("Task definition", name_of(task.task_definition_arn())))
+                @if let Some(service) = &self.service { (fact("Service", service)) }
+                @else if let Some(starter) = &task.started_by { (fact("Started by", starter)) }
+                @if let Some(zone) = &task.availability_zone { (fact("Zone", zone)) }
+                @if let Some(instance) = &task.container_instance_arn {
+                    (fact("Machine", html! { (short_id(instance)) @if !self.explained.agent_connected { " (disconnected)" } }))
+                }
+                (fact("Created", parts::ago(task.created_at.as_ref(), self.explained.now.as_ref())))
             }
             div #beside .beside {
                 div {
-                    section #story { h2 { "Status" } (sentences(task_text(&self.explained).lines().map(str::trim_start))) }
+                    @if !story.is_empty() { section #story { h2 { "Status" } div .card { (sentences(story.iter().copied())) } } }
                     (steps(&task, self.explained.now.as_ref()))
                     (containers(&task))
                     (tags(&self.tags))
                 }
                 (self.log(&task, address, beside))
             }
+            (parts::commands(&commands))
         };
         (format!("Task {id}"), main)
     }
@@ -103,16 +115,15 @@ fn steps(task: &ecs::Task, now: Option<&Timestamp>) -> Markup {
     let (begin, whole) =
         (steps.first().map_or(0, |step| millis(&step.began)), steps.iter().map(|step| step.took).sum());
     let class = |activity| match activity {
-        Activity::Waiting => "waiting",
-        Activity::Pulling | Activity::Stopping => "old",
-        Activity::Starting => "new",
-        Activity::Running => "well",
+        Activity::Waiting => "idle",
+        Activity::Pulling | Activity::Starting | Activity::Stopping => "moving",
+        Activity::Running => "good",
     };
     html! {
         section #steps {
-            h2 { "Timeline" }
+            h2 { "Lifecycle" }
             table .steps {
-                (head(&["Step", "Began", "Took"]))
+                (head(&["Step", "Start", "Duration"]))
                 tbody {
                     @for step in &steps {
                         @let from = millis(&step.began) - begin;
@@ -137,20 +148,21 @@ fn containers(task: &ecs::Task) -> Markup {
     };
     html! {
         section #containers {
-            h2 { "Containers of " (name_of(task.task_definition_arn())) }
+            h2 { "Containers" }
             table {
-                (head(&["Container", "Status", "Exit code", "Ports"]))
+                (head(&["Container", "Status", "Exit code", "Address"]))
                 tbody { @for container in &task.containers {
                     tr {
                         td .wide { (container.name()) " " span .soft { (container.image()) } }
-                        td .time { (container.last_status()) " " (health(container.health_status)) }
+                        td { (lifecycle(container.last_status(), container.health_status)) }
                         td data-head="exit code" { (number(container.exit_code)) }
-                        td .name data-head="ports" { (ports(container)) }
+                        td data-head="address" { (ports(container)) }
                     }
                 } }
             }
-            @for container in runs.clone() { p .command { span { "A shell" } " " code .typed { (shell(container)) } } }
-            @if runs.count() > 0 && !task.enable_execute_command() {
+            @if task.enable_execute_command() {
+                (parts::folded_commands("shell", "Open a shell", &runs.map(shell).collect::<Vec<_>>()))
+            } @else if runs.count() > 0 {
                 p .soft { "A shell needs " code { "enableExecuteCommand" } ", which this task was started without." }
             }
         }

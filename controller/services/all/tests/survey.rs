@@ -2,7 +2,7 @@
 
 use drydock_model::arn::Scope;
 use drydock_proto::control::{LocateRequest, MissingRule, NamedGroup, SurveyRequest};
-use drydock_state::query::Survey;
+use drydock_state::query::{Node, Survey};
 use drydock_state::{Command, Outcome};
 use drydock_world::ec2::{done, made, subnet};
 use drydock_world::elb::{balancer, create, start, with_instance};
@@ -47,7 +47,7 @@ impl Stack {
         let environment: Value =
             variables.iter().map(|(name, value)| json!({ "name": name, "value": value })).collect();
         let definition = json!({ "family": name, "networkMode": "awsvpc", "containerDefinitions": [{ "name": "app",
-            "image": "web", "memory": 64, "portMappings": [{ "containerPort": 80 }], "environment": environment }] });
+            "image": "web", "memory": 64, "portMappings": [{ "name": "http", "containerPort": 80 }], "environment": environment }] });
         let registered =
             self.world.apply(Command::RegisterTaskDefinition(Box::new(serde_json::from_value(definition).unwrap())));
         assert!(matches!(registered, Outcome::Definition(..)), "{registered:?}");
@@ -242,4 +242,35 @@ fn a_deleted_cluster_is_found_by_its_name_alone() {
             .collect::<Vec<_>>()
     };
     assert_eq!((deleted("shop"), deleted("")), (vec![true], Vec::new()));
+}
+
+#[test]
+fn the_topology_has_the_links_of_target_groups_task_definitions_and_security_groups() {
+    let mut stack = Stack::new();
+    let [alb, open, of_worker, of_database] = ["alb", "open", "worker", "db"].map(|name| stack.group(name));
+    stack.record(
+        "rds:CreateDBInstance",
+        &json!({ "DBInstanceIdentifier": "orders", "Engine": "postgres", "VpcSecurityGroupIds": [of_database] }),
+    );
+    stack.allow(&of_database, 5_432, &of_worker);
+    stack.allow(&open, 80, &open);
+    let url = stack.record("sqs:CreateQueue", &json!({ "QueueName": "jobs" }))["QueueUrl"].take();
+    let (mut behind, registry) = (stack.behind(&alb, "80"), stack.registry());
+    let mut connect = json!({ "enabled": true, "namespace": "shop.internal" });
+    behind["serviceConnectConfiguration"] = connect.clone();
+    connect["services"] = json!([{ "portName": "http", "clientAliases": [{ "dnsName": "basket", "port": 81 }] }]);
+    stack.service("front", &open, &[("API", "http://api.shop.internal/v1"), ("CART", "basket:81")], behind);
+    stack.service("cart", &open, &[("NAME", "jobs")], json!({ "serviceConnectConfiguration": connect }));
+    stack.service("api", &open, &[("JOBS", url.as_str().unwrap())], registry);
+    stack.service("worker", &of_worker, &[("QUEUE_NAME", "jobs"), ("CART", "basket:81")], json!({}));
+
+    let state = &stack.world.state;
+    let topology = Survey::new(state, &scope()).topology(state.now());
+    let name = |node: &Node| match node {
+        Node::Service(key) => &*state.service(*key).unwrap().name,
+        Node::Component(at) => &topology.components[*at].name,
+    };
+    let mut links: Vec<_> = topology.links.iter().map(|(from, to)| format!("{}>{}", name(from), name(to))).collect();
+    links.sort();
+    assert_eq!(links, ["api>jobs", "front>api", "front>cart", "shop>front", "worker>jobs", "worker>orders"]);
 }

@@ -26,9 +26,10 @@ use drydock_kit::{
     apply_message,
 };
 use drydock_state::Event;
+use drydock_state::query::component::{Category, Component};
 use drydock_state::services::Alarm;
 use proto::state::{AlarmWatch, Ancestry, HistoryItem, Invocation, InvocationBacklog, Scaler, Timetable, Trigger};
-pub use scaling::{explain, wake_request};
+pub use scaling::{explain, scaling_times, wake_request};
 
 /// The four services.
 pub static SERVICE: Service = Service {
@@ -58,6 +59,10 @@ pub static SERVICE: Service = Service {
 struct Automation;
 
 impl Integration for Automation {
+    fn components(&self, query: &Query<'_>, category: Category) -> Vec<Component> {
+        if category == Category::Schedule { overview::components(query) } else { Vec::new() }
+    }
+
     fn alarm(&self, state: &State, scope: &Scope, name: &str) -> Option<Alarm> {
         cloudwatch::for_deployments(state, scope, name)
     }

@@ -2,7 +2,8 @@
 
 use drydock_kit::table::rows::set;
 use drydock_kit::table::{Answered, Members, Records};
-use drydock_kit::{Scope, State};
+use drydock_kit::{Millis, Query, Scope, State};
+use drydock_state::query::component::{Component, Condition};
 use serde_json::{Value, json};
 
 use crate::activation::{is_active, syntax_problem};
@@ -14,6 +15,8 @@ use crate::scaling::{ACTIONS, POLICIES, TARGETS};
 use crate::scheduler::SCHEDULES;
 
 pub(crate) const LIST: &str = "ListAutomation";
+/// A rule or a schedule counts as failing for this long after a failed invocation.
+const FAILING_MS: Millis = 10 * 60_000;
 /// Resources in one response. The request's `skip` continues the list.
 const PAGE_MAX: usize = 1_000;
 /// The start of each kind's names in the state, the kind's name, and the field that names a resource.
@@ -49,6 +52,58 @@ pub(crate) fn list(records: &Records<'_>, given: &Members) -> Answered {
         }))
     });
     Ok(set(json!({ "resources": page.collect::<Value>() })))
+}
+
+/// The schedules, rules and scheduled actions of a region.
+pub(crate) fn components(&Query { state, scope, now, .. }: &Query<'_>) -> Vec<Component> {
+    let mut all = Vec::new();
+    for (prefix, kind, name) in
+        [(SCHEDULES, "Schedule", "Name"), (RULES, "Rule", "Name"), (ACTIONS, "Scheduled action", "ScheduledActionName")]
+    {
+        for (key, fields) in load_all(state, scope, prefix) {
+            let trigger = state.document::<Trigger>(scope, &key);
+            let failure = trigger.as_ref().filter(|one| !one.problem.is_empty());
+            let (condition, status, problem) = match (syntax_problem(&fields), failure) {
+                _ if !is_active(state, scope, &key) => (
+                    Condition::Warning,
+                    "recorded",
+                    "The resource does nothing until you run `drydock automation activate`.".to_owned(),
+                ),
+                _ if fields["State"] == "DISABLED" => (Condition::Idle, "disabled", String::new()),
+                (Some(why), _) => (Condition::Failing, "invalid", format!("The resource never fires, because {why}.")),
+                (_, Some(one)) if now < one.problem_at + FAILING_MS => {
+                    (Condition::Failing, "failing", one.problem.clone())
+                }
+                _ => (Condition::Healthy, "enabled", String::new()),
+            };
+            let next = state.document::<Timetable>(scope, &key).and_then(|times| times.next_due());
+            let facts = [
+                ("Action", Some(summary(state, scope, prefix, &key, &fields))),
+                ("Time zone", Some([fields.text("ScheduleExpressionTimezone"), fields.text("Timezone")].concat())),
+                ("Next run", next.map(|due| format_time("%a %-d %b %Y, %H:%M UTC", due))),
+                (
+                    "Invocations",
+                    trigger.as_ref().map(|one| {
+                        format!("{} succeeded, {} failed, {} waiting", one.successes, one.failures, one.pending)
+                    }),
+                ),
+                ("Pattern", Some(fields.text("EventPattern").to_owned())),
+                ("Latest failure", failure.filter(|_| problem.is_empty()).map(|one| one.problem.clone())),
+            ];
+            let (name, facts) =
+                (fields.text(name).to_owned(), facts.map(|(label, value)| (label, value.unwrap_or_default())).into());
+            all.push(Component {
+                kind,
+                name,
+                condition,
+                status: status.to_owned(),
+                problem,
+                facts,
+                ..Component::default()
+            });
+        }
+    }
+    all
 }
 
 fn summary(state: &State, scope: &Scope, prefix: &str, key: &str, fields: &Value) -> String {

@@ -18,11 +18,11 @@ pub mod proto {
 use drydock_kit::{SCHEMA_CALLS, Service, State, managed};
 use drydock_model::managed::Engines;
 pub use engines::check_image;
-pub use overview::list;
 
 /// RDS and ElastiCache.
 pub static SERVICE: Service = Service {
     tables: &[&rds::TABLE, &elasticache::TABLE],
+    integration: Some(&overview::Databases),
     described: overview::DESCRIBED,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };

@@ -1,11 +1,12 @@
 //! Tells people which databases and caches run, and why the others don't. No write depends on this.
 
-use drydock_kit::State;
 use drydock_kit::managed::Workload;
 use drydock_kit::table::rows::set;
 use drydock_kit::table::template::{number, text, texts};
 use drydock_kit::table::{Answered, Described, Members, Records};
+use drydock_kit::{Integration, Query, Scope, State};
 use drydock_state::query::catalog::{Entry, Reference};
+use drydock_state::query::component::{Category, Component, Condition};
 use serde_json::json;
 
 use crate::resource::{Resource, condition, is_on};
@@ -66,8 +67,7 @@ fn warning(resource: &Resource, records: &Records<'_>, row: &Members) -> Entry {
     let consequence =
         format!("no {} answers at {host}{reason}", if records.service.name == "rds" { "database" } else { "cache" });
     let mut entry = Entry::new(id, consequence, vec![Reference::Host(host), Reference::Arn(arn.to_owned())]);
-    let groups = texts(row.get("VpcSecurityGroupIds").or(row.get("SecurityGroupIds"))).into_iter().map(str::to_owned);
-    entry.listens = u16::try_from(number(row, "Port")).ok().map(|port| (port, groups.collect()));
+    entry.listens = listens(row);
     entry
 }
 
@@ -80,39 +80,94 @@ fn is_unhealthy(state: &State, workload: &Workload) -> bool {
     }
 }
 
-/// ListDatabases.
+/// ListDatabases: the databases and caches of all regions.
 pub(crate) fn answer(asked: &Records<'_>, _: &Members) -> Answered {
-    Ok(list(asked.state, &asked.scope.account))
+    let scopes = asked.state.scopes().filter(|scope| scope.account == asked.scope.account);
+    Ok(set(json!({ "databases": scopes.flat_map(|scope| each(asked.state, scope, listed)).collect::<Vec<_>>() })))
 }
 
-/// The databases and caches of all regions, for `drydock database` and the dashboard.
-#[must_use]
-pub fn list(state: &State, account: &str) -> Members {
+/// Describes each database and cache of a region.
+fn each<T>(state: &State, scope: &Scope, describe: fn(&Resource, &Records<'_>, &Members) -> T) -> Vec<T> {
     let mut found = Vec::new();
-    for scope in state.scopes().filter(|scope| scope.account == account) {
-        for resource in [&rds::INSTANCE, &rds::CLUSTER, &elasticache::CLUSTER, &elasticache::GROUP] {
-            let records = resource.records(state, scope);
-            for row in resource.all(state, scope).filter(|row| !is_member(resource, row)) {
-                let workload = resource.workload(state, scope, &row);
-                let running = workload.as_ref().filter(|workload| !workload.is_abandoned);
-                let task = running.and_then(|workload| workload.task(state)).filter(|task| !task.is_stopped());
-                let problem = workload.as_ref().and_then(|workload| condition(state, workload).1);
-                let idle =
-                    rds::is_empty_cluster(&row).then_some("An Aurora cluster runs only while it has an instance.");
-                found.push(set(json!({
-                    "name": text(&row, resource.id), "kind": resource.noun, "region": scope.region, "engine": text(&row, "Engine"),
-                    "status": running.map_or("recorded", |workload| condition(state, workload).0),
-                    "endpoint": format!("{}:{}", host(resource, &records, &row), number(&row, "Port")),
-                    "address": task.and_then(|task| task.private_ipv4), "task": task.map(|task| task.key.to_string()),
-                    "host": running.and_then(|workload| workload.host_name(state)),
-                    "volume": running.map(|workload| &workload.volume).filter(|volume| !volume.is_empty()),
-                    "image": workload.as_ref().map(|workload| &workload.image),
-                    "problem": problem.as_deref().or(idle),
-                    "unhealthy": running.is_some_and(|workload| is_unhealthy(state, workload)),
-                    "needsPassword": workload.is_none() && !row.contains_key("MasterUserSecret"),
-                })));
-            }
-        }
+    for resource in [&rds::INSTANCE, &rds::CLUSTER, &elasticache::CLUSTER, &elasticache::GROUP] {
+        let (records, rows) = (resource.records(state, scope), resource.all(state, scope));
+        found.extend(rows.filter(|row| !is_member(resource, row)).map(|row| describe(resource, &records, &row)));
     }
-    set(json!({ "databases": found }))
+    found
+}
+
+fn listed(resource: &Resource, records: &Records<'_>, row: &Members) -> Members {
+    let (state, scope) = (records.state, records.scope);
+    let workload = resource.workload(state, scope, row);
+    let running = workload.as_ref().filter(|workload| !workload.is_abandoned);
+    let task = running.and_then(|workload| workload.task(state)).filter(|task| !task.is_stopped());
+    let problem = workload.as_ref().and_then(|workload| condition(state, workload).1);
+    let idle = rds::is_empty_cluster(row).then_some("An Aurora cluster runs only while it has an instance.");
+    set(json!({
+        "name": text(row, resource.id), "kind": resource.noun, "region": scope.region, "engine": text(row, "Engine"),
+        "status": running.map_or("recorded", |workload| condition(state, workload).0),
+        "endpoint": format!("{}:{}", host(resource, records, row), number(row, "Port")),
+        "address": task.and_then(|task| task.private_ipv4), "task": task.map(|task| task.key.to_string()),
+        "host": running.and_then(|workload| workload.host_name(state)),
+        "volume": running.map(|workload| &workload.volume).filter(|volume| !volume.is_empty()),
+        "image": workload.as_ref().map(|workload| &workload.image),
+        "problem": problem.as_deref().or(idle),
+        "unhealthy": running.is_some_and(|workload| is_unhealthy(state, workload)),
+        "needsPassword": workload.is_none() && !row.contains_key("MasterUserSecret"),
+    }))
+}
+
+fn listens(row: &Members) -> Option<(u16, Vec<String>)> {
+    let groups = texts(row.get("VpcSecurityGroupIds").or(row.get("SecurityGroupIds"))).into_iter().map(str::to_owned);
+    u16::try_from(number(row, "Port")).ok().map(|port| (port, groups.collect()))
+}
+
+fn component(resource: &Resource, records: &Records<'_>, row: &Members) -> Component {
+    let (listed, warning) = (listed(resource, records, row), warning(resource, records, row));
+    let field = |name| text(&listed, name).to_owned();
+    let (condition, status, problem) = match text(&listed, "status") {
+        "stopped" => (Condition::Idle, "stopped", field("problem")),
+        _ if warning.listens.is_some() => {
+            (Condition::Warning, "recorded", format!("The resource is only recorded: {}.", warning.summary.consequence))
+        }
+        status if is_on(&listed, "unhealthy") => (Condition::Failing, status, field("problem")),
+        status => {
+            (if status == "available" { Condition::Healthy } else { Condition::Changing }, status, field("problem"))
+        }
+    };
+    let reader = match records.service.name {
+        "rds" => text(row, "ReaderEndpoint").to_lowercase(),
+        _ => elasticache::endpoints::host(records.scope, text(row, resource.id), "reader"),
+    };
+    let engine = format!("{} {}", field("engine"), text(row, "EngineVersion"));
+    let facts = [("Endpoint", "endpoint"), ("Address", "address"), ("Machine", "host"), ("Image", "image")];
+    Component {
+        kind: if records.service.name == "rds" { "Database" } else { "Cache" },
+        name: field("name"),
+        arn: text(row, records.kind(resource.kind).arn).to_owned(),
+        condition,
+        status: status.to_owned(),
+        problem,
+        facts: [("Engine", engine.clone())]
+            .into_iter()
+            .chain(facts.map(|(label, name)| (label, field(name))))
+            .collect(),
+        summary: engine,
+        references: [host(resource, records, row), reader]
+            .into_iter()
+            .filter(|host| !host.is_empty())
+            .map(Reference::Host)
+            .collect(),
+        listens: listens(row),
+        task: field("task"),
+        ..Component::default()
+    }
+}
+
+pub(crate) struct Databases;
+
+impl Integration for Databases {
+    fn components(&self, query: &Query<'_>, category: Category) -> Vec<Component> {
+        if category == Category::Database { each(query.state, query.scope, component) } else { Vec::new() }
+    }
 }

@@ -1,6 +1,8 @@
 //! Managed tasks when containers, hosts and images fail.
 
 use super::*;
+use drydock_state::query::Survey;
+use drydock_state::query::component::Condition;
 
 #[test]
 fn a_successor_waits_for_its_predecessor_and_keeps_the_host_and_the_address() {
@@ -116,8 +118,9 @@ fn a_database_returns_to_a_full_host_without_a_reservation() {
 
 #[test]
 fn a_crash_makes_a_database_unhealthy_but_a_reboot_does_not() {
-    let is_unhealthy =
-        |site: &Site| drydock_databases::list(&site.0.state, &scope().account)["databases"][0]["unhealthy"] == true;
+    let is_unhealthy = |site: &Site| {
+        Survey::new(&site.0.state, &scope()).topology(site.0.now).components[0].condition == Condition::Failing
+    };
     let mut site = Site::with_shop(json!({}));
     site.shop("RebootDBInstance", json!({})).unwrap();
     assert!(!is_unhealthy(&site));

@@ -17,6 +17,7 @@ mod load_balancer_attributes;
 mod load_balancers;
 mod metrics;
 mod network;
+mod overview;
 mod pages;
 mod quotas;
 mod refusals;
@@ -40,6 +41,7 @@ use drydock_kit::{
     apply_message, operations,
 };
 use drydock_proto::elasticloadbalancingv2;
+use drydock_state::query::component::{Category, Component};
 use drydock_state::row::Sealed;
 pub(crate) use edges::{CHECKED, cookie_key, is_news, note_checked, placed};
 pub(crate) use listener_attributes::attributes_of as attributes_of_listener;
@@ -100,6 +102,10 @@ pub static SERVICE: Service = Service {
 struct Balancing;
 
 impl Integration for Balancing {
+    fn components(&self, query: &Query<'_>, category: Category) -> Vec<Component> {
+        if category == Category::LoadBalancer { overview::components(query) } else { Vec::new() }
+    }
+
     fn measure(&self, query: &Query<'_>, report: &mut dyn FnMut(Reading<'_>)) {
         metrics::measure(query, report);
     }

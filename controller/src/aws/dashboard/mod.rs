@@ -2,6 +2,7 @@
 //! [`drydock_dashboard`]'s; [`viewer`] renders them, and [`live`] keeps open ones current.
 
 mod live;
+mod rehearsal;
 mod viewer;
 
 use std::sync::Arc;
@@ -88,14 +89,16 @@ pub(super) async fn answer(port: &Port, asked: DashboardRequest, request: Reques
             }
         }
     };
-    response.headers_mut().extend(HEADERS.map(|(name, value)| (name, HeaderValue::from_static(value))));
+    for (name, value) in HEADERS {
+        response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
+    }
     response
 }
 
 fn admit(port: &Port, screen: Screen, query: &str) -> Result<Address, Refusal> {
     if port.gate.wants_signatures() {
         let why = "This port takes signed requests only (--require-signature), and a browser can't sign. \
-                   `drydock status` shows how the cluster is.";
+                   `drydock status` shows the cluster's health.";
         return Err(Refusal { status: 403, why: why.to_owned() });
     }
     Address::parse(screen, query)
@@ -105,7 +108,7 @@ async fn of_page(port: &Port, asked: DashboardRequest, address: Address, request
     match asked {
         DashboardRequest::Changes(_) => port.streams.open(Viewer::new(Arc::clone(&port.core), address)),
         DashboardRequest::Button(_) => match press(port, &address, request).await {
-            Ok(()) => (StatusCode::SEE_OTHER, [(header::LOCATION, address.href())]).into_response(),
+            Ok(response) => response,
             Err(refusal) => shown(port, &Page::refused(&address, &refusal, true), false),
         },
         _ => shown(port, &Viewer::new(Arc::clone(&port.core), address).look().await.page, true),
@@ -118,7 +121,7 @@ fn shown(port: &Port, page: &Page, is_live: bool) -> Response {
 }
 
 /// Carries out a form. When that has succeeded, this controller has the write, and so has the next page.
-async fn press(port: &Port, address: &Address, request: Request) -> Result<(), Refusal> {
+async fn press(port: &Port, address: &Address, request: Request) -> Result<Response, Refusal> {
     let (core, (head, body)) = (&port.core, request.into_parts());
     let mut share = core.held.share();
     let form = body_of(body, core, &mut share).await;
@@ -135,8 +138,14 @@ async fn press(port: &Port, address: &Address, request: Request) -> Result<(), R
         Write::UpdateService(request) => Operation::UpdateService(request),
         Write::StopServiceDeployment(request) => Operation::StopServiceDeployment(request),
         Write::StopTask(request) => Operation::StopTask(request),
+        Write::Rehearse(arguments) => {
+            let headers =
+                [(header::CONTENT_TYPE, HTML), (header::CONTENT_SECURITY_POLICY, rehearsal::CONTENT_SECURITY_POLICY)];
+            return Ok((headers, core.held.answer(rehearsal::report(core, &arguments).await?)).into_response());
+        }
     };
-    core.write(operation, &Caller::root(scope)).await.map(drop).map_err(|error| refusal(&error))
+    core.write(operation, &Caller::root(scope)).await.map_err(|error| refusal(&error))?;
+    Ok((StatusCode::SEE_OTHER, [(header::LOCATION, address.href())]).into_response())
 }
 
 fn refusal(error: &ApiError) -> Refusal {

@@ -4,8 +4,10 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use drydock_automation::metrics::Name;
 use drydock_dashboard::logs::Reading;
 use drydock_dashboard::{Address, Beside, Explains, Page, PageContext, Refusal, View, gather};
+use drydock_kit::{Millis, Query};
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_proto::agent::{Usages, UsagesWanted};
@@ -42,8 +44,21 @@ impl Explains for Explainer<'_> {
         self.within(scope).task(&ExplainTaskRequest { cluster: cluster.to_owned(), task: task.to_owned() })
     }
 
-    fn databases(&self) -> serde_json::Value {
-        drydock_databases::list(self.state, &self.scope.account).into()
+    fn metric(
+        &self,
+        scope: &Scope,
+        [namespace, metric, statistic]: [&str; 3],
+        dimensions: &[(&str, String)],
+        minutes: u64,
+    ) -> Vec<Option<f64>> {
+        let dimensions = dimensions.iter().map(|(name, value)| (*name, value.as_str())).collect();
+        let (query, name) =
+            (Query::at(self.state, scope, self.now), Name { namespace, metric, dimensions, ..Name::default() });
+        self.cloudwatch.map(|metrics| metrics.read().minutes(&query, &name, statistic, minutes)).unwrap_or_default()
+    }
+
+    fn scaling(&self, scope: &Scope, resource_id: &str) -> Vec<(Millis, String)> {
+        drydock_automation::scaling_times(&Query::new(self.state, scope), resource_id)
     }
 }
 
@@ -127,7 +142,7 @@ async fn usages(core: &Arc<Core>, wanted: &UsagesWanted) -> Option<Usages> {
 async fn read(core: &Arc<Core>, mut reading: Reading, is_leaderless: bool) -> Reading {
     let all = async {
         if is_leaderless {
-            return Err(Status::unavailable("no controller leads"));
+            return Err(Status::unavailable("the controllers have no leader"));
         }
         let scope = Scope { region: reading.region().to_owned(), account: core.scope.account.clone() };
         let mut lines = logs::get_logs(core, scope, reading.request()).await?;

@@ -57,7 +57,7 @@ pub(crate) static TABLE: Table = Table {
             completed: with_size,
             arn: "DashboardArn",
             missing: ("DashboardNotFoundError", "Dashboard {key} does not exist"),
-            promises: "there is nothing to see on it",
+            promises: "no widgets are rendered",
             ..Kind::PLAIN
         },
     ],

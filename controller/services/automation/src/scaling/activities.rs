@@ -145,6 +145,15 @@ fn end(apply: &mut Apply<'_>, target: &mut Target, status: &str) {
     }
 }
 
+/// The start and the description of each activity that has scaled a service.
+#[must_use]
+pub fn scaling_times(query: &Query<'_>, resource_id: &str) -> Vec<(Millis, String)> {
+    let items = history::items(query.state, query.scope, &name_of(TARGETS, resource_id));
+    let done = items.filter(|(_, activity)| activity["StatusCode"] != "Failed");
+    done.filter_map(|(_, activity)| Some((activity.time("StartTime")?, activity.text("Description").to_owned())))
+        .collect()
+}
+
 pub(super) fn describe(records: &Records<'_>, given: &Members) -> Answered {
     let prefix = given.field("ResourceId").as_str().map_or_else(|| TARGETS.to_owned(), |id| name_of(TARGETS, id));
     let items = history::items(records.state, records.scope, &prefix).filter(|(_, activity)| {

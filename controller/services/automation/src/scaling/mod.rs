@@ -7,6 +7,7 @@ mod policies;
 mod sleep;
 mod target;
 
+pub use activities::scaling_times;
 pub(crate) use activities::{STEP, take_step};
 pub use decision::explain;
 use drydock_kit::table::{

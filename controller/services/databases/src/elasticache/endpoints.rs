@@ -13,7 +13,7 @@ use crate::resource::{Resource, is_on, label};
 const SLOTS: usize = 16_384;
 
 /// A host name. The name comes first, so that a wildcard certificate covers members that are added later.
-pub(super) fn host(scope: &Scope, name: &str, role: &str) -> String {
+pub(crate) fn host(scope: &Scope, name: &str, role: &str) -> String {
     format!("{name}.{role}.{:.6}.{}.cache.amazonaws.com", label(scope), scope.region)
 }
 

@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 
 use crate::ordered;
 
-const TOPIC: &str = "topic";
-const SUBSCRIPTION: &str = "subscription";
+pub(crate) const TOPIC: &str = "topic";
+pub(crate) const SUBSCRIPTION: &str = "subscription";
 
 pub(crate) static TABLE: Table = Table {
     name: "sns",

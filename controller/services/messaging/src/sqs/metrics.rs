@@ -2,6 +2,7 @@
 
 use drydock_kit::table::Records;
 use drydock_kit::{Integration, Query, Reading};
+use drydock_state::query::component::{Category, Component};
 
 use super::store::Queue;
 use super::{QUEUE, TABLE};
@@ -9,6 +10,10 @@ use super::{QUEUE, TABLE};
 pub(crate) struct Queues;
 
 impl Integration for Queues {
+    fn components(&self, query: &Query<'_>, category: Category) -> Vec<Component> {
+        if category == Category::Queue { super::overview::components(query) } else { Vec::new() }
+    }
+
     fn measure(&self, &Query { state, scope, now, .. }: &Query<'_>, report: &mut dyn FnMut(Reading<'_>)) {
         for record in Records::new(&TABLE, state, scope).all(TABLE.kind(QUEUE)) {
             let Ok(queue) = Queue::open(state, scope, now, &record.members) else { continue };

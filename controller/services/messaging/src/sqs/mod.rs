@@ -3,6 +3,7 @@
 mod attributes;
 pub(crate) mod metrics;
 mod moves;
+mod overview;
 mod queues;
 mod receipts;
 mod receive;

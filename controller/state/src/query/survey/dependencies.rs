@@ -63,7 +63,7 @@ impl Survey<'_> {
 }
 
 /// What a word may refer to.
-fn reference(mention: &Mention<'_>) -> Reference {
+pub(super) fn reference(mention: &Mention<'_>) -> Reference {
     match mention.word.starts_with("arn:") {
         true => Reference::Arn(mention.word.to_owned()),
         false => Reference::Host(mention.endpoint().0),

@@ -4,6 +4,7 @@
 mod dependencies;
 mod mentions;
 mod rules;
+mod topology;
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -14,6 +15,7 @@ use drydock_model::status::{ClusterStatus, ServiceStatus};
 use drydock_proto::control::{
     LocateRequest, LocateResponse, Location, MissingRule, SurveyRequest, SurveyResponse, SurveyedService,
 };
+pub use topology::{Node, Topology};
 
 use super::catalog::{self, Catalog};
 use crate::key::ServiceKey;

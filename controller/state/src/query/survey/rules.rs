@@ -16,6 +16,8 @@ use super::mentions::mentions;
 use super::{Survey, WARNINGS_MAX};
 use crate::balancing::groups::{load_balancer_of, target_group};
 use crate::key::ServiceKey;
+use crate::query::catalog::Reference;
+use crate::query::component::{Category, Condition};
 use crate::row::{RevisionRow, ServiceRow, TaskRow};
 use crate::tables::State;
 
@@ -24,7 +26,7 @@ pub(super) struct Interface<'a> {
     state: &'a State,
     scope: &'a Scope,
     /// As rules name them.
-    groups: Vec<String>,
+    pub(super) groups: Vec<String>,
     /// The ranges of its subnets, or that of the default VPC while they have none.
     ranges: Vec<Cidr>,
 }
@@ -57,6 +59,21 @@ impl<'a> Interface<'a> {
             let rules = self.state.security_groups().get(group).map(|group| &group.ingress);
             rules.is_none_or(|rules| rules.iter().any(|rule| opens(rule, protocol, port) && is_sender(&rule.source)))
         })
+    }
+
+    fn is_source(&self, source: &Source) -> bool {
+        match source {
+            Source::Range(range) => self.ranges.iter().any(|own| own.overlaps(*range)),
+            Source::Group(group) => self.is_in(group),
+        }
+    }
+
+    /// The rule that a database's groups lack for connections from this interface.
+    fn blocked_server(&self, (port, groups): &(u16, Vec<String>)) -> Option<MissingRule> {
+        let groups = groups.iter().map(|id| self.state.group_name(id).to_owned()).collect();
+        let (server, port) = (Self { groups, ranges: Vec::new(), ..*self }, (Protocol::Tcp, *port));
+        let is_blocked = !server.groups.is_empty() && !server.admits(port, |source| self.is_source(source));
+        is_blocked.then(|| MissingRule { source_groups: self.named(&self.groups), ..server.lacks(port) })
     }
 
     /// The rule that would open a port, still without its source.
@@ -96,7 +113,7 @@ fn ports_of(group: &TargetGroup, port: u16) -> Vec<(Protocol, u16)> {
 
 /// The services that can be called, by what their callers write.
 #[derive(Default)]
-struct Callees<'a> {
+pub(super) struct Callees<'a> {
     /// By region and name in Cloud Map.
     by_name: BTreeMap<(&'a str, String), Vec<&'a ServiceRow>>,
     /// By the addresses of their tasks; read when the first address is looked up.
@@ -104,7 +121,7 @@ struct Callees<'a> {
 }
 
 impl<'a> Survey<'a> {
-    /// The rules that are missing for traffic to a service, and for its own calls to other services.
+    /// The rules that are missing for traffic to a service, and for its own calls to other services and to databases.
     #[must_use]
     pub fn missing_rules(&self, service: &ServiceRow) -> Vec<MissingRule> {
         if self.state.security_groups().is_empty() {
@@ -174,7 +191,7 @@ impl<'a> Survey<'a> {
         ports.first().filter(|_| is_closed).map(|port| interface.lacks(*port))
     }
 
-    fn mapped_ports(&self, revision: &RevisionRow) -> Vec<(Protocol, u16)> {
+    pub(super) fn mapped_ports(&self, revision: &RevisionRow) -> Vec<(Protocol, u16)> {
         let definition = self.state.definition(&revision.definition);
         let containers = definition.into_iter().flat_map(|row| &row.document.container_definitions);
         let mappings = containers.flat_map(|container| &container.port_mappings);
@@ -187,6 +204,10 @@ impl<'a> Survey<'a> {
 
     fn find_blocked_calls(&self) -> BTreeMap<ServiceKey, Vec<MissingRule>> {
         let (mut callees, mut blocked) = (self.callees(), BTreeMap::<ServiceKey, Vec<MissingRule>>::new());
+        let databases = self.components(Category::Database, self.state.now());
+        let running = databases.iter().filter(|one| one.condition != Condition::Warning);
+        let servers: BTreeMap<_, _> =
+            running.filter_map(|one| one.references.first().zip(one.listens.as_ref())).collect();
         for caller in self.services() {
             let region = self.state.region_of(caller.key.cluster);
             for revision in self.revisions(caller) {
@@ -194,6 +215,15 @@ impl<'a> Survey<'a> {
                 let definition = self.state.definition(&revision.definition);
                 for mention in definition.into_iter().flat_map(|row| mentions(&row.document)) {
                     let (host, port) = mention.endpoint();
+                    if let Some(rule) =
+                        servers.get(&Reference::Host(host.clone())).and_then(|server| from.blocked_server(server))
+                    {
+                        blocked.entry(caller.key).or_default().push(MissingRule {
+                            caller: caller.name.to_string(),
+                            callee: host.clone(),
+                            ..rule
+                        });
+                    }
                     let named = self.called(&mut callees, region, host);
                     for callee in named.into_iter().filter(|callee| callee.key != caller.key) {
                         let Some(mut rule) = self.blocked_call(&from, callee, port) else { continue };
@@ -207,7 +237,7 @@ impl<'a> Survey<'a> {
         blocked
     }
 
-    fn callees(&self) -> Callees<'a> {
+    pub(super) fn callees(&self) -> Callees<'a> {
         let mut callees = Callees::default();
         for service in self.services() {
             let region = self.state.region_of(service.key.cluster);
@@ -221,7 +251,7 @@ impl<'a> Survey<'a> {
     }
 
     /// The services that a host name or an address leads to.
-    fn called(&self, callees: &mut Callees<'a>, region: &'a str, host: String) -> Vec<&'a ServiceRow> {
+    pub(super) fn called(&self, callees: &mut Callees<'a>, region: &'a str, host: String) -> Vec<&'a ServiceRow> {
         let Some(address) = host.parse::<Ipv4Addr>().ok().filter(|one| !one.is_loopback() && !one.is_unspecified())
         else {
             return callees.by_name.get(&(region, host)).cloned().unwrap_or_default();
@@ -236,10 +266,7 @@ impl<'a> Survey<'a> {
 
     /// If the caller names no port, any port that the callee maps will do.
     fn blocked_call(&self, from: &Interface<'_>, callee: &ServiceRow, port: Option<u16>) -> Option<MissingRule> {
-        let is_caller = |source: &Source| match source {
-            Source::Range(range) => from.ranges.iter().any(|own| own.overlaps(*range)),
-            Source::Group(group) => from.is_in(group),
-        };
+        let is_caller = |source: &Source| from.is_source(source);
         self.revisions(callee).into_iter().find_map(|revision| {
             let to = Interface::of(self.state, revision)?;
             let mut ports = self.mapped_ports(revision);

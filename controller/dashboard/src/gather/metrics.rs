@@ -1,0 +1,158 @@
+//! The metrics behind charts and tiles.
+
+use drydock_state::balancing::arns::dimension;
+use drydock_state::query::component::{Category, Component};
+
+use super::{PageContext, Service};
+use crate::limits::CHART_MINUTES;
+use crate::screens::charts::{Chart, Charts, Mark};
+
+const BALANCERS: &str = "AWS/ApplicationELB";
+
+type Values = Vec<Option<f64>>;
+
+/// The sum of CloudWatch's metrics over several sets of dimensions.
+pub(super) struct Meter<'a> {
+    sight: PageContext<'a>,
+    namespace: &'static str,
+    sets: Vec<Vec<(&'static str, String)>>,
+}
+
+/// The length of a minute, which `--fast` shortens.
+fn minute_ms(sight: &PageContext<'_>) -> u32 {
+    u32::try_from(sight.state.settings().shortened(60).max(1) * 1_000).unwrap_or(u32::MAX)
+}
+
+impl<'a> Meter<'a> {
+    pub(super) fn of_tasks(sight: &PageContext<'a>, (cluster, row): Service<'_>) -> Self {
+        let sets = vec![vec![("ClusterName", cluster.name.to_string()), ("ServiceName", row.name.to_string())]];
+        Self { sight: sight.within(cluster.id), namespace: "AWS/ECS", sets }
+    }
+
+    pub(super) fn of_requests(sight: &PageContext<'a>, service: Service<'_>) -> Self {
+        let sight = sight.within(service.0.id);
+        let sets = super::traffic::groups_of(&sight, service.1).into_iter().filter_map(|group| {
+            let balancer =
+                Some(dimension(group.load_balancer_arns.first()?)).filter(|name| name.starts_with("app/"))?;
+            Some(vec![
+                ("LoadBalancer", balancer.to_owned()),
+                ("TargetGroup", dimension(group.target_group_arn()).to_owned()),
+            ])
+        });
+        Self { sets: sets.collect(), sight, namespace: BALANCERS }
+    }
+
+    pub(super) fn of_component(sight: &PageContext<'a>, one: &Component) -> Self {
+        let (namespace, name) = match one.category {
+            Category::LoadBalancer => (drydock_state::balancing::arns::metric_namespace(&one.arn), "LoadBalancer"),
+            _ if one.arn.contains(":sqs:") => ("AWS/SQS", "QueueName"),
+            _ => ("", ""),
+        };
+        Self {
+            sight: sight.in_region(&one.region),
+            namespace,
+            sets: vec![vec![(name, dimension(&one.arn).to_owned())]],
+        }
+    }
+
+    fn values(&self, metrics: &[&str], statistic: &str, minutes: u64) -> Values {
+        let PageContext { explains, scope, .. } = self.sight;
+        let each = self.sets.iter().flat_map(|set| {
+            metrics.iter().map(move |metric| explains.metric(scope, [self.namespace, metric, statistic], set, minutes))
+        });
+        let add =
+            |(one, other): (Option<f64>, Option<f64>)| one.into_iter().chain(other).reduce(|sum, value| sum + value);
+        each.reduce(|sums, values| sums.into_iter().zip(values).map(add).collect()).unwrap_or_default()
+    }
+
+    fn rates(&self, metrics: &[&str], minutes: u64) -> Values {
+        self.values(metrics, "Sum", minutes)
+            .into_iter()
+            .map(|sum| Some(sum? * 1e3 / f64::from(minute_ms(&self.sight))))
+            .collect()
+    }
+
+    fn requests_and_errors(&self, minutes: u64) -> [Values; 2] {
+        let (requests, errors) = (
+            self.rates(&["RequestCount"], minutes),
+            self.rates(&["HTTPCode_Target_5XX_Count", "HTTPCode_ELB_5XX_Count"], minutes),
+        );
+        // Errors are only reported when there are any.
+        let errors =
+            errors.into_iter().zip(&requests).map(|(errors, requests)| errors.or(requests.map(|_| 0.0))).collect();
+        [requests, errors]
+    }
+
+    pub(super) fn latest(&self, metric: &str) -> Option<f64> {
+        self.values(&[metric], "Average", 2).into_iter().flatten().next_back()
+    }
+
+    /// The requests and the errors a second in the latest minute.
+    pub(super) fn traffic(&self) -> Option<[f64; 2]> {
+        let [requests, errors] = self.requests_and_errors(1);
+        Some([(*requests.first()?)?, (*errors.first()?)?])
+    }
+
+    /// Whether at least half of the requests failed in each of the latest two minutes.
+    pub(super) fn mostly_fails(&self) -> bool {
+        let [requests, errors] = self.requests_and_errors(2);
+        errors
+            .iter()
+            .zip(requests)
+            .filter(|(errors, requests)| **errors > Some(0.0) && errors.map(|rate| rate * 2.0) >= *requests)
+            .count()
+            == 2
+    }
+
+    pub(super) fn charts(&self) -> Charts {
+        let chart = |title, unit, values| Chart { title, unit, values };
+        let level = |title, unit, metric| chart(title, unit, self.values(&[metric], "Average", CHART_MINUTES));
+        let rate = |title, metric| chart(title, "/s", self.rates(&[metric], CHART_MINUTES));
+        let charts = match self.namespace {
+            "AWS/ECS" => vec![
+                level("CPU", " %", "CPUUtilization"),
+                level("Memory", " %", "MemoryUtilization"),
+                level("Tasks", "", "LiveTaskCount"),
+            ],
+            "AWS/SQS" => vec![
+                level("Waiting", "", "ApproximateNumberOfMessagesVisible"),
+                rate("Sent", "NumberOfMessagesSent"),
+                rate("Deleted", "NumberOfMessagesDeleted"),
+            ],
+            "AWS/NetworkELB" => vec![rate("New connections", "NewFlowCount"), rate("Bytes", "ProcessedBytes")],
+            BALANCERS if !self.sets.is_empty() => {
+                let [requests, errors] = self.requests_and_errors(CHART_MINUTES);
+                let [seconds, counts] = ["Sum", "SampleCount"]
+                    .map(|statistic| self.values(&["TargetResponseTime"], statistic, CHART_MINUTES));
+                let latency =
+                    seconds.into_iter().zip(counts).map(|(seconds, count)| Some(seconds? * 1e3 / count?)).collect();
+                vec![
+                    chart("Requests", "/s", requests),
+                    chart(if self.sets[0].len() > 1 { "5xx from tasks" } else { "5xx errors" }, "/s", errors),
+                    chart("Latency", " ms", latency),
+                ]
+            }
+            _ => Vec::new(),
+        };
+        let minute = u64::from(minute_ms(&self.sight));
+        let until = self.sight.now / minute * minute;
+        Charts { from: until.saturating_sub(CHART_MINUTES * minute), until, charts, marks: Vec::new() }
+    }
+}
+
+pub(super) fn of_service(sight: &PageContext<'_>, service @ (cluster, row): Service<'_>) -> Charts {
+    let mut all = Meter::of_tasks(sight, service).charts();
+    all.charts.extend(Meter::of_requests(sight, service).charts().charts);
+    let deployments = sight.state.deployments(row.key).map(|one| (one.created_at, one.target_revision));
+    let deployments = deployments.chain(sight.state.task_sets(row.key).map(|set| (set.created_at, set.revision)));
+    let deployments = deployments.map(|(at, revision)| Mark {
+        at,
+        is_deployment: true,
+        text: format!("Deploying {}.", sight.definition(row.key, revision)),
+    });
+    let scaling = sight.explains.scaling(sight.scope, &format!("service/{}/{}", cluster.name, row.name));
+    let scaling = scaling.into_iter().map(|(at, text)| Mark { at, is_deployment: false, text });
+    all.marks = deployments.chain(scaling).filter(|mark| mark.at >= all.from).collect();
+    all.marks.sort_by_key(|mark| mark.at);
+    all
+}

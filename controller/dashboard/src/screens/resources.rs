@@ -1,0 +1,98 @@
+//! The pages of load balancers, queues, databases and schedules.
+
+use std::collections::BTreeSet;
+
+use drydock_model::managed::CLUSTER;
+use drydock_state::query::component::{Category, Component};
+use maud::{Markup, html};
+
+use super::charts::Charts;
+use super::service::Route;
+use crate::address::{Address, Screen};
+use crate::page::Beside;
+use crate::parts::{self, Place, excerpt, more};
+use crate::trouble::Status;
+
+/// One resource.
+#[derive(Debug, Clone, Default)]
+pub struct Resource {
+    /// Its description.
+    pub component: Component,
+    /// The names and the pages of the services and resources that it is linked to.
+    pub neighbours: Vec<(String, Address)>,
+    /// Their number before some were left out.
+    pub all_neighbours: usize,
+    /// Its metrics.
+    pub charts: Charts,
+    /// The rules of a load balancer.
+    pub routes: Vec<Route>,
+    /// The number of its rules before some were left out.
+    pub all_routes: usize,
+}
+
+/// The resources of one category.
+#[derive(Debug, Clone, Default)]
+pub struct Resources {
+    /// The category.
+    pub category: Category,
+    /// The first resources that match the filters, unhealthy ones first.
+    pub shown: Vec<Resource>,
+    /// The number of resources that match.
+    pub matching: usize,
+}
+
+impl Resources {
+    pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Markup) {
+        let (title, plural, words) = match self.category {
+            Category::LoadBalancer => ("Load balancers", "load balancers", Some("load-balancer list")),
+            Category::Database => ("Databases and caches", "databases or caches", Some("database list")),
+            Category::Queue => ("Queues and topics", "queues or topics", None),
+            Category::Schedule => ("Schedules and rules", "schedules or rules", Some("automation list")),
+        };
+        // The other lists cover all regions.
+        let is_regional = address.region.is_empty() && self.category == Category::LoadBalancer;
+        let regions: BTreeSet<&str> =
+            self.shown.iter().map(|one| if is_regional { &*one.component.region } else { "" }).collect();
+        let commands: Vec<_> =
+            regions.into_iter().filter_map(|region| Some(Place { region, cluster: "" }.typed(words?))).collect();
+        let main = html! {
+            header { h1 { (title) } (parts::filter(address.screen, &[], &parts::text_field("Name", &address.text))) }
+            @if self.shown.is_empty() { p .empty { "There are no " (plural) @if !address.text.is_empty() { " with this name" } "." } }
+            @for resource in &self.shown { (resource.render(beside)) }
+            (more(self.matching, self.shown.len(), plural))
+            (parts::commands(&commands))
+        };
+        (title.to_owned(), main)
+    }
+}
+
+impl Resource {
+    fn render(&self, beside: &Beside) -> Markup {
+        let (one, status) = (&self.component, Status::of_component(&self.component));
+        let task = Address {
+            region: one.region.clone(),
+            cluster: CLUSTER.to_owned(),
+            task: one.task.clone(),
+            ..Address::of(Screen::Task)
+        };
+        html! {
+            section .card data-at=(one.name) {
+                h2 { (one.name) " " (status) " " span .soft { (one.kind) " in " (one.region) } }
+                @if !one.problem.is_empty() { p class={ "problem " (status.class()) } { (excerpt(&one.problem)) } }
+                dl .facts {
+                    @for (label, value) in one.facts.iter().filter(|(_, value)| !value.is_empty()) { (parts::fact(label, excerpt(value))) }
+                    @if !one.task.is_empty() { (parts::fact("Server", html! { a href=(task.href()) { "Task and log" } })) }
+                    @if !self.neighbours.is_empty() {
+                        (parts::fact("Connected to", html! { @for (at, (name, page)) in self.neighbours.iter().enumerate() {
+                            @if at > 0 { ", " } a href=(page.href()) { (name) }
+                        } }))
+                    }
+                }
+                (more(self.all_neighbours, self.neighbours.len(), "connections"))
+                (self.charts)
+                @for route in &self.routes { (route.render(&beside.places)) }
+                (more(self.all_routes, self.routes.len(), "rules"))
+            }
+        }
+    }
+}

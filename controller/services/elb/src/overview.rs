@@ -1,0 +1,38 @@
+//! Load balancers as components of an application.
+
+use std::collections::BTreeMap;
+
+use drydock_kit::Query;
+use drydock_proto::elasticloadbalancingv2::{LoadBalancer, TargetGroup};
+use drydock_state::balancing::arns::dimension;
+use drydock_state::query::catalog::Reference;
+use drydock_state::query::component::Component;
+
+pub(crate) fn components(query: &Query<'_>) -> Vec<Component> {
+    let mut groups = BTreeMap::<String, Vec<String>>::new();
+    for group in query.state.documents::<TargetGroup>(query.scope, "") {
+        for balancer in &group.load_balancer_arns {
+            groups.entry(balancer.clone()).or_default().push(group.target_group_arn().to_owned());
+        }
+    }
+    let component = |balancer: LoadBalancer| {
+        let (arn, address) = (balancer.load_balancer_arn().to_owned(), balancer.dns_name().to_owned());
+        let kind = if dimension(&arn).starts_with("net/") { "Network" } else { "Application" };
+        Component {
+            kind: "Load balancer",
+            name: balancer.load_balancer_name().to_owned(),
+            status: "active".to_owned(),
+            summary: address.clone(),
+            references: vec![Reference::Host(address.to_lowercase())],
+            facts: vec![
+                ("Type", kind.to_owned()),
+                ("DNS name", address),
+                ("Security groups", balancer.security_groups.join(", ")),
+            ],
+            sends_to: groups.remove(&arn).unwrap_or_default(),
+            arn,
+            ..Component::default()
+        }
+    };
+    query.state.documents::<LoadBalancer>(query.scope, "").into_iter().map(component).collect()
+}

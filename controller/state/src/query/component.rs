@@ -1,0 +1,66 @@
+//! The parts of an application that aren't ECS services, described for people. No write depends on them.
+
+use super::catalog::Reference;
+
+/// A family of components.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub enum Category {
+    /// Load balancers.
+    #[default]
+    LoadBalancer,
+    /// Databases and caches.
+    Database,
+    /// Queues and topics.
+    Queue,
+    /// Schedules, rules and scheduled actions.
+    Schedule,
+}
+
+/// How a component or a service is doing, from the most to the least urgent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub enum Condition {
+    /// Something is broken.
+    Failing,
+    /// The resource is only recorded, or depends on such a resource.
+    Warning,
+    /// Starting, deploying or stopping.
+    Changing,
+    /// Working.
+    #[default]
+    Healthy,
+    /// Stopped or disabled on purpose.
+    Idle,
+}
+
+/// One resource.
+#[derive(Debug, Clone, Default)]
+pub struct Component {
+    /// Its family, which the survey sets.
+    pub category: Category,
+    /// Its region, which the survey sets.
+    pub region: String,
+    /// A noun such as `Queue`.
+    pub kind: &'static str,
+    /// Its name.
+    pub name: String,
+    /// Its ARN, if other resources can refer to it.
+    pub arn: String,
+    /// How it is doing.
+    pub condition: Condition,
+    /// One or two words for the condition.
+    pub status: String,
+    /// A few words, such as `3 waiting`.
+    pub summary: String,
+    /// Sentences that explain a bad condition.
+    pub problem: String,
+    /// Labels and values. Empty values aren't shown.
+    pub facts: Vec<(&'static str, String)>,
+    /// How services refer to it, beside its ARN.
+    pub references: Vec<Reference>,
+    /// The ARNs of the target groups or queues to which it sends.
+    pub sends_to: Vec<String>,
+    /// The port and the security groups of a server.
+    pub listens: Option<(u16, Vec<String>)>,
+    /// The id of the managed task that runs the server.
+    pub task: String,
+}
