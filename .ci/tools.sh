@@ -9,6 +9,8 @@ deploy_packages=(ansible-core==2.19.15 boto3 ecs-deploy==1.17.0)
 # OpenTofu, and the newer major version of the AWS provider.
 opentofu=target/opentofu
 opentofu_packages=(opentofu=1.11 terraform-provider-aws=6.46)
+# Debian's package of Prometheus would start a service.
+prometheus=target/prometheus
 # The Debian package is installed here. It has this machine's release, whose glibc the program was linked with.
 debian_root=target/debian-root
 # The image with the engines of databases and caches.
@@ -89,12 +91,17 @@ install_opentofu() {
     echo "${opentofu_packages[*]}" >"$opentofu/complete"
 }
 
+install_prometheus() {
+    [ -x "$prometheus/bin/prometheus" ] ||
+        micromamba create --quiet --yes --prefix "$PWD/$prometheus" --override-channels --channel conda-forge prometheus=2.34
+}
+
 install_chromium() { need_package chromium chromium; }
 
 # Tries each installation, even after another one has failed.
 install_clients() {
     local installs=(install_plugin_tools) install status=0
-    if $full; then installs+=(install_chromium install_deploy_tools install_debian_root install_engines install_opentofu); fi
+    if $full; then installs+=(install_chromium install_deploy_tools install_debian_root install_engines install_opentofu install_prometheus); fi
     mkdir -p target
     for install in "${installs[@]}"; do
         "$install" &

@@ -32,6 +32,7 @@ mod explain;
 mod files;
 mod fleets;
 mod full_disks;
+mod grafana;
 mod guests;
 mod hooks;
 mod images;
