@@ -40,8 +40,10 @@ def queues():
             SQS[0].send_message(QueueUrl=url, MessageBody=str(number), DelaySeconds=number % 2)
         assert sorted(poll.result() for poll in polls) == list("012345")
     largest = '"é\n' * (256 * 1024)
-    SQS[1].send_message(QueueUrl=url, MessageBody=largest)
-    assert receive(SQS[2], url) == largest
+    # If boto3 retries this slow request, a standard queue may get the message twice.
+    own = SQS[1].create_queue(QueueName="large")["QueueUrl"]
+    SQS[1].send_message(QueueUrl=own, MessageBody=largest)
+    assert receive(SQS[2], own) == largest
     return url
 
 
