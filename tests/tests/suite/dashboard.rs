@@ -318,7 +318,8 @@ async fn a_rehearsal_shows_its_report_and_a_dead_letter_is_a_problem() -> Result
     }
     ecs.create_service("web", "web:1", 1).await?;
     ecs.stable("web").await?;
-    ecs.create_service(&"long".repeat(20), "web:1", 0).await?;
+    let idle = json!({ "serviceName": "long".repeat(20), "taskDefinition": "web:1", "desiredCount": 0 });
+    done(address, "CreateService", &idle)?;
     let report =
         ask(address, &format!("POST {WEB}"), &[&format!("Origin: http://{address}")], "do=rehearse&to=web").await?;
     let text = String::from_utf8_lossy(&report.body);
