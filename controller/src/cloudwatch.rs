@@ -16,7 +16,7 @@ use serde_json::Value;
 
 use crate::api::errors::ApiError;
 use crate::core::Core;
-use crate::limits::{SHARE_MAX, SHARED_SAMPLES_MAX};
+use crate::limits::{SHARE_DELIVERY_MAX, SHARE_MAX, SHARED_SAMPLES_MAX};
 use crate::peers::link::client;
 use crate::write::unexpected;
 
@@ -40,9 +40,12 @@ impl Core {
         self.cloudwatch.write().take(&self.view.now().state, measurements);
         let members = self.directory.now();
         let channels = members.by_id.keys().filter(|id| **id != self.me).filter_map(|id| self.links.channel(*id));
-        let sent =
-            join_all(channels.map(|channel| async move { drop(client(channel).share(measurements.clone()).await) }));
-        drop(tokio::time::timeout(SHARE_MAX, sent).await);
+        let send = |channel| {
+            let measurements = measurements.clone();
+            tokio::time::timeout(SHARE_DELIVERY_MAX, async move { drop(client(channel).share(measurements).await) })
+        };
+        // A slow controller still gets the measurements after the caller has stopped waiting.
+        drop(tokio::time::timeout(SHARE_MAX, tokio::spawn(join_all(channels.map(send)))).await);
     }
 
     /// Serves an operation on metrics. Returns `None` for any other request.

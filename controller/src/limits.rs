@@ -382,8 +382,10 @@ pub const STOP_GRACE: Duration = Duration::from_secs(2);
 pub const RUNTIME_WORKERS: usize = 2;
 /// Threads for what may block (opening disks, reading snapshots). More work waits.
 pub const RUNTIME_BLOCKING_THREADS_MAX: usize = 16;
-/// The other controllers get this long to take measurements. A controller that is slower lacks them.
+/// The time that a request waits for the other controllers to receive its measurements.
 pub const SHARE_MAX: Duration = Duration::from_millis(400);
+/// After this time, a controller that hasn't received the measurements goes without them.
+pub const SHARE_DELIVERY_MAX: Duration = Duration::from_secs(10);
 /// Samples of containers in one message between controllers. More go in further messages.
 pub const SHARED_SAMPLES_MAX: usize = 2_000;
 /// Samples that wait on the leader to be shared. Further samples are dropped.
