@@ -76,7 +76,7 @@ async fn each_end_of_a_task_has_somebody_who_decided_it() -> Result<()> {
         "An essential container ended",
         "EssentialContainerExited",
         "main exited with code 3",
-        "remembered",
+        "stays listed",
     ];
     says(&cluster, &["task", "explain", &ended], &parts).await?;
 
