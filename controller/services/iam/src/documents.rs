@@ -1,5 +1,4 @@
-//! What IAM takes for a policy: one of a role, which says who may take it on, and one of permissions. Nothing is decided by them, so
-//! that no more of them is looked at than what people get wrong.
+//! Checks trust policies and permission policies for the mistakes that people usually make.
 
 use drydock_kit::{AwsError, refused};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -23,7 +22,7 @@ fn malformed(text: &str) -> AwsError {
 }
 
 /// The statements of a policy: one may stand without its list.
-fn statements(document: &Value) -> Result<&[Value], AwsError> {
+pub(super) fn statements(document: &Value) -> Result<&[Value], AwsError> {
     match document.get("Statement") {
         Some(Value::Array(all)) if all.is_empty() => Err(malformed("Could not parse the policy: Statement is empty!")),
         Some(Value::Array(all)) => Ok(all),
@@ -36,7 +35,7 @@ fn has(statement: &Value, names: [&str; 2]) -> bool {
     names.iter().any(|name| statement.get(name).is_some())
 }
 
-fn texts(value: Option<&Value>) -> Vec<&str> {
+pub(super) fn texts(value: Option<&Value>) -> Vec<&str> {
     match value {
         Some(Value::String(one)) => vec![one],
         Some(Value::Array(all)) => all.iter().filter_map(Value::as_str).collect(),

@@ -1,6 +1,7 @@
-//! IAM: roles with their policies, and instance profiles. They are kept and given back as they came; nothing is decided by them.
+//! IAM: roles with their policies, and instance profiles. The policies of task roles decide the requests of tasks.
 
 mod documents;
+mod evaluation;
 mod instance_profiles;
 mod managed;
 mod names;
@@ -18,6 +19,7 @@ pub mod proto {
 
 pub(crate) use documents::{check_permissions, written};
 use drydock_kit::{Api, DocumentKind, Integration, Protocol, Rpc, SCHEMA_CALLS, Scope, Service, State, operations};
+pub use evaluation::RolePolicies;
 use instance_profiles::*;
 pub(crate) use names::path;
 pub(crate) use parameters::check;

@@ -2,7 +2,7 @@
 
 use drydock_kit::{Scope, timestamp};
 use drydock_model::arn::partition;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::proto::iam::{Policy, PolicyVersion};
 use crate::roles::id;
@@ -53,6 +53,37 @@ const POLICIES: [(&str, &str); 7] = [
     ),
 ];
 
+/// The main actions of other policies that task roles often have. These are evaluated, but are too incomplete to be read.
+const ABRIDGED: [(&str, &str); 16] = [
+    ("/AdministratorAccess", "*"),
+    ("/AmazonDynamoDBFullAccess", "dynamodb:*"),
+    ("/AmazonECS_FullAccess", "ecs:*"),
+    ("/AmazonEventBridgeFullAccess", "events:* scheduler:*"),
+    ("/AmazonS3FullAccess", "s3:*"),
+    ("/AmazonS3ReadOnlyAccess", "s3:Get* s3:List* s3:Describe*"),
+    ("/AmazonSNSFullAccess", "sns:*"),
+    ("/AmazonSQSFullAccess", "sqs:*"),
+    ("/AmazonSQSReadOnlyAccess", "sqs:GetQueue* sqs:List*"),
+    ("/AmazonSSMFullAccess", "ssm:*"),
+    ("/AmazonSSMReadOnlyAccess", "ssm:Describe* ssm:Get* ssm:List*"),
+    ("/AWSCloudMapDiscoverInstanceAccess", "servicediscovery:DiscoverInstances*"),
+    ("/AWSCloudMapFullAccess", "servicediscovery:*"),
+    ("/CloudWatchFullAccess", "cloudwatch:* logs:* sns:*"),
+    ("/CloudWatchLogsFullAccess", "logs:*"),
+    ("/SecretsManagerReadWrite", "secretsmanager:*"),
+];
+
+fn allowing(actions: &str) -> Value {
+    let statement = json!({ "Effect": "Allow", "Action": actions.split(' ').collect::<Vec<_>>(), "Resource": "*" });
+    json!({ "Version": "2012-10-17", "Statement": [statement] })
+}
+
+/// The document of one of AWS's policies, as far as Drydock knows it.
+pub(super) fn document(arn: &str) -> Option<Value> {
+    let (_, path) = arn.split_once(":iam::aws:policy")?;
+    POLICIES.iter().chain(&ABRIDGED).find(|(known, _)| *known == path).map(|(_, actions)| allowing(actions))
+}
+
 pub(super) fn is_aws_s(arn: &str) -> bool {
     arn.starts_with("arn:aws") && arn.contains(":iam::aws:policy/")
 }
@@ -67,9 +98,8 @@ pub(super) fn is_misplaced(arn: &str) -> bool {
 pub(super) fn all(scope: &Scope) -> impl Iterator<Item = (Policy, PolicyVersion)> {
     (1_u128..).zip(POLICIES).map(|(number, (whole, actions))| {
         let (path, name) = whole.rsplit_once('/').unwrap_or_default();
-        let statement = json!({ "Effect": "Allow", "Action": actions.split(' ').collect::<Vec<_>>(), "Resource": "*" });
         let version = PolicyVersion {
-            document: Some(json!({ "Version": "2012-10-17", "Statement": [statement] }).to_string()),
+            document: Some(allowing(actions).to_string()),
             version_id: Some("v1".to_owned()),
             is_default_version: Some(true),
             create_date: Some(timestamp(0)),

@@ -1,0 +1,75 @@
+//! The decisions of a role's policies.
+
+use drydock_iam::RolePolicies;
+use drydock_world::{World, done, scope};
+use serde_json::{Value, json};
+
+const OBJECT: &str = "arn:aws:s3:::files/a/b.txt";
+
+fn with_role() -> World {
+    let (mut world, trust) = (crate::world(), json!({ "Statement": { "Principal": "*", "Action": "sts:AssumeRole" } }));
+    done(&mut world, "iam:CreateRole", json!({ "RoleName": "app", "AssumeRolePolicyDocument": trust.to_string() }));
+    world
+}
+
+fn decision(world: &World, resource: &str) -> String {
+    RolePolicies::of(&world.state, &scope(), "app")
+        .objection("s3:GetObject", resource)
+        .unwrap_or_else(|| "allowed".to_owned())
+}
+
+fn statement(effect: &str, action: &str, resource: &str) -> Value {
+    json!({ "Effect": effect, "Action": action, "Resource": resource })
+}
+
+#[test]
+fn a_deny_wins_and_uncertainty_never_allows() {
+    let (all, condition) = (statement("Allow", "*", "*"), json!({ "Bool": { "aws:SecureTransport": "true" } }));
+    let cases = [
+        (json!(statement("Allow", "S3:get*", "arn:aws:s3:::files/*/?.t*t")), OBJECT, "allowed"),
+        (json!(statement("Allow", "s3:*", "arn:aws:s3:::files")), OBJECT, "no identity-based policy"),
+        (json!(statement("Allow", "s3:*", "arn:aws:s3:::FILES/*")), OBJECT, "no identity-based policy"),
+        (json!(statement("Allow", "s3:GetObject?", "*")), OBJECT, "no identity-based policy"),
+        (json!([all, statement("Deny", "s3:*", "*.txt")]), OBJECT, "explicit deny"),
+        (json!([all, statement("Deny", "s3:*", "*.png")]), OBJECT, "allowed"),
+        (json!([all, statement("Deny", "s3:*", "*.png")]), "*", "explicit deny"),
+        (json!([all, statement("Deny", "s3:*", "${aws:userid}")]), OBJECT, "explicit deny"),
+        (json!({ "Effect": "Allow", "NotAction": "iam:*", "NotResource": "*.png" }), OBJECT, "allowed"),
+        (json!({ "Effect": "Allow", "NotAction": "iam:*", "NotResource": "*.png" }), "*", "no identity-based policy"),
+        (
+            json!({ "Effect": "Allow", "Action": "*", "Resource": "*", "Condition": condition }),
+            OBJECT,
+            "ignores an Allow",
+        ),
+        (
+            json!([all, { "Effect": "Deny", "Action": "*", "Resource": "*", "Condition": condition }]),
+            OBJECT,
+            "condition as true",
+        ),
+    ];
+    for (statements, resource, expected) in cases {
+        let (world, policy) = (&mut with_role(), json!({ "Statement": statements }).to_string());
+        done(world, "iam:PutRolePolicy", json!({ "RoleName": "app", "PolicyName": "p", "PolicyDocument": policy }));
+        assert!(decision(world, resource).contains(expected), "{policy}: {}", decision(world, resource));
+    }
+}
+
+#[test]
+fn attached_policies_count_with_their_default_version() {
+    let world = &mut with_role();
+    let attach = |world: &mut World, arn: Value| {
+        done(world, "iam:AttachRolePolicy", json!({ "RoleName": "app", "PolicyArn": arn }));
+        decision(world, OBJECT)
+    };
+    assert!(attach(world, json!("arn:aws:iam::aws:policy/Rare")).contains("statements of Rare"));
+    assert_eq!(attach(world, json!("arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess")), "allowed");
+    let denying = |action| json!({ "Statement": statement("Deny", action, "*") }).to_string();
+    let arn = done(world, "iam:CreatePolicy", json!({ "PolicyName": "own", "PolicyDocument": denying("s3:*") }))["Policy"]["Arn"].take();
+    assert!(attach(world, arn.clone()).contains("explicit deny"));
+    done(
+        world,
+        "iam:CreatePolicyVersion",
+        json!({ "PolicyArn": arn, "PolicyDocument": denying("sqs:*"), "SetAsDefault": true }),
+    );
+    assert_eq!(decision(world, OBJECT), "allowed");
+}
