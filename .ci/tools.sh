@@ -16,12 +16,12 @@ debian_root=target/debian-root
 # The image with the engines of databases and caches.
 engines_image=drydock-engines:test
 
-# need_package PROGRAM PACKAGE: installs the Debian package unless the program is there.
+# need_package PROGRAM PACKAGE [OPTION]: installs the Debian package unless the program is there.
 need_package() {
     local program=$1 package=$2
     command -v "$program" >/dev/null && return
     if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
-        apt-get install -y -qq "$package" >/dev/null || { apt-get update -qq && apt-get install -y -qq "$package" >/dev/null; }
+        apt-get install -y -qq "${@:2}" >/dev/null || { apt-get update -qq && apt-get install -y -qq "${@:2}" >/dev/null; }
     else
         echo "$program is missing, and can't be installed here (Debian: apt-get install $package)"
     fi
@@ -96,12 +96,17 @@ install_prometheus() {
         micromamba create --quiet --yes --prefix "$PWD/$prometheus" --override-channels --channel conda-forge prometheus=2.34
 }
 
-install_chromium() { need_package chromium chromium; }
+install_packages() {
+    need_package chromium chromium
+    need_package tcpdump tcpdump
+    need_package wg wireguard-tools --no-install-recommends
+    need_package wireguard-go wireguard-go --no-install-recommends
+}
 
 # Tries each installation, even after another one has failed.
 install_clients() {
     local installs=(install_plugin_tools) install status=0
-    if $full; then installs+=(install_chromium install_deploy_tools install_debian_root install_engines install_opentofu install_prometheus); fi
+    if $full; then installs+=(install_packages install_deploy_tools install_debian_root install_engines install_opentofu install_prometheus); fi
     mkdir -p target
     for install in "${installs[@]}"; do
         "$install" &

@@ -7,9 +7,9 @@ use clap::{Arg, Args, CommandFactory as _, FromArgMatches as _, Parser, Subcomma
 
 use crate::commands::locate::Subject;
 use crate::commands::{
-    account_setting, attribute, automation, capacity_provider, cluster, container_instance, controller, database,
-    discover, edge, events, exec, listener, load_balancer, logs, names, parameter, secret, service, service_deployment,
-    target_group, task, task_definition, task_set,
+    account_setting, attribute, audit, automation, capacity_provider, cluster, container_instance, controller,
+    database, discover, edge, events, exec, listener, load_balancer, logs, names, parameter, secret, service,
+    service_deployment, target_group, task, task_definition, task_set, token, trust, user,
 };
 use crate::hello;
 use crate::output::{Format, help};
@@ -207,7 +207,7 @@ pub enum Command {
     /// Manages container instances: the machines that run an agent.
     #[command(subcommand)]
     ContainerInstance(container_instance::Verb),
-    /// Manages the controllers. With --config or --name, runs a controller.
+    /// Manages the controllers. With --config, --address or --name, runs a controller.
     #[command(args_conflicts_with_subcommands = true, arg_required_else_help = true)]
     Controller {
         /// What to do with the controllers.
@@ -257,6 +257,19 @@ pub enum Command {
     /// Lists scaling policies, alarms, rules and schedules, and activates those created by an earlier release.
     #[command(subcommand)]
     Automation(automation::Verb),
+    /// Closes a cluster to strangers, and shows its members' certificates.
+    ///
+    /// To close a running cluster, run `trust enable`, create users, and then run `trust require`.
+    #[command(subcommand)]
+    Trust(trust::Verb),
+    /// Manages the tokens with which machines join a closed cluster.
+    #[command(subcommand)]
+    Token(token::Verb),
+    /// Manages users and their access keys.
+    #[command(subcommand)]
+    User(user::Verb),
+    /// Shows who changed what, who read secrets, and who was refused.
+    Audit(audit::Arguments),
     /// Shows the DNS records that a task gets for a Cloud Map or Route 53 name.
     Discover(discover::Arguments),
     /// Shows the events of tasks, container instances and services.

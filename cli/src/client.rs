@@ -17,7 +17,9 @@ use tonic::metadata::{AsciiMetadataValue, MetadataMap, MetadataValue};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Extensions, Request, Response, Status};
 
+use crate::arguments::Options;
 use crate::failure::Failure;
+use crate::login::Login;
 
 /// Wait for a TCP connection to one controller; then the next one is tried.
 const CONNECT_MAX: Duration = Duration::from_secs(1);
@@ -68,6 +70,7 @@ pub type ControlApi = ControlClient<Channel>;
 #[derive(Debug, Clone)]
 pub struct Client {
     shared: Arc<Shared>,
+    login: Arc<Login>,
     stale: bool,
     /// `None`: that of the controllers.
     region: Option<AsciiMetadataValue>,
@@ -112,7 +115,18 @@ impl Client {
         let channels = Mutex::new(vec![None; addresses.len()]);
         let silent = addresses.iter().map(|_| AtomicBool::new(false)).collect();
         let shared = Arc::new(Shared { addresses, channels, silent, turn: AtomicUsize::new(0) });
-        Ok(Self { shared, stale, region: None, patience: None })
+        Ok(Self { shared, login: Arc::default(), stale, region: None, patience: None })
+    }
+
+    /// The client that the global options and the user's credentials describe.
+    ///
+    /// # Errors
+    /// An endpoint, the region or the credentials can't be used.
+    pub fn of(options: &Options) -> Result<Self, Failure> {
+        let login = Login::find(options.endpoint.as_deref())?;
+        let known = Some(login.controllers.join(",")).filter(|known| options.endpoint.is_none() && !known.is_empty());
+        let client = Self::new(known.as_deref().unwrap_or(options.endpoints()), options.stale)?;
+        Self { login: Arc::new(login), ..client }.in_region(options.region.as_deref())
     }
 
     /// The same client, which goes on trying for `patience` where no controller can answer.
@@ -219,6 +233,9 @@ impl Client {
         if kind == Kind::Read && !self.stale {
             metadata.insert(CONSISTENCY_KEY, MetadataValue::from_static("strong"));
         }
+        if let Some(key) = &self.login.authorization {
+            metadata.insert("authorization", key.clone());
+        }
         if let Some(region) = &self.region {
             metadata.insert(REGION_KEY, region.clone());
         }
@@ -230,7 +247,7 @@ impl Client {
             return Ok(channel.clone());
         }
         let endpoint = endpoint(&self.shared.addresses[turn]).map_err(|failure| failure.to_string())?;
-        let channel = endpoint.connect().await.map_err(|error| deepest(&error))?;
+        let channel = self.login.tls.connect(&endpoint).await.map_err(|error| deepest(&error))?;
         self.shared.channels.lock().await[turn] = Some(channel.clone());
         Ok(channel)
     }
@@ -375,7 +392,7 @@ impl Shared {
     }
 }
 
-fn bare(endpoint: &str) -> String {
+pub(crate) fn bare(endpoint: &str) -> String {
     endpoint.strip_prefix("http://").unwrap_or(endpoint).trim_end_matches('/').to_owned()
 }
 
@@ -386,11 +403,7 @@ fn endpoint(address: &str) -> Result<Endpoint, Failure> {
         return Err(wrong(()));
     }
     let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(|_| wrong(()))?;
-    Ok(endpoint
-        .connect_timeout(CONNECT_MAX)
-        .tcp_nodelay(true)
-        .http2_keep_alive_interval(PING_EVERY)
-        .keep_alive_timeout(PING_MAX))
+    Ok(endpoint.connect_timeout(CONNECT_MAX).http2_keep_alive_interval(PING_EVERY).keep_alive_timeout(PING_MAX))
 }
 
 /// The innermost cause, which is what people understand: "Connection refused (os error 111)".

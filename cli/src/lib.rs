@@ -14,10 +14,12 @@ pub mod failure;
 pub mod hello;
 mod huge_pages;
 pub mod load;
+pub mod login;
 mod manual;
 pub mod output;
 pub mod processes;
 pub mod simulate;
+mod token_flags;
 pub mod up;
 
 use std::process::ExitCode;
@@ -80,7 +82,7 @@ fn screen(options: &Options) -> Screen {
 
 async fn ask(options: &Options, command: Command) -> Result<(), Failure> {
     let context = Context {
-        client: Client::new(options.endpoints(), options.stale)?.in_region(options.region.as_deref())?,
+        client: Client::of(options)?,
         screen: screen(options),
         cluster: options.cluster_name().to_owned(),
         cluster_is_named: options.cluster.is_some(),
@@ -116,6 +118,10 @@ async fn carry_out(context: Context, command: Command) -> Result<(), Failure> {
         Command::Names(verb) => commands::names::run(&context, verb).await,
         Command::Database(verb) => commands::database::run(&context, verb).await,
         Command::Automation(verb) => commands::automation::run(&context, verb).await,
+        Command::Trust(verb) => commands::trust::run(&context, verb).await,
+        Command::Token(verb) => commands::token::run(&context, verb).await,
+        Command::User(verb) => commands::user::run(&context, verb).await,
+        Command::Audit(arguments) => commands::audit::run(&context, arguments).await,
         Command::Discover(arguments) => commands::discover::run(&context, arguments).await,
         Command::Events(arguments) => commands::events::run(&context, arguments).await,
         Command::Exec(arguments) => commands::exec::run(&context, arguments).await,

@@ -4,18 +4,19 @@
 use std::ffi::OsString;
 use std::future::Future;
 use std::io::Read as _;
-use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::net::{IpAddr, SocketAddr};
+use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::time::Duration;
 
 use drydock_controller::RunError;
 use drydock_controller::config::{
-    AwsPort, Config as ControllerConfig, InitialController, LogStoreKind, check_public_name,
+    AwsPort, Config as ControllerConfig, InitialController, LogStoreKind, check_address, check_public_name,
 };
 use drydock_edge::config::{Config as EdgeConfig, Listen};
 use drydock_node_agent::AgentError;
 use drydock_node_agent::config::{Config as AgentConfig, RuntimeChoice, ServesChoice};
+use drydock_tls::Role;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::oneshot;
 use tracing_subscriber::EnvFilter;
@@ -26,8 +27,11 @@ use crate::commands::flags;
 use crate::failure::Failure;
 use crate::huge_pages;
 use crate::load::{Shape, load};
+use crate::login::DATA_ROOT;
+use crate::token_flags::TokenFlags;
 use crate::up::Runtime;
 
+const API_PORT: u16 = 7_700;
 /// Threads of an agent: it mostly waits.
 const AGENT_THREADS: usize = 2;
 /// After it was stopped, a process waits this long for what still runs on its runtime.
@@ -42,13 +46,19 @@ pub struct ControllerFlags {
     /// log_store, settings.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// A name that is unique among the controllers.
-    #[arg(long, required_unless_present = "config")]
+    /// A name that is unique among the controllers [default with --address: the host name].
+    #[arg(long, required_unless_present_any = ["config", "address"])]
     name: Option<String>,
-    /// The folder for this controller's log, snapshots and identity.
-    #[arg(long, value_name = "FOLDER", required_unless_present = "config")]
+    /// The folder for this controller's log, snapshots and identity [default with --address: /var/lib/drydock/controller].
+    #[arg(long, value_name = "FOLDER", required_unless_present_any = ["config", "address"])]
     data_dir: Option<PathBuf>,
-    /// The API's address. There is no authentication, so keep the API off public networks [default: 127.0.0.1:7700].
+    /// An address of this machine for all three ports: 7700 for the API, 7701 for other controllers, and 4566 for AWS's clients.
+    #[arg(long, conflicts_with = "config")]
+    address: Option<IpAddr>,
+    /// Founds a closed cluster, which other machines join with tokens. Give this only at the first start of the first controller.
+    #[arg(long, conflicts_with_all = ["join", "initial"])]
+    init: bool,
+    /// The API's address [default: 127.0.0.1:7700].
     #[arg(long, value_name = "ADDRESS:PORT")]
     listen: Option<SocketAddr>,
     /// The host:port at which others reach the API [default: the listen address].
@@ -72,12 +82,14 @@ pub struct ControllerFlags {
     /// names under .localhost and .internal are always accepted.
     #[arg(long, value_name = "NAME", value_parser = public_name)]
     public_name: Vec<String>,
-    /// A member of a new cluster. Give every controller the same list, including itself.
+    /// A member of a new, open cluster. Give every controller the same list, including itself.
     #[arg(long, value_name = "NAME=PEER_HOST:PORT,API_HOST:PORT", value_parser = initial, conflicts_with = "join")]
     initial: Vec<InitialController>,
     /// Joins an existing cluster through this API host:port of any of its controllers.
-    #[arg(long, value_name = "HOST:PORT")]
+    #[arg(long, value_name = "HOST:PORT", value_parser = controller_address)]
     join: Option<String>,
+    #[command(flatten)]
+    token: TokenFlags,
     /// The default region, which must be the same on each controller [default: us-east-1].
     #[arg(long)]
     region: Option<String>,
@@ -85,7 +97,7 @@ pub struct ControllerFlags {
     #[arg(long, value_name = "DIGITS")]
     account_id: Option<String>,
     /// A file with the key that encrypts parameters and secrets: 32 random bytes in base64, the same on each controller. Without a key,
-    /// parameters and secrets are refused.
+    /// parameters and secrets are refused. --init and join tokens provide a key [default: secrets.key in the data folder].
     #[arg(long, value_name = "FILE")]
     secrets_key: Option<PathBuf>,
     /// The storage engine for the raft log [default: raft-engine].
@@ -140,9 +152,14 @@ pub struct AgentFlags {
     /// Settings as JSON or YAML: cluster, controllers, data_dir, runtime, cpu, memory_mib, availability_zone, …
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// The folder for this agent's identity and journal.
-    #[arg(long, value_name = "FOLDER", required_unless_present = "config")]
+    /// The folder for this agent's identity and journal [default with --join: /var/lib/drydock/agent].
+    #[arg(long, value_name = "FOLDER", required_unless_present_any = ["config", "join"])]
     data_dir: Option<PathBuf>,
+    /// The controllers to join. The first start in a closed cluster also needs a token.
+    #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',', value_parser = controller_address)]
+    join: Vec<String>,
+    #[command(flatten)]
+    token: TokenFlags,
     /// A display name, stored in the attribute drydock.name.
     #[arg(long)]
     name: Option<String>,
@@ -187,9 +204,14 @@ pub struct EdgeFlags {
     /// Settings as JSON or YAML: controllers, data_dir, listen, tunnel, metrics, access_logs, …
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// The folder for this edge's latest routing table.
-    #[arg(long, value_name = "FOLDER", required_unless_present = "config")]
+    /// The folder for this edge's latest routing table [default with --join: /var/lib/drydock/edge].
+    #[arg(long, value_name = "FOLDER", required_unless_present_any = ["config", "join"])]
     data_dir: Option<PathBuf>,
+    /// The controllers to join. The first start in a closed cluster also needs a token.
+    #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',', value_parser = controller_address)]
+    join: Vec<String>,
+    #[command(flatten)]
+    token: TokenFlags,
     /// The zone that this edge serves when cross-zone load balancing is off [default: all zones].
     #[arg(long, value_name = "ZONE")]
     availability_zone: Option<String>,
@@ -333,7 +355,7 @@ pub fn agent(flags: AgentFlags, options: &Options) -> Result<(), Failure> {
 ///
 /// # Errors
 /// Its socket can't be opened.
-pub fn network_helper(folder: &std::path::Path) -> Result<(), Failure> {
+pub fn network_helper(folder: &Path) -> Result<(), Failure> {
     log_to_stderr();
     on_one_thread(async {
         drydock_node_agent::helper::run(folder).await.map_err(Failure::system("the network helper can't run"))
@@ -399,7 +421,30 @@ fn initial(text: &str) -> Result<InitialController, String> {
     Ok(InitialController { name, id: None, peer_address: peer.to_owned(), api_address: api.to_owned() })
 }
 
-fn controller_config(flags: ControllerFlags) -> Result<ControllerConfig, Failure> {
+fn default_folder(role: Role) -> PathBuf {
+    Path::new(DATA_ROOT).join(role.as_str())
+}
+
+/// A controller's address, with the default port if it has none.
+fn controller_address(text: &str) -> Result<String, String> {
+    let address = match text.parse::<IpAddr>() {
+        Ok(ip) => SocketAddr::new(ip, API_PORT).to_string(),
+        Err(_) if text.contains(':') => text.to_owned(),
+        Err(_) => format!("{text}:{API_PORT}"),
+    };
+    check_address("join", &address).map(|()| address).map_err(|error| error.0)
+}
+
+fn controller_config(mut flags: ControllerFlags) -> Result<ControllerConfig, Failure> {
+    if let Some(address) = flags.address {
+        flags.name.get_or_insert_with(|| rustix::system::uname().nodename().to_string_lossy().into_owned());
+        flags.data_dir.get_or_insert_with(|| default_folder(Role::Controller));
+        for (flag, port) in
+            [(&mut flags.listen, API_PORT), (&mut flags.peer_listen, API_PORT + 1), (&mut flags.aws_listen, 4_566)]
+        {
+            flag.get_or_insert(SocketAddr::new(address, port));
+        }
+    }
     let mut config = match (&flags.config, &flags.name, &flags.data_dir) {
         (Some(file), _, _) => load::<ControllerConfig>(file, CONFIG)?.request,
         (None, Some(name), Some(data_dir)) => {
@@ -429,6 +474,8 @@ fn controller_config(flags: ControllerFlags) -> Result<ControllerConfig, Failure
         config.initial = flags.initial;
     }
     config.join = flags.join.or(config.join);
+    config.trust.init = flags.init;
+    config.trust.token = flags.token.read(Role::Controller, &config.data_dir)?;
     config.region = flags.region.unwrap_or(config.region);
     config.account_id = flags.account_id.unwrap_or(config.account_id);
     config.secrets_key = flags.secrets_key.or(config.secrets_key);
@@ -450,14 +497,18 @@ fn agent_config(flags: AgentFlags, options: &Options) -> Result<AgentConfig, Fai
         None => AgentConfig {
             cluster: options.cluster_name().to_owned(),
             region: options.region.clone(),
+            data_dir: default_folder(Role::Agent),
             ..AgentConfig::default()
         },
     };
-    if config.controllers.is_empty() {
+    if !flags.join.is_empty() {
+        config.controllers = flags.join;
+    } else if config.controllers.is_empty() {
         config.controllers = options.endpoints().split(',').map(|address| address.trim().to_owned()).collect();
     }
     config.program = std::env::current_exe().ok();
     config.data_dir = flags.data_dir.unwrap_or(config.data_dir);
+    config.token = flags.token.read(Role::Agent, &config.data_dir)?;
     config.name = flags.name.or(config.name);
     config.machine = flags.machine.or(config.machine);
     config.runtime = match flags.runtime {
@@ -486,12 +537,15 @@ fn agent_config(flags: AgentFlags, options: &Options) -> Result<AgentConfig, Fai
 fn edge_config(flags: EdgeFlags, options: &Options) -> Result<EdgeConfig, Failure> {
     let mut config = match &flags.config {
         Some(file) => load::<EdgeConfig>(file, CONFIG)?.request,
-        None => EdgeConfig::default(),
+        None => EdgeConfig { data_dir: default_folder(Role::Edge), ..EdgeConfig::default() },
     };
-    if config.controllers.is_empty() {
+    if !flags.join.is_empty() {
+        config.controllers = flags.join;
+    } else if config.controllers.is_empty() {
         config.controllers = options.endpoints().split(',').map(|address| address.trim().to_owned()).collect();
     }
     config.data_dir = flags.data_dir.unwrap_or(config.data_dir);
+    config.token = flags.token.read(Role::Edge, &config.data_dir)?;
     config.availability_zone = flags.availability_zone.or(config.availability_zone);
     config.machine = flags.machine.or(config.machine);
     config.listen.extend(flags.listen);

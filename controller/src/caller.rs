@@ -1,12 +1,18 @@
 //! Who asks, and where: the region and account that a request is about, and the principal that its entry in the log names.
 
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use drydock_access::MemberRow;
 use drydock_model::account_settings;
 use drydock_model::arn::{Scope, partition};
+use drydock_proto::control::{Origin, User};
+use drydock_state::TaskKey;
 
 use crate::invocations::Invocation;
 
 /// Of one request.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Caller {
     /// The region and account whose clusters it sees.
     pub(crate) scope: Scope,
@@ -14,12 +20,28 @@ pub(crate) struct Caller {
     pub(crate) principal: String,
     /// Which attempt of which call it is.
     pub(crate) invocation: Invocation,
+    pub(crate) rights: Rights,
+    pub(crate) origin: Origin,
+}
+
+/// The source of a caller's permissions.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) enum Rights {
+    /// A controller, a key of `--require-signature`, or anybody in an open cluster.
+    All,
+    User(Arc<User>),
+    /// With the id in its certificate.
+    Agent(String, Arc<MemberRow>),
+    Edge,
+    Task(TaskKey),
+    /// A caller without valid credentials in a closed cluster, with the reason.
+    Nothing(&'static str),
 }
 
 impl Caller {
     /// A principal, or a part of the control plane.
     pub(crate) fn named(scope: Scope, principal: String) -> Self {
-        Self { scope, principal, invocation: Invocation::default() }
+        Self { scope, principal, invocation: Invocation::default(), rights: Rights::All, origin: Origin::default() }
     }
 
     /// The account's root user: nobody is told apart from anybody else.
@@ -34,8 +56,28 @@ impl Caller {
         Self::named(scope, principal)
     }
 
+    /// A user of `drydock user create`.
+    pub(crate) fn of_user(scope: Scope, user: User) -> Self {
+        let mut caller = Self::user(scope, &user.name);
+        caller.origin.access_key_id.clone_from(&user.access_key_id);
+        Self { rights: Rights::User(Arc::new(user)), ..caller }
+    }
+
+    /// The same caller, with the address from which the request came.
+    pub(crate) fn at(mut self, client: Option<SocketAddr>) -> Self {
+        self.origin.source_address = client.map(|client| client.ip().to_canonical().to_string()).unwrap_or_default();
+        self
+    }
+
+    /// The same caller, in another region.
+    pub(crate) fn within(self, scope: Scope) -> Self {
+        // The root user's ARN has the region's partition.
+        let principal = if self.principal.ends_with(":root") { account_settings::root(&scope) } else { self.principal };
+        Self { scope, principal, ..self }
+    }
+
     /// Whether it is a user, and not the root user.
     pub(crate) fn is_user(&self) -> bool {
-        !self.principal.ends_with(":root")
+        self.principal.contains(":user/")
     }
 }

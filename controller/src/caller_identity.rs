@@ -43,7 +43,7 @@ fn assume_role(caller: &Caller, request: &AssumeRoleRequest, now: u64) -> Result
         return Err(invalid("DurationSeconds must be between 900 and 43200."));
     }
     if caller.is_user() {
-        let text = "This cluster takes only the keys of its file, so temporary ones would be of no use.";
+        let text = "This cluster takes only the keys of its users, so temporary keys would be of no use.";
         return Err(AwsError::new(ExceptionName::Own("AccessDenied"), text));
     }
     let name = path.rsplit('/').next().unwrap_or_default();

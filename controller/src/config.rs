@@ -27,10 +27,10 @@ pub struct Config {
     /// Where clients, agents and the `drydock` command reach it.
     #[serde(default = "Endpoint::api")]
     pub api: Endpoint,
-    /// Where AWS's clients reach it; absent: nowhere. Plain HTTP, where any credentials are taken unless it says otherwise.
+    /// Where AWS's clients reach it; absent: nowhere.
     #[serde(default)]
     pub aws: Option<AwsPort>,
-    /// Where its peers reach it. Plain HTTP/2 without authentication: keep it on loopback or a private network.
+    /// Where its peers reach it.
     #[serde(default = "Endpoint::peer")]
     pub peer: Endpoint,
     /// Names by which clients reach its ports, beside addresses, names without a dot, and those under `.localhost` and `.internal`.
@@ -51,9 +51,12 @@ pub struct Config {
     #[serde(default = "default_account")]
     pub account_id: String,
     /// A file with the key that the values of parameters and secrets are encrypted with: the same on every controller.
-    /// Absent: they are refused.
+    /// Absent: `secrets.key` in the data folder; without that file, they are refused.
     #[serde(default)]
     pub secrets_key: Option<PathBuf>,
+    /// How the controller becomes a member of a closed cluster.
+    #[serde(default)]
+    pub trust: Trust,
     /// Where the raft log rests.
     #[serde(default)]
     pub log_store: LogStoreKind,
@@ -63,6 +66,20 @@ pub struct Config {
     /// Those of the machine that it runs on, but in tests.
     #[serde(skip)]
     pub clocks: Clocks,
+}
+
+/// See [`Config::trust`]. A file can't hold `init`, because a controller that had lost its folder would found a second cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Trust {
+    /// Founds a closed cluster with this controller as its only member.
+    #[serde(skip)]
+    pub init: bool,
+    /// For the first start with `join`.
+    #[serde(skip)]
+    pub token: Option<drydock_tls::Token>,
+    /// Refuses to close the cluster. `drydock up` sets this, because it starts members without tokens.
+    pub stay_open: bool,
 }
 
 /// One listening address and how others reach it.
@@ -89,6 +106,9 @@ pub struct AwsPort {
     /// credentials are taken.
     #[serde(default)]
     pub require_signature: Option<PathBuf>,
+    /// A PEM file with a certificate chain and its key, for HTTPS. Absent: the controller's own certificate, once trust is enabled.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificate: Option<PathBuf>,
     /// Whether AWS's token buckets are on: per region and group of operations, of this controller alone.
     #[serde(default)]
     pub throttling: bool,
@@ -113,6 +133,7 @@ impl AwsPort {
             listen,
             reset: false,
             require_signature: None,
+            certificate: None,
             throttling: false,
             fallback_endpoint: None,
             service_endpoints: BTreeMap::new(),
@@ -256,15 +277,26 @@ fn default_account() -> String {
 }
 
 impl Config {
-    /// A warning for an operator who requires signatures, but leaves the API port open to other machines.
-    pub(crate) fn unguarded_api(&self) -> Option<String> {
-        let (aws, api) = (self.aws.as_ref()?, self.api.listen);
-        (aws.require_signature.is_some() && !api.ip().is_loopback()).then(|| {
-            format!(
-                "signatures guard only the AWS port: whoever reaches the API port {api} can read secrets and change \
-                 anything, so restrict that port with a firewall"
-            )
-        })
+    fn listen_addresses(&self) -> impl Iterator<Item = SocketAddr> {
+        [self.api.listen, self.peer.listen].into_iter().chain(self.aws.as_ref().map(|port| port.listen))
+    }
+
+    /// The first listen address that other machines can reach.
+    pub(crate) fn reachable_address(&self) -> Option<SocketAddr> {
+        self.listen_addresses().find(|address| !address.ip().is_loopback())
+    }
+
+    /// The names and addresses for this controller's certificate.
+    pub(crate) fn hosts(&self) -> Vec<String> {
+        let addresses = self
+            .listen_addresses()
+            .map(|address| address.ip())
+            .filter(|ip| !ip.is_unspecified())
+            .map(|ip| ip.to_string());
+        let advertised =
+            self.api.advertise.iter().filter_map(|address| Some(address.rsplit_once(':')?.0.trim_matches(['[', ']'])));
+        let names = advertised.chain(self.public_names.iter().map(String::as_str)).chain(["localhost", "127.0.0.1"]);
+        addresses.chain(names.map(str::to_owned)).collect::<std::collections::BTreeSet<_>>().into_iter().collect()
     }
 
     /// Checks what a type can't: names, lists, addresses.
@@ -285,6 +317,14 @@ impl Config {
         }
         if self.join.is_some() && !self.initial.is_empty() {
             return refuse("give either `initial` (a new cluster) or `join` (an existing one), not both".to_owned());
+        }
+        if self.trust.init && (self.join.is_some() || !self.initial.is_empty()) {
+            return refuse("--init founds a new cluster, so it can't be combined with `join` or `initial`".to_owned());
+        }
+        if self.trust.token.is_some() && self.join.is_none() {
+            return refuse(
+                "a join token needs `join` or --join with the address of a controller, and no `initial`".to_owned(),
+            );
         }
         if let Some(address) = &self.join {
             check_address("join", address)?;
@@ -440,6 +480,7 @@ mod tests {
             region: "us-east-1".to_owned(),
             account_id: "000000000000".to_owned(),
             secrets_key: None,
+            trust: Default::default(),
             log_store: LogStoreKind::RaftEngine,
             settings: BootstrapSettings::default(),
             clocks: Clocks::default(),
@@ -447,16 +488,12 @@ mod tests {
     }
 
     #[test]
-    fn signatures_beside_an_open_api_port_get_a_warning() {
-        let warns = |address: [u8; 4], keys: Option<&str>| {
-            let mut config = config();
-            config.api.listen = (address, 7400).into();
-            let require_signature = keys.map(Into::into);
-            config.aws = Some(AwsPort { require_signature, ..AwsPort::at((address, 4566).into()) });
-            config.unguarded_api().is_some()
+    fn any_port_beyond_loopback_is_reachable() {
+        let with_aws = |address: [u8; 4]| {
+            Config { aws: Some(AwsPort::at((address, 4566).into())), ..config() }.reachable_address()
         };
-        assert!(warns([0, 0, 0, 0], Some("keys")));
-        assert!(!warns([127, 0, 0, 1], Some("keys")) && !warns([0, 0, 0, 0], None));
+        assert_eq!(with_aws([0, 0, 0, 0]), Some(([0, 0, 0, 0], 4566).into()));
+        assert_eq!(with_aws([127, 0, 0, 1]), None);
     }
 
     #[test]

@@ -11,7 +11,9 @@ use drydock_model::browsers::PublicNames;
 use drydock_state::Outcome;
 use tokio::sync::oneshot;
 
+use crate::access::Access;
 use crate::api::errors::ApiError;
+use crate::audit::Audit;
 use crate::aws::PortCounters;
 use crate::aws::registry::Uploads;
 use crate::aws::session::tickets::Tickets;
@@ -79,6 +81,8 @@ pub(crate) struct Core {
     pub(crate) uploads: Uploads,
     /// Opens what parameters and secrets hold.
     pub(crate) vault: Vault,
+    pub(crate) access: Access,
+    pub(crate) audit: Arc<Audit>,
     pub(crate) metrics: Metrics,
     pub(crate) cloudwatch: CloudWatch,
     pub(crate) execs: Execs,

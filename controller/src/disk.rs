@@ -1,23 +1,13 @@
 //! Whether the disk of a controller's data folder has room. One that has none ends, so it is said before.
 
 use std::convert::Infallible;
-use std::fs::Permissions;
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::blobs::folder::PRIVATE;
 use crate::limits::{ROOM_BYTES_MIN, ROOM_LOOK};
 
 /// What is wrong with a controller whose disk is full, in words.
 pub(crate) const FULL: &str = "has a full disk, and ends when nothing is left";
-
-/// Closes a new data folder to other users. It holds the environments of tasks, and objects such as Terraform's state.
-pub(crate) fn make_private(folder: &Path) {
-    if let Err(error) = std::fs::set_permissions(folder, Permissions::from_mode(PRIVATE)) {
-        tracing::warn!(folder = %folder.display(), %error, "the data folder can't be closed to other users");
-    }
-}
 
 /// What is known of it.
 #[derive(Debug)]

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use drydock_access::denials;
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_model::ids::deployment_id;
@@ -19,6 +20,7 @@ use drydock_state::query::{Arns, Query, Survey, health, rollout_state, timestamp
 use drydock_state::row::{ClusterRow, DeploymentRow, ServiceRow};
 use drydock_state::{InstanceKey, Millis, ServiceKey, State};
 
+use crate::access::task_roles;
 use crate::cloudwatch::CloudWatch;
 use crate::view::Version;
 
@@ -89,7 +91,16 @@ impl<'a> Explainer<'a> {
             recorded_dependencies: survey.recorded_dependencies(row),
             missing_rules: survey.missing_rules(row),
             auto_scaling: self.auto_scaling(&arns.service(&row.name)),
+            missing_permissions: self.missing_permissions(row).unwrap_or_default(),
         })
+    }
+
+    fn missing_permissions(&self, service: &ServiceRow) -> Option<Vec<control::MissingPermission>> {
+        let primary = self.state.deployment(service.primary_key());
+        let revision = primary.and_then(|row| self.state.revision(service.key.revision(row.target_revision)));
+        let of_task = || Some(&self.state.live_tasks_of(service.key).next()?.definition);
+        let definition = revision.map(|revision| &revision.definition).or_else(of_task)?;
+        Some(task_roles::missing(self.state, self.scope, definition, denials::definition_role(self.state, definition)))
     }
 
     fn auto_scaling(&self, service_arn: &str) -> Option<control::AutoScalingExplanation> {
@@ -149,6 +160,12 @@ impl<'a> Explainer<'a> {
             waits: found.waits.iter().map(|wait| waits.of_task(wait)).collect(),
             ending: found.ending.as_ref().map(ending),
             missing_rules: self.survey().missing_rules_of_task(row),
+            missing_permissions: task_roles::missing(
+                self.state,
+                self.scope,
+                &row.definition,
+                denials::task_role(self.state, row),
+            ),
             dependencies: found.dependencies.iter().map(|of| dependency(of, arns)).collect(),
         })
     }

@@ -132,7 +132,7 @@ fn majority(of: usize) -> usize {
 /// What is told on a peers' port.
 async fn peer(address: String) -> (String, Option<IdentifyResponse>) {
     let asked = async {
-        let channel = link::endpoint(&address).ok()?.connect().await.ok()?;
+        let channel = link::connect(&address).await.ok()?;
         Some(link::client(channel).identify(IdentifyRequest::default()).await.ok()?.into_inner())
     };
     let told = tokio::time::timeout(FOREIGN_ASK_MAX, asked).await.unwrap_or_default();

@@ -4,6 +4,7 @@ use std::error::Error as _;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
+use drydock_access::{denied, users};
 use drydock_consensus::RaftId;
 use drydock_model::arn::Scope;
 use drydock_proto::raft::{ForwardRequest, forward_response};
@@ -42,20 +43,26 @@ impl Forwarded {
         let core = self.core().ok_or_else(|| ApiError::Unavailable("the controller is starting".to_owned()))?;
         let Where::Here { term } = here(core)? else { return Err(not_here()) };
         core.standstill.check(&core.clock)?;
+        let scope = match request.region.is_empty() {
+            true => core.scope.clone(),
+            false => Scope { region: request.region, account: request.account_id },
+        };
+        let invocation = Invocation { number: request.invocation, is_retry: request.is_retry };
+        let caller =
+            Caller { invocation, origin: request.origin.unwrap_or_default(), ..Caller::named(scope, request.caller) };
+        // The follower may not have heard yet that the user was deleted.
+        let key = &caller.origin.access_key_id;
+        if !key.is_empty() && users::by_key(&core.view.now().state, key).is_none() {
+            return Err(denied("The security token included in the request is invalid.").into());
+        }
         if let Some(method) = request.method.strip_prefix(CONTROL) {
-            let body = core.control(method, &request.body).await?;
+            let body = core.control(&caller, method, &request.body).await?;
             return Ok((core.view.index(), body.into()));
         }
         let malformed = |message: String| ApiError::Refused { code: Code::InvalidArgument, message };
         let decoded = Request::decode(&drydock_services::ALL, &request.method, &request.body);
         let decoded = decoded.ok_or_else(|| malformed(format!("there is no method {}", request.method)))?;
         let decoded = decoded.map_err(|error| malformed(error.to_string()))?;
-        let scope = match request.region.is_empty() {
-            true => core.scope.clone(),
-            false => Scope { region: request.region, account: request.account_id },
-        };
-        let invocation = Invocation { number: request.invocation, is_retry: request.is_retry };
-        let caller = Caller { scope, principal: request.caller, invocation };
         core.metrics.requests.forwarded();
         let _admitted = core.admission.enter(request.body.len())?;
         let Answer { response, index } = core.write_here(&decoded, &caller, term).await?;
@@ -93,10 +100,9 @@ impl Core {
         leader: RaftId,
         method: &str,
         body: Vec<u8>,
-        caller: &str,
+        caller: &Caller,
     ) -> Result<Bytes, ApiError> {
-        let caller = Caller::named(self.scope.clone(), caller.to_owned());
-        self.forward_raw(leader, format!("{CONTROL}{method}"), body.into(), caller).await.map(|(_, body)| body)
+        self.forward_raw(leader, format!("{CONTROL}{method}"), body.into(), caller.clone()).await.map(|(_, body)| body)
     }
 
     async fn forward_raw(
@@ -116,6 +122,7 @@ impl Core {
             account_id: caller.scope.account,
             invocation: caller.invocation.number,
             is_retry: caller.invocation.is_retry,
+            origin: Some(caller.origin),
         };
         let mut client = client(channel);
         // A leader that is frozen answers nobody and keeps its connections: its successor tells us.

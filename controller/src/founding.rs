@@ -27,7 +27,7 @@ pub(crate) async fn begin(core: &Core, config: &Config) -> Infallible {
 /// Who says at this address that the cluster goes on without this controller.
 async fn runs_without(core: &Core, address: &str) -> Option<RaftId> {
     // Nobody listens: whoever comes later finds this cluster.
-    let channel = link::endpoint(address).ok()?.connect().await.ok()?;
+    let channel = link::connect(address).await.ok()?;
     let begun = Instant::now();
     let mut is_told = false;
     while begun.elapsed() < FOUNDING_ASK_MAX {

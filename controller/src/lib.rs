@@ -12,14 +12,17 @@
 //! - `explain` tells what the deciders say of a service or a task.
 //! - `parameters` and `secrets` are the edges of their stores; `vault` seals their values, so that none is in the log.
 //! - `certificates` is the cluster's own authority, whose certificates load balancers have.
+//! - `access` finds out who a caller is and whether the caller may proceed; `audit` records the requests.
 //! - `blobs` keeps the bytes of images and objects, which never enter the log; `images` finds what they are of.
 //! - `api` is the gRPC edge, `aws` the AWS wire and the dashboard; `server` the ports, `files` how many sockets they may have.
 //!
 //! It may touch sockets, the clock, randomness and its data folder; none of what it calls may (ARCHITECTURE §2.1).
 #![forbid(unsafe_code)]
 
+mod access;
 mod api;
 mod appspecs;
+mod audit;
 mod aws;
 mod blobs;
 mod browsers;

@@ -392,3 +392,31 @@ pub const SHARED_SAMPLES_MAX: usize = 2_000;
 pub const WAITING_SAMPLES_MAX: usize = 400_000;
 /// Log events of rules that are on their way to agents at one time. Others wait.
 pub const TIMER_LOG_CALLS_MAX: usize = 16;
+/// How often a controller checks its own certificate, and whether the callers of open connections still have access.
+pub const ACCESS_CHECK_EVERY: Duration = Duration::from_secs(1);
+/// Members' certificates are valid from this long before they are signed, for machines whose clocks are behind.
+pub const CERTIFICATE_BACKDATING: Duration = Duration::from_secs(86_400);
+/// Missing permissions that a controller records at one time. Others are recorded at a later request.
+pub const DENIAL_WRITES_MAX: usize = 8;
+/// Missing permissions in one explanation. Others are left out.
+pub const MISSING_PERMISSIONS_SHOWN_MAX: usize = 20;
+/// The blobs that one agent has looked up and may read. The oldest are forgotten.
+pub const AGENT_BLOBS_MAX: usize = 2_048;
+/// A login to the dashboard lasts this long.
+pub const DASHBOARD_LOGIN_MS: u64 = 12 * 3_600_000;
+/// Characters of an action or of the resources in the audit trail. The rest is cut off.
+pub const AUDIT_TEXT_CHARS_MAX: usize = 1_024;
+/// At this size, the audit trail continues in a new file.
+pub const AUDIT_FILE_BYTES_MAX: u64 = 64 << 20;
+/// Files of the audit trail. The oldest is deleted.
+pub const AUDIT_FILES_MAX: usize = 16;
+/// Events that wait for the disk. Further events are dropped, and the log says so.
+pub const AUDIT_WAITING_MAX: usize = 65_536;
+/// Events are collected for this long, and then written together.
+pub const AUDIT_PAUSE: Duration = Duration::from_millis(50);
+/// Refusals that a controller records in a minute, so that a flood of them can't quickly displace the trail. Others are dropped.
+pub const AUDIT_REFUSALS_MAX: u32 = 600;
+/// Events in one response. A larger limit is refused.
+pub const AUDIT_EVENTS_MAX: u32 = 10_000;
+/// The timeout for another controller's part of the audit trail.
+pub const AUDIT_LOOKUP_MAX: Duration = Duration::from_secs(8);

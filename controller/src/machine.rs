@@ -10,6 +10,7 @@ use drydock_state::{Event, Key, Outcome, State};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
+use crate::audit::Audit;
 use crate::events::EventRing;
 use crate::invocations::Invocations;
 use crate::leadership::Leaderships;
@@ -73,6 +74,7 @@ pub(crate) struct Machine {
     pub(crate) new_dirty: BTreeSet<Key>,
     pub(crate) metrics: Metrics,
     pub(crate) invocations: Invocations,
+    audit: Arc<Audit>,
     /// The leader that was last known, and its term.
     last_led: Option<(RaftId, u64)>,
 }
@@ -83,6 +85,7 @@ impl Machine {
         events: EventRing,
         (leaderships, directory, dirty): (Leaderships, Directory, DirtyFeed),
         metrics: Metrics,
+        audit: Arc<Audit>,
     ) -> Self {
         Self {
             state: empty_state(),
@@ -96,6 +99,7 @@ impl Machine {
             new_dirty: BTreeSet::new(),
             metrics,
             invocations: Invocations::default(),
+            audit,
             last_led: None,
         }
     }
@@ -140,6 +144,7 @@ impl StateMachine for Machine {
             self.new_events.push((entry.index, applied.events));
         }
         self.invocations.note(applied.invocation, entry.index, &applied.outcome);
+        self.audit.applied(entry.index, entry.payload, &applied.outcome);
         if self.leads {
             self.new_dirty.extend(applied.dirty.into_iter().filter(drydock_leader::reconciler::matters));
         }

@@ -21,6 +21,7 @@ use tonic::transport::Endpoint;
 
 use crate::api::errors::ApiError;
 use crate::blobs::audit;
+use crate::caller::Caller;
 use crate::config::{check_address, check_name};
 use crate::core::Core;
 use crate::leadership::Where;
@@ -41,6 +42,16 @@ impl Core {
         method: &'static str,
         request: &Q,
     ) -> Result<A, ApiError> {
+        self.on_leader(&Caller::named(self.scope.clone(), CALLER.to_owned()), method, request).await
+    }
+
+    /// Like [`Self::membership`], for a caller.
+    pub(crate) async fn on_leader<Q: Message, A: Message + Default>(
+        &self,
+        caller: &Caller,
+        method: &'static str,
+        request: &Q,
+    ) -> Result<A, ApiError> {
         let body = request.encode_to_vec();
         let until = Instant::now() + LEADER_WAIT_MAX;
         loop {
@@ -48,8 +59,8 @@ impl Core {
             self.standstill.check(&self.clock)?;
             let answer = match leader {
                 None => return Err(ApiError::Unavailable("no controller leads at present; retry".to_owned())),
-                Some(Where::Here { .. }) => self.control(method, &body).await.map(Into::into),
-                Some(Where::There(leader)) => self.forward_control(leader, method, body.clone(), CALLER).await,
+                Some(Where::Here { .. }) => self.control(caller, method, &body).await.map(Into::into),
+                Some(Where::There(leader)) => self.forward_control(leader, method, body.clone(), caller).await,
             };
             match answer {
                 Err(ApiError::Unavailable(_)) if Instant::now() < until => tokio::time::sleep(LEADER_RETRY).await,
@@ -62,7 +73,7 @@ impl Core {
     }
 
     /// Carries one out as the leader: method and bodies as on the wire.
-    pub(crate) async fn control(&self, method: &str, body: &[u8]) -> Result<Vec<u8>, ApiError> {
+    pub(crate) async fn control(&self, caller: &Caller, method: &str, body: &[u8]) -> Result<Vec<u8>, ApiError> {
         let bad = |error: prost::DecodeError| refused(Code::InvalidArgument, error.to_string());
         match method {
             "AddController" => {
@@ -72,6 +83,9 @@ impl Core {
             "RemoveController" => {
                 self.remove(&RemoveControllerRequest::decode(body).map_err(bad)?.controller).await?;
                 Ok(RemoveControllerResponse { controllers: self.controllers() }.encode_to_vec())
+            }
+            "ChangeAccess" => {
+                Ok(self.change_access_here(caller, Message::decode(body).map_err(bad)?).await?.encode_to_vec())
             }
             "InterruptTask" => {
                 let task = self.interrupt_task(InterruptTaskRequest::decode(body).map_err(bad)?).await?;
@@ -246,6 +260,6 @@ async fn connect(address: &str) -> Result<ControlClient<tonic::transport::Channe
     let unavailable =
         |error: tonic::transport::Error| tonic::Status::unavailable(crate::peers::link::with_causes(&error));
     let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(unavailable)?;
-    let endpoint = endpoint.connect_timeout(Duration::from_secs(2)).timeout(MEMBERSHIP_MAX).tcp_nodelay(true);
-    Ok(ControlClient::new(endpoint.connect().await.map_err(unavailable)?))
+    let endpoint = endpoint.connect_timeout(Duration::from_secs(2)).timeout(MEMBERSHIP_MAX);
+    Ok(ControlClient::new(drydock_tls::PROCESS.connect(&endpoint).await.map_err(unavailable)?))
 }

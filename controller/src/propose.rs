@@ -6,8 +6,10 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use drydock_consensus::ProposeError;
 use drydock_model::error::AwsError;
-use drydock_state::command::ENVELOPE_BYTES_MAX;
+use drydock_proto::state::AuditedEnvelope;
+use drydock_state::command::{ENVELOPE_BYTES_MAX, SCHEMA_STRICTER};
 use drydock_state::{Command, Envelope, Millis, Outcome, codec};
+use prost::Message as _;
 use tokio::sync::oneshot;
 
 use crate::api::errors::ApiError;
@@ -160,7 +162,11 @@ impl Core {
                 command,
             };
             let payload = codec::encode_invoked(&envelope, caller.invocation.number);
-            let payload = payload.map_err(|error| AwsError::client(error.to_string()))?;
+            let mut payload = payload.map_err(|error| AwsError::client(error.to_string()))?;
+            if schema >= SCHEMA_STRICTER && !caller.origin.action.is_empty() {
+                // Protobuf merges messages that follow each other.
+                payload.extend(AuditedEnvelope { origin: Some(caller.origin), ..Default::default() }.encode_to_vec());
+            }
             // The callback runs before the next batch is applied, so it sees the state that this entry's batch produced. A client that
             // left in the meantime isn't told.
             let view = self.view.clone();

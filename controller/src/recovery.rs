@@ -26,7 +26,7 @@ use crate::machine::{empty_state, import};
 use crate::members::{encode_context, member_name};
 use crate::peers::from_hex;
 use crate::run::store_of;
-use crate::{blobs, disk, vault};
+use crate::{blobs, vault};
 
 /// Why no cluster could be made. The folder is as it was.
 #[derive(Debug, thiserror::Error)]
@@ -160,7 +160,7 @@ impl<R: Read> Backup<R> {
         let had_blobs = blobs.exists();
         let restored = self.unpack(folder, log_store);
         if restored.is_ok() {
-            disk::make_private(folder);
+            drop(drydock_tls::make_private(folder));
         } else if !had_blobs {
             // The folder may not have been made yet.
             let _ = std::fs::remove_dir_all(blobs);

@@ -17,6 +17,8 @@ use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
+use crate::access::{Access, own_certificate};
+use crate::audit::Audit;
 use crate::aws::fallback::Fallbacks;
 use crate::aws::gate::Gate;
 use crate::aws::session::tickets::Tickets;
@@ -190,14 +192,14 @@ fn served<'a>(config: Config, listeners: Listeners, mut shutdown: Shutdown<'a>) 
     Box::pin(async move {
         config.check()?;
         files::raise();
-        if let Some(warning) = config.unguarded_api() {
-            tracing::warn!("{warning}");
-        }
         let (mut config, mut listeners) = (config, listeners);
         let address = config.api.listen;
         listeners.settle(&mut config).map_err(|source| RunError::Listen { port: "API", address, source })?;
         loop {
-            let starting = start(&config, &listeners);
+            let starting = async {
+                prepare(&mut config).await?;
+                start(&config, &listeners).await
+            };
             let running = tokio::select! {
                 started = starting => started?,
                 () = &mut shutdown => return Ok(()),
@@ -257,8 +259,19 @@ impl Addresses {
     }
 }
 
+/// Prepares the data folder and the credentials.
+async fn prepare(config: &mut Config) -> Result<(), RunError> {
+    let unusable = |source| RunError::DataDir { path: config.data_dir.clone(), source };
+    std::fs::create_dir_all(&config.data_dir).map_err(unusable)?;
+    let is_new = identity::kept(config)?.is_none();
+    if !is_new || config.trust.init || config.join.is_some() || !config.initial.is_empty() {
+        drydock_tls::make_private(&config.data_dir).map_err(unusable)?;
+    }
+    own_certificate::prepare(config, is_new).await.map_err(RunError::Credentials)
+}
+
 /// Who this controller is, and how its disk is to be opened.
-async fn first_or_again(config: &Config) -> Result<(Identity, Start), RunError> {
+async fn first_or_again(config: &Config, addresses: &Addresses) -> Result<(Identity, Start), RunError> {
     if let Some(kept) = identity::kept(config)? {
         let own = config.initial.iter().find(|member| member.name == config.name).and_then(|member| member.id);
         // One that joined later, or goes on from a lost cluster, has an id that nobody gave it.
@@ -268,13 +281,19 @@ async fn first_or_again(config: &Config) -> Result<(Identity, Start), RunError> 
         }
         return Ok((kept, Start::Restart));
     }
-    if config.join.is_some() || !config.initial.is_empty() {
-        crate::disk::make_private(&config.data_dir);
-    }
     let marker = identity::random()?;
     if let Some(address) = &config.join {
         let fingerprint = fingerprint_of(address, config).await?;
-        return Ok((Identity { fingerprint, raft_id: identity::random_id()?, marker }, Start::Join));
+        let certified = drydock_tls::PROCESS.name().and_then(|name| name.id.parse().ok());
+        return Ok((
+            Identity { fingerprint, raft_id: certified.unwrap_or(identity::random_id()?), marker },
+            Start::Join,
+        ));
+    }
+    if config.trust.init {
+        let (raft_id, context) =
+            (identity::random_id()?, encode_context(&config.name, &addresses.api, &addresses.peer));
+        return Ok((Identity { fingerprint: identity::random()?, raft_id, marker }, bootstrap([(raft_id, context)])?));
     }
     if config.initial.is_empty() {
         return Err(RunError::NoCluster { path: config.data_dir.clone() });
@@ -305,6 +324,9 @@ async fn fingerprint_of(address: &str, config: &Config) -> Result<u128, RunError
                     return Ok(fingerprint);
                 }
                 tracing::warn!(address, "the cluster to join reports no fingerprint");
+            }
+            Err(status) if status.code() == tonic::Code::Unauthenticated => {
+                return Err(RunError::NotTaken { address: address.to_owned(), reason: status.message().to_owned() });
             }
             Err(status) => {
                 tracing::info!(address, reason = status.message(), "the cluster to join can't be reached yet")
@@ -352,17 +374,15 @@ fn check_name(directory: &Directory, id: RaftId, config: &Config) -> Result<(), 
 
 async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunError> {
     let addresses = Addresses::of(config, listeners)?;
-    std::fs::create_dir_all(&config.data_dir)
-        .map_err(|source| RunError::DataDir { path: config.data_dir.clone(), source })?;
-    let (identity, start) = first_or_again(config).await?;
+    let (identity, start) = first_or_again(config, &addresses).await?;
     let founds = matches!(start, Start::Bootstrap(_));
     let (directory, metrics, store) = (Directory::default(), Metrics::new(), store_of(config.log_store));
     let links = Links::new(directory.clone(), tokio::runtime::Handle::current());
     let (view, events) = (View::new(empty_state(), 0), EventRing::new(0));
-    let (leaderships, dirty) = (Leaderships::new(), DirtyFeed::default());
+    let (leaderships, dirty, audit) = (Leaderships::new(), DirtyFeed::default(), Audit::start(&config.data_dir));
     links.let_speak(!founds);
     let told = (leaderships.clone(), directory.clone(), dirty.clone());
-    let machine = Machine::new(view.clone(), events.clone(), told, metrics.clone());
+    let machine = Machine::new(view.clone(), events.clone(), told, metrics.clone(), Arc::clone(&audit));
     let (raft, invocations) = (metrics.raft.clone(), machine.invocations.clone());
     let options = NodeOptions {
         data_dir: config.data_dir.clone(),
@@ -414,6 +434,8 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         blobs: Blobs::open(&config.data_dir),
         uploads: Default::default(),
         vault: Vault::of(config.secrets_key.as_deref())?,
+        access: Access::new(config),
+        audit,
         metrics,
         execs: Execs::default(),
         cloudwatch: Default::default(),
@@ -445,7 +467,7 @@ impl Running {
             (CancellationToken::new(), CancellationToken::new(), peer_service.stop.clone());
         let mut ports = JoinSet::new();
         ports.spawn(serve_clients(Arc::clone(&core), listeners.api, listeners.aws, stop_api.clone()));
-        ports.spawn(serve_peers(peer_service, listeners.peer, Arc::clone(&core.public_names)));
+        ports.spawn(serve_peers(peer_service, listeners.peer, Arc::clone(&core)));
         let leading = tokio::spawn(leader::follow(Arc::clone(&core), stop_leading.clone()));
         let mut announcing = tokio::spawn(joining::announce(Arc::clone(&core), announcement.0, announcement.1));
         let end = tokio::select! {
@@ -470,6 +492,7 @@ impl Running {
             address = foreign::twin(&core, &named) => Err(RunError::Twin { path: path.clone(), address }),
             lost = disk_lost(vigil) => Err(lost),
             never = founding::begin(&core, config), if founds => match never {},
+            never = Box::pin(own_certificate::keep(&core, config)) => match never {},
             never = core.watch() => match never {},
             never = Box::pin(upkeep::run(&core)) => match never {},
         };
@@ -499,6 +522,7 @@ impl Running {
             tracing::info!("some peers didn't end in time");
         }
         ports.shutdown().await;
+        core.audit.close();
         tracing::info!(name = core.name, "controller stopped");
         end
     }

@@ -15,6 +15,9 @@ pub enum RunError {
     /// The configuration contradicts itself.
     #[error(transparent)]
     Config(#[from] ConfigError),
+    /// The controller's credentials or its join token can't be used.
+    #[error("{0}")]
+    Credentials(std::io::Error),
     /// A port can't be listened on.
     #[error("listening on {address} for the {port} port: {source}")]
     Listen {
@@ -185,6 +188,7 @@ impl RunError {
             Self::Store(error) => error.is_for_good(),
             Self::Fatal(error) => error.is_for_good(),
             Self::Config(_)
+            | Self::Credentials(_)
             | Self::Listen { .. }
             | Self::Keys(_)
             | Self::Vault(_)

@@ -3,9 +3,9 @@
 
 use std::sync::Arc;
 
-use drydock_model::browsers::PublicNames;
 use drydock_proto::agent::agent_control_server::AgentControlServer;
 use drydock_proto::agent::store_server::StoreServer;
+use drydock_proto::control::access_server::AccessServer;
 use drydock_proto::control::control_server::ControlServer;
 use drydock_proto::edge::edge_control_server::EdgeControlServer;
 use drydock_proto::raft::blobs_server::BlobsServer;
@@ -17,7 +17,11 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tonic::transport::Server;
 use tonic::transport::server::TcpIncoming;
+use tower::layer::layer_fn;
 
+use crate::access::connections;
+use crate::access::guard::Guard;
+use crate::api::access::AccessApi;
 use crate::api::agents::AgentApi;
 use crate::api::control::ControlApi;
 use crate::api::directory::DirectoryApi;
@@ -28,7 +32,6 @@ use crate::aws::fallback::Fallbacks;
 use crate::aws::gate::Gate;
 use crate::blobs::peers::BlobService;
 use crate::browsers::NoPages;
-use crate::caller::Caller;
 use crate::core::Core;
 use crate::health;
 use crate::limits::{
@@ -39,7 +42,8 @@ use crate::limits::{
 use crate::peers::server::PeerService;
 
 /// The services of the API port beside AWS's.
-const OWN_SERVICES: [&str; 8] = [
+const OWN_SERVICES: [&str; 9] = [
+    "drydock.control.v1.Access",
     "drydock.control.v1.Control",
     "drydock.agent.v1.AgentControl",
     "drydock.agent.v1.Store",
@@ -92,22 +96,24 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
     let (health, health_server) = tonic_health::server::health_reporter();
     let healthy = health::tell(Arc::clone(&core), health, stop.clone());
     let no_pages = NoPages(Arc::clone(&core.public_names));
-    let caller = Caller::root(core.scope.clone());
-    let operations = Operations { core: Arc::clone(&core), caller };
+    let access =
+        AccessServer::new(AccessApi { core: Arc::clone(&core) }).max_decoding_message_size(API_MESSAGE_BYTES_MAX);
+    let operations = Operations { core: Arc::clone(&core) };
     let control = ControlServer::new(ControlApi::new(Arc::clone(&core), stop.clone()))
         .max_decoding_message_size(API_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
     let edges = EdgeControlServer::new(EdgeApi { core: Arc::clone(&core), stop: stop.clone() })
         .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
     let directory = DirectoryServer::new(DirectoryApi { core: Arc::clone(&core), stop: stop.clone() });
-    let store = StoreServer::new(StoreApi { core: Arc::clone(&core) });
+    let store = StoreServer::new(StoreApi { core: Arc::clone(&core), granted: Default::default() });
     let watched = Arc::clone(&core);
     let clients = incoming(listener).inspect_ok(move |stream| {
         if let Ok(client) = stream.peer_addr() {
             watched.standstill.connected(&watched.clock, client);
         }
     });
-    let agents = AgentControlServer::new(AgentApi { core })
+    let clients = connections::accept(Arc::clone(&core), clients);
+    let agents = AgentControlServer::new(AgentApi { core: Arc::clone(&core) })
         .max_decoding_message_size(API_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
     let reflection = || {
@@ -128,7 +134,9 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
         .http2_keepalive_interval(Some(API_KEEPALIVE_INTERVAL))
         .http2_keepalive_timeout(Some(API_KEEPALIVE_TIMEOUT))
         .layer(no_pages)
+        .layer(layer_fn(move |services| Guard { core: Arc::clone(&core), is_peer_port: false, services }))
         .add_routes(operations.routes())
+        .add_service(access)
         .add_service(control)
         .add_service(agents)
         .add_service(store)
@@ -142,14 +150,13 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
     served.map_err(|source| ServeError::Port { port: "API", source })
 }
 
-/// Serves the peers until the service's `stop`. mTLS belongs here (`tls_config` on the builder) and in
-/// `peers::link::endpoint`.
+/// Serves the peers until the service's `stop`.
 pub(crate) async fn serve_peers(
     service: PeerService,
     listener: TcpListener,
-    names: Arc<PublicNames>,
+    core: Arc<Core>,
 ) -> Result<(), ServeError> {
-    let stop = service.stop.clone();
+    let (stop, peers) = (service.stop.clone(), connections::accept(Arc::clone(&core), incoming(listener)));
     let blobs = BlobsServer::new(BlobService(service.forwarded.clone()));
     let peer = PeerServer::new(service)
         .max_decoding_message_size(PEER_MESSAGE_BYTES_MAX)
@@ -160,10 +167,11 @@ pub(crate) async fn serve_peers(
         .max_concurrent_streams(PEER_CONCURRENT_STREAMS_MAX)
         .http2_keepalive_interval(Some(PEER_SERVED_KEEPALIVE))
         .http2_keepalive_timeout(Some(PEER_SERVED_KEEPALIVE))
-        .layer(NoPages(names))
+        .layer(NoPages(Arc::clone(&core.public_names)))
+        .layer(layer_fn(move |services| Guard { core: Arc::clone(&core), is_peer_port: true, services }))
         .add_service(peer)
         .add_service(blobs)
-        .serve_with_incoming_shutdown(incoming(listener), stop.cancelled_owned())
+        .serve_with_incoming_shutdown(peers, stop.cancelled_owned())
         .await
         .map_err(|source| ServeError::Port { port: "peer", source })
 }

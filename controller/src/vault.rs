@@ -57,19 +57,12 @@ pub enum VaultError {
 /// # Errors
 /// The file can't be written, or the system has no randomness.
 pub fn make_secrets_key(path: &Path) -> std::io::Result<()> {
-    use std::io::Write as _;
-    use std::os::unix::fs::OpenOptionsExt as _;
     if path.exists() {
         return Ok(());
     }
     let mut key = [0; KEY_BYTES];
     getrandom::fill(&mut key).map_err(std::io::Error::other)?;
-    // A crash leaves no half of a key.
-    let beside = path.with_extension("new");
-    let mut file = std::fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&beside)?;
-    writeln!(file, "{}", STANDARD.encode(key))?;
-    file.sync_all()?;
-    std::fs::rename(&beside, path)
+    drydock_tls::write_private(path, format!("{}\n", STANDARD.encode(key)).as_bytes())
 }
 
 struct Key {
@@ -132,6 +125,15 @@ impl Vault {
             self.keys.store(Arc::new(keys));
         }
         Ok(())
+    }
+
+    /// The contents of the key file, for a controller that joins.
+    ///
+    /// # Errors
+    /// There is no file, or the file can't be read.
+    pub(crate) async fn export(&self) -> std::io::Result<String> {
+        let bytes = tokio::fs::read(self.file.as_ref().ok_or(std::io::ErrorKind::NotFound)?).await?;
+        text_file::decode(&bytes).map(Into::into).map_err(|error| std::io::Error::other(error.to_string()))
     }
 
     /// Which keys it has, the one that seals first. An id says nothing about its key.

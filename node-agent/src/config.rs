@@ -19,6 +19,9 @@ pub struct Config {
     pub controllers: Vec<String>,
     /// Where the identity, the journal and the simulated runtime's table are kept. One agent, one folder.
     pub data_dir: PathBuf,
+    /// For the first start in a closed cluster.
+    #[serde(skip)]
+    pub token: Option<drydock_tls::Token>,
     /// Which runtime runs the containers.
     pub runtime: RuntimeChoice,
     /// CPU units offered to tasks, 1,024 a vCPU. Default: all of the machine's.
@@ -230,6 +233,7 @@ impl Default for Config {
     fn default() -> Self {
         Self {
             cluster: "default".into(),
+            token: None,
             controllers: Vec::new(),
             data_dir: PathBuf::from("drydock-data/agent"),
             runtime: RuntimeChoice::default(),

@@ -8,6 +8,9 @@ pub enum AgentError {
     /// A setting that can't be.
     #[error("{0}")]
     Config(String),
+    /// The credentials or the join token can't be used.
+    #[error("{0}")]
+    Credentials(std::io::Error),
     /// Another agent uses the data folder.
     #[error("{0} is in use by another agent")]
     InUse(PathBuf),

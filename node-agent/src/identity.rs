@@ -33,7 +33,7 @@ pub(crate) struct DataDir {
 
 impl DataDir {
     pub(crate) fn open(path: &Path) -> Result<Self, AgentError> {
-        fs::create_dir_all(path).map_err(AgentError::disk(path))?;
+        drydock_tls::make_private(path).map_err(AgentError::disk(path))?;
         let lock_path = path.join("lock");
         let lock = File::create(&lock_path).map_err(AgentError::disk(&lock_path))?;
         match lock.try_lock() {

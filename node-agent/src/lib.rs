@@ -10,9 +10,9 @@
 //! - No decision about a task is taken here: it is the engine's, or it is in a runtime's mapping of ECS's words.
 //! - A task that runs keeps running when the controllers, this agent or Docker's API are away. Stopping the agent
 //!   stops no task, unless `stop_tasks_on_exit` says so.
-//! - The identity, the journal, log streams and the simulated runtime's table are all that is on disk; the journal may be
+//! - The identity, the credentials, the journal, log streams and the simulated runtime's table are all that is on disk; the journal may be
 //!   lost. Of a pretended fleet it is the identity alone.
-//! - It knows nothing of raft or of the controllers' state: the two meet in `drydock-proto` and `drydock-model` alone.
+//! - It knows nothing of raft or of the controllers' state: the two meet only in `drydock-proto`, `drydock-model` and `drydock-tls`.
 
 mod agent;
 mod attributes;
@@ -43,7 +43,9 @@ use std::time::Duration;
 use drydock_engine::{Engine, Offer, Restored, Settings};
 use drydock_proto::agent::{Capacity, Serves};
 use drydock_proto::ecs::Tag;
+use drydock_tls::{Enrolment, PROCESS, Role};
 use tokio::sync::mpsc;
+use tokio_util::task::AbortOnDropHandle;
 
 pub use config::Config;
 pub use error::AgentError;
@@ -88,11 +90,38 @@ fn served<'a>(config: Config, shutdown: Shutdown<'a>) -> Served<'a> {
 async fn run_until(mut config: Config, mut shutdown: Shutdown<'_>) -> Result<(), AgentError> {
     config.check()?;
     if let Some(fleet) = config.fleet.clone() {
+        if config.token.is_some() {
+            return Err(AgentError::Config("a simulated fleet can't join a closed cluster".to_owned()));
+        }
         return fleet::run(config, fleet, shutdown).await;
     }
     let data = DataDir::open(&config.data_dir)?;
     config.docker.volumes_folder.get_or_insert_with(|| data.path.join("volumes"));
-    let mut identity = data.identity()?;
+    let identity = data.identity()?;
+    PROCESS.open(&data.path).map_err(AgentError::Credentials)?;
+    PROCESS.share_with(data.path.join(helper::FOLDER));
+    let enrolment = Enrolment {
+        credentials: PROCESS.clone(),
+        role: Role::Agent,
+        name: config.name.clone().or_else(attributes::machine_name).unwrap_or_default(),
+        instance_token: identity.instance_token.clone(),
+        controllers: config.controllers.clone(),
+    };
+    tokio::select! {
+        joined = enrolment.join(config.token.as_ref()) => joined.map_err(AgentError::Credentials)?,
+        () = &mut shutdown => return Ok(()),
+    }
+    config.controllers = PROCESS.controllers(&config.controllers);
+    let _renewal = AbortOnDropHandle::new(tokio::spawn(enrolment.keep_renewed()));
+    Box::pin(run_instance(config, data, identity, shutdown)).await
+}
+
+async fn run_instance(
+    mut config: Config,
+    data: DataDir,
+    mut identity: Identity,
+    mut shutdown: Shutdown<'_>,
+) -> Result<(), AgentError> {
     let clock = Clock::start();
     let docker = tokio::select! {
         docker = find_docker(&config, &identity) => docker,

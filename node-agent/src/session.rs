@@ -205,11 +205,10 @@ pub(crate) async fn connect(address: &str) -> Result<Channel, String> {
     let endpoint = Endpoint::from_shared(uri).map_err(|error| error.to_string())?;
     let endpoint = endpoint
         .connect_timeout(CONNECT_TIMEOUT)
-        .tcp_nodelay(true)
         .http2_keep_alive_interval(PING_EVERY)
         .keep_alive_timeout(PING_TIMEOUT)
         .keep_alive_while_idle(true);
-    endpoint.connect().await.map_err(|error| format!("{address}: {}", deepest(&error)))
+    drydock_tls::PROCESS.connect(&endpoint).await.map_err(|error| format!("{address}: {}", deepest(&error)))
 }
 
 /// The innermost cause, which is what people understand: "Connection refused (os error 111)".

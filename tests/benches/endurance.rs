@@ -38,7 +38,8 @@ impl Endurance {
         let leader = Api::new(&cluster.controllers[leader].api_address)?;
         let arns = writes::prepare(std::slice::from_ref(&leader)).await?;
         let addresses = [leader.address.clone()];
-        let target = Arc::new(Tags::connect(&addresses, load::connections(CLIENTS), &arns, 256).await?);
+        let target =
+            Arc::new(Tags::connect(&addresses, &Default::default(), load::connections(CLIENTS), &arns, 256).await?);
         let first = leader.status().await?.applied_index;
         Ok(Self { cluster, leader, target, first })
     }

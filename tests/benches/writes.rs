@@ -2,11 +2,11 @@
 //! machine beside a three-member etcd, in the same run, by the same load generator, in alternated rounds.
 //!
 //! `cargo bench -p drydock-tests --bench writes -- [--seconds N] [--rounds N] [--clients 1,64] [--spread] [--etcd-only]
-//! [--beside PROGRAM]`
+//! [--beside PROGRAM] [--closed]`
 //!
 //! By default every connection goes to the leader of either side; `--spread` gives each member a third of them. Both
 //! sides acknowledge after a quorum has synced the write to its disk; etcd runs with its defaults. `--beside` puts
-//! another `drydock`, such as an earlier release, in etcd's place.
+//! another `drydock`, such as an earlier release, in etcd's place. `--closed` compares a user's writes to a closed cluster with an open cluster.
 #![allow(
     clippy::print_stdout,
     clippy::cast_precision_loss,
@@ -18,6 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
+use drydock_cli::login::Login;
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::etcd::{self, Etcd};
 use drydock_tests::load::{self, Measured};
@@ -37,6 +38,7 @@ struct Arguments {
     clients: Vec<usize>,
     spread: bool,
     etcd_only: bool,
+    closed: bool,
     beside: Option<PathBuf>,
 }
 
@@ -47,6 +49,7 @@ fn arguments() -> Result<Arguments> {
         clients: vec![1, 64, 256, 1_000],
         spread: false,
         etcd_only: false,
+        closed: false,
         beside: None,
     };
     let mut given = std::env::args().skip(1);
@@ -58,6 +61,7 @@ fn arguments() -> Result<Arguments> {
             "--clients" => found.clients = value()?.split(',').map(str::parse).collect::<Result<_, _>>()?,
             "--spread" => found.spread = true,
             "--etcd-only" => found.etcd_only = true,
+            "--closed" => (found.closed, found.beside) = (true, Some(drydock_tests::binary())),
             "--beside" => found.beside = Some(std::fs::canonicalize(value()?).context("--beside")?),
             // What `cargo bench` puts in.
             "--bench" => {}
@@ -69,7 +73,7 @@ fn arguments() -> Result<Arguments> {
 
 /// One side of the comparison, ready to take load.
 enum Side {
-    Drydock { name: &'static str, cluster: Box<Cluster>, addresses: Vec<String>, arns: Vec<String> },
+    Drydock { name: &'static str, cluster: Box<Cluster>, addresses: Vec<String>, arns: Vec<String>, login: Login },
     Etcd(Etcd),
 }
 
@@ -77,11 +81,16 @@ impl Side {
     async fn drydock(name: &'static str, program: PathBuf, arguments: &Arguments) -> Result<Self> {
         let options = Options { instances: 0, alone: arguments.beside.is_none(), program, ..Options::default() };
         let mut cluster = Cluster::start(options).await?;
+        let mut login = Login::default();
+        if arguments.closed && name == "drydock" {
+            cluster.close().await?;
+            login = Login::read(&cluster.user("writer", "--role deployer")?)?;
+        }
         let leader = cluster.leader().await?;
         let arns = writes::prepare(&cluster.apis()?).await?;
         let all = cluster.controllers.iter().map(|c| c.api_address.clone());
         let addresses = if arguments.spread { all.collect() } else { all.skip(leader).take(1).collect() };
-        Ok(Self::Drydock { name, cluster: Box::new(cluster), addresses, arns })
+        Ok(Self::Drydock { name, cluster: Box::new(cluster), addresses, arns, login })
     }
 
     fn name(&self) -> &'static str {
@@ -94,8 +103,8 @@ impl Side {
     async fn round(&self, clients: usize, time: Duration, spread: bool) -> Result<Measured> {
         let connections = load::connections(clients);
         Ok(match self {
-            Self::Drydock { addresses, arns, .. } => {
-                let target = Tags::connect(addresses, connections, arns, VALUE_BYTES).await?;
+            Self::Drydock { addresses, arns, login, .. } => {
+                let target = Tags::connect(addresses, login, connections, arns, VALUE_BYTES).await?;
                 load::run(&Arc::new(target), clients, time).await
             }
             Self::Etcd(etcd) => {

@@ -7,6 +7,7 @@ use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{Controller, ControllerRole, StatusRequest, StatusResponse};
 use drydock_proto::ecs::ecs_client::EcsClient;
 use drydock_proto::elasticloadbalancingv2::elastic_load_balancing_v2_client::ElasticLoadBalancingV2Client;
+use drydock_tls::Credentials;
 use tonic::Code;
 use tonic::transport::{Channel, Endpoint};
 
@@ -40,8 +41,16 @@ impl Api {
     /// # Errors
     /// Not an address.
     pub fn new(address: &str) -> Result<Self> {
+        Self::with(address, &Credentials::default())
+    }
+
+    /// A client with a member's certificate.
+    ///
+    /// # Errors
+    /// Not an address.
+    pub fn with(address: &str, credentials: &Credentials) -> Result<Self> {
         let endpoint = Endpoint::from_shared(format!("http://{address}"))?;
-        let channel = endpoint.connect_timeout(CONNECT_MAX).timeout(ANSWER_MAX).tcp_nodelay(true).connect_lazy();
+        let channel = credentials.connect_lazy(&endpoint.connect_timeout(CONNECT_MAX).timeout(ANSWER_MAX));
         Ok(Self {
             address: address.to_owned(),
             ecs: EcsClient::new(channel.clone()),

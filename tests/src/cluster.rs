@@ -6,6 +6,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
+use drydock_cli::login::{self, Login};
 use drydock_proto::ecs;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -203,6 +204,8 @@ pub struct Cluster {
     pub controllers: Vec<Member>,
     /// In the order in which they were started.
     pub agents: Vec<Member>,
+    /// The data folder whose certificate the clients use, once the cluster is closed.
+    pub credentials: Option<PathBuf>,
     options: Options,
     // Below the processes: they are gone before the folder and the stage are.
     folder: TempDir,
@@ -247,8 +250,14 @@ impl Cluster {
         let stage =
             if options.alone { Stage::take().await? } else { Stage::share(options.runtime == "docker").await? };
         let folder = TempDir::with_prefix_in("cluster-", stage::scratch())?;
-        let mut cluster =
-            Self { controllers: Vec::new(), agents: Vec::new(), options: options.clone(), folder, _stage: stage };
+        let mut cluster = Self {
+            controllers: Vec::new(),
+            agents: Vec::new(),
+            credentials: None,
+            options: options.clone(),
+            folder,
+            _stage: stage,
+        };
         for number in 1..=options.controllers {
             let member = cluster.lay_member("controller", number)?;
             cluster.controllers.push(member);
@@ -425,8 +434,9 @@ impl Cluster {
     /// # Errors
     /// None runs.
     pub fn apis(&self) -> Result<Vec<Api>> {
+        let tls = self.credentials.as_deref().map(Login::read).transpose()?.unwrap_or_default().tls;
         let running = self.controllers.iter().filter(|member| member.is_started());
-        let apis: Vec<Api> = running.map(|member| Api::new(&member.api_address)).collect::<Result<_>>()?;
+        let apis: Vec<Api> = running.map(|member| Api::with(&member.api_address, &tls)).collect::<Result<_>>()?;
         ensure!(!apis.is_empty(), "no controller runs");
         Ok(apis)
     }
@@ -450,6 +460,7 @@ impl Cluster {
     pub fn client(&self, args: &[&str]) -> Command {
         let mut command = Command::new(crate::binary());
         command.env_clear().env("DRYDOCK_ENDPOINT", self.addresses().join(",")).args(args);
+        command.envs(self.credentials.iter().map(|folder| (login::VARIABLE, folder)));
         command
     }
 

@@ -7,6 +7,7 @@ pub mod aws_port;
 pub mod balancer;
 pub mod chromium;
 pub mod client;
+pub mod closed;
 pub mod cluster;
 pub mod console;
 pub mod disk;

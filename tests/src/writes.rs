@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use drydock_cli::login::Login;
 use drydock_proto::ecs::ecs_client::EcsClient;
 use drydock_proto::ecs::{CreateClusterRequest, Tag, TagResourceRequest};
 use tonic::transport::{Channel, Endpoint};
@@ -26,6 +27,7 @@ const CREATE_MAX: Duration = Duration::from_secs(30);
 #[derive(Debug)]
 pub struct Tags {
     channels: Vec<Channel>,
+    login: Login,
     arns: Vec<String>,
     value: String,
     next: AtomicUsize,
@@ -56,6 +58,7 @@ impl Tags {
     /// A controller can't be reached.
     pub async fn connect(
         addresses: &[String],
+        login: &Login,
         connections: usize,
         arns: &[String],
         value_bytes: usize,
@@ -64,9 +67,15 @@ impl Tags {
         let mut channels = Vec::new();
         for at in 0..connections {
             let endpoint = Endpoint::from_shared(format!("http://{}", addresses[at % addresses.len()]))?;
-            channels.push(endpoint.tcp_nodelay(true).connect().await?);
+            channels.push(login.tls.connect(&endpoint).await?);
         }
-        Ok(Self { channels, arns: arns.to_vec(), value: "v".repeat(value_bytes), next: AtomicUsize::new(0) })
+        Ok(Self {
+            channels,
+            login: login.clone(),
+            arns: arns.to_vec(),
+            value: "v".repeat(value_bytes),
+            next: AtomicUsize::new(0),
+        })
     }
 }
 
@@ -77,7 +86,10 @@ impl load::Target for Tags {
         let arn = self.arns[number % self.arns.len()].clone();
         let key = format!("key-{}", number / self.arns.len() % KEYS_PER_CLUSTER);
         let tag = Tag { key: Some(key), value: Some(self.value.clone()) };
-        let request = TagResourceRequest { resource_arn: Some(arn), tags: vec![tag] };
+        let mut request = tonic::Request::new(TagResourceRequest { resource_arn: Some(arn), tags: vec![tag] });
+        if let Some(key) = &self.login.authorization {
+            request.metadata_mut().insert("authorization", key.clone());
+        }
         EcsClient::new(channel).tag_resource(request).await?;
         Ok(())
     }

@@ -51,7 +51,7 @@ struct Adapted {
 /// The file is wrong, or the cluster doesn't answer.
 pub(super) async fn run(arguments: &Arguments) -> Result<(), Failure> {
     let options = Options::of_environment();
-    let client = Client::new(options.endpoints(), false)?.in_region(options.region.as_deref())?;
+    let client = Client::of(&options)?;
     let mut target = Target { client, cluster: Cluster::default(), has_s3_folder: arguments.has_s3_folder };
     let adapted = match (&arguments.task_definition[..], &arguments.service[..]) {
         ([file], []) => Box::pin(definition(&target, file, arguments)).await?,

@@ -105,9 +105,12 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
     };
     let call = async |mut control: ControlApi, request: tonic::Request<ExecTarget>| {
         let (to, requests) = mpsc::channel(MESSAGES_MAX);
-        // There is room for one.
-        let _ = to.try_send(ExecRequest { item: Some(exec_request::Item::Target(request.into_inner())) });
-        let outputs = control.exec(ReceiverStream::new(requests)).await?;
+        let request = request.map(|target| {
+            // There is room for one.
+            let _ = to.try_send(ExecRequest { item: Some(exec_request::Item::Target(target)) });
+            ReceiverStream::new(requests)
+        });
+        let outputs = control.exec(request).await?;
         Ok(outputs.map(|outputs| (outputs, to)))
     };
     let (outputs, to) = context.client.open(Kind::Once, target, call).await?;

@@ -87,7 +87,21 @@ pub fn strategy(text: &str) -> Result<PlacementStrategy, String> {
 /// # Errors
 /// Anything else, or more than a week.
 pub fn duration(text: &str) -> Result<Duration, String> {
-    let wrong = || "write a number with its unit: 500ms, 90s, 10m, 2h, 1d (at most 7d)".to_owned();
+    duration_up_to(text, DURATION_MAX)
+}
+
+/// Like [`duration`], in seconds.
+///
+/// # Errors
+/// The text isn't a duration between one second and a year.
+pub fn seconds(text: &str) -> Result<u64, String> {
+    let seconds = duration_up_to(text, Duration::from_secs(365 * 86_400))?.as_secs();
+    if seconds == 0 { Err("give at least one second".to_owned()) } else { Ok(seconds) }
+}
+
+fn duration_up_to(text: &str, max: Duration) -> Result<Duration, String> {
+    let wrong =
+        || format!("write a number with its unit: 500ms, 90s, 10m, 2h, 1d (at most {}d)", max.as_secs() / 86_400);
     let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
     let (number, unit) = text.split_at(digits);
     let number: u64 = number.parse().map_err(|_| wrong())?;
@@ -100,7 +114,7 @@ pub fn duration(text: &str) -> Result<Duration, String> {
         _ => return Err(wrong()),
     };
     let duration = number.checked_mul(millis).map(Duration::from_millis).ok_or_else(wrong)?;
-    if duration > DURATION_MAX { Err(wrong()) } else { Ok(duration) }
+    if duration > max { Err(wrong()) } else { Ok(duration) }
 }
 
 #[cfg(test)]

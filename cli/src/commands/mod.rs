@@ -3,6 +3,7 @@
 
 pub mod account_setting;
 pub mod attribute;
+pub mod audit;
 pub mod automation;
 pub mod balancers;
 pub mod capacity_provider;
@@ -46,6 +47,9 @@ pub mod task;
 pub mod task_definition;
 pub mod task_set;
 pub mod timeline;
+pub mod token;
+pub mod trust;
+pub mod user;
 pub mod wait;
 
 use drydock_proto::control::Location;

@@ -191,7 +191,10 @@ pub(super) fn notes(status: &StatusResponse) -> Vec<String> {
     let upgrade = status.can_go_back.then(|| {
         "you can downgrade to the previous release until you run `drydock controller finish-upgrade` or use a new feature".to_owned()
     });
-    status.other_regions.iter().map(other).chain(recorded(status)).chain(upgrade).collect()
+    let open = status
+        .exposed
+        .then(|| "the cluster is open to anybody who reaches its ports: see `drydock trust --help`".to_owned());
+    status.other_regions.iter().map(other).chain(recorded(status)).chain(upgrade).chain(open).collect()
 }
 
 /// What looks like AWS and does nothing, where there is some.

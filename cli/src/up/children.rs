@@ -220,6 +220,7 @@ impl Children {
             "region": self.layout.region,
             "account_id": self.layout.account_id,
             "secrets_key": self.secrets_key()?,
+            "trust": { "stay_open": true },
             "settings": {
                 "healthy_after_ms": self.layout.healthy_after_ms,
                 "fast": self.layout.fast,

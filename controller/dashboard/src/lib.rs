@@ -24,5 +24,5 @@ mod trouble;
 
 pub use address::{Address, Screen};
 pub use gather::{Explains, PageContext, gather};
-pub use page::{ASSETS, Beside, CONTENT_SECURITY_POLICY, Page, Refusal, View};
+pub use page::{ASSETS, Beside, CONTENT_SECURITY_POLICY, LOGIN_PATH, Page, Refusal, View};
 pub use trouble::Status;

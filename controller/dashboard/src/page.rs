@@ -136,6 +136,9 @@ pub struct Page {
     pub changing: String,
 }
 
+/// The login form is sent to this path.
+pub const LOGIN_PATH: &str = "/_drydock/login";
+
 impl Page {
     /// Renders a view.
     #[must_use]
@@ -173,6 +176,23 @@ impl Page {
             @if of_button { p { a href=(address.href()) { "Back to the page" } } }
         };
         Self::framed(refusal.status, title.to_owned(), address, &main)
+    }
+
+    /// The form that takes a user's access key.
+    #[must_use]
+    pub fn login(address: &Address, has_failed: bool) -> Self {
+        let main = html! {
+            h1 { "Log in" }
+            p .lead { "Use the access key that " code { "drydock user create" } " printed for you." }
+            @if has_failed { p .notice role="alert" { "This access key isn't valid." } }
+            form .filter method="post" action=(LOGIN_PATH) {
+                input type="hidden" name="next" value=(address.href());
+                label { "Access key ID" input name="id" autocomplete="username" required autofocus; }
+                label { "Secret access key" input name="secret" type="password" autocomplete="current-password" required; }
+                button { "Log in" }
+            }
+        };
+        Self::framed(401, "Log in".to_owned(), address, &main)
     }
 
     fn framed(status: u16, title: String, address: &Address, main: &Markup) -> Self {

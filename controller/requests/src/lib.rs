@@ -11,6 +11,7 @@ pub mod references;
 
 use std::any::Any;
 
+use drydock_kit::proto::recorded::{ReadResourceRequest, WriteResourceRequest};
 use drydock_kit::{AwsError, Registry, refused};
 use drydock_proto::{AnyMessage, Blank, Tabled as _, ecs};
 use serde::de::DeserializeSeed as _;
@@ -265,6 +266,32 @@ impl Request {
         request
             .with_json(json.to_string().as_bytes())
             .map_err(|error| refused("SerializationException", error.to_string()))
+    }
+
+    /// The request's package and AWS's name of its operation.
+    #[must_use]
+    pub fn name(&self) -> (&str, &str) {
+        if let Some([package, operation, _]) = self.of_table() {
+            return (package, operation);
+        }
+        let method = self.method();
+        (method.split('.').nth(1).unwrap_or_default(), method.rsplit('/').next().unwrap_or_default())
+    }
+
+    /// The request as AWS's JSON.
+    ///
+    /// # Errors
+    /// A gRPC client has sent an unknown number for an enum, or a table's request that isn't JSON.
+    pub fn fields(&self) -> Result<Value, serde_json::Error> {
+        self.of_table().map_or_else(|| serde_json::to_value(self.as_any()), |[.., json]| serde_json::from_str(json))
+    }
+
+    fn of_table(&self) -> Option<[&String; 3]> {
+        let write =
+            self.message().map(|WriteResourceRequest { service, operation, request }| [service, operation, request]);
+        write.or_else(|| {
+            self.message().map(|ReadResourceRequest { service, operation, request }| [service, operation, request])
+        })
     }
 
     /// The message of a [`Self::Call`], if it is a `T`.

@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
+use drydock_access::MemberRow;
 use drydock_model::requests::logs;
 use drydock_proto::agent::agent_control_server::AgentControl;
 use drydock_proto::agent::{
     AgentMessage, ControllerMessage, ExecMessage, FetchLogEventsRequest, FetchLogEventsResponse, LogAnswer,
-    LogAnswered, LogChunk, PushLogsResponse, ReviewLogsRequest, ReviewLogsResponse, controller_message::Message,
+    LogAnswered, LogChunk, PushLogsResponse, Refused, ReviewLogsRequest, ReviewLogsResponse,
+    controller_message::Message,
 };
 use drydock_proto::control::ExecInput;
 use futures_util::stream::{BoxStream, StreamExt as _};
@@ -14,6 +16,8 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
+use crate::access::guard;
+use crate::caller::Rights;
 use crate::core::Core;
 use crate::leader::Leader;
 use crate::leader::logs::lines_of;
@@ -40,9 +44,27 @@ impl AgentControl for AgentApi {
         request: Request<Streaming<AgentMessage>>,
     ) -> Result<Response<Self::SessionStream>, Status> {
         let (down, messages) = mpsc::channel(SESSION_MESSAGES_AHEAD_MAX);
+        let caller = guard::caller(&request)?;
         match self.core.leader.load_full() {
+            // Only the leader is sure to know a new member.
+            Some(_) if matches!(caller.rights, Rights::Nothing(_)) => {
+                let state = &self.core.read_strong().await?.state;
+                let deregistered = match MemberRow::of(state, &caller.principal) {
+                    Some(row) if !row.is_deregistered(state) => {
+                        return Err(Status::unavailable("the leader is starting; retry"));
+                    }
+                    row => row.is_some(),
+                };
+                let reason =
+                    "it is no longer a member of the cluster: empty its data folder, and join with a new token"
+                        .to_owned();
+                let _ = down.try_send(Ok(ControllerMessage {
+                    message: Some(Message::Refused(Refused { reason, deregistered })),
+                }));
+            }
             Some(leader) => {
-                let held = session::run(Arc::clone(&self.core), Arc::clone(&leader), request.into_inner(), down);
+                let held =
+                    session::run(Arc::clone(&self.core), Arc::clone(&leader), caller, request.into_inner(), down);
                 leader.spawn_watching(held);
             }
             None => {

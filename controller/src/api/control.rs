@@ -18,6 +18,7 @@ use drydock_proto::control::{
 use drydock_state::Millis;
 use drydock_state::query::{Arns, Query, Survey};
 use futures_util::stream::{BoxStream, StreamExt as _};
+use prost::Message;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tonic::metadata::MetadataMap;
@@ -26,9 +27,10 @@ use tonic::{Request, Response, Status, Streaming};
 use super::context::{Freshness, named_scope, with_index};
 use super::errors::ApiError;
 use super::{backup, edges, exec, logs, watch};
+use crate::access::guard;
 use crate::core::Core;
 use crate::explain::Explainer;
-use crate::limits::{BACKUPS_MAX, WATCHERS_MAX};
+use crate::limits::{AUDIT_TEXT_CHARS_MAX, BACKUPS_MAX, WATCHERS_MAX};
 use crate::view::Version;
 
 /// The service.
@@ -58,6 +60,33 @@ impl ControlApi {
         Self { core, watchers, backups, stop }
     }
 
+    /// Has the leader carry out a write.
+    async fn change<Q: Message, A: Message + Default>(
+        &self,
+        method: &'static str,
+        request: &Request<Q>,
+        resource: &str,
+    ) -> Result<Response<A>, Status> {
+        self.check_write(request)?;
+        let result = self.core.membership(method, request.get_ref()).await;
+        self.recorded(method, request, resource, result)
+    }
+
+    /// Adds a request and its result to the audit trail.
+    fn recorded<Q, A>(
+        &self,
+        method: &str,
+        request: &Request<Q>,
+        resource: &str,
+        result: Result<A, ApiError>,
+    ) -> Result<Response<A>, Status> {
+        let mut caller = guard::caller(request)?;
+        (caller.origin.action, caller.origin.resource) =
+            (format!("drydock:{method}"), format!("{resource:.AUDIT_TEXT_CHARS_MAX$}"));
+        self.core.record(&caller, result.as_ref().err().map(ApiError::exception));
+        Ok(Response::new(result?))
+    }
+
     /// Refuses a write on a connection from before this process stood still.
     fn check_write<T>(&self, request: &Request<T>) -> Result<(), ApiError> {
         self.core.standstill.check_client(&self.core.clock, request.remote_addr())
@@ -75,24 +104,21 @@ impl Control for ControlApi {
         &self,
         request: Request<AddControllerRequest>,
     ) -> Result<Response<AddControllerResponse>, Status> {
-        self.check_write(&request)?;
-        Ok(Response::new(self.core.membership("AddController", request.get_ref()).await?))
+        self.change("AddController", &request, &request.get_ref().name).await
     }
 
     async fn remove_controller(
         &self,
         request: Request<RemoveControllerRequest>,
     ) -> Result<Response<RemoveControllerResponse>, Status> {
-        self.check_write(&request)?;
-        Ok(Response::new(self.core.membership("RemoveController", request.get_ref()).await?))
+        self.change("RemoveController", &request, &request.get_ref().controller).await
     }
 
     async fn transfer_leadership(
         &self,
         request: Request<TransferLeadershipRequest>,
     ) -> Result<Response<TransferLeadershipResponse>, Status> {
-        self.check_write(&request)?;
-        Ok(Response::new(self.core.membership("TransferLeadership", request.get_ref()).await?))
+        self.change("TransferLeadership", &request, &request.get_ref().controller).await
     }
 
     async fn finish_upgrade(
@@ -100,7 +126,8 @@ impl Control for ControlApi {
         request: Request<FinishUpgradeRequest>,
     ) -> Result<Response<FinishUpgradeResponse>, Status> {
         self.check_write(&request)?;
-        Ok(Response::new(self.core.finish_upgrade().await?))
+        let result = self.core.finish_upgrade().await;
+        self.recorded("FinishUpgrade", &request, "", result)
     }
 
     async fn describe_usage(&self, request: Request<UsagesWanted>) -> Result<Response<Usages>, Status> {
@@ -131,15 +158,13 @@ impl Control for ControlApi {
 
     async fn interrupt_task(
         &self,
-        request: Request<InterruptTaskRequest>,
+        mut request: Request<InterruptTaskRequest>,
     ) -> Result<Response<InterruptTaskResponse>, Status> {
-        self.check_write(&request)?;
-        let scope = self.scope(request.metadata())?;
-        let mut request = request.into_inner();
-        if scope != self.core.scope && !request.cluster.starts_with("arn:") {
-            request.cluster = Arns::new(&scope, &request.cluster).cluster();
+        let (scope, cluster) = (self.scope(request.metadata())?, &mut request.get_mut().cluster);
+        if scope != self.core.scope && !cluster.starts_with("arn:") {
+            *cluster = Arns::new(&scope, cluster).cluster();
         }
-        Ok(Response::new(self.core.membership("InterruptTask", &request).await?))
+        self.change("InterruptTask", &request, &request.get_ref().task).await
     }
 
     async fn describe_scaling(
@@ -174,7 +199,7 @@ impl Control for ControlApi {
     type ExecStream = BoxStream<'static, Result<ExecOutput, Status>>;
 
     async fn exec(&self, request: Request<Streaming<ExecRequest>>) -> Result<Response<Self::ExecStream>, Status> {
-        let outputs = exec::exec(&self.core, request.into_inner()).await?;
+        let outputs = exec::exec(&self.core, request).await?;
         Ok(Response::new(outputs.take_until(self.stop.clone().cancelled_owned()).boxed()))
     }
 
@@ -230,8 +255,7 @@ impl Control for ControlApi {
     }
 
     async fn put_names(&self, request: Request<PutNamesRequest>) -> Result<Response<PutNamesResponse>, Status> {
-        self.check_write(&request)?;
-        Ok(Response::new(self.core.membership("PutNames", request.get_ref()).await?))
+        self.change("PutNames", &request, "").await
     }
 
     async fn get_names(&self, request: Request<GetNamesRequest>) -> Result<Response<GetNamesResponse>, Status> {
@@ -248,6 +272,6 @@ impl Control for ControlApi {
             Status::resource_exhausted(format!("{BACKUPS_MAX} backups are being made already; try again later"))
         })?;
         let parts = backup::backup(Arc::clone(&self.core), version, request.get_ref().include_blobs, permit).await;
-        Ok(Response::new(parts.take_until(self.stop.clone().cancelled_owned()).boxed()))
+        self.recorded("Backup", &request, "", Ok(parts.take_until(self.stop.clone().cancelled_owned()).boxed()))
     }
 }

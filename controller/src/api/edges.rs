@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
 
+use drydock_access::{Trust, members};
 use drydock_elb::routing;
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{DescribeEdgesRequest, Edge};
@@ -17,7 +17,6 @@ use futures_util::stream::{BoxStream, StreamExt as _};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
-use tonic::transport::Endpoint;
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::caller::Caller;
@@ -25,6 +24,7 @@ use crate::core::Core;
 use crate::edges::EdgeSession;
 use crate::limits::{EDGE_HELLO_MAX, EDGE_LEADERLESS_MAX, EDGE_TABLE_PAUSE, LEADER_WAIT_MAX, STATUS_PEER_MAX};
 use crate::peers::hex;
+use crate::peers::link::connect_to_api;
 use crate::view::Version;
 
 /// The service.
@@ -105,9 +105,15 @@ async fn wake(core: &Arc<Core>, group: &str) {
 async fn send_tables(core: &Core, takes_changes: bool, to: &mpsc::Sender<Result<Table, Status>>) {
     let mut newest = core.view.subscribe();
     let mut sent: Option<Arc<Version>> = None;
+    let mut admitted = None;
     loop {
         newest.mark_unchanged();
         let now = core.view.now();
+        let trust = Trust::of(&now.state);
+        let admission = Some((trust.required, trust.edges_version));
+        if std::mem::replace(&mut admitted, admission) != admission {
+            sent = None;
+        }
         let due = match sent.replace(Arc::clone(&now)) {
             Some(earlier) => routing::changes(&earlier.state, &now.state),
             None => Some(routing::table(&now.state)),
@@ -115,6 +121,9 @@ async fn send_tables(core: &Core, takes_changes: bool, to: &mpsc::Sender<Result<
         if let Some(table) = due {
             let table = if table.is_change && !takes_changes { routing::table(&now.state) } else { table };
             let mut table = Table { number: now.index, cluster: hex(core.fingerprint), ..table };
+            if !table.is_change {
+                table.admission = members::admission(&now.state);
+            }
             core.certificates.complete(&core.vault, &now.state, &mut table);
             let listeners = table.load_balancers.iter().flat_map(|balancer| &balancer.listeners);
             if listeners.flat_map(|listener| &listener.certificates).any(|certificate| certificate.key.is_empty()) {
@@ -180,9 +189,7 @@ pub(crate) async fn of_each(core: &Core) -> Vec<Option<Vec<Edge>>> {
 }
 
 async fn ask(address: &str) -> Result<Vec<Edge>, Status> {
-    let unavailable = |error: tonic::transport::Error| Status::unavailable(error.to_string());
-    let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(unavailable)?;
-    let channel = endpoint.connect_timeout(Duration::from_secs(1)).connect().await.map_err(unavailable)?;
+    let channel = connect_to_api(address).await?;
     let answer = ControlClient::new(channel).describe_edges(DescribeEdgesRequest { own: true }).await?;
     Ok(answer.into_inner().edges)
 }

@@ -12,7 +12,6 @@ use drydock_state::InstanceKey;
 use drydock_state::query::{self, Query};
 use futures_util::stream::{self, BoxStream, StreamExt as _};
 use tonic::Status;
-use tonic::transport::Endpoint;
 
 use super::errors::ApiError;
 use crate::core::Core;
@@ -20,7 +19,8 @@ use crate::identity;
 use crate::leader::Leader;
 use crate::leader::logs::LogRead;
 use crate::leadership::Where;
-use crate::limits::{LEADER_WAIT_MAX, LOG_START_MAX, PEER_CONNECT_MAX};
+use crate::limits::{LEADER_WAIT_MAX, LOG_START_MAX};
+use crate::peers::link::connect_to_api;
 
 /// Lines as a client gets them.
 pub(crate) type Lines = BoxStream<'static, Result<LogLine, Status>>;
@@ -74,9 +74,7 @@ fn later(core: Arc<Core>, leader: Arc<Leader>, scope: Scope, request: GetLogsReq
 }
 
 async fn relay(address: &str, scope: &Scope, request: GetLogsRequest) -> Result<Lines, Status> {
-    let unavailable = |error: tonic::transport::Error| Status::unavailable(error.to_string());
-    let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(unavailable)?;
-    let channel = endpoint.connect_timeout(PEER_CONNECT_MAX).tcp_nodelay(true).connect().await.map_err(unavailable)?;
+    let channel = connect_to_api(address).await?;
     let mut request = tonic::Request::new(request);
     if let Ok(region) = scope.region.parse() {
         request.metadata_mut().insert(REGION_KEY, region);

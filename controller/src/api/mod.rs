@@ -1,6 +1,7 @@
 //! The controller's gRPC edge. It decodes, hands on to the core, and says what went wrong in the wire's words; it decides
 //! nothing.
 
+pub(crate) mod access;
 pub(crate) mod agents;
 mod backup;
 pub(crate) mod context;

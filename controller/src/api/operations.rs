@@ -19,6 +19,7 @@ use tonic::{Code, Request, Response, Status};
 
 use super::context::{Freshness, named_scope, with_index};
 use super::errors::{ApiError, EXCEPTION_KEY};
+use crate::access::guard;
 use crate::caller::Caller;
 use crate::core::Core;
 use crate::limits::{API_MESSAGE_BYTES_MAX, API_RESPONSE_BYTES_MAX};
@@ -29,8 +30,6 @@ use crate::write::Answer;
 #[derive(Clone)]
 pub(crate) struct Operations {
     pub(crate) core: Arc<Core>,
-    /// As whom requests are made: nobody is authenticated on this port yet.
-    pub(crate) caller: Caller,
 }
 
 impl Operations {
@@ -63,12 +62,12 @@ impl Operations {
     }
 
     async fn call(&self, path: &str, request: Request<Bytes>) -> Result<Response<Vec<u8>>, Status> {
-        let client = request.remote_addr();
+        let (client, caller) = (request.remote_addr(), guard::caller(&request)?);
         let (metadata, _, message) = request.into_parts();
         let operation = Operation::decode(&ALL, path, &message).ok_or_else(|| Status::unimplemented(""))?;
         let operation = operation.map_err(|error| Status::internal(error.to_string()))?;
         let (name, begun) = (operation.operation(), Instant::now());
-        let answered = self.carry_out(operation, &metadata, client).await;
+        let answered = self.carry_out(operation, caller, &metadata, client).await;
         let exception = answered.as_ref().err().map(ApiError::exception);
         self.core.metrics.requests.answered(Face::Grpc, name, exception, begun.elapsed());
         let Answer { response, index } = answered?;
@@ -78,12 +77,16 @@ impl Operations {
     async fn carry_out(
         &self,
         operation: Operation,
+        mut caller: Caller,
         metadata: &MetadataMap,
         client: Option<std::net::SocketAddr>,
     ) -> Result<Answer, ApiError> {
-        let named = named_scope(metadata, &self.core.scope)?.map(Caller::root);
-        let caller = named.as_ref().unwrap_or(&self.caller);
+        if let Some(scope) = named_scope(metadata, &self.core.scope)? {
+            caller = caller.within(scope);
+        }
         let operation = crate::messaging::with_purge_as_write(operation)?;
+        self.core.authorize_request(&mut caller, &operation)?;
+        let caller = &caller;
         if operation.is_write() {
             self.core.standstill.check_client(&self.core.clock, client)?;
             // tonic drops the call of a client that has left.

@@ -1,7 +1,10 @@
 //! Where agents get the cluster's own images and objects.
 
-use std::sync::Arc;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::{Arc, Mutex, PoisonError};
 
+use drydock_access::agents;
+use drydock_access::permissions::Permission;
 use drydock_model::arn::Scope;
 use drydock_model::registry;
 use drydock_proto::agent::store_server::Store;
@@ -14,14 +17,42 @@ use serde_json::{Value, json};
 use tonic::{Request, Response, Status};
 
 use super::errors::ApiError;
+use crate::access::guard;
 use crate::blobs::BlobError;
-use crate::caller::Caller;
+use crate::caller::{Caller, Rights};
 use crate::core::Core;
 use crate::images::Repository;
+use crate::limits::AGENT_BLOBS_MAX;
 
 /// The service.
 pub(crate) struct StoreApi {
     pub(crate) core: Arc<Core>,
+    /// The digests that each agent was told, and may therefore read.
+    pub(crate) granted: Mutex<BTreeMap<String, VecDeque<String>>>,
+}
+
+impl StoreApi {
+    fn authorize<T>(&self, request: &Request<T>, action: &str, resource: &str) -> Result<Caller, Status> {
+        let mut caller = guard::caller(request)?;
+        self.core.authorize(&mut caller, &Permission::on(action, resource)).map_err(ApiError::from)?;
+        Ok(caller)
+    }
+
+    fn grant<'a>(&self, agent: Caller, blobs: impl Iterator<Item = &'a Blob>) {
+        let Rights::Agent(id, _) = agent.rights else { return };
+        let mut granted = self.granted.lock().unwrap_or_else(PoisonError::into_inner);
+        let digests = granted.entry(id).or_default();
+        for blob in blobs {
+            digests.retain(|known| *known != blob.digest);
+            digests.push_front(blob.digest.clone());
+        }
+        digests.truncate(AGENT_BLOBS_MAX);
+    }
+
+    fn is_granted(&self, caller: &Caller, digest: &String) -> bool {
+        let granted = self.granted.lock().unwrap_or_else(PoisonError::into_inner);
+        matches!(&caller.rights, Rights::Agent(id, _) if granted.get(id).is_some_and(|digests| digests.contains(digest)))
+    }
 }
 
 /// What the state refuses isn't there; all else may pass.
@@ -71,6 +102,7 @@ async fn parts(repository: &Repository, reference: &str, architecture: &str) -> 
 #[tonic::async_trait]
 impl Store for StoreApi {
     async fn find_image(&self, request: Request<FindImageRequest>) -> Result<Response<FindImageResponse>, Status> {
+        let agent = self.authorize(&request, agents::PULL, &request.get_ref().image)?;
         let (core, FindImageRequest { image, architecture }) = (&self.core, request.into_inner());
         let (host, caller) = (registry::host(&image).unwrap_or_default(), Caller::root(core.scope.clone()));
         let (path, reference) = split(image.split_once('/').map_or("", |(_, name)| name));
@@ -88,18 +120,25 @@ impl Store for StoreApi {
         } else {
             FindImageResponse::default()
         };
+        self.grant(agent, found.config.iter().chain(&found.layers));
         Ok(Response::new(found))
     }
 
     async fn find_object(&self, request: Request<FindObjectRequest>) -> Result<Response<FindObjectResponse>, Status> {
-        let (FindObjectRequest { bucket, key }, caller) = (request.into_inner(), Caller::root(self.core.scope.clone()));
+        let (FindObjectRequest { bucket, key }, caller) = (request.get_ref(), Caller::root(self.core.scope.clone()));
+        let agent = self.authorize(&request, "s3:GetObject", &format!("arn:aws:s3:::{bucket}/{key}"))?;
         let object = self.core.ask_table(&caller, "s3", "GetObject", json!({ "Bucket": bucket, "Key": key })).await;
-        Ok(Response::new(FindObjectResponse { blobs: blobs(&object.map_err(status)?["Blobs"]) }))
+        let blobs = blobs(&object.map_err(status)?["Blobs"]);
+        self.grant(agent, blobs.iter());
+        Ok(Response::new(FindObjectResponse { blobs }))
     }
 
     type ReadBlobStream = BoxStream<'static, Result<BlobBytes, Status>>;
 
     async fn read_blob(&self, request: Request<Blob>) -> Result<Response<Self::ReadBlobStream>, Status> {
+        if !self.is_granted(&guard::caller(&request)?, &request.get_ref().digest) {
+            self.authorize(&request, "drydock:ReadBlob", &request.get_ref().digest)?;
+        }
         let Blob { digest, size } = request.into_inner();
         let unavailable = |error: BlobError| Status::unavailable(error.to_string());
         let parts = self

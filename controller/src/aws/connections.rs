@@ -11,12 +11,15 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::extract::Request;
+use axum::http::request::Parts;
 use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse as _, Response};
+use drydock_tls::{PROCESS, Stream, accept_https, starts_with_tls};
 use futures_util::FutureExt as _;
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
+use rustls::ServerConfig;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
@@ -29,6 +32,20 @@ use crate::limits::{
     AWS_ACCEPT_RETRY, AWS_CONNECTIONS_MAX, AWS_HEAD_BYTES_MAX, AWS_HEAD_MAX, AWS_REFUSALS_MAX, AWS_REFUSED_MAX,
     AWS_STALL_MAX,
 };
+
+/// An extension of each request: whether it came by HTTPS.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Encrypted(bool);
+
+/// Whether a request came by HTTPS.
+pub(super) fn is_encrypted(head: &Parts) -> bool {
+    head.extensions.get() == Some(&Encrypted(true))
+}
+
+/// Whether a request can carry a secret: it came by HTTPS, or from this machine.
+pub(super) fn is_private(head: &Parts) -> bool {
+    is_encrypted(head) || head.extensions.get::<SocketAddr>().is_some_and(|client| client.ip().is_loopback())
+}
 
 /// What is taken at most; tests take less.
 #[derive(Debug, Clone, Copy)]
@@ -64,6 +81,7 @@ impl Bounds {
 pub(super) async fn serve(
     router: Router,
     listener: TcpListener,
+    https: Option<Arc<ServerConfig>>,
     bounds: Bounds,
     held: Arc<PortCounters>,
     stop: CancellationToken,
@@ -82,7 +100,7 @@ pub(super) async fn serve(
             accepted = listener.accept(), if takes => match accepted {
                 Ok((stream, client)) if room => {
                     taken(client);
-                    served.spawn(connection((stream, client), router.clone(), bounds, stop.clone()));
+                    served.spawn(connection((stream, client), https.clone().or_else(|| PROCESS.https()), router.clone(), bounds, stop.clone()));
                 }
                 Ok((stream, _)) => {
                     refused.spawn(refusal::tell(stream, bounds.refused));
@@ -116,14 +134,24 @@ fn look_at(ended: Result<(), JoinError>) {
 
 async fn connection(
     (stream, client): (TcpStream, SocketAddr),
+    https: Option<Arc<ServerConfig>>,
     router: Router,
     bounds: Bounds,
     stop: CancellationToken,
 ) {
     // An answer is written at once; what the system thinks of waiting for more changes nothing.
     let _ = stream.set_nodelay(true);
-    let io = TokioIo::new(Stalling::new(stream, bounds.stall));
-    let socket = io.inner().socket();
+    let opening = async {
+        match https {
+            Some(config) if starts_with_tls(&stream).await => {
+                accept_https(config, Stalling::new(stream, bounds.stall)).await
+            }
+            _ => Ok(Stream::Plain(Stalling::new(stream, bounds.stall))),
+        }
+    };
+    let Some(Ok(stream)) = stop.run_until_cancelled(opening).await else { return };
+    let (socket, privacy) = (stream.socket().socket(), Encrypted(matches!(stream, Stream::Tls(_))));
+    let io = TokioIo::new(stream);
     let mut http = http1::Builder::new();
     // The wait for headers begins when the previous answer went out: it ends idle connections, too.
     http.timer(TokioTimer::new()).header_read_timeout(bounds.head).max_buf_size(AWS_HEAD_BYTES_MAX);
@@ -131,6 +159,7 @@ async fn connection(
     http.half_close(true);
     let router = tower::ServiceExt::map_request(router, move |mut request: Request<hyper::body::Incoming>| {
         request.extensions_mut().insert(client);
+        request.extensions_mut().insert(privacy);
         request.extensions_mut().insert(socket.clone());
         request
     });
@@ -207,7 +236,7 @@ mod tests {
             .route("/panic", get(async || -> &'static str { panic!("on purpose") }));
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (address, held, stop) = (listener.local_addr().unwrap(), Arc::default(), CancellationToken::new());
-        let serving = tokio::spawn(serve(router, listener, bounds, Arc::clone(&held), stop.clone(), drop));
+        let serving = tokio::spawn(serve(router, listener, None, bounds, Arc::clone(&held), stop.clone(), drop));
         Port { address, held, stop, asked, go, serving }
     }
 

@@ -295,6 +295,19 @@ impl Failure {
 }
 
 impl Failure {
+    /// A missing permission, with the exception and the status that the service uses for it.
+    pub(super) fn denied(error: AwsError, protocol: Protocol, signing: &str) -> Self {
+        let exception = match (protocol, signing) {
+            _ if error.name != ExceptionName::AccessDenied => return error.into(),
+            (_, "sns") => "AuthorizationError",
+            (Protocol::Ec2, _) => "UnauthorizedOperation",
+            (Protocol::Query | Protocol::RestXml, _) | (_, "sqs") => "AccessDenied",
+            (Protocol::RestJson, _) => "AccessDeniedException",
+            _ => return error.into(),
+        };
+        Self::new(StatusCode::FORBIDDEN, exception, error.message)
+    }
+
     /// In S3's own form.
     pub(super) fn told_by_s3(self, id: &str) -> Response {
         let refusal = drydock_protocols::s3_refusal(&self.exception, &self.message, self.status.as_u16(), id);

@@ -15,7 +15,7 @@ use super::destination::{Destination, can_be_handed_on};
 use super::failure::{Failure, with_id};
 use super::other_cloud::OtherCloud;
 use super::passage::{Interrupted, Upload};
-use super::signature::{Payload, Received};
+use super::signature::Payload;
 use super::{Port, address, body_of, forget, request_id, services};
 use crate::config::{AwsPort, ConfigError};
 use crate::metrics::{Face, UNKNOWN};
@@ -120,16 +120,13 @@ pub(super) async fn answer(port: &Port, service: &str, request: Request) -> Resp
 /// Where signatures are required, it has to have one: of its head alone where that says what the body is.
 async fn hand_on(port: &Port, cloud: &OtherCloud, request: Request) -> Result<Response, Failure> {
     let (parts, body) = request.into_parts();
-    if !port.gate.wants_signatures() {
+    if !port.gate.wants_signatures(&port.core) {
         return cloud.answer(parts, Upload::of(body, None)).await;
     }
-    let now = port.core.clock.wall_ms();
-    let received =
-        |payload| Received { method: parts.method.as_str(), uri: &parts.uri, headers: &parts.headers, payload };
     let digest = parts.headers.get(DIGEST).and_then(|digest| digest.to_str().ok());
     let upload = if let Some(digest) = digest {
         let upload = Upload::of(body, Some(digest));
-        port.gate.let_by(&received(Payload::Declared(digest)), now)?;
+        port.gate.let_by(&port.core, &parts, Payload::Declared(digest))?;
         if upload.is_missing() {
             return Err(Interrupted::NotAsSigned.into());
         }
@@ -137,7 +134,7 @@ async fn hand_on(port: &Port, cloud: &OtherCloud, request: Request) -> Result<Re
     } else {
         let mut share = port.core.held.share();
         let whole = body_of(body, &port.core, &mut share).await?;
-        port.gate.let_by(&received(Payload::Whole(&whole)), now)?;
+        port.gate.let_by(&port.core, &parts, Payload::Whole(&whole))?;
         Upload::of(Body::from(port.core.held.answer(whole)), None)
     };
     cloud.answer(parts, upload).await

@@ -1,23 +1,28 @@
 //! What a request has to pass before it is one: whose it is, and whether there is a token for it. Holds what the port was told
 //! at its start; decides nothing of what ECS decides. Reads a clock that never goes back, for the token buckets.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
+use axum::http::request::Parts;
+use drydock_access::permissions::Permission;
 use drydock_model::account_settings;
-use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_proto::ecs::ListAccountSettingsRequest;
 use drydock_requests::Request;
-use drydock_state::{Millis, State};
+use drydock_state::State;
+use drydock_tls::TASK_TOKEN_PREFIX;
 
 use super::failure::Failure;
 use super::keys::{Keys, KeysError};
 use super::scope;
-use super::signature::{Received, Refused, verify};
+use super::signature::{Payload, Received, Refused, verify};
+use super::streams::header;
 use super::throttle::{Buckets, Micros, Quota, fargate_wants};
-use crate::caller::Caller;
+use crate::access::task_roles;
+use crate::caller::{Caller, Rights};
 use crate::config::AwsPort;
+use crate::core::Core;
 use crate::invocations::Invocation;
 
 /// Of one port.
@@ -29,6 +34,8 @@ pub(crate) struct Gate {
     throttle: Option<Throttle>,
     /// Whether a reset is allowed.
     resets: bool,
+    /// The settings for HTTPS with the operator's own certificate.
+    pub(super) https: Option<Arc<rustls::ServerConfig>>,
 }
 
 /// AWS's token buckets, on.
@@ -54,52 +61,87 @@ impl Gate {
     /// The file of keys can't be used.
     pub(crate) fn of(port: &AwsPort) -> Result<Self, KeysError> {
         let throttle = || Throttle { started: Instant::now(), buckets: Mutex::default() };
+        let https = |path: &std::path::PathBuf| {
+            let read = std::fs::read_to_string(path).and_then(|pem| drydock_tls::https_config(&pem));
+            read.map_err(|source| KeysError::Read { path: path.clone(), source })
+        };
         Ok(Self {
             keys: port.require_signature.as_deref().map(Keys::read).transpose()?,
             throttle: port.throttling.then(throttle),
             resets: port.reset,
+            https: port.certificate.as_ref().map(https).transpose()?,
         })
     }
 
-    /// Whose a request is, and of which region in the account of `own`: with keys, that of the user whose key it is signed
-    /// with.
+    /// The sender of a request, in the region of the request's credential scope.
     ///
     /// # Errors
-    /// Its signature isn't believed, or its credential scope isn't one.
+    /// The signature isn't valid, or the credential scope is malformed.
     pub(super) fn caller(
         &self,
-        request: &Received<'_>,
+        core: &Core,
+        head: &Parts,
+        payload: Payload<'_>,
         service: &str,
-        own: &Scope,
-        now: Millis,
     ) -> Result<Caller, Refused> {
-        let key = self.keys.as_ref().map(|keys| verify(keys, request, service, now)).transpose()?;
-        let scope = scope::of(request.headers, own)?;
-        let caller = match key {
-            Some(key) => Caller::user(scope, &key.profile),
-            None => Caller::root(scope),
-        };
-        Ok(Caller { invocation: Invocation::of(request.headers), ..caller })
+        let (Parts { method, uri, headers, .. }, client) = (head, head.extensions.get().copied());
+        let caller = self
+            .identify(core, &Received { method: method.as_str(), uri, headers, payload }, service)
+            .inspect_err(|_| {
+                let stranger = Caller::named(core.scope.clone(), "anonymous".to_owned()).at(client);
+                core.refuse(&stranger, &Permission::on(&format!("{service}:*"), "*"), "");
+            })?;
+        Ok(Caller { invocation: Invocation::of(headers), ..caller.within(scope::of(headers, &core.scope)?).at(client) })
+    }
+
+    fn identify(&self, core: &Core, request: &Received<'_>, service: &str) -> Result<Caller, Refused> {
+        let (scope, now) = (core.scope.clone(), core.clock.wall_ms());
+        let (id, token) =
+            (scope::key_id(request.headers).unwrap_or_default(), header(request.headers, "x-amz-security-token"));
+        let check = |secret, token| verify(&Keys::single(id, secret, token), request, service, now).map(drop);
+        if let Some((user, secret)) = core.user_key(id) {
+            return check(secret, None).map(|()| Caller::of_user(scope, user));
+        }
+        let task_arn = token.and_then(|token| token.strip_prefix(TASK_TOKEN_PREFIX));
+        let task = task_arn.and_then(|arn| task_roles::caller(core, scope.clone(), arn));
+        if !self.wants_signatures(core) {
+            return Ok(task.unwrap_or_else(|| Caller::root(scope)));
+        }
+        if let Some((task, secret)) =
+            task.filter(|_| core.is_closed()).zip(task_arn.and_then(|arn| task_roles::secret(core, arn)))
+        {
+            return check(secret, token).map(|()| task);
+        }
+        verify(self.keys.as_ref().unwrap_or(&Keys::default()), request, service, now)
+            .map(|key| Caller::user(scope, &key.profile))
     }
 
     /// Whether only signed requests are taken.
-    pub(super) fn wants_signatures(&self) -> bool {
-        self.keys.is_some()
+    pub(super) fn wants_signatures(&self, core: &Core) -> bool {
+        self.keys.is_some() || core.is_closed()
     }
 
-    /// The secret of a user's key.
-    pub(super) fn secret_of(&self, user: &str) -> Option<&str> {
-        Some(&self.keys.as_ref()?.of_profile(user)?.secret)
+    /// The caller with this access key id or profile name, and the key's secret.
+    pub(super) fn user(&self, core: &Core, name: &str) -> Option<(Caller, String)> {
+        match core.user_key(name) {
+            Some((user, secret)) => Some((Caller::of_user(core.scope.clone(), user), secret)),
+            None => {
+                Some((Caller::user(core.scope.clone(), name), self.keys.as_ref()?.of_profile(name)?.secret.clone()))
+            }
+        }
     }
 
-    /// Lets in what is for a service that isn't here, and signed for it.
+    /// Admits a request for another cloud. Drydock doesn't read such requests, so users must be operators, and task roles don't apply.
     ///
     /// # Errors
-    /// Its signature isn't believed.
-    pub(super) fn let_by(&self, request: &Received<'_>, now: Millis) -> Result<(), Refused> {
-        let Some(keys) = &self.keys else { return Ok(()) };
-        let service = scope::signed_for(request.uri, request.headers).unwrap_or_default();
-        verify(keys, request, &service, now).map(drop)
+    /// The signature isn't valid, or the user has a lesser role.
+    pub(super) fn let_by(&self, core: &Arc<Core>, head: &Parts, payload: Payload<'_>) -> Result<(), Failure> {
+        let service = scope::signed_for(&head.uri, &head.headers).unwrap_or_default();
+        let mut caller = self.caller(core, head, payload, &service)?;
+        if matches!(caller.rights, Rights::User(_)) {
+            core.authorize(&mut caller, &Permission::on("fallback:*", &service))?;
+        }
+        Ok(())
     }
 
     /// Whether everything may be removed here.

@@ -42,7 +42,7 @@ pub(super) struct Key {
 }
 
 /// All keys, by access key id.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, Default, PartialEq, Eq)]
 pub(crate) struct Keys(BTreeMap<String, Key>);
 
 impl std::fmt::Debug for Key {
@@ -75,6 +75,11 @@ impl Keys {
         let wrong = |(line, why)| KeysError::Wrong { path: path.to_owned(), line, why };
         let text = text_file::decode(&bytes).map_err(|error| wrong((error.line, error.advice())))?;
         Self::parse(&text).map_err(wrong)
+    }
+
+    /// One key that comes from no file.
+    pub(super) fn single(id: &str, secret: String, token: Option<&str>) -> Self {
+        Self([(id.to_owned(), Key { profile: String::new(), secret, token: token.map(str::to_owned) })].into())
     }
 
     /// The key of an access key id.

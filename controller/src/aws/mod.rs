@@ -14,6 +14,7 @@ mod health;
 mod hearing;
 mod held;
 pub(crate) mod keys;
+mod logins;
 mod members;
 mod other_cloud;
 mod own;
@@ -53,7 +54,7 @@ use futures_util::{FutureExt as _, StreamExt as _};
 use gate::Gate;
 pub(crate) use held::PortCounters;
 use held::Share;
-use signature::{Payload, Received};
+use signature::Payload;
 use tokio::net::TcpListener;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -99,6 +100,7 @@ pub(crate) async fn serve(
     stop: CancellationToken,
 ) {
     let (bounds, held) = (Bounds::of(files::limit()), Arc::clone(&core.held));
+    let https = gate.https.clone();
     let streams = dashboard::Streams::new(stop.clone());
     let port = Port {
         core: Arc::clone(&core),
@@ -111,6 +113,7 @@ pub(crate) async fn serve(
         .route("/metrics", get(figures))
         .route(session::PATH, get(session::open))
         .route(drydock_messaging::LINK_PATH, get(topic_links::follow))
+        .route(drydock_dashboard::LOGIN_PATH, axum::routing::post(dashboard::log_in))
         .fallback(any)
         .with_state(port.clone())
         .layer(from_fn_with_state(port.clone(), streams::first))
@@ -118,7 +121,7 @@ pub(crate) async fn serve(
         .layer(from_fn_with_state(Arc::clone(&core), no_stale))
         .layer(from_fn_with_state(port, no_pages));
     let taken = |client| core.standstill.connected(&core.clock, client);
-    connections::serve(router, listener, bounds, held, stop, taken).await;
+    connections::serve(router, listener, https, bounds, held, stop, taken).await;
 }
 
 /// A connection from before a standstill is closed after one more answer, so that its client makes another. Whatever may write is
@@ -174,7 +177,12 @@ async fn forget(body: Body) {
 }
 
 /// This controller's figures. Any member or none may be asked: what is broken is just what one wants to see.
-async fn figures(State(core): State<Arc<Core>>) -> Response {
+async fn figures(State(core): State<Arc<Core>>, head: Parts) -> Response {
+    let user = || crate::access::guard::bearer(&head.headers).and_then(|(id, secret)| core.log_in(id, secret));
+    if core.is_closed() && !(connections::is_private(&head) && user().is_some()) {
+        let text = "Use HTTPS, and send a user's key as `Authorization: Bearer ID:SECRET`.\n";
+        return (StatusCode::UNAUTHORIZED, [(header::WWW_AUTHENTICATE, "Bearer")], text).into_response();
+    }
     match metrics::text(&core) {
         Ok(text) => (StatusCode::OK, [("content-type", metrics::CONTENT_TYPE)], text).into_response(),
         Err(error) => Failure::internal(error.to_string()).into_response(),
@@ -223,9 +231,8 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     let plain = decompressed(head, &bytes, &mut share)?;
     let parameters = address.parameters(&head.uri, plain.as_deref().unwrap_or(&bytes));
     let (service, operation) = address.open(&parameters)?;
-    let Parts { method, uri, headers, .. } = head;
-    let received = Received { method: method.as_str(), uri, headers, payload: Payload::Whole(&bytes) };
-    let caller = gate.caller(&received, service.signing, &core.scope, core.clock.wall_ms())?;
+    let Parts { uri, headers, .. } = head;
+    let mut caller = gate.caller(core, head, Payload::Whole(&bytes), service.signing)?;
     // The buckets that AWS publishes are ECS's.
     if service.is_ecs() {
         gate.admit(&operation.name, &caller)?;
@@ -235,6 +242,7 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     let query = uri.query().unwrap_or_default();
     let sent = Sent { path: uri.path(), query, headers: &headers, body: &parameters };
     let request = service.request(protocol, operation, &sent).map_err(|failure| service.words(failure))?;
+    core.authorize_request(&mut caller, &request).map_err(|error| Failure::denied(error, protocol, service.signing))?;
     let document = call(port, request, operation, head, &caller).await;
     let document = document.map_err(|failure| service.words(failure))?;
     let completed = registry::completed(port, service.signing, (&operation.name, document), &head.headers, &caller);
@@ -331,7 +339,7 @@ fn request_id(core: &Core) -> String {
 }
 
 /// In the form of a UUID, as AWS gives ids of requests.
-fn uuid(seed: u128) -> String {
+pub(crate) fn uuid(seed: u128) -> String {
     let hex = format!("{seed:032x}");
     format!("{}-{}-{}-{}-{}", &hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..])
 }

@@ -43,6 +43,11 @@ fn given(headers: &HeaderMap) -> Option<&str> {
     Some(parts.split(',').find_map(|part| part.trim().strip_prefix("Credential=")).unwrap_or_default())
 }
 
+/// The access key id that a request claims.
+pub(super) fn key_id(headers: &HeaderMap) -> Option<&str> {
+    credential(given(headers)?).ok().map(|credential| credential.key_id)
+}
+
 /// The service of the credential scope; `None` where a request has none.
 pub(super) fn service(headers: &HeaderMap) -> Option<&str> {
     credential(given(headers)?).ok().map(|credential| credential.service)

@@ -31,8 +31,11 @@ impl Socket {
     /// Completes when the client has closed its side. Await it only in the connection's own task, after the request's body.
     pub(super) async fn hangup(socket: Option<&Self>) {
         std::future::poll_fn(|cx| {
-            match socket.map(|socket| socket.lock().poll_peek(cx, &mut ReadBuf::new(&mut [0]))) {
+            let mut next = [0];
+            match socket.map(|socket| socket.lock().poll_peek(cx, &mut ReadBuf::new(&mut next))) {
                 Some(Poll::Ready(Ok(0) | Err(_))) => Poll::Ready(()),
+                // A TLS client says goodbye with an alert, which TLS 1.3 sends as a record of data.
+                Some(Poll::Ready(Ok(_))) if matches!(next, [0x15 | 0x17]) => Poll::Ready(()),
                 _ => Poll::Pending,
             }
         })

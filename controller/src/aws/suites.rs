@@ -6,13 +6,15 @@ use std::sync::Arc;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::State;
-use axum::http::{HeaderMap, Method, StatusCode, Uri};
+use axum::http::StatusCode;
+use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
+use drydock_access::permissions::Permission;
 use serde_json::json;
 
 use super::failure::{Failure, with_id};
-use super::signature::{Payload, Received};
+use super::signature::Payload;
 use super::{Port, body_of, request_id, services};
 use crate::core::Core;
 
@@ -42,18 +44,19 @@ async fn health(State(core): State<Arc<Core>>) -> Response {
 }
 
 /// As signed as any other request has to be here.
-async fn reset(State(port): State<Port>, method: Method, uri: Uri, headers: HeaderMap, body: Body) -> Response {
+async fn reset(State(port): State<Port>, head: Parts, body: Body) -> Response {
     let id = request_id(&port.core);
-    let done = reset_all(&port, &method, &uri, &headers, body).await;
+    let done = reset_all(&port, &head, body).await;
     let answer = done.map(|()| axum::Json(json!({ "status": "ok" })).into_response());
     with_id(answer.unwrap_or_else(IntoResponse::into_response), &id)
 }
 
-async fn reset_all(port: &Port, method: &Method, uri: &Uri, headers: &HeaderMap, body: Body) -> Result<(), Failure> {
+async fn reset_all(port: &Port, head: &Parts, body: Body) -> Result<(), Failure> {
     port.gate.allows_reset()?;
     let mut share = port.core.held.share();
     let bytes = body_of(body, &port.core, &mut share).await?;
-    let received = Received { method: method.as_str(), uri, headers, payload: Payload::Whole(&bytes) };
-    port.gate.caller(&received, services::ecs().signing, &port.core.scope, port.core.clock.wall_ms())?;
+    let mut caller = port.gate.caller(&port.core, head, Payload::Whole(&bytes), services::ecs().signing)?;
+    port.core.authorize(&mut caller, &Permission::on("drydock:Reset", "*"))?;
+    port.core.record(&caller, None);
     Ok(port.core.reset().await?)
 }

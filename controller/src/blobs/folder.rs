@@ -27,7 +27,7 @@ const INCOMING: &str = "incoming";
 const DAMAGED: &str = "damaged";
 const ALGORITHM: &str = "sha256:";
 /// Objects hold things such as Terraform's state, so only the owner may enter the folder.
-pub(crate) const PRIVATE: u32 = 0o700;
+const PRIVATE: u32 = 0o700;
 
 /// A file's inode, size and time of last change. Any write through the file system changes the stamp.
 type Stamp = (u64, u64, i64, i64);

@@ -154,7 +154,8 @@ async fn fetch_rest(
 /// `None` if the peer can't be reached, or lacks the blob.
 async fn open(address: &str, request: BlobRequest) -> Option<Streaming<BlobPart>> {
     let opened = async {
-        let channel = endpoint(address).ok()?.keep_alive_timeout(BLOB_PART_MAX).connect().await.ok()?;
+        let channel =
+            drydock_tls::PROCESS.connect(&endpoint(address).ok()?.keep_alive_timeout(BLOB_PART_MAX)).await.ok()?;
         Some(BlobsClient::new(channel).fetch(request).await.ok()?.into_inner())
     };
     tokio::time::timeout(BLOB_PART_MAX, opened).await.ok()?

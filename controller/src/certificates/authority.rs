@@ -6,7 +6,7 @@ use std::str::FromStr as _;
 use std::time::Duration;
 
 use hmac::{Hmac, KeyInit as _, Mac as _};
-use p256::ecdsa::{DerSignature, SigningKey};
+use p256::ecdsa::{DerSignature, SigningKey, VerifyingKey};
 use p256::pkcs8::{EncodePrivateKey as _, LineEnding};
 use sha2::Sha256;
 use x509_cert::builder::profile::BuilderProfile;
@@ -35,6 +35,7 @@ const ROOT_VALID: Duration = Duration::from_secs(30 * 365 * 86_400);
 const COMMON_NAME_MAX: usize = 64;
 /// Of servers that speak TLS.
 const SERVERS: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.6.1.5.5.7.3.1");
+const CLIENTS: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.6.1.5.5.7.3.2");
 
 /// A certificate can't be made. What is asked for was checked before: a defect of ours.
 #[derive(Debug, thiserror::Error)]
@@ -98,7 +99,7 @@ impl Authority {
     pub(crate) fn new(seed: [u8; SEED_BYTES], since: Duration) -> Result<Self, Unmade> {
         let key = key_of(&seed, "authority")?;
         // Roots of several clusters are told apart by it.
-        let id: String = SubjectKeyIdentifier::try_from(public(&key)?.owned_to_ref())
+        let id: String = SubjectKeyIdentifier::try_from(public(key.verifying_key())?.owned_to_ref())
             .map_err(unmade)?
             .0
             .as_bytes()
@@ -125,9 +126,9 @@ impl Authority {
     /// # Errors
     /// See [`Unmade`].
     pub(crate) fn root(&self) -> Result<String, Unmade> {
-        let profile = Profile { issuer: &self.name, subject: self.name.clone(), names: None };
+        let profile = Profile { issuer: &self.name, subject: self.name.clone(), names: None, usages: &[] };
         let serial = SerialNumber::new(&[1]).map_err(unmade)?;
-        self.sign(profile, serial, (self.since, self.since + ROOT_VALID), &self.key)
+        self.sign(profile, serial, (self.since, self.since + ROOT_VALID), self.key.verifying_key())
     }
 
     /// A server's certificate.
@@ -139,12 +140,29 @@ impl Authority {
         let first = wanted.names.first().filter(|name| name.len() <= COMMON_NAME_MAX);
         let subject = first.map(|name| Name::from_str(&format!("CN={name}"))).transpose().map_err(unmade)?;
         let names = wanted.names.iter().map(|name| general(name)).collect::<Result<_, _>>()?;
-        let profile =
-            Profile { issuer: &self.name, subject: subject.unwrap_or_default(), names: Some(SubjectAltName(names)) };
+        let profile = Profile {
+            issuer: &self.name,
+            subject: subject.unwrap_or_default(),
+            names: Some(SubjectAltName(names)),
+            usages: &[SERVERS],
+        };
         let serial = SerialNumber::new(&wanted.serial).map_err(unmade)?;
-        let certificate = self.sign(profile, serial, wanted.valid, &key)?;
+        let certificate = self.sign(profile, serial, wanted.valid, key.verifying_key())?;
         let key = key.to_pkcs8_pem(LineEnding::LF).map_err(unmade)?.to_string();
         Ok(Issued { certificate, key })
+    }
+
+    /// A certificate for a member's own key, as a server and as a client. `wanted.id` is the member's URI.
+    ///
+    /// # Errors
+    /// See [`Unmade`].
+    pub(crate) fn certify(&self, wanted: &CertificateContents<'_>, key: &VerifyingKey) -> Result<String, Unmade> {
+        let uri = Ia5String::new(wanted.id).map(GeneralName::UniformResourceIdentifier).map_err(unmade);
+        let names = wanted.names.iter().map(|name| general(name)).chain([uri]).collect::<Result<_, _>>()?;
+        let subject = Name::from_str("O=Drydock").map_err(unmade)?;
+        let profile =
+            Profile { issuer: &self.name, subject, names: Some(SubjectAltName(names)), usages: &[SERVERS, CLIENTS] };
+        self.sign(profile, SerialNumber::new(&wanted.serial).map_err(unmade)?, wanted.valid, key)
     }
 
     fn sign(
@@ -152,7 +170,7 @@ impl Authority {
         profile: Profile<'_>,
         serial: SerialNumber,
         valid: (Duration, Duration),
-        of: &SigningKey,
+        of: &VerifyingKey,
     ) -> Result<String, Unmade> {
         let validity = Validity::new(date(valid.0)?, date(valid.1)?);
         let builder = CertificateBuilder::new(profile, serial, validity, public(of)?).map_err(unmade)?;
@@ -161,8 +179,8 @@ impl Authority {
     }
 }
 
-fn public(key: &SigningKey) -> Result<SubjectPublicKeyInfo, Unmade> {
-    SubjectPublicKeyInfo::from_key(key.verifying_key()).map_err(unmade)
+fn public(key: &VerifyingKey) -> Result<SubjectPublicKeyInfo, Unmade> {
+    SubjectPublicKeyInfo::from_key(key).map_err(unmade)
 }
 
 fn general(name: &str) -> Result<GeneralName, Unmade> {
@@ -179,6 +197,7 @@ struct Profile<'a> {
     subject: Name,
     /// Those of a server; the authority has none.
     names: Option<SubjectAltName>,
+    usages: &'a [ObjectIdentifier],
 }
 
 impl BuilderProfile for Profile<'_> {
@@ -205,7 +224,7 @@ impl BuilderProfile for Profile<'_> {
         all.push(SubjectKeyIdentifier::try_from(own)?.to_extension(tbs.subject(), &all)?);
         if let Some(names) = &self.names {
             all.push(AuthorityKeyIdentifier::try_from(issuer)?.to_extension(tbs.subject(), &all)?);
-            all.push(ExtendedKeyUsage(vec![SERVERS]).to_extension(tbs.subject(), &all)?);
+            all.push(ExtendedKeyUsage(self.usages.to_vec()).to_extension(tbs.subject(), &all)?);
             all.push(names.to_extension(tbs.subject(), &all)?);
         }
         Ok(all)

@@ -1,7 +1,7 @@
 //! The certificates of load balancers, for the edges and for whoever asks for one. The authority's seed is made once, and sealed in the
 //! state; all else follows from it, so no key of a certificate that it issued is kept anywhere.
 
-mod authority;
+pub(crate) mod authority;
 mod imported;
 
 use std::collections::BTreeMap;
@@ -83,7 +83,7 @@ impl Core {
         let stamp = self.stamp(term);
         let seed = self.vault.seal(PLACE, stamp.seed, &seed)?.as_bytes().to_vec();
         let made = certificates::new_authority(&CertificateAuthority { seed, created_at: self.clock.now_ms() });
-        self.propose_for(stamp, caller.clone(), made).await?;
+        self.propose_for(stamp, Caller::named(caller.scope.clone(), caller.principal.clone()), made).await?;
         Ok(())
     }
 

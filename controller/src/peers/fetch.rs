@@ -4,7 +4,7 @@
 use drydock_consensus::SnapshotFetch;
 use drydock_proto::raft::FetchSnapshotRequest;
 
-use super::link::{client, endpoint, with_causes};
+use super::link::{client, connect, with_causes};
 use super::{Credentials, hex};
 use crate::limits::SNAPSHOT_PART_MAX;
 
@@ -26,8 +26,7 @@ async fn pull(mut fetch: SnapshotFetch, address: &str, credentials: Credentials)
         offset: fetch.offset(),
         from: credentials.id,
     };
-    let channel = endpoint(address).map_err(|error| with_causes(&error))?;
-    let channel = channel.connect().await.map_err(|error| with_causes(&error))?;
+    let channel = connect(address).await.map_err(|error| with_causes(&error))?;
     let mut parts = client(channel).fetch_snapshot(request).await.map_err(|status| status.to_string())?.into_inner();
     loop {
         let part = tokio::time::timeout(SNAPSHOT_PART_MAX, parts.message()).await;

@@ -8,6 +8,7 @@ use std::time::Duration;
 use drydock_consensus::RaftId;
 use drydock_proto::raft::PeerHello;
 use drydock_proto::raft::peer_client::PeerClient;
+use drydock_tls::PROCESS;
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -45,12 +46,22 @@ struct Dialler {
     dismissed: watch::Sender<Option<(Dismissed, RaftId)>>,
 }
 
-/// A connection to a peer's port with all its settings. The peer port is plain HTTP/2; mTLS belongs here and in the
-/// server's builder (`crate::server`), nowhere else.
+/// Connects to another controller's API port.
+pub(crate) async fn connect_to_api(address: &str) -> Result<Channel, tonic::Status> {
+    let unavailable = |error| tonic::Status::unavailable(with_causes(&error));
+    let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(unavailable)?;
+    PROCESS.connect(&endpoint.connect_timeout(PEER_CONNECT_MAX)).await.map_err(unavailable)
+}
+
+/// Connects to another controller's peer port.
+pub(crate) async fn connect(address: &str) -> Result<Channel, tonic::transport::Error> {
+    PROCESS.connect(&endpoint(address)?).await
+}
+
+/// The settings of a connection to a peer port.
 pub(crate) fn endpoint(address: &str) -> Result<Endpoint, tonic::transport::Error> {
     Ok(Endpoint::from_shared(format!("http://{address}"))?
         .connect_timeout(PEER_CONNECT_MAX)
-        .tcp_nodelay(true)
         .http2_keep_alive_interval(PEER_KEEPALIVE_INTERVAL)
         .keep_alive_timeout(PEER_KEEPALIVE_TIMEOUT)
         .initial_stream_window_size(PEER_WINDOW_BYTES)
@@ -81,7 +92,7 @@ impl Link {
             // A channel spawns its worker on the current runtime.
             channel: {
                 let _guard = runtime.enter();
-                endpoint.connect_lazy()
+                PROCESS.connect_lazy(&endpoint)
             },
             address: address.to_owned(),
             connected: Arc::default(),
@@ -191,7 +202,7 @@ impl Dialler {
 
     /// Opens a stream and stays until it ends; tells why it did.
     async fn hold(&self) -> Lost {
-        let channel = match self.endpoint.connect().await {
+        let channel = match PROCESS.connect(&self.endpoint).await {
             Ok(channel) => channel,
             Err(error) => return Lost::Unreachable(with_causes(&error)),
         };

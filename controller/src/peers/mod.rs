@@ -1,8 +1,5 @@
 //! The controllers among themselves: one stream of raft messages an ordered pair, opened by the sender; snapshot bodies
 //! on a connection of their own; whole requests that a follower hands to the leader.
-//!
-//! The peer port is plain HTTP/2 on loopback or a private network. mTLS has its place in [`link::endpoint`] (the
-//! dialling side) and in `crate::server::serve_peers` (the listening side); nothing else knows how bytes travel.
 
 pub(crate) mod fetch;
 pub(crate) mod link;
@@ -141,6 +138,12 @@ impl Links {
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<RaftId, Link>> {
         self.0.open.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Replaces all links, so that they use this controller's first certificate. Forwarded requests finish on the old connections.
+    pub(crate) fn reopen(&self) {
+        self.lock().clear();
+        self.refresh();
     }
 
     /// Opens links to new members and members that moved, closes those of removed ones.

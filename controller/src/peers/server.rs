@@ -1,5 +1,7 @@
 //! The peers' port: takes raft messages, serves snapshot bodies, answers whole requests of followers.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use drydock_consensus::{Handle, RaftId, SnapshotReader};
 use drydock_proto::raft::peer_server::Peer;
@@ -15,6 +17,7 @@ use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::{DISMISSED_KEY, Dismissed, Links, from_hex, hex};
+use crate::access::connections::Remote;
 use crate::forward::Forwarded;
 use crate::limits::{PEER_HELLO_MAX, SNAPSHOT_PART_BYTES, SNAPSHOT_PARTS_AHEAD_MAX};
 use crate::members::Directory;
@@ -88,8 +91,12 @@ impl PeerService {
 #[tonic::async_trait]
 impl Peer for PeerService {
     async fn messages(&self, request: Request<Streaming<PeerMessage>>) -> Result<Response<PeerClosed>, Status> {
+        let certified = request.extensions().get::<Arc<Remote>>().and_then(|remote| remote.member.clone());
         let mut stream = request.into_inner();
         let PeerHello { from, peer_address, feature_level, .. } = self.hello(&mut stream).await?;
+        if certified.is_some_and(|name| name.id != from.to_string()) {
+            return Err(Status::permission_denied(format!("the certificate isn't that of controller {from}")));
+        }
         self.links.heard_of(from, &peer_address, feature_level);
         let mut members = self.directory.subscribe();
         loop {

@@ -24,6 +24,12 @@ pub fn task_text(answer: &ExplainTaskResponse) -> String {
     }
     lines.extend(container_lines(task));
     lines.extend(answer.missing_rules.iter().map(|rule| format!("It {}.", warnings::blocked("", rule))));
+    lines.extend(
+        answer
+            .missing_permissions
+            .iter()
+            .map(|missing| format!("A task of its family {}.", warnings::unauthorized(missing))),
+    );
     let given_up = answer.waits.iter().find(|wait| wait.kind() == TaskWaitKind::Start);
     let given_up = given_up.and_then(|wait| wait.until.as_ref());
     for dependency in &answer.dependencies {

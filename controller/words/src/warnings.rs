@@ -1,6 +1,8 @@
 //! What keeps a service from working although its tasks run: security groups that lack a rule, and resources that are only recorded.
 
-use drydock_proto::control::{ExplainServiceResponse, MissingRule, NamedGroup, RecordedDependency, RecordedSummary};
+use drydock_proto::control::{
+    ExplainServiceResponse, MissingPermission, MissingRule, NamedGroup, RecordedDependency, RecordedSummary,
+};
 
 /// All warnings about a service. Each follows the service's name, and has no full stop.
 #[must_use]
@@ -13,7 +15,22 @@ pub fn of(service: &str, rules: &[MissingRule], dependencies: &[RecordedDependen
 #[must_use]
 pub fn of_explained(answer: &ExplainServiceResponse) -> Vec<String> {
     let name = answer.service.as_ref().map_or("", |service| service.service_name());
-    of(name, &answer.missing_rules, &answer.recorded_dependencies)
+    let mut all = of(name, &answer.missing_rules, &answer.recorded_dependencies);
+    all.extend(answer.missing_permissions.iter().map(unauthorized));
+    all
+}
+
+/// A permission that a task role lacks. The text follows the name of a service or a task.
+#[must_use]
+pub fn unauthorized(missing: &MissingPermission) -> String {
+    let MissingPermission { action, resource, role_arn, reason, enforced } = missing;
+    let role = if role_arn.is_empty() { String::new() } else { format!(" as {role_arn}") };
+    let effect = if *enforced {
+        "Drydock refuses such requests"
+    } else {
+        "Drydock only reports this, but AWS enforces task roles"
+    };
+    format!("called {action} on {resource}{role} without permission: {reason}. {effect}")
 }
 
 /// The same as a list below a heading; nothing if there are none.

@@ -9,6 +9,7 @@ use drydock_proto::edge::Table;
 use drydock_proto::elasticloadbalancingv2::{ProtocolEnum, TargetHealth, TargetHealthStateEnum as State};
 use drydock_routing::check::{Checked, Health, Settings};
 use drydock_routing::{Routes, TargetName};
+use drydock_tls::Stream;
 use http::header::{CONNECTION, CONTENT_TYPE, HOST, TE, USER_AGENT};
 use http::{HeaderMap, Request, Response};
 use hyper::body::{Body, Frame, Incoming, SizeHint};
@@ -20,7 +21,6 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::link::Link;
 use crate::serving::News;
-use crate::stream::Stream;
 use crate::tls::targets::{self, Over};
 
 const AGENT: &str = "ELB-HealthChecker/2.0";
@@ -129,7 +129,7 @@ async fn check(settings: &Settings, address: &str) -> Checked {
         protocol => {
             let over = if settings.is_grpc { Over::Http2 } else { Over::Http1 };
             let stream = match protocol {
-                ProtocolEnum::Https => targets::encrypt(stream, over).await,
+                ProtocolEnum::Https => targets::encrypt(Stream::Plain(stream), over).await,
                 _ => Ok(Stream::Plain(stream)),
             };
             match stream {

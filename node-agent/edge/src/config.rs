@@ -28,6 +28,9 @@ pub struct Config {
     pub access_logs: Option<PathBuf>,
     /// A request that meets a connection which its target has just closed gets 502, as on AWS. Default: it is sent once more.
     pub never_resend: bool,
+    /// For the first start in a closed cluster.
+    #[serde(skip)]
+    pub token: Option<drydock_tls::Token>,
 }
 
 /// `ADDRESS` or `NAME=ADDRESS`: where clients on other machines find load balancers.
@@ -76,6 +79,7 @@ impl Default for Config {
             metrics: None,
             access_logs: None,
             never_resend: false,
+            token: None,
         }
     }
 }
@@ -105,6 +109,9 @@ impl Config {
 /// Why an edge doesn't start.
 #[derive(Debug, thiserror::Error)]
 pub enum EdgeError {
+    /// The credentials or the join token can't be used.
+    #[error("{0}")]
+    Credentials(std::io::Error),
     /// A setting is wrong.
     #[error("{0}")]
     Config(String),

@@ -22,7 +22,7 @@ impl Kept {
     /// # Errors
     /// It can't be.
     pub(crate) fn within(folder: &Path) -> Result<Self> {
-        std::fs::create_dir_all(folder)?;
+        drydock_tls::make_private(folder)?;
         Ok(Self(folder.join(FILE)))
     }
 

@@ -5,6 +5,7 @@
 //! It needs a controller only for what is new: without one it goes on with its last table, which it also keeps in a file.
 
 mod access_log;
+mod admission;
 mod checks;
 mod clock;
 pub mod config;
@@ -26,7 +27,6 @@ mod serving;
 mod session;
 pub mod sidecar;
 mod simulated;
-mod stream;
 mod tcp;
 mod tls;
 mod traffic;
@@ -40,9 +40,11 @@ use std::time::Duration;
 
 use drydock_proto::edge::Hello;
 use drydock_routing::Site;
+use drydock_tls::{Enrolment, PROCESS, Role};
 use futures_util::future::{OptionFuture, join};
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
+use tokio_util::task::AbortOnDropHandle;
 
 use crate::config::{Config, EdgeError};
 use crate::edge::Edge;
@@ -63,7 +65,7 @@ const FIRST_TABLE_MAX: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// It can't start: a setting, a folder or a port of its own.
-pub async fn run(config: Config, shutdown: impl Future<Output = ()>) -> Result<(), EdgeError> {
+pub async fn run(mut config: Config, shutdown: impl Future<Output = ()>) -> Result<(), EdgeError> {
     config.check()?;
     let folder = |path: &std::path::Path| {
         let path = path.to_owned();
@@ -75,6 +77,17 @@ pub async fn run(config: Config, shutdown: impl Future<Output = ()>) -> Result<(
     let edge = Edge::new(&config, connections_max);
     let edge = edge.map_err(folder(logs.unwrap_or(&config.data_dir)))?;
     let machine = config.machine.unwrap_or_else(host_name);
+    let mut shutdown = std::pin::pin!(shutdown);
+    PROCESS.open(&config.data_dir).map_err(EdgeError::Credentials)?;
+    let (credentials, controllers) = (PROCESS.clone(), config.controllers.clone());
+    let enrolment =
+        Enrolment { credentials, role: Role::Edge, name: machine.clone(), instance_token: String::new(), controllers };
+    tokio::select! {
+        joined = enrolment.join(config.token.as_ref()) => joined.map_err(EdgeError::Credentials)?,
+        () = &mut shutdown => return Ok(()),
+    }
+    config.controllers = PROCESS.controllers(&config.controllers);
+    let _renewal = AbortOnDropHandle::new(tokio::spawn(enrolment.keep_renewed()));
     let hello = Hello { edge_id: format!("{:016x}", clock::draw()), machine: machine.clone(), takes_changes: true };
     if let Some(address) = config.metrics {
         let listener = TcpListener::bind(address).await;
@@ -90,7 +103,6 @@ pub async fn run(config: Config, shutdown: impl Future<Output = ()>) -> Result<(
     let (to, mut news) = mpsc::channel(NEWS_MAX);
     let (report, reported) = watch::channel(serving::Report::default());
     let session = tokio::spawn(session::run(edge.clone(), config.controllers, hello, to.clone(), reported));
-    let mut shutdown = std::pin::pin!(shutdown);
     let first = tokio::select! {
         first = first_table(&mut news, &kept) => first,
         () = &mut shutdown => return Ok(()),
@@ -118,6 +130,7 @@ async fn first_table(news: &mut mpsc::Receiver<News>, kept: &Kept) -> Option<New
     match kept.read() {
         Ok(table) => {
             let table = table?;
+            admission::follow(&table);
             tracing::info!(
                 number = table.number,
                 "no controller responds yet: serving the routing table of the last run"

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use drydock_routing::group::{Live, UnderWay, Version};
+use drydock_tls::Stream;
 use futures_util::future::BoxFuture;
 use http::{Method, Request, Response};
 use hyper::body::{Body as _, Incoming};
@@ -18,7 +19,6 @@ use crate::http::body::Upward;
 use crate::limits::{ANSWER_HEADER_LIST_BYTES_MAX, CONNECT_MAX, IDLE_CONNECTIONS_MAX};
 use crate::patience::Patience;
 use crate::simulated::Simulated;
-use crate::stream::Stream;
 use crate::tls::targets::{self, Over};
 use crate::tunnel;
 use crate::wire::Wire;
@@ -74,22 +74,22 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// A connection to a target.
-pub(crate) async fn connect(live: &Live<Link>) -> Result<TcpStream, Failed> {
+pub(crate) async fn connect(live: &Live<Link>) -> Result<Stream, Failed> {
     let address = live.address.as_str();
     let opened = async {
         if let Some(Dial(dial)) = &live.link.dial {
-            return dial().await;
+            return dial().await.map(Stream::Plain);
         }
         match (&live.tunnel, Simulated::at(address)) {
-            (Some(way), _) => tunnel::connect(way).await,
-            (None, Some(simulated)) => simulated.connect().await,
-            (None, None) => TcpStream::connect(address).await,
+            (Some(way), _) => Box::pin(tunnel::connect(way)).await,
+            (None, Some(simulated)) => simulated.connect().await.map(Stream::Plain),
+            (None, None) => TcpStream::connect(address).await.map(Stream::Plain),
         }
     };
     match tokio::time::timeout(CONNECT_MAX, opened).await {
         Ok(Ok(stream)) => {
             // Without it small answers wait for each other; where it can't be set they do.
-            let _ = stream.set_nodelay(true);
+            let _ = stream.socket().set_nodelay(true);
             Ok(stream)
         }
         Ok(Err(error)) => {
@@ -110,7 +110,7 @@ pub(crate) struct Way {
 }
 
 /// Begins TLS on a new connection to a target.
-pub(crate) async fn encrypted(stream: TcpStream, over: Over) -> Result<Stream, Failed> {
+pub(crate) async fn encrypted(stream: Stream, over: Over) -> Result<Stream, Failed> {
     tokio::time::timeout(CONNECT_MAX, targets::encrypt(stream, over)).await.unwrap_or(Err(Failed::Unconnected))
 }
 
@@ -118,8 +118,8 @@ async fn connect_by(live: &Live<Link>, way: Way) -> Result<Stream, Failed> {
     let stream = connect(live).await?;
     match way {
         // No process stands behind it that could have a certificate.
-        _ if Simulated::at(&live.address).is_some() => Ok(Stream::Plain(stream)),
-        Way { is_encrypted: false, .. } => Ok(Stream::Plain(stream)),
+        _ if Simulated::at(&live.address).is_some() => Ok(stream),
+        Way { is_encrypted: false, .. } => Ok(stream),
         Way { version: Version::Http1, .. } => encrypted(stream, Over::Http1).await,
         Way { .. } => encrypted(stream, Over::Http2).await,
     }

@@ -10,6 +10,7 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use drydock_proto::edge::Place;
 use drydock_proto::elasticloadbalancingv2::ProtocolEnum as Protocol;
 use drydock_routing::{Listener, Routes};
+use drydock_tls::Stream;
 use rustls::ServerConfig;
 use tokio::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};
 use tokio_rustls::TlsAcceptor;
@@ -21,7 +22,6 @@ use crate::edge::{Admitted, Edge};
 use crate::limits::{ACCEPT_PAUSE, BACKLOG, HANDSHAKE_MAX};
 use crate::link::Link;
 use crate::outside::{self, Claim};
-use crate::stream::Stream;
 use crate::tls::terms::terms;
 use crate::{http, tcp, udp};
 
@@ -330,7 +330,7 @@ fn begin(edge: &Arc<Edge>, port: &Arc<Port>, stream: TcpStream, client: SocketAd
 async fn meet(admitted: Admitted, port: Arc<Port>, stream: TcpStream, client: SocketAddr) {
     let Some(terms) = port.terms.load_full() else { return };
     let met = tokio::select! {
-        met = tokio::time::timeout(HANDSHAKE_MAX, TlsAcceptor::from(terms).accept(stream)) => met,
+        met = tokio::time::timeout(HANDSHAKE_MAX, TlsAcceptor::from(terms).accept(Stream::Plain(stream))) => met,
         () = port.closing.cancelled() => return,
     };
     let listener = port.listener.load_full();

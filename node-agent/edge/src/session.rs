@@ -12,10 +12,10 @@ use tokio_stream::StreamExt as _;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::{Channel, Endpoint};
 
-use crate::clock;
 use crate::edge::Edge;
 use crate::serving::{News, Report};
 use crate::traffic::{Reporter, until_next_report};
+use crate::{admission, clock};
 
 /// A connection must stand within this.
 const CONNECT_MAX: Duration = Duration::from_secs(2);
@@ -99,6 +99,7 @@ async fn attend(
     tracing::info!(%address, number = first.number, "a controller sends tables");
     let take =
         async |table: Table| news.send(News::Table(Box::new(table))).await.map_err(|_| "the edge ends".to_owned());
+    admission::follow(&first);
     let mut whole = first;
     take(whole.clone()).await?;
     // All that is known is said again to each controller.
@@ -122,6 +123,7 @@ async fn attend(
             }
             table = tables.next() => match table {
                 Some(Ok(next)) => {
+                    admission::follow(&next);
                     drydock_routing::change::apply(&mut whole, next);
                     take(whole.clone()).await?;
                 }
@@ -151,11 +153,10 @@ async fn connect(address: &str) -> Result<Channel, String> {
     let endpoint = Endpoint::from_shared(uri).map_err(|error| error.to_string())?;
     let endpoint = endpoint
         .connect_timeout(CONNECT_MAX)
-        .tcp_nodelay(true)
         .http2_keep_alive_interval(PING_EVERY)
         .keep_alive_timeout(PING_MAX)
         .keep_alive_while_idle(true);
-    endpoint.connect().await.map_err(|error| {
+    drydock_tls::PROCESS.connect(&endpoint).await.map_err(|error| {
         // The innermost cause is what people understand.
         let mut inner: &dyn std::error::Error = &error;
         while let Some(source) = inner.source() {

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use drydock_routing::Chance;
 use drydock_routing::group::mixed;
+use drydock_tls::Stream;
 use tokio::io::AsyncWriteExt as _;
 
 use crate::edge::Admitted;
 use crate::link;
 use crate::ports::Port;
 use crate::relay::{End, both_ways};
-use crate::stream::Stream;
 use crate::tls::targets::Over;
 use crate::{clock, proxy_protocol};
 
@@ -89,7 +89,7 @@ pub(crate) async fn serve(admitted: Admitted, port: Arc<Port>, stream: Stream, c
     }
     let stream = match group.wants_tls {
         true => link::encrypted(stream, Over::Anything).await,
-        false => Ok(Stream::Plain(stream)),
+        false => Ok(stream),
     };
     let Ok(stream) = stream else {
         group.kept.figures.connection_errors.count();

@@ -13,8 +13,8 @@ use std::time::Duration;
 use drydock_routing::figures::Figure;
 use drydock_routing::group::Tunnel;
 use drydock_routing::{Live, Routes};
-use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
-use tokio::net::tcp::ReadHalf;
+use drydock_tls::{Credentials, PROCESS, Role, Stream};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader, ReadHalf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{sleep, timeout};
@@ -26,7 +26,7 @@ use crate::limits::{ACCEPT_PAUSE, CONNECT_MAX, HANDSHAKE_MAX};
 use crate::link::{self, Link};
 use crate::relay::{End, both_ways};
 use crate::serving::News;
-use crate::udp;
+use crate::{admission, udp};
 
 /// Bytes of the first line; a longer one is refused.
 const LINE_BYTES_MAX: usize = 512;
@@ -43,8 +43,12 @@ const UNKNOWN_POLL: Duration = Duration::from_millis(20);
 /// A tunnel without a byte for so long is closed: its other end is gone, since no listener lets a connection be idle for longer.
 const IDLE_MAX: Duration = Duration::from_secs(6_060);
 
-async fn ask(machine: &str, port: u16, line: &str) -> Result<TcpStream> {
-    let mut stream = TcpStream::connect((machine, port)).await?;
+async fn ask(machine: &str, port: u16, line: &str) -> Result<Stream> {
+    let credentials = if admission::has_certificate(machine) { PROCESS.clone() } else { Credentials::default() };
+    let mut stream = credentials.dial((machine, port), Role::Edge).await?;
+    if !admission::admits(stream.peer().as_ref(), Some(machine)) {
+        return Err(ErrorKind::PermissionDenied.into());
+    }
     stream.write_all(line.as_bytes()).await?;
     if stream.read_u8().await? == YES { Ok(stream) } else { Err(ErrorKind::InvalidData.into()) }
 }
@@ -53,7 +57,7 @@ async fn ask(machine: &str, port: u16, line: &str) -> Result<TcpStream> {
 ///
 /// # Errors
 /// The edge there doesn't answer, doesn't know the target, or can't reach it.
-pub(crate) async fn connect(way: &Tunnel) -> Result<TcpStream> {
+pub(crate) async fn connect(way: &Tunnel) -> Result<Stream> {
     let target = &way.target;
     ask(&way.machine, way.port, &format!("target {} {} {}\n", target.group, target.id, target.port)).await
 }
@@ -65,12 +69,12 @@ pub(crate) async fn datagrams<T: AsRef<[u8]>>(
     answer: impl Fn(&[u8]),
 ) -> Result<()> {
     let line = format!("datagrams {} {} {}\n", way.target.group, way.target.id, way.target.port);
-    let mut stream = timeout(CONNECT_MAX, ask(&way.machine, way.port, &line)).await??;
-    stream.set_nodelay(true)?;
-    let (mut from, mut to) = stream.split();
+    let stream = timeout(CONNECT_MAX, ask(&way.machine, way.port, &line)).await??;
+    let (mut from, mut to) = tokio::io::split(stream);
     let sending = async {
         while let Some(datagram) = sent.recv().await {
             to.write_all(&framed(datagram.as_ref())).await?;
+            to.flush().await?;
         }
         Ok(())
     };
@@ -89,17 +93,17 @@ fn framed(datagram: &[u8]) -> Vec<u8> {
     [&u16::try_from(datagram.len()).unwrap_or(u16::MAX).to_be_bytes(), datagram].concat()
 }
 
-async fn read_datagram(from: &mut ReadHalf<'_>) -> Result<Vec<u8>> {
+async fn read_datagram(from: &mut ReadHalf<Stream>) -> Result<Vec<u8>> {
     let mut datagram = vec![0; from.read_u16().await?.into()];
     from.read_exact(&mut datagram).await?;
     Ok(datagram)
 }
 
 /// The other end of [`datagrams`].
-async fn pass_datagrams(mut stream: TcpStream, address: &str) -> Result<()> {
+async fn pass_datagrams(mut stream: Stream, address: &str) -> Result<()> {
     let target = udp::connected(address).await?;
     stream.write_u8(YES).await?;
-    let (mut from, mut to) = stream.split();
+    let (mut from, mut to) = tokio::io::split(stream);
     let sending = async {
         loop {
             let datagram = timeout(IDLE_MAX, read_datagram(&mut from)).await??;
@@ -112,6 +116,7 @@ async fn pass_datagrams(mut stream: TcpStream, address: &str) -> Result<()> {
             target.readable().await?;
             if let Some(frame) = udp::receive(&target, framed) {
                 to.write_all(&frame).await?;
+                to.flush().await?;
             }
         }
     };
@@ -214,7 +219,7 @@ async fn accept(door: Arc<Door>, listener: TcpListener, connections_max: usize) 
         let Ok(place) = Arc::clone(&room).try_acquire_owned() else { continue };
         let own = Arc::clone(&door);
         door.connections.spawn(async move {
-            own.serve(stream).await;
+            own.admit(stream).await;
             drop(place);
         });
     }
@@ -222,8 +227,17 @@ async fn accept(door: Arc<Door>, listener: TcpListener, connections_max: usize) 
 
 impl Door {
     /// Whatever goes wrong closes the connection, which is all that the other edge needs to know.
-    async fn serve(&self, mut stream: TcpStream) -> Option<()> {
-        stream.set_nodelay(true).ok()?;
+    async fn admit(&self, socket: TcpStream) -> Option<()> {
+        socket.set_nodelay(true).ok()?;
+        let stream = PROCESS.accept(socket).await.ok()?;
+        let peer = Some(stream.peer()).filter(|peer| admission::admits(peer.as_ref(), None))?;
+        tokio::select! {
+            served = self.serve(stream) => served,
+            () = admission::revoked(peer) => None,
+        }
+    }
+
+    async fn serve(&self, mut stream: Stream) -> Option<()> {
         let mut line = String::new();
         // Nothing follows the line before it is answered, so nothing is lost with the buffer.
         let mut reader = BufReader::with_capacity(LINE_BYTES_MAX, (&mut stream).take(LINE_BYTES_MAX as u64));
@@ -238,7 +252,7 @@ impl Door {
                 // The load balancer's bytes are counted where they came in.
                 if both_ways(&mut stream, &mut target, IDLE_MAX, &Figure::default()).await != End::Done {
                     // Neither side is to take a part for the whole.
-                    stream.set_zero_linger().and(target.set_zero_linger()).ok()?;
+                    stream.socket().set_zero_linger().and(target.socket().set_zero_linger()).ok()?;
                 }
                 Some(())
             }
@@ -265,7 +279,7 @@ impl Door {
     }
 }
 
-async fn beat(mut stream: TcpStream) -> Result<()> {
+async fn beat(mut stream: Stream) -> Result<()> {
     loop {
         stream.write_u8(YES).await?;
         sleep(BEAT).await;

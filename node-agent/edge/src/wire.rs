@@ -7,6 +7,7 @@ use std::task::{Context, Poll, Waker};
 
 use bytes::Bytes;
 use drydock_routing::limits::ANSWER_HEADERS_BYTES_MAX;
+use drydock_tls::Stream;
 use futures_util::FutureExt as _;
 use http::{Method, Request, Response};
 use hyper::body::{Body as _, Frame, Incoming};
@@ -20,7 +21,6 @@ use crate::http::raw_path::RawPath;
 use crate::limits::ANSWER_HEADER_LINES_MAX;
 use crate::link::Failed;
 use crate::patience::Patience;
-use crate::stream::Stream;
 
 /// The connection.
 #[derive(Debug)]

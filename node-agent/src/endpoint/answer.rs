@@ -260,7 +260,7 @@ async fn credentials_of(desk: &Desk, asked: &Asked<'_>, version: u8, id: &str) -
     };
     let view = known(desk, &found.task_arn).await.view;
     let Some(role) = view.as_ref().and_then(|view| role_of(&view.spec)) else { return uninitialized() };
-    match credentials::of_role(&desk.credentials, role, desk.clock.now()) {
+    match credentials::of_role(&desk.credentials, &found.task_arn, role, desk.clock.now()) {
         Ok(body) => Reply { status: 200, body },
         Err(error) => {
             tracing::warn!(role, %error, "a task's credentials can't be had");

@@ -8,6 +8,7 @@ use std::time::Duration;
 use drydock_engine::TaskSpec;
 use drydock_proto::agent::Welcome;
 use drydock_proto::ecs::NetworkMode;
+use drydock_tls::{PROCESS, Role};
 use tokio::net::TcpStream;
 
 use super::namespace::{ADDRESS, AWS_PORT};
@@ -67,9 +68,9 @@ impl AwsPort {
     /// Copies bytes both ways until one side ends. What fails closes the connection, and AWS's clients try again.
     pub(super) async fn relay(&self, mut stream: TcpStream) -> Option<()> {
         let url = self.url()?;
-        let connecting = TcpStream::connect(url.strip_prefix("http://")?.trim_end_matches('/'));
+        let connecting = PROCESS.dial(url.strip_prefix("http://")?.trim_end_matches('/'), Role::Controller);
         let mut controller = tokio::time::timeout(CONNECT_MAX, connecting).await.ok()?.ok()?;
-        controller.set_nodelay(true).and(stream.set_nodelay(true)).ok()?;
+        stream.set_nodelay(true).ok()?;
         tokio::io::copy_bidirectional(&mut stream, &mut controller).await.ok().map(drop)
     }
 }

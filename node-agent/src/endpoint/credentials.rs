@@ -1,11 +1,11 @@
-//! Credentials of task roles: from a file in the form of AWS's shared credentials, or made up where none is configured.
-//! There is no IAM: what a role may do is the file's affair, and made-up ones open nothing but Drydock itself.
+//! Credentials of task roles: from a file in the form of AWS's shared credentials, or else credentials that only Drydock accepts.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use drydock_engine::limits::Millis;
 use drydock_model::text_file;
+use drydock_tls::{PROCESS, TASK_TOKEN_PREFIX};
 use serde_json::{Value, json};
 
 use crate::config::CredentialsConfig;
@@ -48,10 +48,15 @@ impl Keys {
 ///
 /// # Errors
 /// The configured file can't be read, or has no such profile: why.
-pub(crate) fn of_role(config: &CredentialsConfig, role_arn: &str, now: Millis) -> Result<Value, String> {
+pub(crate) fn of_role(
+    config: &CredentialsConfig,
+    task_arn: &str,
+    role_arn: &str,
+    now: Millis,
+) -> Result<Value, String> {
     let keys = match &config.file {
         Some(file) => from_file(file, config.profiles.get(role_arn).unwrap_or(&config.profile))?,
-        None => made_up(now)?,
+        None => made_up(task_arn, now)?,
     };
     Ok(json!({
         "RoleArn": role_arn,
@@ -72,14 +77,14 @@ pub(crate) fn check(config: &CredentialsConfig) {
     }
 }
 
-/// Anew with each request: whoever takes them for real ones sees by their names that they aren't.
-fn made_up(now: Millis) -> Result<Keys, String> {
+/// The token names the task. Only a closed cluster verifies the secret.
+fn made_up(task_arn: &str, now: Millis) -> Result<Keys, String> {
     let random = || random_hex().map_err(|error| error.to_string());
-    let (id, secret, token) = (random()?.to_uppercase(), random()?, random()?);
+    let (id, secret) = (random()?.to_uppercase(), random()?);
     Ok(Keys {
         access_key_id: format!("ASIADRYDOCK{}", id.get(..9).unwrap_or_default()),
-        secret_access_key: format!("drydock-{secret}"),
-        token: format!("drydock-made-up-{token}"),
+        secret_access_key: PROCESS.task_secret(task_arn).unwrap_or_else(|| format!("drydock-{secret}")),
+        token: format!("{TASK_TOKEN_PREFIX}{task_arn}"),
         end: Some(now + LIFETIME_MS),
     })
 }
@@ -159,7 +164,7 @@ mod tests {
         std::fs::write(&file, FILE).unwrap();
         let profiles = BTreeMap::from([("arn:aws:iam::1:role/web".to_owned(), "web".to_owned())]);
         let config = CredentialsConfig { file: Some(file.clone()), profiles, ..Default::default() };
-        let web = of_role(&config, "arn:aws:iam::1:role/web", 1_769_191_078_500).unwrap();
+        let web = of_role(&config, "t", "arn:aws:iam::1:role/web", 1_769_191_078_500).unwrap();
         assert_eq!(
             web,
             serde_json::json!({
@@ -167,11 +172,11 @@ mod tests {
                 "Expiration": "2026-01-23T18:17:58Z"
             })
         );
-        assert_eq!(of_role(&config, "other", 0).unwrap()["AccessKeyId"], "AKIA1");
+        assert_eq!(of_role(&config, "t", "other", 0).unwrap()["AccessKeyId"], "AKIA1");
         std::fs::write(&file, FILE.replace("AKIA1", "AKIA9")).unwrap();
-        assert_eq!(of_role(&config, "other", 0).unwrap()["AccessKeyId"], "AKIA9");
+        assert_eq!(of_role(&config, "t", "other", 0).unwrap()["AccessKeyId"], "AKIA9");
         std::fs::remove_file(&file).unwrap();
-        assert!(of_role(&config, "other", 0).unwrap_err().contains("No such file"));
+        assert!(of_role(&config, "t", "other", 0).unwrap_err().contains("No such file"));
     }
 
     #[test]
@@ -190,18 +195,18 @@ mod tests {
             std::fs::write(&file, format!("[default]\naws_access_key_id=A\naws_secret_access_key=s\n{more}\n"))
                 .unwrap();
             let config = CredentialsConfig { file: Some(file.clone()), ..Default::default() };
-            let told = of_role(&config, "r", 1_769_169_600_000).unwrap();
+            let told = of_role(&config, "t", "r", 1_769_169_600_000).unwrap();
             assert_eq!(told["Expiration"], format!("2026-01-23T{expected}"), "{more}");
         }
     }
 
     #[test]
     fn made_up_ones_say_so_and_change() {
-        let one = of_role(&CredentialsConfig::default(), "r", 0).unwrap();
-        let two = of_role(&CredentialsConfig::default(), "r", 0).unwrap();
+        let one = of_role(&CredentialsConfig::default(), "t", "r", 0).unwrap();
+        let two = of_role(&CredentialsConfig::default(), "t", "r", 0).unwrap();
         assert!(one["AccessKeyId"].as_str().unwrap().starts_with("ASIADRYDOCK"));
         assert_eq!(one["AccessKeyId"].as_str().unwrap().len(), 20);
-        assert!(one["Token"].as_str().unwrap().starts_with("drydock-made-up-"));
+        assert_eq!(one["Token"], "drydock-made-up-t");
         assert_ne!(one["SecretAccessKey"], two["SecretAccessKey"]);
     }
 }

@@ -78,7 +78,7 @@ impl Helper {
             docker,
             instance: instance.to_owned(),
             program: config.program.clone().filter(|_| config.docker.network_helper)?,
-            folder: std::path::absolute(data.join("helper")).ok()?,
+            folder: std::path::absolute(data.join(super::FOLDER)).ok()?,
             machine: Machine {
                 name: config.machine.clone().unwrap_or_default(),
                 ports_address,

@@ -63,10 +63,14 @@ impl DirectoryCopy {
     }
 
     /// Asks one controller after the other, for ever.
-    pub(super) async fn follow(&self) {
+    pub(super) async fn follow(&self, folder: &std::path::Path) {
         drop(self.named.subscribe().wait_for(|named| !named.is_empty()).await);
         let mut members = Vec::new();
         loop {
+            // The agent may have renewed the certificate.
+            if let Err(error) = drydock_tls::PROCESS.open(folder) {
+                tracing::debug!(%error, "the credentials can't be read");
+            }
             let addresses = [members.clone(), self.named.borrow().clone()].concat();
             for address in addresses {
                 if let Err(problem) = self.watch(&address, &mut members).await {

@@ -24,3 +24,6 @@ pub(crate) use client::Helper;
 pub use container::shared_libraries;
 pub(crate) use protocol::{Filter, Process};
 pub use server::run;
+
+/// The part of the agent's data folder that the helper sees. It has the helper's socket and a copy of the agent's credentials.
+pub(crate) const FOLDER: &str = "helper";

@@ -85,8 +85,8 @@ pub async fn run(folder: &Path) -> io::Result<()> {
     let files = getrlimit(Resource::Nofile);
     // With fewer files it serves fewer connections.
     let _ = setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files });
-    let folder = File::open(folder)?;
-    let path = protocol::socket_in(&folder);
+    let opened = File::open(folder)?;
+    let path = protocol::socket_in(&opened);
     // An earlier helper may have left its socket.
     drop(std::fs::remove_file(&path));
     let listener = UnixListener::bind(&path)?;
@@ -106,7 +106,7 @@ pub async fn run(folder: &Path) -> io::Result<()> {
     };
     tokio::select! {
         () = accepting => {}
-        () = shared.copy.follow() => {}
+        () = shared.copy.follow(folder) => {}
         () = shared.keep_up() => {}
         () = shared.counted.report(&shared.copy) => {}
         _ = users.recv() => {}

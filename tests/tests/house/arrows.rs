@@ -76,6 +76,7 @@ const TABLE: &[Row] = &[
         others: Some(&["imbl", "prost-types", "thiserror"]),
         never: OUTSIDE,
     },
+    Row { krate: "drydock-tls", ours: &["drydock-proto"], others: None, never: OUTSIDE },
     Row { krate: "drydock-proto-build", ours: &[], others: None, never: OUTSIDE },
     Row {
         krate: "drydock-kit",
@@ -133,7 +134,14 @@ const TABLE: &[Row] = &[
     Row { krate: "drydock-consensus", ours: &[], others: None, never: &["bollard", "tonic", "tokio", "clap"] },
     Row {
         krate: "drydock-controller",
-        ours: &["drydock-leader", "drydock-consensus", "drydock-dashboard", "drydock-requests", "drydock-services"],
+        ours: &[
+            "drydock-leader",
+            "drydock-consensus",
+            "drydock-dashboard",
+            "drydock-requests",
+            "drydock-services",
+            "drydock-tls",
+        ],
         others: None,
         never: &["bollard", "clap"],
     },
@@ -150,7 +158,12 @@ const TABLE: &[Row] = &[
         never: OUTSIDE,
     },
     Row { krate: "drydock-resolver", ours: &["drydock-model"], others: Some(&["hickory-proto"]), never: OUTSIDE },
-    Row { krate: "drydock-edge", ours: &["drydock-routing", "drydock-model"], others: None, never: OUTSIDE },
+    Row {
+        krate: "drydock-edge",
+        ours: &["drydock-routing", "drydock-model", "drydock-tls"],
+        others: None,
+        never: OUTSIDE,
+    },
     Row { krate: "drydock-linearizable", ours: &[], others: Some(&[]), never: OUTSIDE },
     Row {
         krate: "drydock-simulator",
@@ -305,9 +318,9 @@ fn what_a_crate_never_knows_is_out_of_its_reach() {
 }
 
 #[test]
-fn the_controller_and_the_agent_meet_only_in_proto_and_model() {
+fn the_controller_and_the_agent_meet_only_in_proto_model_and_tls() {
     let controller = allowed("drydock-controller");
     let agent = allowed("drydock-node-agent");
     let both: Vec<_> = controller.intersection(&agent).copied().collect();
-    assert_eq!(both, ["drydock-model", "drydock-proto"]);
+    assert_eq!(both, ["drydock-model", "drydock-proto", "drydock-tls"]);
 }

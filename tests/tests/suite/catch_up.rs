@@ -35,8 +35,14 @@ async fn a_follower_that_missed_the_log_catches_up_by_snapshot() -> Result<()> {
     let arns = writes::prepare(std::slice::from_ref(&leader_api)).await?;
     cluster.controllers[away].kill()?;
     let start = leader_api.status().await?.applied_index;
-    let target =
-        Tags::connect(std::slice::from_ref(&leader_api.address), load::connections(CLIENTS), &arns, 256).await?;
+    let target = Tags::connect(
+        std::slice::from_ref(&leader_api.address),
+        &Default::default(),
+        load::connections(CLIENTS),
+        &arns,
+        256,
+    )
+    .await?;
     let target = Arc::new(target);
     let mut missed = 0;
     while missed < entries {

@@ -82,10 +82,11 @@ fn in_block(lines: &[&str]) -> Vec<Step> {
 
 /// A file as one of the machines has it: "the same on the other two, with their own name and addresses".
 fn adapted(text: &str, (address, name, zone): (&str, &str, &str)) -> String {
-    let (own, shared) = text.split_at(text.find("initial:").unwrap_or(text.len()));
+    let (own, shared) = text.split_at(text.find("join:").unwrap_or(text.len()));
     let is_agent = own.contains("availability_zone");
     let own = if is_agent { own.to_owned() } else { own.replace(FIRST, address) };
-    own.replace("name: one", &format!("name: {name}")).replace("us-east-1a", zone) + shared
+    own.replace("name: one", &format!("name: {name}")).replace("us-east-1a", zone)
+        + &shared.replace("10.0.0.2", if address == FIRST { "10.0.0.2" } else { FIRST })
 }
 
 /// The machines, until they are dropped.
@@ -96,6 +97,8 @@ pub(crate) struct Machines {
     id: String,
     /// What was set in each one's shell, for the commands after it.
     set: BTreeMap<String, String>,
+    /// The latest join token, which the reader would paste.
+    token: String,
 }
 
 impl Machines {
@@ -120,7 +123,7 @@ impl Machines {
         }
         let children = std::fs::read_to_string(format!("/proc/{0}/task/{0}/children", all.id()))?;
         let id = children.split_whitespace().next().context("a first process of the machines")?.to_owned();
-        let machines = Self { folder, all, id, set: BTreeMap::new() };
+        let machines = Self { folder, all, id, set: BTreeMap::new(), token: String::new() };
         // What `cargo build --release` leaves in the operator's clone.
         let program = format!("#!/bin/sh\nexec '{}' \"$@\"\n", drydock_tests::binary().display());
         machines.write(FIRST, Path::new("target/release/drydock"), &program)?;
@@ -147,9 +150,8 @@ impl Machines {
 
     /// Does what is typed on a machine.
     async fn follow(&mut self, machine: &str, line: &str) -> Result<()> {
-        if let Some(kind) = ["controller", "agent"].iter().find(|kind| line.starts_with(&format!("drydock {kind} --")))
-        {
-            let place = format!("/run/typed-{kind}");
+        if let Some(kind) = ["controller", "agent"].iter().find(|kind| line.contains(&format!("drydock {kind} --"))) {
+            let (place, line) = (format!("/run/typed-{kind}"), line.replace("dd1.…", self.token.trim()));
             return self.on(machine, &format!("{line} >{place}.log 2>&1 & echo $! >{place}.id"))?.ok().map(drop);
         }
         if line.starts_with("systemctl enable") {
@@ -160,6 +162,9 @@ impl Machines {
             return wait::holds(line, READY_MAX, async || self.on(machine, line)?.ok().map(drop)).await.map(drop);
         }
         let ran = self.on(machine, line)?;
+        if line.starts_with("drydock token create") {
+            self.token.clone_from(&ran.stdout);
+        }
         let only_asks = line.contains("controller recover") && !line.ends_with("--force");
         if !(only_asks && ran.stderr.contains("nothing is done yet")) {
             ran.ok()?;
@@ -210,7 +215,11 @@ impl Machines {
     /// What has happened by the time that a reader comes to a section.
     async fn before(&self, section: &str) -> Result<()> {
         match section {
-            "Ports" | "Three controllers" => Ok(()),
+            "Ports" | "Three machines" => Ok(()),
+            "Agents" => {
+                let joined = "test $(drydock container-instance list | grep -c ACTIVE) = 3";
+                wait::holds(joined, READY_MAX, async || self.on(FIRST, joined)?.ok().map(drop)).await.map(drop)
+            }
             "Removing a controller" => self.well(4).await,
             "Taking a machine out of service" => {
                 self.well(3).await?;
@@ -221,7 +230,7 @@ impl Machines {
                 self.on(FIRST, "drydock parameter put kept --file web.json")?.ok()?;
                 self.tasks().await.map(drop)
             }
-            // Their units have started them anew: one is refused, the other, which had been replaced before, waits to join.
+            // Their units have started them anew: both lack a token.
             "When most disks are lost" => {
                 self.well(3).await?;
                 for (machine, ..) in &MACHINES[1..] {

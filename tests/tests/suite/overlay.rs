@@ -54,7 +54,7 @@ impl Shop {
         shop.until(AGENTS[0], &format!("{} cluster create", drydock())).await?;
         for machine in AGENTS {
             shop.until(machine, &format!("docker import - {IMAGE} < '{}'", image.path().display())).await?;
-            shop.start_agent(machine)?;
+            shop.start_agent(machine, "")?;
         }
         let rule = |group: &str, source: &str| json!({ "groupId": group, "ipProtocol": "tcp", "fromPort": 80, "referencedGroupId": source });
         let names = json!({
@@ -104,9 +104,9 @@ impl Shop {
     }
 
     /// Nothing says how machines reach each other, and their host names don't resolve.
-    fn start_agent(&self, machine: &str) -> Result<()> {
+    fn start_agent(&self, machine: &str, more: &str) -> Result<()> {
         let flags = format!("--data-dir /srv/agent --runtime docker --stop-tasks-on-exit --attribute at={machine}");
-        self.spawn(machine, "agent", &format!("{} agent {flags}", drydock()))
+        self.spawn(machine, "agent", &format!("{} agent {flags} {more}", drydock()))
     }
 
     fn call(&self, service: &str, target: &str, request: &Value) -> Result<Value> {
@@ -246,7 +246,7 @@ async fn survives_a_deployment_and_kills(by_service_connect: bool) -> Result<()>
     assert!(!by_service_connect || after_kill == SERVED, "the proxy retries: {after_kill}");
     assert_eq!(shop.results().await?, SERVED, "after a task was replaced");
 
-    shop.start_agent(AGENTS[1])?;
+    shop.start_agent(AGENTS[1], "")?;
     shop.until(AGENTS[1], "test $(grep -c 'session open' /run/agent.log) -ge 2").await?;
     shop.run(AGENTS[0], "ip link delete drydock-10-77")?;
     shop.until(AGENTS[0], &format!("docker exec {} sh -c '{fetch}'", container("api"))).await?;
@@ -288,4 +288,41 @@ async fn an_application_on_two_machines_finds_its_parts_by_cloud_map() -> Result
 #[ignore = "full"]
 async fn an_application_on_two_machines_finds_its_parts_by_service_connect() -> Result<()> {
     survives_a_deployment_and_kills(true).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn tasks_reach_each_other_through_wireguard_alone() -> Result<()> {
+    let _stage = Stage::share(true).await?;
+    if !["wg", "wireguard-go"].into_iter().all(crate::is_installed) || !Path::new("/dev/net/tun").exists() {
+        drydock_tests::skipped("it needs wg, wireguard-go and a TUN device");
+        return Ok(());
+    }
+    let Some(shop) = Shop::start(false).await? else { return Ok(()) };
+    let inner = |machine: &str| machine.replace("10.0.", "10.9.");
+    for machine in AGENTS {
+        shop.run(machine, "ip link add wg0 type wireguard || wireguard-go wg0 > /run/wireguard.log 2>&1")?;
+        shop.run(
+            machine,
+            &format!("wg genkey > key && ip address add {}/24 dev wg0 && ip link set wg0 up", inner(machine)),
+        )?;
+        shop.run(machine, "iptables -w -I INPUT ! -i wg0 -p udp --dport 7705 -j DROP")?;
+    }
+    for (machine, other) in AGENTS.into_iter().zip(AGENTS.into_iter().rev()) {
+        let peer = format!(
+            "peer {} endpoint {other}:51820 allowed-ips {}",
+            shop.run(other, "wg pubkey < key")?.trim(),
+            inner(other)
+        );
+        shop.run(machine, &format!("wg set wg0 private-key key listen-port 51820 {peer}"))?;
+        shop.signal(machine, "agent", "KILL").await?;
+        shop.run(machine, "rm /run/agent.log")?;
+        shop.start_agent(machine, &format!("--machine {}", inner(machine)))?;
+        shop.until(machine, "grep 'session open' /run/agent.log").await?;
+    }
+    shop.service("store", STORE, Some(AGENTS[1])).await?;
+    shop.service("api", API, Some(AGENTS[0])).await?;
+    shop.until(AGENTS[0], &format!("docker exec {} busybox timeout 10 /cgi-bin/size | grep 200000", container("api")))
+        .await?;
+    shop.finish().await
 }

@@ -15,4 +15,5 @@ pub static ALL: Registry = Registry(&[
     &drydock_automation::SERVICE,
     &drydock_recorded::SERVICE,
     &drydock_tagging::SERVICE,
+    &drydock_access::SERVICE,
 ]);

@@ -2,18 +2,22 @@
 //! [`drydock_dashboard`]'s; [`viewer`] renders them, and [`live`] keeps open ones current.
 
 mod live;
+mod login;
 mod rehearsal;
 mod viewer;
 
 use std::sync::Arc;
 
+use axum::body::Body;
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use drydock_dashboard::action::{self, Write};
 use drydock_dashboard::{ASSETS, Address, CONTENT_SECURITY_POLICY, Page, Refusal, Screen};
 use drydock_requests::Request as Operation;
+use futures_util::StreamExt as _;
 pub(super) use live::Streams;
+pub(super) use login::log_in;
 use viewer::Viewer;
 
 use super::destination::Destination;
@@ -77,37 +81,39 @@ fn accepts(headers: &HeaderMap, kind: &str) -> bool {
 
 /// Pages of other origins were refused before it comes here.
 pub(super) async fn answer(port: &Port, asked: DashboardRequest, request: Request) -> Response {
-    let mut response = match asked {
-        DashboardRequest::Asset(kind, text) => ([(header::CONTENT_TYPE, kind)], text).into_response(),
-        DashboardRequest::Page(screen) | DashboardRequest::Changes(screen) | DashboardRequest::Button(screen) => {
-            match admit(port, screen, request.uri().query().unwrap_or_default()) {
-                Ok(address) => of_page(port, asked, address, request).await,
-                Err(refusal) => {
-                    forget(request.into_body()).await;
-                    shown(port, &Page::refused(&Address::of(screen), &refusal, false), false)
-                }
-            }
+    let screen = match asked {
+        DashboardRequest::Asset(kind, text) => {
+            return with_headers(([(header::CONTENT_TYPE, kind)], text).into_response());
         }
+        DashboardRequest::Page(screen) | DashboardRequest::Changes(screen) | DashboardRequest::Button(screen) => screen,
     };
+    let (head, body) = request.into_parts();
+    let refusal = match (login::visitor(port, &head), Address::parse(screen, head.uri.query().unwrap_or_default())) {
+        (Some(caller), Ok(address)) => {
+            return with_headers(of_page(port, asked, address, caller, Request::from_parts(head, body)).await);
+        }
+        (Some(_), Err(refusal)) => shown(port, &Page::refused(&Address::of(screen), &refusal, false), false),
+        (None, address) => login::invitation(port, &head, &address.unwrap_or_else(|_| Address::of(screen))),
+    };
+    forget(body).await;
+    with_headers(refusal)
+}
+
+fn with_headers(mut response: Response) -> Response {
     for (name, value) in HEADERS {
         response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
     }
     response
 }
 
-fn admit(port: &Port, screen: Screen, query: &str) -> Result<Address, Refusal> {
-    if port.gate.wants_signatures() {
-        let why = "This port takes signed requests only (--require-signature), and a browser can't sign. \
-                   `drydock status` shows the cluster's health.";
-        return Err(Refusal { status: 403, why: why.to_owned() });
-    }
-    Address::parse(screen, query)
-}
-
-async fn of_page(port: &Port, asked: DashboardRequest, address: Address, request: Request) -> Response {
+async fn of_page(port: &Port, asked: DashboardRequest, address: Address, caller: Caller, request: Request) -> Response {
     match asked {
-        DashboardRequest::Changes(_) => port.streams.open(Viewer::new(Arc::clone(&port.core), address)),
-        DashboardRequest::Button(_) => match press(port, &address, request).await {
+        DashboardRequest::Changes(_) => {
+            let ended = login::ended(port.clone(), request.into_parts().0);
+            let response = port.streams.open(Viewer::new(Arc::clone(&port.core), address));
+            response.map(|body| Body::from_stream(body.into_data_stream().take_until(ended)))
+        }
+        DashboardRequest::Button(_) => match press(port, &address, caller, request).await {
             Ok(response) => response,
             Err(refusal) => shown(port, &Page::refused(&address, &refusal, true), false),
         },
@@ -121,7 +127,7 @@ fn shown(port: &Port, page: &Page, is_live: bool) -> Response {
 }
 
 /// Carries out a form. When that has succeeded, this controller has the write, and so has the next page.
-async fn press(port: &Port, address: &Address, request: Request) -> Result<Response, Refusal> {
+async fn press(port: &Port, address: &Address, caller: Caller, request: Request) -> Result<Response, Refusal> {
     let (core, (head, body)) = (&port.core, request.into_parts());
     let mut share = core.held.share();
     let form = body_of(body, core, &mut share).await;
@@ -144,7 +150,9 @@ async fn press(port: &Port, address: &Address, request: Request) -> Result<Respo
             return Ok((headers, core.held.answer(rehearsal::report(core, &arguments).await?)).into_response());
         }
     };
-    core.write(operation, &Caller::root(scope)).await.map_err(|error| refusal(&error))?;
+    let mut caller = caller.within(scope);
+    core.authorize_request(&mut caller, &operation).map_err(|error| Refusal { status: 403, why: error.message })?;
+    core.write(operation, &caller).await.map_err(|error| refusal(&error))?;
     Ok((StatusCode::SEE_OTHER, [(header::LOCATION, address.href())]).into_response())
 }
 

@@ -28,6 +28,7 @@ pub(super) async fn report(core: &Arc<Core>, arguments: &[String]) -> Result<Vec
     let folder = tempfile::tempdir().map_err(failed)?;
     let mut command = Command::new(std::env::current_exe().map_err(failed)?);
     command.args(arguments).args(["--endpoint", &endpoint, "--report=report.html"]).current_dir(&folder);
+    command.env("DRYDOCK_CREDENTIALS", if core.is_closed() { core.access.folder.as_os_str() } else { "".as_ref() });
     let child = command
         .stdin(Stdio::null())
         .stdout(Stdio::null())

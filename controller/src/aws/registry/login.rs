@@ -6,52 +6,44 @@ use std::sync::Arc;
 use axum::http::{HeaderMap, StatusCode};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use ctutils::CtEq as _;
 use drydock_state::Millis;
 use drydock_state::command::SCHEMA_CALLS;
 use drydock_storage::blobs::KEEP_ADDRESS;
-use hmac::{Hmac, KeyInit as _, Mac as _};
 use serde_json::{Value, json};
-use sha2::Sha256;
 
-use super::super::Port;
 use super::super::failure::Failure;
 use super::super::streams::header;
+use super::super::{Port, logins};
 use super::Refusal;
 use crate::api::errors::ApiError;
-use crate::blobs::hex;
-use crate::caller::Caller;
+use crate::caller::{Caller, Rights};
 use crate::core::Core;
 use crate::limits::{REGISTRY_ADDRESS_BYTES_MAX, REGISTRY_LOGIN_MS};
 
 /// Everybody's name at ECR.
 const USER: &str = "AWS";
+const PURPOSE: &str = "registry";
 
-/// A user's password until a time. Where any credentials are taken nobody looks at it.
-fn password(port: &Port, user: &str, until: Millis) -> Option<String> {
-    let secret = if port.gate.wants_signatures() { port.gate.secret_of(user)? } else { "" };
-    let mut mac = Hmac::<Sha256>::new_from_slice(format!("registry {secret}").as_bytes()).ok()?;
-    mac.update(format!("{user}/{until}").as_bytes());
-    Some(format!("{user}/{until}/{}", hex(&mac.finalize().into_bytes())))
+/// A caller's password until a time. Where any credentials are taken nobody looks at it.
+fn password(port: &Port, caller: &Caller, until: Millis) -> Option<String> {
+    let user = match &caller.rights {
+        Rights::User(user) => &user.access_key_id,
+        _ => caller.principal.rsplit_once(":user/").map_or("", |(_, name)| name),
+    };
+    let secret = port.gate.user(&port.core, user).map(|(_, secret)| secret).unwrap_or_default();
+    logins::pass(PURPOSE, user, &secret, until)
 }
 
 /// Whose a request to the registry is.
 pub(super) fn caller(port: &Port, headers: &HeaderMap) -> Result<Caller, Refusal> {
-    let scope = port.core.scope.clone();
-    if !port.gate.wants_signatures() {
-        return Ok(Caller::root(scope));
-    }
     let user = || {
         let login = STANDARD.decode(header(headers, "authorization")?.strip_prefix("Basic ")?).ok()?;
         let given = std::str::from_utf8(&login).ok()?.strip_prefix(USER)?.strip_prefix(':')?;
-        let mut parts = given.split('/');
-        let (user, until) = (parts.next()?, parts.next()?.parse().ok()?);
-        let is_right = password(port, user, until)?.as_bytes().ct_eq(given.as_bytes()).to_bool();
-        (is_right && port.core.clock.wall_ms() < until).then(|| user.to_owned())
+        logins::holder(port, PURPOSE, given)
     };
     let text = "There is no login, or it has expired: aws ecr get-login-password | docker login --username AWS --password-stdin HOST";
     user()
-        .map(|user| Caller::user(scope, &user))
+        .or_else(|| (!port.gate.wants_signatures(&port.core)).then(|| Caller::root(port.core.scope.clone())))
         .ok_or_else(|| Refusal::new(StatusCode::UNAUTHORIZED, "UNAUTHORIZED", text))
 }
 
@@ -99,7 +91,7 @@ pub(in super::super) async fn completed(
     answer.get_mut("repositories").and_then(Value::as_array_mut).into_iter().flatten().for_each(name);
     if operation == "GetAuthorizationToken" {
         let until = port.core.clock.wall_ms() + REGISTRY_LOGIN_MS;
-        let password = password(port, caller.principal.rsplit(['/', ':']).next().unwrap_or_default(), until);
+        let password = password(port, caller, until);
         let token = password.map(|password| STANDARD.encode(format!("{USER}:{password}")));
         answer["authorizationData"] = json!([{ "authorizationToken": token, "expiresAt": until / 1_000, "proxyEndpoint": format!("http://{host}") }]);
     }

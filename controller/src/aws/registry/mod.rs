@@ -11,6 +11,7 @@ use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
+use drydock_access::permissions::Permission;
 use serde_json::json;
 use tokio::time::Instant;
 
@@ -41,7 +42,7 @@ pub(super) async fn answer(port: &Port, request: Request) -> Response {
 
 async fn carry_out(port: &Port, head: &Parts, body: Body) -> Result<Response, Refusal> {
     let (core, method) = (&port.core, head.method.as_str());
-    let caller = login::caller(port, &head.headers)?;
+    let caller = login::caller(port, &head.headers)?.at(head.extensions.get().copied());
     let path = head.uri.path().trim_start_matches("/v2").trim_start_matches('/');
     if path.is_empty() && matches!(method, "GET" | "HEAD") {
         return Ok(axum::Json(json!({})).into_response());
@@ -54,7 +55,18 @@ async fn carry_out(port: &Port, head: &Parts, body: Body) -> Result<Response, Re
     let (name, noun) =
         noun.and_then(|noun| Some((rest.strip_suffix(noun)?, noun))).ok_or_else(Refusal::no_such_path)?;
     let last = &*percent_encoding::percent_decode_str(last).decode_utf8_lossy();
-    let asked = RegistryRequest { port, head, path: name, repository: Repository::at(core, &caller, name).await? };
+    let mut repository = Repository::at(core, &caller, name).await?;
+    let operation = match (method, noun) {
+        (_, "/blobs/uploads") => "UploadLayerPart",
+        ("GET" | "HEAD", _) => "BatchGetImage",
+        ("PUT", _) => "PutImage",
+        _ => "BatchDeleteImage",
+    };
+    let fields = json!({ "repositoryName": repository.name });
+    let permission = Permission::of(&core.view.now().state, &repository.caller.scope, "ecr", operation, &fields);
+    core.authorize(&mut repository.caller, &permission)
+        .map_err(|error| Refusal::new(StatusCode::FORBIDDEN, "DENIED", error.message))?;
+    let asked = RegistryRequest { port, head, path: name, repository };
     match (method, noun, last) {
         ("GET", "/tags", "list") => manifests::tags(&asked).await,
         ("GET", "/referrers", _) => manifests::referrers(&asked, last).await,

@@ -77,7 +77,7 @@ async fn carry_out(
     upload: Upload,
 ) -> Result<Response, Failure> {
     let core = &port.core;
-    let caller = Caller { scope: core.scope.clone(), ..caller(port, head, &upload)? };
+    let mut caller = Caller { scope: core.scope.clone(), ..caller(port, head, &upload)? };
     let mut share = core.held.share();
     let body = body_of(Body::new(upload), core, &mut share).await?;
     let mut members = members(&MODEL, operation, head, head.uri.path(), &body)?;
@@ -90,6 +90,7 @@ async fn carry_out(
         _ => return Err(refused("InvalidRequest", "Only buckets have tags here: their ARN is arn:aws:s3:::NAME.")),
     };
     members["Bucket"] = bucket;
+    super::authorize(port, &mut caller, operation, &members)?;
     let tags = match core.ask_table(&caller, S3, of_state, members).await {
         Err(error) if error.exception() == "NoSuchTagSet" => Value::Null,
         answer => answer?["TagSet"].take(),

@@ -14,6 +14,7 @@ use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, header};
 use axum::response::Response;
+use drydock_access::permissions::Permission;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_protocols::{Answer, Model, Protocol, Sent};
 use serde_json::{Value, json};
@@ -22,7 +23,7 @@ use tokio::time::Instant;
 use super::failure::{Failure, with_id};
 use super::passage::{Interrupted, Upload};
 use super::services::{self, Service};
-use super::signature::{Payload, Received};
+use super::signature::Payload;
 use super::{Port, body_of, recorded, rendered, request_id, streams};
 use crate::api::errors::ApiError;
 use crate::blobs::{BlobError, Kept};
@@ -112,14 +113,17 @@ pub(super) async fn answer(port: &Port, request: Request) -> Response {
 
 /// Who sent a request, if it is let in.
 fn caller(port: &Port, head: &Parts, upload: &Upload) -> Result<Caller, Failure> {
-    let (core, Parts { method, uri, headers, .. }) = (&port.core, head);
-    let payload = Payload::Declared(streams::header(headers, SIGNED).unwrap_or("UNSIGNED-PAYLOAD"));
-    let received = Received { method: method.as_str(), uri, headers, payload };
-    let caller = port.gate.caller(&received, S3, &core.scope, core.clock.wall_ms())?;
+    let payload = Payload::Declared(streams::header(&head.headers, SIGNED).unwrap_or("UNSIGNED-PAYLOAD"));
+    let caller = port.gate.caller(&port.core, head, payload, S3)?;
     if upload.is_missing() {
         return Err(Interrupted::NotAsSigned.into());
     }
     Ok(caller)
+}
+
+fn authorize(port: &Port, caller: &mut Caller, operation: &str, members: &Value) -> Result<(), Failure> {
+    let permission = Permission::of(&port.core.view.now().state, &caller.scope, S3, operation, members);
+    port.core.authorize(caller, &permission).map_err(|error| Failure::denied(error, Protocol::RestXml, S3))
 }
 
 /// The members of a request.
@@ -149,7 +153,8 @@ async fn carry_out(
         return Err(refused("AccessDenied", "Access Denied"));
     }
     members["Region"] = json!(caller.scope.region);
-    let caller = Caller { scope: core.scope.clone(), ..caller };
+    let mut caller = Caller { scope: core.scope.clone(), ..caller };
+    authorize(port, &mut caller, operation, &members)?;
     let mut call = Call { port, service, operation, head, caller, members, kept: None };
     match (operation, upload) {
         (_, Some(upload)) => objects::take(&mut call, upload).await?,

@@ -74,6 +74,7 @@ pub(super) async fn copy(call: &mut Call<'_>) -> Result<(), Failure> {
     })?;
     let version = parameter(query, "versionId").unwrap_or_else(|| "null".to_owned());
     let mut source = json!({ "Bucket": bucket, "Key": key, "VersionId": version });
+    super::authorize(call.port, &mut call.caller.clone(), "GetObject", &source)?;
     let object = call.ask("GetObject", source.clone()).await?;
     if !is_wanted(&call.members, "CopySource", &object)? {
         return Err(precondition_failed());

@@ -4,7 +4,9 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use drydock_access::{Change, MemberRow};
 use drydock_leader::session::{Act, CALLER, End, Input, Place, Session};
+use drydock_model::arn::short_name;
 use drydock_proto::agent::{
     AgentMessage, ControllerMessage, Controllers, Redirect, Refused, agent_message, controller_message::Message,
 };
@@ -13,20 +15,29 @@ use tokio::sync::watch;
 use tonic::{Status, Streaming};
 
 use super::registry::{Down, Registered};
-use crate::caller::Caller;
+use crate::caller::{Caller, Rights};
 use crate::core::Core;
 use crate::leader::{Leader, fate_of};
 use crate::limits::SESSION_STALL_MAX;
 use crate::view::Version;
 
+const OTHER_INSTANCE: &str = "its certificate belongs to another container instance";
+
 /// Holds a session until it ends. The caller runs it as a task of the leader's scope.
-pub(crate) async fn run(core: Arc<Core>, leader: Arc<Leader>, mut up: Streaming<AgentMessage>, down: Down) {
+pub(crate) async fn run(
+    core: Arc<Core>,
+    leader: Arc<Leader>,
+    caller: Caller,
+    mut up: Streaming<AgentMessage>,
+    down: Down,
+) {
     let cancelled = leader.cancel.clone();
     let session = Session::new(core.scope.clone(), leader.now());
     let mut held = OpenSession {
         core: Arc::clone(&core),
         leader,
         down: down.clone(),
+        caller,
         session,
         place: None,
         measures_usage: false,
@@ -76,6 +87,7 @@ struct OpenSession {
     core: Arc<Core>,
     leader: Arc<Leader>,
     down: Down,
+    caller: Caller,
     session: Session,
     place: Option<Registered>,
     /// As its hello has said.
@@ -92,6 +104,9 @@ impl OpenSession {
                 Err(end) => return end,
             };
             if let Input::Message(message) = &input {
+                if self.is_foreign_hello(message) {
+                    return End::Refused(OTHER_INSTANCE.to_owned());
+                }
                 self.heard(message);
             }
             if let Err(end) = self.take(input).await {
@@ -170,12 +185,39 @@ impl OpenSession {
                         let proposed = self.core.propose_for(stamp, caller, command).await;
                         inputs.push_back((Input::Settled(fate_of(proposed)), None));
                     }
-                    Act::Join(key) => inputs.push_back((Input::Joined(self.join(key)), None)),
+                    Act::Join(key) => {
+                        self.bind(key).await?;
+                        inputs.push_back((Input::Joined(self.join(key)), None));
+                    }
                     Act::End(end) => return Err(end),
                 }
             }
         }
         Ok(())
+    }
+
+    /// An agent with a certificate speaks only for its own instance, in that instance's cluster.
+    fn is_foreign_hello(&self, message: &AgentMessage) -> bool {
+        let (Rights::Agent(_, member), Some(agent_message::Message::Hello(hello))) =
+            (&self.caller.rights, &message.message)
+        else {
+            return false;
+        };
+        let state = &self.core.view.now().state;
+        let cluster = member.instance_key().and_then(|key| state.cluster(key.cluster));
+        hello.instance_token != member.instance_token
+            || cluster.is_some_and(|cluster| *cluster.name != *short_name(&hello.cluster))
+    }
+
+    /// Ties a certificate to the instance at the agent's first session, before the agent gets any task.
+    async fn bind(&self, key: InstanceKey) -> Result<(), End> {
+        let Rights::Agent(id, member) = &self.caller.rights else { return Ok(()) };
+        if member.instance_key().is_none() {
+            self.core.change_access(&self.caller, Change::Bind(id.clone())).await.map_err(|_| End::NotLeader)?;
+        }
+        let bound =
+            MemberRow::of(&self.core.view.now().state, &self.caller.principal).and_then(|row| row.instance_key());
+        if bound == Some(key) { Ok(()) } else { Err(End::Refused(OTHER_INSTANCE.to_owned())) }
     }
 
     fn join(&mut self, key: InstanceKey) -> Option<Place> {

@@ -28,6 +28,13 @@ impl Apply<'_> {
         self.state.settle_network();
         self.state.counters = old.counters;
         self.state.checkpoints = old.checkpoints.clone();
+        // A reset must neither open a closed cluster nor lock its members out.
+        for row in old.documents.iter().filter(|row| row.key.kind.starts_with("access:")) {
+            if let Some(scope) = old.scope(row.key.scope) {
+                self.state.put_scope(row.key.scope, Arc::clone(scope));
+            }
+            self.state.documents.put(Arc::clone(row));
+        }
         let kept = old.all_instances().filter(|row| row.status != InstanceStatus::Inactive);
         let kept: Vec<_> = kept.filter(|row| !row.is_registered_by_api()).cloned().collect();
         let clusters: BTreeSet<_> = kept.iter().map(|row| row.key.cluster).collect();

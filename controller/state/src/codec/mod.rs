@@ -75,6 +75,7 @@ pub fn encode_invoked(envelope: &Envelope, invocation: u64) -> Result<Vec<u8>, T
         account: envelope.scope.account.clone(),
         caller: envelope.caller.clone(),
         invocation,
+        origin: None,
         command: Some(command::to_wire(&envelope.command)),
     };
     let bytes = message.encoded_len();

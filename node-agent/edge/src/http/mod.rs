@@ -116,11 +116,11 @@ pub(crate) async fn serve(admitted: Admitted, port: Arc<Port>, mut stream: TcpSt
 pub(crate) async fn serve_encrypted(
     admitted: Admitted,
     port: Arc<Port>,
-    stream: TlsStream<TcpStream>,
+    stream: TlsStream<drydock_tls::Stream>,
     address: SocketAddr,
 ) {
     let (socket, connection) = stream.get_ref();
-    let _ = socket.set_nodelay(true);
+    let _ = socket.socket().set_nodelay(true);
     let is_http2 = connection.alpn_protocol() == Some(b"h2");
     let name = connection.server_name().unwrap_or_default().to_owned();
     let encrypted = Encrypted { by: tls::agreed(connection), name };

@@ -137,7 +137,7 @@ impl Proxy {
             if let Ok(mut server) = connected {
                 let end = both_ways(client, &mut server, or_never(offer.idle_timeout), &self.figures.bytes).await;
                 if end != End::Done {
-                    drop(server.set_zero_linger());
+                    drop(server.socket().set_zero_linger());
                 }
                 return Some(end);
             }

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, LazyLock};
 
+use drydock_tls::Stream;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
@@ -12,7 +13,6 @@ use tokio_rustls::TlsConnector;
 
 use super::PROVIDER;
 use crate::link::Failed;
-use crate::stream::Stream;
 
 static HTTP1: LazyLock<Option<TlsConnector>> = LazyLock::new(|| connector(&[b"http/1.1"]));
 static HTTP2: LazyLock<Option<TlsConnector>> = LazyLock::new(|| connector(&[b"h2"]));
@@ -75,14 +75,14 @@ fn connector(protocols: &[&[u8]]) -> Option<TlsConnector> {
 }
 
 /// Begins TLS on a connection that has just been opened.
-pub(crate) async fn encrypt(stream: TcpStream, over: Over) -> Result<Stream, Failed> {
+pub(crate) async fn encrypt(stream: Stream, over: Over) -> Result<Stream, Failed> {
     let connector = match over {
         Over::Http1 => &HTTP1,
         Over::Http2 => &HTTP2,
         Over::Anything => &OTHERS,
     };
     let connector = connector.as_ref().ok_or(Failed::Broken)?;
-    let name = stream.peer_addr().map_err(|_| Failed::Unreachable)?.ip().into();
+    let name = stream.socket().peer_addr().map_err(|_| Failed::Unreachable)?.ip().into();
     match connector.connect(name, stream).await {
         Ok(stream) => Ok(Stream::Tls(Box::new(stream.into()))),
         Err(error) => {
@@ -94,5 +94,5 @@ pub(crate) async fn encrypt(stream: TcpStream, over: Over) -> Result<Stream, Fai
 
 /// The same for an agent's health check, which must meet its task as requests will. `None`: it speaks no TLS.
 pub async fn encrypt_check(stream: TcpStream, is_http2: bool) -> Option<impl AsyncRead + AsyncWrite + Unpin + Send> {
-    encrypt(stream, if is_http2 { Over::Http2 } else { Over::Http1 }).await.ok()
+    encrypt(Stream::Plain(stream), if is_http2 { Over::Http2 } else { Over::Http1 }).await.ok()
 }

@@ -31,7 +31,8 @@ pub(super) async fn login(
     // Where nothing is configured it looks for credentials where AWS's tools do, as on an instance with a role.
     let role = marks::execution_role(&spec.task).filter(|_| runtime.credentials.file.is_some());
     if let Some(role) = role {
-        let keys = credentials::of_role(&runtime.credentials, role, runtime.clock.now()).map_err(refused)?;
+        let keys = credentials::of_role(&runtime.credentials, spec.task.task_arn(), role, runtime.clock.now())
+            .map_err(refused)?;
         let key = |name: &str| keys.get(name).and_then(Value::as_str).unwrap_or_default().to_owned();
         command.env("AWS_ACCESS_KEY_ID", key("AccessKeyId")).env("AWS_SECRET_ACCESS_KEY", key("SecretAccessKey"));
         command.env_remove("AWS_SESSION_TOKEN").env_remove("AWS_PROFILE");

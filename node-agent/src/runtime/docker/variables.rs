@@ -4,6 +4,7 @@
 use bollard::models::ContainerCreateBody;
 use drydock_engine::ContainerSpec;
 use drydock_proto::ecs::ContainerDefinition;
+use drydock_tls::{PROCESS, TASK_TOKEN_PREFIX};
 
 use super::DockerRuntime;
 
@@ -50,7 +51,14 @@ pub(super) async fn tell_defaults(runtime: &DockerRuntime, spec: &ContainerSpec,
     let of_image = image.and_then(|image| image.config?.env).unwrap_or_default();
     let set = body.env.iter().flatten().chain(&of_image);
     let names: Vec<&str> = set.map(|one| one.split_once('=').map_or(one.as_str(), |(name, _)| name)).collect();
-    let more = defaults(&names, spec.definition(), spec.task.task_arn().split(':').nth(3), aws.as_ref());
+    let mut more = defaults(&names, spec.definition(), spec.task.task_arn().split(':').nth(3), aws.as_ref());
+    // With these, a controller can say which task has called without a role.
+    if let Some(secret) = more.iter_mut().find(|one| one.starts_with("AWS_SECRET_ACCESS_KEY=")) {
+        if let Some(own) = PROCESS.task_secret(spec.task.task_arn()) {
+            *secret = format!("AWS_SECRET_ACCESS_KEY={own}");
+        }
+        more.push(format!("AWS_SESSION_TOKEN={TASK_TOKEN_PREFIX}{}", spec.task.task_arn()));
+    }
     body.env.get_or_insert_default().extend(more);
 }
 

@@ -8,24 +8,34 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsStream;
 
-/// Either of both.
+use crate::Name;
+
+/// A connection. TLS can be nested, as when a request to an HTTPS target passes through a tunnel.
 #[derive(Debug)]
-pub(crate) enum Stream {
-    Plain(TcpStream),
-    Tls(Box<TlsStream<TcpStream>>),
+pub enum Stream<S = TcpStream> {
+    /// Without TLS.
+    Plain(S),
+    /// With TLS.
+    Tls(Box<TlsStream<Self>>),
 }
 
-impl Stream {
-    /// What it goes over.
-    pub(crate) fn socket(&self) -> &TcpStream {
+impl<S> Stream<S> {
+    /// The underlying socket.
+    pub fn socket(&self) -> &S {
         match self {
             Self::Plain(socket) => socket,
-            Self::Tls(stream) => stream.get_ref().0,
+            Self::Tls(stream) => stream.get_ref().0.socket(),
         }
+    }
+
+    /// The member at the other end, if the handshake has verified a certificate.
+    pub fn peer(&self) -> Option<Name> {
+        let Self::Tls(stream) = self else { return None };
+        Name::of(stream.get_ref().1.peer_certificates()?.first()?)
     }
 }
 
-impl AsyncRead for Stream {
+impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for Stream<S> {
     fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<Result<()>> {
         match self.get_mut() {
             Self::Plain(socket) => Pin::new(socket).poll_read(cx, buffer),
@@ -34,7 +44,7 @@ impl AsyncRead for Stream {
     }
 }
 
-impl AsyncWrite for Stream {
+impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for Stream<S> {
     fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<Result<usize>> {
         match self.get_mut() {
             Self::Plain(socket) => Pin::new(socket).poll_write(cx, bytes),

@@ -1,0 +1,72 @@
+//! The requests of tasks that their roles didn't allow. There is one record for each task definition family, role and action, so a busy
+//! task causes one write.
+
+use drydock_kit::{Apply, Document, State};
+use drydock_state::DefinitionKey;
+use drydock_state::row::TaskRow;
+
+use crate::roles::is_among;
+use crate::{Denial, GLOBAL, Trust};
+
+/// When there are more records, the oldest is dropped.
+const DENIALS_MAX: usize = 2_000;
+/// The only actions that a closed cluster lets a task use without permission. Other actions would give any task, and so any agent, the
+/// secrets, logs and images of all tasks.
+const TOLERATED: &str = "cloudwatch:Get* cloudwatch:ListMetrics cloudwatch:PutMetricData dynamodb:DeleteItem dynamodb:GetItem \
+    dynamodb:PutItem events:PutEvents servicediscovery:Discover* sns:Publish sqs:ChangeMessageVisibility sqs:DeleteMessage sqs:GetQueue* \
+    sqs:ReceiveMessage sqs:SendMessage";
+
+impl Document for Denial {
+    const KIND: &'static str = "task-roles:denial";
+}
+
+/// Whether a task is refused an action that its role doesn't allow.
+#[must_use]
+pub fn is_enforced(state: &State, action: &str) -> bool {
+    let trust = Trust::of(state);
+    trust.task_role_mode(state) == "enforce" || (trust.required && !is_among(action, TOLERATED))
+}
+
+/// The task role of a task definition, or an empty text.
+#[must_use]
+pub fn definition_role<'a>(state: &'a State, definition: &DefinitionKey) -> &'a str {
+    state.definition(definition).map_or("", |row| row.document.task_role_arn())
+}
+
+/// The role of a task, or an empty text.
+#[must_use]
+pub fn task_role<'a>(state: &'a State, task: &'a TaskRow) -> &'a str {
+    let overridden = task.launch.overrides.as_ref().and_then(|all| all.task_role_arn.as_deref());
+    overridden.unwrap_or_else(|| definition_role(state, &task.definition))
+}
+
+/// The [`Denial::subject`] of tasks with this definition and role.
+#[must_use]
+pub fn subject(state: &State, definition: &DefinitionKey, role: &str) -> String {
+    format!("{} {} {role} ", state.scope(definition.scope).map_or("", |scope| &scope.region), definition.family)
+}
+
+/// The records of a subject. The role may have been corrected since.
+#[must_use]
+pub fn list(state: &State, subject: &str) -> Vec<Denial> {
+    state.documents(&GLOBAL, subject)
+}
+
+/// The record of one action.
+#[must_use]
+pub fn find(state: &State, subject: &str, action: &str) -> Option<Denial> {
+    state.document(&GLOBAL, &[subject, action].concat())
+}
+
+pub(crate) fn record(apply: &mut Apply<'_>, denial: &Denial) {
+    apply.put_document(
+        &GLOBAL,
+        &[&*denial.subject, &denial.action].concat(),
+        &Denial { at: apply.now, ..denial.clone() },
+    );
+    if apply.state.count_documents::<Denial>(&GLOBAL, "") > DENIALS_MAX {
+        let oldest = apply.state.documents_from::<Denial>(&GLOBAL, "", "").min_by_key(|(_, denial)| denial.at);
+        let name = oldest.map(|(name, _)| name.to_owned()).unwrap_or_default();
+        apply.remove_document::<Denial>(&GLOBAL, &name);
+    }
+}

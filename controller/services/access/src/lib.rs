@@ -1,0 +1,158 @@
+//! Who belongs to the cluster, and who may do what. Keys and signatures are the controller's business: the documents here hold only
+//! digests and one sealed seed. A reset keeps all kinds of documents whose names start with `access:`.
+
+pub mod agents;
+pub mod denials;
+pub mod members;
+pub mod permissions;
+pub mod roles;
+pub mod tokens;
+pub mod users;
+
+/// The types that are generated from this crate's .proto files.
+pub mod proto {
+    include!(concat!(env!("OUT_DIR"), "/proto.rs"));
+}
+
+use std::sync::LazyLock;
+
+use drydock_kit::{
+    Apply, AwsError, Call, Document, DocumentKind, ExceptionName, Integration, SCHEMA_STRICTER, Scope, Service, State,
+    apply_message,
+};
+use drydock_state::Command;
+use drydock_state::row::Sealed;
+use prost::Message as _;
+pub use proto::state::access_change::Change;
+pub use proto::state::{AccessChange, Admit, Denial, MemberRow, NewToken, Trust};
+use proto::state::{TokenGrant, UserRow};
+
+/// The name of the service's only write.
+pub const CHANGE: &str = "access:Change";
+const DAY_SECONDS: u64 = 86_400;
+/// The lifetimes that members' certificates can be given.
+const LIFETIME_SECONDS: std::ops::RangeInclusive<u64> = 10..=365 * DAY_SECONDS;
+
+/// The documents belong to no region or account.
+static GLOBAL: LazyLock<Scope> =
+    LazyLock::new(|| Scope { region: "aws-global".to_owned(), account: "drydock".to_owned() });
+
+/// The service.
+pub static SERVICE: Service = Service {
+    internal: &[(CHANGE, |apply, request| apply_message(apply, request, change))],
+    kinds: &[
+        DocumentKind::of::<Trust>(),
+        DocumentKind::of::<MemberRow>(),
+        DocumentKind::of::<TokenGrant>(),
+        DocumentKind::of::<UserRow>(),
+        DocumentKind::of::<Denial>(),
+    ],
+    integration: Some(&Access),
+    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
+};
+
+struct Access;
+
+impl Integration for Access {
+    fn sealed(&self, state: &State) -> Vec<Sealed> {
+        Some(Trust::of(state)).filter(Trust::is_enabled).map(|trust| Sealed::new(trust.seed)).into_iter().collect()
+    }
+}
+
+impl Document for Trust {
+    const KIND: &'static str = "access:trust";
+}
+
+impl Trust {
+    /// The cluster's settings, which are empty until they are first changed.
+    #[must_use]
+    pub fn of(state: &State) -> Self {
+        state.document(&GLOBAL, "").unwrap_or_default()
+    }
+
+    /// Whether the cluster has a certificate authority for its members.
+    #[must_use]
+    pub fn is_enabled(&self) -> bool {
+        !self.seed.is_empty()
+    }
+
+    /// The lifetime of new certificates.
+    #[must_use]
+    pub const fn lifetime_seconds(&self) -> u64 {
+        if self.certificate_lifetime_seconds == 0 { 90 * DAY_SECONDS } else { self.certificate_lifetime_seconds }
+    }
+
+    /// `off`, `report` or `enforce`. The default is `report` in clusters that give tasks the AWS endpoint, as new clusters do.
+    #[must_use]
+    pub fn task_role_mode(&self, state: &State) -> &str {
+        match &*self.task_roles {
+            "" if state.settings().aws_endpoint_in_tasks => "report",
+            "" => "off",
+            chosen => chosen,
+        }
+    }
+}
+
+/// The command that makes a change.
+#[must_use]
+pub fn command(change: Change) -> Command {
+    Command::Call(Call { operation: CHANGE.to_owned(), request: AccessChange { change: Some(change) }.encode_to_vec() })
+}
+
+/// An `AccessDeniedException`.
+pub fn denied(message: impl Into<String>) -> AwsError {
+    AwsError::new(ExceptionName::AccessDenied, message)
+}
+
+fn ensure(is_valid: bool, message: &str) -> Result<(), AwsError> {
+    if is_valid { Ok(()) } else { Err(AwsError::invalid_parameter(message)) }
+}
+
+fn not_found(message: &str) -> AwsError {
+    AwsError::new(ExceptionName::ResourceNotFound, message)
+}
+
+fn change(apply: &mut Apply<'_>, request: &AccessChange) -> Result<(), AwsError> {
+    match request.change.as_ref().ok_or_else(|| AwsError::client("The change is empty."))? {
+        Change::Update(given) => update(apply, given),
+        Change::Admit(admit) => members::admit(apply, admit),
+        Change::Bind(id) => members::bind(apply, id),
+        Change::Revoke(id) => members::revoke(apply, id),
+        Change::CreateToken(token) => tokens::create(apply, token),
+        Change::DeleteToken(id) => tokens::delete(apply, id),
+        Change::CreateUser(user) => users::create(apply, user),
+        Change::DeleteUser(name) => users::delete(apply, name),
+        Change::Deny(denial) => {
+            denials::record(apply, denial);
+            Ok(())
+        }
+    }
+}
+
+fn update(apply: &mut Apply<'_>, given: &Trust) -> Result<(), AwsError> {
+    let mut trust = Trust::of(apply.state);
+    if !trust.is_enabled() {
+        (trust.seed, trust.root) = (given.seed.clone(), given.root.clone());
+    }
+    trust.required |= given.required;
+    ensure(
+        trust.is_enabled() || !trust.required,
+        "Run `drydock trust enable` first, so that members can get certificates.",
+    )?;
+    if !given.task_roles.is_empty() {
+        ensure(
+            matches!(&*given.task_roles, "off" | "report" | "enforce"),
+            "The mode of task roles must be off, report or enforce.",
+        )?;
+        trust.task_roles.clone_from(&given.task_roles);
+    }
+    if given.certificate_lifetime_seconds != 0 {
+        ensure(
+            LIFETIME_SECONDS.contains(&given.certificate_lifetime_seconds),
+            "Certificates must last between 10 seconds and 365 days.",
+        )?;
+        trust.certificate_lifetime_seconds = given.certificate_lifetime_seconds;
+    }
+    apply.put_document(&GLOBAL, "", &trust);
+    Ok(())
+}

@@ -1,0 +1,94 @@
+//! Decides whether a known caller may make a request, on every port alike, and prepares the request's entry in the audit trail.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, LazyLock};
+
+use drydock_access::permissions::{self, Permission};
+use drydock_access::roles::{self, is_among};
+use drydock_access::{agents, denied};
+use drydock_model::error::AwsError;
+use drydock_proto::control::Origin;
+use drydock_requests::Request;
+
+use super::task_roles;
+use crate::caller::{Caller, Rights};
+use crate::core::Core;
+use crate::limits::AUDIT_TEXT_CHARS_MAX;
+
+/// Like CloudTrail, the audit trail leaves out the traffic of applications.
+const DATA_EVENTS: &str = "dynamodb:DeleteItem dynamodb:PutItem ecr:UploadLayerPart events:PutEvents logs:PutLogEvents \
+    s3:AbortMultipartUpload s3:DeleteObject s3:PutObject sns:Publish sqs:ChangeMessageVisibility sqs:DeleteMessage sqs:ReceiveMessage \
+    sqs:SendMessage";
+/// These never enter the log, so the controller that is asked records them.
+const RECORDED_READS: &str =
+    "ecs:ExecuteCommand secretsmanager:BatchGetSecretValue secretsmanager:GetSecretValue ssm:GetParameter*";
+
+/// The services' names in signatures, by package.
+static SIGNING: LazyLock<BTreeMap<&str, &str>> =
+    LazyLock::new(|| drydock_services::ALL.apis().map(|api| (api.package, api.signing)).collect());
+
+fn describe(origin: &mut Origin, permission: &Permission) {
+    origin.action = permission.action.chars().take(AUDIT_TEXT_CHARS_MAX).collect();
+    origin.resource = permission.resources.join(" ");
+    origin.resource.truncate(origin.resource.floor_char_boundary(AUDIT_TEXT_CHARS_MAX));
+}
+
+impl Core {
+    /// Like [`Self::authorize`], for one of AWS's operations.
+    pub(crate) fn authorize_request(self: &Arc<Self>, caller: &mut Caller, request: &Request) -> Result<(), AwsError> {
+        let (package, operation) = request.name();
+        let signing = SIGNING.get(package).copied().unwrap_or(package);
+        let action = permissions::action(signing, operation);
+        let is_recorded =
+            if request.is_write() { !is_among(&action, DATA_EVENTS) } else { is_among(&action, RECORDED_READS) };
+        if caller.rights == Rights::All && !is_recorded {
+            return Ok(());
+        }
+        let fields = match request.fields() {
+            Err(error) if caller.rights != Rights::All => return Err(AwsError::client(error.to_string())),
+            fields => fields.unwrap_or_default(),
+        };
+        let permission = Permission::of(&self.view.now().state, &caller.scope, signing, operation, &fields);
+        self.authorize(caller, &permission)
+    }
+
+    /// Checks a permission, and notes it in the caller for the writes that follow.
+    ///
+    /// # Errors
+    /// `AccessDeniedException`.
+    pub(crate) fn authorize(self: &Arc<Self>, caller: &mut Caller, permission: &Permission) -> Result<(), AwsError> {
+        let objection = match &caller.rights {
+            Rights::All => None,
+            Rights::User(user) => roles::objection(user, permission),
+            Rights::Task(task) => task_roles::objection(self, *task, permission),
+            Rights::Agent(_, row) => match row.instance_key() {
+                Some(instance) if agents::allows(&self.view.now().state, instance, permission) => None,
+                // An agent that enrolled while its session was opening is tied to its instance at its next session.
+                None if !self.is_closed() => None,
+                _ => Some("no task on this agent's instance needs it".to_owned()),
+            },
+            Rights::Edge | Rights::Nothing(_) => Some("the caller isn't a user".to_owned()),
+        };
+        if let Some(why) = objection {
+            return Err(self.refuse(caller, permission, &why));
+        }
+        if !is_among(&permission.action, DATA_EVENTS) {
+            describe(&mut caller.origin, permission);
+        }
+        if is_among(&permission.action, RECORDED_READS) {
+            self.record(caller, None);
+        }
+        Ok(())
+    }
+
+    /// Records a refusal, and returns AWS's exception for it.
+    pub(crate) fn refuse(&self, caller: &Caller, permission: &Permission, why: &str) -> AwsError {
+        let mut caller = caller.clone();
+        describe(&mut caller.origin, permission);
+        self.record(&caller, Some("AccessDeniedException"));
+        let Caller { principal, origin: Origin { action, resource, .. }, .. } = caller;
+        denied(format!(
+            "User: {principal} is not authorized to perform: {action} on resource: {resource} because {why}"
+        ))
+    }
+}

@@ -1,0 +1,148 @@
+//! The layer around both gRPC ports. It identifies the caller, refuses rpcs that aren't for that kind of caller, and gives the
+//! [`Caller`] to the handler as an extension of the request.
+
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::future::{Ready, ready};
+use std::sync::{Arc, LazyLock};
+use std::task::{Context, Poll};
+
+use drydock_access::MemberRow;
+use drydock_access::permissions::Permission;
+use drydock_access::roles::Audience;
+use drydock_tls::{Name, Role};
+use futures_util::future::Either;
+use http::{HeaderMap, Request, Response};
+use tonic::Status;
+use tonic::body::Body;
+use tower::Service;
+
+use super::connections::Remote;
+use crate::api::errors::ApiError;
+use crate::caller::{Caller, Rights};
+use crate::core::Core;
+
+const NO_CREDENTIALS: &str = "this cluster requires credentials: users set DRYDOCK_CREDENTIALS to the file from `drydock user create`, and \
+                              machines join with a token from `drydock token create`";
+const WRONG_KEY: &str = "the access key is unknown, was deleted, or has another secret";
+const UNENCRYPTED_KEY: &str = "access keys are accepted only over TLS";
+const REVOKED: &str = "this member was removed from the cluster";
+/// Through these rpcs, a former member learns that it was removed.
+const FAREWELLS: [(Role, &str); 3] = [
+    (Role::Controller, "/drydock.raft.v1.Peer/Messages"),
+    (Role::Controller, "/drydock.raft.v1.Peer/Identify"),
+    (Role::Agent, "/drydock.agent.v1.AgentControl/Session"),
+];
+
+static AWS_SERVICES: LazyLock<BTreeSet<&str>> = LazyLock::new(|| {
+    drydock_requests::paths(&drydock_services::ALL).into_iter().map(|path| path.trim_matches('/')).collect()
+});
+
+/// The caller that the guard has admitted.
+pub(crate) fn caller<T>(request: &tonic::Request<T>) -> Result<Caller, Status> {
+    request.extensions().get().cloned().ok_or_else(|| Status::unauthenticated(NO_CREDENTIALS))
+}
+
+/// The id and the secret in `Authorization: Bearer ID:SECRET`. Other values are for a proxy in front of an open cluster.
+pub(crate) fn bearer(headers: &HeaderMap) -> Option<(&str, &str)> {
+    let key = headers.get(http::header::AUTHORIZATION)?.to_str().ok()?.strip_prefix("Bearer ")?;
+    key.split_once(':').filter(|(id, _)| id.starts_with("AKIA"))
+}
+
+/// The services of one port.
+#[derive(Clone)]
+pub(crate) struct Guard<S> {
+    pub(crate) core: Arc<Core>,
+    pub(crate) is_peer_port: bool,
+    pub(crate) services: S,
+}
+
+impl<S, Q> Service<Request<Q>> for Guard<S>
+where
+    S: Service<Request<Q>, Response = Response<Body>, Error = Infallible>,
+{
+    type Response = Response<Body>;
+    type Error = Infallible;
+    type Future = Either<S::Future, Ready<Result<Response<Body>, Infallible>>>;
+
+    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        self.services.poll_ready(context)
+    }
+
+    fn call(&mut self, request: Request<Q>) -> Self::Future {
+        let (mut head, body) = request.into_parts();
+        match admit(&self.core, self.is_peer_port, &mut head) {
+            Ok(()) => Either::Left(self.services.call(Request::from_parts(head, body))),
+            Err(status) => Either::Right(ready(Ok(status.into_http()))),
+        }
+    }
+}
+
+fn admit(core: &Arc<Core>, is_peer_port: bool, head: &mut http::request::Parts) -> Result<(), Status> {
+    let remote: Arc<Remote> =
+        head.extensions.get().cloned().ok_or_else(|| Status::internal("the connection is unknown"))?;
+    let (mut caller, path) = (identify(core, &remote, &head.headers).at(remote.tcp.remote_addr), head.uri.path());
+    let (service, method) = path.trim_start_matches('/').split_once('/').unwrap_or_default();
+    let audience = if AWS_SERVICES.contains(service) { Audience::ByRequest } else { Audience::of(service, method) };
+    let permission = || Permission::on(&format!("drydock:{method:.64}"), "*");
+    match (&caller.rights, (!is_peer_port).then_some(audience)) {
+        (Rights::All, _)
+        | (_, Some(Audience::Anybody))
+        | (Rights::Edge, Some(Audience::Edges))
+        | (Rights::Agent(..), Some(Audience::Agents | Audience::UsersAndAgents))
+        | (Rights::Agent(..) | Rights::User(_), Some(Audience::ByRequest)) => {}
+        (Rights::User(_), Some(Audience::Users | Audience::UsersAndAgents)) => {
+            core.authorize(&mut caller, &permission()).map_err(ApiError::from)?
+        }
+        (Rights::Nothing(_), _)
+            if remote.member.as_ref().is_some_and(|name| FAREWELLS.contains(&(name.role, path))) => {}
+        (Rights::Nothing(why), _) => {
+            // A replica that is still being replayed doesn't know all keys.
+            core.trust()?;
+            core.refuse(&caller, &permission(), why);
+            return Err(Status::unauthenticated(*why));
+        }
+        _ => {
+            return Err(
+                ApiError::from(core.refuse(&caller, &permission(), "this rpc is for another kind of caller")).into()
+            );
+        }
+    }
+    head.extensions.insert(remote.tcp.clone());
+    head.extensions.insert(caller);
+    Ok(())
+}
+
+fn identify(core: &Core, remote: &Remote, headers: &HeaderMap) -> Caller {
+    let named = |name: String, rights| Caller { rights, ..Caller::named(core.scope.clone(), name) };
+    let nobody = |why| named("anonymous".to_owned(), Rights::Nothing(why));
+    let caller = match (&remote.member, bearer(headers)) {
+        (Some(name), _) if !core.is_member(name) => return named(name.to_string(), Rights::Nothing(REVOKED)),
+        (Some(name), _) => {
+            remote.was_member.get_or_init(|| ());
+            return member_rights(core, name)
+                .map_or_else(|| Caller::root(core.scope.clone()), |rights| named(name.to_string(), rights));
+        }
+        (None, Some(_)) if !remote.is_encrypted => return nobody(UNENCRYPTED_KEY),
+        (None, Some((id, secret))) => match core.log_in(id, secret) {
+            Some(user) => Caller::of_user(core.scope.clone(), user),
+            None => return nobody(WRONG_KEY),
+        },
+        (None, None) if core.is_closed() => return nobody(NO_CREDENTIALS),
+        (None, None) => Caller::root(core.scope.clone()),
+    };
+    remote.note_key(&caller.origin.access_key_id);
+    caller
+}
+
+/// `None` for a controller, which acts as the root user.
+fn member_rights(core: &Core, name: &Name) -> Option<Rights> {
+    let row = || MemberRow::of(&core.view.now().state, &name.to_string());
+    match name.role {
+        Role::Controller => None,
+        Role::Edge => Some(Rights::Edge),
+        Role::Agent => {
+            Some(row().map_or(Rights::Nothing(REVOKED), |row| Rights::Agent(name.id.clone(), Arc::new(row))))
+        }
+    }
+}

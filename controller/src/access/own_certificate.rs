@@ -1,0 +1,109 @@
+//! A controller's own certificate. A controller that joins gets its first certificate for a token. All later certificates it signs
+//! itself, so a cluster can start after any absence, and from a backup.
+
+use std::convert::Infallible;
+use std::io::{self, Error};
+use std::sync::Arc;
+
+use drydock_access::{Change, Trust};
+use drydock_proto::ecs::CreateClusterRequest;
+use drydock_tls::{Enrolment, Name, PROCESS, Role, write_private};
+
+use super::internal;
+use crate::api::errors::ApiError;
+use crate::caller::Caller;
+use crate::config::{Config, make_secrets_key};
+use crate::core::Core;
+use crate::limits::{ACCESS_CHECK_EVERY, LEADER_RETRY};
+
+/// The key for secrets in the data folder, unless the configuration names a file.
+const SECRETS_KEY: &str = "secrets.key";
+/// Links in clear text are replaced at this check after the first certificate, when the other controllers have theirs too.
+const RELINK_AT_CHECK: u64 = 3;
+
+/// Loads the credentials, founds a closed cluster or redeems the token, and completes the configuration with the key for secrets.
+pub(crate) async fn prepare(config: &mut Config, is_new: bool) -> io::Result<()> {
+    PROCESS.open(&config.data_dir)?;
+    let key_file = config.secrets_key.clone().unwrap_or_else(|| config.data_dir.join(SECRETS_KEY));
+    if config.trust.init && is_new && PROCESS.name().is_none() {
+        make_secrets_key(&key_file)?;
+        PROCESS.require()?;
+    } else if config.trust.init && (is_new || !PROCESS.is_required()) {
+        return Err(Error::other(
+            "--init needs an empty data folder. To close an existing cluster, run `drydock trust enable`",
+        ));
+    } else if let Some(token) = config.trust.token.as_ref().filter(|_| is_new && PROCESS.name().is_none()) {
+        let (name, controllers) = (config.name.clone(), config.join.iter().cloned().collect());
+        let enrolment = Enrolment {
+            credentials: PROCESS.clone(),
+            role: Role::Controller,
+            name,
+            instance_token: String::new(),
+            controllers,
+        };
+        let mut issued = enrolment.redeem(token).await?;
+        let keys = std::mem::take(&mut issued.secret);
+        if !key_file.exists() {
+            write_private(&key_file, keys.as_bytes())?;
+        }
+        PROCESS.install(issued)?;
+    }
+    if key_file.exists() {
+        config.secrets_key = Some(key_file);
+    }
+    Ok(())
+}
+
+/// Keeps the certificate current.
+pub(crate) async fn keep(core: &Arc<Core>, config: &Config) -> Infallible {
+    if let Some(address) = config.reachable_address().filter(|_| !core.is_closed()) {
+        tracing::warn!(%address, "this cluster is open: anybody who reaches its ports can read secrets and change anything. See `drydock trust --help`");
+    }
+    while PROCESS.is_required() && PROCESS.name().is_none() && core.trust().is_err() {
+        if let Err(error) = found(core).await {
+            tracing::debug!(%error, "the certificate authority can't be created yet");
+            tokio::time::sleep(LEADER_RETRY).await;
+        }
+    }
+    let (mut issued_for, mut logged) = (None, String::new());
+    let (was_plain, mut checks) = (PROCESS.name().is_none() && !core.is_closed(), 0);
+    loop {
+        if let Ok(trust) = core.trust() {
+            core.access.enabled.cancel();
+            let facts = Some((trust.required, trust.lifetime_seconds(), core.directory.now().api_addresses()));
+            if PROCESS.is_due() || facts != issued_for {
+                match renew(core, config) {
+                    Ok(()) => issued_for = facts,
+                    Err(error) if std::mem::replace(&mut logged, error.to_string()) == logged => {}
+                    Err(error) => tracing::error!(%error, "this controller can't renew its certificate"),
+                }
+            }
+            checks += 1;
+            if was_plain && checks == RELINK_AT_CHECK {
+                core.links.reopen();
+            }
+            core.access.is_encrypted.store(
+                issued_for.is_some() && (!was_plain || checks >= RELINK_AT_CHECK),
+                std::sync::atomic::Ordering::Relaxed,
+            );
+        }
+        tokio::time::sleep(ACCESS_CHECK_EVERY).await;
+    }
+}
+
+/// Agents can join the cluster `default` as soon as there are tokens.
+async fn found(core: &Arc<Core>) -> Result<(), ApiError> {
+    let (caller, authority) = (Caller::root(core.scope.clone()), core.new_authority()?);
+    Box::pin(core.write(CreateClusterRequest::default().into(), &caller)).await?;
+    core.change_access(&caller, Change::Update(Trust { required: true, ..authority })).await?;
+    tracing::info!(
+        "created a closed cluster: add machines with `drydock token create`, and keep a copy of the key for secrets"
+    );
+    Ok(())
+}
+
+fn renew(core: &Core, config: &Config) -> Result<(), ApiError> {
+    let name = Name { role: Role::Controller, id: core.me.to_string() };
+    let issued = core.certify(&name, &config.hosts(), &PROCESS.public_key().map_err(internal)?)?;
+    PROCESS.install(issued).map_err(internal)
+}

@@ -1,0 +1,83 @@
+//! Holds the requests of tasks to their roles, and remembers the missing permissions for `explain`.
+
+use std::sync::Arc;
+
+use drydock_access::permissions::Permission;
+use drydock_access::{Change, Denial, Trust, agents, denials, members};
+use drydock_iam::RolePolicies;
+use drydock_model::arn::{Scope, partition, short_name};
+use drydock_proto::control::MissingPermission;
+use drydock_state::command::SCHEMA_STRICTER;
+use drydock_state::{DefinitionKey, State, TaskKey};
+
+use crate::caller::{Caller, Rights};
+use crate::core::Core;
+use crate::limits::{AUDIT_TEXT_CHARS_MAX, MISSING_PERMISSIONS_SHOWN_MAX};
+
+/// The caller for a task's credentials. `None` if there is no such task, or if roles have no effect.
+pub(crate) fn caller(core: &Core, scope: Scope, task_arn: &str) -> Option<Caller> {
+    let state = &core.view.now().state;
+    let task = agents::task_of(state, task_arn)
+        .filter(|_| core.is_closed() || Trust::of(state).task_role_mode(state) != "off")?;
+    let role = Some(short_name(denials::task_role(state, task))).filter(|role| !role.is_empty()).unwrap_or("none");
+    let principal =
+        format!("arn:{}:sts::{}:assumed-role/{role}/{:032x}", partition(&scope.region), scope.account, task.key.id);
+    Some(Caller { rights: Rights::Task(task.key), ..Caller::named(scope, principal) })
+}
+
+/// The secret access key of a task, until the task stops or its instance is deregistered.
+pub(crate) fn secret(core: &Core, task_arn: &str) -> Option<String> {
+    let state = &core.view.now().state;
+    let task = agents::task_of(state, task_arn).filter(|task| !task.is_stopped())?;
+    let instance = state.instance(task.instance_key()?).filter(|row| members::is_active(row))?;
+    Some(drydock_tls::derive(core.agent_secret(&instance.info.token).ok()?.as_bytes(), task_arn))
+}
+
+/// Why a task's request is refused. `None` if its role allows the request, or if the lack is only reported.
+pub(super) fn objection(core: &Arc<Core>, task: TaskKey, permission: &Permission) -> Option<String> {
+    let (state, action) = (&core.view.now().state, &permission.action);
+    let Some(task) = state.task(task) else { return Some("the task no longer exists".to_owned()) };
+    let (role, is_enforced) = (denials::task_role(state, task), denials::is_enforced(state, action));
+    if action == "sts:GetCallerIdentity" || (!is_enforced && Trust::of(state).task_role_mode(state) == "off") {
+        return None;
+    }
+    let policies = RolePolicies::of(state, &core.scope, role);
+    let (resource, why) =
+        permission.resources.iter().find_map(|resource| Some((resource, policies.objection(action, resource)?)))?;
+    let subject = denials::subject(state, &task.definition, role);
+    let is_known = denials::find(state, &subject, action)
+        .is_some_and(|known| policies.objection(action, &known.resource).is_some());
+    // A task's request must not end an upgrade.
+    if !is_known && core.next_schema() >= SCHEMA_STRICTER {
+        let resource = resource.chars().filter(|letter| !letter.is_control()).take(AUDIT_TEXT_CHARS_MAX).collect();
+        tokio::spawn(remember(Arc::clone(core), Denial { subject, action: action.clone(), resource, at: 0 }));
+    }
+    is_enforced.then_some(why)
+}
+
+/// A failure is dropped, because the task's next request tries again.
+async fn remember(core: Arc<Core>, denial: Denial) {
+    if let Ok(_turn) = core.access.denial_writes.try_acquire() {
+        drop(core.change_access(&Caller::root(core.scope.clone()), Change::Deny(denial)).await);
+    }
+}
+
+/// The permissions that tasks with this definition and role have needed, and that the role still lacks.
+pub(crate) fn missing(state: &State, scope: &Scope, definition: &DefinitionKey, role: &str) -> Vec<MissingPermission> {
+    let recorded = denials::list(state, &denials::subject(state, definition, role));
+    if recorded.is_empty() {
+        return Vec::new();
+    }
+    let (policies, is_off) = (RolePolicies::of(state, scope, role), Trust::of(state).task_role_mode(state) == "off");
+    let still_missing = recorded.into_iter().filter_map(|Denial { action, resource, .. }| {
+        let (reason, enforced) = (policies.objection(&action, &resource)?, denials::is_enforced(state, &action));
+        (enforced || !is_off).then(|| MissingPermission {
+            action,
+            resource,
+            role_arn: role.to_owned(),
+            reason,
+            enforced,
+        })
+    });
+    still_missing.take(MISSING_PERMISSIONS_SHOWN_MAX).collect()
+}

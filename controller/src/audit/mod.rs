@@ -1,0 +1,230 @@
+//! The audit trail. Every controller records the clients' writes as it applies them. Requests that never enter the log are recorded by
+//! the controller that was asked. A thread of its own writes the files, so a slow disk delays no request.
+
+pub(crate) mod files;
+
+use std::path::Path;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use aws_smithy_types::DateTime;
+use aws_smithy_types::date_time::Format;
+use drydock_proto::state::AuditedEnvelope;
+use drydock_state::Outcome;
+use files::Files;
+use prost::Message as _;
+use serde::{Deserialize, Serialize};
+
+use crate::caller::Caller;
+use crate::core::Core;
+use crate::limits::{AUDIT_PAUSE, AUDIT_REFUSALS_MAX, AUDIT_WAITING_MAX};
+
+/// One line of a file, with CloudTrail's names.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub(crate) struct Event {
+    event_version: String,
+    event_time: String,
+    user_identity: Identity,
+    event_source: String,
+    event_name: String,
+    aws_region: String,
+    #[serde(rename = "sourceIPAddress")]
+    source_ip_address: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error_code: Option<String>,
+    resources: Vec<Resource>,
+    /// Equal on all controllers for an entry of the log.
+    #[serde(rename = "eventID")]
+    event_id: String,
+    recipient_account_id: String,
+    additional_event_data: Details,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct Identity {
+    r#type: String,
+    arn: String,
+    user_name: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    access_key_id: String,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct Resource {
+    #[serde(rename = "ARN")]
+    arn: String,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct Details {
+    time_ms: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    log_index: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    duration_seconds: Option<u64>,
+}
+
+/// An event before it is formatted.
+#[derive(Debug)]
+struct Waiting {
+    request: AuditedEnvelope,
+    id: u128,
+    error_code: Option<String>,
+    details: Details,
+}
+
+impl From<Waiting> for Event {
+    fn from(Waiting { request, id, error_code, details }: Waiting) -> Self {
+        let origin = request.origin.unwrap_or_default();
+        let (service, name) = origin.action.split_once(':').unwrap_or_default();
+        let (kind, user_name) =
+            match request.caller.rsplit(':').next().unwrap_or_default().split('/').collect::<Vec<_>>()[..] {
+                ["root"] => ("Root", "root"),
+                ["user", name] => ("IAMUser", name),
+                ["assumed-role", role, _] => ("AssumedRole", role),
+                _ => ("Unknown", &*request.caller),
+            };
+        let (r#type, user_name) = (kind.to_owned(), user_name.to_owned());
+        let resources = origin.resource.split(' ').filter(|arn| !["", "*"].contains(arn));
+        Self {
+            event_version: "1.08".to_owned(),
+            event_time: DateTime::from_secs((request.now_ms / 1_000).cast_signed())
+                .fmt(Format::DateTime)
+                .unwrap_or_default(),
+            event_source: if service == "drydock" { service.to_owned() } else { [service, ".amazonaws.com"].concat() },
+            event_name: name.to_owned(),
+            resources: resources.map(|arn| Resource { arn: arn.to_owned() }).collect(),
+            user_identity: Identity { r#type, arn: request.caller, user_name, access_key_id: origin.access_key_id },
+            aws_region: request.region,
+            source_ip_address: origin.source_address,
+            error_code,
+            event_id: crate::aws::uuid(id),
+            recipient_account_id: request.account,
+            additional_event_data: Details { time_ms: request.now_ms, ..details },
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+struct Queue {
+    events: Vec<Waiting>,
+    dropped: u64,
+    /// The current minute, and the refusals in it.
+    refusals: (u64, u32),
+    is_closed: bool,
+}
+
+/// One controller's trail.
+#[derive(Debug)]
+pub(crate) struct Audit {
+    queue: Mutex<Queue>,
+    has_events: Condvar,
+    files: Mutex<Files>,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Audit {
+    /// Starts the thread, which runs until [`Self::close`].
+    pub(crate) fn start(data_dir: &Path) -> Arc<Self> {
+        let audit = Arc::new(Self {
+            queue: Mutex::default(),
+            has_events: Condvar::new(),
+            files: Files::within(data_dir).into(),
+        });
+        let own = Arc::clone(&audit);
+        std::thread::spawn(move || {
+            let is_idle = |queue: &mut Queue| queue.events.is_empty() && !queue.is_closed;
+            while own.has_events.wait_while(lock(&own.queue), is_idle).is_ok_and(|queue| !queue.is_closed) {
+                own.flush();
+                std::thread::sleep(AUDIT_PAUSE);
+            }
+        });
+        audit
+    }
+
+    /// Writes the waiting events. Blocks.
+    pub(crate) fn flush(&self) {
+        let mut files = lock(&self.files);
+        let mut queue = lock(&self.queue);
+        let (events, dropped) = (std::mem::take(&mut queue.events), std::mem::take(&mut queue.dropped));
+        drop(queue);
+        if dropped > 0 {
+            tracing::warn!(dropped, "the audit trail lacks events, because too many arrived at once");
+        }
+        files.append(events);
+    }
+
+    /// Writes the waiting events, and ends the thread. Blocks.
+    pub(crate) fn close(&self) {
+        self.flush();
+        lock(&self.queue).is_closed = true;
+        self.has_events.notify_one();
+    }
+
+    fn push(&self, event: Waiting) {
+        let (mut queue, minute) = (lock(&self.queue), event.request.now_ms / 60_000);
+        let is_refusal = event.details.log_index.is_none() && event.error_code.is_some();
+        if is_refusal {
+            queue.refusals = (minute, if queue.refusals.0 == minute { queue.refusals.1.saturating_add(1) } else { 1 });
+        }
+        if queue.events.len() >= AUDIT_WAITING_MAX || (is_refusal && queue.refusals.1 > AUDIT_REFUSALS_MAX) {
+            queue.dropped += 1;
+            return;
+        }
+        queue.events.push(event);
+        if queue.events.len() == 1 {
+            self.has_events.notify_one();
+        }
+    }
+
+    /// Records an entry of the log, if a client's request caused it.
+    pub(crate) fn applied(&self, index: u64, payload: &[u8], outcome: &Outcome) {
+        let error_code = match outcome {
+            Outcome::Superseded | Outcome::Rebind(_) => return,
+            Outcome::Refused(error) => Some(error.name.as_str().to_owned()),
+            _ => None,
+        };
+        if let Some(request) = AuditedEnvelope::decode(payload).ok().filter(|request| request.origin.is_some()) {
+            let id = u128::from(request.now_ms) << 64 | u128::from(index);
+            self.push(Waiting {
+                request,
+                id,
+                error_code,
+                details: Details { log_index: Some(index), ..Details::default() },
+            });
+        }
+    }
+}
+
+impl Core {
+    /// Records a request that doesn't enter the log.
+    pub(crate) fn record(&self, caller: &Caller, error_code: Option<&str>) {
+        self.audit.push(Waiting { error_code: error_code.map(str::to_owned), ..self.event(caller) });
+    }
+
+    /// Records the end of a command in a container.
+    pub(crate) fn record_duration(&self, caller: &Caller, duration: Duration) {
+        self.audit.push(Waiting {
+            details: Details { duration_seconds: Some(duration.as_secs()), ..Details::default() },
+            ..self.event(caller)
+        });
+    }
+
+    fn event(&self, caller: &Caller) -> Waiting {
+        let Caller { scope, principal, origin, .. } = caller.clone();
+        let request = AuditedEnvelope {
+            now_ms: self.clock.now_ms(),
+            region: scope.region,
+            account: scope.account,
+            caller: principal,
+            origin: Some(origin),
+        };
+        Waiting { request, id: self.seeds.next(), error_code: None, details: Details::default() }
+    }
+}
