@@ -11,7 +11,7 @@ use crate::failure::Failure;
 #[derive(Debug, Default, Clone, clap::Args)]
 pub struct AwsFlags {
     /// Requires AWS clients to sign with a key from this file, which has the format of AWS's shared credentials file. Without this option,
-    /// any credentials are accepted. The other ports have no authentication.
+    /// any credentials are accepted. This option alone leaves the other ports open.
     #[arg(long, value_name = "FILE")]
     require_signature: Option<PathBuf>,
     /// Applies AWS's published request limits, so that you can test how clients handle ThrottlingException. Each controller counts

@@ -36,7 +36,7 @@ pub enum Verb {
     },
     /// Prints the root certificate, for AWS_CA_BUNDLE, Docker and browsers.
     Root,
-    /// Revokes an edge, or an agent that has no container instance.
+    /// Revokes an edge, or an agent or a controller that has used a token but never joined.
     Revoke {
         /// The id that `trust status` shows.
         id: String,

@@ -51,9 +51,13 @@ impl Core {
     /// A controller counts as a member until it is removed, because this replica may not have heard of a new leader yet.
     pub(super) fn is_member(&self, name: &Name) -> bool {
         let state = &self.view.now().state;
+        let row = MemberRow::of(state, &name.to_string());
         match name.role {
-            Role::Controller => name.id.parse().is_ok_and(|id| !self.directory.now().removed.contains(&id)),
-            _ => MemberRow::of(state, &name.to_string()).is_some_and(|row| !row.is_deregistered(state)),
+            Role::Controller => {
+                name.id.parse().is_ok_and(|id| !self.directory.now().removed.contains(&id))
+                    && !row.is_some_and(|row| row.is_revoked())
+            }
+            _ => row.is_some_and(|row| !row.is_deregistered(state)),
         }
     }
 }

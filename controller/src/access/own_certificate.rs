@@ -3,9 +3,11 @@
 
 use std::convert::Infallible;
 use std::io::{self, Error};
+use std::path::Path;
 use std::sync::Arc;
 
 use drydock_access::{Change, Trust};
+use drydock_model::text_file;
 use drydock_proto::ecs::CreateClusterRequest;
 use drydock_tls::{Enrolment, Name, PROCESS, Role, write_private};
 
@@ -42,16 +44,29 @@ pub(crate) async fn prepare(config: &mut Config, is_new: bool) -> io::Result<()>
             controllers,
         };
         let mut issued = enrolment.redeem(token).await?;
-        let keys = std::mem::take(&mut issued.secret);
-        if !key_file.exists() {
-            write_private(&key_file, keys.as_bytes())?;
-        }
+        keep_keys(&key_file, &std::mem::take(&mut issued.secret))?;
         PROCESS.install(issued)?;
     }
     if key_file.exists() {
         config.secrets_key = Some(key_file);
     }
     Ok(())
+}
+
+/// Saves the cluster's keys for secrets. An existing file is never replaced, so it must already have the key that encrypts.
+fn keep_keys(file: &Path, keys: &str) -> io::Result<()> {
+    if !file.exists() {
+        return write_private(file, keys.as_bytes());
+    }
+    let first = keys.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with('#'));
+    if text_file::decode(&std::fs::read(file)?).is_ok_and(|own| own.contains(first.unwrap_or_default())) {
+        return Ok(());
+    }
+    Err(Error::other(format!(
+        "{} doesn't have the cluster's key for secrets. Delete that file, or leave out secrets_key to keep the key in the data \
+         folder. Then start this controller again with the same token",
+        file.display()
+    )))
 }
 
 /// Keeps the certificate current.
@@ -106,4 +121,20 @@ fn renew(core: &Core, config: &Config) -> Result<(), ApiError> {
     let name = Name { role: Role::Controller, id: core.me.to_string() };
     let issued = core.certify(&name, &config.hosts(), &PROCESS.public_key().map_err(internal)?)?;
     PROCESS.install(issued).map_err(internal)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::keep_keys;
+
+    #[test]
+    fn a_joining_controller_never_runs_with_another_key() -> std::io::Result<()> {
+        let folder = tempfile::tempdir()?;
+        let file = folder.path().join("secrets.key");
+        keep_keys(&file, "# new\nBBBB\nAAAA\n")?;
+        keep_keys(&file, "AAAA\n")?;
+        assert!(keep_keys(&file, "# new\nCCCC\nAAAA\n").is_err_and(|error| error.to_string().contains("same token")));
+        assert_eq!(std::fs::read_to_string(&file)?, "# new\nBBBB\nAAAA\n");
+        Ok(())
+    }
 }

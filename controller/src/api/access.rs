@@ -71,6 +71,12 @@ impl AccessApi {
         Ok(Response::new(AccessChanged {}))
     }
 
+    /// Whether an id is that of a present or former member of the raft group.
+    fn has_joined(&self, id: &str) -> bool {
+        let controllers = self.core.directory.now();
+        id.parse().is_ok_and(|id| controllers.by_id.contains_key(&id) || controllers.removed.contains(&id))
+    }
+
     async fn root_digest(&self) -> Result<String, ApiError> {
         self.core.read_strong().await?;
         root_digest(&self.core.trust()?.root).ok_or_else(|| internal("the root certificate can't be read"))
@@ -184,7 +190,7 @@ impl Access for AccessApi {
             task_roles: trust.task_role_mode(state).to_owned(),
             certificate_lifetime_seconds: trust.lifetime_seconds(),
             root_certificate: trust.root,
-            members: members::list(state),
+            members: members::list(state).into_iter().filter(|member| !self.has_joined(&member.id)).collect(),
             obstacles: if mode == "enabled" { self.obstacles().await } else { Vec::new() },
         }))
     }
@@ -209,6 +215,10 @@ impl Access for AccessApi {
 
     async fn revoke_member(&self, request: Request<RevokeMemberRequest>) -> Reply<AccessChanged> {
         let id = &request.get_ref().id;
+        self.core.read_strong().await?;
+        if self.has_joined(id) {
+            return Err(invalid("To revoke a controller that has joined, run `drydock controller remove`.").into());
+        }
         self.change(&request, "RevokeMember", &format!("member/{id}"), Change::Revoke(id.clone())).await
     }
 

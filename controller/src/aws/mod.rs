@@ -245,7 +245,7 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     core.authorize_request(&mut caller, &request).map_err(|error| Failure::denied(error, protocol, service.signing))?;
     let document = call(port, request, operation, head, &caller).await;
     let document = document.map_err(|failure| service.words(failure))?;
-    let completed = registry::completed(port, service.signing, (&operation.name, document), &head.headers, &caller);
+    let completed = registry::completed(port, service.signing, (&operation.name, document), head, &caller);
     let document = Box::pin(completed).await?;
     let answer = protocol.answer(service.model(), &operation.name, document, id);
     let answer = answer.map_err(|error| service.words(Failure::internal(error.to_string())))?;
@@ -331,6 +331,7 @@ async fn call(
     };
     let mut response = answered?.response;
     health::leave_out_words(&mut response);
+    session::follow_encryption(&mut response, head);
     response.to_json().map_err(|error| Failure::internal(error.to_string()))
 }
 

@@ -251,6 +251,15 @@ async fn the_audit_trail_survives_a_lost_leader_and_removals_take_effect() -> Re
     cluster.run("user delete ann")?;
     assert!(!watching.ended(READY_MAX).await?.success());
 
+    let stray = enrolment(&cluster, Role::Controller, "stray");
+    stray.join(Some(&token(&cluster, Role::Controller)?)).await?;
+    let id = stray.credentials.name().context("a name")?.id;
+    let stray = Caller::new(&follower, Login { tls: stray.credentials, ..Login::default() })?;
+    assert!(cluster.run("trust status")?.contains(&id));
+    cluster.run(&format!("trust revoke {id} --endpoint {follower}"))?;
+    let refused = stray.call("/drydock.control.v1.Access/ListUsers", Vec::new()).await;
+    assert!(refused.is_err_and(|status| status.code() == Code::Unauthenticated));
+
     cluster.run(&format!("controller remove {}", cluster.controllers[leader].name))?;
     cluster.credentials = Some(cluster.controllers[leader].data_dir.clone());
     says(&cluster, &["user", "list"], &["was removed"]).await?;

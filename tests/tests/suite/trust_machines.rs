@@ -133,6 +133,12 @@ async fn nothing_can_be_read_on_the_network_or_in_the_logs() -> Result<()> {
         ),
     )
     .await?;
+    let exec = "-H 'Content-Type: application/x-amz-json-1.1' -H 'X-Amz-Target: AmazonEC2ContainerServiceV20141113.ExecuteCommand'";
+    let task = site.run(FIRST, "drydock task list -o json | grep -o 'arn:[^\"]*:task/[^\"]*' | head -n 1")?;
+    let request = json!({ "task": task, "command": "sh", "interactive": true });
+    let session =
+        site.run(FIRST, &format!("{AWS} aws:amz:us-east-1:ecs {exec} -d '{request}' https://{FIRST}:4566/"))?;
+    assert!(session.contains(&format!("wss://{FIRST}:4566/v1/data-channel/")), "{session}");
     site.until(FIRST, "drydock audit | grep -z 'ann .*ecs:ExecuteCommand.*drydock:EndCommand'").await?;
     site.run(FIRST, "drydock trust revoke $(drydock trust status | awk '$3 == \"10.0.0.1\" { print $1 }')")?;
     site.until(FIRST, &format!("! {fetch}")).await?;

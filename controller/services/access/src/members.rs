@@ -1,5 +1,5 @@
 //! The agents and edges that may connect. An agent's membership ends with its container instance, so deregistration needs no second
-//! step. Controllers have no documents: raft knows which of them were removed.
+//! step. Raft knows which controllers were removed; a controller's document matters only if the controller never became a member.
 
 use std::collections::BTreeMap;
 
@@ -44,6 +44,12 @@ impl MemberRow {
         self.instance_key().is_some_and(|key| !state.instance(key).is_some_and(|row| is_active(row)))
     }
 
+    /// Whether this is the document of a revoked controller. The documents of other revoked members are removed.
+    #[must_use]
+    pub const fn is_revoked(&self) -> bool {
+        self.expires_at == 0
+    }
+
     fn find_instance(&mut self, state: &State) {
         if self.instance.is_empty()
             && let Some(row) =
@@ -67,15 +73,16 @@ fn all<'a>(state: &'a State, prefix: &str) -> impl Iterator<Item = (&'a str, Mem
 /// The members that may connect.
 #[must_use]
 pub fn list(state: &State) -> Vec<Member> {
-    let shown = all(state, "").filter(|(_, row)| !row.is_deregistered(state)).filter_map(|(name, row)| {
-        let (role, id) = name.split_once('/')?;
-        Some(Member {
-            id: id.to_owned(),
-            role: role.to_owned(),
-            name: row.name,
-            expires_at: Some(timestamp(row.expires_at)),
-        })
-    });
+    let shown =
+        all(state, "").filter(|(_, row)| !row.is_deregistered(state) && !row.is_revoked()).filter_map(|(name, row)| {
+            let (role, id) = name.split_once('/')?;
+            Some(Member {
+                id: id.to_owned(),
+                role: role.to_owned(),
+                name: row.name,
+                expires_at: Some(timestamp(row.expires_at)),
+            })
+        });
     shown.collect()
 }
 
@@ -119,11 +126,11 @@ pub(crate) fn admit(apply: &mut Apply<'_>, admit: &Admit) -> Result<(), AwsError
         (admit.role == "agent") != admit.instance_token.is_empty(),
         "Agents, and only agents, must give an instance token.",
     )?;
-    if admit.role == "controller" {
-        return tokens::redeem(apply, admit);
-    }
     let (trust, name) = (Trust::of(apply.state), format!("{}/{}", admit.role, admit.id));
     let mut row = match MemberRow::of(apply.state, &name) {
+        Some(row) if row.is_revoked() => return Err(denied("This controller was revoked. Empty its data folder.")),
+        // Controllers renew their own certificates, so a request always needs a token.
+        _ if admit.role == "controller" => tokens::redeem(apply, admit).map(|()| MemberRow::default())?,
         Some(row) if row.is_deregistered(apply.state) || row.expires_at + ABSENCE_MAX_MS < apply.now => {
             return Err(denied(
                 "This member was deregistered, or absent for over a year. Empty its data folder, and join with a new token.",
@@ -139,7 +146,9 @@ pub(crate) fn admit(apply: &mut Apply<'_>, admit: &Admit) -> Result<(), AwsError
         edges_changed(apply);
     }
     (row.name, row.expires_at) = (admit.name.clone(), apply.now + trust.lifetime_seconds() * 1_000);
-    row.find_instance(apply.state);
+    if admit.role == "agent" {
+        row.find_instance(apply.state);
+    }
     apply.put_document(&GLOBAL, &name, &row);
     Ok(())
 }
@@ -147,7 +156,8 @@ pub(crate) fn admit(apply: &mut Apply<'_>, admit: &Admit) -> Result<(), AwsError
 fn newcomer(apply: &mut Apply<'_>, admit: &Admit, trust: &Trust) -> Result<MemberRow, AwsError> {
     if admit.token_digest.is_empty() && trust.required {
         return Err(denied(format!(
-            "This {0} isn't a member of the cluster, or was revoked. It needs a join token from `drydock token create --role {0}`.",
+            "This {0} isn't a member of the cluster, or was revoked. It needs a join token from `drydock token create --role {0}`, and \
+             an empty data folder if it has joined before.",
             admit.role
         )));
     }
@@ -188,7 +198,7 @@ pub(crate) fn bind(apply: &mut Apply<'_>, id: &str) -> Result<(), AwsError> {
 }
 
 pub(crate) fn revoke(apply: &mut Apply<'_>, id: &str) -> Result<(), AwsError> {
-    let mut names = ["agent", "edge"].into_iter().map(|role| format!("{role}/{id}"));
+    let mut names = ["agent", "edge", "controller"].into_iter().map(|role| format!("{role}/{id}"));
     let found = names.find_map(|name| Some((MemberRow::of(apply.state, &name)?, name)));
     let (row, name) =
         found.ok_or_else(|| not_found("There is no member with this id. `drydock trust status` shows the ids."))?;
@@ -197,6 +207,10 @@ pub(crate) fn revoke(apply: &mut Apply<'_>, id: &str) -> Result<(), AwsError> {
             "To revoke this agent, run `drydock container-instance deregister {:032x}`.",
             key.id
         )));
+    }
+    if name.starts_with("controller/") {
+        apply.put_document(&GLOBAL, &name, &MemberRow { expires_at: 0, ..row });
+        return Ok(());
     }
     apply.remove_document::<MemberRow>(&GLOBAL, &name);
     edges_changed(apply);

@@ -71,6 +71,16 @@ fn a_member_returns_within_a_year_unless_it_was_revoked() {
 }
 
 #[test]
+fn a_controller_that_never_joined_is_listed_until_it_is_revoked() {
+    let world = &mut closed("controller", 1, "");
+    admit(world, "controller", "7", "token");
+    assert!(!admit(world, "controller", "7", "").is_empty());
+    assert_eq!(members::list(&world.state)[0].id, "7");
+    assert_eq!(change(world, Change::Revoke("7".into())), "");
+    assert!(members::list(&world.state).is_empty() && admit(world, "controller", "7", "token").contains("revoked"));
+}
+
+#[test]
 fn nothing_opens_a_closed_cluster_or_replaces_its_authority() {
     let world = &mut closed("edge", 1, "");
     admit(world, "edge", "a", "token");

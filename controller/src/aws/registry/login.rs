@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -11,6 +12,7 @@ use drydock_state::command::SCHEMA_CALLS;
 use drydock_storage::blobs::KEEP_ADDRESS;
 use serde_json::{Value, json};
 
+use super::super::connections::is_encrypted;
 use super::super::failure::Failure;
 use super::super::streams::header;
 use super::super::{Port, logins};
@@ -64,7 +66,7 @@ pub(in super::super) async fn completed(
     port: &Port,
     signing: &str,
     (operation, document): (&str, Vec<u8>),
-    headers: &HeaderMap,
+    head: &Parts,
     caller: &Caller,
 ) -> Result<Vec<u8>, Failure> {
     if signing != "ecr"
@@ -79,7 +81,7 @@ pub(in super::super) async fn completed(
         // There is none yet, and to keep the address would end the upgrade.
         return Ok(document);
     }
-    let Some(host) = address(&port.core, headers).await? else { return Ok(document) };
+    let Some(host) = address(&port.core, &head.headers).await? else { return Ok(document) };
     let mut answer: Value = serde_json::from_slice(&document).map_err(|error| Failure::internal(error.to_string()))?;
     let region = &caller.scope.region;
     let registry = if *region == port.core.scope.region { host.to_owned() } else { format!("{host}/{region}") };
@@ -93,7 +95,8 @@ pub(in super::super) async fn completed(
         let until = port.core.clock.wall_ms() + REGISTRY_LOGIN_MS;
         let password = password(port, caller, until);
         let token = password.map(|password| STANDARD.encode(format!("{USER}:{password}")));
-        answer["authorizationData"] = json!([{ "authorizationToken": token, "expiresAt": until / 1_000, "proxyEndpoint": format!("http://{host}") }]);
+        let scheme = if is_encrypted(head) { "https" } else { "http" };
+        answer["authorizationData"] = json!([{ "authorizationToken": token, "expiresAt": until / 1_000, "proxyEndpoint": format!("{scheme}://{host}") }]);
     }
     Ok(answer.to_string().into_bytes())
 }

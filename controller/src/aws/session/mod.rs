@@ -360,6 +360,17 @@ impl Core {
     }
 }
 
+/// Gives a client that asked by HTTPS an encrypted session, at the host name for which that client has verified the certificate.
+pub(super) fn follow_encryption(response: &mut drydock_requests::Response, head: &axum::http::request::Parts) {
+    if let drydock_requests::Response::ExecuteCommand(response) = response
+        && let Some(url) = response.session.as_mut().and_then(|session| session.stream_url.as_mut())
+        && let Some(host) =
+            super::streams::header(&head.headers, "host").filter(|_| super::connections::is_encrypted(head))
+    {
+        *url = format!("wss://{host}/{}", url.splitn(4, '/').last().unwrap_or_default());
+    }
+}
+
 /// What a session runs: the words of a command line, on a terminal. A shell's signs mean nothing: ECS has no shell there.
 pub(crate) fn command(line: &str) -> Option<drydock_proto::control::ExecCommand> {
     let arguments = shlex::split(line).filter(|words| !words.is_empty())?;
