@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use drydock_model::text_file;
 use drydock_proto::control::CreateUserResponse;
-use drydock_tls::Credentials;
+use drydock_tls::{CREDENTIALS_FILE, Credentials};
 use tonic::metadata::AsciiMetadataValue;
 
 use crate::failure::Failure;
@@ -55,7 +55,9 @@ impl Login {
     /// The named credentials can't be read.
     pub fn find(endpoints: Option<&str>) -> Result<Self, Failure> {
         if let Some(path) = std::env::var_os(VARIABLE).filter(|path| !path.is_empty()).map(PathBuf::from) {
-            return Self::read(&path).map_err(|error| {
+            let own = path.join(CREDENTIALS_FILE);
+            let found = if path.is_dir() { read_text(&own).map(drop) } else { Ok(()) };
+            return found.and_then(|()| Self::read(&path)).map_err(|error| {
                 Failure::Usage(format!("{VARIABLE} must name a user's file or a controller's data folder: {error}"))
             });
         }

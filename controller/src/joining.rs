@@ -15,7 +15,7 @@ use crate::peers::hex;
 use crate::recovery;
 use crate::run_error::RunError;
 
-/// A cluster that won't take this controller, however often it is asked: its name or address is taken.
+/// A cluster that won't take this controller, however often it is asked: its name or address is taken, or it was revoked.
 #[derive(Debug)]
 pub(crate) struct NotTaken {
     /// Who was asked.
@@ -73,6 +73,13 @@ pub(crate) async fn announce(core: Arc<Core>, doors: Vec<String>, new: AddContro
             Err(status) if status.code() == Code::AlreadyExists && there.is_none() => {
                 let address = door.cloned().unwrap_or_default();
                 return Err(NotTaken { address, reason: status.message().to_owned() });
+            }
+            Err(status) if status.code() == Code::Unauthenticated && there.is_none() => {
+                let reason = format!(
+                    "{}. Empty its data folder, and join with a new token",
+                    status.message().trim_end_matches('.')
+                );
+                return Err(NotTaken { address: door.cloned().unwrap_or_default(), reason });
             }
             Err(status) if status.code() == Code::Unavailable => {
                 tracing::info!(reason = status.message(), "the cluster can't be reached yet");

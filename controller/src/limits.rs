@@ -415,7 +415,7 @@ pub const AUDIT_WAITING_MAX: usize = 65_536;
 /// Events are collected for this long, and then written together.
 pub const AUDIT_PAUSE: Duration = Duration::from_millis(50);
 /// Refusals that a controller records in a minute, so that a flood of them can't quickly displace the trail. Others are dropped.
-pub const AUDIT_REFUSALS_MAX: u32 = 600;
+pub const AUDIT_REFUSALS_MAX: usize = 600;
 /// Events in one response. A larger limit is refused.
 pub const AUDIT_EVENTS_MAX: u32 = 10_000;
 /// The timeout for another controller's part of the audit trail.

@@ -15,8 +15,8 @@ use super::fake::{Ran, command};
 const PAGE: &str = include_str!("../../../docs/configuration.md");
 /// No setting has this name.
 const NOBODY: &str = "?";
-/// Flags that are no settings.
-const OTHER_FLAGS: [&str; 3] = ["--config", "--help", "--version"];
+/// Flags that aren't settings.
+const OTHER_FLAGS: [&str; 7] = ["--address", "--config", "--help", "--init", "--token", "--token-file", "--version"];
 
 #[derive(Debug)]
 struct Row {
@@ -121,7 +121,9 @@ fn flags(noun: &str) -> BTreeSet<String> {
     let (own, _) = help.split_once("Global options").unwrap();
     let lines = own.lines().map(str::trim).filter(|line| line.starts_with('-'));
     let found = lines.filter_map(|line| line.split_whitespace().find(|word| word.starts_with("--")));
-    found.filter(|flag| !OTHER_FLAGS.contains(flag)).map(str::to_owned).collect()
+    // For agents and edges, `--join` is another name for `--endpoint`.
+    let is_setting = |flag: &&str| !OTHER_FLAGS.contains(flag) && (noun == "controller" || *flag != "--join");
+    found.filter(is_setting).map(str::to_owned).collect()
 }
 
 fn check<T: DeserializeOwned + Debug + PartialEq>(heading: &str, file: &Value, elsewhere: &[&str]) {

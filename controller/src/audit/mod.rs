@@ -3,6 +3,7 @@
 
 pub(crate) mod files;
 
+use std::collections::HashSet;
 use std::path::Path;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -112,8 +113,10 @@ impl From<Waiting> for Event {
 struct Queue {
     events: Vec<Waiting>,
     dropped: u64,
-    /// The current minute, and the refusals in it.
-    refusals: (u64, u32),
+    /// The minute of `refusals`.
+    minute: u64,
+    /// The refusals that were recorded in that minute.
+    refusals: HashSet<Vec<u8>>,
     is_closed: bool,
 }
 
@@ -170,11 +173,16 @@ impl Audit {
     fn push(&self, event: Waiting) {
         let (mut queue, minute) = (lock(&self.queue), event.request.now_ms / 60_000);
         let is_refusal = event.details.log_index.is_none() && event.error_code.is_some();
-        if is_refusal {
-            queue.refusals = (minute, if queue.refusals.0 == minute { queue.refusals.1.saturating_add(1) } else { 1 });
+        if is_refusal && std::mem::replace(&mut queue.minute, minute) != minute {
+            queue.refusals.clear();
         }
-        if queue.events.len() >= AUDIT_WAITING_MAX || (is_refusal && queue.refusals.1 > AUDIT_REFUSALS_MAX) {
+        if queue.events.len() >= AUDIT_WAITING_MAX || (is_refusal && queue.refusals.len() >= AUDIT_REFUSALS_MAX) {
             queue.dropped += 1;
+            return;
+        }
+        // A member without valid credentials asks again and again.
+        if is_refusal && !queue.refusals.insert(AuditedEnvelope { now_ms: 0, ..event.request.clone() }.encode_to_vec())
+        {
             return;
         }
         queue.events.push(event);

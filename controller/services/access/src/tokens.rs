@@ -80,7 +80,7 @@ pub(crate) fn redeem(apply: &mut Apply<'_>, admit: &Admit) -> Result<(), AwsErro
     };
     let found = apply.state.document::<TokenGrant>(&GLOBAL, &admit.token_digest);
     let Some(mut grant) = found.filter(|grant| apply.now < grant.expires_at) else {
-        return refuse("has expired or was deleted");
+        return refuse("is unknown, has expired or was deleted");
     };
     if grant.role != admit.role || !["", &admit.name].contains(&&*grant.name) {
         return refuse("is for a member with another role or name");
