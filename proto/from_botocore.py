@@ -127,6 +127,7 @@ RECORDED = {
     "application-autoscaling": {"title": "Application Auto Scaling", "model": ("application-autoscaling", "2016-02-06")},
     "servicediscovery": {"title": "Cloud Map", "model": ("servicediscovery", "2017-03-14")},
     "autoscaling": {"title": "EC2 Auto Scaling", "model": ("autoscaling", "2011-01-01")},
+    "cloudformation": {"title": "CloudFormation", "model": ("cloudformation", "2010-05-15")},
     "cloudwatch": {"title": "CloudWatch", "model": ("cloudwatch", "2010-08-01")},
     "elasticache": {"title": "ElastiCache", "model": ("elasticache", "2015-02-02")},
     "redshift": {"title": "Redshift", "model": ("redshift", "2012-12-01")},

@@ -4,18 +4,11 @@ use drydock_codedeploy::proto::codedeploy::{
     AppSpecContent, BundleType, CreateDeploymentInput, RevisionLocationType, S3Location,
 };
 use drydock_model::error::{AwsError, ExceptionName};
-use drydock_requests::{Request, answer};
-use drydock_services::ALL;
-use drydock_storage::blobs::Blob;
-use futures_util::TryStreamExt as _;
-use serde_json::{Value, json};
+use drydock_requests::Request;
+use serde_json::json;
 
 use crate::api::errors::ApiError;
-use crate::blobs::BlobError;
 use crate::core::Core;
-
-/// A larger object is refused unread. The state has a lower limit for the text.
-const OBJECT_BYTES_MAX: u64 = 1_024 * 1_024;
 
 fn invalid(text: String) -> ApiError {
     AwsError::new(ExceptionName::Own("InvalidRevisionException"), text).into()
@@ -45,24 +38,11 @@ impl Core {
         if let Some(version) = &location.version {
             members["VersionId"] = json!(version);
         }
-        let get = Request::by_name(&ALL, "s3", "GetObject", &members)?;
-        let version = self.read_strong().await?;
-        let found = answer::read(&version.state, &self.scope, version.state.now(), &get, None);
-        let found = found.map_err(|error| invalid(format!("The revision {name} can't be read: {error}")))?;
-        let object: Value =
-            found.to_json().ok().and_then(|json| serde_json::from_slice(&json).ok()).unwrap_or_default();
-        let etag = object["ETag"].as_str().unwrap_or_default().trim_matches('"');
+        let unreadable = |problem: String| invalid(format!("The revision {name} {problem}"));
+        let (text, etag) = self.read_text(&members, unreadable).await?;
         if location.e_tag.as_ref().is_some_and(|asked| asked.trim_matches('"') != etag) {
             return Err(invalid(format!("The revision {name} has another ETag.")));
         }
-        let blobs: Vec<Blob> = serde_json::from_value(object["Blobs"].clone()).unwrap_or_default();
-        let size = blobs.iter().map(|blob| blob.size).sum();
-        if size > OBJECT_BYTES_MAX {
-            return Err(invalid(format!("The revision {name} is too large for an AppSpec.")));
-        }
-        let unread = |error: BlobError| ApiError::Unavailable(error.to_string());
-        let parts = self.read_blobs(&blobs, 0..size).await.map_err(unread)?;
-        let parts: Vec<_> = parts.try_collect().await.map_err(unread)?;
-        String::from_utf8(parts.concat()).map_err(|_| invalid(format!("The revision {name} isn't in UTF-8.")))
+        Ok(text)
     }
 }

@@ -150,7 +150,7 @@ impl Core {
     /// The command of a write as it is decided by a version of the state, with all that must not be in the log in the clear sealed.
     fn command(&self, state: &State, request: &Request, caller: &Caller, seed: u128) -> Result<Command, ApiError> {
         let request = self.in_words_of_all(request, &caller.scope);
-        match self.sealed(&caller.scope, request, seed)? {
+        match self.sealed(state, &caller.scope, request, seed)? {
             Request::Ssm(request) => parameters::command(&self.vault, state, &caller.scope, request, seed),
             Request::Logs(request) => log_groups::command(request),
             Request::SecretsManager(request) => secrets::command(&self.vault, state, &caller.scope, request, seed),

@@ -29,7 +29,7 @@ pub enum Screen {
 
 impl Screen {
     /// All of them.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Now,
         Self::Service,
         Self::Task,
@@ -40,6 +40,7 @@ impl Screen {
         Self::Resources(Category::Database),
         Self::Resources(Category::Queue),
         Self::Resources(Category::Schedule),
+        Self::Resources(Category::Stack),
     ];
 
     /// Its path: but for the first, one that no AWS service has.
@@ -56,6 +57,7 @@ impl Screen {
             Self::Resources(Category::Database) => "/_drydock/databases",
             Self::Resources(Category::Queue) => "/_drydock/queues",
             Self::Resources(Category::Schedule) => "/_drydock/schedules",
+            Self::Resources(Category::Stack) => "/_drydock/stacks",
         }
     }
 

@@ -10,8 +10,9 @@ use super::{address, scope, services};
 const NAME_CHARS_MAX: usize = 64;
 
 /// Services of which something acts here, and another cloud has more. RDS always stays, because it names Drydock's subnets.
-const IN_PART: [&str; 11] = [
+const IN_PART: [&str; 12] = [
     "application-autoscaling",
+    "cloudformation",
     "dynamodb",
     "elasticache",
     "events",

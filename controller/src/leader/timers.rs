@@ -65,7 +65,7 @@ pub(super) async fn run(core: Arc<Core>, term: u64) {
 
 async fn call(core: &Core, term: u64, due: &Due) -> Result<(), ApiError> {
     let (caller, stamp) = (Caller::root((*due.scope).clone()), core.stamp(term));
-    let command: Result<Command, Refusal> = match decide(core, &due.action, &caller, &stamp).await {
+    let command: Result<Command, Refusal> = match decide(core, due, &caller, &stamp).await {
         Ok(command) => Ok(command),
         Err(ApiError::Aws(error)) => Err(error.into()),
         Err(error) => return Err(error),
@@ -84,10 +84,13 @@ async fn call(core: &Core, term: u64, due: &Due) -> Result<(), ApiError> {
     }
 }
 
-async fn decide(core: &Core, action: &Next, caller: &Caller, stamp: &Stamp) -> Result<Command, ApiError> {
-    let request = match action {
+async fn decide(core: &Core, due: &Due, caller: &Caller, stamp: &Stamp) -> Result<Command, ApiError> {
+    let request = match &due.action {
         Next::Write(call) => return Ok(Command::Call(call.clone())),
-        Next::Call { service, operation, request } => Some(Request::by_name(&ALL, service, operation, request)?),
+        Next::Call { service, operation, request } => {
+            let request = core.resolved(&due.key.kind, &caller.scope, service, request)?;
+            Some(Request::by_name(&ALL, service, operation, &request)?)
+        }
         Next::Idle | Next::At(_) => None,
     };
     let request = request

@@ -143,7 +143,7 @@ impl<'a> Graph<'a> {
         let mapped: BTreeSet<&Node> = all.iter().flat_map(|(.., nodes)| nodes).collect();
         let others = self.components(address).filter(|(node, one)| {
             address.cluster.is_empty()
-                && one.category != Category::Schedule
+                && !matches!(one.category, Category::Schedule | Category::Stack)
                 && one.name.contains(&address.text)
                 && !mapped.contains(node)
         });

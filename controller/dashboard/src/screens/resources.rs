@@ -48,6 +48,7 @@ impl Resources {
             Category::Database => ("Databases and caches", "databases or caches", Some("database list")),
             Category::Queue => ("Queues and topics", "queues or topics", None),
             Category::Schedule => ("Schedules and rules", "schedules or rules", Some("automation list")),
+            Category::Stack => ("Stacks", "stacks", Some("stack list")),
         };
         // The other lists cover all regions.
         let is_regional = address.region.is_empty() && self.category == Category::LoadBalancer;

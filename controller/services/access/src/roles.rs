@@ -31,9 +31,9 @@ const READS: [&str; 11] = [
     "Test",
     "Validate",
 ];
-/// Reads of secrets and of applications' data. A final `*` stands for any ending.
-const CONFIDENTIAL: &str = "dynamodb:BatchGetItem dynamodb:GetItem s3:GetObject secretsmanager:BatchGetSecretValue \
-    secretsmanager:GetSecretValue ssm:GetParameter*";
+/// Reads of secrets and of applications' data. A template's URL can name any object in S3. A final `*` stands for any ending.
+const CONFIDENTIAL: &str = "cloudformation:GetTemplateSummary cloudformation:ValidateTemplate dynamodb:BatchGetItem dynamodb:GetItem \
+    s3:GetObject secretsmanager:BatchGetSecretValue secretsmanager:GetSecretValue ssm:GetParameter*";
 /// A deployer's writes that belong to no cluster.
 const PREPARES: &str = "ecr:CompleteLayerUpload ecr:InitiateLayerUpload ecr:PutImage ecr:UploadLayerPart ecs:DeregisterTaskDefinition \
     ecs:RegisterTaskDefinition";

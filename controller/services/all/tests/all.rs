@@ -7,6 +7,7 @@ mod dice;
 mod messages;
 mod registries;
 mod replay;
+mod stacks;
 mod stricter;
 mod survey;
 mod tables;

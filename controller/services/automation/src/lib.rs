@@ -12,6 +12,7 @@ mod history;
 pub mod metrics;
 mod overview;
 mod resource;
+mod resource_types;
 mod scaling;
 mod scheduler;
 mod timetable;
@@ -53,6 +54,7 @@ pub static SERVICE: Service = Service {
     timers: &[Timer::of::<AlarmWatch>(), Timer::of::<Scaler>(), Timer::of::<Timetable>(), Timer::of::<Invocation>()],
     integration: Some(&Automation),
     described: activation::DESCRIBED,
+    resource_types: &[resource_types::TYPES],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
 };
 

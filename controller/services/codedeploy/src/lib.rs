@@ -16,6 +16,7 @@ pub mod hooks;
 mod moves;
 mod names;
 mod refusals;
+mod resource_types;
 mod starting;
 mod steps;
 mod tags;
@@ -67,5 +68,6 @@ pub static SERVICE: Service = Service {
     ],
     timers: &[Timer::of::<state::CodeDeployment>()],
     tagged: all_tagged,
+    resource_types: &[resource_types::TYPES],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };

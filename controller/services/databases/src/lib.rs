@@ -9,6 +9,7 @@ mod parameters;
 pub mod provision;
 mod rds;
 mod resource;
+mod resource_types;
 
 /// The descriptors and wires of this crate.
 pub mod proto {
@@ -24,6 +25,7 @@ pub static SERVICE: Service = Service {
     tables: &[&rds::TABLE, &elasticache::TABLE],
     integration: Some(&overview::Databases),
     described: overview::DESCRIBED,
+    resource_types: &[resource_types::TYPES],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };
 

@@ -1,6 +1,7 @@
 //! How tasks find each other: Cloud Map, Route 53, and the [`directory`] that resolvers get from both.
 
 pub mod directory;
+mod resource_types;
 mod route53;
 mod servicediscovery;
 
@@ -18,6 +19,7 @@ pub static SERVICE: Service = Service {
     tables: &[&servicediscovery::TABLE, &route53::TABLE],
     timers: &[servicediscovery::SETTLING],
     integration: Some(&Discovery),
+    resource_types: &[resource_types::TYPES],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };
 

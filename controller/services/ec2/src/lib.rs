@@ -24,6 +24,7 @@ mod permissions;
 mod prefix_lists;
 mod ranges;
 mod recorded;
+mod resource_types;
 mod route_associations;
 mod route_tables;
 mod routes;
@@ -104,6 +105,7 @@ pub static SERVICE: Service = Service {
     timers: &[autoscaling::machines::TIMER],
     integration: Some(&integration::Ec2),
     tagged: all_tagged,
+    resource_types: &[resource_types::network::TYPES, resource_types::security::TYPES, resource_types::compute::TYPES],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };
 

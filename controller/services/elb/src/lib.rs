@@ -21,6 +21,7 @@ mod overview;
 mod pages;
 mod quotas;
 mod refusals;
+mod resource_types;
 pub mod routing;
 mod rules;
 mod tags;
@@ -96,6 +97,7 @@ pub static SERVICE: Service = Service {
     ],
     integration: Some(&Balancing),
     tagged: |query| [tags::all_tagged(query), acm::all_tagged(query)].concat(),
+    resource_types: &[resource_types::TYPES],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };
 

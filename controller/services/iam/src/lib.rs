@@ -8,6 +8,7 @@ mod names;
 mod parameters;
 mod policies;
 mod recorded;
+mod resource_types;
 mod role_policies;
 mod roles;
 mod service_linked_role;
@@ -47,6 +48,7 @@ pub static SERVICE: Service = Service {
         DocumentKind::of::<iam::Role>(),
     ],
     integration: Some(&Iam),
+    resource_types: &[resource_types::TYPES],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };
 

@@ -8,6 +8,7 @@ pub mod outbox;
 pub mod pages;
 pub mod pattern;
 mod registry;
+pub mod resources;
 mod rpc;
 mod service;
 pub mod table;

@@ -2,6 +2,7 @@
 
 use drydock_state::Answer;
 
+use crate::resources::ResourceType;
 use crate::table::{Described, Table};
 use crate::{Apply, AwsError, DocumentKind, ExceptionName, Integration, Protocol, Query, Rpc, Tagged, Timer};
 
@@ -34,6 +35,8 @@ pub struct Service {
     pub tagged: fn(&Query<'_>) -> Vec<Tagged>,
     /// The recorded resources that applications rely on.
     pub described: &'static [Described],
+    /// Its types in CloudFormation.
+    pub resource_types: &'static [&'static [ResourceType]],
     /// The crate's `proto::DESCRIPTORS`.
     pub descriptors: &'static [u8],
     /// The crate's `proto::WIRES`.
@@ -60,6 +63,7 @@ impl Service {
             integration: None,
             tagged: |_| Vec::new(),
             described: &[],
+            resource_types: &[],
             descriptors,
             wires,
         }

@@ -4,6 +4,7 @@
 mod batch;
 pub mod parts;
 mod payload;
+mod resource_types;
 mod sns;
 mod sqs;
 mod storage;
@@ -42,6 +43,7 @@ pub static SERVICE: Service = Service {
     timers: &[Timer::of::<MessageSweeper>(), Timer::of::<MessageMoveTask>(), Timer::of::<RequestPart>()],
     integration: Some(&sqs::metrics::Queues),
     described: &[sns::subscriptions::UNDELIVERED],
+    resource_types: &[resource_types::TYPES],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
 };
 

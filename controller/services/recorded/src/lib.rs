@@ -8,6 +8,7 @@ mod efs;
 mod kms;
 mod logs;
 mod redshift;
+mod resource_types;
 mod wafv2;
 
 /// The types that are generated from this crate's .proto files.
@@ -31,6 +32,7 @@ pub static SERVICE: Service = Service {
     ],
     integration: Some(&Recorded),
     described: descriptions::DESCRIBED,
+    resource_types: &[resource_types::TYPES],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };
 

@@ -4,6 +4,7 @@
 pub mod blobs;
 mod dynamodb;
 mod ecr;
+mod resource_types;
 mod s3;
 
 /// The types that are generated from this crate's .proto files.
@@ -17,5 +18,6 @@ use drydock_kit::{SCHEMA_CALLS, Service};
 pub static SERVICE: Service = Service {
     tables: &[&ecr::TABLE, &dynamodb::TABLE, &s3::TABLE],
     timers: &[ecr::images::EXPIRY],
+    resource_types: &[resource_types::TYPES],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };

@@ -14,6 +14,8 @@ pub enum Category {
     Queue,
     /// Schedules, rules and scheduled actions.
     Schedule,
+    /// CloudFormation's stacks.
+    Stack,
 }
 
 /// How a component or a service is doing, from the most to the least urgent.

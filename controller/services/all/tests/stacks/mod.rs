@@ -1,0 +1,174 @@
+//! CloudFormation, with a leader, a reconciler and an agent that the tests play.
+
+mod operations;
+mod templates;
+
+use std::collections::BTreeSet;
+
+use drydock_cloudformation::{FROM_FILE, Keys, Leader, prepare};
+use drydock_kit::{AwsError, Query, refused};
+use drydock_leader::timers::{Timers, Turn};
+use drydock_model::resources::Available;
+use drydock_model::status::{DesiredStatus, StopCode, TaskStatus};
+use drydock_state::{Command, Key, Outcome};
+use drydock_world::{World, scope};
+use serde_json::{Value, json};
+
+/// Keys that only reverse a value.
+struct Mirror;
+
+impl Keys for Mirror {
+    fn seal(&self, value: &str) -> Result<Vec<u8>, AwsError> {
+        Ok(value.bytes().rev().collect())
+    }
+
+    fn open(&self, sealed: &[u8]) -> Result<String, AwsError> {
+        Ok(String::from_utf8(sealed.iter().rev().copied().collect()).unwrap())
+    }
+
+    fn parameter(&self, name: &str) -> Result<(String, bool), AwsError> {
+        name.strip_prefix("/known/")
+            .map(|value| (value.to_owned(), false))
+            .ok_or_else(|| refused("ParameterNotFound", name))
+    }
+
+    fn secret(&self, id: &str, _: &str, _: &str) -> Result<String, AwsError> {
+        Err(refused("ResourceNotFoundException", id))
+    }
+
+    fn random(&self) -> Result<u64, AwsError> {
+        Ok(4)
+    }
+}
+
+struct Cloud {
+    world: World,
+    /// After each entry of a timer, a new leader starts from a snapshot, and the old leader's entry arrives a second time.
+    kills_leaders: bool,
+}
+
+fn list(value: &Value) -> &[Value] {
+    drydock_kit::resources::items(value)
+}
+
+impl Cloud {
+    fn new() -> Self {
+        let mut world = crate::world();
+        world.cluster("default");
+        for zone in ["eu-west-1a", "eu-west-1b"] {
+            world.join(zone, Available { cpu: 4_096, memory_mib: 8_192, ..Available::default() }, zone);
+        }
+        Self { world, kills_leaders: false }
+    }
+
+    fn ask(&mut self, operation: &str, mut request: Value) -> Result<Value, String> {
+        let scope = scope();
+        let query = Query::at(&self.world.state, &scope, self.world.now);
+        let leader = Leader { query, keys: &Mirror, home_region: &scope.region, seed: self.world.log.len() as u128 };
+        prepare(&leader, operation, &mut request).map_err(|error| error.to_string())?;
+        drydock_world::ask(&mut self.world, &format!("cloudformation:{operation}"), &request)
+    }
+
+    #[track_caller]
+    fn done(&mut self, operation: &str, request: Value) -> Value {
+        self.ask(operation, request).unwrap()
+    }
+
+    fn request(name: &str, body: &str, parameters: &[(&str, &str)]) -> Value {
+        let parameters: Value =
+            parameters.iter().map(|(key, value)| json!({ "ParameterKey": key, "ParameterValue": value })).collect();
+        json!({ "StackName": name, "TemplateBody": body, FROM_FILE: true, "Parameters": parameters, "Capabilities": ["CAPABILITY_NAMED_IAM", "CAPABILITY_AUTO_EXPAND"] })
+    }
+
+    /// Runs CreateStack, UpdateStack or DeleteStack to its end, and returns the stack.
+    #[track_caller]
+    fn run(&mut self, operation: &str, request: Value) -> Value {
+        let known = self.ask("DescribeStacks", json!({ "StackName": request["StackName"] })).unwrap_or_default();
+        let response = self.done(operation, request);
+        self.settle(response.get("StackId").unwrap_or(&known["Stacks"][0]["StackId"]))
+    }
+
+    fn stack(&mut self, id: &Value) -> Value {
+        self.done("DescribeStacks", json!({ "StackName": id }))["Stacks"][0].take()
+    }
+
+    fn settle(&mut self, id: &Value) -> Value {
+        for _ in 0..2_000 {
+            self.tick();
+            let stack = self.stack(id);
+            if !stack["StackStatus"].as_str().unwrap().ends_with("_IN_PROGRESS") {
+                return stack;
+            }
+        }
+        panic!("{:#?}", self.events(id))
+    }
+
+    /// Lets ten seconds pass. A task whose image is `broken` fails to start.
+    fn tick(&mut self) {
+        let (world, mut timers) = (&mut self.world, Timers::default());
+        loop {
+            let due = match timers.next(&world.state, world.now, None) {
+                Turn::Call(due) => due,
+                Turn::Again => continue,
+                Turn::Until(_) => break,
+            };
+            let command = world.command_for(&due);
+            world.apply(command.clone());
+            if self.kills_leaders {
+                (world.state, timers) = (world.reimported(), Timers::default());
+                assert_eq!(world.apply(command), Outcome::Stale);
+            }
+        }
+        let dirty: BTreeSet<Key> = world.state.all_services().map(|service| Key::Service(service.key)).collect();
+        for command in drydock_reconcile::step(&world.state, &dirty, world.now, 1, 100).commands() {
+            world.apply(command);
+        }
+        for task in world.state.all_tasks().filter(|task| !task.is_stopped()).cloned().collect::<Vec<_>>() {
+            let is_broken = Query::new(&world.state, &scope()).render_task(&task).containers[0].image() == "broken";
+            let stops = is_broken || task.desired_status == DesiredStatus::Stopped;
+            let mut report = world.report(task.key, if stops { TaskStatus::Stopped } else { TaskStatus::Running });
+            if is_broken {
+                (report.stop_code, report.stopped_reason) =
+                    (Some(StopCode::TaskFailedToStart), "CannotPullContainerError: no such image".to_owned());
+            }
+            if report.last_status != task.last_status {
+                world.apply(Command::ReportStatuses(vec![report]));
+            }
+        }
+        world.now += 10_000;
+    }
+
+    /// `RESOURCE STATUS REASON` of each event, the oldest first.
+    fn events(&mut self, stack: &Value) -> Vec<String> {
+        let (mut request, mut all) = (json!({ "StackName": stack }), Vec::new());
+        loop {
+            let mut page = self.done("DescribeStackEvents", request.clone());
+            let words = |event: &Value| {
+                ["LogicalResourceId", "ResourceStatus", "ResourceStatusReason"]
+                    .map(|name| event[name].as_str().unwrap_or_default().to_owned())
+            };
+            all.extend(list(&page["StackEvents"]).iter().map(|event| words(event).join(" ").trim_end().to_owned()));
+            request["NextToken"] = page["NextToken"].take();
+            if request["NextToken"].is_null() {
+                return all.into_iter().rev().collect();
+            }
+        }
+    }
+
+    fn physical_id(&mut self, stack: &str, name: &str) -> Value {
+        self.done("DescribeStackResource", json!({ "StackName": stack, "LogicalResourceId": name }))["StackResourceDetail"]["PhysicalResourceId"].take()
+    }
+
+    fn queues(&mut self) -> Vec<String> {
+        let found = drydock_world::done(&mut self.world, "sqs:ListQueues", json!({}));
+        list(&found["QueueUrls"])
+            .iter()
+            .map(|url| url.as_str().unwrap().rsplit('/').next().unwrap().to_owned())
+            .collect()
+    }
+}
+
+fn output<'a>(stack: &'a Value, key: &str) -> &'a str {
+    let found = list(&stack["Outputs"]).iter().find(|one| one["OutputKey"] == key);
+    found.and_then(|one| one["OutputValue"].as_str()).unwrap_or_else(|| panic!("no output {key} in {stack}"))
+}

@@ -1,0 +1,203 @@
+//! Values that must not enter the log: NoEcho parameters, dynamic references and generated secrets. Plans and calls hold a reference in
+//! their place, which the leader resolves just before it makes a call.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
+use drydock_kit::AwsError;
+use drydock_kit::resources::text;
+use drydock_kit::table::Members;
+use serde_json::Value;
+
+use crate::invalid;
+
+/// The start of every reference.
+pub(crate) const REFERENCE: &str = "{{resolve:";
+/// The start of Drydock's own references, which continue with `KIND:BASE64}}`.
+const OWN: &str = "{{resolve:drydock:";
+const SEALED: &str = "{{resolve:drydock:sealed:";
+const PARAMETER: &str = "{{resolve:ssm:";
+/// A text that grows past this size while its references are resolved is refused.
+const TEXT_BYTES_MAX: usize = 1_024 * 1_024;
+const PASSWORD_CHARS_MAX: u64 = 4_096;
+
+/// The leader's keys and randomness, in one region. Every method fails with AWS's exception.
+#[allow(clippy::missing_errors_doc, reason = "see above")]
+pub trait Keys {
+    /// Encrypts a value. Equal values give equal bytes.
+    fn seal(&self, value: &str) -> Result<Vec<u8>, AwsError>;
+    /// Decrypts a value.
+    fn open(&self, sealed: &[u8]) -> Result<String, AwsError>;
+    /// The value of `NAME` or `NAME:VERSION` in the Parameter Store, and whether the parameter is a SecureString.
+    fn parameter(&self, name: &str) -> Result<(String, bool), AwsError>;
+    /// The value of a secret. The stage and the version may be empty.
+    fn secret(&self, id: &str, stage: &str, version: &str) -> Result<String, AwsError>;
+    /// A random number that nothing in the log reveals.
+    fn random(&self) -> Result<u64, AwsError>;
+}
+
+/// A reference that the leader resolves: `base64`, `escape`, `generate` or `merge`.
+pub(crate) fn defer(kind: &str, argument: impl AsRef<[u8]>) -> String {
+    format!("{OWN}{kind}:{}}}}}", URL_SAFE_NO_PAD.encode(argument))
+}
+
+pub(crate) fn seal(keys: &dyn Keys, value: &str) -> Result<String, AwsError> {
+    if value.is_empty() { Ok(String::new()) } else { Ok(defer("sealed", keys.seal(value)?)) }
+}
+
+pub(crate) fn is_sealed(text: &str) -> bool {
+    text.contains(SEALED)
+}
+
+/// Replaces each reference that starts with `start`. The function gets the text between that start and the closing braces.
+fn replace(
+    mut rest: &str,
+    start: &str,
+    mut with: impl FnMut(&str) -> Result<String, AwsError>,
+) -> Result<String, AwsError> {
+    let mut result = String::new();
+    while let Some((before, (inner, after))) =
+        rest.split_once(start).and_then(|(before, more)| Some((before, more.split_once("}}")?)))
+    {
+        result.extend([before, &with(inner)?]);
+        if result.len() > TEXT_BYTES_MAX {
+            return Err(invalid("A value is larger than 1 MiB after its dynamic references are resolved."));
+        }
+        rest = after;
+    }
+    Ok(result + rest)
+}
+
+/// A text for users, with `****` in place of Drydock's own references.
+pub(crate) fn mask(text: &str) -> String {
+    replace(text, OWN, |_| Ok("****".to_owned())).unwrap_or_default()
+}
+
+/// A JSON text whose NoEcho values will be escaped when they are resolved.
+pub(crate) fn escaped(json: &str) -> Result<String, AwsError> {
+    replace(json, SEALED, |sealed| Ok(defer("escape", format!("{SEALED}{sealed}}}}}"))))
+}
+
+fn decode(argument: &str) -> Result<Vec<u8>, AwsError> {
+    URL_SAFE_NO_PAD.decode(argument).map_err(|_| invalid("A dynamic reference is malformed."))
+}
+
+/// A text with the values of its NoEcho parameters.
+pub(crate) fn unseal(keys: &dyn Keys, text: &str) -> Result<String, AwsError> {
+    replace(text, SEALED, |sealed| keys.open(&decode(sealed)?))
+}
+
+/// The value of a parameter that isn't secure.
+pub(crate) fn plain_parameter(keys: &dyn Keys, name: &str) -> Result<String, AwsError> {
+    match keys.parameter(name) {
+        Ok((value, false)) => Ok(value),
+        Ok(_) => Err(invalid(format!(
+            "Parameters [{name}] referenced by template have types not supported by CloudFormation."
+        ))),
+        // The CDK's templates ask for the version of a bootstrap, which Drydock doesn't need.
+        Err(_) if name.starts_with("/cdk-bootstrap/") && name.ends_with("/version") => Ok("32".to_owned()),
+        Err(_) => Err(invalid(format!("Unable to fetch parameters [{name}] from parameter store for this account."))),
+    }
+}
+
+fn each_text(value: &mut Value, change: &mut dyn FnMut(&str) -> Result<String, AwsError>) -> Result<(), AwsError> {
+    match value {
+        Value::String(text) if text.contains(REFERENCE) => change(text).map(|new| *text = new),
+        Value::Array(all) => all.iter_mut().try_for_each(|item| each_text(item, change)),
+        Value::Object(fields) => fields.values_mut().try_for_each(|field| each_text(field, change)),
+        _ => Ok(()),
+    }
+}
+
+/// Resolves the references to plain parameters, so that a new value counts as a change of the stack.
+pub(crate) fn resolve_parameters(keys: &dyn Keys, value: &mut Value) -> Result<(), AwsError> {
+    each_text(value, &mut |text| {
+        if is_sealed(text) { Ok(text.to_owned()) } else { replace(text, PARAMETER, |name| plain_parameter(keys, name)) }
+    })
+}
+
+/// Resolves all references in the request of a stack's call.
+///
+/// # Errors
+/// A reference is malformed, or names something that doesn't exist.
+pub fn resolve(keys: &dyn Keys, request: &mut Value) -> Result<(), AwsError> {
+    each_text(request, &mut |text| resolve_text(keys, text, true))
+}
+
+fn resolve_text(keys: &dyn Keys, text: &str, is_outermost: bool) -> Result<String, AwsError> {
+    replace(&unseal(keys, text)?, REFERENCE, |reference| match reference.split_once(':').unwrap_or_default() {
+        ("ssm", name) => plain_parameter(keys, name),
+        ("ssm-secure", name) => Ok(keys.parameter(name)?.0),
+        ("secretsmanager", rest) => secret(keys, rest),
+        ("drydock", own) if is_outermost => {
+            let (kind, argument) = own.split_once(':').unwrap_or_default();
+            let argument = String::from_utf8_lossy(&decode(argument)?).into_owned();
+            if kind == "base64" {
+                return Ok(STANDARD.encode(resolve_text(keys, &argument, false)?));
+            }
+            if kind == "escape" {
+                let quoted = Value::from(resolve_text(keys, &argument, false)?).to_string();
+                return Ok(quoted[1..quoted.len() - 1].to_owned());
+            }
+            let mut argument: Value = serde_json::from_str(&argument).unwrap_or_default();
+            each_text(&mut argument, &mut |text| resolve_text(keys, text, false))?;
+            if kind == "merge" { merge(keys, &argument) } else { generate(keys, &argument) }
+        }
+        _ => Err(invalid("A dynamic reference must be for ssm, ssm-secure or secretsmanager.")),
+    })
+}
+
+/// `ID:SecretString:KEY:STAGE:VERSION`, of which only the id is required.
+fn secret(keys: &dyn Keys, reference: &str) -> Result<String, AwsError> {
+    let parts: Vec<&str> = reference.split(':').collect();
+    let (id, rest) = parts.split_at(if parts[0] == "arn" { parts.len().min(7) } else { 1 });
+    let [_, key, stage, version] = [0, 1, 2, 3].map(|at| rest.get(at).copied().unwrap_or_default());
+    let value = keys.secret(&id.join(":"), stage, version)?;
+    if key.is_empty() {
+        return Ok(value);
+    }
+    let found = serde_json::from_str::<Members>(&value).ok().and_then(|fields| fields.get(key).map(text));
+    found.ok_or_else(|| invalid(format!("Could not find a value associated with JSONKey {key} in SecretString")))
+}
+
+fn fields_of(json: &str) -> Result<Members, AwsError> {
+    serde_json::from_str(json).map_err(|_| invalid("The secret's value or its template isn't a JSON object."))
+}
+
+/// A secret's value with more fields.
+fn merge(keys: &dyn Keys, argument: &Value) -> Result<String, AwsError> {
+    let mut fields = fields_of(&keys.secret(&text(&argument["id"]), "", "")?)?;
+    fields.extend(argument["fields"].as_object().cloned().unwrap_or_default());
+    Ok(Value::from(fields).to_string())
+}
+
+/// The value for a `GenerateSecretString`.
+fn generate(keys: &dyn Keys, wanted: &Value) -> Result<String, AwsError> {
+    type Class = fn(&char) -> bool;
+    let classes: [(&str, Class); 4] = [
+        ("ExcludeLowercase", char::is_ascii_lowercase),
+        ("ExcludeUppercase", char::is_ascii_uppercase),
+        ("ExcludeNumbers", char::is_ascii_digit),
+        ("ExcludePunctuation", char::is_ascii_punctuation),
+    ];
+    let excluded = text(&wanted["ExcludeCharacters"]);
+    let letters =
+        |is_in: Class| ('!'..='~').filter(|letter| is_in(letter) && !excluded.contains(*letter)).collect::<Vec<_>>();
+    let classes = classes.into_iter().filter(|(flag, _)| wanted[flag] != true).map(|(_, is_in)| letters(is_in));
+    let mut required: Vec<Vec<char>> = classes.filter(|class| !class.is_empty()).collect();
+    let all: Vec<char> = required.concat().into_iter().chain((wanted["IncludeSpace"] == true).then_some(' ')).collect();
+    required.retain(|_| wanted["RequireEachIncludedType"] != false);
+    let length = wanted["PasswordLength"].as_u64().unwrap_or(32);
+    if all.is_empty() || !(required.len().max(1) as u64..=PASSWORD_CHARS_MAX).contains(&length) {
+        return Err(invalid("No password can have this length and these characters."));
+    }
+    let below = |bound: usize| keys.random().map(|number| usize::try_from(number % bound as u64).unwrap_or_default());
+    let mut password = Vec::new();
+    for class in required.iter().chain(std::iter::repeat(&all)).take(usize::try_from(length).unwrap_or_default()) {
+        password.insert(below(password.len() + 1)?, class[below(class.len())?]);
+    }
+    let password: String = password.into_iter().collect();
+    let Some(key) = wanted["GenerateStringKey"].as_str() else { return Ok(password) };
+    let mut fields = fields_of(wanted["SecretStringTemplate"].as_str().unwrap_or_default())?;
+    fields.insert(key.to_owned(), password.into());
+    Ok(Value::from(fields).to_string())
+}

@@ -1,0 +1,123 @@
+//! The calls of steps. A call is a document until the entry that makes the call replaces it with its result.
+
+use std::collections::BTreeMap;
+
+use drydock_kit::resources::decode_response;
+use drydock_kit::{Apply, Millis, Next, Outcome, Query, Refusal, Registry, Scope, Timed};
+use drydock_protocols::Model;
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+
+use crate::proto::state::{Stack, StackCall, StackCallResult, StackPlan, StackResource};
+use crate::template::entries;
+use crate::{PACKAGE, json};
+
+fn digest(operation: &str, request: &Value) -> String {
+    let mut request = request.clone();
+    request.sort_all_objects();
+    Sha256::digest(format!("{operation} {request}"))[..12]
+        .iter()
+        .map(|byte| format!("{byte:02x}"))
+        .collect::<Vec<_>>()
+        .concat()
+}
+
+/// The results of a step's calls, by the digests of the calls.
+pub(super) fn results(query: &Query<'_>, stack: &Stack, resource: &StackResource) -> BTreeMap<String, StackCallResult> {
+    let prefix = stack.path(resource.key() + "/");
+    query
+        .state
+        .documents_from(query.scope, &prefix, "")
+        .map(|(name, result)| (name[prefix.len()..].to_owned(), result))
+        .collect()
+}
+
+pub(super) fn look_up(
+    query: &Query<'_>,
+    results: &BTreeMap<String, StackCallResult>,
+    operation: &str,
+    request: &Value,
+) -> Option<(Millis, Result<Value, Refusal>)> {
+    let StackCallResult { at, response, id, exception, message } = results.get(&digest(operation, request))?.clone();
+    let result = match (exception.is_empty(), id.is_empty()) {
+        (false, _) => Err(Refusal { exception, message }),
+        (true, false) => Ok(id.into()),
+        (true, true) => Ok(decode_response(query.state, operation, &response)),
+    };
+    Some((at, result))
+}
+
+/// A new call, and the fields of its request that the operation doesn't have.
+pub(super) fn new(
+    query: &Query<'_>,
+    stack: &Stack,
+    plan: &StackPlan,
+    resource: &StackResource,
+    operation: &str,
+    request: &Value,
+) -> Result<(StackCall, Vec<String>), String> {
+    let (registry, (package, name)) = (Registry::of(query.state), operation.split_once(':').unwrap_or_default());
+    // A table relies on the AWS port to hold its requests to AWS's model.
+    let has_table = package != PACKAGE && registry.table(package).is_some_and(|table| table.operation(name).is_some());
+    let wire =
+        registry.wires().find(|(known, _)| has_table && *known == package).and_then(|(_, wire)| Model::read(wire).ok());
+    let held = wire.map(|model| model.held(name, request.to_string().as_bytes())).transpose();
+    let held = held
+        .map_err(|misfit| format!("The request for {operation} is invalid at {}: {misfit}", misfit.path))?
+        .unwrap_or_else(|| request.clone());
+    let dropped = entries(request)
+        .filter(|(field, value)| !value.is_null() && held.get(field).is_none())
+        .map(|(field, _)| field.clone());
+    let call = StackCall {
+        name: stack.path(format_args!("{}/{}", resource.key(), digest(operation, request))),
+        region: if package == "s3" { &plan.home_region } else { &query.scope.region }.clone(),
+        stack_id: stack.id.clone(),
+        operation: operation.to_owned(),
+        request: held.to_string(),
+    };
+    Ok((call, dropped.collect()))
+}
+
+/// The reason in the event of a failed resource.
+pub(super) fn reason(Refusal { exception, message }: &Refusal) -> String {
+    let code = match exception.as_str() {
+        "" => return message.clone(),
+        name if name.contains("Already") => "AlreadyExists",
+        name if name.contains("NotFound") => "NotFound",
+        code @ ("GeneralServiceException" | "NotStabilized") => code,
+        _ => "InvalidRequest",
+    };
+    let source =
+        if code == exception { String::new() } else { format!(" (Status Code: 400; Error Code: {exception})") };
+    format!("Resource handler returned message: \"{message}{source}\" (HandlerErrorCode: {code})")
+}
+
+impl Timed for StackCall {
+    fn next(&self, _: &str, _: &Query<'_>) -> Next {
+        let (service, operation) = self.operation.split_once(':').unwrap_or_default();
+        Next::call(service, operation, json(&self.request))
+    }
+
+    fn complete(self, name: &str, apply: &mut Apply<'_>, outcome: Result<&Outcome, &Refusal>) {
+        let mut result = StackCallResult { at: apply.now, ..StackCallResult::default() };
+        match outcome {
+            Ok(Outcome::Answered(response)) => result.response.clone_from(response),
+            Ok(Outcome::Definition(row)) => result.id = row.key.to_string(),
+            Ok(Outcome::Secret(row, _)) => row.document.arn().clone_into(&mut result.id),
+            Ok(Outcome::TaskSet(row)) => {
+                result.id = Query::new(apply.state, apply.scope).render_task_set(row).id.unwrap_or_default()
+            }
+            Ok(_) => {}
+            Err(refusal) => (result.exception, result.message) = (refusal.exception.clone(), refusal.message.clone()),
+        }
+        apply.remove_document::<Self>(apply.scope, name);
+        let scope = Scope {
+            region: self.stack_id.split(':').nth(3).unwrap_or_default().to_owned(),
+            account: apply.scope.account.clone(),
+        };
+        if let Some(stack) = Stack::find(apply.state, &scope, &self.stack_id) {
+            apply.put_document(&scope, name, &result);
+            apply.put_document(&scope, stack.key(), &Stack { calls: stack.calls.saturating_sub(1), ..stack.clone() });
+        }
+    }
+}

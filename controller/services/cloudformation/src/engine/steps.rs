@@ -1,0 +1,374 @@
+//! One resource's step: what it has to do, and how its handler's result becomes a status and an event.
+
+use std::cell::RefCell;
+
+use drydock_kit::Registry;
+use drydock_kit::resources::{Purpose, Report, ResourceType, Run, Stop, items};
+use prost::Message as _;
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+
+use super::values::Values;
+use super::{Round, calls};
+use crate::proto::state::resource_step::Action;
+use crate::proto::state::{PlannedResource, ResourceStep, StackEvent, StackResource};
+use crate::schema::Schema;
+use crate::store::{CLEANING_REVERTED, REVERTING, ROLLING_BACK, inflate_text};
+use crate::template::{Problem, entries};
+use crate::{changes, deferred, json, types};
+
+/// A resource whose properties are larger fails.
+const PROPERTIES_BYTES_MAX: usize = 96 * 1_024;
+/// An event leaves out larger properties, and cuts a longer reason.
+const EVENT_TEXT_BYTES_MAX: usize = 4_096;
+const SUFFIX_CHARS: usize = 12;
+
+/// `STACK-LOGICAL_ID-SUFFIX`. Only the first two parts are ever shortened.
+fn generated_name(kind: &ResourceType, stack_id: &str, resource: &StackResource, operation_id: &str) -> String {
+    let digest = Sha256::digest(format!("{stack_id} {} {operation_id}", resource.key()));
+    let letters = digest
+        .iter()
+        .take(SUFFIX_CHARS)
+        .map(|byte| char::from(b"ABCDEFGHJKLMNPQRSTUVWXYZ23456789"[usize::from(byte % 32)]));
+    let (stack, room) = (stack_id.split('/').nth(1).unwrap_or_default(), kind.name_chars_max - SUFFIX_CHARS - 2);
+    let stack = format!("{stack:.*}", room.saturating_sub(resource.logical_id.len()).max(room / 2));
+    let stack = stack.trim_end_matches('-');
+    let name = format!("{stack}-{:.*}-{}", room - stack.len(), resource.logical_id, letters.collect::<String>());
+    if kind.is_lower_case { name.to_ascii_lowercase() } else { name }
+}
+
+impl Round<'_> {
+    pub(super) fn values(&self) -> Values<'_> {
+        Values {
+            query: self.query,
+            stack_id: &self.stack.id,
+            home_region: &self.plan.home_region,
+            find: Box::new(|name, _| self.current(name)),
+        }
+    }
+
+    pub(super) fn located(&self, problem: &Problem) -> String {
+        problem.with_line(&inflate_text(&self.plan.body))
+    }
+
+    pub(super) fn kind(&self, name: &str) -> Option<&'static ResourceType> {
+        types::find(Registry::of(self.query.state), name)
+    }
+
+    fn save(&mut self, resource: StackResource) {
+        self.bytes += resource.encoded_len();
+        self.changed.insert(resource.key());
+        self.resources.insert(resource.key(), resource);
+    }
+
+    pub(super) fn forget(&mut self, key: &str) {
+        self.resources.remove(key);
+        self.changed.insert(key.to_owned());
+    }
+
+    fn announce(&mut self, resource: &mut StackResource, status: &str, reason: &str) {
+        let reason = deferred::mask(&reason[..reason.floor_char_boundary(EVENT_TEXT_BYTES_MAX)]);
+        (resource.status, resource.reason, resource.updated_at) = (status.to_owned(), reason.clone(), self.query.now);
+        let properties = resource.step.as_ref().map_or(&resource.properties, |step| &step.properties);
+        let properties =
+            if properties.len() > EVENT_TEXT_BYTES_MAX { String::new() } else { deferred::mask(properties) };
+        let StackResource { logical_id, physical_id, r#type, status, .. } = resource.clone();
+        let event = StackEvent { logical_id, physical_id, r#type, status, reason, properties, ..StackEvent::default() };
+        self.bytes += event.encoded_len();
+        self.result.events.push(event);
+    }
+
+    /// Undoes a replacement of the failed update. The old resource was never touched.
+    fn restore(&mut self, logical_id: &str) {
+        let old = self.all_of(logical_id).find(|one| one.is_retired && one.born <= self.stack.plan).cloned();
+        if let Some((mut old, new)) =
+            old.zip(self.current(logical_id).filter(|new| new.born > self.stack.plan).cloned())
+        {
+            self.save(StackResource { is_retired: true, ..new });
+            old.is_retired = false;
+            self.announce(&mut old, "UPDATE_COMPLETE", "");
+            self.save(old);
+        }
+    }
+
+    /// Begins to create, update or replace a resource. Returns false if the resource has already failed.
+    pub(super) fn begin_put(&mut self, planned: &PlannedResource) -> bool {
+        let is_rollback = self.stack.status == REVERTING;
+        if is_rollback {
+            self.restore(&planned.logical_id);
+        }
+        let (known, serial) = (
+            self.current(&planned.logical_id).cloned(),
+            self.all_of(&planned.logical_id).map(|one| one.serial + 1).max(),
+        );
+        let PlannedResource { logical_id, r#type, attributes, needs, .. } = planned.clone();
+        let (pass, born) = (self.stack.pass, if is_rollback { self.stack.plan } else { self.stack.target });
+        let new = StackResource {
+            logical_id,
+            r#type,
+            attributes,
+            needs,
+            pass,
+            born,
+            serial: serial.unwrap_or(0),
+            ..StackResource::default()
+        };
+        let old = match known {
+            Some(never_created) if never_created.physical_id.is_empty() => {
+                self.forget(&never_created.key());
+                // A replacement that failed without a rollback has left the old resource.
+                let replaced = self
+                    .all_of(&planned.logical_id)
+                    .filter(|one| !one.physical_id.is_empty())
+                    .max_by_key(|one| one.serial);
+                replaced.map(|one| StackResource { is_retired: false, ..one.clone() })
+            }
+            known => known,
+        };
+        let is_skipped =
+            is_rollback && items(&self.options["ResourcesToSkip"]).contains(&planned.logical_id.as_str().into());
+        let begun = match old.clone() {
+            Some(old) if is_skipped => Ok(self.settle(StackResource { is_damaged: false, ..old }, new.clone())),
+            old => self.plan_step(planned, old, new.clone()),
+        };
+        let key = begun.unwrap_or_else(|reason| {
+            let status = if old.is_some() { "UPDATE_FAILED" } else { "CREATE_FAILED" };
+            let mut failed = StackResource { pass, ..old.unwrap_or(new) };
+            self.announce(&mut failed, status, &reason);
+            let key = failed.key();
+            self.save(failed);
+            key
+        });
+        self.advance(&key, false);
+        self.resources.get(&key).is_some_and(|one| !one.status.ends_with("_FAILED"))
+    }
+
+    /// Keeps a resource as it is, with the policies and the dependencies of the plan.
+    fn settle(&mut self, old: StackResource, new: StackResource) -> String {
+        let mut kept = StackResource { attributes: new.attributes, needs: new.needs, pass: new.pass, ..old };
+        if kept.status.ends_with("_FAILED") {
+            self.announce(&mut kept, "UPDATE_COMPLETE", "");
+        }
+        let key = kept.key();
+        self.save(kept);
+        key
+    }
+
+    /// Stores the step that brings a resource to its plan, and returns the resource's key.
+    fn plan_step(
+        &mut self,
+        planned: &PlannedResource,
+        old: Option<StackResource>,
+        mut new: StackResource,
+    ) -> Result<String, String> {
+        let kind = self.kind(&planned.r#type).ok_or("This release doesn't have the resource's type.")?;
+        let wanted = self
+            .values()
+            .properties(planned, items(&self.summary["Tags"]))
+            .map_err(|problem| self.located(&problem))?;
+        let properties = wanted.to_string();
+        if properties.len() > PROPERTIES_BYTES_MAX {
+            return Err(format!("The resource's properties are larger than {} KiB.", PROPERTIES_BYTES_MAX / 1_024));
+        }
+        let mut step = ResourceStep {
+            action: Action::Create.into(),
+            properties,
+            started_at: self.query.now,
+            ..ResourceStep::default()
+        };
+        let given_name = wanted[kind.name_property].as_str();
+        if given_name.is_some_and(|name| name.contains(deferred::REFERENCE)) {
+            return Err(format!(
+                "{} can't be a NoEcho parameter or a secret, because names are public.",
+                kind.name_property
+            ));
+        }
+        let (mut status, mut reason) = ("CREATE_IN_PROGRESS", "");
+        if let Some(old) = old {
+            let before = json(&old.properties);
+            let replaces = old.r#type != planned.r#type || changes::needs_replacement(kind, &before, &wanted);
+            if !replaces && before == wanted && !old.is_damaged && planned.r#type != types::NESTED_STACK {
+                return Ok(self.settle(old, new));
+            }
+            self.objection(if replaces { "Replace" } else { "Modify" }, &old).map_or(Ok(()), Err)?;
+            status = "UPDATE_IN_PROGRESS";
+            if !replaces {
+                step.set_action(Action::Update);
+                new = StackResource { attributes: new.attributes, needs: new.needs, pass: new.pass, ..old };
+            } else if given_name == Some(&old.name)
+                && old.r#type == planned.r#type
+                && !types::has_moved(&before, &wanted)
+            {
+                return Err(format!(
+                    "CloudFormation cannot update a stack when a custom-named resource requires replacing. Rename {} and update the stack again.",
+                    old.name
+                ));
+            } else {
+                reason = "Requested update requires the creation of a new physical resource; hence creating one.";
+                self.save(StackResource { is_retired: true, attributes: new.attributes.clone(), ..old });
+            }
+        }
+        if step.action() == Action::Create {
+            new.name = given_name
+                .map_or_else(|| generated_name(kind, &self.stack.id, &new, &self.stack.operation_id), str::to_owned);
+        }
+        new.step = Some(step);
+        self.announce(&mut new, status, reason);
+        let key = new.key();
+        self.save(new);
+        Ok(key)
+    }
+
+    pub(super) fn begin_delete(&mut self, key: &str) {
+        let Some(mut resource) = self.resources.get(key).cloned() else { return };
+        let attributes = json(&resource.attributes);
+        let is_undoing =
+            matches!(&*self.stack.status, ROLLING_BACK | CLEANING_REVERTED) && resource.born > self.stack.plan;
+        let has_data = resource.r#type == "AWS::RDS::DBCluster"
+            || (resource.r#type == "AWS::RDS::DBInstance"
+                && json(&resource.properties)["DBClusterIdentifier"].is_null());
+        let policy = match resource.is_retired {
+            true => attributes["UpdateReplacePolicy"].as_str().filter(|_| !is_undoing),
+            false => attributes["DeletionPolicy"].as_str().or(has_data.then_some("Snapshot")),
+        };
+        let is_given_up = items(&self.options["RetainResources"]).contains(&resource.logical_id.as_str().into())
+            || (self.options["DeletionMode"] == "FORCE_DELETE_STACK" && resource.status == "DELETE_FAILED");
+        let is_kept = match policy {
+            Some("Retain") => !(is_undoing && self.options["RetainExceptOnCreate"] == true),
+            Some("RetainExceptOnCreate") => !is_undoing,
+            _ => false,
+        };
+        // A replacement can turn out to be the same resource, as when a policy is put again.
+        let is_in_use = resource.is_retired
+            && self.current(&resource.logical_id).is_some_and(|new| new.physical_id == resource.physical_id);
+        if resource.physical_id.is_empty() || is_in_use || is_kept || is_given_up {
+            let status =
+                if resource.physical_id.is_empty() || is_in_use { "DELETE_COMPLETE" } else { "DELETE_SKIPPED" };
+            self.announce(&mut resource, status, "");
+            return self.forget(key);
+        }
+        let action = if policy == Some("Snapshot") && !is_undoing && resource.status != "CREATE_FAILED" {
+            Action::Snapshot
+        } else {
+            Action::Delete
+        };
+        resource.pass = self.stack.pass;
+        self.announce(&mut resource, "DELETE_IN_PROGRESS", "");
+        resource.step =
+            Some(ResourceStep { action: action.into(), started_at: self.query.now, ..ResourceStep::default() });
+        self.save(resource);
+        self.advance(key, false);
+    }
+
+    /// Runs a step's handler. Returns its result and its report, and whether any of its calls has taken effect.
+    fn run_handler(&self, resource: &StackResource, step: &ResourceStep) -> (Result<(), Stop>, Report, bool) {
+        let (results, stored) = (calls::results(&self.query, &self.stack, resource), json(&resource.properties));
+        let (purpose, properties, before) = match step.action() {
+            Action::Update => {
+                (if resource.is_damaged { Purpose::Repair } else { Purpose::Update }, json(&step.properties), stored)
+            }
+            Action::Delete => (Purpose::Delete, stored, Value::Null),
+            Action::Snapshot => (Purpose::Snapshot, stored, Value::Null),
+            _ => (Purpose::Create, json(&step.properties), Value::Null),
+        };
+        let (values, kind, policies) = (self.values(), self.kind(&resource.r#type), json(&resource.attributes));
+        let run = Run {
+            purpose,
+            before: &before,
+            policies: &policies,
+            started_at: step.started_at,
+            signals: step.signals.len(),
+            is_first: results.is_empty(),
+            journal: &|operation, request| calls::look_up(&self.query, &results, operation, request),
+            report: RefCell::new(super::values::report(resource)),
+            ..values.reading(resource, &properties)
+        };
+        let result = match kind {
+            _ if !step.failure_signal.is_empty() => {
+                Err(Stop::failed(format!("Received FAILURE signal with UniqueId {}", step.failure_signal)))
+            }
+            Some(kind) if matches!(purpose, Purpose::Delete | Purpose::Snapshot) => (kind.delete)(&run),
+            Some(kind) => (kind.put)(&run),
+            None => Err(Stop::failed("This release doesn't have the resource's type.")),
+        };
+        (result, run.report.into_inner(), results.values().any(|result| result.exception.is_empty()))
+    }
+
+    /// Continues a resource's step, if it has one. With `cancel`, a step that isn't finished fails.
+    pub(super) fn advance(&mut self, key: &str, cancel: bool) {
+        let Some((before, step)) = self.resources.get(key).and_then(|one| Some((one.clone(), one.step.clone()?)))
+        else {
+            return;
+        };
+        let (result, report, has_acted) = self.run_handler(&before, &step);
+        let values = if report.attributes.is_empty() {
+            String::new()
+        } else {
+            Value::Object(report.attributes.clone()).to_string()
+        };
+        let (mut resource, status) =
+            (StackResource { physical_id: report.id.clone(), values, ..before.clone() }, before.status.clone());
+        if before.physical_id.is_empty() && !resource.physical_id.is_empty() {
+            self.announce(&mut resource, &status, "Resource creation Initiated");
+        }
+        let verb = status.split('_').next().unwrap_or_default();
+        let outcome = match result {
+            Err(Stop::Call(..) | Stop::Wait(_)) if cancel => {
+                let noun = if verb == "CREATE" { "creation" } else { "update" };
+                Some(Err(format!("Resource {noun} cancelled")))
+            }
+            Err(Stop::Call(operation, request)) => self.ask(&mut resource, &operation, &request).err().map(Err),
+            Err(Stop::Wait(why)) => {
+                if !why.is_empty() && why != resource.reason && why.len() <= EVENT_TEXT_BYTES_MAX {
+                    self.announce(&mut resource, &status, &deferred::mask(&why));
+                }
+                None
+            }
+            Err(Stop::Failed(refusal)) => Some(Err(calls::reason(&refusal))),
+            Ok(()) => Some(Ok(self.note(&resource, &step, &report))),
+        };
+        if let Some(outcome) = outcome {
+            if verb != "DELETE" && (outcome.is_ok() || has_acted || step.action() == Action::Create) {
+                (resource.properties, resource.is_damaged) = (step.properties, outcome.is_err());
+            }
+            resource.step = None;
+            self.result.finished.push(key.to_owned());
+            let (ending, reason) = outcome.map_or_else(|reason| ("FAILED", reason), |note| ("COMPLETE", note));
+            self.announce(&mut resource, &format!("{verb}_{ending}"), &reason);
+        }
+        if resource.status == "DELETE_COMPLETE" {
+            self.forget(key);
+        } else if resource != before {
+            self.save(resource);
+        }
+    }
+
+    fn ask(&mut self, resource: &mut StackResource, operation: &str, request: &Value) -> Result<(), String> {
+        let (call, dropped) = calls::new(&self.query, &self.stack, &self.plan, resource, operation, request)?;
+        resource.step.iter_mut().for_each(|step| step.dropped.extend(dropped.iter().cloned()));
+        self.bytes += call.encoded_len();
+        self.result.calls.push(call);
+        Ok(())
+    }
+
+    /// Tells the user about the parts of a finished step that have no effect.
+    fn note(&self, resource: &StackResource, step: &ResourceStep, report: &Report) -> String {
+        let Some(kind) =
+            self.kind(&resource.r#type).filter(|_| matches!(step.action(), Action::Create | Action::Update))
+        else {
+            return String::new();
+        };
+        let (before, after, tags) = (json(&resource.properties), json(&step.properties), &Schema::of(kind.name).tags);
+        let is_stack_s = |name: &String| {
+            name == tags && after[name].as_array().is_some_and(|own| own.len() == items(&self.summary["Tags"]).len())
+        };
+        let unused = entries(&after).filter(|(name, value)| {
+            **value != before[name] && !report.used.contains(*name) && *name != kind.name_property && !is_stack_s(name)
+        });
+        let ignored: Vec<String> = unused.map(|(name, _)| name.clone()).chain(step.dropped.iter().cloned()).collect();
+        let ignored =
+            (!ignored.is_empty()).then(|| format!("Drydock ignores these properties: {}.", ignored.join(", ")));
+        let notes = [Some(kind.note.to_owned()).filter(|note| !note.is_empty()), ignored];
+        notes.into_iter().flatten().collect::<Vec<_>>().join(" ")
+    }
+}

@@ -1,0 +1,67 @@
+//! CloudFormation. Everything that depends on a parser, a schema or a resource type runs on the leader alone: [`prepare`] turns a
+//! request into a plan, and a stack's timer works out each round of the operation. Replicas only store the results, so they agree across
+//! releases. Each call of a step is a timed document of its own, and therefore happens exactly once.
+
+mod api;
+mod changes;
+mod deferred;
+mod drift;
+mod engine;
+mod overview;
+mod policy;
+mod prepare;
+mod schema;
+mod store;
+mod template;
+mod types;
+
+/// The types that are generated from this crate's .proto files.
+pub mod proto {
+    include!(concat!(env!("OUT_DIR"), "/proto.rs"));
+}
+
+pub use deferred::{Keys, resolve};
+use drydock_kit::{AwsError, DocumentKind, SCHEMA_STRICTER, Service, Timer, apply_message, refused};
+pub use prepare::{FILES, FROM_FILE, Leader, WantedFile, prepare, wanted_file};
+use proto::state::{
+    Stack, StackCall, StackCallResult, StackChangeSet, StackDrift, StackEvent, StackInstance, StackPlan, StackResource,
+    StackSet,
+};
+use serde_json::Value;
+pub use template::{TEMPLATE_BYTES_MAX, Template};
+
+/// The name of the service in calls and in signatures.
+pub const PACKAGE: &str = "cloudformation";
+/// The kind of the documents whose calls may contain references for [`resolve`].
+pub const CALL_KIND: &str = <StackCall as drydock_kit::Document>::KIND;
+
+/// The service.
+pub static SERVICE: Service = Service {
+    tables: &[&api::TABLE],
+    internal: &[(engine::ROUND, |apply, request| apply_message(apply, request, store::store_round))],
+    kinds: &[
+        DocumentKind::of::<Stack>(),
+        DocumentKind::of::<StackPlan>(),
+        DocumentKind::of::<StackResource>(),
+        DocumentKind::of::<StackCall>(),
+        DocumentKind::of::<StackCallResult>(),
+        DocumentKind::of::<StackEvent>(),
+        DocumentKind::of::<StackChangeSet>(),
+        DocumentKind::of::<StackDrift>(),
+        DocumentKind::of::<StackSet>(),
+        DocumentKind::of::<StackInstance>(),
+    ],
+    timers: &[Timer::of::<Stack>(), Timer::of::<StackCall>(), Timer::of::<StackInstance>()],
+    integration: Some(&overview::Stacks),
+    resource_types: &[types::ecs::TYPES, types::configuration::TYPES, types::own::TYPES, types::cdk::TYPES],
+    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
+};
+
+fn invalid(message: impl Into<String>) -> AwsError {
+    refused("ValidationError", message)
+}
+
+/// A stored JSON text. An empty text gives `null`.
+fn json(text: &str) -> Value {
+    serde_json::from_str(text).unwrap_or_default()
+}

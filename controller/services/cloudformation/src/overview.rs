@@ -1,0 +1,52 @@
+//! Describes stacks for the dashboard.
+
+use drydock_kit::{Integration, Query};
+use drydock_state::query::component::{Category, Component, Condition};
+
+use crate::deferred::mask;
+use crate::json;
+use crate::proto::state::Stack;
+use crate::store::{DELETED, REVIEW};
+
+/// Outputs that a stack's card lists.
+const OUTPUTS_MAX: usize = 10;
+
+pub(crate) struct Stacks;
+
+impl Integration for Stacks {
+    fn components(&self, query: &Query<'_>, category: Category) -> Vec<Component> {
+        let all =
+            if category == Category::Stack { query.state.documents::<Stack>(query.scope, "") } else { Vec::new() };
+        all.iter().filter(|stack| stack.status != DELETED).map(|stack| component(query, stack)).collect()
+    }
+}
+
+fn component(&Query { state, scope, .. }: &Query<'_>, stack: &Stack) -> Component {
+    let condition = match &*stack.status {
+        REVIEW => Condition::Idle,
+        "UPDATE_ROLLBACK_COMPLETE" => Condition::Warning,
+        _ if stack.is_busy() => Condition::Changing,
+        "CREATE_COMPLETE" | "UPDATE_COMPLETE" => Condition::Healthy,
+        _ => Condition::Failing,
+    };
+    let has_failed = stack.status.contains("FAILED") || stack.status.contains("ROLLBACK");
+    let resources = stack.resources(state, scope);
+    let waits = resources
+        .iter()
+        .filter(|one| one.step.is_some())
+        .map(|one| ("Waiting for", format!("{} ({}) {}", one.logical_id, one.r#type, one.reason)));
+    let outputs = stack.outputs.iter().map(|one| ("Output", format!("{} = {}", one.key, mask(&one.value))));
+    let facts = [
+        ("Resources", resources.len().to_string()),
+        ("Drift", json(&stack.drift)["StackDriftStatus"].as_str().unwrap_or_default().to_owned()),
+    ];
+    Component {
+        kind: if stack.parent_id.is_empty() { "Stack" } else { "Nested stack" },
+        name: stack.name.clone(),
+        condition,
+        status: stack.status.to_lowercase().replace('_', " "),
+        problem: has_failed.then(|| stack.first_failure(state, scope)).flatten().unwrap_or_default(),
+        facts: facts.into_iter().chain(waits.take(OUTPUTS_MAX)).chain(outputs.take(OUTPUTS_MAX)).collect(),
+        ..Component::default()
+    }
+}

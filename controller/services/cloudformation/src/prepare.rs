@@ -1,0 +1,292 @@
+//! The leader's part of a client's write: it compiles the template, and replaces the template and the parameters in the request with a
+//! [`StackProposal`]. The log therefore never holds a NoEcho value in the clear.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use drydock_kit::resources::{items, text};
+use drydock_kit::table::Members;
+use drydock_kit::table::rows::set;
+use drydock_kit::{AwsError, Query, Registry, refused};
+use drydock_model::arn::partition;
+use prost::Message as _;
+use serde_json::{Value, json};
+
+use crate::deferred::{self, Keys};
+use crate::proto::state::{Stack, StackPlan, StackProposal, StackSet};
+use crate::store::{REVIEW, deflate, inflate, inflate_text};
+use crate::template::compile::{Inputs, compile};
+use crate::template::{Template, entries, iam_capability, parameters};
+use crate::{api, changes, drift, invalid, json, policy};
+
+/// A field for gRPC clients: the templates of nested stacks, by the ends of their URLs.
+pub const FILES: &str = "DrydockFiles";
+/// A field for gRPC clients: `TemplateBody` may be as large as a template in S3.
+pub const FROM_FILE: &str = "DrydockFromFile";
+const PROPOSAL: &str = "DrydockProposal";
+const BODY_BYTES_MAX: usize = 51_200;
+/// A proposal that is larger after compression is refused, because it must fit into an entry of the log.
+const PROPOSAL_BYTES_MAX: usize = 360 * 1_024;
+const NO_CHANGES: &str =
+    "The submitted information didn't contain changes. Submit different information to create a change set.";
+/// Stacks can be nested this deep, so a template that includes itself fails.
+const NESTING_MAX: usize = 5;
+
+/// The leader, as far as a write needs it.
+pub struct Leader<'a> {
+    /// The newest state, in the request's region.
+    pub query: Query<'a>,
+    /// Its keys.
+    pub keys: &'a dyn Keys,
+    /// The controllers' own region.
+    pub home_region: &'a str,
+    /// The entry's seed.
+    pub seed: u128,
+}
+
+/// An object of the cluster's own S3 that a request names by its URL.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct WantedFile {
+    /// The request's field with the URL, which the caller removes.
+    pub url_field: &'static str,
+    /// The field that gets the object's text.
+    pub body_field: &'static str,
+    /// The object's bucket.
+    pub bucket: String,
+    /// The object's key, as the URL encodes it.
+    pub key: String,
+}
+
+/// The template that came with the request for a nested stack's parent.
+fn included(query: &Query<'_>, request: &Value) -> Option<String> {
+    let plan =
+        Stack::find(query.state, query.scope, request["ParentId"].as_str()?)?.current_plan(query.state, query.scope);
+    let url = request["TemplateURL"].as_str()?;
+    let found = plan.files.get(url).or_else(|| plan.files.get(url.rsplit('/').next()?));
+    found.map(|body| inflate_text(body))
+}
+
+/// The next object that must be read for a request. Any host name stands for the cluster's own S3, so nothing is ever downloaded.
+///
+/// # Errors
+/// `ValidationError` for a URL that names no object.
+pub fn wanted_file(query: &Query<'_>, request: &Value) -> Result<Option<WantedFile>, AwsError> {
+    let fields = [
+        ("TemplateURL", "TemplateBody"),
+        ("StackPolicyURL", "StackPolicyBody"),
+        ("StackPolicyDuringUpdateURL", "StackPolicyDuringUpdateBody"),
+    ];
+    let wanted = fields.into_iter().find(|(url, _)| request[url].is_string());
+    let Some((url_field, body_field)) = wanted.filter(|_| included(query, request).is_none()) else { return Ok(None) };
+    if request[body_field].is_string() {
+        return Err(invalid(format!("You cannot specify both {body_field} and {url_field}.")));
+    }
+    let url = text(&request[url_field]);
+    let locate = || {
+        let (host, path) =
+            url.strip_prefix("https://").or_else(|| url.strip_prefix("http://"))?.split('?').next()?.split_once('/')?;
+        let in_host = host.rsplit_once(".s3.").or_else(|| host.rsplit_once(".s3-")).map(|(bucket, _)| (bucket, path));
+        in_host.or_else(|| path.split_once('/'))
+    };
+    let (bucket, key) = locate().ok_or_else(|| invalid(format!("{url_field} must be a supported URL.")))?;
+    Ok(Some(WantedFile { url_field, body_field, bucket: bucket.to_owned(), key: key.to_owned() }))
+}
+
+/// The proposal of a write that the leader has prepared.
+pub(crate) fn proposal(request: &Members) -> Result<StackProposal, AwsError> {
+    let bytes = request.get(PROPOSAL).and_then(Value::as_str).and_then(|text| STANDARD.decode(text).ok());
+    bytes
+        .and_then(|bytes| StackProposal::decode(&*inflate(&bytes)).ok())
+        .ok_or_else(|| invalid("The leader hasn't prepared this request."))
+}
+
+/// Completes a write before it enters the log.
+///
+/// # Errors
+/// CloudFormation's exception.
+pub fn prepare(leader: &Leader<'_>, operation: &str, request: &mut Value) -> Result<(), AwsError> {
+    if !request.is_object() {
+        return Err(invalid("The request must be a structure."));
+    }
+    let Query { state, scope, .. } = leader.query;
+    for field in ["StackPolicyBody", "StackPolicyDuringUpdateBody"] {
+        request[field].as_str().map_or(Ok(()), policy::check)?;
+    }
+    let name = text(&request["StackName"]);
+    let proposal = match operation {
+        "CreateStack" | "UpdateStack" | "CreateChangeSet" => leader.propose(operation, request)?,
+        "DetectStackDrift" | "DetectStackResourceDrift" => {
+            let (stack, one) =
+                (Stack::named(state, scope, &name)?, request.get("LogicalResourceId").map(std::slice::from_ref));
+            let drifts = drift::detect(
+                &leader.query,
+                &stack,
+                leader.home_region,
+                one.unwrap_or_else(|| items(&request["LogicalResourceIds"])),
+            );
+            StackProposal { drifts, pass: stack.pass, ..StackProposal::default() }
+        }
+        "CreateStackSet" | "UpdateStackSet" | "CreateStackInstances" | "UpdateStackInstances" => {
+            return leader.seal_set(request);
+        }
+        _ => return Ok(()),
+    };
+    let packed = deflate(&proposal.encode_to_vec());
+    if packed.len() > PROPOSAL_BYTES_MAX {
+        return Err(invalid(
+            "The template and its changes take more than 360 KiB when they are compressed. Split it into nested stacks.",
+        ));
+    }
+    for field in ["TemplateBody", "Parameters", FILES] {
+        request[field].take();
+    }
+    request[PROPOSAL] = STANDARD.encode(packed).into();
+    *request = set(request.take()).into();
+    Ok(())
+}
+
+/// The text of a request's template.
+pub(crate) fn body(request: &Value) -> Result<&str, AwsError> {
+    let body = request["TemplateBody"]
+        .as_str()
+        .ok_or_else(|| invalid("Either Template URL or Template Body must be specified."))?;
+    if body.len() > BODY_BYTES_MAX && request[FROM_FILE] != true {
+        return Err(invalid(format!(
+            "1 validation error detected: Value at 'templateBody' failed to satisfy constraint: Member must have length less than or equal to {BODY_BYTES_MAX}"
+        )));
+    }
+    Ok(body)
+}
+
+fn check_permissions(template: &Template<'_>, request: &Value, is_direct: bool) -> Result<(), AwsError> {
+    let has = |capability: &str| items(&request["Capabilities"]).iter().any(|given| given == capability);
+    let iam = iam_capability(&template.root)
+        .map(|(needed, _)| needed)
+        .filter(|needed| !has(needed) && !has("CAPABILITY_NAMED_IAM"));
+    let expansion =
+        Some("CAPABILITY_AUTO_EXPAND").filter(|needed| is_direct && !template.transforms().is_empty() && !has(needed));
+    if let Some(needed) = iam.or(expansion) {
+        return Err(refused("InsufficientCapabilitiesException", format!("Requires capabilities : [{needed}]")));
+    }
+    let allowed = items(&request["ResourceTypes"]);
+    let mut kinds = entries(&template.root["Resources"]).map(|(_, resource)| text(&resource["Type"]));
+    match kinds.find(|kind| !allowed.is_empty() && !allowed.iter().any(|pattern| policy::matches(&text(pattern), kind)))
+    {
+        Some(kind) => Err(invalid(format!("Resource type {kind} is not allowed by parameter ResourceTypes."))),
+        None => Ok(()),
+    }
+}
+
+impl Leader<'_> {
+    fn propose(&self, operation: &str, request: &Value) -> Result<StackProposal, AwsError> {
+        let Query { state, scope, .. } = self.query;
+        let name = text(&request["StackName"]);
+        let known = Stack::find(state, scope, &name);
+        if known.as_ref().is_some_and(|stack| api::is_repeated(state, scope, stack, operation, request)) {
+            return Ok(StackProposal::default());
+        }
+        api::check_start(operation, request, known.as_ref())?;
+        let id = format!(
+            "arn:{}:cloudformation:{}:{}:stack/{name}/{}",
+            partition(&scope.region),
+            scope.region,
+            scope.account,
+            drydock_model::ids::uuid(self.seed, u32::MAX)
+        );
+        let stack = known.unwrap_or_else(|| Stack { id, name, status: REVIEW.to_owned(), ..Stack::default() });
+        let earlier = stack.current_plan(state, scope);
+        let plan =
+            self.plan(&stack, &earlier, request, operation != "CreateChangeSet" && request["ParentId"].is_null())?;
+        let mut proposal = StackProposal { pass: stack.pass, ..StackProposal::default() };
+        if operation != "CreateStack" {
+            let changes = changes::between(&self.query, &stack, &plan);
+            let is_equal = changes.is_empty()
+                && !stack.status.ends_with("_FAILED")
+                && (&plan.outputs, &plan.summary) == (&earlier.outputs, &earlier.summary);
+            match operation {
+                "UpdateStack" if is_equal => return Err(invalid("No updates are to be performed.")),
+                "UpdateStack" => {}
+                _ if is_equal => NO_CHANGES.clone_into(&mut proposal.failure),
+                _ => proposal.changes = Value::from(changes).to_string(),
+            }
+        }
+        Ok(StackProposal { plan: Some(plan), ..proposal })
+    }
+
+    fn plan(
+        &self,
+        stack: &Stack,
+        earlier: &StackPlan,
+        request: &Value,
+        is_direct: bool,
+    ) -> Result<StackPlan, AwsError> {
+        let Query { state, scope, .. } = self.query;
+        let parent = Stack::find(state, scope, &text(&request["ParentId"]));
+        if std::iter::successors(parent.clone(), |one| Stack::find(state, scope, &one.parent_id))
+            .nth(NESTING_MAX - 1)
+            .is_some()
+        {
+            return Err(invalid(format!("Stacks can be nested at most {NESTING_MAX} levels deep.")));
+        }
+        let (body, files) = match parent {
+            _ if request["UsePreviousTemplate"] == true => (inflate_text(&earlier.body), earlier.files.clone()),
+            Some(parent) => (
+                included(&self.query, request).map_or_else(|| body(request).map(str::to_owned), Ok)?,
+                parent.current_plan(state, scope).files,
+            ),
+            None => (
+                body(request)?.to_owned(),
+                entries(&request[FILES]).map(|(url, body)| (url.clone(), deflate(text(body).as_bytes()))).collect(),
+            ),
+        };
+        let (template, before) = (Template::parse(&body)?, json(&earlier.summary));
+        check_permissions(&template, request, is_direct)?;
+        // An update keeps the tags and the topics unless it gives others.
+        let [tags, topics] =
+            ["Tags", "NotificationARNs"].map(|field| items(request.get(field).unwrap_or(&before[field])));
+        if tags.len() > drydock_kit::tags::TAGS_MAX {
+            return Err(invalid("A stack can have at most 50 tags."));
+        }
+        let (parameters, previous_parameters) = (items(&request["Parameters"]), items(&before["Parameters"]));
+        let inputs =
+            Inputs { query: self.query, keys: self.keys, stack_id: &stack.id, topics, parameters, previous_parameters };
+        let compiled =
+            compile(&template, Registry::of(state), Some(&inputs)).map_err(|problem| template.refusal(&problem))?;
+        let summary = set(json!({
+            "Description": template.root.get("Description").map(text), "Parameters": compiled.parameters, "Tags": tags, "NotificationARNs": topics,
+        }));
+        Ok(StackPlan {
+            stack_id: stack.id.clone(),
+            body: deflate(body.as_bytes()),
+            resources: compiled.resources,
+            outputs: Value::Object(compiled.outputs).to_string(),
+            summary: Value::Object(summary).to_string(),
+            imports: compiled.imports.into_iter().collect(),
+            home_region: self.home_region.to_owned(),
+            files,
+        })
+    }
+
+    /// Checks a stack set's template, and seals its NoEcho parameters. Each instance compiles the template in its own region.
+    fn seal_set(&self, request: &mut Value) -> Result<(), AwsError> {
+        let known = StackSet::find(self.query.state, self.query.scope, &text(&request["StackSetName"]))
+            .map(|set| json(&set.fields));
+        let body = match (&known, request.get("TemplateBody")) {
+            (Some(fields), None) => text(&fields["TemplateBody"]),
+            _ => body(request)?.to_owned(),
+        };
+        let template = Template::parse(&body)?;
+        template.validate(Registry::of(self.query.state))?;
+        if request.get("TemplateBody").is_some() {
+            check_permissions(&template, request, true)?;
+        }
+        for field in ["Parameters", "ParameterOverrides"] {
+            for parameter in request.get_mut(field).and_then(Value::as_array_mut).into_iter().flatten() {
+                let is_hidden = parameters::is_hidden(&template.root["Parameters"][text(&parameter["ParameterKey"])]);
+                if let Some(value) = parameter.get_mut("ParameterValue").filter(|_| is_hidden) {
+                    *value = deferred::seal(self.keys, &text(value))?.into();
+                }
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,139 @@
+//! AWS's schemas of resource types: which properties exist, which types they have, and which of them replace a resource.
+//!
+//! Each line of `schemas.txt` has a type's name and its [`Schema`] in JSON. A shape is `s`, `i`, `n` or `b` for text, integers, numbers
+//! and booleans, `*` for anything, `#NAME` for a definition, a list with the shape of the items, or a structure. In a structure, `!` lists
+//! the required fields, and `*` is the shape of a map's values.
+
+use std::collections::BTreeMap;
+use std::sync::{LazyLock, OnceLock};
+
+use drydock_kit::resources::{ResourceType, items, text};
+use drydock_kit::table::Members;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::template::Problem;
+use crate::template::functions::function;
+
+#[derive(Deserialize)]
+pub(crate) struct Schema {
+    properties: Value,
+    definitions: Members,
+    create_only: Vec<String>,
+    attributes: Vec<String>,
+    /// The property with the tags, or an empty text.
+    pub(crate) tags: String,
+}
+
+/// A schema's text, which is parsed when it is first needed.
+type Line = (&'static str, OnceLock<Option<Schema>>);
+
+static LINES: LazyLock<BTreeMap<&str, Line>> = LazyLock::new(|| {
+    let lines = include_str!("schemas.txt").lines().filter_map(|line| line.split_once(' '));
+    lines.map(|(name, json)| (name, (json, OnceLock::new()))).collect()
+});
+/// Custom resources take any properties.
+static ANYTHING: LazyLock<Schema> = LazyLock::new(|| Schema {
+    properties: "*".into(),
+    definitions: Members::new(),
+    create_only: Vec::new(),
+    attributes: Vec::new(),
+    tags: String::new(),
+});
+
+impl Schema {
+    pub(crate) fn of(name: &str) -> &'static Self {
+        let found =
+            LINES.get(name).and_then(|(json, schema)| schema.get_or_init(|| serde_json::from_str(json).ok()).as_ref());
+        found.unwrap_or(&ANYTHING)
+    }
+
+    pub(crate) fn has_attribute(&self, name: &str) -> bool {
+        self.properties == "*"
+            || self.attributes.iter().any(|known| known == name)
+            || self.properties.get(name).is_some()
+    }
+
+    /// Whether a change of one property needs a new resource.
+    pub(crate) fn replaces(&self, kind: &ResourceType, property: &str, before: &Value, after: &Value) -> bool {
+        let paths = self.create_only.iter().map(String::as_str).chain(kind.replaced_by.split_whitespace());
+        paths.filter(|path| path.split('/').next() == Some(property)).any(|path| {
+            let pointer = format!("/{path}");
+            before.pointer(&pointer) != after.pointer(&pointer) || function(&after[property]).is_some()
+        })
+    }
+
+    /// Adds a stack's tags to a resource's properties. The resource's own tags take precedence.
+    pub(crate) fn add_tags(&self, properties: &mut Value, tags: &[Value]) {
+        if self.tags.is_empty()
+            || tags.is_empty()
+            || !properties.is_object()
+            || function(&properties[&self.tags]).is_some()
+        {
+            return;
+        }
+        let (own, is_list) = (&mut properties[&self.tags], self.properties[&self.tags].is_array());
+        if own.is_null() {
+            *own = if is_list { json!([]) } else { json!({}) };
+        }
+        let needs_flag = self.definitions.values().any(|shape| shape.get("PropagateAtLaunch").is_some());
+        for tag in tags {
+            match own {
+                Value::Array(all) if all.iter().any(|known| known["Key"] == tag["Key"]) => {}
+                Value::Array(all) if needs_flag => {
+                    all.push(json!({ "Key": tag["Key"], "Value": tag["Value"], "PropagateAtLaunch": true }))
+                }
+                Value::Array(all) => all.push(tag.clone()),
+                Value::Object(all) => drop(all.entry(text(&tag["Key"])).or_insert_with(|| tag["Value"].clone())),
+                _ => {}
+            }
+        }
+    }
+
+    /// Converts properties to the types of the schema. Functions are left as they are.
+    pub(crate) fn convert(&self, properties: &Value) -> Result<Value, Problem> {
+        self.to_shape(&self.properties, properties)
+    }
+
+    fn to_shape(&self, shape: &Value, value: &Value) -> Result<Value, Problem> {
+        let expected = |what: &str| Problem::new(format!("expected {what}"));
+        let is_scalar = !value.is_array() && !value.is_object();
+        match (shape, value) {
+            _ if function(value).is_some() => Ok(value.clone()),
+            (Value::Array(shapes), Value::Array(all)) => {
+                let item = |(at, item)| self.to_shape(&shapes[0], item).map_err(|problem| problem.within(at));
+                all.iter().enumerate().map(item).collect()
+            }
+            (Value::Array(_), _) => Err(expected("a list")),
+            (Value::Object(shapes), Value::Object(fields)) => self.to_structure(shapes, fields),
+            (Value::Object(_), _) => Err(expected("a structure")),
+            _ => match shape.as_str().unwrap_or_default() {
+                "s" if is_scalar => Ok(text(value).into()),
+                "s" => Err(expected("text")),
+                "i" => text(value).trim().parse::<i64>().map(Value::from).map_err(|_| expected("an integer")),
+                "n" => text(value).trim().parse().map(Value::Number).map_err(|_| expected("a number")),
+                "b" => text(value).to_ascii_lowercase().parse().map(Value::Bool).map_err(|_| expected("true or false")),
+                other => match other.strip_prefix('#').and_then(|name| self.definitions.get(name)) {
+                    Some(shape) => self.to_shape(shape, value),
+                    None => Ok(value.clone()),
+                },
+            },
+        }
+    }
+
+    fn to_structure(&self, shapes: &Members, fields: &Members) -> Result<Value, Problem> {
+        let mut required = shapes.get("!").map(items).unwrap_or_default().iter().filter_map(Value::as_str);
+        let field = |(name, value): (&String, &Value)| {
+            let shape = shapes.get(name).filter(|_| name != "!").or_else(|| shapes.get("*"));
+            let converted = shape
+                .ok_or_else(|| Problem::new("there is no such property"))
+                .and_then(|shape| self.to_shape(shape, value));
+            Ok((name.clone(), converted.map_err(|problem| problem.within(name))?))
+        };
+        let converted: Members = fields.iter().map(field).collect::<Result<_, Problem>>()?;
+        match required.find(|name| !fields.contains_key(*name)) {
+            Some(name) => Err(Problem::new("the property is required").within(name)),
+            None => Ok(converted.into()),
+        }
+    }
+}

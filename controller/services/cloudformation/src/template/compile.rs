@@ -1,0 +1,374 @@
+//! Evaluates a template's parameters, mappings, conditions and rules, and orders its resources. Only the references to resources and to
+//! other stacks remain.
+
+use std::cell::{OnceCell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+
+use drydock_kit::resources::{items, text};
+use drydock_kit::table::Members;
+use drydock_kit::{Query, Registry};
+use drydock_model::arn::partition;
+use serde_json::{Value, json};
+
+use super::functions::{CONDITION, Evaluator, each_function, error, is_known};
+use super::{Problem, Template, check_entries, entries, loops, parameters};
+use crate::deferred::{self, Keys};
+use crate::proto::state::PlannedResource;
+use crate::schema::Schema;
+use crate::types;
+
+const POLICIES: [(&str, &str); 2] = [
+    ("DeletionPolicy", "Delete Retain RetainExceptOnCreate Snapshot"),
+    ("UpdateReplacePolicy", "Delete Retain Snapshot"),
+];
+const PSEUDO: [&str; 7] = ["AccountId", "NotificationARNs", "Partition", "Region", "StackId", "StackName", "URLSuffix"];
+
+/// The stack for which a template is compiled.
+pub(crate) struct Inputs<'a> {
+    pub(crate) query: Query<'a>,
+    pub(crate) keys: &'a dyn Keys,
+    pub(crate) stack_id: &'a str,
+    pub(crate) topics: &'a [Value],
+    pub(crate) parameters: &'a [Value],
+    pub(crate) previous_parameters: &'a [Value],
+}
+
+#[derive(Default)]
+pub(crate) struct Compiled {
+    pub(crate) resources: Vec<PlannedResource>,
+    pub(crate) outputs: Members,
+    pub(crate) parameters: Vec<Value>,
+    pub(crate) imports: BTreeSet<String>,
+}
+
+struct Names<'a> {
+    original: &'a Value,
+    /// The template without its loops.
+    expanded: OnceCell<Value>,
+    inputs: Option<&'a Inputs<'a>>,
+    parameters: Members,
+    /// `None` stands for a value that depends on unknown parameters.
+    conditions: RefCell<BTreeMap<String, Option<bool>>>,
+}
+
+/// Without inputs, all parameters are unknown, and the result is good only for validation.
+pub(crate) fn compile(
+    template: &Template<'_>,
+    registry: &Registry,
+    inputs: Option<&Inputs<'_>>,
+) -> Result<Compiled, Problem> {
+    let bind = |inputs: &Inputs<'_>| {
+        parameters::bind(&template.root["Parameters"], inputs.parameters, inputs.previous_parameters, inputs.keys)
+    };
+    let (parameters, listed) = inputs.map(bind).transpose()?.unwrap_or_default();
+    let names = Names {
+        original: &template.root,
+        expanded: OnceCell::new(),
+        inputs,
+        parameters,
+        conditions: RefCell::default(),
+    };
+    let lookup = |function: &str, argument: &Value| names.look_up(function, argument);
+    let evaluator = Evaluator::new(&lookup, inputs.map(|inputs| inputs.keys));
+    if !template.transforms().is_empty() {
+        let expanded = loops::expand(&template.root, &evaluator)?;
+        check_entries(names.expanded.get_or_init(|| expanded), true)?;
+    }
+    check_types(names.root(), registry)?;
+    names.decide_conditions(&evaluator).map_err(|problem| problem.within("Conditions"))?;
+    check_rules(&names.root()["Rules"], &evaluator).map_err(|problem| problem.within("Rules"))?;
+    let mut compiled = Compiled { parameters: listed, ..Compiled::default() };
+    for section in ["Resources", "Outputs"] {
+        for (name, entry) in entries(&names.root()[section]) {
+            let added = names.add(section, name, entry, &evaluator, &mut compiled);
+            added.map_err(|problem| problem.within(name).within(section))?;
+        }
+    }
+    let needs =
+        compiled.resources.iter().map(|one| (one.logical_id.clone(), one.needs.iter().cloned().collect())).collect();
+    let rank = rank(&needs).map_err(|cycle| {
+        Problem::new(format!("Circular dependency between resources: [{}]", cycle.join(", ")))
+            .within(&cycle[0])
+            .within("Resources")
+    })?;
+    compiled.resources.sort_by_key(|one| rank[&one.logical_id]);
+    Ok(compiled)
+}
+
+fn check_types(root: &Value, registry: &Registry) -> Result<(), Problem> {
+    let all = entries(&root["Resources"]).map(|(name, resource)| (name, text(&resource["Type"])));
+    let unknown: Vec<_> = all.filter(|(_, kind)| types::find(registry, kind).is_none()).collect();
+    let Some((first, _)) = unknown.first() else { return Ok(()) };
+    let names: BTreeSet<&str> = unknown.iter().map(|(_, kind)| kind.as_str()).collect();
+    let names = names.into_iter().collect::<Vec<_>>().join(", ");
+    Err(Problem::format(format!("Unrecognized resource types: [{names}]")).within(first).within("Resources"))
+}
+
+fn check_rules(rules: &Value, evaluator: &Evaluator<'_>) -> Result<(), Problem> {
+    for (name, rule) in entries(rules) {
+        let value = |condition: &Value| evaluator.evaluate(condition).map_err(|problem| problem.within(name));
+        if rule.get("RuleCondition").map(value).transpose()?.is_some_and(|applies| applies != true) {
+            continue;
+        }
+        for assertion in items(&rule["Assertions"]) {
+            if value(&assertion["Assert"])? == false {
+                return Err(Problem::new(format!(
+                    "Parameter validation failed: assertion error: {}",
+                    text(&assertion["AssertDescription"])
+                ))
+                .within(name));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Numbers names so that each comes after those that it needs, or returns the names that are in or behind a cycle.
+fn rank(needs: &BTreeMap<String, BTreeSet<String>>) -> Result<BTreeMap<String, usize>, Vec<String>> {
+    let (mut open, mut needed_by) = (BTreeMap::new(), BTreeMap::<&String, Vec<&String>>::new());
+    for (name, own) in needs {
+        let known: Vec<_> = own.iter().filter(|other| needs.contains_key(*other)).collect();
+        open.insert(name, known.len());
+        known.into_iter().for_each(|other| needed_by.entry(other).or_default().push(name));
+    }
+    let mut ready: Vec<&String> = open.iter().filter(|(_, count)| **count == 0).map(|(name, _)| *name).collect();
+    let mut ranks = BTreeMap::new();
+    while let Some(name) = ready.get(ranks.len()).copied() {
+        ranks.insert(name.clone(), ranks.len());
+        for other in needed_by.remove(name).unwrap_or_default() {
+            let count = open.entry(other).or_default();
+            *count -= 1;
+            ready.extend((*count == 0).then_some(other));
+        }
+    }
+    if ranks.len() == needs.len() {
+        Ok(ranks)
+    } else {
+        Err(needs.keys().filter(|name| !ranks.contains_key(*name)).cloned().collect())
+    }
+}
+
+/// In the section `Conditions`, and only there, `Condition` is a function.
+fn with_condition_functions(value: &Value) -> Value {
+    let field = |(name, field): (&String, &Value)| {
+        (if name == "Condition" { CONDITION } else { name }.to_owned(), with_condition_functions(field))
+    };
+    match value {
+        Value::Object(fields) => Value::Object(fields.iter().map(field).collect()),
+        Value::Array(all) => all.iter().map(with_condition_functions).collect(),
+        other => other.clone(),
+    }
+}
+
+/// The names that `Ref` and `Fn::GetAtt` refer to.
+pub(crate) fn references(value: &Value, enters_if: bool) -> BTreeSet<String> {
+    let mut found = BTreeSet::new();
+    each_function(value, &mut |name, argument| {
+        match name {
+            "Ref" => found.extend(argument.as_str().map(str::to_owned)),
+            "Fn::GetAtt" => found.extend(argument[0].as_str().map(str::to_owned)),
+            "Fn::Sub" => {
+                let pattern = argument.as_str().or(argument[0].as_str()).unwrap_or_default();
+                found.extend(pattern.split("${").skip(1).filter_map(|rest| Some(rest.split_once('}')?.0.to_owned())));
+            }
+            _ => {}
+        }
+        enters_if || name != "Fn::If"
+    });
+    found
+}
+
+impl Names<'_> {
+    fn root(&self) -> &Value {
+        self.expanded.get().unwrap_or(self.original)
+    }
+
+    fn decide_conditions(&self, evaluator: &Evaluator<'_>) -> Result<(), Problem> {
+        let all: BTreeMap<_, _> = entries(&self.root()["Conditions"])
+            .map(|(name, one)| (name.clone(), with_condition_functions(one)))
+            .collect();
+        let uses = |condition: &Value| {
+            let mut used = BTreeSet::new();
+            each_function(condition, &mut |name, argument| {
+                used.extend(
+                    argument
+                        .as_str()
+                        .or(argument[0].as_str())
+                        .filter(|_| name == CONDITION || name == "Fn::If")
+                        .map(str::to_owned),
+                );
+                true
+            });
+            used
+        };
+        let ranks = rank(&all.iter().map(|(name, one)| (name.clone(), uses(one))).collect()).map_err(|cycle| {
+            Problem::format(format!("Circular dependency between conditions: [{}]", cycle.join(", "))).within(&cycle[0])
+        })?;
+        let mut ordered: Vec<_> = all.iter().collect();
+        ordered.sort_by_key(|(name, _)| ranks[*name]);
+        for (name, condition) in ordered {
+            let value = evaluator.evaluate(condition).map_err(|problem| problem.within(name))?;
+            if !value.is_boolean() && (self.inputs.is_some() || is_known(&value)) {
+                return Err(Problem::format(
+                    "Conditions can only be boolean operations on parameters and other conditions",
+                )
+                .within(name));
+            }
+            self.conditions.borrow_mut().insert(name.clone(), value.as_bool());
+        }
+        Ok(())
+    }
+
+    fn condition(&self, name: &str) -> Result<Option<bool>, Problem> {
+        self.conditions
+            .borrow()
+            .get(name)
+            .copied()
+            .ok_or_else(|| error(format!("unresolved condition dependency {name} in Fn::If")))
+    }
+
+    /// Whether a resource or an output may be part of the stack.
+    fn is_present(&self, entry: &Value) -> Result<bool, Problem> {
+        let Some(name) = entry.get("Condition").map(text) else { return Ok(!entry.is_null()) };
+        let unresolved = |_| {
+            Problem::format(format!(
+                "Unresolved dependencies [{name}]. Cannot reference a condition that isn't defined."
+            ))
+            .within("Condition")
+        };
+        Ok(self.condition(&name).map_err(unresolved)? != Some(false))
+    }
+
+    fn add(
+        &self,
+        section: &str,
+        name: &str,
+        entry: &Value,
+        evaluator: &Evaluator<'_>,
+        compiled: &mut Compiled,
+    ) -> Result<(), Problem> {
+        if !self.is_present(entry)? {
+            return Ok(());
+        }
+        let mut evaluated = evaluator.evaluate(entry)?;
+        // An `Fn::If` remains only during validation, where just one of its branches may count.
+        let mut needs = references(&evaluated, false);
+        needs.retain(|other| self.root()["Resources"].get(other).is_some());
+        let mut is_import_late = false;
+        each_function(&evaluated, &mut |function, argument| {
+            if function == "Fn::ImportValue" {
+                compiled.imports.insert(text(argument));
+                is_import_late |= !is_known(argument) && self.inputs.is_some();
+            }
+            true
+        });
+        if is_import_late {
+            return Err(error(
+                "the attribute in Fn::ImportValue must not depend on any resources, imported values, or Fn::GetAZs",
+            ));
+        }
+        if section == "Outputs" {
+            compiled.outputs.insert(name.to_owned(), evaluated);
+            return Ok(());
+        }
+        let depends_on = evaluated["DependsOn"].take();
+        for other in items(&depends_on).iter().chain(Some(&depends_on).filter(|one| one.is_string())).map(text) {
+            let resource =
+                self.root()["Resources"].get(&other).ok_or_else(|| unresolved(&other).within("DependsOn"))?;
+            needs.extend(self.is_present(resource)?.then_some(other));
+        }
+        for (policy, allowed) in POLICIES {
+            if let Some(value) =
+                evaluated[policy].as_str().filter(|value| !allowed.split(' ').any(|known| known == *value))
+            {
+                return Err(
+                    Problem::format(format!("Unrecognized {policy} {value} for resource {name}")).within(policy)
+                );
+            }
+        }
+        let mut properties =
+            Some(evaluated["Properties"].take()).filter(|given| !given.is_null()).unwrap_or_else(|| json!({}));
+        if let Some(inputs) = self.inputs {
+            deferred::resolve_parameters(inputs.keys, &mut properties)
+                .map_err(|error| Problem::from(error).within("Properties"))?;
+        }
+        let uses = entries(&entry["Properties"]).flat_map(|(property, value)| {
+            references(value, true)
+                .into_iter()
+                .filter(|used| self.parameters.contains_key(used))
+                .map(move |used| format!("{property} {used}"))
+        });
+        let kept = entries(&evaluated).filter(|(field, _)| field.ends_with("Policy") || *field == "Metadata");
+        compiled.resources.push(PlannedResource {
+            logical_id: name.to_owned(),
+            r#type: text(&entry["Type"]),
+            properties: properties.to_string(),
+            attributes: Value::Object(kept.map(|(field, value)| (field.clone(), value.clone())).collect()).to_string(),
+            needs: needs.into_iter().collect(),
+            uses: uses.collect(),
+        });
+        Ok(())
+    }
+
+    fn look_up(&self, function: &str, argument: &Value) -> Result<Option<Value>, Problem> {
+        let (root, name) = (self.root(), text(argument));
+        match function {
+            CONDITION => Ok(self.condition(&name)?.map(Value::Bool)),
+            "Ref" if name == "AWS::NoValue" => Ok(Some(Value::Null)),
+            "Ref" if root["Parameters"].get(&name).is_some() => Ok(self.parameters.get(&name).cloned()),
+            "Ref" => match name.strip_prefix("AWS::").filter(|pseudo| PSEUDO.contains(pseudo)) {
+                Some(pseudo) => Ok(self.inputs.map(|inputs| inputs.pseudo_parameter(pseudo))),
+                None => self.resource(&name).ok_or_else(|| unresolved(&name)).map(|_| None),
+            },
+            "Fn::GetAtt" => {
+                let (name, attribute) = (text(&argument[0]), text(&argument[1]));
+                let kind = self
+                    .resource(&name)
+                    .ok_or_else(|| error(format!("instance of Fn::GetAtt references undefined resource {name}")))?;
+                let is_output = kind == types::NESTED_STACK && attribute.starts_with("Outputs.");
+                let unsupported =
+                    || error(format!("resource {name} does not support attribute type {attribute} in Fn::GetAtt"));
+                (is_output || Schema::of(&kind).has_attribute(&attribute)).then_some(None).ok_or_else(unsupported)
+            }
+            "Fn::FindInMap" => {
+                let [map, first, second] = [0, 1, 2].map(|at| text(&argument[at]));
+                let missing = || error(format!("Unable to get mapping for {map}::{first}::{second}"));
+                let found = root["Mappings"][&map][&first].get(&second).or_else(|| argument[3].get("DefaultValue"));
+                found.cloned().map(Some).ok_or_else(missing)
+            }
+            "Fn::GetAZs" => Ok(self.inputs.map(|Inputs { query: Query { state, scope, .. }, .. }| {
+                let is_own = name.is_empty() || name == scope.region;
+                state.known_zones(scope).iter().filter(|_| is_own).map(ToString::to_string).collect()
+            })),
+            _ => Ok(None),
+        }
+    }
+
+    /// The type of a resource that is part of the stack. Without inputs, a loop over a parameter may add any name.
+    fn resource(&self, name: &str) -> Option<String> {
+        let may_come_from_loop = self.inputs.is_none()
+            && entries(&self.original["Resources"]).any(|(name, _)| name.starts_with("Fn::ForEach::"));
+        let resource = &self.root()["Resources"][name];
+        let is_present = self.is_present(resource).unwrap_or(true) || (self.inputs.is_none() && !resource.is_null());
+        (is_present || may_come_from_loop).then(|| text(&resource["Type"]))
+    }
+}
+
+fn unresolved(name: &str) -> Problem {
+    Problem::format(format!("Unresolved resource dependencies [{name}] in the Resources block of the template"))
+}
+
+impl Inputs<'_> {
+    fn pseudo_parameter(&self, name: &str) -> Value {
+        let scope = self.query.scope;
+        match name {
+            "AccountId" => scope.account.as_str().into(),
+            "NotificationARNs" => self.topics.into(),
+            "Partition" => partition(&scope.region).into(),
+            "Region" => scope.region.as_str().into(),
+            "StackId" => self.stack_id.into(),
+            "StackName" => self.stack_id.split('/').nth(1).into(),
+            _ => "amazonaws.com".into(),
+        }
+    }
+}

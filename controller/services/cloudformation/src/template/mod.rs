@@ -1,0 +1,234 @@
+//! A template: its text, and the checks of its form that need no parameters.
+
+pub(crate) mod compile;
+pub(crate) mod functions;
+mod loops;
+pub(crate) mod parameters;
+mod text;
+
+use std::collections::BTreeSet;
+
+use drydock_kit::resources::{items, text};
+use drydock_kit::{AwsError, Registry};
+use serde_json::Value;
+
+use crate::invalid;
+use crate::schema::Schema;
+
+/// A larger template is refused unread.
+pub const TEMPLATE_BYTES_MAX: usize = 1_024 * 1_024;
+const LANGUAGE_EXTENSIONS: &str = "AWS::LanguageExtensions";
+const SECTIONS: [&str; 10] = [
+    "AWSTemplateFormatVersion",
+    "Description",
+    "Metadata",
+    "Parameters",
+    "Rules",
+    "Mappings",
+    "Conditions",
+    "Transform",
+    "Resources",
+    "Outputs",
+];
+/// Each section with named entries, the noun for an entry, and the most entries.
+const LIMITS: [(&str, &str, usize); 6] = [
+    ("Resources", "Resource", 500),
+    ("Parameters", "Parameter", 200),
+    ("Outputs", "Output", 200),
+    ("Mappings", "Mapping", 200),
+    ("Conditions", "", 1_000),
+    ("Rules", "", 200),
+];
+const RESOURCE_FIELDS: &str = "Type Properties DependsOn Condition Metadata DeletionPolicy UpdateReplacePolicy UpdatePolicy CreationPolicy Version";
+const DYNAMIC_REFERENCES_MAX: usize = 60;
+
+/// A mistake in a template.
+#[derive(Debug, Clone)]
+pub(crate) struct Problem {
+    pub(crate) text: String,
+    /// The keys and indices that lead to the mistake.
+    pub(crate) path: Vec<String>,
+}
+
+impl Problem {
+    pub(crate) fn new(text: impl Into<String>) -> Self {
+        Self { text: text.into(), path: Vec::new() }
+    }
+
+    fn format(text: impl AsRef<str>) -> Self {
+        Self::new(format!("Template format error: {}", text.as_ref()))
+    }
+
+    /// The same mistake, seen from the list or structure around it.
+    pub(crate) fn within(mut self, step: impl std::fmt::Display) -> Self {
+        self.path.insert(0, step.to_string());
+        self
+    }
+
+    /// The same mistake, seen from the template around a resource's properties.
+    pub(crate) fn in_properties(self, logical_id: &str) -> Self {
+        self.within("Properties").within(logical_id).within("Resources")
+    }
+
+    /// A property that doesn't fit its schema.
+    pub(crate) fn of_schema(self, logical_id: &str) -> Self {
+        Self { text: format!("Property validation failure: [/{}: {}]", self.path.join("/"), self.text), ..self }
+            .in_properties(logical_id)
+    }
+
+    /// The text, with the mistake's line in a template.
+    pub(crate) fn with_line(&self, body: &str) -> String {
+        let text = crate::deferred::mask(&self.text);
+        let line = Some(&self.path).filter(|path| !path.is_empty()).and_then(|path| text::line_of(body, path));
+        line.map_or_else(|| text.clone(), |line| format!("{text} (line {line})"))
+    }
+}
+
+impl From<AwsError> for Problem {
+    fn from(error: AwsError) -> Self {
+        Self::new(error.message)
+    }
+}
+
+/// The fields of a structure. Any other value has none.
+pub(crate) fn entries(value: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    value.as_object().into_iter().flatten()
+}
+
+/// A template that is well-formed.
+#[derive(Debug)]
+pub struct Template<'a> {
+    pub(crate) body: &'a str,
+    /// The template as JSON, with the long forms of all functions.
+    pub root: Value,
+    /// Oddities that AWS accepts.
+    pub warnings: Vec<String>,
+}
+
+impl<'a> Template<'a> {
+    /// Reads JSON or YAML.
+    ///
+    /// # Errors
+    /// `ValidationError`, with the line of the mistake.
+    pub fn parse(body: &'a str) -> Result<Self, AwsError> {
+        if body.len() > TEMPLATE_BYTES_MAX {
+            return Err(invalid("Template may not exceed 1048576 bytes in size."));
+        }
+        let (root, warnings) = text::parse(body).map_err(|why| invalid(Problem::format(why).text))?;
+        let template = Self { body, root, warnings };
+        template.check_sections().map_err(|problem| template.refusal(&problem))?;
+        Ok(template)
+    }
+
+    /// Checks everything that doesn't depend on the values of parameters, and returns the properties that don't fit their schemas.
+    ///
+    /// # Errors
+    /// `ValidationError` for a mistake that CloudFormation finds before it creates anything.
+    pub fn validate(&self, registry: &Registry) -> Result<Vec<String>, AwsError> {
+        let compiled = compile::compile(self, registry, None).map_err(|problem| self.refusal(&problem))?;
+        let misfits = compiled.resources.iter().filter_map(|resource| {
+            let problem = Schema::of(&resource.r#type).convert(&crate::json(&resource.properties)).err()?;
+            Some(format!("{}: {}", resource.logical_id, problem.of_schema(&resource.logical_id).with_line(self.body)))
+        });
+        Ok(misfits.collect())
+    }
+
+    pub(crate) fn refusal(&self, problem: &Problem) -> AwsError {
+        invalid(problem.with_line(self.body))
+    }
+
+    pub(crate) fn transforms(&self) -> &[Value] {
+        let transform = &self.root["Transform"];
+        if transform.is_array() || transform.is_null() { items(transform) } else { std::slice::from_ref(transform) }
+    }
+
+    fn check_sections(&self) -> Result<(), Problem> {
+        if let Some(other) = self.transforms().iter().find(|name| *name != LANGUAGE_EXTENSIONS) {
+            let why = format!(
+                "Drydock doesn't support the transform {}. Deploy the processed template instead.",
+                text(other)
+            );
+            return Err(Problem::format(why).within("Transform"));
+        }
+        if let Some((name, _)) = entries(&self.root).find(|(name, _)| !SECTIONS.contains(&name.as_str())) {
+            return Err(Problem::new(format!("Invalid template property or properties [{name}]")).within(name));
+        }
+        if entries(&self.root["Resources"]).next().is_none() {
+            return Err(Problem::format("At least one Resources member must be defined."));
+        }
+        if self.body.matches(crate::deferred::REFERENCE).count() > DYNAMIC_REFERENCES_MAX {
+            return Err(Problem::format(format!(
+                "A template can have at most {DYNAMIC_REFERENCES_MAX} dynamic references."
+            )));
+        }
+        check_entries(&self.root, self.transforms().is_empty())
+    }
+}
+
+/// Checks the entries of all sections. The entries of a template with loops are checked once more after its expansion.
+fn check_entries(root: &Value, is_expanded: bool) -> Result<(), Problem> {
+    for (section, noun, max) in LIMITS {
+        let (all, at) = (&root[section], |problem: Problem| problem.within(section));
+        if !all.is_object() && !all.is_null() {
+            return Err(at(Problem::format(format!("The {section} section must be a map."))));
+        }
+        if entries(all).count() > max {
+            return Err(at(Problem::format(format!(
+                "Number of {}, {}, is greater than maximum allowed, {max}",
+                section.to_lowercase(),
+                entries(all).count()
+            ))));
+        }
+        for (name, entry) in entries(all).filter(|(name, _)| is_expanded || !name.starts_with("Fn::ForEach::")) {
+            let is_name = (1..=255).contains(&name.len()) && name.bytes().all(|letter| letter.is_ascii_alphanumeric());
+            let result = match noun {
+                "" => Ok(()),
+                _ if !is_name => Err(Problem::format(format!("{noun} name {name} is non alphanumeric."))),
+                _ => check_entry(section, name, entry),
+            };
+            result.map_err(|problem| at(problem.within(name)))?;
+        }
+    }
+    Ok(())
+}
+
+fn check_entry(section: &str, name: &str, entry: &Value) -> Result<(), Problem> {
+    let unknown =
+        entries(entry).map(|(field, _)| field).find(|field| !RESOURCE_FIELDS.split(' ').any(|known| known == *field));
+    Err(match (section, unknown) {
+        ("Resources" | "Parameters", _) if !entry["Type"].is_string() => {
+            Problem::format(format!("[/{section}/{name}] Every {section} object must contain a Type member."))
+        }
+        ("Resources", Some(field)) => {
+            Problem::new(format!("Invalid template resource property '{field}'")).within(field)
+        }
+        ("Outputs", _) if entry["Value"].is_null() => {
+            Problem::format("Every Outputs member must contain a Value object")
+        }
+        ("Mappings", _) if !entry.is_object() => Problem::format(format!("Every Mappings member {name} must be a map")),
+        ("Parameters", _)
+            if !["String", "Number", "List<", "CommaDelimitedList", "AWS::"]
+                .iter()
+                .any(|start| text(&entry["Type"]).starts_with(start)) =>
+        {
+            Problem::format(format!("Unrecognized parameter type: {}", text(&entry["Type"])))
+        }
+        _ => return Ok(()),
+    })
+}
+
+/// The capability that the template's IAM resources need, and their types.
+pub(crate) fn iam_capability(template: &Value) -> Option<(&'static str, BTreeSet<String>)> {
+    let iam: Vec<&Value> = entries(&template["Resources"])
+        .map(|(_, resource)| resource)
+        .filter(|resource| text(&resource["Type"]).starts_with("AWS::IAM::"))
+        .collect();
+    let is_named = |resource: &&Value| {
+        resource["Type"] != "AWS::IAM::RolePolicy"
+            && ["RoleName", "UserName", "ManagedPolicyName", "InstanceProfileName"]
+                .iter()
+                .any(|name| resource["Properties"].get(name).is_some())
+    };
+    let capability = if iam.iter().any(is_named) { "CAPABILITY_NAMED_IAM" } else { "CAPABILITY_IAM" };
+    (!iam.is_empty()).then(|| (capability, iam.iter().map(|resource| text(&resource["Type"])).collect()))
+}

@@ -1,0 +1,324 @@
+//! `AWS::ECS::*`.
+
+use std::sync::Arc;
+
+use drydock_kit::resources::{ResourceType, Run, Step, Stop, Wave, camel, items, text};
+use drydock_kit::table::rows::set;
+use drydock_kit::{Millis, Refusal};
+use drydock_model::status::ServiceDeploymentStatus;
+use drydock_proto::ecs;
+use drydock_state::row::{MonitorStatus, RolloutState, ServiceRow};
+use serde_json::{Value, json};
+
+/// CloudFormation gives up on a service after three hours.
+const STABLE_MAX_MS: Millis = 3 * 3_600_000;
+/// The properties of a service that both CreateService and UpdateService take.
+const SERVICE_FIELDS: &str = "AvailabilityZoneRebalancing CapacityProviderStrategy DeploymentConfiguration DeploymentController EnableECSManagedTags \
+    EnableExecuteCommand HealthCheckGracePeriodSeconds LoadBalancers NetworkConfiguration PlacementConstraints PlacementStrategies PlatformVersion \
+    PropagateTags ServiceConnectConfiguration ServiceRegistries TaskDefinition VolumeConfigurations VpcLatticeConfigurations";
+
+pub(crate) const TYPES: &[ResourceType] = &[
+    ResourceType::new("AWS::ECS::Cluster", put_cluster, delete_cluster).named("ClusterName", 255).read(read_cluster),
+    ResourceType::new("AWS::ECS::ClusterCapacityProviderAssociations", put_associations, |run| {
+        clear_providers(run, &run.id())
+    }),
+    ResourceType::new("AWS::ECS::CapacityProvider", put_provider, |run| {
+        remove(run, "DeleteCapacityProvider", json!({ "capacityProvider": run.id() }))
+    })
+    .named("Name", 255),
+    ResourceType::new("AWS::ECS::TaskDefinition", put_definition, |run| {
+        remove(run, "DeregisterTaskDefinition", json!({ "taskDefinition": run.id() }))
+    })
+    .read(read_definition),
+    ResourceType::new("AWS::ECS::Service", put_service, delete_service)
+        .named("ServiceName", 255)
+        .replaced_by("LaunchType")
+        .read(read_service)
+        .wave(Wave::Tasks),
+    ResourceType::new("AWS::ECS::TaskSet", put_task_set, |run| {
+        remove(
+            run,
+            "DeleteTaskSet",
+            camel(&run.request("Cluster Service", json!({ "TaskSet": run.attribute("Id"), "Force": true }))),
+        )
+    }),
+    ResourceType::new("AWS::ECS::PrimaryTaskSet", put_primary, |_| Ok(())),
+];
+
+fn call(run: &Run<'_>, operation: &str, request: &Value) -> Step<Value> {
+    run.call(&format!("ecs:{operation}"), camel(request))
+}
+
+/// A deletion, which ECS refuses in several ways if the resource is already gone.
+fn remove(run: &Run<'_>, operation: &str, request: Value) -> Step {
+    match run.call(&format!("ecs:{operation}"), request) {
+        Err(Stop::Failed(refusal))
+            if refusal.exception == "ServiceNotActiveException" || refusal.message.contains("Unable to") =>
+        {
+            Ok(())
+        }
+        result => result.map(drop),
+    }
+}
+
+fn tags(run: &Run<'_>) -> Value {
+    run.tag_list(["Key", "Value"])
+}
+
+fn retag(run: &Run<'_>, arn: &Value) -> Step {
+    run.retag(
+        &json!({ "resourceArn": arn }),
+        ["ecs:TagResource", "tags"],
+        ["ecs:UntagResource", "tagKeys"],
+        Some(["key", "value"]),
+    )
+}
+
+fn as_json(message: impl serde::Serialize) -> Value {
+    serde_json::to_value(message).unwrap_or_default()
+}
+
+fn put_cluster(run: &Run<'_>) -> Step {
+    let cluster = json!({ "Cluster": run.name });
+    if run.is_new() {
+        run.refuse_existing(|| Ok(run.query.cluster(Some(run.name))?))?;
+        call(run, "CreateCluster", &run.request("*", json!({ "ClusterName": run.name, "Tags": tags(run) })))?;
+        run.created(run.name, "");
+        run.set("Arn", run.arn("ecs", &format!("cluster/{}", run.name)));
+        return Ok(());
+    }
+    if run.changed("ClusterSettings Configuration ServiceConnectDefaults") {
+        call(run, "UpdateCluster", &run.request("ClusterSettings Configuration ServiceConnectDefaults", cluster))?;
+    }
+    if run.changed("CapacityProviders DefaultCapacityProviderStrategy") {
+        put_providers(run, run.name)?;
+    }
+    retag(run, &run.attribute("Arn"))
+}
+
+fn put_providers(run: &Run<'_>, cluster: &str) -> Step {
+    let none = json!({ "Cluster": cluster, "CapacityProviders": [], "DefaultCapacityProviderStrategy": [] });
+    call(run, "PutClusterCapacityProviders", &run.request("CapacityProviders DefaultCapacityProviderStrategy", none))
+        .map(drop)
+}
+
+fn clear_providers(run: &Run<'_>, cluster: &str) -> Step {
+    remove(
+        run,
+        "PutClusterCapacityProviders",
+        json!({ "cluster": cluster, "capacityProviders": [], "defaultCapacityProviderStrategy": [] }),
+    )
+}
+
+fn delete_cluster(run: &Run<'_>) -> Step {
+    if run.has("CapacityProviders") {
+        clear_providers(run, run.name)?;
+    }
+    remove(run, "DeleteCluster", json!({ "cluster": run.name }))
+}
+
+fn read_cluster(run: &Run<'_>) -> Step<Value> {
+    let mut cluster = as_json(run.query.render_cluster(run.query.cluster(Some(run.name))?));
+    cluster["ClusterSettings"] = cluster["settings"].take();
+    Ok(cluster)
+}
+
+fn put_associations(run: &Run<'_>) -> Step {
+    put_providers(run, &text(run.get("Cluster")))?;
+    run.created(run.get("Cluster").clone(), "");
+    Ok(())
+}
+
+fn put_provider(run: &Run<'_>) -> Step {
+    // ECS reserves these prefixes, which a stack's name often has.
+    let is_reserved = !run.has("Name")
+        && ["aws", "ecs", "fargate"].iter().any(|start| run.name.to_ascii_lowercase().starts_with(start));
+    let name = if is_reserved { format!("cp-{:.252}", run.name) } else { run.name.to_owned() };
+    let mut request =
+        run.request("AutoScalingGroupProvider ManagedInstancesProvider ClusterName>Cluster", json!({ "Name": name }));
+    if run.is_new() {
+        request["Tags"] = tags(run);
+        call(run, "CreateCapacityProvider", &request)?;
+        run.created(name, "");
+        return Ok(());
+    }
+    if let Some(provider) = request.get_mut("AutoScalingGroupProvider").and_then(Value::as_object_mut) {
+        provider.remove("AutoScalingGroupArn");
+    }
+    call(run, "UpdateCapacityProvider", &request)?;
+    retag(run, &run.arn("ecs", &format!("capacity-provider/{name}")).into())
+}
+
+fn put_definition(run: &Run<'_>) -> Step {
+    if !run.is_new() {
+        return retag(run, &run.id().into());
+    }
+    let revision =
+        call(run, "RegisterTaskDefinition", &run.request("*", json!({ "Family": run.name, "Tags": tags(run) })))?;
+    run.created(run.arn("ecs", &format!("task-definition/{}", text(&revision))), "TaskDefinitionArn");
+    Ok(())
+}
+
+/// A revision never changes, so it can only be missing.
+fn read_definition(run: &Run<'_>) -> Step<Value> {
+    let request = ecs::DescribeTaskDefinitionRequest { task_definition: Some(run.id()), ..Default::default() };
+    let found = run.query.describe_task_definition(&request).ok().and_then(|response| response.task_definition);
+    found.filter(|one| one.status() == ecs::TaskDefinitionStatus::Active).map(|_| json!({})).ok_or_else(Stop::missing)
+}
+
+fn service<'a>(run: &Run<'a>) -> Step<&'a Arc<ServiceRow>> {
+    let row = run.query.service(run.query.cluster(run.get("Cluster").as_str())?, run.name)?;
+    if as_json(run.query.render_service(row).status) == "INACTIVE" { Err(Stop::missing()) } else { Ok(row) }
+}
+
+fn put_service(run: &Run<'_>) -> Step {
+    let has_no_count =
+        run.get("SchedulingStrategy") == "DAEMON" || run.properties["DeploymentController"]["Type"] == "EXTERNAL";
+    let force = run.get("ForceNewDeployment");
+    if run.is_new() {
+        run.refuse_existing(|| service(run))?;
+        let fixed = json!({ "ServiceName": run.name, "Tags": tags(run), "DesiredCount": (!has_no_count).then_some(1) });
+        call(
+            run,
+            "CreateService",
+            &run.request(&format!("Cluster DesiredCount LaunchType Role SchedulingStrategy {SERVICE_FIELDS}"), fixed),
+        )?;
+        if run.id().is_empty() {
+            run.created(run.query.render_service(service(run)?).service_arn, "ServiceArn");
+            run.set("Name", run.name);
+        }
+        return await_service(run);
+    }
+    let mut request = run.changes(SERVICE_FIELDS, run.request("Cluster DesiredCount", json!({ "Service": run.name })));
+    restore_defaults(run, &mut request);
+    if run.changed("CapacityProviderStrategy")
+        || (run.changed("ForceNewDeployment") && force["EnableForceNewDeployment"] == true)
+    {
+        request["ForceNewDeployment"] = true.into();
+    }
+    if run.changed(&format!("DesiredCount ForceNewDeployment {SERVICE_FIELDS}")) {
+        call(run, "UpdateService", &request)?;
+    }
+    retag(run, &run.id().into())?;
+    await_service(run)
+}
+
+/// UpdateService keeps the settings that a request leaves out, so the request must reset those that the template has dropped.
+fn restore_defaults(run: &Run<'_>, request: &mut Value) {
+    let (maximum, minimum) = if run.get("SchedulingStrategy") == "DAEMON" { (100, 0) } else { (200, 100) };
+    let defaults = json!({
+        "EnableECSManagedTags": false, "EnableExecuteCommand": false, "HealthCheckGracePeriodSeconds": 0, "LoadBalancers": [],
+        "PlacementConstraints": [], "PlacementStrategies": [], "PropagateTags": "NONE", "ServiceConnectConfiguration": { "Enabled": false },
+        "ServiceRegistries": [], "VolumeConfigurations": [],
+    });
+    let deployments = json!({
+        "Alarms": { "AlarmNames": [], "Enable": false, "Rollback": false }, "DeploymentCircuitBreaker": { "Enable": false, "Rollback": false },
+        "LifecycleHooks": [], "MaximumPercent": maximum, "MinimumHealthyPercent": minimum, "Strategy": "ROLLING",
+    });
+    let dropped = |defaults: Value, before: &Value, after: &Value| -> Vec<(String, Value)> {
+        set(defaults).into_iter().filter(|(name, _)| !before[name].is_null() && after[name].is_null()).collect()
+    };
+    for (name, default) in dropped(defaults, run.before, run.properties) {
+        request[name] = default;
+    }
+    for (name, default) in
+        dropped(deployments, &run.before["DeploymentConfiguration"], run.get("DeploymentConfiguration"))
+    {
+        request["DeploymentConfiguration"][name] = default;
+    }
+}
+
+/// The newest reason for which a service's tasks don't run.
+fn cause(run: &Run<'_>, row: &ServiceRow) -> Option<String> {
+    let state = run.query.state;
+    let has_failed = |reason: &str| !reason.starts_with("Scaling activity");
+    let stopped = state.stopped_tasks_of(row.key).rev().take(10).filter(|task| task.times.created_at >= run.started_at);
+    let stopped = stopped
+        .filter(|task| task.stopped_reason.as_deref().is_some_and(has_failed))
+        .max_by_key(|task| task.times.stopped_at)
+        .map(|task| {
+            let containers = run.query.render_task(task).containers.into_iter().filter_map(|container| {
+                let code = container.exit_code.filter(|code| *code != 0).map(|code| format!("exited with code {code}"));
+                Some(format!(
+                    " Container {}: {}.",
+                    container.name(),
+                    container.reason.clone().or(code)?.trim_end_matches('.')
+                ))
+            });
+            let reason = task.stopped_reason.as_deref().unwrap_or_default().trim_end_matches('.');
+            format!("A task has stopped: {reason}.{}", containers.collect::<String>())
+        });
+    let event = state.service_events(row.key).max_by_key(|event| event.created_at);
+    stopped.or_else(|| {
+        event
+            .filter(|event| event.created_at >= run.started_at && event.message.contains("unable"))
+            .map(|event| event.message.to_string())
+    })
+}
+
+/// Waits until the deployment that the step has started is complete, and the service has its tasks.
+fn await_service(run: &Run<'_>) -> Step {
+    let (row, state) = (service(run)?, run.query.state);
+    let why = cause(run, row).unwrap_or_default();
+    let failure = |code: &str, message: &str| {
+        Stop::Failed(Refusal { exception: code.to_owned(), message: format!("{message} {why}").trim_end().to_owned() })
+    };
+    // ECS's own rollback of an earlier update can begin at the same time as the step that undoes that update.
+    let own = state.deployments(row.key).filter(|one| one.created_at >= run.started_at).max_by_key(|one| one.key);
+    let is_rolling_back = |status| {
+        use ServiceDeploymentStatus::{RollbackFailed, RollbackInProgress, RollbackRequested, RollbackSuccessful};
+        matches!(status, RollbackFailed | RollbackInProgress | RollbackRequested | RollbackSuccessful)
+    };
+    if let Some(failed) = own.filter(|one| one.rollout_state == RolloutState::Failed || is_rolling_back(one.status)) {
+        let message = match failed.status_reason.as_deref().unwrap_or(&failed.rollout_state_reason) {
+            _ if failed.breaker == MonitorStatus::Triggered => {
+                "Error occurred during operation 'ECS Deployment Circuit Breaker was triggered'."
+            }
+            reason => reason,
+        };
+        return Err(failure("GeneralServiceException", message));
+    }
+    let shown = run.query.render_service(row);
+    let is_rolled_out =
+        shown.deployments.iter().all(|one| one.rollout_state() != ecs::DeploymentRolloutState::InProgress);
+    if run.properties["DeploymentController"]["Type"] == "EXTERNAL"
+        || (is_rolled_out && shown.running_count == shown.desired_count)
+    {
+        return Ok(());
+    }
+    if run.query.now >= run.started_at + state.settings().shortened(STABLE_MAX_MS) {
+        return Err(failure("NotStabilized", "Exceeded attempts to wait."));
+    }
+    Err(Stop::Wait(why))
+}
+
+fn delete_service(run: &Run<'_>) -> Step {
+    remove(run, "DeleteService", camel(&run.request("Cluster", json!({ "Service": run.name, "Force": true }))))?;
+    run.wait_until(service(run).is_err(), STABLE_MAX_MS, "the service's tasks to stop")
+}
+
+fn read_service(run: &Run<'_>) -> Step<Value> {
+    let mut shown = as_json(run.query.render_service(service(run)?));
+    shown["PlacementStrategies"] = shown["placementStrategy"].take();
+    for list in ["loadBalancers", "serviceRegistries"] {
+        shown[list] = items(&shown[list]).into();
+    }
+    Ok(shown)
+}
+
+fn put_task_set(run: &Run<'_>) -> Step {
+    if run.is_new() {
+        let id = call(run, "CreateTaskSet", &run.request("*", json!({ "Tags": tags(run) })))?;
+        run.created(format!("{}|{}|{}", text(run.get("Cluster")), text(run.get("Service")), text(&id)), "");
+        run.set("Id", id);
+    } else if run.changed("Scale") {
+        call(run, "UpdateTaskSet", &run.request("Cluster Service Scale", json!({ "TaskSet": run.attribute("Id") })))?;
+    }
+    Ok(())
+}
+
+fn put_primary(run: &Run<'_>) -> Step {
+    call(run, "UpdateServicePrimaryTaskSet", &run.request("Cluster Service TaskSetId>PrimaryTaskSet", Value::Null))?;
+    run.created(format!("{}|{}", text(run.get("Cluster")), text(run.get("Service"))), "");
+    Ok(())
+}

@@ -1,0 +1,279 @@
+//! CloudFormation's `AWS::RDS::*` and `AWS::ElastiCache::*`.
+
+use drydock_kit::Millis;
+use drydock_kit::resources::{Purpose, ResourceType, Run, Step, Stop, items, text};
+use drydock_kit::table::rows::set;
+use serde_json::{Value, json};
+
+/// The longest wait for a server.
+const AVAILABLE_MAX_MS: Millis = 3_600_000;
+
+/// The names that the operations of one kind of resource use.
+struct Names {
+    service: &'static str,
+    /// The end of the operations' names.
+    noun: &'static str,
+    /// The field with the resource's name.
+    id: &'static str,
+    /// The field of a description with the ARN.
+    arn: &'static str,
+    /// The field of a description with the status, for a server.
+    status: &'static str,
+}
+
+const fn names(
+    service: &'static str,
+    noun: &'static str,
+    id: &'static str,
+    arn: &'static str,
+    status: &'static str,
+) -> Names {
+    Names { service, noun, id, arn, status }
+}
+
+const INSTANCE: Names = names("rds", "DBInstance", "DBInstanceIdentifier", "DBInstanceArn", "DBInstanceStatus");
+const CLUSTER: Names = names("rds", "DBCluster", "DBClusterIdentifier", "DBClusterArn", "Status");
+const SUBNETS: Names = names("rds", "DBSubnetGroup", "DBSubnetGroupName", "DBSubnetGroupArn", "");
+const PARAMETERS: Names = names("rds", "DBParameterGroup", "DBParameterGroupName", "DBParameterGroupArn", "");
+const CLUSTER_PARAMETERS: Names =
+    names("rds", "DBClusterParameterGroup", "DBClusterParameterGroupName", "DBClusterParameterGroupArn", "");
+const CACHE: Names = names("elasticache", "CacheCluster", "CacheClusterId", "ARN", "CacheClusterStatus");
+const GROUP: Names = names("elasticache", "ReplicationGroup", "ReplicationGroupId", "ARN", "Status");
+const CACHE_SUBNETS: Names = names("elasticache", "CacheSubnetGroup", "CacheSubnetGroupName", "ARN", "");
+const CACHE_PARAMETERS: Names = names("elasticache", "CacheParameterGroup", "CacheParameterGroupName", "ARN", "");
+
+pub(crate) const TYPES: &[ResourceType] = &[
+    ResourceType::new("AWS::RDS::DBInstance", put_instance, |run| INSTANCE.delete(run))
+        .named("DBInstanceIdentifier", 63)
+        .lower_case()
+        .replaced_by("DBSnapshotIdentifier Engine")
+        .read(read_instance),
+    ResourceType::new("AWS::RDS::DBCluster", put_cluster, |run| CLUSTER.delete(run))
+        .named("DBClusterIdentifier", 63)
+        .lower_case()
+        .replaced_by("Engine MasterUsername")
+        .read(read_cluster),
+    ResourceType::new("AWS::RDS::DBSubnetGroup", |run| SUBNETS.put(run, "*", true), |run| SUBNETS.delete(run))
+        .named("DBSubnetGroupName", 255)
+        .lower_case(),
+    ResourceType::new("AWS::RDS::DBParameterGroup", |run| PARAMETERS.put_parameters(run), |run| PARAMETERS.delete(run))
+        .named("DBParameterGroupName", 255)
+        .lower_case(),
+    ResourceType::new(
+        "AWS::RDS::DBClusterParameterGroup",
+        |run| CLUSTER_PARAMETERS.put_parameters(run),
+        |run| CLUSTER_PARAMETERS.delete(run),
+    )
+    .named("DBClusterParameterGroupName", 255)
+    .lower_case(),
+    ResourceType::new("AWS::ElastiCache::CacheCluster", put_cache, |run| CACHE.delete(run))
+        .named("ClusterName", 40)
+        .lower_case()
+        .read(read_cache),
+    ResourceType::new("AWS::ElastiCache::ReplicationGroup", put_group, |run| GROUP.delete(run))
+        .named("ReplicationGroupId", 40)
+        .lower_case()
+        .read(read_group),
+    ResourceType::new(
+        "AWS::ElastiCache::SubnetGroup",
+        |run| CACHE_SUBNETS.put(run, "Description>CacheSubnetGroupDescription *", true),
+        |run| CACHE_SUBNETS.delete(run),
+    )
+    .named("CacheSubnetGroupName", 255)
+    .lower_case(),
+    ResourceType::new(
+        "AWS::ElastiCache::ParameterGroup",
+        |run| CACHE_PARAMETERS.put_parameters(run),
+        |run| CACHE_PARAMETERS.delete(run),
+    )
+    .lower_case(),
+];
+
+impl Names {
+    fn operation(&self, verb: &str) -> String {
+        format!("{}:{verb}{}", self.service, self.noun)
+    }
+
+    fn own(&self, run: &Run<'_>) -> Value {
+        json!({ self.id: run.name.to_ascii_lowercase() })
+    }
+
+    fn describe(&self, run: &Run<'_>) -> Step<Value> {
+        let mut request = self.own(run);
+        if self.noun == CACHE.noun {
+            request["ShowCacheNodeInfo"] = true.into();
+        }
+        run.read(&(self.operation("Describe") + "s"), &request, &format!("/{}s/0", self.noun))
+    }
+
+    /// Creates or modifies the resource from these properties. With `is_whole`, a modification also takes those that haven't changed.
+    fn put(&self, run: &Run<'_>, fields: &str, is_whole: bool) -> Step {
+        let mut request = if run.is_new() || is_whole {
+            run.request(fields, self.own(run))
+        } else {
+            run.changes(fields, self.own(run))
+        };
+        if run.is_new() {
+            run.call(&self.operation("Create"), request)?;
+        } else if request != self.own(run) {
+            if !self.status.is_empty() {
+                request["ApplyImmediately"] = run.or("ApplyImmediately", true);
+            }
+            run.call(&self.operation("Modify"), request)?;
+        }
+        self.finish(run)
+    }
+
+    /// Sets the tags, and waits until a server is available.
+    fn finish(&self, run: &Run<'_>) -> Step {
+        run.created(run.name.to_ascii_lowercase(), self.id);
+        let (found, service) = (self.describe(run)?, self.service);
+        let (tag, untag) = (format!("{service}:AddTagsToResource"), format!("{service}:RemoveTagsFromResource"));
+        run.retag(
+            &json!({ "ResourceName": found[self.arn] }),
+            [&tag, "Tags"],
+            [&untag, "TagKeys"],
+            Some(["Key", "Value"]),
+        )?;
+        let (status, problem) =
+            (found[self.status].as_str().unwrap_or("available"), text(&found["StatusInfos"][0]["Message"]));
+        if status.contains("failed") || status.starts_with("incompatible") {
+            return Err(Stop::failed(format!("{} is in the state {status}. {problem}", run.name)));
+        }
+        match run.wait_until(matches!(status, "available" | "stopped"), AVAILABLE_MAX_MS, "the server") {
+            Err(Stop::Wait(_)) => Err(Stop::Wait(problem)),
+            result => result,
+        }
+    }
+
+    fn put_parameters(&self, run: &Run<'_>) -> Step {
+        let (property, list) =
+            if self.service == "rds" { ("Parameters", "Parameters") } else { ("Properties", "ParameterNameValues") };
+        if run.is_new() {
+            run.call(
+                &self.operation("Create"),
+                run.request("CacheParameterGroupFamily Description Family>DBParameterGroupFamily", self.own(run)),
+            )?;
+            run.created(run.name.to_ascii_lowercase(), self.id);
+        }
+        let (before, after) = (set(run.before[property].clone()), set(run.get(property).clone()));
+        let dropped = before.keys().filter(|name| !after.contains_key(*name)).map(|name| ("Reset", name, None));
+        for (verb, name, value) in dropped.chain(
+            after.iter().filter(|_| run.changed(property)).map(|(name, value)| ("Modify", name, Some(text(value)))),
+        ) {
+            let mut request = self.own(run);
+            request[list] = json!([set(
+                json!({ "ParameterName": name, "ParameterValue": value, "ApplyMethod": (self.service == "rds").then_some("pending-reboot") })
+            )]);
+            run.call(&self.operation(verb), request)?;
+        }
+        self.finish(run)
+    }
+
+    fn delete(&self, run: &Run<'_>) -> Step {
+        let mut request = self.own(run);
+        if self.service == "rds" && !self.status.is_empty() {
+            let keeps_data =
+                run.purpose == Purpose::Snapshot && (self.noun == CLUSTER.noun || !run.has("DBClusterIdentifier"));
+            request["SkipFinalSnapshot"] = (!keeps_data).into();
+            if keeps_data {
+                request["FinalDBSnapshotIdentifier"] =
+                    format!("{}-snapshot-{}", run.name.to_ascii_lowercase(), run.started_at).into();
+            }
+        }
+        run.remove(&self.operation("Delete"), request)?;
+        run.wait_until(self.describe(run).is_err(), AVAILABLE_MAX_MS, "the deletion")
+    }
+
+    /// Creates a server from the snapshot in a property, or else like [`Self::put`].
+    fn put_or_restore(&self, run: &Run<'_>, snapshot: &str, restore: &str, fields: &str) -> Step {
+        let _ = (run.get("ApplyImmediately"), run.get("DeleteAutomatedBackups"));
+        if text(run.get(snapshot)).is_empty() || !run.is_new() {
+            return self.put(run, fields, false);
+        }
+        run.call(restore, run.request(&format!("{snapshot} {fields}"), self.own(run)))?;
+        self.finish(run)
+    }
+}
+
+fn put_instance(run: &Run<'_>) -> Step {
+    let port = if run.is_new() { "Port#" } else { "Port>DBPortNumber#" };
+    let fields = format!("AllocatedStorage# {port} VPCSecurityGroups>VpcSecurityGroupIds *");
+    INSTANCE.put_or_restore(run, "DBSnapshotIdentifier", "rds:RestoreDBInstanceFromDBSnapshot", &fields)
+}
+
+fn put_cluster(run: &Run<'_>) -> Step {
+    CLUSTER.put_or_restore(run, "SnapshotIdentifier", "rds:RestoreDBClusterFromSnapshot", "*")
+}
+
+/// An endpoint, whose port is text in CloudFormation.
+fn endpoint(address: &Value, port: &Value) -> Value {
+    json!({ "Address": address, "Port": (!port.is_null()).then(|| text(port)) })
+}
+
+/// These fields of a description. The others are spelled too differently to compare them with a template.
+fn part(found: &Value, fields: &str) -> Value {
+    fields.split_whitespace().map(|field| (field, found[field].clone())).collect()
+}
+
+fn read_instance(run: &Run<'_>) -> Step<Value> {
+    let found = INSTANCE.describe(run)?;
+    let mut shown = part(
+        &found,
+        "AllocatedStorage BackupRetentionPeriod DBInstanceArn DBInstanceClass DBInstanceStatus DbiResourceId DeletionProtection MultiAZ",
+    );
+    shown["Endpoint"] = endpoint(&found["Endpoint"]["Address"], &found["Endpoint"]["Port"]);
+    shown["Endpoint"]["HostedZoneId"] = found["Endpoint"]["HostedZoneId"].clone();
+    shown["MasterUserSecret"] = json!({ "SecretArn": found["MasterUserSecret"]["SecretArn"] });
+    Ok(shown)
+}
+
+fn read_cluster(run: &Run<'_>) -> Step<Value> {
+    let found = CLUSTER.describe(run)?;
+    let mut shown = part(&found, "BackupRetentionPeriod DBClusterArn DeletionProtection");
+    (shown["Endpoint"], shown["ReadEndpoint"]) =
+        (endpoint(&found["Endpoint"], &found["Port"]), endpoint(&found["ReaderEndpoint"], &found["Port"]));
+    shown["DBClusterResourceId"] = found["DbClusterResourceId"].clone();
+    shown["MasterUserSecret"] = json!({ "SecretArn": found["MasterUserSecret"]["SecretArn"] });
+    Ok(shown)
+}
+
+fn put_cache(run: &Run<'_>) -> Step {
+    CACHE.put(run, "VpcSecurityGroupIds>SecurityGroupIds *", false)
+}
+
+fn put_group(run: &Run<'_>) -> Step {
+    GROUP.put(run, "*", false)
+}
+
+fn cache_endpoint(found: &Value) -> Value {
+    endpoint(&found["Address"], &found["Port"])
+}
+
+fn read_cache(run: &Run<'_>) -> Step<Value> {
+    let found = CACHE.describe(run)?;
+    let mut shown = part(&found, "CacheNodeType NumCacheNodes");
+    (shown["RedisEndpoint"], shown["ConfigurationEndpoint"]) =
+        (cache_endpoint(&found["CacheNodes"][0]["Endpoint"]), cache_endpoint(&found["ConfigurationEndpoint"]));
+    Ok(shown)
+}
+
+fn read_group(run: &Run<'_>) -> Step<Value> {
+    let found = GROUP.describe(run)?;
+    let shard = &found["NodeGroups"][0];
+    let readers = |field: &str| {
+        items(&shard["NodeGroupMembers"])
+            .iter()
+            .skip(1)
+            .map(|node| text(&node["ReadEndpoint"][field]))
+            .collect::<Vec<_>>()
+    };
+    Ok(json!({
+        "CacheNodeType": found["CacheNodeType"], "ConfigurationEndPoint": cache_endpoint(&found["ConfigurationEndpoint"]),
+        "PrimaryEndPoint": cache_endpoint(&shard["PrimaryEndpoint"]), "ReaderEndPoint": cache_endpoint(&shard["ReaderEndpoint"]),
+        "ReadEndPoint": {
+            "Addresses": format!("[{}]", readers("Address").join(", ")), "AddressesList": readers("Address"),
+            "Ports": format!("[{}]", readers("Port").join(", ")), "PortsList": readers("Port"),
+        },
+    }))
+}

@@ -1,0 +1,184 @@
+//! CloudFormation's `AWS::ServiceDiscovery::*` and `AWS::Route53::*`.
+
+use drydock_kit::resources::{ResourceType, Run, Step, Stop, items, text};
+use drydock_kit::table::rows::set;
+use serde_json::{Value, json};
+
+pub(crate) const TYPES: &[ResourceType] = &[
+    ResourceType::new(
+        "AWS::ServiceDiscovery::HttpNamespace",
+        |run| put_namespace(run, "Http"),
+        |run| delete(run, "Namespace"),
+    )
+    .named("Name", 253),
+    ResourceType::new(
+        "AWS::ServiceDiscovery::PrivateDnsNamespace",
+        |run| put_namespace(run, "PrivateDns"),
+        |run| delete(run, "Namespace"),
+    )
+    .named("Name", 253),
+    ResourceType::new(
+        "AWS::ServiceDiscovery::PublicDnsNamespace",
+        |run| put_namespace(run, "PublicDns"),
+        |run| delete(run, "Namespace"),
+    )
+    .named("Name", 253),
+    ResourceType::new("AWS::ServiceDiscovery::Service", put_service, |run| delete(run, "Service"))
+        .named("Name", 63)
+        .replaced_by("DnsConfig/NamespaceId"),
+    ResourceType::new("AWS::ServiceDiscovery::Instance", put_instance, |run| {
+        run.remove("servicediscovery:DeregisterInstance", run.request("ServiceId", json!({ "InstanceId": run.name })))
+    })
+    .named("InstanceId", 64),
+    ResourceType::new("AWS::Route53::HostedZone", put_zone, |run| {
+        run.remove("route53:DeleteHostedZone", json!({ "Id": run.id() }))
+    })
+    .replaced_by("VPCs"),
+    ResourceType::new("AWS::Route53::RecordSet", put_records, delete_records),
+    ResourceType::new("AWS::Route53::RecordSetGroup", put_records, delete_records),
+];
+
+fn delete(run: &Run<'_>, noun: &str) -> Step {
+    run.remove(&format!("servicediscovery:Delete{noun}"), json!({ "Id": run.id() }))
+}
+
+fn retag(run: &Run<'_>) -> Step {
+    run.retag_as_usual("servicediscovery", &json!({ "ResourceARN": run.attribute("Arn") }))
+}
+
+fn put_namespace(run: &Run<'_>, kind: &str) -> Step {
+    if run.is_new() {
+        let operation = run
+            .call(&format!("servicediscovery:Create{kind}Namespace"), run.request("*", json!({ "Name": run.name })))?;
+        let id = run.read("servicediscovery:GetOperation", &operation, "/Operation/Targets/NAMESPACE")?;
+        let mut namespace = run.read("servicediscovery:GetNamespace", &json!({ "Id": id }), "/Namespace")?;
+        run.created(id, "Id");
+        run.set("Arn", namespace["Arn"].take());
+        run.set("HostedZoneId", namespace["Properties"]["DnsProperties"]["HostedZoneId"].clone());
+    } else if run.changed("Description Properties") {
+        let namespace = run.request("Description Properties", json!({ "Description": "" }));
+        run.call(
+            &format!("servicediscovery:Update{kind}Namespace"),
+            json!({ "Id": run.id(), "Namespace": namespace }),
+        )?;
+    }
+    retag(run)
+}
+
+fn put_service(run: &Run<'_>) -> Step {
+    if run.is_new() {
+        let request = run.request(
+            "Description DnsConfig HealthCheckConfig HealthCheckCustomConfig NamespaceId Type",
+            json!({ "Name": run.name }),
+        );
+        let mut created = run.call("servicediscovery:CreateService", request)?;
+        run.created(created["Service"]["Id"].take(), "Id");
+        run.set("Arn", created["Service"]["Arn"].take());
+        run.set("Name", run.name);
+    } else if run.changed("Description DnsConfig HealthCheckConfig") {
+        let service = run.request("Description DnsConfig HealthCheckConfig", Value::Null);
+        run.call("servicediscovery:UpdateService", json!({ "Id": run.id(), "Service": service }))?;
+    }
+    if run.changed("ServiceAttributes") && run.has("ServiceAttributes") {
+        run.call(
+            "servicediscovery:UpdateServiceAttributes",
+            run.request("ServiceAttributes>Attributes", json!({ "ServiceId": run.id() })),
+        )?;
+    }
+    retag(run)
+}
+
+fn put_instance(run: &Run<'_>) -> Step {
+    let attributes: Value =
+        set(run.get("InstanceAttributes").clone()).into_iter().map(|(key, value)| (key, text(&value))).collect();
+    run.call(
+        "servicediscovery:RegisterInstance",
+        run.request("ServiceId", json!({ "InstanceId": run.name, "Attributes": attributes })),
+    )?;
+    run.created(run.name, "InstanceId");
+    Ok(())
+}
+
+fn bare(id: &Value) -> String {
+    text(id).trim_start_matches("/hostedzone/").to_owned()
+}
+
+fn put_zone(run: &Run<'_>) -> Step {
+    if run.is_new() {
+        let request =
+            run.request("HostedZoneConfig Name", json!({ "CallerReference": run.name, "VPC": run.get("VPCs")[0] }));
+        let created = run.call("route53:CreateHostedZone", request)?;
+        run.created(bare(&created["HostedZone"]["Id"]), "Id");
+        run.set("NameServers", items(&created["DelegationSet"]["NameServers"]));
+    } else if run.changed("HostedZoneConfig") {
+        run.call(
+            "route53:UpdateHostedZoneComment",
+            json!({ "Id": run.id(), "Comment": text(&run.get("HostedZoneConfig")["Comment"]) }),
+        )?;
+    }
+    if run.changed("HostedZoneTags") {
+        let (added, removed) =
+            (run.tag_list(["Key", "Value"]), Some(run.removed_tags()).filter(|keys| !keys.is_empty()));
+        let request =
+            json!({ "ResourceType": "hostedzone", "ResourceId": run.id(), "AddTags": added, "RemoveTagKeys": removed });
+        run.call("route53:ChangeTagsForResource", run.request("", request))?;
+    }
+    Ok(())
+}
+
+fn zone(run: &Run<'_>) -> Step<String> {
+    let Some(name) = run.get("HostedZoneName").as_str() else { return Ok(bare(run.get("HostedZoneId"))) };
+    let zones = run.read("route53:ListHostedZones", &json!({}), "/HostedZones").unwrap_or_default();
+    let found =
+        items(&zones).iter().find(|zone| text(&zone["Name"]).trim_end_matches('.') == name.trim_end_matches('.'));
+    found.map(|zone| bare(&zone["Id"])).ok_or_else(|| Stop::failed(format!("The hosted zone {name} was not found.")))
+}
+
+/// The record sets of a resource of either type, as the API takes them.
+fn records(properties: &Value) -> Vec<Value> {
+    let convert = |record: &Value| {
+        let mut record = set(record.clone());
+        record.retain(|name, _| !["Comment", "HostedZoneId", "HostedZoneName"].contains(&name.as_str()));
+        record.entry("TTL").and_modify(|ttl| *ttl = text(ttl).parse().map_or_else(|_| ttl.clone(), Value::Number));
+        record
+            .entry("ResourceRecords")
+            .and_modify(|all| *all = items(all).iter().map(|value| json!({ "Value": value })).collect());
+        record
+            .entry("AliasTarget")
+            .and_modify(|alias| alias["EvaluateTargetHealth"] = (alias["EvaluateTargetHealth"] == true).into());
+        record.into()
+    };
+    items(&properties["RecordSets"]).iter().chain(properties.get("Name").map(|_| properties)).map(convert).collect()
+}
+
+fn change(run: &Run<'_>, changes: &[Value]) -> Step<Value> {
+    Ok(json!({ "HostedZoneId": zone(run)?, "ChangeBatch": run.request("Comment", json!({ "Changes": changes })) }))
+}
+
+fn put_records(run: &Run<'_>) -> Step {
+    drop(run.request("*", Value::Null));
+    let (before, after) = (records(run.before), records(run.properties));
+    let is_kept = |old: &&Value| {
+        after.iter().any(|new| ["Name", "SetIdentifier", "Type"].iter().all(|field| new[field] == old[field]))
+    };
+    for old in before.iter().filter(|old| !is_kept(old)) {
+        run.remove(
+            "route53:ChangeResourceRecordSets",
+            change(run, &[json!({ "Action": "DELETE", "ResourceRecordSet": old })])?,
+        )?;
+    }
+    let action = if run.is_new() { "CREATE" } else { "UPSERT" };
+    let changes: Vec<Value> = after.iter().map(|new| json!({ "Action": action, "ResourceRecordSet": new })).collect();
+    run.call("route53:ChangeResourceRecordSets", change(run, &changes)?)?;
+    run.created(run.or("Name", run.name), "Id");
+    Ok(())
+}
+
+fn delete_records(run: &Run<'_>) -> Step {
+    for record in records(run.properties) {
+        // The records have gone with their zone.
+        let Ok(request) = change(run, &[json!({ "Action": "DELETE", "ResourceRecordSet": record })]) else { break };
+        run.remove("route53:ChangeResourceRecordSets", request)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,48 @@
+//! CloudFormation's `AWS::EC2::*` and `AWS::AutoScaling::*`.
+
+pub(crate) mod compute;
+pub(crate) mod network;
+pub(crate) mod security;
+
+use drydock_kit::resources::{Run, Step};
+use serde_json::{Value, json};
+
+/// Creates a resource if it is new, and brings its tags up to date. `id` points into the response, and ends with the attribute's name.
+fn create(run: &Run<'_>, operation: &str, request: Value, id: &str) -> Step {
+    if run.is_new() {
+        let response = run.call(&format!("ec2:{operation}"), request)?;
+        run.created(response.pointer(id).cloned(), &format!("Id {}", id.rsplit('/').next().unwrap_or_default()));
+    }
+    retag(run, &run.id())
+}
+
+fn retag(run: &Run<'_>, id: &str) -> Step {
+    let removed: Vec<Value> = run.removed_tags().iter().map(|key| json!({ "Key": key })).collect();
+    if !removed.is_empty() {
+        run.call("ec2:DeleteTags", json!({ "Resources": [id], "Tags": removed }))?;
+    }
+    if run.changed("Tags") && !run.tags().is_empty() {
+        run.call("ec2:CreateTags", json!({ "Resources": [id], "Tags": run.tag_list(["Key", "Value"]) }))?;
+    }
+    Ok(())
+}
+
+/// Deletes a resource with the operation `Delete{noun}`, whose request has the field `{noun}Id`.
+fn delete(run: &Run<'_>, noun: &str) -> Step {
+    run.remove(&format!("ec2:Delete{noun}"), json!({ format!("{noun}Id"): run.id() }))
+}
+
+/// Reads a resource with the operation `Describe{noun}s`.
+fn describe(run: &Run<'_>, noun: &str) -> Step<Value> {
+    let mut found = run.read(
+        &format!("ec2:Describe{noun}s"),
+        &json!({ format!("{noun}Ids"): [run.id()] }),
+        &format!("/{noun}s/0"),
+    )?;
+    found["Tags"] = found["Tags"].take();
+    Ok(found)
+}
+
+fn filters(all: &[(&str, &Value)]) -> Value {
+    json!({ "Filters": all.iter().map(|(name, value)| json!({ "Name": name, "Values": [value] })).collect::<Value>() })
+}

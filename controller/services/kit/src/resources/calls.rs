@@ -1,0 +1,134 @@
+//! How a handler calls and reads services.
+
+use drydock_proto::Operation as _;
+use prost::Message as _;
+use serde::de::DeserializeSeed as _;
+use serde_json::Value;
+
+use super::{Purpose, Run, Step, Stop};
+use crate::proto::recorded::{Answer, ReadResourceRequest};
+use crate::{AwsError, Millis, Refusal, Registry, Scope, State};
+
+/// A deletion is repeated for this long while the resource is in use, because tasks take time to drain and machines take time to stop.
+const IN_USE_MAX_MS: Millis = 600_000;
+/// The first pause between two attempts. Later pauses are a quarter of the time so far.
+const IN_USE_RETRY_MS: Millis = 500;
+/// Parts of the exceptions that mean that a resource is in use.
+const IN_USE: [&str; 4] = ["ClusterContains", "DependencyViolation", "InUse", "InvalidDB"];
+
+/// Whether a refusal says that a resource doesn't exist.
+#[must_use]
+pub fn is_missing(Refusal { exception, message }: &Refusal) -> bool {
+    ["NotFound", "NoSuch", "DoesNotExist", "NonExistent", "NotAttached"].iter().any(|part| exception.contains(part))
+        || ["not found", "does not exist", "No Lifecycle Hook"].iter().any(|part| message.contains(part))
+}
+
+/// The encoded response to an operation, as AWS's JSON.
+#[must_use]
+pub fn decode_response(state: &State, operation: &str, bytes: &[u8]) -> Value {
+    let (package, name) = operation.split_once(':').unwrap_or_default();
+    let Some(rpc) = Registry::of(state).rpcs().find(|rpc| rpc.name == name && rpc.package == package) else {
+        return serde_json::from_str(&Answer::decode(bytes).unwrap_or_default().json).unwrap_or_default();
+    };
+    let mut response = (rpc.response)();
+    response
+        .as_blank()
+        .merge(bytes)
+        .ok()
+        .and_then(|()| serde_json::to_value(response.as_any()).ok())
+        .unwrap_or_default()
+}
+
+impl From<AwsError> for Stop {
+    fn from(error: AwsError) -> Self {
+        Self::Failed(error.into())
+    }
+}
+
+impl Run<'_> {
+    /// Calls a write, such as `ec2:CreateVpc`, exactly once, and returns its response. In a deletion, a missing resource gives `null`.
+    ///
+    /// # Errors
+    /// The call has yet to be made, or was refused.
+    pub fn call(&self, operation: &str, request: Value) -> Step<Value> {
+        let Some((at, result)) = (self.journal)(operation, &request) else {
+            return Err(Stop::Call(operation.to_owned(), request));
+        };
+        let (is_deletion, now) = (matches!(self.purpose, Purpose::Delete | Purpose::Snapshot), self.query.now);
+        let is_in_use = |refusal: &Refusal| IN_USE.iter().any(|part| refusal.exception.contains(part));
+        match result {
+            Err(refusal) if is_deletion && is_missing(&refusal) => Ok(Value::Null),
+            Err(refusal) if is_deletion && is_in_use(&refusal) && at < self.started_at + IN_USE_MAX_MS => {
+                Err(if now < at + IN_USE_RETRY_MS.max(at.saturating_sub(self.started_at) / 4) {
+                    Stop::Wait(refusal.message)
+                } else {
+                    Stop::Call(operation.to_owned(), request)
+                })
+            }
+            result => result.map_err(Stop::Failed),
+        }
+    }
+
+    /// Calls a write that adds something which may already be there.
+    ///
+    /// # Errors
+    /// See [`Self::call`].
+    pub fn add(&self, operation: &str, request: Value) -> Step {
+        match self.call(operation, request) {
+            Err(Stop::Failed(refusal))
+                if ["Duplicate", "Already"].iter().any(|part| refusal.exception.contains(part)) =>
+            {
+                Ok(())
+            }
+            result => result.map(drop),
+        }
+    }
+
+    /// Calls a write that removes something which may already be gone.
+    ///
+    /// # Errors
+    /// See [`Self::call`].
+    pub fn remove(&self, operation: &str, request: Value) -> Step {
+        match self.call(operation, request) {
+            Err(Stop::Failed(refusal)) if is_missing(&refusal) => Ok(()),
+            result => result.map(drop),
+        }
+    }
+
+    /// Calls a read of a service beside ECS, and returns the part of the response at a JSON pointer.
+    ///
+    /// # Errors
+    /// The read is refused, or the response lacks that part.
+    pub fn read(&self, operation: &str, request: &Value, pointer: &str) -> Step<Value> {
+        let (state, (package, name)) = (self.query.state, operation.split_once(':').unwrap_or_default());
+        let (path, bytes) = match Registry::of(state).rpcs().find(|rpc| rpc.name == name && rpc.package == package) {
+            Some(rpc) => {
+                let mut message = (rpc.request)();
+                message.as_blank().deserialize(request).map_err(|error| Stop::failed(error.to_string()))?;
+                (rpc.path, message.as_any().encode_to_vec())
+            }
+            None => {
+                let (service, operation, request) = (package.to_owned(), name.to_owned(), request.to_string());
+                (ReadResourceRequest::PATH, ReadResourceRequest { service, operation, request }.encode_to_vec())
+            }
+        };
+        let region = if package == "s3" { self.home_region } else { &self.query.scope.region };
+        let scope = Scope { region: region.to_owned(), account: self.query.scope.account.clone() };
+        let bytes = state.read(&scope, self.query.now, path, &bytes).ok_or_else(Stop::missing)??;
+        decode_response(state, operation, &bytes).pointer_mut(pointer).map(Value::take).ok_or_else(Stop::missing)
+    }
+
+    /// Refuses to create a resource that exists, for operations that would silently take it over.
+    ///
+    /// # Errors
+    /// `read` finds the resource before the handler's first call.
+    pub fn refuse_existing<T>(&self, read: impl FnOnce() -> Step<T>) -> Step {
+        if self.is_new() && self.is_first && read().is_ok() {
+            return Err(Stop::Failed(Refusal {
+                exception: "AlreadyExists".to_owned(),
+                message: format!("{} already exists.", self.name),
+            }));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,161 @@
+//! CloudFormation's `AWS::SQS::*` and `AWS::SNS::*`.
+
+use drydock_kit::resources::{ResourceType, Run, Step, items, text};
+use serde_json::{Value, json};
+
+/// A queue's attributes, with the values that an update restores when the template drops them.
+const QUEUE: [(&str, &str); 13] = [
+    ("ContentBasedDeduplication", "false"),
+    ("DeduplicationScope", "queue"),
+    ("DelaySeconds", "0"),
+    ("FifoThroughputLimit", "perQueue"),
+    ("KmsDataKeyReusePeriodSeconds", "300"),
+    ("KmsMasterKeyId", ""),
+    ("MaximumMessageSize", "1048576"),
+    ("MessageRetentionPeriod", "345600"),
+    ("ReceiveMessageWaitTimeSeconds", "0"),
+    ("RedriveAllowPolicy", ""),
+    ("RedrivePolicy", ""),
+    ("SqsManagedSseEnabled", "true"),
+    ("VisibilityTimeout", "30"),
+];
+const TOPIC: [(&str, &str); 5] = [
+    ("ContentBasedDeduplication", "false"),
+    ("DisplayName", ""),
+    ("KmsMasterKeyId", ""),
+    ("SignatureVersion", "1"),
+    ("TracingConfig", "PassThrough"),
+];
+const SUBSCRIPTION: [(&str, &str); 6] = [
+    ("DeliveryPolicy", ""),
+    ("FilterPolicyScope", "MessageAttributes"),
+    ("FilterPolicy", "{}"),
+    ("RawMessageDelivery", "false"),
+    ("RedrivePolicy", ""),
+    ("SubscriptionRoleArn", ""),
+];
+
+pub(crate) const TYPES: &[ResourceType] = &[
+    ResourceType::new("AWS::SQS::Queue", put_queue, |run| {
+        run.remove("sqs:DeleteQueue", json!({ "QueueUrl": run.id() }))
+    })
+    .named("QueueName", 75)
+    .read(read_queue),
+    ResourceType::new("AWS::SQS::QueuePolicy", |run| put_policy(run, "Queues"), |run| delete_policy(run, "Queues")),
+    ResourceType::new("AWS::SNS::Topic", put_topic, |run| {
+        run.remove("sns:DeleteTopic", json!({ "TopicArn": run.id() }))
+    })
+    .named("TopicName", 251)
+    .read(|run| run.read("sns:GetTopicAttributes", &json!({ "TopicArn": run.id() }), "/Attributes")),
+    ResourceType::new("AWS::SNS::TopicPolicy", |run| put_policy(run, "Topics"), |run| delete_policy(run, "Topics")),
+    ResourceType::new("AWS::SNS::Subscription", put_subscription, |run| unsubscribe(run, &run.id().into())),
+];
+
+/// The attributes that have changed, as text.
+fn changed(run: &Run<'_>, all: &[(&str, &str)]) -> Vec<(String, Value)> {
+    all.iter()
+        .filter(|(name, _)| run.changed(name))
+        .map(|(name, default)| ((*name).to_owned(), text(&run.or(name, *default)).into()))
+        .collect()
+}
+
+/// The name and the attributes of a new queue or topic. The property `fifo` says whether it keeps the order of messages.
+fn name_and_attributes(run: &Run<'_>, fifo: &str, all: &[(&str, &str)]) -> (String, Value) {
+    let is_fifo = run.get(fifo) == true;
+    let suffix = if is_fifo && !run.has(run.name_property) { ".fifo" } else { "" };
+    (
+        format!("{}{suffix}", run.name),
+        changed(run, all).into_iter().chain(is_fifo.then(|| (fifo.to_owned(), "true".into()))).collect(),
+    )
+}
+
+fn put_queue(run: &Run<'_>) -> Step {
+    let (name, attributes) = name_and_attributes(run, "FifoQueue", &QUEUE);
+    if run.is_new() {
+        run.refuse_existing(|| run.read("sqs:GetQueueUrl", &json!({ "QueueName": name }), ""))?;
+        run.created(
+            run.call("sqs:CreateQueue", json!({ "QueueName": name, "Attributes": attributes }))?["QueueUrl"].take(),
+            "QueueUrl",
+        );
+        run.set("Arn", run.arn("sqs", &name));
+        run.set("QueueName", name);
+    } else if !changed(run, &QUEUE).is_empty() {
+        run.call(
+            "sqs:SetQueueAttributes",
+            json!({ "QueueUrl": run.id(), "Attributes": changed(run, &QUEUE).into_iter().collect::<Value>() }),
+        )?;
+    }
+    run.retag(&json!({ "QueueUrl": run.id() }), ["sqs:TagQueue", "Tags"], ["sqs:UntagQueue", "TagKeys"], None)
+}
+
+fn read_queue(run: &Run<'_>) -> Step<Value> {
+    run.read("sqs:GetQueueAttributes", &json!({ "QueueUrl": run.id(), "AttributeNames": ["All"] }), "/Attributes")
+}
+
+/// Sets or clears the policy of a queue or a topic. `list` is the property that names it.
+fn set_policy(run: &Run<'_>, list: &str, id: &Value, policy: &str) -> Step {
+    let (operation, request) = match list {
+        "Queues" => ("sqs:SetQueueAttributes", json!({ "QueueUrl": id, "Attributes": { "Policy": policy } })),
+        _ => ("sns:SetTopicAttributes", json!({ "TopicArn": id, "AttributeName": "Policy", "AttributeValue": policy })),
+    };
+    if policy.is_empty() { run.remove(operation, request) } else { run.call(operation, request).map(drop) }
+}
+
+fn put_policy(run: &Run<'_>, list: &str) -> Step {
+    items(run.get(list)).iter().try_for_each(|id| set_policy(run, list, id, &text(run.get("PolicyDocument"))))?;
+    run.created(run.name, "Id");
+    run.removed(list).into_iter().try_for_each(|id| set_policy(run, list, id, ""))
+}
+
+fn delete_policy(run: &Run<'_>, list: &str) -> Step {
+    items(run.get(list)).iter().try_for_each(|id| set_policy(run, list, id, ""))
+}
+
+fn put_topic(run: &Run<'_>) -> Step {
+    if run.is_new() {
+        let (name, attributes) = name_and_attributes(run, "FifoTopic", &TOPIC);
+        run.refuse_existing(|| run.read("sns:GetTopicAttributes", &json!({ "TopicArn": run.arn("sns", &name) }), ""))?;
+        run.created(
+            run.call("sns:CreateTopic", json!({ "Name": name, "Attributes": attributes }))?["TopicArn"].take(),
+            "TopicArn",
+        );
+        run.set("TopicName", name);
+    }
+    for (name, value) in changed(run, &TOPIC).into_iter().filter(|_| !run.is_new()) {
+        run.call(
+            "sns:SetTopicAttributes",
+            json!({ "TopicArn": run.id(), "AttributeName": name, "AttributeValue": value }),
+        )?;
+    }
+    for old in run.removed("Subscription") {
+        unsubscribe(run, &run.attribute(&old.to_string()))?;
+    }
+    for new in run.added("Subscription") {
+        let request = json!({ "TopicArn": run.id(), "Protocol": new["Protocol"], "Endpoint": new["Endpoint"], "ReturnSubscriptionArn": true });
+        run.set(&new.to_string(), run.call("sns:Subscribe", request)?["SubscriptionArn"].take());
+    }
+    run.retag_as_usual("sns", &json!({ "ResourceArn": run.id() }))
+}
+
+fn unsubscribe(run: &Run<'_>, arn: &Value) -> Step {
+    if arn.is_null() { Ok(()) } else { run.remove("sns:Unsubscribe", json!({ "SubscriptionArn": arn })) }
+}
+
+fn put_subscription(run: &Run<'_>) -> Step {
+    let attributes = changed(run, &SUBSCRIPTION);
+    if run.is_new() {
+        let fixed = json!({ "Attributes": attributes.into_iter().collect::<Value>(), "ReturnSubscriptionArn": true });
+        run.created(
+            run.call("sns:Subscribe", run.request("Endpoint Protocol TopicArn", fixed))?["SubscriptionArn"].take(),
+            "Arn",
+        );
+        return Ok(());
+    }
+    attributes.into_iter().try_for_each(|(name, value)| {
+        run.call(
+            "sns:SetSubscriptionAttributes",
+            json!({ "SubscriptionArn": run.id(), "AttributeName": name, "AttributeValue": value }),
+        )
+        .map(drop)
+    })
+}

@@ -1,0 +1,303 @@
+//! CloudFormation's types for the services that are only recorded.
+
+use drydock_kit::resources::{ResourceType, Run, Step, camel, items, text};
+use drydock_kit::table::rows::set;
+use serde_json::{Value, json};
+
+pub(crate) const TYPES: &[ResourceType] = &[
+    ResourceType::new("AWS::KMS::Key", put_key, |run| {
+        run.remove("kms:ScheduleKeyDeletion", run.request("PendingWindowInDays", json!({ "KeyId": run.id() })))
+    })
+    .recorded(),
+    ResourceType::new("AWS::KMS::Alias", put_alias, |run| {
+        run.remove("kms:DeleteAlias", json!({ "AliasName": run.id() }))
+    })
+    .recorded(),
+    ResourceType::new("AWS::EFS::FileSystem", put_file_system, |run| delete_in_efs(run, "FileSystem")),
+    ResourceType::new("AWS::EFS::MountTarget", put_mount_target, |run| delete_in_efs(run, "MountTarget")).recorded(),
+    ResourceType::new("AWS::EFS::AccessPoint", put_access_point, |run| delete_in_efs(run, "AccessPoint")),
+    ResourceType::new("AWS::Logs::MetricFilter", |run| put_filter(run, "Metric"), |run| delete_filter(run, "Metric"))
+        .named("FilterName", 512)
+        .recorded(),
+    ResourceType::new(
+        "AWS::Logs::SubscriptionFilter",
+        |run| put_filter(run, "Subscription"),
+        |run| delete_filter(run, "Subscription"),
+    )
+    .named("FilterName", 512)
+    .recorded(),
+    ResourceType::new("AWS::WAFv2::WebACL", |run| put_in_waf(run, "WebACL"), |run| delete_in_waf(run, "WebACL"))
+        .named("Name", 128)
+        .recorded(),
+    ResourceType::new("AWS::WAFv2::IPSet", |run| put_in_waf(run, "IPSet"), |run| delete_in_waf(run, "IPSet"))
+        .named("Name", 128)
+        .recorded(),
+    ResourceType::new(
+        "AWS::WAFv2::RuleGroup",
+        |run| put_in_waf(run, "RuleGroup"),
+        |run| delete_in_waf(run, "RuleGroup"),
+    )
+    .named("Name", 128)
+    .recorded(),
+    ResourceType::new("AWS::WAFv2::WebACLAssociation", put_association, delete_association).recorded(),
+    ResourceType::new("AWS::CloudFront::Distribution", put_distribution, delete_distribution).recorded(),
+    ResourceType::new(
+        "AWS::CloudFront::OriginAccessControl",
+        |run| put_in_front(run, "OriginAccessControl"),
+        |run| delete_in_front(run, "OriginAccessControl"),
+    )
+    .recorded(),
+    ResourceType::new(
+        "AWS::CloudFront::CloudFrontOriginAccessIdentity",
+        |run| put_in_front(run, "CloudFrontOriginAccessIdentity"),
+        |run| delete_in_front(run, "CloudFrontOriginAccessIdentity"),
+    )
+    .recorded(),
+    ResourceType::new("AWS::CodeStarConnections::Connection", put_connection, |run| {
+        run.remove("codestar-connections:DeleteConnection", json!({ "ConnectionArn": run.id() }))
+    })
+    .recorded(),
+];
+
+fn put_key(run: &Run<'_>) -> Step {
+    let _ = (run.get("PendingWindowInDays"), run.get("BypassPolicyLockoutSafetyCheck"));
+    if run.is_new() {
+        let mut created = run.call(
+            "kms:CreateKey",
+            run.request("Description KeyPolicy>Policy$ KeySpec KeyUsage MultiRegion Origin", Value::Null),
+        )?;
+        run.created(created["KeyMetadata"]["KeyId"].take(), "KeyId");
+        run.set("Arn", created["KeyMetadata"]["Arn"].take());
+    }
+    let key = json!({ "KeyId": run.id() });
+    if run.updated("Description") {
+        run.call(
+            "kms:UpdateKeyDescription",
+            run.request("Description", json!({ "KeyId": run.id(), "Description": "" })),
+        )?;
+    }
+    if run.updated("KeyPolicy") && run.has("KeyPolicy") {
+        run.call("kms:PutKeyPolicy", run.request("KeyPolicy>Policy$", key.clone()))?;
+    }
+    for (property, default, noun) in [("EnableKeyRotation", false, "KeyRotation"), ("Enabled", true, "Key")] {
+        if run.changed(property) {
+            run.call(
+                &format!("kms:{}{noun}", if run.or(property, default) == true { "Enable" } else { "Disable" }),
+                key.clone(),
+            )?;
+        }
+    }
+    run.retag(&key, ["kms:TagResource", "Tags"], ["kms:UntagResource", "TagKeys"], Some(["TagKey", "TagValue"]))
+}
+
+fn put_alias(run: &Run<'_>) -> Step {
+    run.call(if run.is_new() { "kms:CreateAlias" } else { "kms:UpdateAlias" }, run.request("*", Value::Null))?;
+    run.created(run.get("AliasName").clone(), "");
+    Ok(())
+}
+
+/// Creates a resource of EFS if it is new.
+fn create_in_efs(run: &Run<'_>, noun: &str, request: Value) -> Step {
+    if run.is_new() {
+        let created = run.call(&format!("efs:Create{noun}"), request)?;
+        run.created(created[format!("{noun}Id")].clone(), &format!("Id {noun}Id"));
+        run.set("Arn", created[format!("{noun}Arn")].clone());
+        run.set("IpAddress", created["IpAddress"].clone());
+    }
+    run.retag_as_usual("efs", &json!({ "ResourceId": run.id() }))
+}
+
+fn delete_in_efs(run: &Run<'_>, noun: &str) -> Step {
+    run.remove(&format!("efs:Delete{noun}"), json!({ format!("{noun}Id"): run.id() }))
+}
+
+fn put_file_system(run: &Run<'_>) -> Step {
+    const THROUGHPUT: &str = "ProvisionedThroughputInMibps ThroughputMode";
+    let fields = format!("AvailabilityZoneName Encrypted KmsKeyId PerformanceMode {THROUGHPUT}");
+    create_in_efs(
+        run,
+        "FileSystem",
+        run.request(&fields, json!({ "CreationToken": format!("{:.64}", run.name.chars().rev().collect::<String>()) })),
+    )?;
+    let own = json!({ "FileSystemId": run.id() });
+    if run.updated(THROUGHPUT) {
+        run.call("efs:UpdateFileSystem", run.request(THROUGHPUT, own.clone()))?;
+    }
+    for (property, operation) in
+        [("BackupPolicy", "efs:PutBackupPolicy"), ("LifecyclePolicies", "efs:PutLifecycleConfiguration")]
+    {
+        if run.changed(property) && run.has(property) {
+            run.call(operation, run.request(property, own.clone()))?;
+        }
+    }
+    Ok(())
+}
+
+fn put_mount_target(run: &Run<'_>) -> Step {
+    create_in_efs(run, "MountTarget", run.request("*", Value::Null))?;
+    if run.updated("SecurityGroups") {
+        run.call(
+            "efs:ModifyMountTargetSecurityGroups",
+            run.request("SecurityGroups", json!({ "MountTargetId": run.id() })),
+        )?;
+    }
+    Ok(())
+}
+
+/// The schema has text where the API has numbers for the ids of users and groups.
+fn with_numbers(name: &str, value: &Value) -> Value {
+    match value {
+        Value::Object(fields) => fields.iter().map(|(name, field)| (name.clone(), with_numbers(name, field))).collect(),
+        Value::Array(all) => all.iter().map(|item| with_numbers(name, item)).collect(),
+        Value::String(id) if name.ends_with("id") || name == "SecondaryGids" => {
+            id.parse().map_or_else(|_| value.clone(), Value::Number)
+        }
+        other => other.clone(),
+    }
+}
+
+fn put_access_point(run: &Run<'_>) -> Step {
+    let token = format!("{:.64}", run.name.chars().rev().collect::<String>());
+    create_in_efs(run, "AccessPoint", with_numbers("", &run.request("*", json!({ "ClientToken": token }))))
+}
+
+fn put_filter(run: &Run<'_>, kind: &str) -> Step {
+    let mut request = camel(&run.request("*", json!({ "FilterName": run.name })));
+    for transformation in request.get_mut("metricTransformations").and_then(Value::as_array_mut).into_iter().flatten() {
+        if let Some(all) = transformation.get_mut("dimensions") {
+            *all = items(all).iter().map(|pair| (text(&pair["key"]), pair["value"].clone())).collect();
+        }
+    }
+    run.call(&format!("logs:Put{kind}Filter"), request)?;
+    run.created(run.name, "");
+    Ok(())
+}
+
+fn delete_filter(run: &Run<'_>, kind: &str) -> Step {
+    run.remove(
+        &format!("logs:Delete{kind}Filter"),
+        run.request("LogGroupName>logGroupName", json!({ "filterName": run.name })),
+    )
+}
+
+/// A value of a template as WAF's API takes it, with other names for ARNs, and with search strings in base64.
+fn for_waf(value: &Value) -> Value {
+    use base64::Engine as _;
+    let field = |(name, value): (&String, &Value)| match name.as_str() {
+        "Arn" => ("ARN".to_owned(), value.clone()),
+        "SearchString" => (name.clone(), base64::engine::general_purpose::STANDARD.encode(text(value)).into()),
+        "SearchStringBase64" => ("SearchString".to_owned(), value.clone()),
+        _ => (name.clone(), for_waf(value)),
+    };
+    match value {
+        Value::Object(fields) => fields.iter().map(field).collect(),
+        Value::Array(all) => all.iter().map(for_waf).collect(),
+        other => other.clone(),
+    }
+}
+
+/// The fields that name a resource of WAF, with the lock token that it had when the step began.
+fn locked(run: &Run<'_>, noun: &str) -> Value {
+    let mut request = run.request("Scope", json!({ "Name": run.name, "Id": run.attribute("Id") }));
+    let key = format!("LockToken{}", run.started_at);
+    if run.attribute(&key).is_null() {
+        run.report.borrow_mut().attributes.retain(|name, _| !name.starts_with("LockToken"));
+        run.set(&key, run.read(&format!("wafv2:Get{noun}"), &request, "/LockToken").unwrap_or_else(|_| "0".into()));
+    }
+    request["LockToken"] = run.attribute(&key);
+    request
+}
+
+fn put_in_waf(run: &Run<'_>, noun: &str) -> Step {
+    if run.is_new() {
+        let mut summary = run
+            .call(&format!("wafv2:Create{noun}"), for_waf(&run.request("*", json!({ "Name": run.name }))))?["Summary"]
+            .take();
+        run.created(format!("{}|{}|{}", run.name, text(&summary["Id"]), text(run.get("Scope"))), "");
+        run.set("Id", summary["Id"].take());
+        run.set("Arn", summary["ARN"].take());
+    } else {
+        let _ = (run.get("Capacity"), run.get("IPAddressVersion"));
+        run.call(&format!("wafv2:Update{noun}"), for_waf(&run.request("*", locked(run, noun))))?;
+    }
+    run.retag_as_usual("wafv2", &json!({ "ResourceARN": run.attribute("Arn") }))
+}
+
+fn delete_in_waf(run: &Run<'_>, noun: &str) -> Step {
+    run.remove(&format!("wafv2:Delete{noun}"), locked(run, noun))
+}
+
+fn put_association(run: &Run<'_>) -> Step {
+    run.call("wafv2:AssociateWebACL", run.request("*", Value::Null))?;
+    run.created(format!("{}|{}", text(run.get("ResourceArn")), text(run.get("WebACLArn"))), "");
+    Ok(())
+}
+
+/// A replacement may already have associated the resource with another web ACL.
+fn delete_association(run: &Run<'_>) -> Step {
+    let request = run.request("ResourceArn", Value::Null);
+    let is_current =
+        run.read("wafv2:GetWebACLForResource", &request, "/WebACL/ARN").is_ok_and(|arn| arn == *run.get("WebACLArn"));
+    if is_current { run.remove("wafv2:DisassociateWebACL", request) } else { Ok(()) }
+}
+
+/// Creates or updates a resource of CloudFront. The attribute `ETag` changes only when the step is over.
+fn store_in_front(run: &Run<'_>, noun: &str, config: &Value) -> Step<Value> {
+    let mut request = json!({ format!("{noun}Config"): config });
+    if !run.is_new() {
+        (request["Id"], request["IfMatch"]) = (run.id().into(), run.attribute("ETag"));
+    }
+    let response =
+        run.call(&format!("cloudfront:{}{noun}", if run.is_new() { "Create" } else { "Update" }), request)?;
+    run.created(response[noun]["Id"].clone(), "Id");
+    ["DomainName", "S3CanonicalUserId"].into_iter().for_each(|name| run.set(name, response[noun][name].clone()));
+    Ok(response)
+}
+
+fn put_in_front(run: &Run<'_>, noun: &str) -> Step {
+    let mut config = run.get(&format!("{noun}Config")).clone();
+    config["CallerReference"] = run.name.into();
+    run.set("ETag", store_in_front(run, noun, &config)?["ETag"].take());
+    Ok(())
+}
+
+fn delete_in_front(run: &Run<'_>, noun: &str) -> Step {
+    run.remove(&format!("cloudfront:Delete{noun}"), json!({ "Id": run.id(), "IfMatch": run.attribute("ETag") }))
+}
+
+/// The aliases, the origins and the default behaviour of a distribution, as the API takes them.
+fn distribution(run: &Run<'_>, is_enabled: bool) -> Value {
+    let given = run.get("DistributionConfig");
+    let counted = |all: Vec<Value>| json!({ "Quantity": all.len(), "Items": all });
+    let part = |whole: &Value, fields: &str| {
+        set(fields.split(' ').map(|field| (field, whole[field].clone())).collect()).into()
+    };
+    json!({
+        "CallerReference": run.name, "Comment": text(&given["Comment"]), "Enabled": is_enabled, "Aliases": counted(items(&given["Aliases"]).to_vec()),
+        "Origins": counted(items(&given["Origins"]).iter().map(|origin| part(origin, "DomainName Id OriginAccessControlId OriginPath")).collect()),
+        "DefaultCacheBehavior": part(&given["DefaultCacheBehavior"], "CachePolicyId TargetOriginId ViewerProtocolPolicy") as Value,
+    })
+}
+
+fn put_distribution(run: &Run<'_>) -> Step {
+    let mut response =
+        store_in_front(run, "Distribution", &distribution(run, run.get("DistributionConfig")["Enabled"] == true))?;
+    run.set("ETag", response["ETag"].take());
+    Ok(())
+}
+
+fn delete_distribution(run: &Run<'_>) -> Step {
+    let disabled = store_in_front(run, "Distribution", &distribution(run, false));
+    let Some(etag) = disabled?.get("ETag").cloned() else { return Ok(()) };
+    run.remove("cloudfront:DeleteDistribution", json!({ "Id": run.id(), "IfMatch": etag }))
+}
+
+fn put_connection(run: &Run<'_>) -> Step {
+    if run.is_new() {
+        run.created(
+            run.call("codestar-connections:CreateConnection", run.request("*", Value::Null))?["ConnectionArn"].take(),
+            "ConnectionArn",
+        );
+    }
+    run.retag_as_usual("codestar-connections", &json!({ "ResourceArn": run.id() }))
+}

@@ -1,0 +1,165 @@
+//! CloudFormation's types for S3, ECR and DynamoDB.
+
+use drydock_kit::resources::{ResourceType, Run, Step, camel, items};
+use drydock_kit::table::rows::set;
+use serde_json::{Value, json};
+
+pub(crate) const TYPES: &[ResourceType] = &[
+    ResourceType::new("AWS::S3::Bucket", put_bucket, |run| run.remove("s3:DeleteBucket", json!({ "Bucket": run.name })))
+        .named("BucketName", 63)
+        .lower_case()
+        .read(|run| Ok(json!({ "VersioningConfiguration": run.read("s3:GetBucketVersioning", &json!({ "Bucket": run.name }), "")? }))),
+    ResourceType::new("AWS::S3::BucketPolicy", put_bucket_policy, |run| run.remove("s3:DeleteBucketPolicy", run.request("Bucket", Value::Null))),
+    ResourceType::new("AWS::ECR::Repository", put_repository, |run| {
+        run.remove("ecr:DeleteRepository", run.request("EmptyOnDelete>force", json!({ "repositoryName": run.name })))
+    })
+    .named("RepositoryName", 256)
+    .lower_case()
+    .read(|run| run.read("ecr:DescribeRepositories", &json!({ "repositoryNames": [run.name] }), "/repositories/0")),
+    ResourceType::new("AWS::DynamoDB::Table", put_table, |run| run.remove("dynamodb:DeleteTable", json!({ "TableName": run.name })))
+        .named("TableName", 255)
+        .replaced_by("KeySchema LocalSecondaryIndexes")
+        .note("Drydock's tables support only GetItem, PutItem and DeleteItem."),
+];
+
+/// A list of structures, with other names for some of their fields.
+fn renamed(list: &Value, names: &[(&str, &str)]) -> Value {
+    let name = |old: String| names.iter().find(|(from, _)| *from == old).map_or(old, |(_, to)| (*to).to_owned());
+    items(list)
+        .iter()
+        .map(|item| set(item.clone()).into_iter().map(|(key, value)| (name(key), value)).collect::<Value>())
+        .collect()
+}
+
+fn put_bucket(run: &Run<'_>) -> Step {
+    let (name, region) = (run.name, &run.query.scope.region);
+    if run.is_new() {
+        run.refuse_existing(|| run.read("s3:HeadBucket", &json!({ "Bucket": name }), ""))?;
+        let location = (region != "us-east-1").then(|| json!({ "LocationConstraint": region }));
+        run.call(
+            "s3:CreateBucket",
+            run.request(
+                "ObjectLockEnabled>ObjectLockEnabledForBucket",
+                json!({ "Bucket": name, "CreateBucketConfiguration": location }),
+            ),
+        )?;
+        run.created(name, "");
+        run.set("Arn", format!("arn:{}:s3:::{name}", drydock_model::arn::partition(region)));
+        run.set("DomainName", format!("{name}.s3.amazonaws.com"));
+        run.set("DualStackDomainName", format!("{name}.s3.dualstack.{region}.amazonaws.com"));
+        run.set("RegionalDomainName", format!("{name}.s3.{region}.amazonaws.com"));
+        run.set("WebsiteURL", format!("http://{name}.s3-website-{region}.amazonaws.com"));
+    }
+    let encryption = renamed(
+        &run.properties["BucketEncryption"]["ServerSideEncryptionConfiguration"],
+        &[("ServerSideEncryptionByDefault", "ApplyServerSideEncryptionByDefault")],
+    );
+    let cors = renamed(
+        &run.properties["CorsConfiguration"]["CorsRules"],
+        &[("ExposedHeaders", "ExposeHeaders"), ("Id", "ID"), ("MaxAge", "MaxAgeSeconds")],
+    );
+    // The property, the end of the operations' names, and the request's field with its value.
+    let settings = [
+        ("BucketEncryption", "BucketEncryption", "ServerSideEncryptionConfiguration", json!({ "Rules": encryption })),
+        ("CorsConfiguration", "BucketCors", "CORSConfiguration", json!({ "CORSRules": cors })),
+        ("OwnershipControls", "BucketOwnershipControls", "OwnershipControls", run.get("OwnershipControls").clone()),
+        (
+            "PublicAccessBlockConfiguration",
+            "PublicAccessBlock",
+            "PublicAccessBlockConfiguration",
+            run.get("PublicAccessBlockConfiguration").clone(),
+        ),
+        ("Tags", "BucketTagging", "Tagging", json!({ "TagSet": run.get("Tags") })),
+    ];
+    for (property, setting, field, value) in settings.into_iter().filter(|(property, ..)| run.changed(property)) {
+        match run.has(property) {
+            true => run.call(&format!("s3:Put{setting}"), json!({ "Bucket": name, field: value })).map(drop)?,
+            false => run.remove(&format!("s3:Delete{setting}"), json!({ "Bucket": name }))?,
+        }
+    }
+    if run.changed("VersioningConfiguration") {
+        let suspended = json!({ "Bucket": name, "VersioningConfiguration": { "Status": "Suspended" } });
+        run.call("s3:PutBucketVersioning", run.request("VersioningConfiguration", suspended))?;
+    }
+    Ok(())
+}
+
+fn put_bucket_policy(run: &Run<'_>) -> Step {
+    run.call("s3:PutBucketPolicy", run.request("Bucket PolicyDocument>Policy$", Value::Null))?;
+    run.created(run.get("Bucket").clone(), "");
+    Ok(())
+}
+
+fn put_repository(run: &Run<'_>) -> Step {
+    let with = |fields: &str, fixed: Value| {
+        let mut request = camel(&run.request(fields, fixed));
+        request["repositoryName"] = run.name.into();
+        request
+    };
+    let _ = run.get("EmptyOnDelete");
+    if run.is_new() {
+        let mut created = run.call(
+            "ecr:CreateRepository",
+            with("EncryptionConfiguration ImageScanningConfiguration ImageTagMutability", Value::Null),
+        )?;
+        run.created(run.name, "");
+        run.set("Arn", created["repository"]["repositoryArn"].take());
+        run.set("RepositoryUri", created["repository"]["repositoryUri"].take());
+    }
+    for (property, default) in
+        [("ImageScanningConfiguration", json!({ "ScanOnPush": false })), ("ImageTagMutability", "MUTABLE".into())]
+    {
+        if run.updated(property) {
+            run.call(&format!("ecr:Put{property}"), with(property, json!({ property: default })))?;
+        }
+    }
+    let lifecycle = &run.get("LifecyclePolicy")["LifecyclePolicyText"];
+    let policies = [
+        (
+            "LifecyclePolicy",
+            "PutLifecyclePolicy",
+            "DeleteLifecyclePolicy",
+            with("", json!({ "LifecyclePolicyText": lifecycle })),
+        ),
+        (
+            "RepositoryPolicyText",
+            "SetRepositoryPolicy",
+            "DeleteRepositoryPolicy",
+            with("RepositoryPolicyText>PolicyText$", Value::Null),
+        ),
+    ];
+    for (_, put, delete, request) in policies.into_iter().filter(|(property, ..)| run.changed(property)) {
+        match request == with("", Value::Null) {
+            true => run.remove(&format!("ecr:{delete}"), request)?,
+            false => run.call(&format!("ecr:{put}"), request).map(drop)?,
+        }
+    }
+    run.retag(
+        &json!({ "resourceArn": run.attribute("Arn") }),
+        ["ecr:TagResource", "tags"],
+        ["ecr:UntagResource", "tagKeys"],
+        Some(["Key", "Value"]),
+    )
+}
+
+fn put_table(run: &Run<'_>) -> Step {
+    const SETTINGS: &str = "BillingMode DeletionProtectionEnabled ProvisionedThroughput TableClass";
+    let table = json!({ "TableName": run.name });
+    if run.is_new() {
+        let fields = format!("AttributeDefinitions GlobalSecondaryIndexes KeySchema LocalSecondaryIndexes {SETTINGS}");
+        run.call("dynamodb:CreateTable", run.request(&fields, table.clone()))?;
+        run.created(run.name, "");
+        run.set("Arn", run.arn("dynamodb", &format!("table/{}", run.name)));
+    } else if run.changed(SETTINGS) {
+        run.call("dynamodb:UpdateTable", run.changes(SETTINGS, table.clone()))?;
+    }
+    for (property, operation) in [
+        ("PointInTimeRecoverySpecification", "UpdateContinuousBackups"),
+        ("TimeToLiveSpecification", "UpdateTimeToLive"),
+    ] {
+        if run.changed(property) && run.has(property) {
+            run.call(&format!("dynamodb:{operation}"), run.request(property, table.clone()))?;
+        }
+    }
+    run.retag_as_usual("dynamodb", &json!({ "ResourceArn": run.attribute("Arn") }))
+}

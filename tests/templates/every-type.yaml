@@ -1,0 +1,384 @@
+# One resource of every type that Drydock has. With Version=2, an update changes most of them.
+Parameters:
+  Version: {Type: String, Default: '1', AllowedValues: ['1', '2']}
+  Password: {Type: String, NoEcho: true, Default: never-in-the-clear}
+Conditions:
+  Next: !Equals [!Ref Version, '2']
+Resources:
+  Vpc: {Type: AWS::EC2::VPC, Properties: {CidrBlock: 10.9.0.0/16, EnableDnsHostnames: !If [Next, false, true], Tags: [{Key: !Sub 'v${Version}', Value: x}]}}
+  Block: {Type: AWS::EC2::VPCCidrBlock, Properties: {VpcId: !Ref Vpc, AmazonProvidedIpv6CidrBlock: true}}
+  A: {Type: AWS::EC2::Subnet, Properties: {VpcId: !Ref Vpc, CidrBlock: 10.9.0.0/24, AvailabilityZone: !Select [0, !GetAZs ''], MapPublicIpOnLaunch: !If [Next, false, true]}}
+  B: {Type: AWS::EC2::Subnet, Properties: {VpcId: !Ref Vpc, CidrBlock: 10.9.1.0/24, AvailabilityZone: !Select [1, !GetAZs '']}}
+  SubnetBlock:
+    Type: AWS::EC2::SubnetCidrBlock
+    DependsOn: Block
+    Properties: {SubnetId: !Ref B, Ipv6CidrBlock: !Select [0, !Cidr [!Select [0, !GetAtt Vpc.Ipv6CidrBlocks], 2, 64]]}
+  Gateway: {Type: AWS::EC2::InternetGateway}
+  Attachment: {Type: AWS::EC2::VPCGatewayAttachment, Properties: {VpcId: !Ref Vpc, InternetGatewayId: !Ref Gateway}}
+  EgressOnly: {Type: AWS::EC2::EgressOnlyInternetGateway, Properties: {VpcId: !Ref Vpc}}
+  Vpn: {Type: AWS::EC2::VPNGateway, Properties: {Type: ipsec.1}}
+  Address: {Type: AWS::EC2::EIP, DependsOn: Attachment, Properties: {Domain: vpc}}
+  Nat: {Type: AWS::EC2::NatGateway, Properties: {AllocationId: !GetAtt Address.AllocationId, SubnetId: !Ref A}}
+  Public: {Type: AWS::EC2::RouteTable, Properties: {VpcId: !Ref Vpc}}
+  Private: {Type: AWS::EC2::RouteTable, Properties: {VpcId: !Ref Vpc}}
+  Out: {Type: AWS::EC2::Route, DependsOn: Attachment, Properties: {RouteTableId: !Ref Public, DestinationCidrBlock: 0.0.0.0/0, GatewayId: !Ref Gateway}}
+  Through:
+    Type: AWS::EC2::Route
+    Properties:
+      RouteTableId: !Ref Private
+      DestinationCidrBlock: 0.0.0.0/0
+      NatGatewayId: !If [Next, !Ref AWS::NoValue, !Ref Nat]
+      GatewayId: !If [Next, !Ref Gateway, !Ref AWS::NoValue]
+  OfA: {Type: AWS::EC2::SubnetRouteTableAssociation, Properties: {SubnetId: !Ref A, RouteTableId: !Ref Public}}
+  OfB: {Type: AWS::EC2::SubnetRouteTableAssociation, Properties: {SubnetId: !Ref B, RouteTableId: !If [Next, !Ref Public, !Ref Private]}}
+  Endpoint:
+    Type: AWS::EC2::VPCEndpoint
+    Properties: {VpcId: !Ref Vpc, ServiceName: !Sub 'com.amazonaws.${AWS::Region}.s3', RouteTableIds: [!If [Next, !Ref Public, !Ref Private]]}
+  Flow: {Type: AWS::EC2::FlowLog, Properties: {ResourceId: !Ref Vpc, ResourceType: VPC, TrafficType: ALL, LogGroupName: !Ref Logs, DeliverLogsPermissionArn: !GetAtt Role.Arn}}
+  Dhcp: {Type: AWS::EC2::DHCPOptions, Properties: {DomainName: !Sub 'v${Version}.internal', DomainNameServers: [AmazonProvidedDNS]}}
+  OfDhcp: {Type: AWS::EC2::VPCDHCPOptionsAssociation, Properties: {VpcId: !Ref Vpc, DhcpOptionsId: !Ref Dhcp}}
+  Acl: {Type: AWS::EC2::NetworkAcl, Properties: {VpcId: !Ref Vpc}}
+  Entry: {Type: AWS::EC2::NetworkAclEntry, Properties: {NetworkAclId: !Ref Acl, RuleNumber: 100, Protocol: -1, RuleAction: allow, CidrBlock: !If [Next, 10.0.0.0/8, 0.0.0.0/0]}}
+  OfAcl: {Type: AWS::EC2::SubnetNetworkAclAssociation, Properties: {SubnetId: !Ref B, NetworkAclId: !Ref Acl}}
+  Group:
+    Type: AWS::EC2::SecurityGroup
+    Properties:
+      GroupDescription: web
+      VpcId: !Ref Vpc
+      SecurityGroupIngress: [{IpProtocol: tcp, FromPort: 80, ToPort: !If [Next, 90, 80], CidrIp: 0.0.0.0/0}]
+  Inner: {Type: AWS::EC2::SecurityGroup, Properties: {GroupDescription: !Sub 'inner ${Version}', VpcId: !Ref Vpc}}
+  In: {Type: AWS::EC2::SecurityGroupIngress, Properties: {GroupId: !Ref Inner, IpProtocol: -1, SourceSecurityGroupId: !Ref Group}}
+  Egress: {Type: AWS::EC2::SecurityGroupEgress, Properties: {GroupId: !Ref Inner, IpProtocol: tcp, FromPort: 443, ToPort: 443, CidrIp: 10.0.0.0/8}}
+  Restricted: {Type: Custom::VpcRestrictDefaultSG, Properties: {ServiceToken: !GetAtt Function.Arn, DefaultSecurityGroupId: !GetAtt Vpc.DefaultSecurityGroup}}
+  Template:
+    Type: AWS::EC2::LaunchTemplate
+    Properties:
+      LaunchTemplateData:
+        ImageId: '{{resolve:ssm:/aws/service/ecs/optimized-ami/amazon-linux-2/recommended/image_id}}'
+        InstanceType: !If [Next, m5.large, t3.medium]
+        IamInstanceProfile: {Arn: !GetAtt Profile.Arn}
+  Instance: {Type: AWS::EC2::Instance, Properties: {ImageId: '{{resolve:ssm:/aws/service/ecs/optimized-ami/amazon-linux-2/recommended/image_id}}', InstanceType: t3.micro, SubnetId: !Ref A}}
+  Configuration:
+    Type: AWS::AutoScaling::LaunchConfiguration
+    Properties: {ImageId: '{{resolve:ssm:/aws/service/ecs/optimized-ami/amazon-linux-2/recommended/image_id}}', InstanceType: !If [Next, m5.large, t3.medium]}
+  Fleet:
+    Type: AWS::AutoScaling::AutoScalingGroup
+    UpdatePolicy: {AutoScalingRollingUpdate: {}}
+    Properties:
+      MinSize: 0
+      MaxSize: !Ref Version
+      VPCZoneIdentifier: [!Ref A]
+      LaunchTemplate: {LaunchTemplateId: !Ref Template, Version: !GetAtt Template.LatestVersionNumber}
+      MetricsCollection: [{Granularity: 1Minute}]
+      Tags: [{Key: !Sub 'v${Version}', Value: x, PropagateAtLaunch: true}]
+  Hook: {Type: AWS::AutoScaling::LifecycleHook, Properties: {AutoScalingGroupName: !Ref Fleet, LifecycleTransition: 'autoscaling:EC2_INSTANCE_TERMINATING', HeartbeatTimeout: !If [Next, 60, 30]}}
+  Grow: {Type: AWS::AutoScaling::ScalingPolicy, Properties: {AutoScalingGroupName: !Ref Fleet, AdjustmentType: ChangeInCapacity, ScalingAdjustment: !Ref Version, Cooldown: 60}}
+  Night: {Type: AWS::AutoScaling::ScheduledAction, Properties: {AutoScalingGroupName: !Ref Fleet, Recurrence: !Sub '0 ${Version} * * *', MaxSize: 1}}
+  Pool: {Type: AWS::AutoScaling::WarmPool, Properties: {AutoScalingGroupName: !Ref Fleet, MinSize: !Ref Version}}
+
+  Role:
+    Type: AWS::IAM::Role
+    Properties:
+      Description: !Ref Version
+      AssumeRolePolicyDocument: {Statement: [{Effect: Allow, Action: 'sts:AssumeRole', Principal: {Service: [ecs-tasks.amazonaws.com, !If [Next, ec2.amazonaws.com, events.amazonaws.com]]}}]}
+      ManagedPolicyArns: [!If [Next, 'arn:aws:iam::aws:policy/AWSCodeDeployRoleForECS', 'arn:aws:iam::aws:policy/service-role/AmazonECSTaskExecutionRolePolicy']]
+      Policies: [{PolicyName: !Sub 'own${Version}', PolicyDocument: {Version: '2012-10-17', Statement: [{Effect: Allow, Action: '*', Resource: '*'}]}}]
+  User: {Type: AWS::IAM::User, Properties: {Tags: [{Key: v, Value: !Ref Version}]}}
+  Policy:
+    Type: AWS::IAM::Policy
+    Properties: {PolicyName: !Sub 'p${Version}', Roles: [!Ref Role], Users: [!Ref User], PolicyDocument: {Version: '2012-10-17', Statement: [{Effect: Allow, Action: 's3:*', Resource: '*'}]}}
+  RolePolicy:
+    Type: AWS::IAM::RolePolicy
+    Properties: {PolicyName: more, RoleName: !Ref Role, PolicyDocument: {Version: '2012-10-17', Statement: [{Effect: Allow, Action: !Sub 'sqs:Get${Version}', Resource: '*'}]}}
+  Managed:
+    Type: AWS::IAM::ManagedPolicy
+    Properties: {Roles: [!Ref Role], PolicyDocument: {Version: '2012-10-17', Statement: [{Effect: Allow, Action: !Sub 'sns:Get${Version}', Resource: '*'}]}}
+  Profile: {Type: AWS::IAM::InstanceProfile, Properties: {Roles: [!Ref Role]}}
+  Linked: {Type: AWS::IAM::ServiceLinkedRole, Properties: {AWSServiceName: autoscaling.amazonaws.com, CustomSuffix: own, Description: !Ref Version}}
+  Oidc: {Type: AWS::IAM::OIDCProvider, Properties: {Url: 'https://tokens.example.com', ClientIdList: [sts.amazonaws.com], ThumbprintList: [!Sub '${Version}938fd4d98bab03faadb97b34396831e3780aea1']}}
+
+  Logs: {Type: AWS::Logs::LogGroup, Properties: {RetentionInDays: !If [Next, !Ref AWS::NoValue, 7]}}
+  Stream: {Type: AWS::Logs::LogStream, Properties: {LogGroupName: !Ref Logs}}
+  Errors:
+    Type: AWS::Logs::MetricFilter
+    Properties: {LogGroupName: !Ref Logs, FilterPattern: !Sub 'ERROR${Version}', MetricTransformations: [{MetricName: Errors, MetricNamespace: App, MetricValue: '1'}]}
+  Forward: {Type: AWS::Logs::SubscriptionFilter, Properties: {LogGroupName: !Ref Logs, FilterPattern: !Ref Version, DestinationArn: !GetAtt Function.Arn}}
+  Retention: {Type: Custom::LogRetention, Properties: {ServiceToken: !GetAtt Function.Arn, LogGroupName: /kept, RetentionInDays: !If [Next, 3, 1], RemovalPolicy: destroy}}
+  Parameter: {Type: AWS::SSM::Parameter, Properties: {Name: /every/version, Type: String, Value: !Ref Version, Tags: {v: !Ref Version}}}
+  Given: {Type: AWS::SecretsManager::Secret, Properties: {Name: given, SecretString: !Sub '${Password}-${Version}'}}
+  Secret:
+    Type: AWS::SecretsManager::Secret
+    Properties: {Name: database, Description: !Ref Version, GenerateSecretString: {SecretStringTemplate: '{"username":"app"}', GenerateStringKey: password, ExcludePunctuation: true}}
+  Attached: {Type: AWS::SecretsManager::SecretTargetAttachment, Properties: {SecretId: !Ref Secret, TargetId: !Ref Database, TargetType: AWS::RDS::DBInstance}}
+  Key: {Type: AWS::KMS::Key, Properties: {Description: !Ref Version, EnableKeyRotation: !If [Next, false, true]}}
+  Alias: {Type: AWS::KMS::Alias, Properties: {AliasName: alias/every, TargetKeyId: !Ref Key}}
+
+  Balancer:
+    Type: AWS::ElasticLoadBalancingV2::LoadBalancer
+    DependsOn: Attachment
+    Properties:
+      Subnets: [!Ref A, !Ref B]
+      SecurityGroups: !If [Next, [!Ref Group, !Ref Inner], [!Ref Group]]
+      LoadBalancerAttributes: !If [Next, [], [{Key: idle_timeout.timeout_seconds, Value: 30}]]
+  Targets:
+    Type: AWS::ElasticLoadBalancingV2::TargetGroup
+    Properties:
+      VpcId: !Ref Vpc
+      Port: 80
+      Protocol: HTTP
+      TargetType: ip
+      HealthCheckPath: !If [Next, !Ref AWS::NoValue, /health]
+      TargetGroupAttributes: [{Key: deregistration_delay.timeout_seconds, Value: !Ref Version}]
+  Certificate: {Type: AWS::CertificateManager::Certificate, Properties: {DomainName: a.example.com, ValidationMethod: DNS, Tags: [{Key: !Sub 'v${Version}', Value: x}]}}
+  Second: {Type: AWS::CertificateManager::Certificate, Properties: {DomainName: !Sub 'v${Version}.example.com'}}
+  Listener:
+    Type: AWS::ElasticLoadBalancingV2::Listener
+    Properties:
+      LoadBalancerArn: !Ref Balancer
+      Port: !If [Next, 8443, 443]
+      Protocol: HTTPS
+      Certificates: [{CertificateArn: !Ref Certificate}]
+      DefaultActions: [{Type: forward, TargetGroupArn: !Ref Targets}]
+  More: {Type: AWS::ElasticLoadBalancingV2::ListenerCertificate, Properties: {ListenerArn: !Ref Listener, Certificates: [{CertificateArn: !Ref Second}]}}
+  Rule:
+    Type: AWS::ElasticLoadBalancingV2::ListenerRule
+    Properties:
+      ListenerArn: !Ref Listener
+      Priority: !Ref Version
+      Conditions: [{Field: path-pattern, Values: [!Sub '/v${Version}']}]
+      Actions: [{Type: fixed-response, FixedResponseConfig: {StatusCode: 404}}]
+
+  Cluster: {Type: AWS::ECS::Cluster, Properties: {ClusterSettings: [{Name: containerInsights, Value: !If [Next, disabled, enabled]}]}}
+  Provider:
+    Type: AWS::ECS::CapacityProvider
+    Properties: {AutoScalingGroupProvider: {AutoScalingGroupArn: !Ref Fleet, ManagedScaling: {Status: DISABLED, TargetCapacity: !If [Next, 80, 100]}}}
+  Providers:
+    Type: AWS::ECS::ClusterCapacityProviderAssociations
+    Properties: {Cluster: !Ref Cluster, CapacityProviders: [FARGATE, !Ref Provider], DefaultCapacityProviderStrategy: [{CapacityProvider: FARGATE, Weight: !Ref Version}]}
+  Definition:
+    Type: AWS::ECS::TaskDefinition
+    Properties:
+      Cpu: 256
+      Memory: 512
+      NetworkMode: awsvpc
+      RequiresCompatibilities: [FARGATE]
+      ExecutionRoleArn: !GetAtt Role.Arn
+      Volumes: [{Name: data, EFSVolumeConfiguration: {FilesystemId: !Ref Files, TransitEncryption: ENABLED, AuthorizationConfig: {AccessPointId: !Ref Point, IAM: ENABLED}}}]
+      ContainerDefinitions:
+        - Name: web
+          Image: !Sub 'nginx:${Version}'
+          PortMappings: [{ContainerPort: 80}]
+          DockerLabels: {Owner: Team}
+          Environment: [{Name: DATABASE, Value: !Sub '${Database.Endpoint.Address}:${Database.Endpoint.Port}'}, {Name: CACHE, Value: !GetAtt Cache.RedisEndpoint.Address}]
+          Secrets: [{Name: PASSWORD, ValueFrom: !Sub '${Secret}:password::'}]
+  Service:
+    Type: AWS::ECS::Service
+    DependsOn: Listener
+    Properties:
+      Cluster: !Ref Cluster
+      TaskDefinition: !Ref Definition
+      NetworkConfiguration: {AwsvpcConfiguration: {Subnets: [!Ref A], SecurityGroups: [!Ref Group], AssignPublicIp: ENABLED}}
+      LoadBalancers: [{ContainerName: web, ContainerPort: 80, TargetGroupArn: !Ref Targets}]
+      ServiceRegistries: [{RegistryArn: !GetAtt Discovery.Arn}]
+  External: {Type: AWS::ECS::Service, Properties: {Cluster: !Ref Cluster, DesiredCount: 0, DeploymentController: {Type: EXTERNAL}}}
+  Set:
+    Type: AWS::ECS::TaskSet
+    Properties:
+      Cluster: !Ref Cluster
+      Service: !Ref External
+      TaskDefinition: !Ref Definition
+      LaunchType: FARGATE
+      NetworkConfiguration: {AwsVpcConfiguration: {Subnets: [!Ref A]}}
+  Primary: {Type: AWS::ECS::PrimaryTaskSet, Properties: {Cluster: !Ref Cluster, Service: !Ref External, TaskSetId: !GetAtt Set.Id}}
+  Application: {Type: AWS::CodeDeploy::Application, Properties: {ComputePlatform: ECS, Tags: [{Key: v, Value: !Ref Version}]}}
+  Canary:
+    Type: AWS::CodeDeploy::DeploymentConfig
+    Properties: {ComputePlatform: ECS, TrafficRoutingConfig: {Type: TimeBasedCanary, TimeBasedCanary: {CanaryInterval: !Ref Version, CanaryPercentage: 10}}}
+  Blue: {Type: AWS::ElasticLoadBalancingV2::TargetGroup, Properties: {VpcId: !Ref Vpc, Port: 80, Protocol: HTTP, TargetType: ip}}
+  Green: {Type: AWS::ElasticLoadBalancingV2::TargetGroup, Properties: {VpcId: !Ref Vpc, Port: 80, Protocol: HTTP, TargetType: ip}}
+  Plain: {Type: AWS::ElasticLoadBalancingV2::Listener, Properties: {LoadBalancerArn: !Ref Balancer, Port: 80, Protocol: HTTP, DefaultActions: [{Type: forward, TargetGroupArn: !Ref Blue}]}}
+  Idle:
+    Type: AWS::ECS::TaskDefinition
+    Properties: {Cpu: 256, Memory: 512, NetworkMode: awsvpc, RequiresCompatibilities: [FARGATE], ContainerDefinitions: [{Name: web, Image: nginx, PortMappings: [{ContainerPort: 80}]}]}
+  Shifted:
+    Type: AWS::ECS::Service
+    DependsOn: Plain
+    Properties:
+      Cluster: !Ref Cluster
+      TaskDefinition: !Ref Idle
+      DesiredCount: 0
+      LaunchType: FARGATE
+      DeploymentController: {Type: CODE_DEPLOY}
+      NetworkConfiguration: {AwsvpcConfiguration: {Subnets: [!Ref A]}}
+      LoadBalancers: [{ContainerName: web, ContainerPort: 80, TargetGroupArn: !Ref Blue}]
+  Deployments:
+    Type: AWS::CodeDeploy::DeploymentGroup
+    Properties:
+      ApplicationName: !Ref Application
+      DeploymentConfigName: !Ref Canary
+      ServiceRoleArn: !GetAtt Role.Arn
+      DeploymentStyle: {DeploymentType: BLUE_GREEN, DeploymentOption: WITH_TRAFFIC_CONTROL}
+      BlueGreenDeploymentConfiguration:
+        DeploymentReadyOption: {ActionOnTimeout: CONTINUE_DEPLOYMENT}
+        TerminateBlueInstancesOnDeploymentSuccess: {Action: TERMINATE, TerminationWaitTimeInMinutes: 0}
+      ECSServices: [{ClusterName: !Ref Cluster, ServiceName: !GetAtt Shifted.Name}]
+      LoadBalancerInfo:
+        TargetGroupPairInfoList: [{ProdTrafficRoute: {ListenerArns: [!Ref Plain]}, TargetGroups: [{Name: !GetAtt Blue.TargetGroupName}, {Name: !GetAtt Green.TargetGroupName}]}]
+
+  Scalable:
+    Type: AWS::ApplicationAutoScaling::ScalableTarget
+    Properties:
+      ServiceNamespace: ecs
+      ScalableDimension: ecs:service:DesiredCount
+      ResourceId: !Sub 'service/${Cluster}/${Service.Name}'
+      MinCapacity: 1
+      MaxCapacity: !Ref Version
+      ScheduledActions: [{ScheduledActionName: !Sub 'v${Version}', Schedule: 'cron(0 3 1 1 ? *)', EndTime: '2099-01-01T00:00:00Z', ScalableTargetAction: {MinCapacity: 1}}]
+  Tracking:
+    Type: AWS::ApplicationAutoScaling::ScalingPolicy
+    Properties:
+      PolicyName: cpu
+      PolicyType: TargetTrackingScaling
+      ScalingTargetId: !Ref Scalable
+      TargetTrackingScalingPolicyConfiguration: {TargetValue: !If [Next, 60, 50], PredefinedMetricSpecification: {PredefinedMetricType: ECSServiceAverageCPUUtilization}}
+  Alarm:
+    Type: AWS::CloudWatch::Alarm
+    Properties: {Namespace: App, MetricName: Errors, Statistic: Sum, Period: 60, EvaluationPeriods: 1, Threshold: !Ref Version, ComparisonOperator: GreaterThanThreshold, AlarmActions: [!Ref Topic]}
+  Dashboard: {Type: AWS::CloudWatch::Dashboard, Properties: {DashboardBody: !Sub '{"widgets":[],"start":"-PT${Version}H"}'}}
+  Bus: {Type: AWS::Events::EventBus, Properties: {Name: every, Description: !Ref Version}}
+  OnEvent:
+    Type: AWS::Events::Rule
+    Properties:
+      EventBusName: !Ref Bus
+      EventPattern: {source: [!Sub 'app${Version}']}
+      Targets:
+        - Id: !Sub 'task${Version}'
+          Arn: !GetAtt Cluster.Arn
+          RoleArn: !GetAtt Role.Arn
+          EcsParameters:
+            TaskDefinitionArn: !Ref Idle
+            CapacityProviderStrategy: [{CapacityProvider: FARGATE, Weight: 1}]
+            NetworkConfiguration: {AwsVpcConfiguration: {Subnets: [!Ref A]}}
+  Schedules: {Type: AWS::Scheduler::ScheduleGroup, Properties: {Tags: [{Key: v, Value: !Ref Version}]}}
+  Schedule:
+    Type: AWS::Scheduler::Schedule
+    Properties:
+      GroupName: !Ref Schedules
+      ScheduleExpression: !Sub 'cron(0 ${Version} 1 1 ? *)'
+      EndDate: '2099-01-01T00:00:00.000Z'
+      FlexibleTimeWindow: {Mode: 'OFF'}
+      Target:
+        Arn: !GetAtt Cluster.Arn
+        RoleArn: !GetAtt Role.Arn
+        EcsParameters: {TaskDefinitionArn: !Ref Idle, TaskCount: 1, LaunchType: FARGATE, NetworkConfiguration: {AwsvpcConfiguration: {Subnets: [!Ref A]}}}
+
+  Dead: {Type: AWS::SQS::Queue, Properties: {FifoQueue: !If [Next, true, false]}}
+  Queue: {Type: AWS::SQS::Queue, Properties: {VisibilityTimeout: !If [Next, !Ref AWS::NoValue, 60], RedrivePolicy: !If [Next, !Ref AWS::NoValue, {deadLetterTargetArn: !GetAtt Dead.Arn, maxReceiveCount: 3}]}}
+  QueuePolicy: {Type: AWS::SQS::QueuePolicy, Properties: {Queues: [!Ref Queue], PolicyDocument: {Statement: [{Effect: Allow, Principal: '*', Action: 'sqs:SendMessage', Resource: '*'}]}}}
+  Topic: {Type: AWS::SNS::Topic, Properties: {DisplayName: !Ref Version, Subscription: !If [Next, [], [{Protocol: sqs, Endpoint: !GetAtt Dead.Arn}]]}}
+  TopicPolicy: {Type: AWS::SNS::TopicPolicy, Properties: {Topics: [!Ref Topic], PolicyDocument: {Statement: [{Effect: Allow, Principal: '*', Action: 'sns:Publish', Resource: '*'}]}}}
+  Subscription: {Type: AWS::SNS::Subscription, Properties: {TopicArn: !Ref Topic, Protocol: sqs, Endpoint: !GetAtt Queue.Arn, RawMessageDelivery: true, FilterPolicy: {v: [!Ref Version]}}}
+
+  Bucket:
+    Type: AWS::S3::Bucket
+    Properties:
+      BucketEncryption: {ServerSideEncryptionConfiguration: [{ServerSideEncryptionByDefault: {SSEAlgorithm: AES256}}]}
+      CorsConfiguration: !If [Next, !Ref AWS::NoValue, {CorsRules: [{AllowedMethods: [GET], AllowedOrigins: ['*'], MaxAge: 60}]}]
+      PublicAccessBlockConfiguration: {BlockPublicAcls: true}
+      VersioningConfiguration: {Status: Enabled}
+      Tags: [{Key: v, Value: !Ref Version}]
+  BucketPolicy: {Type: AWS::S3::BucketPolicy, Properties: {Bucket: !Ref Bucket, PolicyDocument: {Statement: [{Effect: Deny, Principal: '*', Action: 's3:DeleteBucketWebsite', Resource: !GetAtt Bucket.Arn}]}}}
+  Emptied: {Type: Custom::S3AutoDeleteObjects, Properties: {ServiceToken: !GetAtt Function.Arn, BucketName: !Ref Bucket}}
+  Repository:
+    Type: AWS::ECR::Repository
+    Properties:
+      ImageTagMutability: !If [Next, MUTABLE, IMMUTABLE]
+      LifecyclePolicy: !If [Next, !Ref AWS::NoValue, {LifecyclePolicyText: '{"rules":[{"rulePriority":1,"selection":{"tagStatus":"any","countType":"imageCountMoreThan","countNumber":5},"action":{"type":"expire"}}]}'}]
+      Tags: [{Key: v, Value: !Ref Version}]
+  Pruned: {Type: Custom::ECRAutoDeleteImages, Properties: {ServiceToken: !GetAtt Function.Arn, RepositoryName: !Ref Repository}}
+  Table:
+    Type: AWS::DynamoDB::Table
+    Properties:
+      AttributeDefinitions: [{AttributeName: id, AttributeType: S}]
+      KeySchema: [{AttributeName: id, KeyType: HASH}]
+      ProvisionedThroughput: {ReadCapacityUnits: !Ref Version, WriteCapacityUnits: 1}
+      TimeToLiveSpecification: {AttributeName: ttl, Enabled: true}
+  Files: {Type: AWS::EFS::FileSystem, Properties: {Encrypted: true, FileSystemTags: [{Key: v, Value: !Ref Version}], LifecyclePolicies: [{TransitionToIA: AFTER_30_DAYS}]}}
+  Mount: {Type: AWS::EFS::MountTarget, Properties: {FileSystemId: !Ref Files, SubnetId: !Ref A, SecurityGroups: [!Ref Inner]}}
+  Point: {Type: AWS::EFS::AccessPoint, Properties: {FileSystemId: !Ref Files, PosixUser: {Uid: '1000', Gid: '1000'}, RootDirectory: {Path: /app, CreationInfo: {OwnerUid: '1000', OwnerGid: '1000', Permissions: '755'}}}}
+
+  Http: {Type: AWS::ServiceDiscovery::HttpNamespace, Properties: {Name: every, Description: !Ref Version}}
+  Outer: {Type: AWS::ServiceDiscovery::PublicDnsNamespace, Properties: {Name: every.example.org}}
+  Namespace: {Type: AWS::ServiceDiscovery::PrivateDnsNamespace, Properties: {Name: every.local, Vpc: !Ref Vpc}}
+  Discovery: {Type: AWS::ServiceDiscovery::Service, Properties: {Name: web, NamespaceId: !Ref Namespace, DnsConfig: {DnsRecords: [{Type: A, TTL: !Ref Version}]}, HealthCheckCustomConfig: {FailureThreshold: 1}}}
+  Registered: {Type: AWS::ServiceDiscovery::Instance, Properties: {ServiceId: !Ref Discovery, InstanceAttributes: {AWS_INSTANCE_IPV4: !Sub '10.9.0.${Version}'}}}
+  Zone: {Type: AWS::Route53::HostedZone, Properties: {Name: example.com, HostedZoneConfig: {Comment: !Ref Version}, HostedZoneTags: [{Key: !Sub 'v${Version}', Value: x}]}}
+  Record:
+    Type: AWS::Route53::RecordSet
+    Properties: {HostedZoneId: !Ref Zone, Name: www.example.com, Type: A, AliasTarget: {DNSName: !GetAtt Balancer.DNSName, HostedZoneId: !GetAtt Balancer.CanonicalHostedZoneID}}
+  Records:
+    Type: AWS::Route53::RecordSetGroup
+    DependsOn: Zone
+    Properties: {HostedZoneName: example.com., RecordSets: [{Name: !Sub 'v${Version}.example.com', Type: A, TTL: 60, ResourceRecords: [10.0.0.1]}]}
+
+  Subnets: {Type: AWS::RDS::DBSubnetGroup, Properties: {DBSubnetGroupDescription: !Ref Version, SubnetIds: [!Ref A, !Ref B]}}
+  Settings: {Type: AWS::RDS::DBParameterGroup, Properties: {Description: own, Family: postgres16, Parameters: !If [Next, {max_connections: 50}, {work_mem: 8192}]}}
+  Database:
+    Type: AWS::RDS::DBInstance
+    DeletionPolicy: Delete
+    Properties:
+      Engine: postgres
+      EngineVersion: '16'
+      DBInstanceClass: db.t3.micro
+      AllocatedStorage: !If [Next, 30, 20]
+      DBSubnetGroupName: !Ref Subnets
+      DBParameterGroupName: !Ref Settings
+      VPCSecurityGroups: [!Ref Group]
+      MasterUsername: !Sub '{{resolve:secretsmanager:${Secret}:SecretString:username}}'
+      MasterUserPassword: !Sub '{{resolve:secretsmanager:${Secret}:SecretString:password}}'
+  ClusterSettings: {Type: AWS::RDS::DBClusterParameterGroup, Properties: {Description: own, Family: aurora-postgresql16, Parameters: {timezone: UTC}}}
+  Aurora:
+    Type: AWS::RDS::DBCluster
+    DeletionPolicy: Delete
+    Properties: {Engine: aurora-postgresql, MasterUsername: app, ManageMasterUserPassword: true, DBSubnetGroupName: !Ref Subnets, BackupRetentionPeriod: !Ref Version}
+  CacheSubnets: {Type: AWS::ElastiCache::SubnetGroup, Properties: {Description: !Ref Version, SubnetIds: [!Ref A]}}
+  CacheSettings: {Type: AWS::ElastiCache::ParameterGroup, Properties: {CacheParameterGroupFamily: redis7, Description: own, Properties: {timeout: !Ref Version}}}
+  Cache:
+    Type: AWS::ElastiCache::CacheCluster
+    Properties: {Engine: redis, CacheNodeType: cache.t3.micro, NumCacheNodes: 1, CacheSubnetGroupName: !Ref CacheSubnets, VpcSecurityGroupIds: [!Ref Inner], SnapshotRetentionLimit: !Ref Version}
+  Replicas: {Type: AWS::ElastiCache::ReplicationGroup, Properties: {ReplicationGroupDescription: !Ref Version, Engine: redis, CacheNodeType: cache.t3.micro, NumCacheClusters: 2}}
+
+  Addresses: {Type: AWS::WAFv2::IPSet, Properties: {Scope: REGIONAL, IPAddressVersion: IPV4, Addresses: [!Sub '10.0.0.${Version}/32']}}
+  Rules: {Type: AWS::WAFv2::RuleGroup, Properties: {Scope: REGIONAL, Capacity: 10, VisibilityConfig: {CloudWatchMetricsEnabled: false, MetricName: !Sub 'v${Version}', SampledRequestsEnabled: false}}}
+  Firewall:
+    Type: AWS::WAFv2::WebACL
+    Properties:
+      Scope: REGIONAL
+      DefaultAction: {Allow: {}}
+      VisibilityConfig: {CloudWatchMetricsEnabled: false, MetricName: !Sub 'v${Version}', SampledRequestsEnabled: false}
+      Rules:
+        - {Name: listed, Priority: 1, Action: {Block: {}}, Statement: {IPSetReferenceStatement: {Arn: !GetAtt Addresses.Arn}}, VisibilityConfig: {CloudWatchMetricsEnabled: false, MetricName: m, SampledRequestsEnabled: false}}
+  Guarded: {Type: AWS::WAFv2::WebACLAssociation, Properties: {ResourceArn: !Ref Balancer, WebACLArn: !GetAtt Firewall.Arn}}
+  Access: {Type: AWS::CloudFront::OriginAccessControl, Properties: {OriginAccessControlConfig: {Name: every, Description: !Ref Version, OriginAccessControlOriginType: s3, SigningBehavior: always, SigningProtocol: sigv4}}}
+  Identity: {Type: AWS::CloudFront::CloudFrontOriginAccessIdentity, Properties: {CloudFrontOriginAccessIdentityConfig: {Comment: !Ref Version}}}
+  Distribution:
+    Type: AWS::CloudFront::Distribution
+    Properties:
+      DistributionConfig:
+        Enabled: true
+        Comment: !Ref Version
+        Origins: [{Id: bucket, DomainName: !GetAtt Bucket.RegionalDomainName, OriginAccessControlId: !Ref Access}]
+        DefaultCacheBehavior: {TargetOriginId: bucket, ViewerProtocolPolicy: redirect-to-https}
+  Connection: {Type: AWS::CodeStarConnections::Connection, Properties: {ConnectionName: every, ProviderType: GitHub, Tags: [{Key: v, Value: !Ref Version}]}}
+
+  Function: {Type: AWS::Lambda::Function, Properties: {Role: !GetAtt Role.Arn, Code: {ZipFile: !Ref Version}}}
+  Permission: {Type: AWS::Lambda::Permission, Properties: {FunctionName: !Ref Function, Action: 'lambda:InvokeFunction', Principal: sns.amazonaws.com}}
+  Mapping: {Type: AWS::Lambda::EventSourceMapping, Properties: {FunctionName: !Ref Function, EventSourceArn: !GetAtt Queue.Arn}}
+  Metadata: {Type: AWS::CDK::Metadata, Properties: {Analytics: !Ref Version}}
+  Handle: {Type: AWS::CloudFormation::WaitConditionHandle}
+  Condition: {Type: AWS::CloudFormation::WaitCondition, Properties: {Handle: !Ref Handle, Count: 0, Timeout: 60}}
+  Nested: {Type: AWS::CloudFormation::Stack, Properties: {TemplateURL: nested.yaml, Parameters: {Text: !Sub '${Password}-${Version}', Delay: !Ref Version}}}
+Outputs:
+  Queue: {Value: !GetAtt Nested.Outputs.Queue}
+  Cache: {Value: !Sub '${Replicas.PrimaryEndPoint.Address}:${Replicas.PrimaryEndPoint.Port}'}
+  Login: {Value: !GetAtt Aurora.MasterUserSecret.SecretArn}
