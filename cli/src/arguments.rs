@@ -9,7 +9,7 @@ use crate::commands::locate::Subject;
 use crate::commands::{
     account_setting, attribute, audit, automation, capacity_provider, cluster, container_instance, controller,
     database, discover, edge, events, exec, listener, load_balancer, logs, names, parameter, secret, service,
-    service_deployment, target_group, task, task_definition, task_set, token, trust, user,
+    service_deployment, stack, target_group, task, task_definition, task_set, token, trust, user,
 };
 use crate::hello;
 use crate::output::{Format, help};
@@ -257,6 +257,9 @@ pub enum Command {
     /// Lists scaling policies, alarms, rules and schedules, and activates those created by an earlier release.
     #[command(subcommand)]
     Automation(automation::Verb),
+    /// Deploys CloudFormation templates and CDK apps, and shows their changes, events and drift.
+    #[command(subcommand)]
+    Stack(stack::Verb),
     /// Closes a cluster to strangers, and shows its members' certificates.
     ///
     /// To close a running cluster, run `trust enable`, create users, and then run `trust require`.

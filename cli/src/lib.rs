@@ -117,6 +117,7 @@ async fn carry_out(context: Context, command: Command) -> Result<(), Failure> {
         Command::AccountSetting(verb) => commands::account_setting::run(&context, verb).await,
         Command::Names(verb) => commands::names::run(&context, verb).await,
         Command::Database(verb) => commands::database::run(&context, verb).await,
+        Command::Stack(verb) => Box::pin(commands::stack::run(&context, verb)).await,
         Command::Automation(verb) => commands::automation::run(&context, verb).await,
         Command::Trust(verb) => commands::trust::run(&context, verb).await,
         Command::Token(verb) => commands::token::run(&context, verb).await,

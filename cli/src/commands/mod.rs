@@ -38,6 +38,7 @@ pub mod service_description;
 pub mod service_flags;
 pub mod service_revisions;
 pub mod service_traffic;
+pub mod stack;
 pub mod status;
 pub mod status_overview;
 pub mod status_problems;

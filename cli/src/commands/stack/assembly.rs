@@ -1,0 +1,243 @@
+//! The CDK's cloud assembly: its stacks in the order of their dependencies, and its image assets.
+
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use drydock_kit::resources::{items, text};
+use drydock_proto::control::{StatusRequest, StatusResponse};
+use serde_json::{Value, json};
+
+use super::source::{self, Wanted, wrong};
+use crate::client::Kind;
+use crate::commands::{Context, tables};
+use crate::failure::Failure;
+
+/// Stages can be nested this deep.
+const STAGES_MAX: usize = 8;
+
+/// An image asset.
+#[derive(Debug)]
+pub(super) struct Image {
+    folder: PathBuf,
+    /// The asset's `source`, which says how to build the image.
+    source: Value,
+    repository: String,
+    tag: String,
+    /// The name that the template uses.
+    name: String,
+    /// The path in the cluster's registry.
+    path: String,
+}
+
+/// A stack of a manifest.
+struct Artifact {
+    folder: PathBuf,
+    id: String,
+    manifest: Value,
+}
+
+fn read_json(path: &Path) -> Result<Value, Failure> {
+    serde_json::from_str(&source::read(path)?).map_err(|error| wrong(path, error))
+}
+
+fn entries(value: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    value.as_object().into_iter().flatten()
+}
+
+impl Artifact {
+    fn own(&self) -> &Value {
+        &self.manifest["artifacts"][&self.id]
+    }
+
+    fn name(&self) -> String {
+        self.own()["properties"]["stackName"].as_str().unwrap_or(&self.id).to_owned()
+    }
+
+    fn needs(&self, other: &Self) -> bool {
+        self.folder == other.folder && items(&self.own()["dependencies"]).contains(&other.id.as_str().into())
+    }
+}
+
+/// The stacks of an assembly and of its stages.
+fn stacks(folder: &Path, depth: usize) -> Result<Vec<Artifact>, Failure> {
+    let (manifest, mut all) = (read_json(&folder.join("manifest.json"))?, Vec::new());
+    if let Some(missing) = items(&manifest["missing"]).first() {
+        return Err(wrong(
+            folder,
+            format!(
+                "the app needs the context value {}. Add it to cdk.context.json, and synthesize again",
+                missing["key"]
+            ),
+        ));
+    }
+    for (id, artifact) in entries(&manifest["artifacts"]) {
+        match artifact["type"].as_str() {
+            Some("aws:cloudformation:stack") => {
+                all.push(Artifact { folder: folder.to_owned(), id: id.clone(), manifest: manifest.clone() })
+            }
+            Some("cdk:cloud-assembly") if depth < STAGES_MAX => {
+                all.extend(stacks(&folder.join(text(&artifact["properties"]["directoryName"])), depth + 1)?)
+            }
+            _ => {}
+        }
+    }
+    Ok(all)
+}
+
+/// The stacks to deploy: all, or one with its dependencies.
+pub(super) async fn read(context: &Context, folder: &Path, only: Option<&str>) -> Result<Vec<Wanted>, Failure> {
+    let (mut left, mut ordered) = (stacks(folder, 0)?, Vec::<Artifact>::new());
+    // A stack is looked at after all stacks that need it.
+    while let Some(at) = left.iter().rposition(|one| !left.iter().any(|other| other.needs(one))) {
+        let one = left.remove(at);
+        if only.is_none_or(|name| name == one.name() || one.own()["displayName"] == name)
+            || ordered.iter().any(|other| other.needs(&one))
+        {
+            ordered.push(one);
+        }
+    }
+    if ordered.is_empty() || !left.is_empty() {
+        let why = if left.is_empty() {
+            format!("there is no stack {}", only.unwrap_or_default())
+        } else {
+            "the stacks depend on each other".to_owned()
+        };
+        return Err(wrong(folder, why.trim_end()));
+    }
+    let status = context.client.ask(Kind::Read, StatusRequest {}).await?;
+    ordered.iter().rev().map(|artifact| wanted(context, &status, artifact)).collect()
+}
+
+fn wanted(context: &Context, status: &StatusResponse, artifact: &Artifact) -> Result<Wanted, Failure> {
+    let (own, folder) = (artifact.own(), &artifact.folder);
+    let environment = text(&own["environment"]);
+    let (account, region) = environment.trim_start_matches("aws://").split_once('/').unwrap_or_default();
+    if !["unknown-account", "", &status.account_id].contains(&account) {
+        let why = format!(
+            "the stack {} is for the account {account}, but the cluster's account is {}",
+            artifact.name(),
+            status.account_id
+        );
+        return Err(wrong(folder, why));
+    }
+    let region = Some(region)
+        .filter(|region| !["unknown-region", ""].contains(region))
+        .or(context.client.region())
+        .unwrap_or(&status.region);
+    let context = Context { client: context.client.in_region(Some(region))?, ..context.clone() };
+    let mut wanted = Wanted::new(context, artifact.name(), &folder.join(text(&own["properties"]["templateFile"])))?;
+    wanted.tags = entries(&own["properties"]["tags"]).map(|(key, value)| (key.clone(), text(value))).collect();
+    let manifests = items(&own["dependencies"]).iter().map(|id| &artifact.manifest["artifacts"][text(id)]);
+    for manifest in manifests.filter(|one| one["type"] == "cdk:asset-manifest") {
+        let assets = read_json(&folder.join(text(&manifest["properties"]["file"])))?;
+        for (_, file) in entries(&assets["files"]).filter(|(_, file)| file["source"]["packaging"] == "file") {
+            let path = text(&file["source"]["path"]);
+            if path.ends_with(".nested.template.json") {
+                let body = source::read(&folder.join(&path))?;
+                wanted
+                    .files
+                    .extend(entries(&file["destinations"]).map(|(_, place)| (text(&place["objectKey"]), body.clone())));
+            } else if !path.ends_with(".template.json") {
+                wanted
+                    .context
+                    .screen
+                    .note(&format!("note: the file asset {path} isn't uploaded. Copy it to S3 if a task reads it."));
+            }
+        }
+        for (_, image) in entries(&assets["dockerImages"]) {
+            for (_, place) in entries(&image["destinations"]) {
+                let repository = text(&place["repositoryName"])
+                    .replace("${AWS::AccountId}", &status.account_id)
+                    .replace("${AWS::Region}", region);
+                let (tag, source) = (text(&place["imageTag"]), image["source"].clone());
+                let name = format!("{}.dkr.ecr.{region}.amazonaws.com/{repository}:{tag}", status.account_id);
+                let path = if region == status.region {
+                    format!("{repository}:{tag}")
+                } else {
+                    format!("{region}/{repository}:{tag}")
+                };
+                wanted.images.push(Image {
+                    folder: folder.join(text(&source["directory"])),
+                    source,
+                    repository,
+                    tag,
+                    name,
+                    path,
+                });
+            }
+        }
+    }
+    Ok(wanted)
+}
+
+/// Runs Docker's own command, which knows the user's builders and logins.
+async fn docker(folder: &Path, arguments: &[String]) -> Result<(), Failure> {
+    let mut command = tokio::process::Command::new("docker");
+    let status =
+        command.args(arguments).current_dir(folder).stdin(Stdio::null()).stdout(std::io::stderr()).status().await;
+    match status.map_err(|error| {
+        Failure::Other(format!("the image asset in {} needs the command docker: {error}", folder.display()))
+    })? {
+        status if status.success() => Ok(()),
+        status => Err(Failure::Other(format!("docker {} has failed with {status}", arguments[0]))),
+    }
+}
+
+fn build_arguments(image: &Image, pushed: &str) -> Vec<String> {
+    let options = [
+        ("dockerFile", "file"),
+        ("dockerBuildTarget", "target"),
+        ("networkMode", "network"),
+        ("platform", "platform"),
+        ("dockerBuildSsh", "ssh"),
+    ];
+    let options =
+        options.into_iter().filter_map(|(field, flag)| Some(format!("--{flag}={}", image.source[field].as_str()?)));
+    let maps = [
+        ("dockerBuildArgs", "--build-arg="),
+        ("dockerBuildSecrets", "--secret=id="),
+        ("dockerBuildContexts", "--build-context="),
+    ];
+    let maps = maps.into_iter().flat_map(|(field, flag)| {
+        let separator = if field == "dockerBuildSecrets" { ',' } else { '=' };
+        entries(&image.source[field]).map(move |(name, value)| format!("{flag}{name}{separator}{}", text(value)))
+    });
+    let tags = [&image.name, pushed].map(|name| format!("--tag={name}"));
+    ["build".to_owned()].into_iter().chain(tags).chain(options).chain(maps).chain([".".to_owned()]).collect()
+}
+
+/// Builds and pushes the images that the cluster's registry doesn't have yet.
+pub(super) async fn publish(wanted: &Wanted) -> Result<(), Failure> {
+    let ecr = async |kind, operation, request: Value| {
+        tables::call(&wanted.context.client, kind, "ecr", operation, &request).await
+    };
+    for image in &wanted.images {
+        match ecr(
+            Kind::Read,
+            "DescribeImages",
+            json!({ "repositoryName": image.repository, "imageIds": [{ "imageTag": image.tag }] }),
+        )
+        .await
+        {
+            Err(Failure::Ecs { exception, .. }) if exception == "RepositoryNotFoundException" => {
+                ecr(Kind::Once, "CreateRepository", json!({ "repositoryName": image.repository })).await?;
+            }
+            Err(Failure::Ecs { .. }) => {}
+            found => {
+                found?;
+                continue;
+            }
+        }
+        let url =
+            ecr(Kind::Read, "GetAuthorizationToken", json!({})).await?["authorizationData"][0]["proxyEndpoint"].clone();
+        let host = url
+            .as_str()
+            .and_then(|url| url.split_once("://"))
+            .ok_or_else(|| Failure::Other("the controller has no AWS port, and therefore no registry".to_owned()))?
+            .1;
+        let pushed = format!("{}/{}", host.trim_end_matches('/'), image.path);
+        docker(&image.folder, &build_arguments(image, &pushed)).await?;
+        docker(&image.folder, &["push".to_owned(), pushed]).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,174 @@
+//! The change set behind `diff` and `deploy`.
+
+use std::path::PathBuf;
+
+use drydock_cloudformation::{FILES, FROM_FILE};
+use drydock_kit::resources::{camel, items, text};
+use serde_json::{Value, json};
+
+use super::source::Wanted;
+use super::{call, find};
+use crate::client::{Kind, client_token};
+use crate::commands::Context;
+use crate::failure::Failure;
+use crate::output::Table;
+use crate::simulate::{self, Next};
+
+/// The parameters of a stack whose values aren't the defaults of its template.
+async fn overridden(context: &Context, stack: &Value) -> Result<Vec<String>, Failure> {
+    let summary = call(context, Kind::Read, "GetTemplateSummary", &json!({ "StackName": stack["StackId"] })).await?;
+    let is_default = |given: &&Value| {
+        let mut declared = items(&summary["Parameters"]).iter();
+        declared
+            .any(|one| one["ParameterKey"] == given["ParameterKey"] && one["DefaultValue"] == given["ParameterValue"])
+    };
+    Ok(items(&stack["Parameters"])
+        .iter()
+        .filter(|given| !is_default(given))
+        .map(|given| text(&given["ParameterKey"]))
+        .collect())
+}
+
+/// Creates a change set, and returns its description.
+pub(super) async fn propose(wanted: &Wanted) -> Result<Value, Failure> {
+    let stack = find(&wanted.context, &wanted.name).await?.filter(|stack| stack["StackStatus"] != "REVIEW_IN_PROGRESS");
+    let overridden = match &stack {
+        Some(stack) => overridden(&wanted.context, stack).await?,
+        None => Vec::new(),
+    };
+    let parameters = wanted.declared.iter().filter_map(|name| match wanted.parameters.get(name) {
+        Some(value) => Some(json!({ "ParameterKey": name, "ParameterValue": value })),
+        None => overridden.contains(name).then(|| json!({ "ParameterKey": name, "UsePreviousValue": true })),
+    });
+    let token = client_token()?;
+    let name = format!("drydock-{token}");
+    let mut request = json!({
+        "StackName": wanted.name, "ChangeSetName": name, "ClientToken": token, "ChangeSetType": if stack.is_some() { "UPDATE" } else { "CREATE" },
+        "TemplateBody": wanted.body, FROM_FILE: true, FILES: wanted.files, "Parameters": parameters.collect::<Value>(),
+        "Capabilities": ["CAPABILITY_NAMED_IAM", "CAPABILITY_AUTO_EXPAND"],
+    });
+    if !wanted.tags.is_empty() {
+        request["Tags"] = wanted.tags.iter().map(|(key, value)| json!({ "Key": key, "Value": value })).collect();
+    }
+    call(&wanted.context, Kind::Idempotent, "CreateChangeSet", &request).await?;
+    let request = json!({ "StackName": wanted.name, "ChangeSetName": name, "IncludePropertyValues": true });
+    call(&wanted.context, Kind::Read, "DescribeChangeSet", &request).await
+}
+
+/// Deletes a change set, and the stack if it exists only for that change set.
+pub(super) async fn withdraw(wanted: &Wanted, proposed: &Value) -> Result<(), Failure> {
+    let (context, stack) = (&wanted.context, json!({ "StackName": proposed["StackId"] }));
+    call(
+        context,
+        Kind::Idempotent,
+        "DeleteChangeSet",
+        &json!({ "StackName": proposed["StackId"], "ChangeSetName": proposed["ChangeSetName"] }),
+    )
+    .await?;
+    let is_new = find(context, &wanted.name).await?.is_some_and(|stack| stack["StackStatus"] == "REVIEW_IN_PROGRESS");
+    if is_new && items(&call(context, Kind::Read, "ListChangeSets", &stack).await?["Summaries"]).is_empty() {
+        call(context, Kind::Idempotent, "DeleteStack", &stack).await?;
+        super::progress::await_end(context, &proposed["StackId"]).await?;
+    }
+    Ok(())
+}
+
+fn resource_changes(proposed: &Value) -> impl Iterator<Item = &Value> {
+    items(&proposed["Changes"]).iter().map(|change| &change["ResourceChange"])
+}
+
+fn properties(change: &Value, context: &str) -> Value {
+    serde_json::from_str::<Value>(&text(&change[context]))
+        .map(|mut whole| whole["Properties"].take())
+        .unwrap_or_default()
+}
+
+/// The smallest parts in which two values differ.
+fn differences(path: &str, before: &Value, after: &Value) -> Vec<String> {
+    let shown = |value: &Value| match text(value) {
+        text if text.is_empty() => "(none)".to_owned(),
+        text => text.replace("{{changeSet:KNOWN_AFTER_APPLY}}", "(known later)"),
+    };
+    match (before, after) {
+        _ if before == after => Vec::new(),
+        (Value::Object(old), Value::Object(new)) => {
+            let names = old.keys().chain(new.keys().filter(|name| !old.contains_key(*name)));
+            names.flat_map(|name| differences(&format!("{path}.{name}"), &before[name], &after[name])).collect()
+        }
+        (Value::Array(old), Value::Array(new)) => (0..old.len().max(new.len()))
+            .flat_map(|at| differences(&format!("{path}[{at}]"), &before[at], &after[at]))
+            .collect(),
+        _ => vec![format!("{}: {} → {}", path.trim_start_matches('.'), shown(before), shown(after))],
+    }
+}
+
+pub(super) fn show(wanted: &Wanted, proposed: &Value) -> Result<(), Failure> {
+    let screen = &wanted.context.screen;
+    if resource_changes(proposed).next().is_none() {
+        return screen.answer_line(proposed, || format!("No resource of {} would change.", wanted.name));
+    }
+    screen.answer(proposed, || {
+        let mut table = Table::new(&["STACK", "ACTION", "RESOURCE", "TYPE", "CHANGE"]).spare(&["STACK", "TYPE"]);
+        for change in resource_changes(proposed) {
+            let action = match change["Replacement"].as_str() {
+                Some("True") => "replace".to_owned(),
+                Some("Conditional") => "may replace".to_owned(),
+                _ => text(&change["Action"]).to_lowercase(),
+            };
+            let is_modified = change["Action"] == "Modify";
+            let found = is_modified
+                .then(|| differences("", &properties(change, "BeforeContext"), &properties(change, "AfterContext")));
+            for difference in found.filter(|all| !all.is_empty()).unwrap_or_else(|| vec![String::new()]) {
+                table.row([
+                    wanted.name.clone(),
+                    action.clone(),
+                    text(&change["LogicalResourceId"]),
+                    text(&change["ResourceType"]),
+                    difference,
+                ]);
+            }
+        }
+        table
+    })
+}
+
+/// Rehearses the deployment of each service that gets a new task definition.
+pub(super) async fn rehearse(context: &Context, proposed: &Value, scenario: Option<&PathBuf>) -> Result<(), Failure> {
+    let (of_type, mut has_played) =
+        (|kind: &'static str| resource_changes(proposed).filter(move |change| change["ResourceType"] == kind), false);
+    for service in of_type("AWS::ECS::Service").filter(|change| change["Action"] == "Modify") {
+        let details = items(&service["Details"]).iter().filter(|detail| detail["Target"]["Name"] == "TaskDefinition");
+        let is_cause = |definition: &&Value| {
+            details
+                .clone()
+                .any(|one| text(&one["CausingEntity"]).split('.').next() == definition["LogicalResourceId"].as_str())
+        };
+        let next = match of_type("AWS::ECS::TaskDefinition").find(is_cause) {
+            Some(definition) => {
+                let mut request = properties(definition, "AfterContext");
+                request["Family"] = request["Family"].as_str().unwrap_or("rehearsal").into();
+                // The roles that the same update creates don't exist yet.
+                request.as_object_mut().into_iter().for_each(|all| {
+                    all.retain(|name, value| !(name.ends_with("RoleArn") && text(value).contains("{{")))
+                });
+                let unreadable = |error| {
+                    Failure::Other(format!("{} can't be rehearsed: {error}", text(&definition["LogicalResourceId"])))
+                };
+                Next::Read(Box::new(serde_json::from_value(camel(&request)).map_err(unreadable)?))
+            }
+            None if details.clone().next().is_some() => {
+                Next::Registered(text(&properties(service, "AfterContext")["TaskDefinition"]))
+            }
+            None => continue,
+        };
+        let arn = text(&service["PhysicalResourceId"]);
+        let [name, cluster] = [0, 1].map(|at| arn.rsplit('/').nth(at).unwrap_or_default());
+        let context = Context { cluster: cluster.to_owned(), cluster_is_named: true, ..context.clone() };
+        Box::pin(simulate::before_deployment(&context, name, next, scenario.cloned())).await?;
+        has_played = true;
+    }
+    if !has_played {
+        context.screen.note("No running service gets a new task definition, so there is nothing to rehearse.");
+    }
+    Ok(())
+}

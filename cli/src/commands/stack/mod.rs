@@ -1,0 +1,205 @@
+//! `drydock stack`: deploys CloudFormation templates and the CDK's cloud assemblies.
+
+mod assembly;
+mod changes;
+mod progress;
+mod source;
+
+use std::path::PathBuf;
+
+use clap::Subcommand;
+use drydock_kit::resources::{items, text};
+use serde_json::{Value, json};
+use source::Source;
+
+use super::{Context, tables};
+use crate::client::{Kind, client_token};
+use crate::failure::Failure;
+use crate::output::Table;
+
+const SERVICE: &str = drydock_cloudformation::PACKAGE;
+
+/// The verbs of the command.
+#[derive(Debug, Subcommand)]
+pub enum Verb {
+    /// Checks templates without a cluster.
+    Validate {
+        /// Templates in JSON or YAML.
+        #[arg(required = true)]
+        templates: Vec<PathBuf>,
+    },
+    /// Shows the resources that a deployment would add, change, replace or remove.
+    Diff(Source),
+    /// Creates or updates a stack, and shows its events until the operation has ended.
+    ///
+    /// The template may create IAM resources. In an update, a parameter that you leave out keeps its value, unless that value was the default.
+    Deploy {
+        /// The template.
+        #[command(flatten)]
+        source: Source,
+        /// Rehearses each service's new task definition in virtual time first. If an expectation fails, asks for confirmation on a
+        /// terminal, and otherwise deploys nothing.
+        #[arg(long, value_name = "SCENARIO", require_equals = true)]
+        #[allow(clippy::option_option, reason = "clap's way to take a flag with an optional value")]
+        rehearse: Option<Option<PathBuf>>,
+        /// Keeps the resources after a failure, so that you can inspect them and deploy again.
+        #[arg(long)]
+        no_rollback: bool,
+    },
+    /// Lists the region's stacks.
+    List,
+    /// Shows a stack's events, the oldest first.
+    Events {
+        /// The stack's name.
+        stack: String,
+    },
+    /// Compares a stack's resources with its template. Exits with 1 if any resource has drifted.
+    Drift {
+        /// The stack's name.
+        stack: String,
+    },
+    /// Deletes a stack with its resources.
+    Delete {
+        /// The stack's name.
+        stack: String,
+    },
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// Those of the calls; a template is wrong; or the stack's operation has failed.
+pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
+    match verb {
+        Verb::Validate { templates } => templates.iter().try_for_each(|path| source::validate(context, path)),
+        Verb::Diff(source) => {
+            for wanted in source.read(context).await? {
+                let proposed = changes::propose(&wanted).await?;
+                let shown = changes::show(&wanted, &proposed);
+                changes::withdraw(&wanted, &proposed).await?;
+                shown?;
+            }
+            Ok(())
+        }
+        Verb::Deploy { source, rehearse, no_rollback } => {
+            for wanted in source.read(context).await? {
+                Box::pin(deploy(&wanted, rehearse.as_ref().map(Option::as_ref), no_rollback)).await?;
+            }
+            Ok(())
+        }
+        Verb::List => list(context).await,
+        Verb::Events { stack } => progress::show_all(context, &stack).await,
+        Verb::Drift { stack } => drift(context, &stack).await,
+        Verb::Delete { stack } => {
+            let found =
+                find(context, &stack).await?.ok_or(Failure::Missing { noun: "stack".to_owned(), name: stack })?;
+            delete(context, &found).await
+        }
+    }
+}
+
+async fn call(context: &Context, kind: Kind, operation: &str, request: &Value) -> Result<Value, Failure> {
+    tables::call(&context.client, kind, SERVICE, operation, request).await
+}
+
+async fn find(context: &Context, name: &str) -> Result<Option<Value>, Failure> {
+    match call(context, Kind::Read, "DescribeStacks", &json!({ "StackName": name })).await {
+        Err(Failure::Ecs { message, .. }) if message.ends_with("does not exist") => Ok(None),
+        found => Ok(Some(found?["Stacks"][0].take())),
+    }
+}
+
+async fn delete(context: &Context, stack: &Value) -> Result<(), Failure> {
+    let request = json!({ "StackName": stack["StackId"], "ClientRequestToken": client_token()? });
+    progress::follow(context, "DeleteStack", &request, &["DELETE_COMPLETE"]).await.map(drop)
+}
+
+#[allow(clippy::option_option, reason = "the flag with its optional value")]
+async fn deploy(wanted: &source::Wanted, rehearse: Option<Option<&PathBuf>>, no_rollback: bool) -> Result<(), Failure> {
+    let context = &wanted.context;
+    if let Some(failed) = find(context, &wanted.name).await?.filter(|stack| stack["StackStatus"] == "ROLLBACK_COMPLETE")
+    {
+        context
+            .screen
+            .note(&format!("The creation of {} has failed before, so that stack is deleted first.", wanted.name));
+        delete(context, &failed).await?;
+    }
+    assembly::publish(wanted).await?;
+    let proposed = changes::propose(wanted).await?;
+    let stack = if proposed["Status"] == "FAILED" {
+        context.screen.note(&format!("The stack {} is up to date.", wanted.name));
+        changes::withdraw(wanted, &proposed).await?;
+        find(context, &wanted.name).await?.unwrap_or_default()
+    } else {
+        if let Some(scenario) = rehearse
+            && let Err(failure) = Box::pin(changes::rehearse(context, &proposed, scenario)).await
+        {
+            changes::withdraw(wanted, &proposed).await?;
+            return Err(failure);
+        }
+        let request = json!({
+            "StackName": proposed["StackId"], "ChangeSetName": proposed["ChangeSetName"], "DisableRollback": no_rollback,
+            "ClientRequestToken": client_token()?,
+        });
+        progress::follow(context, "ExecuteChangeSet", &request, &["CREATE_COMPLETE", "UPDATE_COMPLETE"]).await?
+    };
+    if items(&stack["Outputs"]).is_empty() && context.screen.is_for_people() {
+        return Ok(());
+    }
+    context.screen.answer(&stack, || {
+        let mut table = Table::new(&["OUTPUT", "VALUE"]);
+        items(&stack["Outputs"]).iter().for_each(|one| table.row([text(&one["OutputKey"]), text(&one["OutputValue"])]));
+        table
+    })
+}
+
+async fn list(context: &Context) -> Result<(), Failure> {
+    let all = tables::all(&context.client, SERVICE, "DescribeStacks", json!({}), "Stacks").await?;
+    context.screen.answer(&json!({ "Stacks": all }), || {
+        let mut table = Table::new(&["NAME", "STATUS", "DRIFT", "REASON"]).spare(&["DRIFT"]);
+        for one in &all {
+            table.row(
+                [
+                    &one["StackName"],
+                    &one["StackStatus"],
+                    &one["DriftInformation"]["StackDriftStatus"],
+                    &one["StackStatusReason"],
+                ]
+                .map(text),
+            );
+        }
+        table
+    })
+}
+
+async fn drift(context: &Context, stack: &str) -> Result<(), Failure> {
+    let request = json!({ "StackName": stack });
+    call(context, Kind::Idempotent, "DetectStackDrift", &request).await?;
+    let all =
+        tables::all(&context.client, SERVICE, "DescribeStackResourceDrifts", request, "StackResourceDrifts").await?;
+    let drifted: Vec<&Value> = all.iter().filter(|one| one["StackResourceDriftStatus"] != "IN_SYNC").collect();
+    if drifted.is_empty() {
+        let line = || format!("The {} resources of {stack} that can be compared match the template.", all.len());
+        return context.screen.answer_line(&json!({ "StackResourceDrifts": all }), line);
+    }
+    context.screen.answer(&json!({ "StackResourceDrifts": all }), || {
+        let mut table = Table::new(&["RESOURCE", "DRIFT", "PROPERTY", "EXPECTED", "ACTUAL"]);
+        for one in &drifted {
+            let differences =
+                Some(items(&one["PropertyDifferences"])).filter(|all| !all.is_empty()).unwrap_or(&[Value::Null]);
+            for difference in differences {
+                let [path, expected, actual] =
+                    ["PropertyPath", "ExpectedValue", "ActualValue"].map(|name| text(&difference[name]));
+                table.row([
+                    text(&one["LogicalResourceId"]),
+                    text(&one["StackResourceDriftStatus"]),
+                    path,
+                    expected,
+                    actual,
+                ]);
+            }
+        }
+        table
+    })?;
+    Err(Failure::Partly(format!("the stack {stack} has drifted from its template")))
+}

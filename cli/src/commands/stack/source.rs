@@ -1,0 +1,154 @@
+//! Turns the command line into the stacks that it asks for.
+
+use std::collections::BTreeMap;
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use drydock_cloudformation::{TEMPLATE_BYTES_MAX, Template};
+use drydock_kit::resources::text;
+use drydock_model::text_file;
+use serde_json::{Value, json};
+
+use super::assembly::{self, Image};
+use crate::commands::Context;
+use crate::failure::Failure;
+
+/// A stack and its nested stacks can have this many local templates.
+const FILES_MAX: usize = 200;
+
+/// A template, or a cloud assembly.
+#[derive(Debug, Args)]
+pub struct Source {
+    /// The stack's name. With --cdk, the stack to deploy with its dependencies, in place of all stacks.
+    #[arg(required_unless_present = "cdk")]
+    stack: Option<String>,
+    /// The template, in JSON or YAML. The `TemplateURL` of a nested stack may be a relative path.
+    #[arg(short, long, required_unless_present = "cdk", conflicts_with = "cdk")]
+    file: Option<PathBuf>,
+    /// The folder that `cdk synth` has written. Its images are built with Docker and pushed to the cluster's registry.
+    #[arg(long, value_name = "FOLDER")]
+    cdk: Option<PathBuf>,
+    /// A parameter's value. Can be repeated.
+    #[arg(short, long = "parameter", value_name = "NAME=VALUE", value_parser = pair)]
+    parameters: Vec<(String, String)>,
+    /// A tag of the stack and its resources. Can be repeated.
+    #[arg(long = "tag", value_name = "KEY=VALUE", value_parser = pair)]
+    tags: Vec<(String, String)>,
+}
+
+/// One stack, as the user wants it.
+#[derive(Debug)]
+pub(super) struct Wanted {
+    /// For the stack's region.
+    pub(super) context: Context,
+    pub(super) name: String,
+    pub(super) body: String,
+    /// The names of the template's parameters.
+    pub(super) declared: Vec<String>,
+    pub(super) parameters: BTreeMap<String, String>,
+    pub(super) tags: BTreeMap<String, String>,
+    /// The templates of nested stacks, by their URLs or the ends of their URLs.
+    pub(super) files: BTreeMap<String, String>,
+    pub(super) images: Vec<Image>,
+}
+
+fn pair(given: &str) -> Result<(String, String), String> {
+    given
+        .split_once('=')
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .ok_or_else(|| "it must contain `=`".to_owned())
+}
+
+pub(super) fn wrong(path: &Path, why: impl std::fmt::Display) -> Failure {
+    Failure::Usage(format!("{}: {why}", path.display()))
+}
+
+/// A file's text. A file that is far too large is cut, and then refused by its parser.
+pub(super) fn read(path: &Path) -> Result<String, Failure> {
+    let mut bytes = Vec::new();
+    let file = std::fs::File::open(path).map_err(|error| wrong(path, error))?;
+    file.take(16 * TEMPLATE_BYTES_MAX as u64).read_to_end(&mut bytes).map_err(|error| wrong(path, error))?;
+    text_file::decode(&bytes).map(Into::into).map_err(|error| wrong(path, error))
+}
+
+fn parse(path: &Path, body: &str) -> Result<Value, Failure> {
+    Template::parse(body).map(|template| template.root).map_err(|error| wrong(path, error.message))
+}
+
+/// Checks a template and the local templates of its nested stacks.
+pub(super) fn validate(context: &Context, path: &Path) -> Result<(), Failure> {
+    let wanted = Wanted::new(context.clone(), String::new(), path)?;
+    let nested = wanted.files.iter().map(|(url, body)| (Path::new(url), body));
+    for (path, body) in [(path, &wanted.body)].into_iter().chain(nested) {
+        let template = Template::parse(body).map_err(|error| wrong(path, error.message))?;
+        let misfits = template.validate(&drydock_services::ALL).map_err(|error| wrong(path, error.message))?;
+        template
+            .warnings
+            .iter()
+            .for_each(|warning| context.screen.note(&format!("note: {}: {warning}", path.display())));
+        if !misfits.is_empty() {
+            return Err(wrong(path, misfits.join("\n")));
+        }
+    }
+    context.screen.answer_line(&json!({ "file": path, "valid": true }), || format!("{} is valid", path.display()))
+}
+
+impl Wanted {
+    pub(super) fn new(context: Context, name: String, path: &Path) -> Result<Self, Failure> {
+        let body = read(path)?;
+        let root = parse(path, &body)?;
+        let declared = root["Parameters"].as_object().into_iter().flat_map(|all| all.keys().cloned()).collect();
+        let (parameters, tags, files) = Default::default();
+        let mut wanted = Self { context, name, body, declared, parameters, tags, files, images: Vec::new() };
+        wanted.add_nested(path, &root)?;
+        Ok(wanted)
+    }
+
+    /// Adds the local templates of nested stacks.
+    fn add_nested(&mut self, path: &Path, root: &Value) -> Result<(), Failure> {
+        let resources = root["Resources"].as_object().into_iter().flat_map(|all| all.values());
+        let urls = resources
+            .filter(|one| one["Type"] == "AWS::CloudFormation::Stack")
+            .map(|one| &one["Properties"]["TemplateURL"]);
+        for url in urls.filter(|url| url.is_string()).map(text).filter(|url| !url.contains("://")) {
+            let nested = path.with_file_name("").join(&url);
+            let body = read(&nested)?;
+            match self.files.insert(url.clone(), body.clone()) {
+                Some(other) if other != body => {
+                    return Err(wrong(path, format!("{url} names two different templates")));
+                }
+                Some(_) => {}
+                None if self.files.len() > FILES_MAX => {
+                    return Err(wrong(path, format!("there are more than {FILES_MAX} nested templates")));
+                }
+                None => self.add_nested(&nested, &parse(&nested, &body)?)?,
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Source {
+    /// The stacks in the order of their deployment.
+    pub(super) async fn read(self, context: &Context) -> Result<Vec<Wanted>, Failure> {
+        let mut all = match (&self.cdk, self.file) {
+            (Some(folder), _) => assembly::read(context, folder, self.stack.as_deref()).await?,
+            (None, file) => {
+                vec![Wanted::new(context.clone(), self.stack.unwrap_or_default(), &file.unwrap_or_default())?]
+            }
+        };
+        if let Some((name, _)) =
+            self.parameters.iter().find(|(name, _)| !all.iter().any(|wanted| wanted.declared.contains(name)))
+        {
+            return Err(Failure::Usage(format!("the template has no parameter {name}")));
+        }
+        for wanted in &mut all {
+            wanted
+                .parameters
+                .extend(self.parameters.iter().filter(|(name, _)| wanted.declared.contains(name)).cloned());
+            wanted.tags.extend(self.tags.iter().cloned());
+        }
+        Ok(all)
+    }
+}
