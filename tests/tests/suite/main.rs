@@ -15,6 +15,7 @@ mod ci;
 mod clean;
 mod clients;
 mod clocks;
+mod cloudformation;
 mod codedeploy;
 mod connections;
 mod containers;

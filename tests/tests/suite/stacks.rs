@@ -165,7 +165,7 @@ impl Up {
     }
 
     /// The images of the tasks that aren't to stop in that cluster, with whether each runs.
-    fn images(&self, cluster: &str) -> Result<Vec<(String, bool)>> {
+    pub(super) fn images(&self, cluster: &str) -> Result<Vec<(String, bool)>> {
         let there = |words: &[&str]| self.within(cluster, &[&["task"], words].concat());
         let ids = there(&["list", "--quiet"])?;
         let described = there(&["describe", "--output", "json"].into_iter().chain(ids.lines()).collect::<Vec<_>>())?;
@@ -333,7 +333,7 @@ async fn come_and_go_together(source: &Path, tool: &Tool, cases: &[Case]) -> Res
     Ok(failures)
 }
 
-fn nothing_is_left(up: &Up) -> Result<()> {
+pub(super) fn nothing_is_left(up: &Up) -> Result<()> {
     let clusters = done(&up.aws, "ListClusters", &json!({}))?["clusterArns"].take();
     ensure!(clusters[1].is_null(), "{clusters}");
     let left =
