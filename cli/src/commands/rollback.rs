@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use drydock_proto::ecs::{
-    DescribeServiceRevisionsRequest, ListServiceDeploymentsRequest, Service, ServiceDeploymentBrief,
+    DescribeServiceRevisionsRequest, ListServiceDeploymentsRequest, Service, ServiceDeployment, ServiceDeploymentBrief,
     ServiceDeploymentStatus, ServiceRevision, StopServiceDeploymentRequest, StopServiceDeploymentStopType,
     UpdateServiceRequest, UpdateServiceResponse,
 };
@@ -18,12 +18,33 @@ use crate::output::words::name_of;
 
 /// Revisions of one DescribeServiceRevisions.
 const REVISIONS_A_CALL: usize = 20;
+/// A deployment can end after it was read, and a follower can take a moment to show that.
+const ATTEMPTS_MAX: u32 = 5;
 
 /// Runs the verb.
 ///
 /// # Errors
 /// There is no such service, nothing to go back to, those of the calls, or a wait that ends badly.
 pub async fn run(context: &Context, service: String, to: Option<String>, wait: Wait) -> Result<(), Failure> {
+    for _ in 1..ATTEMPTS_MAX {
+        match attempt(context, service.clone(), to.clone(), wait).await {
+            Err(failure) if is_conflict(&failure) => {
+                context.screen.note(&format!("The deployment of {service} ended before it could be stopped."));
+                tokio::time::sleep(wait::POLL).await;
+            }
+            result => return result,
+        }
+    }
+    attempt(context, service, to, wait).await
+}
+
+/// Whether StopServiceDeployment came too late.
+fn is_conflict(failure: &Failure) -> bool {
+    matches!(failure, Failure::Ecs { exception, .. } if exception == "ConflictException")
+}
+
+/// Reads the service, and chooses between stopping its deployment and starting another deployment.
+async fn attempt(context: &Context, service: String, to: Option<String>, wait: Wait) -> Result<(), Failure> {
     let (found, failures) = pages::services(&context.client, &context.cluster, std::slice::from_ref(&service)).await?;
     context.none_failed(&failures)?;
     let found = found.into_iter().next().unwrap_or_default();
@@ -113,8 +134,18 @@ async fn begun_from(context: &Context, service: &Service, to: &str) -> Result<Op
 /// Rolls a deployment back to where it began.
 async fn stop(context: &Context, service: Service, arn: String, wait: Wait) -> Result<(), Failure> {
     let stop_type = Some(StopServiceDeploymentStopType::Rollback.into());
-    let request = StopServiceDeploymentRequest { service_deployment_arn: Some(arn), stop_type };
-    context.client.ask(Kind::Idempotent, request).await?;
+    let request = StopServiceDeploymentRequest { service_deployment_arn: Some(arn.clone()), stop_type };
+    if let Err(failure) = context.client.ask(Kind::Idempotent, request).await {
+        // If the circuit breaker was faster, another attempt would go back by two revisions.
+        let is_back = |found: &ServiceDeployment| {
+            found.rollback.is_some() && found.status() != ServiceDeploymentStatus::RollbackFailed
+        };
+        if !is_conflict(&failure)
+            || !service_deployment::describe(context, arn).await?.service_deployments.iter().any(is_back)
+        {
+            return Err(failure);
+        }
+    }
     let service = if wait.wait {
         let back = wait::replaced(context, service, wait.timeout).await?;
         waited(context, &back, wait).await?

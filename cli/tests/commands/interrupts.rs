@@ -128,6 +128,36 @@ fn a_rollback_of_a_deployment_that_goes_on_stops_it() {
     assert!(!asked.iter().any(|asked| asked.starts_with("update_service")), "{asked:?}");
 }
 
+#[test]
+fn a_rollback_goes_back_by_one_revision_if_the_deployment_ends_before_it_is_stopped() {
+    let definition = |revision: u32| format!("arn:aws:ecs:us-east-1:000000000000:task-definition/web:{revision}");
+    let revisions =
+        [3, 2, 1].map(|at| json!({ "serviceRevisionArn": at.to_string(), "taskDefinition": definition(at) }));
+    let updates = |ended: Value, succeeded: &[&str]| {
+        let (server, mut service) = (Server::start(), service("IN_PROGRESS", 2));
+        service["currentServiceDeployment"] = json!("deployment");
+        server.fake.ok("describe_services", json!({ "services": [service] }));
+        server.fake.ok("update_service", json!({ "service": service }));
+        let states = [json!({ "status": "IN_PROGRESS" }), ended];
+        let states = states.map(|state| Answer::Ok(json!({ "serviceDeployments": [state] })));
+        server.fake.answers("describe_service_deployments", &states);
+        let succeeded: Value = succeeded.iter().map(|arn| json!({ "targetServiceRevisionArn": arn })).collect();
+        server.fake.ok("list_service_deployments", json!({ "serviceDeployments": succeeded }));
+        let only = |at: usize| Answer::Ok(json!({ "serviceRevisions": [revisions[at]] }));
+        let all = Answer::Ok(json!({ "serviceRevisions": revisions }));
+        server.fake.answers("describe_service_revisions", &[all.clone(), all, only(0)]);
+        let too_late = Answer::Error(tonic::Code::FailedPrecondition, "ConflictException", "It has already finished.");
+        server.fake.answers("stop_service_deployment", &[too_late]);
+        let ran = server.run(&["service", "rollback", "web"]);
+        assert_eq!(ran.code, 0, "{ran:?}");
+        server.fake.take_asked().into_iter().filter(|asked| asked.starts_with("update_service")).collect::<Vec<_>>()
+    };
+    let asked = updates(json!({ "status": "SUCCESSFUL", "targetServiceRevision": { "arn": "3" } }), &["3", "2", "1"]);
+    assert!(matches!(&asked[..], [update] if update.contains(&definition(2))), "{asked:?}");
+    let by_the_breaker = json!({ "status": "ROLLBACK_SUCCESSFUL", "rollback": { "serviceRevisionArn": "2" } });
+    assert_eq!(updates(by_the_breaker, &["2", "1"]), [""; 0]);
+}
+
 /// Whoever knows other tools writes the value there, where it is in the shell's history: it isn't repeated on the screen, too.
 #[test]
 fn a_secret_on_the_command_line_is_refused_and_not_repeated() {
