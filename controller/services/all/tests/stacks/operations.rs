@@ -137,6 +137,38 @@ fn events_come_in_aws_s_order_and_name_the_properties_that_are_ignored() {
 }
 
 #[test]
+fn an_update_names_a_changed_property_that_only_the_creation_uses() {
+    let (mut cloud, body) = (
+        Cloud::new(),
+        "Resources: {Vpc: {Type: AWS::EC2::VPC, Properties: {CidrBlock: 10.0.0.0/16, InstanceTenancy: dedicated}}}",
+    );
+    cloud.run("CreateStack", Cloud::request("one", body, &[]));
+    let stack = cloud.run("UpdateStack", Cloud::request("one", &body.replace("dedicated", "default"), &[]));
+    let events = cloud.events(&stack["StackId"]);
+    let notes: Vec<&String> = events.iter().filter(|event| event.contains("ignores")).collect();
+    assert_eq!(notes, ["Vpc UPDATE_COMPLETE Drydock ignores these properties: InstanceTenancy."], "{events:#?}");
+}
+
+#[test]
+fn a_failing_service_without_a_circuit_breaker_fails_after_three_hours() {
+    let (mut cloud, body) =
+        (Cloud::new(), APPLICATION.replace("Enable: true, Rollback: true", "Enable: false, Rollback: false"));
+    let id = cloud.done("CreateStack", Cloud::request("app", &body, &[("Image", "broken")]))["StackId"].take();
+    (0..5).for_each(|_| cloud.tick());
+    cloud.world.now += 178 * 60_000;
+    cloud.tick();
+    assert_eq!(cloud.stack(&id)["StackStatus"], "CREATE_IN_PROGRESS");
+    cloud.world.now += 2 * 60_000;
+    cloud.tick();
+    let events = cloud.events(&id);
+    assert!(
+        events.iter().any(|event| event.starts_with("Service CREATE_FAILED") && event.contains("NotStabilized")),
+        "{events:#?}"
+    );
+    assert_eq!(cloud.settle(&id)["StackStatus"], "ROLLBACK_COMPLETE");
+}
+
+#[test]
 fn policies_decide_what_a_replacement_and_a_deletion_keep() {
     let mut cloud = Cloud::new();
     let template = |version: u8| {

@@ -67,12 +67,14 @@ fn put_template(run: &Run<'_>) -> Step {
 }
 
 fn put_instance(run: &Run<'_>) -> Step {
+    create(run, "RunInstances", || launch_request(run), "/Instances/0/InstanceId")
+}
+
+fn launch_request(run: &Run<'_>) -> Value {
     let profile = run.has("IamInstanceProfile").then(|| json!({ "Name": run.get("IamInstanceProfile") }));
     let zone = run.has("AvailabilityZone").then(|| run.request("AvailabilityZone", Value::Null));
     let fields = "BlockDeviceMappings ImageId InstanceType KeyName LaunchTemplate MetadataOptions SecurityGroupIds SecurityGroups SubnetId UserData";
-    let request =
-        run.request(fields, json!({ "MinCount": 1, "MaxCount": 1, "IamInstanceProfile": profile, "Placement": zone }));
-    create(run, "RunInstances", request, "/Instances/0/InstanceId")
+    run.request(fields, json!({ "MinCount": 1, "MaxCount": 1, "IamInstanceProfile": profile, "Placement": zone }))
 }
 
 fn read_instance(run: &Run<'_>) -> Step<Value> {

@@ -8,9 +8,11 @@ use drydock_kit::resources::{Run, Step};
 use serde_json::{Value, json};
 
 /// Creates a resource if it is new, and brings its tags up to date. `id` points into the response, and ends with the attribute's name.
-fn create(run: &Run<'_>, operation: &str, request: Value, id: &str) -> Step {
+///
+/// An update doesn't build the request, so that a changed property which only the request uses is reported as ignored.
+fn create(run: &Run<'_>, operation: &str, request: impl FnOnce() -> Value, id: &str) -> Step {
     if run.is_new() {
-        let response = run.call(&format!("ec2:{operation}"), request)?;
+        let response = run.call(&format!("ec2:{operation}"), request())?;
         run.created(response.pointer(id).cloned(), &format!("Id {}", id.rsplit('/').next().unwrap_or_default()));
     }
     retag(run, &run.id())

@@ -58,8 +58,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
 
 /// A resource whose properties are the fields of `Create{noun}`.
 pub(super) fn put_plain(run: &Run<'_>, noun: &str) -> Step {
-    let request = if run.is_new() { run.request("*", Value::Null) } else { Value::Null };
-    create(run, &format!("Create{noun}"), request, &format!("/{noun}/{noun}Id"))
+    create(run, &format!("Create{noun}"), || run.request("*", Value::Null), &format!("/{noun}/{noun}Id"))
 }
 
 /// Sets the boolean attributes that have changed. Each comes with its default.
@@ -77,7 +76,7 @@ fn put_vpc(run: &Run<'_>) -> Step {
     create(
         run,
         "CreateVpc",
-        run.request("CidrBlock InstanceTenancy Ipv4IpamPoolId Ipv4NetmaskLength", Value::Null),
+        || run.request("CidrBlock InstanceTenancy Ipv4IpamPoolId Ipv4NetmaskLength", Value::Null),
         "/Vpc/VpcId",
     )?;
     put_flags(run, "Vpc", &[("EnableDnsSupport", true), ("EnableDnsHostnames", false)])
@@ -113,7 +112,7 @@ fn delete_block(run: &Run<'_>, noun: &str) -> Step {
 
 fn put_subnet(run: &Run<'_>) -> Step {
     let request =
-        run.request("AvailabilityZone AvailabilityZoneId CidrBlock Ipv6CidrBlock Ipv6Native VpcId", Value::Null);
+        || run.request("AvailabilityZone AvailabilityZoneId CidrBlock Ipv6CidrBlock Ipv6Native VpcId", Value::Null);
     create(run, "CreateSubnet", request, "/Subnet/SubnetId")?;
     put_flags(
         run,
@@ -195,11 +194,8 @@ fn put_association(run: &Run<'_>) -> Step {
 
 fn put_endpoint(run: &Run<'_>) -> Step {
     const SETTINGS: &str = "DnsOptions IpAddressType PolicyDocument$ PrivateDnsEnabled";
-    let request = run.request(
-        &format!("RouteTableIds SecurityGroupIds ServiceName SubnetIds VpcEndpointType VpcId {SETTINGS}"),
-        Value::Null,
-    );
-    create(run, "CreateVpcEndpoint", request, "/VpcEndpoint/VpcEndpointId")?;
+    let fields = format!("RouteTableIds SecurityGroupIds ServiceName SubnetIds VpcEndpointType VpcId {SETTINGS}");
+    create(run, "CreateVpcEndpoint", || run.request(&fields, Value::Null), "/VpcEndpoint/VpcEndpointId")?;
     if !run.is_new() {
         let mut request = run.changes(SETTINGS, json!({ "VpcEndpointId": run.id() }));
         for list in ["RouteTableIds", "SecurityGroupIds", "SubnetIds"] {
@@ -222,7 +218,7 @@ fn read_endpoint(run: &Run<'_>) -> Step<Value> {
 
 fn put_flow_log(run: &Run<'_>) -> Step {
     let fixed = json!({ "ResourceIds": [run.get("ResourceId")] });
-    create(run, "CreateFlowLogs", run.request("*", fixed), "/FlowLogIds/0")
+    create(run, "CreateFlowLogs", || run.request("*", fixed), "/FlowLogIds/0")
 }
 
 fn put_dhcp_options(run: &Run<'_>) -> Step {
@@ -241,7 +237,7 @@ fn put_dhcp_options(run: &Run<'_>) -> Step {
     create(
         run,
         "CreateDhcpOptions",
-        json!({ "DhcpConfigurations": all.collect::<Value>() }),
+        || json!({ "DhcpConfigurations": all.collect::<Value>() }),
         "/DhcpOptions/DhcpOptionsId",
     )
 }

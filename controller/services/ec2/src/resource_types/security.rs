@@ -71,7 +71,7 @@ fn put_group(run: &Run<'_>) -> Step {
     create(
         run,
         "CreateSecurityGroup",
-        run.request("GroupDescription>Description VpcId", json!({ "GroupName": run.name })),
+        || run.request("GroupDescription>Description VpcId", json!({ "GroupName": run.name })),
         "/GroupId",
     )?;
     let default = [everywhere()];
