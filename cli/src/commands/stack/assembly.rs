@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-use drydock_kit::resources::{items, text};
+use drydock_kit::resources::{entries, items, text};
 use drydock_proto::control::{StatusRequest, StatusResponse};
 use serde_json::{Value, json};
 
@@ -38,10 +38,6 @@ struct Artifact {
 
 fn read_json(path: &Path) -> Result<Value, Failure> {
     serde_json::from_str(&source::read(path)?).map_err(|error| wrong(path, error))
-}
-
-fn entries(value: &Value) -> impl Iterator<Item = (&String, &Value)> {
-    value.as_object().into_iter().flatten()
 }
 
 impl Artifact {

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use drydock_kit::resources::{ResourceType, items};
+use drydock_kit::resources::{ResourceType, entries, items};
 use drydock_kit::table::rows::set;
 use drydock_kit::{Query, Registry};
 use serde_json::{Value, json};
@@ -11,7 +11,6 @@ use serde_json::{Value, json};
 use crate::engine::values::Values;
 use crate::proto::state::{PlannedResource, Stack, StackPlan, StackResource};
 use crate::schema::Schema;
-use crate::template::entries;
 use crate::template::functions::{each_function, function, is_known};
 use crate::{deferred, json, types};
 

@@ -1,7 +1,7 @@
 //! Drift detection. Only the properties that a template sets and that the resource's type reads back are compared.
 
 use drydock_kit::Query;
-use drydock_kit::resources::{Stop, is_missing, items, text};
+use drydock_kit::resources::{Stop, entries, is_missing, items, text};
 use drydock_kit::table::rows::set;
 use drydock_kit::table::template::seconds;
 use serde_json::{Value, json};
@@ -9,7 +9,6 @@ use serde_json::{Value, json};
 use crate::deferred::{self, REFERENCE};
 use crate::engine::values::Values;
 use crate::proto::state::{Stack, StackDrift};
-use crate::template::entries;
 use crate::{json, policy};
 
 /// A longer list is compared item by item, in its order.

@@ -1,10 +1,9 @@
 //! Stack policies, which protect resources from updates.
 
 use drydock_kit::AwsError;
-use drydock_kit::resources::{items, text};
+use drydock_kit::resources::{entries, items, text};
 use serde_json::Value;
 
-use crate::template::entries;
 use crate::{invalid, json};
 
 const POLICY_BYTES_MAX: usize = 16_384;

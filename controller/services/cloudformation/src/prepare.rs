@@ -3,7 +3,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_kit::resources::{items, text};
+use drydock_kit::resources::{entries, items, text};
 use drydock_kit::table::Members;
 use drydock_kit::table::rows::set;
 use drydock_kit::{AwsError, Query, Registry, refused};
@@ -15,7 +15,7 @@ use crate::deferred::{self, Keys};
 use crate::proto::state::{Stack, StackPlan, StackProposal, StackSet};
 use crate::store::{REVIEW, deflate, inflate, inflate_text};
 use crate::template::compile::{Inputs, compile};
-use crate::template::{Template, entries, iam_capability, parameters};
+use crate::template::{Template, iam_capability, parameters};
 use crate::{api, changes, drift, invalid, json, policy};
 
 /// A field for gRPC clients: the templates of nested stacks, by the ends of their URLs.

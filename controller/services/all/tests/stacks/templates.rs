@@ -1,5 +1,7 @@
 //! The language of templates: functions, refusals and limits.
 
+use std::collections::BTreeSet;
+
 use drydock_cloudformation::Template;
 use drydock_services::ALL;
 use serde_json::{Value, json};
@@ -165,4 +167,21 @@ fn every_type_has_a_schema_and_a_resource_in_the_template_of_all_types() {
             || kind.name == "AWS::CDK::Metadata";
         assert!(has_schema, "run proto/from_cfn_schemas.py for {}", kind.name);
     }
+}
+
+#[test]
+fn the_manual_lists_exactly_the_types_that_exist() {
+    let rows = include_str!("../../../../../docs/cloudformation.md")
+        .lines()
+        .filter_map(|line| line.strip_prefix("| `")?.split_once("` | "));
+    let listed: BTreeSet<String> = rows
+        .filter(|(service, _)| *service != "AWS::")
+        .flat_map(|(service, types)| {
+            types.trim_end_matches(" |").split(", ").map(move |name| format!("AWS::{service}::{name}"))
+        })
+        .collect();
+    let kinds = ALL.services().flat_map(|service| service.resource_types).flat_map(|types| types.iter());
+    let known: BTreeSet<String> =
+        kinds.map(|kind| kind.name.to_owned()).filter(|name| name.starts_with("AWS::")).collect();
+    assert_eq!(Vec::from_iter(listed.symmetric_difference(&known)), [""; 0]);
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use drydock_kit::resources::text;
+use drydock_kit::resources::{entries, text};
 use drydock_kit::table::template::seconds;
 use drydock_kit::table::{Answered, Members, Records, rows};
 use drydock_kit::{AwsError, Millis, Registry};
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::{answer, change_sets, field, page, some};
 use crate::proto::state::{Stack, StackDrift, StackEvent, StackResource, StackSet};
 use crate::store::{DELETED, inflate_text};
-use crate::template::{Template, entries, iam_capability, parameters};
+use crate::template::{Template, iam_capability, parameters};
 use crate::{invalid, json, prepare};
 
 fn named(records: &Records<'_>, given: &Members) -> Result<Stack, AwsError> {

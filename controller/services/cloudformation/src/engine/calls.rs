@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use drydock_kit::resources::decode_response;
+use drydock_kit::resources::{decode_response, entries};
 use drydock_kit::{Apply, Millis, Next, Outcome, Query, Refusal, Registry, Scope, Timed};
 use drydock_protocols::Model;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use crate::proto::state::{Stack, StackCall, StackCallResult, StackPlan, StackResource};
-use crate::template::entries;
 use crate::{PACKAGE, json};
 
 fn digest(operation: &str, request: &Value) -> String {

@@ -7,7 +7,7 @@ pub(crate) mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use drydock_kit::resources::{Wave, items, text};
+use drydock_kit::resources::{Wave, entries, items, text};
 use drydock_kit::{Apply, Call, Millis, Next, Outcome, Query, Refusal, Timed};
 use prost::Message as _;
 use serde_json::Value;
@@ -423,6 +423,6 @@ impl<'a> Round<'a> {
                 [&one["Value"], &one["Description"], &one["Export"]["Name"]].map(text);
             Ok(StackOutput { key: key.clone(), value, description, export_name })
         };
-        crate::template::entries(&values).map(output).collect()
+        entries(&values).map(output).collect()
     }
 }

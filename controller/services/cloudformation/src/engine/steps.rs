@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 
 use drydock_kit::Registry;
-use drydock_kit::resources::{Purpose, Report, ResourceType, Run, Stop, items};
+use drydock_kit::resources::{Purpose, Report, ResourceType, Run, Stop, entries, items};
 use prost::Message as _;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
@@ -14,7 +14,7 @@ use crate::proto::state::resource_step::Action;
 use crate::proto::state::{PlannedResource, ResourceStep, StackEvent, StackResource};
 use crate::schema::Schema;
 use crate::store::{CLEANING_REVERTED, REVERTING, ROLLING_BACK, inflate_text};
-use crate::template::{Problem, entries};
+use crate::template::Problem;
 use crate::{changes, deferred, json, types};
 
 /// A resource whose properties are larger fails.

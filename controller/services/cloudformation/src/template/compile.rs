@@ -4,14 +4,14 @@
 use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 
-use drydock_kit::resources::{items, text};
+use drydock_kit::resources::{entries, items, text};
 use drydock_kit::table::Members;
 use drydock_kit::{Query, Registry};
 use drydock_model::arn::partition;
 use serde_json::{Value, json};
 
 use super::functions::{CONDITION, Evaluator, each_function, error, is_known};
-use super::{Problem, Template, check_entries, entries, loops, parameters};
+use super::{Problem, Template, check_entries, loops, parameters};
 use crate::deferred::{self, Keys};
 use crate::proto::state::PlannedResource;
 use crate::schema::Schema;

@@ -8,7 +8,7 @@ mod text;
 
 use std::collections::BTreeSet;
 
-use drydock_kit::resources::{items, text};
+use drydock_kit::resources::{entries, items, text};
 use drydock_kit::{AwsError, Registry};
 use serde_json::Value;
 
@@ -88,11 +88,6 @@ impl From<AwsError> for Problem {
     fn from(error: AwsError) -> Self {
         Self::new(error.message)
     }
-}
-
-/// The fields of a structure. Any other value has none.
-pub(crate) fn entries(value: &Value) -> impl Iterator<Item = (&String, &Value)> {
-    value.as_object().into_iter().flatten()
 }
 
 /// A template that is well-formed.

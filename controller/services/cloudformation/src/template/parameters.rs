@@ -1,11 +1,11 @@
 //! Gives a template's parameters their values, and checks their constraints.
 
-use drydock_kit::resources::{items, text};
+use drydock_kit::resources::{entries, items, text};
 use drydock_kit::table::Members;
 use drydock_model::query::pattern::Pattern;
 use serde_json::{Value, json};
 
-use super::{Problem, entries};
+use super::Problem;
 use crate::deferred::{self, Keys};
 
 const VALUE_BYTES_MAX: usize = 4_096;

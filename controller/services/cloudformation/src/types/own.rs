@@ -1,11 +1,10 @@
 //! Nested stacks, wait conditions, and the types that exist only as a row of their stack.
 
-use drydock_kit::resources::{ResourceType, Run, Step, Stop, text};
+use drydock_kit::resources::{ResourceType, Run, Step, Stop, entries, text};
 use serde_json::{Value, json};
 
 use crate::proto::state::Stack;
 use crate::store::{CLEANING, CLEANING_REVERTED, DELETED, REVERTING};
-use crate::template::entries;
 
 const NO_CODE: &str = "Recorded only: Drydock doesn't run Lambda functions.";
 

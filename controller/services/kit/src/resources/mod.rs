@@ -11,7 +11,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 pub use calls::{decode_response, is_missing};
-pub use properties::{camel, items, text};
+pub use properties::{camel, entries, items, text};
 use serde_json::Value;
 
 use crate::table::Members;

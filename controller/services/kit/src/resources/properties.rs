@@ -36,6 +36,11 @@ pub fn items(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
+/// The fields of a structure. Any other value has none.
+pub fn entries(value: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    value.as_object().into_iter().flatten()
+}
+
 /// A value with the field names of ECS's API and similar APIs, which begin with a small letter.
 #[must_use]
 pub fn camel(value: &Value) -> Value {
@@ -55,7 +60,7 @@ pub fn camel(value: &Value) -> Value {
 
 fn tags_in(value: &Value) -> BTreeMap<String, String> {
     let listed = items(value).iter().map(|tag| (text(&tag["Key"]), text(&tag["Value"])));
-    listed.chain(value.as_object().into_iter().flatten().map(|(key, value)| (key.clone(), text(value)))).collect()
+    listed.chain(entries(value).map(|(key, value)| (key.clone(), text(value)))).collect()
 }
 
 impl<'a> Run<'a> {
