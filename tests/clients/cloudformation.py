@@ -1,6 +1,7 @@
 """CloudFormation through boto3: the calls of `cdk bootstrap` and `cdk deploy`, nested stacks in S3, and stack sets."""
 
 import json
+import time
 
 import boto3
 from botocore.exceptions import ClientError
@@ -105,8 +106,9 @@ def stack_sets():
     where = {"StackSetName": "queues", "Accounts": [STS.get_caller_identity()["Account"]], "Regions": ["eu-west-1"]}
     CFN.create_stack_set(StackSetName="queues", TemplateBody=json.dumps(queue(1)))
     operation = CFN.create_stack_instances(**where)["OperationId"]
+    deadline = time.monotonic() + 120
     while CFN.describe_stack_set_operation(StackSetName="queues", OperationId=operation)["StackSetOperation"]["Status"] == "RUNNING":
-        pass
+        assert time.monotonic() < deadline, "the stack set's operation doesn't end"
     (instance,) = CFN.list_stack_instances(StackSetName="queues")["Summaries"]
     assert there.describe_stacks(StackName=instance["StackId"])["Stacks"][0]["StackStatus"] == "CREATE_COMPLETE"
     CFN.delete_stack_instances(**where, RetainStacks=False)

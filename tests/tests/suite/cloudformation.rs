@@ -185,6 +185,19 @@ async fn a_cloud_assembly_is_deployed_in_order_and_its_image_is_pushed() -> Resu
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full"]
+async fn the_wait_for_a_deployment_ends_at_its_timeout() -> Result<()> {
+    let cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
+    let file = cluster.folder().join("waits.yaml");
+    let policy = "CreationPolicy: {ResourceSignal: {Timeout: PT12H}}";
+    std::fs::write(&file, format!("Resources: {{Signal: {{Type: AWS::CloudFormation::WaitCondition, {policy}}}}}"))?;
+    let arguments = ["stack", "deploy", "waits", "--file", &file.display().to_string(), "--timeout", "1s"];
+    let ran = cluster.command(&arguments)?;
+    assert!(ran.code == 4 && ran.stderr.contains("timed out while waiting for the stack waits"), "{}", ran.stderr);
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn boto3_and_terraform_deploy_stacks() -> Result<()> {
     let has_boto3 =
         Command::new("python3").args(["-c", "import boto3"]).output().is_ok_and(|output| output.status.success());

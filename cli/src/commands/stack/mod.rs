@@ -6,13 +6,14 @@ mod progress;
 mod source;
 
 use std::path::PathBuf;
+use std::time::{Duration, Instant};
 
 use clap::Subcommand;
 use drydock_kit::resources::{items, text};
 use serde_json::{Value, json};
 use source::Source;
 
-use super::{Context, tables};
+use super::{Context, flags, tables};
 use crate::client::{Kind, client_token};
 use crate::failure::Failure;
 use crate::output::Table;
@@ -45,6 +46,9 @@ pub enum Verb {
         /// Keeps the resources after a failure, so that you can inspect them and deploy again.
         #[arg(long)]
         no_rollback: bool,
+        /// Stops waiting after this time, such as 10m, and exits with code 4. The stack's operation continues.
+        #[arg(long, value_name = "DURATION", value_parser = flags::duration)]
+        timeout: Option<Duration>,
     },
     /// Lists the region's stacks.
     List,
@@ -81,9 +85,16 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             }
             Ok(())
         }
-        Verb::Deploy { source, rehearse, no_rollback } => {
+        Verb::Deploy { source, rehearse, no_rollback, timeout } => {
+            let (begun, timeout) = (Instant::now(), timeout.unwrap_or(Duration::MAX));
             for wanted in source.read(context).await? {
-                Box::pin(deploy(&wanted, rehearse.as_ref().map(Option::as_ref), no_rollback)).await?;
+                let deployed = Box::pin(deploy(&wanted, rehearse.as_ref().map(Option::as_ref), no_rollback));
+                tokio::time::timeout(timeout.saturating_sub(begun.elapsed()), deployed).await.map_err(|_| {
+                    Failure::Wait(format!(
+                        "timed out while waiting for the stack {0}. `drydock stack events {0}` shows its progress",
+                        wanted.name
+                    ))
+                })??;
             }
             Ok(())
         }
