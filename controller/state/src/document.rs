@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use drydock_model::arn::Scope;
 
+use crate::KindName;
 use crate::apply::{Apply, ClockShift};
 use crate::key::DocumentKey;
 use crate::row::DocumentRow;
@@ -162,7 +163,7 @@ impl State {
         let first = |timer: &'static Timer| {
             self.scopes.keys().map(|scope| DocumentKey {
                 scope: *scope,
-                kind: timer.kind.into(),
+                kind: KindName::Known(timer.kind),
                 name: timer.prefix.into(),
             })
         };
@@ -206,7 +207,7 @@ impl State {
     }
 
     fn document_key<D: Document>(&self, scope: &Scope, name: &str) -> Option<DocumentKey> {
-        Some(DocumentKey { scope: self.scope_id(scope)?, kind: D::KIND.into(), name: name.into() })
+        Some(DocumentKey { scope: self.scope_id(scope)?, kind: KindName::Known(D::KIND), name: name.into() })
     }
 }
 
@@ -218,7 +219,7 @@ pub(crate) fn read<D: Document>(row: &DocumentRow) -> D {
 impl Apply<'_> {
     /// Stores a document, replacing any document of the same kind and name.
     pub fn put_document<D: Document>(&mut self, scope: &Scope, name: &str, document: &D) {
-        let key = DocumentKey { scope: self.number_of(scope), kind: D::KIND.into(), name: name.into() };
+        let key = DocumentKey { scope: self.number_of(scope), kind: KindName::Known(D::KIND), name: name.into() };
         self.state.store_document(&key, Some(document.encode_to_vec()), &DocumentKind::of::<D>());
     }
 

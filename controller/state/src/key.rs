@@ -5,6 +5,8 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 
+use crate::KindName;
+
 /// Milliseconds since 1970-01-01T00:00:00Z, as the proposer's clock said (never a clock read here).
 pub type Millis = u64;
 
@@ -185,7 +187,7 @@ pub struct DocumentKey {
     /// Region and account.
     pub scope: ScopeId,
     /// [`crate::document::Document::KIND`].
-    pub kind: Arc<str>,
+    pub kind: KindName,
     /// Its name.
     pub name: Arc<str>,
 }

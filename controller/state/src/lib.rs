@@ -30,6 +30,7 @@ pub mod fleet;
 pub mod hosts;
 mod index;
 pub mod key;
+mod kind_name;
 pub mod machines;
 pub mod network;
 pub mod outcome;
@@ -68,6 +69,7 @@ pub use key::{
     LogGroupKey, LogStreamKey, Millis, ParameterKey, RevisionKey, ScalingKey, ScopeId, SecretKey, ServiceKey,
     SubnetKey, TaskId, TaskKey, TaskSetKey, TokenKey, TokenKind,
 };
+pub use kind_name::KindName;
 pub use network::WaysOut;
 pub use outcome::{Applied, Halt, Outcome};
 pub use plan::{Change, Plan};

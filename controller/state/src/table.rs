@@ -99,7 +99,7 @@ impl<R: Row> Table<R> {
     /// Puts a row in its place; returns the one that was there.
     pub(crate) fn put(&mut self, row: Arc<R>) -> Option<Arc<R>> {
         let key = row.key();
-        let earlier = self.rows.get(&key).filter(|slot| row.shares_fixed(&slot.row));
+        let earlier = R::HAS_FIXED.then(|| self.rows.get(&key)).flatten().filter(|slot| row.shares_fixed(&slot.row));
         let fixed = earlier.map_or_else(|| row.fixed_digest(), |slot| slot.fixed);
         let digest = row.digest(fixed);
         self.digest = self.digest.wrapping_add(digest);

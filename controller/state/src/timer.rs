@@ -8,6 +8,7 @@
 use drydock_model::error::AwsError;
 use serde_json::Value;
 
+use crate::KindName;
 use crate::apply::{Answer, Apply, Fail};
 use crate::command::{Call, Command};
 use crate::document::{Document, read};
@@ -117,7 +118,8 @@ pub struct ForDocument {
 impl Apply<'_> {
     pub(crate) fn for_document(&mut self, call: &ForDocument) -> Answer {
         let Some(scope) = self.state.scope_id(self.scope) else { return Ok(Outcome::Stale) };
-        let key = DocumentKey { scope, kind: call.kind.as_str().into(), name: call.name.as_str().into() };
+        let key =
+            DocumentKey { scope, kind: KindName::Decoded(call.kind.as_str().into()), name: call.name.as_str().into() };
         if self.state.document_row(&key).is_none_or(|row| row.version() != call.version) {
             return Ok(Outcome::Stale);
         }

@@ -4,6 +4,7 @@ use drydock_proto::state as wire;
 
 use super::Bad;
 use super::row::{FromWire, WireRow};
+use crate::KindName;
 use crate::key::{DocumentKey, ScopeId};
 use crate::row::DocumentRow;
 
@@ -23,7 +24,8 @@ impl WireRow for DocumentRow {
 
 impl FromWire for DocumentRow {
     fn from_wire(row: wire::DocumentRow) -> Result<Self, Bad> {
-        let key = DocumentKey { scope: ScopeId(row.scope), kind: row.kind.into(), name: row.name.into() };
+        let key =
+            DocumentKey { scope: ScopeId(row.scope), kind: KindName::Decoded(row.kind.into()), name: row.name.into() };
         Ok(Self { key, body: row.body.into() })
     }
 }

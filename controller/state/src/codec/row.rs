@@ -32,6 +32,9 @@ pub(crate) trait WireRow: Sized {
     /// Its number among the tables: parts digests of equal bytes in two tables.
     const TABLE: u8;
 
+    /// Whether the row has large parts that seldom change.
+    const HAS_FIXED: bool = false;
+
     /// Encodes it.
     fn to_wire(&self) -> Self::Wire;
 
@@ -66,6 +69,7 @@ pub(crate) trait FromWire: WireRow {
 impl WireRow for ClusterRow {
     type Wire = wire::ClusterRow;
     const TABLE: u8 = 1;
+    const HAS_FIXED: bool = true;
 
     fn to_wire(&self) -> wire::ClusterRow {
         let mut document = (*self.document).clone();
@@ -177,6 +181,7 @@ impl FromWire for DefinitionRow {
 impl WireRow for InstanceRow {
     type Wire = wire::InstanceRow;
     const TABLE: u8 = 4;
+    const HAS_FIXED: bool = true;
 
     fn to_wire(&self) -> wire::InstanceRow {
         let fixed = self.fixed();
@@ -283,6 +288,7 @@ impl FromWire for InstanceRow {
 impl WireRow for ServiceRow {
     type Wire = wire::ServiceRow;
     const TABLE: u8 = 5;
+    const HAS_FIXED: bool = true;
 
     fn to_wire(&self) -> wire::ServiceRow {
         wire::ServiceRow { document: Some((*self.document).clone()), ..self.to_wire_live() }

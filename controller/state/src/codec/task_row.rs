@@ -23,6 +23,7 @@ use crate::texts::Texts;
 impl WireRow for TaskRow {
     type Wire = wire::TaskRow;
     const TABLE: u8 = 9;
+    const HAS_FIXED: bool = true;
 
     fn to_wire(&self) -> wire::TaskRow {
         let mut row = self.to_wire_live();
