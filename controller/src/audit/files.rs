@@ -98,8 +98,11 @@ pub(crate) fn search(folder: &Path, wanted: &LookupEventsRequest, now_ms: u64) -
         .filter_map(|line| Some((parse(&line)?, line)))
         .take_while(|(event, _)| event.additional_event_data.time_ms >= since);
     let is_wanted = |arn: &str| {
-        arn.strip_suffix(wanted.resource.trim_start_matches('/'))
-            .is_some_and(|rest| rest.is_empty() || rest.ends_with(['/', ':']))
+        // A stack's ARN has a wildcard after the name.
+        let mut starts = [arn, arn.trim_end_matches("/*")]
+            .into_iter()
+            .filter_map(|arn| arn.strip_suffix(wanted.resource.trim_start_matches('/')));
+        starts.any(|rest| rest.is_empty() || rest.ends_with(['/', ':']))
     };
     let found = recent.filter(|(event, _)| {
         ["", &event.user_identity.user_name].contains(&&*wanted.user)
@@ -132,7 +135,7 @@ mod tests {
         let entry = |index: u64| {
             let origin = Origin {
                 action: "ecs:UpdateService".into(),
-                resource: format!("service/é{}", index % 20),
+                resource: if index == 7 { "stack/web/*".into() } else { format!("service/é{}", index % 20) },
                 ..Origin::default()
             };
             let request = AuditedEnvelope {
@@ -170,6 +173,7 @@ mod tests {
         };
         assert_eq!(found("", "", 0, 10_000), (1..=900).rev().collect::<Vec<_>>());
         assert_eq!(found("ann", "é1", 45, 10), [881, 861]);
+        assert_eq!(found("", "web", 0, 10), [7]);
         assert!(found("an", "", 0, 10).is_empty());
         open().set_len(AUDIT_FILE_BYTES_MAX).unwrap();
         (901..=902).for_each(|index| files.append(entries(index..=index)));

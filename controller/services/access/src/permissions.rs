@@ -126,6 +126,10 @@ impl Reader<'_> {
             ("sns", _) => self.arns("", &["TopicArn", "TargetArn", "SubscriptionArn", "ResourceArn", "Name"]),
             ("dynamodb", _) => self.arns("table/", &["TableName", "ResourceArn"]),
             ("ecr", _) => self.arns("repository/", &["repositoryName", "repositoryNames", "resourceArn"]),
+            ("cloudformation", _) => {
+                let names = self.texts(&["StackName"]).map(|stack| stack.split('/').nth(1).unwrap_or(stack));
+                names.map(|name| self.arn("stack/", &format!("{name}/*"))).collect()
+            }
             ("ssm", _) => {
                 self.texts(&["Name", "Names", "Path", "ResourceId"]).map(|name| self.parameter(name)).collect()
             }

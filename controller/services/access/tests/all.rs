@@ -101,6 +101,12 @@ fn requests_need_the_actions_and_resources_that_aws_documents() {
     let cases = [
         ("sqs:SendMessageBatch", json!({ "QueueUrl": "http://host/1/jobs" }), "sqs:SendMessage jobs"),
         ("sqs:ListQueues", json!({ "QueueName": "jobs" }), "sqs:ListQueues *"),
+        ("cloudformation:CreateStack", json!({ "StackName": "web" }), "cloudformation:CreateStack stack/web/*"),
+        (
+            "cloudformation:DeleteStack",
+            json!({ "StackName": "arn:aws:cloudformation:eu-west-1:000000000000:stack/web/1" }),
+            "cloudformation:DeleteStack stack/web/*",
+        ),
         ("s3:ListObjectsV2", json!({ "Bucket": "b" }), "s3:ListBucket b"),
         (
             "s3:DeleteObjects",
