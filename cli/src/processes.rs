@@ -230,8 +230,8 @@ pub struct EdgeFlags {
     /// A folder for access logs in AWS's format, with a file for each load balancer and day [default: off].
     #[arg(long, value_name = "FOLDER")]
     access_logs: Option<PathBuf>,
-    /// Responds with 502, as AWS does, if a target closes an idle connection just as a request is sent. By default, the request is retried
-    /// once.
+    /// Fails a request, as AWS does, if its target can't be reached or closes an idle connection just as the request is sent. By default,
+    /// the request is retried.
     #[arg(long)]
     never_resend: bool,
     /// Exits when stdin is closed, so that the process ends with its supervisor.

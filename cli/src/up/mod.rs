@@ -144,8 +144,8 @@ pub struct TrafficFlags {
     /// Stops a draining task as soon as its requests have finished, instead of after the whole deregistration delay as on AWS.
     #[arg(long)]
     end_drains_early: bool,
-    /// Responds with 502, as AWS does, if a target closes an idle connection just as a request is sent. By default, the request is retried
-    /// once.
+    /// Fails a request, as AWS does, if its target can't be reached or closes an idle connection just as the request is sent. By default,
+    /// the request is retried.
     #[arg(long)]
     never_resend: bool,
     /// Writes the access logs of load balancers into this folder.

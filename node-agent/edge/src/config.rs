@@ -26,7 +26,7 @@ pub struct Config {
     pub metrics: Option<SocketAddr>,
     /// Folder for access logs, a file for each load balancer and day. Default: there are none.
     pub access_logs: Option<PathBuf>,
-    /// A request that meets a connection which its target has just closed gets 502, as on AWS. Default: it is sent once more.
+    /// As on AWS, a request fails if its target can't be reached or has just closed the connection. Default: the request is retried.
     pub never_resend: bool,
     /// For the first start in a closed cluster.
     #[serde(skip)]

@@ -17,7 +17,7 @@ pub(crate) struct Edge {
     /// Its zone; without one it stands for the nodes of all.
     pub(crate) zone: Option<String>,
     pub(crate) log: Option<AccessLog>,
-    /// Whether a request goes out once more where its target has closed the connection.
+    /// Whether a request goes out once more if its target can't be reached or has closed the connection.
     pub(crate) resends: bool,
     /// What requests go by.
     pub(crate) routes: ArcSwap<Routes<Link>>,

@@ -11,6 +11,7 @@ mod clock;
 pub mod config;
 mod edge;
 mod edited;
+mod failover;
 mod http;
 mod kept;
 mod limits;

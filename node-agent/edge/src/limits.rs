@@ -26,6 +26,9 @@ pub(crate) const REQUEST_BYTES_FREE: usize = 16 * 1_024;
 pub(crate) const HEADS_BYTES_MAX: usize = 64 * 1_024 * 1_024;
 /// A connection to a target must stand within this; else the client gets 504.
 pub(crate) const CONNECT_MAX: Duration = Duration::from_secs(10);
+/// The timeouts of the attempts that share [`CONNECT_MAX`]. Two seconds allow for one lost packet.
+pub(crate) const CONNECT_ATTEMPTS: [Duration; 3] =
+    [Duration::from_secs(2), Duration::from_secs(2), Duration::from_secs(6)];
 /// A client and the edge must have agreed on TLS within this; else the connection is closed.
 pub(crate) const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
 /// Idle connections that are kept for each target; one more is closed.

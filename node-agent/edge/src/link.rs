@@ -69,6 +69,31 @@ pub(crate) enum Failed {
     Silent,
 }
 
+/// Why a request has no response.
+pub(crate) struct Failure {
+    pub(crate) why: Failed,
+    /// The request, if no connection could be made for it.
+    pub(crate) unsent: Option<Box<Request<Upward>>>,
+}
+
+impl From<Failed> for Failure {
+    fn from(why: Failed) -> Self {
+        Self { why, unsent: None }
+    }
+}
+
+/// Waits for a new connection, and gives the request back if there is none.
+async fn opened<T>(
+    opening: impl Future<Output = Result<T, Failed>>,
+    way: Way,
+    request: Request<Upward>,
+) -> Result<(T, Request<Upward>), Failure> {
+    match tokio::time::timeout(way.connect_max, opening).await.unwrap_or(Err(Failed::Unconnected)) {
+        Ok(connection) => Ok((connection, request)),
+        Err(why) => Err(Failure { why, unsent: Some(Box::new(request)) }),
+    }
+}
+
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -107,6 +132,8 @@ pub(crate) struct Way {
     pub(crate) is_encrypted: bool,
     /// A request that has left may be sent once more.
     pub(crate) resends: bool,
+    /// The timeout for a new connection, including its handshakes.
+    pub(crate) connect_max: Duration,
 }
 
 /// Begins TLS on a new connection to a target.
@@ -235,7 +262,7 @@ pub(crate) async fn send(
     way: Way,
     mut request: Request<Upward>,
     patience: &mut Patience,
-) -> Result<(Response<Incoming>, Lease), Failed> {
+) -> Result<(Response<Incoming>, Lease), Failure> {
     // What is rare is boxed: the future of each request would be as large as all of it.
     if way.version != Version::Http1 {
         return Box::pin(send_http2(under_way, way, request, patience)).await;
@@ -246,7 +273,7 @@ pub(crate) async fn send(
         match wire.send(request, patience).await? {
             Ok(answer) => return Ok((answer, Lease { wire: Some(wire), is_last: false, under_way })),
             // It wasn't the target who ended it.
-            Err(_) if under_way.0.link.cuts.load(Ordering::Relaxed) != cuts => return Err(Failed::Broken),
+            Err(_) if under_way.0.link.cuts.load(Ordering::Relaxed) != cuts => return Err(Failed::Broken.into()),
             Err(mut error) => {
                 let was_closed = error.error().is_incomplete_message() || error.error().is_closed();
                 let copy = copy.filter(|_| was_closed || is_reset(error.error())).map(|copy| *copy);
@@ -263,13 +290,13 @@ async fn send_anew(
     way: Way,
     request: Request<Upward>,
     patience: &mut Patience,
-) -> Result<(Response<Incoming>, Lease), Failed> {
-    let mut wire = under_way.0.link.open(&under_way.0, way).await?;
+) -> Result<(Response<Incoming>, Lease), Failure> {
+    let (mut wire, request) = opened(under_way.0.link.open(&under_way.0, way), way, request).await?;
     match wire.send(request, patience).await? {
         Ok(answer) => Ok((answer, Lease { wire: Some(wire), is_last: false, under_way })),
         Err(error) => {
             tracing::debug!(address = under_way.0.address, error = %error.error(), "a target gave no answer");
-            Err(Failed::Broken)
+            Err(Failed::Broken.into())
         }
     }
 }
@@ -280,15 +307,15 @@ async fn send_http2(
     way: Way,
     request: Request<Upward>,
     patience: &mut Patience,
-) -> Result<(Response<Incoming>, Lease), Failed> {
+) -> Result<(Response<Incoming>, Lease), Failure> {
     let (link, live) = (&under_way.0.link, &under_way.0);
-    let mut sender = link.share(live, way).await?;
+    let (mut sender, request) = opened(link.share(live, way), way, request).await?;
     let answer = match unless_over(sender.try_send_request(request), patience).await? {
         Ok(answer) => answer,
         Err(mut error) => {
             // The connection ended before.
             let again = error.take_message().ok_or(Failed::Broken)?;
-            let mut sender = link.share(live, way).await?;
+            let (mut sender, again) = opened(link.share(live, way), way, again).await?;
             unless_over(sender.send_request(again), patience).await?.map_err(|_| Failed::Broken)?
         }
     };

@@ -8,9 +8,11 @@ use drydock_routing::Chance;
 use drydock_routing::group::mixed;
 use drydock_tls::Stream;
 use tokio::io::AsyncWriteExt as _;
+use tokio::time::timeout;
 
 use crate::edge::Admitted;
-use crate::link;
+use crate::failover::Failover;
+use crate::link::{self, Failed};
 use crate::ports::Port;
 use crate::relay::{End, both_ways};
 use crate::tls::targets::Over;
@@ -67,19 +69,21 @@ pub(crate) async fn serve(admitted: Admitted, port: Arc<Port>, stream: Stream, c
     let listener = port.listener.load_full();
     let chosen = {
         let chance = Chance { now: clock::now(), zone: admitted.edge.zone.as_deref(), draw: &clock::draw };
-        let chosen = listener.decide_flow(clock::draw(), number_of(client), &chance);
-        chosen.map(|chosen| (Arc::clone(chosen.group), Arc::clone(&chosen.target.live)))
+        listener.decide_flow(clock::draw(), number_of(client), &chance)
     };
     let figures = &listener.balancer.figures;
     // Nobody is there: the connection is refused, as far as one can that was accepted.
-    let Some((group, live)) = chosen else { return figures.elb_resets.count() };
+    let Some(mut chosen) = chosen else { return figures.elb_resets.count() };
+    let (group, mut failover) = (chosen.group, Failover::new(&admitted.edge));
     group.kept.figures.requests.count();
-    let under_way = live.begin();
-    let Ok(stream) = link::connect(&live).await else {
-        group.kept.figures.connection_errors.count();
-        return figures.elb_resets.count();
+    let (mut stream, under_way) = loop {
+        let under_way = chosen.target.live.begin();
+        match timeout(failover.timeout(), link::connect(&under_way.0)).await.unwrap_or(Err(Failed::Unconnected)) {
+            Ok(stream) => break (stream, under_way),
+            Err(why) if failover.choose_again(&mut chosen, why) => {}
+            Err(_) => return figures.elb_resets.count(),
+        }
     };
-    let mut stream = stream;
     if group.says_client {
         let Ok(server) = client_side.stream.socket().local_addr() else { return };
         let header = proxy_protocol::header(client, server);
@@ -111,7 +115,7 @@ pub(crate) async fn serve(admitted: Admitted, port: Arc<Port>, stream: Stream, c
         }
     });
     let end = copying.abort_handle();
-    live.link.keep(end.clone());
+    chosen.target.live.link.keep(end.clone());
     tokio::select! {
         _ = copying => {}
         () = port.closing.cancelled() => end.abort(),

@@ -4,6 +4,7 @@
 mod controllers;
 mod crowd;
 mod encrypted;
+mod failover;
 mod forwarding;
 mod http2;
 mod listeners;

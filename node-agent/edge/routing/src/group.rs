@@ -273,6 +273,17 @@ impl<L> Group<L> {
         Some(Picked { target, is_known: false, fails_open })
     }
 
+    /// A random target that isn't among those that have failed, and if possible isn't on their machines either.
+    pub fn pick_other(&self, failed: &[&Arc<Target<L>>], chance: &Chance<'_>) -> Option<&Arc<Target<L>>> {
+        let is_beside_failed = |target: &Target<L>| {
+            let mut machines = failed.iter().filter_map(|one| Some(&one.live.tunnel.as_ref()?.machine));
+            target.live.tunnel.as_ref().is_some_and(|tunnel| machines.any(|machine| *machine == tunnel.machine))
+        };
+        let others =
+            self.crew(chance).targets.iter().filter(|target| !failed.iter().any(|one| Arc::ptr_eq(one, target)));
+        others.min_by_key(|target| (is_beside_failed(target), (chance.draw)()))
+    }
+
     fn turn(&self, among: usize) -> usize {
         self.kept.turn.fetch_add(1, Ordering::Relaxed).checked_rem(among).unwrap_or_default()
     }

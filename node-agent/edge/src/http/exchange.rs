@@ -24,7 +24,10 @@ use super::record::{self, Record};
 use super::upgrade::{self, Wish};
 use super::{Busy, Client, answer};
 use crate::clock;
-use crate::link::{self, Failed, Link, Way};
+use crate::edge::Edge;
+use crate::failover::Failover;
+use crate::limits::CONNECT_MAX;
+use crate::link::{self, Failed, Failure, Lease, Link, Way};
 use crate::patience::Patience;
 
 /// Answers a request. Whatever goes wrong has an answer, too.
@@ -111,7 +114,7 @@ async fn respond(
                 request.extensions_mut().insert(raw_path);
             }
             let closes = verdict == Verdict::PassAndClose;
-            forward(client, &listener, &chosen, request, record, closes).await
+            forward(client, &listener, chosen, request, record, closes).await
         }
     }
 }
@@ -200,23 +203,24 @@ fn describe(
 }
 
 /// Sends a request to its target and passes the answer on.
-async fn forward(
-    client: &Arc<Client>,
+async fn forward<'r>(
+    client: &'r Arc<Client>,
     listener: &Listener<Link>,
-    chosen: &Chosen<'_, Link>,
+    mut chosen: Chosen<'r, Link>,
     mut request: Request<Incoming>,
     mut record: Option<Record>,
     closes: bool,
 ) -> Response<Downward> {
-    let (group, target) = (chosen.group, chosen.target);
-    count(listener, chosen, client, &request);
+    let group = chosen.group;
+    count(listener, &chosen, client, &request);
     let wish = if client.is_http2 { None } else { Wish::of(&mut request) };
     let mut patience = if client.is_http2 {
         Patience::own(Duration::from_millis(listener.balancer.idle))
     } else {
         Patience::of_connection(Arc::clone(&client.watch))
     };
-    let way = Way { version: group.version, is_encrypted: group.wants_tls, resends: client.edge.resends };
+    let (version, is_encrypted) = (group.version, group.wants_tls);
+    let way = Way { version, is_encrypted, resends: client.edge.resends, connect_max: CONNECT_MAX };
     let (mut head, body) = request.into_parts();
     if let Err(refusal) = make_ready(&mut head, client, listener, way, wish.as_ref()) {
         return answer::refuse(listener, refusal, record);
@@ -224,23 +228,19 @@ async fn forward(
     let has_unusual_body = way.version == Version::Http1 && announce_unusual_body(&mut head, &body);
     if let Some(record) = &mut record {
         let what = record.what();
-        (what.group, what.target) = (group.arn.clone(), target.live.address.clone());
+        what.group.clone_from(&group.arn);
         what.trace_id = record::value(&head.headers, &TRACE_ID);
         record.sends(&patience.watch);
     }
-    let upward = Upward::new(Some(body), &patience.watch);
-    let began = Instant::now();
-    let under_way = target.live.begin();
-    let sent = link::send(under_way, way, Request::from_parts(head, upward), &mut patience).await;
-    let (mut answer, mut lease) = match sent {
+    let request = Request::from_parts(head, Upward::new(Some(body), &patience.watch));
+    let sent = deliver(&client.edge, &mut chosen, way, request, &mut patience).await;
+    let target = chosen.target;
+    if let Some(record) = &mut record {
+        record.what().target.clone_from(&target.live.address);
+    }
+    let (mut answer, mut lease, began) = match sent {
         Ok(sent) => sent,
-        Err(failed) => {
-            target.live.answered(true);
-            if matches!(failed, Failed::Unreachable | Failed::Unconnected) {
-                group.kept.figures.connection_errors.count();
-            }
-            return answer::refuse(listener, refusal_of(failed, &patience), record);
-        }
+        Err(why) => return answer::refuse(listener, refusal_of(why, &patience), record),
     };
     let answered = Instant::now();
     let micros = u64::try_from(answered.duration_since(began).as_micros()).unwrap_or(u64::MAX);
@@ -258,7 +258,7 @@ async fn forward(
         },
         _ => None,
     };
-    listener.set_cookies(chosen, answer.headers_mut(), clock::now());
+    listener.set_cookies(&chosen, answer.headers_mut(), clock::now());
     if let Some(record) = &mut record {
         record.answered(answered);
         record.passes(record::bytes(answer.headers()));
@@ -278,6 +278,26 @@ async fn forward(
         let answer = Answer { inner, lease: Some(lease), patience, is_whole: false };
         Downward { what: What::Target(Box::new(answer)), record, busy: None }
     })
+}
+
+/// Sends a request to the chosen target, or to another target if no connection can be made. Also returns when that attempt began.
+async fn deliver<'r>(
+    edge: &'r Edge,
+    chosen: &mut Chosen<'r, Link>,
+    way: Way,
+    mut request: Request<Upward>,
+    patience: &mut Patience,
+) -> Result<(Response<Incoming>, Lease, Instant), Failed> {
+    let mut failover = Failover::new(edge);
+    loop {
+        let (live, began, way) = (&chosen.target.live, Instant::now(), Way { connect_max: failover.timeout(), ..way });
+        let Failure { why, unsent } = match link::send(live.begin(), way, request, patience).await {
+            Ok((answer, lease)) => return Ok((answer, lease, began)),
+            Err(failure) => failure,
+        };
+        live.answered(true);
+        request = *unsent.filter(|_| failover.choose_again(chosen, why)).ok_or(why)?;
+    }
 }
 
 fn count(listener: &Listener<Link>, chosen: &Chosen<'_, Link>, client: &Client, request: &Request<Incoming>) {

@@ -24,6 +24,7 @@ use super::{ATTEMPTS, Proxy, or_never};
 use crate::http::body::{Answer, Cut, Downward, Upward, What};
 use crate::http::exchange::{announce_unusual_body, join_cookies, set_version};
 use crate::http::upgrade::Wish;
+use crate::limits::CONNECT_MAX;
 use crate::link::{self, Failed, Lease, Way};
 use crate::patience::{Patience, Watch};
 use crate::relay::both_ways;
@@ -40,7 +41,7 @@ const MALFORMED: Refusal = (StatusCode::BAD_REQUEST, "Bad Request");
 
 /// Serves a connection on which the client speaks HTTP/1 or HTTP/2.
 pub(super) async fn serve(proxy: Arc<Proxy>, client: TcpStream, version: Version, idle: Duration) {
-    let way = Way { version, is_encrypted: false, resends: true };
+    let way = Way { version, is_encrypted: false, resends: true, connect_max: CONNECT_MAX };
     let service = service_fn(move |request| {
         let proxy = Arc::clone(&proxy);
         async move {
@@ -161,7 +162,7 @@ async fn send(
             continue;
         }
         let request = Request::from_parts(head.clone(), body.take(&patience.watch));
-        let sent = link::send(pool.begin(), way, request, patience).await;
+        let sent = link::send(pool.begin(), way, request, patience).await.map_err(|failure| failure.why);
         let is_connected = !matches!(sent, Err(Failed::Unreachable | Failed::Unconnected));
         proxy.note(target, is_connected);
         let may_retry = is_kept && tried.len() < ATTEMPTS;
