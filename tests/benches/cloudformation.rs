@@ -12,10 +12,14 @@ use serde_json::{Value, json};
 
 const ROUNDS: usize = 5;
 
-/// A service with two tasks and its task definition, and queues up to this number of resources.
-fn template(size: usize) -> Value {
-    let queues = (2..size).map(|at| (format!("Queue{at}"), json!({ "Type": "AWS::SQS::Queue" })));
-    let mut resources: Value = queues.collect();
+/// A service with two tasks and its task definition, and queues up to this number of resources. In a chain, each queue depends on
+/// the previous queue.
+fn template(size: usize, is_chain: bool) -> Value {
+    let queue = |at: usize| {
+        let needs = Vec::from_iter((is_chain && at > 2).then(|| format!("Queue{}", at - 1)));
+        (format!("Queue{at}"), json!({ "Type": "AWS::SQS::Queue", "DependsOn": needs }))
+    };
+    let mut resources: Value = (2..size).map(queue).collect();
     let container = json!({ "Name": "web", "Image": "nginx", "Memory": 16, "Environment": [{ "Name": "QUEUE", "Value": { "Ref": "Queue2" } }] });
     resources["Definition"] =
         json!({ "Type": "AWS::ECS::TaskDefinition", "Properties": { "ContainerDefinitions": [container] } });
@@ -27,8 +31,8 @@ fn template(size: usize) -> Value {
 async fn main() -> Result<()> {
     let cluster = Cluster::start(Options { alone: true, ..Options::default() }).await?;
     let (file, address) = (cluster.folder().join("template.json"), &cluster.controllers[0].aws_address);
-    for size in [40, 500] {
-        std::fs::write(&file, template(size).to_string())?;
+    for (is_chain, size) in [false, true].into_iter().flat_map(|is_chain| [40, 250, 500].map(|size| (is_chain, size))) {
+        std::fs::write(&file, template(size, is_chain).to_string())?;
         let mut times = [Vec::new(), Vec::new()];
         for round in 0..ROUNDS {
             let begun = Instant::now();
@@ -41,15 +45,16 @@ async fn main() -> Result<()> {
                     address,
                     &format!("eu-west-{}/sqs", round + 1),
                     "AmazonSQS.CreateQueue",
-                    &json!({ "QueueName": format!("q{at}") }),
+                    &json!({ "QueueName": format!("q-{is_chain}-{size}-{at}") }),
                 )?;
                 ensure!(response.status == 200, "{}", response.body);
             }
             times[1].push(begun.elapsed());
         }
         let [stack, calls] = times.map(|mut times| times.select_nth_unstable(ROUNDS / 2).1.as_secs_f64());
+        let shape = if is_chain { "in a chain" } else { "side by side" };
         println!(
-            "{size} resources: {stack:.2} s as a stack, {calls:.2} s as CreateQueue calls; ratio {:.1}",
+            "{size} resources {shape}: {stack:.2} s as a stack, {calls:.2} s as CreateQueue calls; ratio {:.1}",
             stack / calls
         );
     }
