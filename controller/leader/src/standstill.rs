@@ -19,7 +19,8 @@ pub struct Standstill {
 impl Standstill {
     /// Notes that it runs. For how long it has stood still, if it has.
     pub fn beat(&mut self, running: Millis, wall: Millis) -> Option<Millis> {
-        let since = self.last.map_or(0, |last| running.saturating_sub(last.0).max(wall.saturating_sub(last.1)));
+        // A wall clock that was set back can hide a sleep of any length.
+        let since = self.last.map_or(0, |last| running.saturating_sub(last.0).max(wall.abs_diff(last.1)));
         self.last = Some((running, wall));
         let stood = since >= STANDSTILL_MIN_MS;
         if stood {

@@ -377,7 +377,9 @@ fn what_is_read_right_after_a_standstill_may_have_waited() {
         (16_000, 56_000, false),
         (16_100, 99_000, true), // its machine was paused
         (17_100, 100_000, false),
-        (17_200, 40_000, false), // a clock that is set back
+        (17_200, 99_500, false), // a small correction of the clock
+        (17_300, 40_000, true),  // its machine may have been paused while the clock was set back
+        (18_300, 41_000, false),
     ] {
         beats.beat(running, wall);
         assert_eq!(beats.may_have_waited(running), waited, "{running} {wall}");
