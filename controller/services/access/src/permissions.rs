@@ -126,7 +126,8 @@ impl Reader<'_> {
             ("sns", _) => self.arns("", &["TopicArn", "TargetArn", "SubscriptionArn", "ResourceArn", "Name"]),
             ("dynamodb", _) => self.arns("table/", &["TableName", "ResourceArn"]),
             ("ecr", _) => self.arns("repository/", &["repositoryName", "repositoryNames", "resourceArn"]),
-            ("cloudformation", _) => {
+            // A change set's ARN selects its own stack, whichever stack the request names.
+            ("cloudformation", _) if !self.texts(&["ChangeSetName"]).any(|name| name.starts_with("arn:")) => {
                 let names = self.texts(&["StackName"]).map(|stack| stack.split('/').nth(1).unwrap_or(stack));
                 names.map(|name| self.arn("stack/", &format!("{name}/*"))).collect()
             }

@@ -107,6 +107,11 @@ fn requests_need_the_actions_and_resources_that_aws_documents() {
             json!({ "StackName": "arn:aws:cloudformation:eu-west-1:000000000000:stack/web/1" }),
             "cloudformation:DeleteStack stack/web/*",
         ),
+        (
+            "cloudformation:ExecuteChangeSet",
+            json!({ "StackName": "web", "ChangeSetName": "arn:aws:cloudformation:eu-west-1:000000000000:changeSet/c/1" }),
+            "cloudformation:ExecuteChangeSet *",
+        ),
         ("s3:ListObjectsV2", json!({ "Bucket": "b" }), "s3:ListBucket b"),
         (
             "s3:DeleteObjects",
