@@ -46,7 +46,8 @@ impl Core {
         {
             return Ok(Answer { response: Response::Logs(answered?), index: self.view.index() });
         }
-        let caller = &Caller { invocation: Invocation::of_write(caller, &request), ..caller.clone() };
+        let invocation = Invocation::of_write(caller, &request);
+        let caller = if invocation == caller.invocation { caller } else { &Caller { invocation, ..caller.clone() } };
         let until = Instant::now() + LEADER_WAIT_MAX;
         loop {
             let leader = self.leaderships.find(self.me, until.saturating_duration_since(Instant::now())).await;

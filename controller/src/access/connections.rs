@@ -14,6 +14,8 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tonic::transport::server::{Connected, TcpConnectInfo};
 
+use super::login::Login;
+use crate::caller::Caller;
 use crate::core::Core;
 use crate::limits::ACCESS_CHECK_EVERY;
 
@@ -26,11 +28,24 @@ pub(crate) struct Remote {
     pub(crate) member: Option<Name>,
     /// The access keys whose requests were admitted. An empty id stands for a request without credentials.
     pub(super) keys: Mutex<BTreeSet<String>>,
+    login: Mutex<Option<Login>>,
     /// A request was admitted for the certificate.
     pub(super) was_member: std::sync::OnceLock<()>,
 }
 
 impl Remote {
+    /// The owner of an access key, if the secret is right.
+    pub(super) fn log_in(&self, core: &Core, id: &str, secret: &str) -> Option<Caller> {
+        let (mut last, version) = (self.login.lock().unwrap_or_else(PoisonError::into_inner), core.view.now());
+        if let Some(caller) = last.as_mut().and_then(|login| login.repeat(&version, id, secret)) {
+            return Some(caller);
+        }
+        let caller = Caller::of_user(core.scope.clone(), core.log_in(id, secret)?).at(self.tcp.remote_addr);
+        self.note_key(id);
+        *last = Some(Login::new(caller.clone(), secret, version.index));
+        Some(caller)
+    }
+
     pub(super) fn note_key(&self, id: &str) {
         let mut keys = self.keys.lock().unwrap_or_else(PoisonError::into_inner);
         if !keys.contains(id) {
@@ -93,6 +108,7 @@ async fn open(core: Arc<Core>, socket: io::Result<TcpStream>) -> Option<io::Resu
         is_encrypted,
         member: stream.peer(),
         keys: Mutex::default(),
+        login: Mutex::default(),
         was_member: Default::default(),
     });
     let watched = Arc::clone(&remote);

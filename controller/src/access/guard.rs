@@ -43,6 +43,11 @@ pub(crate) fn caller<T>(request: &tonic::Request<T>) -> Result<Caller, Status> {
     request.extensions().get().cloned().ok_or_else(|| Status::unauthenticated(NO_CREDENTIALS))
 }
 
+/// Like [`caller`], but takes the caller out of the request, which saves a copy.
+pub(crate) fn take_caller<T>(request: &mut tonic::Request<T>) -> Result<Caller, Status> {
+    request.extensions_mut().remove().ok_or_else(|| Status::unauthenticated(NO_CREDENTIALS))
+}
+
 /// The id and the secret in `Authorization: Bearer ID:SECRET`. Other values are for a proxy in front of an open cluster.
 pub(crate) fn bearer(headers: &HeaderMap) -> Option<(&str, &str)> {
     let key = headers.get(http::header::AUTHORIZATION)?.to_str().ok()?.strip_prefix("Bearer ")?;
@@ -81,7 +86,7 @@ where
 fn admit(core: &Arc<Core>, is_peer_port: bool, head: &mut http::request::Parts) -> Result<(), Status> {
     let remote: Arc<Remote> =
         head.extensions.get().cloned().ok_or_else(|| Status::internal("the connection is unknown"))?;
-    let (mut caller, path) = (identify(core, &remote, &head.headers).at(remote.tcp.remote_addr), head.uri.path());
+    let (mut caller, path) = (identify(core, &remote, &head.headers), head.uri.path());
     let (service, method) = path.trim_start_matches('/').split_once('/').unwrap_or_default();
     let audience = if AWS_SERVICES.contains(service) { Audience::ByRequest } else { Audience::of(service, method) };
     let permission = || Permission::on(&format!("drydock:{method:.64}"), "*");
@@ -117,22 +122,24 @@ fn identify(core: &Core, remote: &Remote, headers: &HeaderMap) -> Caller {
     let named = |name: String, rights| Caller { rights, ..Caller::named(core.scope.clone(), name) };
     let nobody = |why| named("anonymous".to_owned(), Rights::Nothing(why));
     let caller = match (&remote.member, bearer(headers)) {
-        (Some(name), _) if !core.is_member(name) => return named(name.to_string(), Rights::Nothing(REVOKED)),
+        (Some(name), _) if !core.is_member(name) => named(name.to_string(), Rights::Nothing(REVOKED)),
         (Some(name), _) => {
             remote.was_member.get_or_init(|| ());
-            return member_rights(core, name)
-                .map_or_else(|| Caller::root(core.scope.clone()), |rights| named(name.to_string(), rights));
+            member_rights(core, name)
+                .map_or_else(|| Caller::root(core.scope.clone()), |rights| named(name.to_string(), rights))
         }
-        (None, Some(_)) if !remote.is_encrypted => return nobody(UNENCRYPTED_KEY),
-        (None, Some((id, secret))) => match core.log_in(id, secret) {
-            Some(user) => Caller::of_user(core.scope.clone(), user),
-            None => return nobody(WRONG_KEY),
+        (None, Some(_)) if !remote.is_encrypted => nobody(UNENCRYPTED_KEY),
+        (None, Some((id, secret))) => match remote.log_in(core, id, secret) {
+            Some(caller) => return caller,
+            None => nobody(WRONG_KEY),
         },
-        (None, None) if core.is_closed() => return nobody(NO_CREDENTIALS),
-        (None, None) => Caller::root(core.scope.clone()),
+        (None, None) if core.is_closed() => nobody(NO_CREDENTIALS),
+        (None, None) => {
+            remote.note_key("");
+            Caller::root(core.scope.clone())
+        }
     };
-    remote.note_key(&caller.origin.access_key_id);
-    caller
+    caller.at(remote.tcp.remote_addr)
 }
 
 /// `None` for a controller, which acts as the root user.

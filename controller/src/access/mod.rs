@@ -4,6 +4,7 @@
 mod authorization;
 pub(crate) mod connections;
 pub(crate) mod guard;
+mod login;
 pub(crate) mod own_certificate;
 pub(crate) mod task_roles;
 

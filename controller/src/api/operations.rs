@@ -61,8 +61,8 @@ impl Operations {
         answer
     }
 
-    async fn call(&self, path: &str, request: Request<Bytes>) -> Result<Response<Vec<u8>>, Status> {
-        let (client, caller) = (request.remote_addr(), guard::caller(&request)?);
+    async fn call(&self, path: &str, mut request: Request<Bytes>) -> Result<Response<Vec<u8>>, Status> {
+        let (client, caller) = (request.remote_addr(), guard::take_caller(&mut request)?);
         let (metadata, _, message) = request.into_parts();
         let operation = Operation::decode(&ALL, path, &message).ok_or_else(|| Status::unimplemented(""))?;
         let operation = operation.map_err(|error| Status::internal(error.to_string()))?;
