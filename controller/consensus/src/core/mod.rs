@@ -40,7 +40,7 @@ pub use work::{Effects, Input, LogRead, MakeSnapshot, Resolved, Tag, Work};
 
 use self::members::PendingTransfer;
 use self::propose::Proposals;
-use self::raft_side::{EARLY_TICKS, asks_early, election_timeout, raft_config, tidy};
+use self::raft_side::{Acknowledged, EARLY_TICKS, asks_early, election_timeout, raft_config, tidy};
 use self::reads::Reads;
 use self::snapshots::{Incoming, Outgoing};
 use self::view::LogView;
@@ -82,6 +82,7 @@ pub struct Core<S: StateMachine> {
     campaign_after_replay: bool,
     /// Whether a leader was known since the start.
     met_leader: bool,
+    acknowledged: Acknowledged,
     proposals: Proposals,
     waiters: Waiters,
     reads: Reads,
@@ -160,6 +161,7 @@ impl<S: StateMachine> Core<S> {
             announced: false,
             campaign_after_replay: alone,
             met_leader: false,
+            acknowledged: Acknowledged::default(),
             proposals: Proposals::default(),
             waiters: Waiters::default(),
             reads: Reads::new(id, seed),
@@ -498,6 +500,7 @@ impl<S: StateMachine> Core<S> {
     fn take_effects(&mut self) -> Effects<S::Outcome> {
         let mut effects = std::mem::take(&mut self.effects);
         tidy(&mut effects.messages);
+        effects.messages.retain(|message| self.acknowledged.is_needed(message));
         self.note_outgoing(&effects.messages);
         effects
     }

@@ -96,6 +96,27 @@ pub(super) fn tidy(messages: &mut Vec<Message>) {
     messages.retain(|_| keep.next().unwrap_or(true));
 }
 
+/// A follower's last acknowledgement of an append.
+#[derive(Debug, Default)]
+pub(super) struct Acknowledged {
+    /// The leader, its term, and the index.
+    position: (RaftId, u64, u64),
+    commit: u64,
+}
+
+impl Acknowledged {
+    /// Whether a message must be sent. An append that only announces a new commit index needs no response, which saves a quarter of the
+    /// messages of a single write. If the earlier acknowledgement was lost, the leader repeats its append, and that one gets a response.
+    pub(super) fn is_needed(&mut self, message: &Message) -> bool {
+        if message.get_msg_type() != MessageType::MsgAppendResponse || message.reject {
+            return true;
+        }
+        let next = Self { position: (message.to, message.term, message.index), commit: message.commit };
+        let earlier = std::mem::replace(self, next);
+        earlier.position != self.position || earlier.commit >= self.commit
+    }
+}
+
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
@@ -134,6 +155,22 @@ mod tests {
             assert!((1..=3).all(|id| asks(id).len() == 3));
         }
         assert!((0..40).all(|now| !asks_early(&config, &three, 4, 1, now)), "no voter");
+    }
+
+    #[test]
+    fn only_a_response_to_a_new_commit_index_is_dropped() {
+        let mut acknowledged = Acknowledged::default();
+        let mut is_sent = |term, index, commit, reject| {
+            let mut message = Message { to: 1, term, index, commit, reject, ..Message::default() };
+            message.set_msg_type(MessageType::MsgAppendResponse);
+            acknowledged.is_needed(&message)
+        };
+        assert!(is_sent(3, 10, 8, false));
+        assert!(!is_sent(3, 10, 9, false));
+        assert!(is_sent(3, 10, 9, false), "the leader asks again, so it may have missed the first response");
+        assert!(is_sent(3, 10, 10, true), "a rejection");
+        assert!(is_sent(4, 10, 10, false), "another term");
+        assert!(is_sent(4, 11, 11, false), "a new entry");
     }
 
     #[test]
