@@ -152,18 +152,6 @@ async fn connect_by(live: &Live<Link>, way: Way) -> Result<Stream, Failed> {
     }
 }
 
-/// Makes sure that a connection is ready, so that a request which can't be repeated isn't spent on a target that is down.
-pub(crate) async fn have_connection(live: &Live<Link>, way: Way) -> Result<(), Failed> {
-    if way.version != Version::Http1 {
-        return live.link.share(live, way).await.map(drop);
-    }
-    live.link.tidy(Duration::MAX);
-    if lock(&live.link.idle).is_empty() {
-        live.link.put(live.link.open(live, way).await?);
-    }
-    Ok(())
-}
-
 impl Link {
     pub(crate) fn with_dial(dial: Dial) -> Self {
         Self { dial: Some(dial), ..Self::default() }

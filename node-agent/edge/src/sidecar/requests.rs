@@ -25,7 +25,7 @@ use crate::http::body::{Answer, Cut, Downward, Upward, What};
 use crate::http::exchange::{announce_unusual_body, join_cookies, set_version};
 use crate::http::upgrade::Wish;
 use crate::limits::CONNECT_MAX;
-use crate::link::{self, Failed, Lease, Way};
+use crate::link::{self, Failed, Failure, Lease, Way};
 use crate::patience::{Patience, Watch};
 use crate::relay::both_ways;
 
@@ -154,23 +154,19 @@ async fn send(
     mut body: Content,
     patience: &mut Patience,
 ) -> Result<(Response<Incoming>, Lease), Refusal> {
-    let (mut tried, is_kept) = (Vec::new(), matches!(body, Content::Kept(_)));
+    let (mut tried, is_kept, mut unsent) = (Vec::new(), matches!(body, Content::Kept(_)), None);
     while tried.len() < ATTEMPTS {
         let (target, pool) = proxy.choose(&mut tried).ok_or(NO_TARGET)?;
-        if !is_kept && link::have_connection(&pool, way).await.is_err() {
-            proxy.note(target, false);
-            continue;
-        }
-        let request = Request::from_parts(head.clone(), body.take(&patience.watch));
-        let sent = link::send(pool.begin(), way, request, patience).await.map_err(|failure| failure.why);
-        let is_connected = !matches!(sent, Err(Failed::Unreachable | Failed::Unconnected));
-        proxy.note(target, is_connected);
+        let request = unsent.take().unwrap_or_else(|| Request::from_parts(head.clone(), body.take(&patience.watch)));
+        let sent = link::send(pool.begin(), way, request, patience).await;
+        proxy.note(target, !matches!(sent, Err(Failure { unsent: Some(_), .. })));
         let may_retry = is_kept && tried.len() < ATTEMPTS;
         match sent {
             Ok((response, _)) if may_retry && response.status() == StatusCode::SERVICE_UNAVAILABLE => {}
             Ok(sent) => return Ok(sent),
-            Err(Failed::Silent) => return Err(TOO_LATE),
-            Err(_) if may_retry && (!is_connected || head.method.is_idempotent()) => {}
+            Err(Failure { unsent: Some(request), .. }) => unsent = Some(*request),
+            Err(Failure { why: Failed::Silent, .. }) => return Err(TOO_LATE),
+            Err(_) if may_retry && head.method.is_idempotent() => {}
             Err(_) => break,
         }
     }
