@@ -1,7 +1,7 @@
 //! Calls a second on the AWS wire and their latency for 1, 16 and 64 connections: three controllers on this machine beside
 //! moto's server, in the same run, by the same load generator with the same requests, in alternated rounds.
 //!
-//! `cargo bench -p drydock-tests --bench wire -- [--seconds N] [--rounds N] [--clients 1,16,64] [--spread]`
+//! `cargo bench -p drydock-tests --bench wire -- [--seconds N] [--rounds N] [--clients 1,16,64] [--spread] [--only OPERATION]`
 //!
 //! By default every connection goes to the leader; `--spread` measures a controller that doesn't lead, too, and so hands
 //! each write on. Drydock answers a write after two of three controllers have synced it to disk; moto keeps all in memory.
@@ -30,10 +30,11 @@ struct Arguments {
     rounds: usize,
     clients: Vec<usize>,
     spread: bool,
+    only: Option<String>,
 }
 
 fn arguments() -> Result<Arguments> {
-    let mut found = Arguments { seconds: 2, rounds: 2, clients: vec![1, 16, 64], spread: false };
+    let mut found = Arguments { seconds: 2, rounds: 2, clients: vec![1, 16, 64], spread: false, only: None };
     let mut given = std::env::args().skip(1);
     while let Some(flag) = given.next() {
         let mut value = || given.next().with_context(|| format!("{flag} needs a value"));
@@ -42,6 +43,7 @@ fn arguments() -> Result<Arguments> {
             "--rounds" => found.rounds = value()?.parse()?,
             "--clients" => found.clients = value()?.split(',').map(str::parse).collect::<Result<_, _>>()?,
             "--spread" => found.spread = true,
+            "--only" => found.only = Some(value()?),
             // What `cargo bench` puts in.
             "--bench" => {}
             other => bail!("unknown argument {other}"),
@@ -53,7 +55,7 @@ fn arguments() -> Result<Arguments> {
 /// Times moto's rate that are asked for and aimed at.
 fn target(operation: Operation) -> Option<(u32, u32)> {
     match operation {
-        Operation::RunTask => Some((20, 50)),
+        Operation::RunTask => Some((30, 50)),
         Operation::DescribeTasks => Some((50, 100)),
         Operation::ListTasks | Operation::RegisterTaskDefinition | Operation::RunTaskByAgent => None,
     }
@@ -139,7 +141,8 @@ async fn main() -> Result<()> {
         println!("moto {}", moto.version);
         sides.push(Side::prepare("moto", &moto.address, CLUSTER).await?);
     }
-    for operation in Operation::ALL {
+    let is_wanted = |operation: &Operation| arguments.only.as_ref().is_none_or(|only| only == operation.title());
+    for operation in Operation::ALL.into_iter().filter(is_wanted) {
         for clients in &arguments.clients {
             measure(&sides, operation, *clients, &arguments).await?;
         }

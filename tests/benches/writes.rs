@@ -33,7 +33,7 @@ const TASKS: i32 = 3_000;
 const WARM_UP: Duration = Duration::from_secs(1);
 
 struct Arguments {
-    seconds: u64,
+    round_time: Duration,
     rounds: usize,
     clients: Vec<usize>,
     spread: bool,
@@ -44,7 +44,7 @@ struct Arguments {
 
 fn arguments() -> Result<Arguments> {
     let mut found = Arguments {
-        seconds: 3,
+        round_time: Duration::from_secs(3),
         rounds: 3,
         clients: vec![1, 64, 256, 1_000],
         spread: false,
@@ -56,7 +56,7 @@ fn arguments() -> Result<Arguments> {
     while let Some(flag) = given.next() {
         let mut value = || given.next().with_context(|| format!("{flag} needs a value"));
         match flag.as_str() {
-            "--seconds" => found.seconds = value()?.parse()?,
+            "--seconds" => found.round_time = Duration::try_from_secs_f64(value()?.parse()?)?,
             "--rounds" => found.rounds = value()?.parse()?,
             "--clients" => found.clients = value()?.split(',').map(str::parse).collect::<Result<_, _>>()?,
             "--spread" => found.spread = true,
@@ -100,18 +100,29 @@ impl Side {
         }
     }
 
-    async fn round(&self, clients: usize, time: Duration, spread: bool) -> Result<Measured> {
+    async fn connect(&self, clients: usize, spread: bool) -> Result<Connected> {
         let connections = load::connections(clients);
         Ok(match self {
             Self::Drydock { addresses, arns, login, .. } => {
-                let target = Tags::connect(addresses, login, connections, arns, VALUE_BYTES).await?;
-                load::run(&Arc::new(target), clients, time).await
+                Connected::Drydock(Tags::connect(addresses, login, connections, arns, VALUE_BYTES).await?)
             }
-            Self::Etcd(etcd) => {
-                let target = etcd.target(connections, !spread, VALUE_BYTES).await?;
-                load::run(&Arc::new(target), clients, time).await
-            }
+            Self::Etcd(etcd) => Connected::Etcd(etcd.target(connections, !spread, VALUE_BYTES).await?),
         })
+    }
+}
+
+/// One side's connections, which last for all rounds of a level.
+enum Connected {
+    Drydock(Tags),
+    Etcd(etcd::Puts),
+}
+
+impl load::Target for Connected {
+    async fn write(&self, client: usize, sequence: u64) -> Result<()> {
+        match self {
+            Self::Drydock(tags) => tags.write(client, sequence).await,
+            Self::Etcd(puts) => puts.write(client, sequence).await,
+        }
     }
 }
 
@@ -144,16 +155,20 @@ impl Level {
 
 async fn measure(sides: &[Side], arguments: &Arguments) -> Result<()> {
     for clients in &arguments.clients {
+        let mut targets = Vec::new();
         for side in sides {
-            side.round(*clients, WARM_UP, arguments.spread).await?;
+            let target = Arc::new(side.connect(*clients, arguments.spread).await?);
+            load::run(&target, *clients, WARM_UP).await;
+            targets.push(target);
         }
         let mut levels: Vec<Level> =
             sides.iter().map(|_| Level { all: Measured::default(), rates: Vec::new() }).collect();
-        for _ in 0..arguments.rounds {
-            for (side, level) in sides.iter().zip(&mut levels) {
-                let one = side.round(*clients, Duration::from_secs(arguments.seconds), arguments.spread).await?;
-                level.rates.push(one.rate());
-                level.all.add(one);
+        for round in 0..arguments.rounds {
+            // The sides take turns to begin, so that a drift in the machine's speed favours neither side.
+            for at in (0..sides.len()).map(|at| (at + round) % sides.len()) {
+                let one = load::run(&targets[at], *clients, arguments.round_time).await;
+                levels[at].rates.push(one.rate());
+                levels[at].all.add(one);
             }
         }
         println!("\n{clients} clients over {} connections", load::connections(*clients));
@@ -165,8 +180,9 @@ async fn measure(sides: &[Side], arguments: &Arguments) -> Result<()> {
         }
         if let [ours, theirs] = levels.as_slice() {
             println!(
-                "  ratio    {:.2} times the peer's rate, p99 {:.2} times the peer's",
+                "  ratio    {:.2} times the peer's median rate, {:.2} times its mean rate, p99 {:.2} times the peer's",
                 ours.rate() / theirs.rate(),
+                ours.all.rate() / theirs.all.rate(),
                 ours.all.percentile_ms(99) / theirs.all.percentile_ms(99)
             );
         }
@@ -180,9 +196,9 @@ async fn main() -> Result<()> {
     let processors = std::thread::available_parallelism()?;
     println!(
         "Durable writes: TagResource with a value of {VALUE_BYTES} bytes against three controllers (for etcd, a put of \
-         as many against three members); {processors} processors, {} rounds of {} s each, connections {}",
+         as many against three members); {processors} processors, {} rounds of {:?} each, connections {}",
         arguments.rounds,
-        arguments.seconds,
+        arguments.round_time,
         if arguments.spread { "spread over the members" } else { "to the leader" }
     );
     let mut sides = Vec::new();
