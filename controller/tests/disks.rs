@@ -110,7 +110,9 @@ async fn a_controller_whose_disk_goes_away_ends_at_once() {
     let mut cluster = Cluster::start(3).await;
     let leader = cluster.leader().await;
     create(&cluster.members[leader], "before").await;
-    std::fs::remove_dir_all(&cluster.members[leader].config.data_dir).unwrap();
+    // Removing the folder file by file would race with the controller, which creates files in it.
+    let (folder, aside) = (&cluster.members[leader].config.data_dir, tempfile::tempdir().unwrap());
+    std::fs::rename(folder, aside.path().join("lost")).unwrap();
     let why = ended(&mut cluster.members[leader]).await;
     assert!(why.is_for_good() && why.to_string().contains("is lost"), "{why}");
     let next = cluster.leader().await;

@@ -315,6 +315,12 @@ fn copy(from: &Path, to: &Path) {
     }
 }
 
+/// Removes the disk of a running controller in one step. Removing it file by file would race with the controller, which creates files.
+fn take_away(disk: &Path) {
+    let aside = tempfile::tempdir().unwrap();
+    std::fs::rename(disk, aside.path().join("lost")).unwrap();
+}
+
 /// Puts the disk of another cluster in the place of one, of the same name.
 fn another_clusters(disk: &Path) {
     let (_keep, other) = folder();
@@ -380,7 +386,7 @@ fn a_controller_that_lost_its_disk_is_replaced() {
     }
     // It does so while it runs, too, and as often as it takes; nobody has to kill what lost its disk.
     for _ in 0..2 {
-        std::fs::remove_dir_all(folder.join("controller-2")).unwrap();
+        take_away(&folder.join("controller-2"));
         let line = up.says("controller-2 ended for good");
         assert!(line.contains("is lost"), "{line}");
         up.says("controller-2 is replaced by a new controller");
@@ -389,7 +395,7 @@ fn a_controller_that_lost_its_disk_is_replaced() {
     // One that somebody removes is meant to be away.
     assert_eq!(drydock(&folder, &["controller", "remove", "controller-3"]).code, 0);
     up.says("controller-3 ended for good");
-    std::fs::remove_dir_all(folder.join("controller-2")).unwrap();
+    take_away(&folder.join("controller-2"));
     let said = up.said.len();
     up.says("of 2 controllers can't come back as they are (controller-2)");
     assert!(!up.said[said..].iter().any(|line| line.contains("controller-3 is replaced")), "{}", up.said.join("\n"));
@@ -411,7 +417,7 @@ fn controllers_that_somebody_removes_are_no_lost_majority() {
         // Its end was looked at: the next ones would be told in the same breath.
         holds(|| (drydock(&folder, &["cluster", "create", name]).code == 0).then_some(()));
     }
-    std::fs::remove_dir_all(folder.join("controller-1")).unwrap();
+    take_away(&folder.join("controller-1"));
     let line = up.says("can't come back as they are");
     assert!(line.contains("1 of 1 controllers"), "the removed ones were counted, or told before: {line}");
     up.stop();
