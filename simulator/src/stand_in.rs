@@ -128,7 +128,8 @@ impl StandIn {
 
     fn take(&mut self, definitions: Vec<TaskDefinition>, upserts: Vec<AssignedTask>, now: Millis) {
         for definition in definitions {
-            self.definitions.insert(definition.task_definition_arn().to_owned(), Arc::new(definition));
+            // Every delta repeats its tasks' definitions. Like the engine, the tasks share one copy.
+            self.definitions.entry(definition.task_definition_arn().to_owned()).or_insert_with(|| Arc::new(definition));
         }
         for assigned in upserts {
             let id = id_of(&assigned.task_arn);

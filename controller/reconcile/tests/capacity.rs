@@ -398,7 +398,7 @@ fn a_spot_interruption_warns_stops_and_is_replaced_by_spot() {
     let Outcome::Task(row) = world.apply(interrupt(spot)) else { panic!() };
     assert_eq!((row.last_status, row.desired_status), (TaskStatus::Running, DesiredStatus::Stopped));
     assert_eq!(row.stop_code, Some(StopCode::SpotInterruption));
-    assert_eq!(row.stopped_reason.as_deref(), Some("Your Spot Task was interrupted."));
+    assert_eq!(row.stopped_reason(), "Your Spot Task was interrupted.");
     world.settle(|_, _, _| {});
     assert_eq!(world.by_provider(), counts("FARGATE=2 FARGATE_SPOT=2"), "replaced at once, by Spot");
     // The agent says nothing: after the warning's two minutes the capacity is gone.
@@ -474,7 +474,7 @@ fn tasks_that_wait_too_long_fail_with_the_reason() {
         let row = world.state.task(tasks[0]).unwrap();
         assert!(row.is_stopped());
         assert_eq!(row.stop_code, Some(StopCode::TaskFailedToStart));
-        assert_eq!(row.stopped_reason.as_deref(), Some(expected));
+        assert_eq!(row.stopped_reason(), expected);
     }
 }
 

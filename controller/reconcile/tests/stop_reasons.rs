@@ -26,7 +26,7 @@ fn running(desired: i32) -> (World, Vec<TaskKey>) {
 
 fn why(world: &World, task: TaskKey) -> (StopCode, String) {
     let row = world.state.task(task).unwrap();
-    (row.stop_code.unwrap(), row.stopped_reason.as_deref().unwrap().to_owned())
+    (row.stop_code.unwrap(), row.stopped_reason().to_owned())
 }
 
 // rule: 2.1/reason-container-health, 2.1/stop-code-scheduler

@@ -176,7 +176,7 @@ impl Observer {
 /// Why a task has stopped, in ECS's words where they say it. None where its service scaled in, deployed or was deleted: the
 /// timeline tells that already, and it goes for most tasks.
 fn why(task: &TaskRow) -> Option<String> {
-    let reason = || task.stopped_reason.as_deref().unwrap_or_default().to_owned();
+    let reason = || task.stopped_reason().to_owned();
     let code = task.stop_code?;
     if matches!(code, StopCode::TaskFailedToStart | StopCode::EssentialContainerExited) {
         let codes: Vec<String> =

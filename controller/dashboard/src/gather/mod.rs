@@ -114,7 +114,7 @@ fn has_failed(task: &TaskRow) -> bool {
             let has_crashed = || task.containers.iter().any(|one| !matches!(one.exit_code, None | Some(0 | 137 | 143)));
             task.service.is_some() || has_crashed() || !has_succeeded()
         }
-        Some(StopCode::ServiceSchedulerInitiated) => task.stopped_reason.as_deref().is_some_and(failed_checks),
+        Some(StopCode::ServiceSchedulerInitiated) => failed_checks(task.stopped_reason()),
         _ => false,
     }
 }

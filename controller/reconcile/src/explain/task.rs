@@ -194,7 +194,7 @@ fn of_standing(standing: &Standing) -> Option<TaskWait> {
 fn decider(row: &TaskRow) -> Option<Decider> {
     let code = row.stop_code?;
     // Which deployment it was is in the reason alone: ECS names it there.
-    let deployment = || row.stopped_reason.as_deref().and_then(texts::scaling_deployment);
+    let deployment = || texts::scaling_deployment(row.stopped_reason());
     Some(match (row.stop_cause, code) {
         (Some(StopCause::ServiceDeleted), _) => Decider::ServiceDeleted,
         (Some(StopCause::ScaledIn), _) => Decider::ScaledIn { deployment: deployment()? },

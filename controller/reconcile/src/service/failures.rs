@@ -148,7 +148,7 @@ pub(crate) fn failed_to_start(task: &TaskRow) -> bool {
 /// It was replaced because its health checks failed.
 pub(crate) fn failed_checks(task: &TaskRow) -> bool {
     let by_us = task.stop_code == Some(StopCode::ServiceSchedulerInitiated);
-    by_us && task.stopped_reason.as_deref().is_some_and(texts::is_unhealthy)
+    by_us && texts::is_unhealthy(task.stopped_reason())
 }
 
 /// Whether a task that has ended had come to count as healthy. On real accounts tasks whose container exits right after its

@@ -43,10 +43,10 @@ struct Verdict {
 impl<'a> Roster<'a> {
     pub(crate) fn of(desk: &Desk<'a>, service: &ServiceRow, tasks: &Tasks<'a>) -> Self {
         let mut roster = Self {
-            tasks: Vec::new(),
-            slots: Vec::new(),
+            tasks: Vec::with_capacity(tasks.live.len()),
+            slots: Vec::with_capacity(tasks.live.len()),
             last_to_leave: service.is_daemon(),
-            changes: Vec::new(),
+            changes: Vec::with_capacity(tasks.live.len()),
             ending: Vec::new(),
             protected_until: None,
             next_change: None,

@@ -492,7 +492,7 @@ fn show(world: &World) -> String {
             let _ = write!(out, " on {}", instance_label(world, id));
         }
         if let Some(code) = row.stop_code {
-            let _ = write!(out, " {code}: {}", row.stopped_reason.as_deref().unwrap_or_default());
+            let _ = write!(out, " {code}: {}", row.stopped_reason());
         }
         let exits: Vec<String> =
             row.containers.iter().filter_map(|c| c.exit_code).map(|code| code.to_string()).collect();

@@ -174,10 +174,10 @@ impl Apply<'_> {
         for task in self.state.live_tasks_on(row.key) {
             let needs = Needs { gpus: 0, ..task.launch.needs.clone() };
             remaining.take(&needs).map_err(|_| too_small())?;
-            if !task.gpus.iter().all(|gpu| remaining.gpus.contains(gpu)) {
+            if !task.gpus().iter().all(|gpu| remaining.gpus.contains(gpu)) {
                 return Err(too_small());
             }
-            remaining.gpus = remaining.gpus.iter().filter(|gpu| !task.gpus.contains(gpu)).cloned().collect();
+            remaining.gpus = remaining.gpus.iter().filter(|gpu| !task.gpus().contains(gpu)).cloned().collect();
         }
         Ok(remaining)
     }

@@ -107,7 +107,7 @@ impl Apply<'_> {
             instance: None,
             hosted_by: None,
             availability_zone: None,
-            gpus: Arc::default(),
+            gpus: None,
             last_status: TaskStatus::Provisioning,
             desired_status: DesiredStatus::Running,
             health: HealthStatus::Unknown,
@@ -156,7 +156,7 @@ impl Apply<'_> {
         instance.changed_at = self.index;
         row.instance = Some(instance.key.id);
         row.availability_zone = self.state.zone_for(row.key.cluster, &instance);
-        row.gpus = list(gpus);
+        row.gpus = (!gpus.is_empty()).then(|| Arc::new(gpus.into_vec()));
         let full = self.give_address(&mut row);
         if full.is_some() && self.schema >= SCHEMA_CORRECTED {
             row.attachments = row.attachments.iter().map(AttachmentRow::failed).collect();
@@ -233,7 +233,7 @@ impl Apply<'_> {
         row.stop_cause = row.stop_cause.or(why.cause.filter(|_| row.stop_code.is_none()));
         row.stop_code = row.stop_code.or(why.code);
         if row.stopped_reason.is_none() && !why.reason.is_empty() {
-            row.stopped_reason = Some(why.reason.into());
+            row.stopped_reason = Some(Arc::new(why.reason.to_owned()));
         }
         row.times.stopping_at = row.times.stopping_at.or(Some(at));
         let asked = self.asked_for(row, |container| container.stop_timeout) + self.drain_ms(row);
@@ -294,7 +294,7 @@ impl Apply<'_> {
         let needs: &Needs = &task.launch.needs;
         instance
             .remaining
-            .give_back(&instance.registered, needs, &task.gpus)
+            .give_back(&instance.registered, needs, task.gpus())
             .map_err(|error| self.contradiction(format!("task {}: {error}", task.key)))?;
         instance.version += 1;
         instance.changed_at = self.index;

@@ -294,8 +294,8 @@ fn containers(arns: Arns<'_>, row: &TaskRow, definition: Option<&DefinitionRow>)
 
 /// The ids of each container's GPUs, in the definition's order; nothing at all for a task that has none.
 pub(super) fn gpus(row: &TaskRow, definition: Option<&DefinitionRow>) -> Vec<Vec<String>> {
-    let Some(definition) = definition.filter(|_| !row.gpus.is_empty()) else { return Vec::new() };
-    let shares = share_gpus(&definition.document, row.launch.overrides.as_ref(), &row.gpus);
+    let Some(definition) = definition.filter(|_| row.gpus.is_some()) else { return Vec::new() };
+    let shares = share_gpus(&definition.document, row.launch.overrides.as_ref(), row.gpus());
     shares.into_iter().map(|ids| ids.iter().map(ToString::to_string).collect()).collect()
 }
 

@@ -37,7 +37,7 @@ pub struct TaskRow {
     /// Zone of that instance.
     pub availability_zone: Option<Arc<str>>,
     /// Ids of the GPUs that it holds.
-    pub gpus: Arc<[Box<str>]>,
+    pub gpus: Option<Arc<Vec<Box<str>>>>,
     /// How far it has come. Only grows.
     pub last_status: TaskStatus,
     /// Where it should go: from RUNNING to STOPPED, once.
@@ -51,7 +51,7 @@ pub struct TaskRow {
     /// What decided it, where the controllers did.
     pub stop_cause: Option<StopCause>,
     /// In words.
-    pub stopped_reason: Option<Arc<str>>,
+    pub stopped_reason: Option<Arc<String>>,
     /// Sequence of the last report that was taken; a report with the same or a lower one is late and changes nothing.
     pub report_sequence: u64,
     /// When what happened.
@@ -72,6 +72,10 @@ pub struct TaskRow {
     /// Scale-in protection: until then neither scale-in nor a deployment stops it. Unset once it is told to stop.
     pub protected_until: Option<Millis>,
 }
+
+// With its reference counts, a row fits the allocator's class of 512 bytes. The next class has 640 bytes. This is why the GPUs and the reason
+// are behind thin pointers.
+const _: () = assert!(size_of::<TaskRow>() <= 496);
 
 /// The service, deployment and revision that a task belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -317,6 +321,18 @@ impl AttachmentRow {
 }
 
 impl TaskRow {
+    /// The ids of the GPUs that the task holds.
+    #[must_use]
+    pub fn gpus(&self) -> &[Box<str>] {
+        self.gpus.as_deref().map_or(&[], Vec::as_slice)
+    }
+
+    /// The reason why the task stops, or an empty text.
+    #[must_use]
+    pub fn stopped_reason(&self) -> &str {
+        self.stopped_reason.as_deref().map_or("", String::as_str)
+    }
+
     /// The instance it is bound to.
     #[must_use]
     pub fn instance_key(&self) -> Option<InstanceKey> {

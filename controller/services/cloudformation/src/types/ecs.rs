@@ -233,10 +233,8 @@ fn cause(run: &Run<'_>, row: &ServiceRow) -> Option<String> {
     let state = run.query.state;
     let has_failed = |reason: &str| !reason.starts_with("Scaling activity");
     let stopped = state.stopped_tasks_of(row.key).rev().take(10).filter(|task| task.times.created_at >= run.started_at);
-    let stopped = stopped
-        .filter(|task| task.stopped_reason.as_deref().is_some_and(has_failed))
-        .max_by_key(|task| task.times.stopped_at)
-        .map(|task| {
+    let stopped =
+        stopped.filter(|task| has_failed(task.stopped_reason())).max_by_key(|task| task.times.stopped_at).map(|task| {
             let containers = run.query.render_task(task).containers.into_iter().filter_map(|container| {
                 let code = container.exit_code.filter(|code| *code != 0).map(|code| format!("exited with code {code}"));
                 Some(format!(
@@ -245,7 +243,7 @@ fn cause(run: &Run<'_>, row: &ServiceRow) -> Option<String> {
                     container.reason.clone().or(code)?.trim_end_matches('.')
                 ))
             });
-            let reason = task.stopped_reason.as_deref().unwrap_or_default().trim_end_matches('.');
+            let reason = task.stopped_reason().trim_end_matches('.');
             format!("A task has stopped: {reason}.{}", containers.collect::<String>())
         });
     let event = state.service_events(row.key).max_by_key(|event| event.created_at);

@@ -172,7 +172,9 @@ impl Workload {
     fn note_failure(&mut self, task: &TaskRow, apply: &Apply<'_>) {
         let container = task.containers.first();
         let code = container.and_then(|container| container.exit_code);
-        let reason = container.and_then(|container| container.reason.as_deref()).or(task.stopped_reason.as_deref());
+        let reason = container
+            .and_then(|container| container.reason.as_deref())
+            .or(task.stopped_reason.as_deref().map(String::as_str));
         self.problem = format!("A task stopped: {}.", reason.unwrap_or_default().trim_end_matches('.'));
         if let Some(code) = code.filter(|code| *code != 0) {
             let (region, id) = (&apply.scope.region, task.key);
