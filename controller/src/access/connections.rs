@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use drydock_access::{MemberRow, users};
 use drydock_tls::{Name, PROCESS, Role, Stream};
@@ -17,7 +17,7 @@ use tonic::transport::server::{Connected, TcpConnectInfo};
 use super::login::Login;
 use crate::caller::Caller;
 use crate::core::Core;
-use crate::limits::ACCESS_CHECK_EVERY;
+use crate::limits::{ACCESS_CHECK_EVERY, GATHERED_WRITES_MIN};
 
 /// The other end of a connection.
 #[derive(Debug)]
@@ -82,6 +82,21 @@ pub(crate) struct Connection {
     stream: Stream,
     remote: Arc<Remote>,
     revocation: Fuse<BoxFuture<'static, ()>>,
+    core: Arc<Core>,
+    has_yielded: bool,
+}
+
+impl Connection {
+    /// While many writes are in progress, yields once before it sends. The handlers that one batch has woken then run first, and their
+    /// responses share a system call.
+    fn poll_gather(&mut self, cx: &Context<'_>) -> Poll<()> {
+        self.has_yielded = !self.has_yielded && self.core.admission.under_way() >= GATHERED_WRITES_MIN;
+        if !self.has_yielded {
+            return Poll::Ready(());
+        }
+        cx.waker().wake_by_ref();
+        Poll::Pending
+    }
 }
 
 /// Performs the handshakes of all sockets side by side. The limit on open files bounds their number.
@@ -111,7 +126,7 @@ async fn open(core: Arc<Core>, socket: io::Result<TcpStream>) -> Option<io::Resu
         login: Mutex::default(),
         was_member: Default::default(),
     });
-    let watched = Arc::clone(&remote);
+    let (watched, own) = (Arc::clone(&remote), Arc::clone(&core));
     let revocation = async move {
         core.access.enabled.cancelled().await;
         while !watched.is_revoked(&core) {
@@ -120,7 +135,7 @@ async fn open(core: Arc<Core>, socket: io::Result<TcpStream>) -> Option<io::Resu
         // The request that caused the revocation may still be waiting for its response.
         tokio::time::sleep(ACCESS_CHECK_EVERY).await;
     };
-    Some(Ok(Connection { stream, remote, revocation: revocation.boxed().fuse() }))
+    Some(Ok(Connection { stream, remote, revocation: revocation.boxed().fuse(), core: own, has_yielded: false }))
 }
 
 impl Connected for Connection {
@@ -142,6 +157,7 @@ impl AsyncRead for Connection {
 
 impl AsyncWrite for Connection {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        ready!(self.poll_gather(cx));
         Pin::new(&mut self.stream).poll_write(cx, bytes)
     }
 
@@ -150,6 +166,7 @@ impl AsyncWrite for Connection {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
+        ready!(self.poll_gather(cx));
         Pin::new(&mut self.stream).poll_write_vectored(cx, slices)
     }
 

@@ -13,6 +13,7 @@ use crate::limits::{AUDIT_FILE_BYTES_MAX, AUDIT_FILES_MAX};
 
 /// Files are read backwards in parts of this size.
 const PART_BYTES: usize = 64 * 1_024;
+const USUAL_LINE_BYTES: usize = 640;
 
 #[derive(Debug)]
 pub(super) struct Files {
@@ -31,14 +32,19 @@ impl Files {
         Self { folder: folder.to_owned(), replayed: None, has_failed: false }
     }
 
-    pub(super) fn append(&mut self, events: Vec<Waiting>) {
+    pub(super) fn append(&mut self, events: &[Waiting]) {
         let last_index =
             || newest_first(&self.folder).find_map(|line| parse(&line)?.additional_event_data.log_index).unwrap_or(0);
-        let (replayed, mut bytes) = (*self.replayed.get_or_insert_with(last_index), Vec::new());
-        for event in events.into_iter().filter(|event| event.details.log_index.is_none_or(|index| index > replayed)) {
-            // Texts and numbers always serialize.
-            drop(serde_json::to_writer(&mut bytes, &Event::from(event)));
-            bytes.push(b'\n');
+        let replayed = *self.replayed.get_or_insert_with(last_index);
+        let mut bytes = Vec::with_capacity(events.len() * USUAL_LINE_BYTES);
+        for same_second in events.chunk_by(|one, next| one.second() == next.second()) {
+            let time = same_second.first().map(Waiting::time).unwrap_or_default();
+            for event in same_second.iter().filter(|event| event.details.log_index.is_none_or(|index| index > replayed))
+            {
+                // Texts and numbers always serialize.
+                drop(serde_json::to_writer(&mut bytes, &event.event(&time)));
+                bytes.push(b'\n');
+            }
         }
         if bytes.is_empty() {
             return;
@@ -66,7 +72,7 @@ impl Files {
     }
 }
 
-fn parse(line: &str) -> Option<Event> {
+fn parse(line: &str) -> Option<Event<'static>> {
     serde_json::from_str(line).ok()
 }
 
@@ -105,7 +111,7 @@ pub(crate) fn search(folder: &Path, wanted: &LookupEventsRequest, now_ms: u64) -
         starts.any(|rest| rest.is_empty() || rest.ends_with(['/', ':']))
     };
     let found = recent.filter(|(event, _)| {
-        ["", &event.user_identity.user_name].contains(&&*wanted.user)
+        ["", &*event.user_identity.user_name].contains(&&*wanted.user)
             && (wanted.resource.is_empty() || event.resources.iter().any(|one| is_wanted(&one.arn)))
     });
     found.map(|(_, line)| line).take(wanted.limit as usize).collect()
@@ -159,10 +165,10 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let (folder, current) = (folder.path(), path(folder.path(), 0));
         let open = || File::options().append(true).open(&current).unwrap();
-        Files::within(folder).append(entries(1..=500));
+        Files::within(folder).append(&entries(1..=500));
         open().write_all(b"{\"eventVer").unwrap();
         let mut files = Files::within(folder);
-        files.append(entries(400..=900));
+        files.append(&entries(400..=900));
         let found = |user: &str, resource: &str, max_age_seconds, limit| {
             let wanted =
                 LookupEventsRequest { user: user.into(), resource: resource.into(), max_age_seconds, limit, own: true };
@@ -176,7 +182,7 @@ mod tests {
         assert_eq!(found("", "web", 0, 10), [7]);
         assert!(found("an", "", 0, 10).is_empty());
         open().set_len(AUDIT_FILE_BYTES_MAX).unwrap();
-        (901..=902).for_each(|index| files.append(entries(index..=index)));
+        (901..=902).for_each(|index| files.append(&entries(index..=index)));
         assert_eq!(std::fs::read_to_string(&current).unwrap().lines().count(), 1);
         assert_eq!(found("", "", 0, 2), [902, 901]);
     }

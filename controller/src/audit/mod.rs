@@ -3,13 +3,15 @@
 
 pub(crate) mod files;
 
+use std::borrow::Cow;
 use std::collections::HashSet;
 use std::path::Path;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use aws_smithy_types::DateTime;
 use aws_smithy_types::date_time::Format;
+use drydock_proto::control::Origin;
 use drydock_proto::state::AuditedEnvelope;
 use drydock_state::Outcome;
 use files::Files;
@@ -23,42 +25,42 @@ use crate::limits::{AUDIT_PAUSE, AUDIT_REFUSALS_MAX, AUDIT_WAITING_MAX};
 /// One line of a file, with CloudTrail's names.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(crate) struct Event {
-    event_version: String,
-    event_time: String,
-    user_identity: Identity,
-    event_source: String,
-    event_name: String,
-    aws_region: String,
+pub(crate) struct Event<'a> {
+    event_version: Cow<'a, str>,
+    event_time: Cow<'a, str>,
+    user_identity: Identity<'a>,
+    event_source: Cow<'a, str>,
+    event_name: Cow<'a, str>,
+    aws_region: Cow<'a, str>,
     #[serde(rename = "sourceIPAddress")]
-    source_ip_address: String,
+    source_ip_address: Cow<'a, str>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    error_code: Option<String>,
-    resources: Vec<Resource>,
+    error_code: Option<Cow<'a, str>>,
+    resources: Vec<Resource<'a>>,
     /// Equal on all controllers for an entry of the log.
     #[serde(rename = "eventID")]
-    event_id: String,
-    recipient_account_id: String,
+    event_id: Cow<'a, str>,
+    recipient_account_id: Cow<'a, str>,
     additional_event_data: Details,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-struct Identity {
-    r#type: String,
-    arn: String,
-    user_name: String,
-    #[serde(skip_serializing_if = "String::is_empty")]
-    access_key_id: String,
+struct Identity<'a> {
+    r#type: Cow<'a, str>,
+    arn: Cow<'a, str>,
+    user_name: Cow<'a, str>,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    access_key_id: Cow<'a, str>,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
-struct Resource {
+struct Resource<'a> {
     #[serde(rename = "ARN")]
-    arn: String,
+    arn: Cow<'a, str>,
 }
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Clone, Copy, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct Details {
     time_ms: u64,
@@ -77,34 +79,51 @@ struct Waiting {
     details: Details,
 }
 
-impl From<Waiting> for Event {
-    fn from(Waiting { request, id, error_code, details }: Waiting) -> Self {
-        let origin = request.origin.unwrap_or_default();
+impl Waiting {
+    const fn second(&self) -> u64 {
+        self.request.now_ms / 1_000
+    }
+
+    fn time(&self) -> String {
+        DateTime::from_secs(self.second().cast_signed()).fmt(Format::DateTime).unwrap_or_default()
+    }
+
+    /// The event, with the text of its [`Self::time`].
+    fn event<'a>(&'a self, time: &'a str) -> Event<'a> {
+        static NO_ORIGIN: LazyLock<Origin> = LazyLock::new(Origin::default);
+        let Self { request, id, error_code, details } = self;
+        let origin = request.origin.as_ref().unwrap_or(&NO_ORIGIN);
         let (service, name) = origin.action.split_once(':').unwrap_or_default();
-        let (kind, user_name) =
-            match request.caller.rsplit(':').next().unwrap_or_default().split('/').collect::<Vec<_>>()[..] {
-                ["root"] => ("Root", "root"),
-                ["user", name] => ("IAMUser", name),
-                ["assumed-role", role, _] => ("AssumedRole", role),
-                _ => ("Unknown", &*request.caller),
-            };
-        let (r#type, user_name) = (kind.to_owned(), user_name.to_owned());
+        let mut parts = request.caller.rsplit(':').next().unwrap_or_default().split('/');
+        let (kind, user_name) = match [(); 4].map(|()| parts.next()) {
+            [Some("root"), None, ..] => ("Root", "root"),
+            [Some("user"), Some(name), None, _] => ("IAMUser", name),
+            [Some("assumed-role"), Some(role), Some(_), None] => ("AssumedRole", role),
+            _ => ("Unknown", &*request.caller),
+        };
         let resources = origin.resource.split(' ').filter(|arn| !["", "*"].contains(arn));
-        Self {
-            event_version: "1.08".to_owned(),
-            event_time: DateTime::from_secs((request.now_ms / 1_000).cast_signed())
-                .fmt(Format::DateTime)
-                .unwrap_or_default(),
-            event_source: if service == "drydock" { service.to_owned() } else { [service, ".amazonaws.com"].concat() },
-            event_name: name.to_owned(),
-            resources: resources.map(|arn| Resource { arn: arn.to_owned() }).collect(),
-            user_identity: Identity { r#type, arn: request.caller, user_name, access_key_id: origin.access_key_id },
-            aws_region: request.region,
-            source_ip_address: origin.source_address,
-            error_code,
-            event_id: crate::aws::uuid(id),
-            recipient_account_id: request.account,
-            additional_event_data: Details { time_ms: request.now_ms, ..details },
+        Event {
+            event_version: "1.08".into(),
+            event_time: time.into(),
+            event_source: if service == "drydock" {
+                service.into()
+            } else {
+                [service, ".amazonaws.com"].concat().into()
+            },
+            event_name: name.into(),
+            resources: resources.map(|arn| Resource { arn: arn.into() }).collect(),
+            user_identity: Identity {
+                r#type: kind.into(),
+                arn: Cow::from(&request.caller),
+                user_name: user_name.into(),
+                access_key_id: Cow::from(&origin.access_key_id),
+            },
+            aws_region: Cow::from(&request.region),
+            source_ip_address: Cow::from(&origin.source_address),
+            error_code: error_code.as_ref().map(Cow::from),
+            event_id: crate::aws::uuid(*id).into(),
+            recipient_account_id: Cow::from(&request.account),
+            additional_event_data: Details { time_ms: request.now_ms, ..*details },
         }
     }
 }
@@ -155,12 +174,13 @@ impl Audit {
     pub(crate) fn flush(&self) {
         let mut files = lock(&self.files);
         let mut queue = lock(&self.queue);
-        let (events, dropped) = (std::mem::take(&mut queue.events), std::mem::take(&mut queue.dropped));
+        let next = Vec::with_capacity(queue.events.len());
+        let (events, dropped) = (std::mem::replace(&mut queue.events, next), std::mem::take(&mut queue.dropped));
         drop(queue);
         if dropped > 0 {
             tracing::warn!(dropped, "the audit trail lacks events, because too many arrived at once");
         }
-        files.append(events);
+        files.append(&events);
     }
 
     /// Writes the waiting events, and ends the thread. Blocks.
@@ -213,18 +233,18 @@ impl Audit {
 impl Core {
     /// Records a request that doesn't enter the log.
     pub(crate) fn record(&self, caller: &Caller, error_code: Option<&str>) {
-        self.audit.push(Waiting { error_code: error_code.map(str::to_owned), ..self.event(caller) });
+        self.audit.push(Waiting { error_code: error_code.map(str::to_owned), ..self.waiting(caller) });
     }
 
     /// Records the end of a command in a container.
     pub(crate) fn record_duration(&self, caller: &Caller, duration: Duration) {
         self.audit.push(Waiting {
             details: Details { duration_seconds: Some(duration.as_secs()), ..Details::default() },
-            ..self.event(caller)
+            ..self.waiting(caller)
         });
     }
 
-    fn event(&self, caller: &Caller) -> Waiting {
+    fn waiting(&self, caller: &Caller) -> Waiting {
         let Caller { scope, principal, origin, .. } = caller.clone();
         let request = AuditedEnvelope {
             now_ms: self.clock.now_ms(),

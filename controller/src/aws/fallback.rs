@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use axum::body::Body;
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::http::{HeaderMap, Uri, header};
 use axum::middleware::Next;
 use axum::response::Response;
@@ -88,10 +88,10 @@ impl Fallbacks {
 }
 
 /// Before any route: a bucket may be called `metrics`.
-pub(super) async fn first(State(port): State<Port>, request: Request, next: Next) -> Response {
+pub(super) async fn first(port: &Port, request: Request, next: Next) -> Response {
     match Destination::of(request.uri(), request.headers(), |service| port.fallbacks.serves(service)) {
-        Destination::Elsewhere(service) => answer(&port, &service, request).await,
-        Destination::Here | Destination::Unsaid => next.run(request).await,
+        Destination::Elsewhere(service) => Box::pin(answer(port, &service, request)).await,
+        Destination::Here | Destination::Unsaid => super::streams::first(port, request, next).await,
     }
 }
 

@@ -116,26 +116,36 @@ pub(crate) async fn serve(
         .route(drydock_dashboard::LOGIN_PATH, axum::routing::post(dashboard::log_in))
         .fallback(any)
         .with_state(port.clone())
-        .layer(from_fn_with_state(port.clone(), streams::first))
-        .layer(from_fn_with_state(port.clone(), fallback::first))
-        .layer(from_fn_with_state(Arc::clone(&core), no_stale))
-        .layer(from_fn_with_state(port, no_pages));
+        .layer(from_fn_with_state(Arc::new(port), before_routes));
     let taken = |client| core.standstill.connected(&core.clock, client);
     connections::serve(router, listener, https, bounds, held, stop, taken).await;
 }
 
+/// The checks that precede every route. They share one layer, because axum copies and boxes all inner layers for each layer.
+async fn before_routes(State(port): State<Arc<Port>>, mut request: Request, next: Next) -> Response {
+    // Only the host name of such a link is checked. Another cloud's objects have no sandbox, so they are no exception.
+    if !port.fallbacks.serves("s3") && s3::is_link(&request) {
+        request.headers_mut().remove("sec-fetch-site");
+    }
+    // Health and figures are nobody else's either, and a page may open a WebSocket anywhere.
+    if let Err(refusal) = browsers::check(&port.core.public_names, request.uri(), request.headers()) {
+        return Box::pin(refuse_page(&port.core, request, refusal.into())).await;
+    }
+    match port.core.standstill.check_client(&port.core.clock, request.extensions().get().copied()) {
+        Ok(()) => fallback::first(&port, request, next).await,
+        Err(refusal) => Box::pin(answer_stale(&port, request, next, refusal)).await,
+    }
+}
+
 /// A connection from before a standstill is closed after one more answer, so that its client makes another. Whatever may write is
 /// refused on it, with a status that all clients try again after.
-async fn no_stale(State(core): State<Arc<Core>>, request: Request, next: Next) -> Response {
-    let Err(refusal) = core.standstill.check_client(&core.clock, request.extensions().get().copied()) else {
-        return next.run(request).await;
-    };
+async fn answer_stale(port: &Port, request: Request, next: Next, refusal: ApiError) -> Response {
     let mut response = if request.method().is_safe() {
-        next.run(request).await
+        fallback::first(port, request, next).await
     } else {
         let (head, body) = request.into_parts();
         forget(body).await;
-        let (failure, id) = (Failure::from(refusal), request_id(&core));
+        let (failure, id) = (Failure::from(refusal), request_id(&port.core));
         // A client can retry only if it can parse the refusal.
         let address = Address::of(&head.method, &head.uri, &head.headers);
         let is_s3 = scope::service(&head.headers) == Some("s3");
@@ -145,20 +155,12 @@ async fn no_stale(State(core): State<Arc<Core>>, request: Request, next: Next) -
     response
 }
 
-/// Before any route: health and figures are nobody else's either, and a page may open a WebSocket anywhere.
-async fn no_pages(State(Port { core, fallbacks, .. }): State<Port>, mut request: Request, next: Next) -> Response {
-    // Only the host name of such a link is checked. Another cloud's objects have no sandbox, so they are no exception.
-    if !fallbacks.serves("s3") && s3::is_link(&request) {
-        request.headers_mut().remove("sec-fetch-site");
-    }
-    let Err(refusal) = browsers::check(&core.public_names, request.uri(), request.headers()) else {
-        return next.run(request).await;
-    };
+async fn refuse_page(core: &Core, request: Request, refusal: Failure) -> Response {
     forget(request.into_body()).await;
-    let mut refused = Failure::from(refusal).into_response();
+    let mut refused = refusal.into_response();
     // Who came with a browser shall read why: it shows no AWS JSON.
     refused.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    with_id(refused, &request_id(&core))
+    with_id(refused, &request_id(core))
 }
 
 /// Reads what a refused client still sends, within bounds: who can't get rid of it would never see why.
@@ -196,7 +198,7 @@ async fn any(State(port): State<Port>, request: Request) -> Response {
     }
     // A request that names no service may be for a public object.
     if port.fallbacks.serves("s3") && is_anybody_s(&request) {
-        return fallback::answer(&port, "", request).await;
+        return Box::pin(fallback::answer(&port, "", request)).await;
     }
     let (head, body) = request.into_parts();
     let (id, begun) = (request_id(&port.core), Instant::now());
@@ -341,6 +343,10 @@ fn request_id(core: &Core) -> String {
 
 /// In the form of a UUID, as AWS gives ids of requests.
 pub(crate) fn uuid(seed: u128) -> String {
-    let hex = format!("{seed:032x}");
-    format!("{}-{}-{}-{}-{}", &hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..])
+    let mut text = String::with_capacity(36);
+    for (at, byte) in seed.to_be_bytes().into_iter().enumerate() {
+        text.extend(matches!(at, 4 | 6 | 8 | 10).then_some('-'));
+        text.extend([byte >> 4, byte & 15].into_iter().filter_map(|digit| char::from_digit(digit.into(), 16)));
+    }
+    text
 }

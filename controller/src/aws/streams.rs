@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::http::HeaderMap;
 use axum::middleware::Next;
 use axum::response::Response;
@@ -13,15 +13,15 @@ use super::destination::Destination;
 use super::{Port, registry, s3};
 
 /// Before any route, and after what is handed on.
-pub(super) async fn first(State(port): State<Port>, request: Request, next: Next) -> Response {
+pub(super) async fn first(port: &Port, request: Request, next: Next) -> Response {
     let is_registry_s =
         request.uri().path().strip_prefix("/v2").is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
     // As if there were another cloud, since that names the service.
     match Destination::of(request.uri(), request.headers(), |_| true) {
-        Destination::Elsewhere(service) if service == "s3" => Box::pin(s3::answer(&port, request)).await,
-        Destination::Here | Destination::Unsaid if is_registry_s => Box::pin(registry::answer(&port, request)).await,
+        Destination::Elsewhere(service) if service == "s3" => Box::pin(s3::answer(port, request)).await,
+        Destination::Here | Destination::Unsaid if is_registry_s => Box::pin(registry::answer(port, request)).await,
         Destination::Unsaid if !port.fallbacks.serves("s3") && s3::is_form(request.method(), request.headers()) => {
-            Box::pin(s3::answer(&port, request)).await
+            Box::pin(s3::answer(port, request)).await
         }
         _ => next.run(request).await,
     }

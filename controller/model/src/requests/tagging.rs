@@ -18,8 +18,8 @@ pub fn not_taggable() -> AwsError {
 /// # Errors
 /// `InvalidParameterException`.
 pub fn check_scope(scope: &Scope, arn: &Arn) -> Result<(), AwsError> {
-    if arn.scope.region == scope.region && arn.scope.account != scope.account {
-        return Err(not_taggable());
+    if arn.scope.region == scope.region {
+        return if arn.scope.account == scope.account { Ok(()) } else { Err(not_taggable()) };
     }
     arn::check_scope(scope, &arn.to_string())
 }
