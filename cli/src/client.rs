@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use drydock_proto::control::control_client::ControlClient;
-use drydock_proto::metadata::{CONSISTENCY_KEY, REGION_KEY};
+use drydock_proto::ecs::ListClustersRequest;
+use drydock_proto::metadata::{APPLIED_INDEX_KEY, CONSISTENCY_KEY, REGION_KEY};
 use drydock_proto::{Encoded, Operation};
 use prost::Message as _;
 use tokio::sync::Mutex;
@@ -182,12 +183,21 @@ impl Client {
 
     /// By bytes, so that gRPC's code is compiled once and not for each of a hundred operations.
     async fn ask_encoded(&self, kind: Kind, path: &'static str, request: Vec<u8>) -> Result<Bytes, Failure> {
-        self.call(kind, request, async |channel, request| {
-            let mut grpc = Grpc::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX);
-            grpc.ready().await.map_err(|error| Status::unknown(format!("Service was not ready: {error}")))?;
-            grpc.unary(request, PathAndQuery::from_static(path), Encoded).await
-        })
-        .await
+        self.call(kind, request, async |channel, request| unary(channel, path, request).await).await
+    }
+
+    /// The index of the last log entry that a controller has applied. This is the cheapest way to learn whether anything has changed.
+    ///
+    /// # Errors
+    /// No controller responds.
+    pub async fn applied_index(&self) -> Result<Option<u64>, Failure> {
+        let request = ListClustersRequest { max_results: Some(1), ..Default::default() };
+        let asking = async |channel, request| {
+            let response = unary(channel, ListClustersRequest::PATH, request).await?;
+            let index = response.metadata().get(APPLIED_INDEX_KEY).and_then(|index| index.to_str().ok()?.parse().ok());
+            Ok(Response::new(index))
+        };
+        self.stale().call(Kind::Read, request.encode_to_vec(), asking).await
     }
 
     /// Opens a stream of the control API.
@@ -255,6 +265,12 @@ impl Client {
     async fn forget(&self, turn: usize) {
         self.shared.channels.lock().await[turn] = None;
     }
+}
+
+async fn unary(channel: Channel, path: &'static str, request: Request<Vec<u8>>) -> Result<Response<Bytes>, Status> {
+    let mut grpc = Grpc::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX);
+    grpc.ready().await.map_err(|error| Status::unknown(format!("Service was not ready: {error}")))?;
+    grpc.unary(request, PathAndQuery::from_static(path), Encoded).await
 }
 
 /// An answer that is no protobuf: a write may have been carried out all the same.

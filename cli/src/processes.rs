@@ -321,7 +321,9 @@ pub fn controller(flags: ControllerFlags) -> Result<(), Failure> {
     log_to_stderr();
     let runtime = drydock_controller::runtime().map_err(Failure::system("can't start the runtime"))?;
     runtime.spawn(huge_pages::take_once_large());
-    let ended = runtime.block_on(async { drydock_controller::run(config, stopped(with_parent)).await });
+    // As a task, because each of its timers would otherwise wake a worker and then this thread.
+    let running = runtime.spawn(Box::pin(async move { drydock_controller::run(config, stopped(with_parent)).await }));
+    let ended = runtime.block_on(running).unwrap_or_else(|error| Err(RunError::Panicked(error.to_string())));
     runtime.shutdown_timeout(RUNTIME_END_MAX);
     ended.map_err(|error| match &error {
         RunError::Removed { .. } => Failure::Removed(error.to_string()),

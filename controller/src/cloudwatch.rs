@@ -106,7 +106,7 @@ impl Core {
             if wait <= 2_000 {
                 return tokio::time::sleep(Duration::from_millis(wait)).await;
             }
-            tokio::time::sleep(Duration::from_secs(1)).await;
+            crate::rounds::pause(Duration::from_secs(1)).await;
         }
     }
 }

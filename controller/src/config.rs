@@ -57,6 +57,9 @@ pub struct Config {
     /// How the controller becomes a member of a closed cluster.
     #[serde(default)]
     pub trust: Trust,
+    /// Whether all controllers share one machine, which allows fewer heartbeats.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub one_machine: bool,
     /// Where the raft log rests.
     #[serde(default)]
     pub log_store: LogStoreKind,
@@ -483,6 +486,7 @@ mod tests {
             trust: Default::default(),
             log_store: LogStoreKind::RaftEngine,
             settings: BootstrapSettings::default(),
+            one_machine: false,
             clocks: Clocks::default(),
         }
     }

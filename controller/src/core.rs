@@ -45,6 +45,8 @@ use crate::view::{Version, View};
 /// One running controller.
 pub(crate) struct Core {
     pub(crate) me: RaftId,
+    /// See [`crate::Config::one_machine`].
+    pub(crate) one_machine: bool,
     pub(crate) name: String,
     pub(crate) fingerprint: u128,
     /// Region and account of its API.

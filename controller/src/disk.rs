@@ -48,7 +48,7 @@ impl Disk {
                     _ => {}
                 }
             }
-            tokio::time::sleep(ROOM_LOOK).await;
+            crate::rounds::pause(ROOM_LOOK).await;
         }
     }
 }

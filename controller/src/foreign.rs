@@ -58,11 +58,11 @@ impl Named {
 /// Completes once it is clear that the disk is another cluster's. With a leader the disk is right, but for a cluster of one,
 /// which leads itself, and for one whose fingerprint isn't what `initial` says.
 pub(crate) async fn found(core: &Arc<Core>, named: &Named) -> Stranger {
-    let mut look = tokio::time::interval(FOREIGN_LOOK);
-    look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let mut leaderless_since = Instant::now();
+    let (mut leaderless_since, mut is_first) = (Instant::now(), true);
     loop {
-        look.tick().await;
+        if !std::mem::take(&mut is_first) {
+            crate::rounds::pause(FOREIGN_LOOK).await;
+        }
         let members = core.directory.now();
         let alone = members.by_id.values().filter(|member| member.votes).count() == 1;
         let led = core.leaderships.now().leader.is_some();

@@ -72,6 +72,7 @@ mod propose;
 mod read;
 pub mod recovery;
 mod reset;
+mod rounds;
 mod run;
 mod run_error;
 mod secrets;

@@ -17,6 +17,10 @@ pub const UNACCEPTED_MAX: u32 = 16_384;
 /// Times at which a controller looks at its file of keys for secrets, and asks the others for the ids of theirs and for what their
 /// clocks say.
 pub const PEERS_LOOK: Duration = Duration::from_secs(2);
+/// The same interval while all controllers respond and share one machine, and therefore one clock.
+pub const ONE_MACHINE_PEERS_LOOK: Duration = Duration::from_secs(10);
+/// On one machine, the leader looks for silent agents once in this many milliseconds.
+pub const ONE_MACHINE_LIVENESS_MS: u64 = 1_000;
 
 /// Times at which a controller looks how much room its disk has.
 pub const ROOM_LOOK: Duration = Duration::from_secs(2);
@@ -58,6 +62,8 @@ pub const PEER_KEEPALIVE_TIMEOUT: Duration = Duration::from_millis(250);
 /// The same two on connections that peers have dialled. They watch those themselves: these pings only clear away what a peer that is gone
 /// has left.
 pub const PEER_SERVED_KEEPALIVE: Duration = Duration::from_secs(2);
+/// Replaces both slower intervals between controllers on one machine, where the kernel closes the connections of a process that ends.
+pub const ONE_MACHINE_KEEPALIVE: Duration = Duration::from_secs(60);
 /// HTTP/2 flow-control window of a peer's stream and connection, in bytes.
 pub const PEER_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
 /// Wait for the hello on a new stream; then the stream is closed.
@@ -370,6 +376,8 @@ pub const API_RESPONSE_BYTES_MAX: usize = 16 * 1024 * 1024;
 pub const API_CONCURRENT_STREAMS_MAX: u32 = 2_000;
 /// HTTP/2 flow-control window of a stream, in bytes; a connection has four of these.
 pub const API_WINDOW_BYTES: u32 = 256 * 1024;
+/// From this many writes in progress, a gRPC connection gathers responses before it sends them.
+pub const GATHERED_WRITES_MIN: usize = 8;
 /// A ping goes out on a connection this often.
 pub const API_KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 /// A connection without an answer to a ping for this long is closed.

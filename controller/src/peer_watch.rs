@@ -10,7 +10,7 @@ use crate::clock::apart;
 use crate::clock_watch::{self, ClockWatch};
 use crate::core::Core;
 use crate::key_watch::KeyWatch;
-use crate::limits::PEERS_LOOK;
+use crate::limits::{ONE_MACHINE_PEERS_LOOK, PEERS_LOOK};
 
 /// What another controller has told.
 #[derive(Debug)]
@@ -28,8 +28,12 @@ pub(crate) async fn watch(core: &Core) -> Infallible {
         let told = core.ask_voters().await;
         let all = keys.look(core, &told).await;
         clocks.look(core, &told, all);
+        let is_calm = core.one_machine && told.len() + 1 == core.directory.now().voters();
         // The sender lives as long as the core.
-        let _ = tokio::time::timeout(PEERS_LOOK, leaderships.changed()).await;
+        tokio::select! {
+            () = crate::rounds::pause(if is_calm { ONE_MACHINE_PEERS_LOOK } else { PEERS_LOOK }) => {}
+            _ = leaderships.changed() => {}
+        }
     }
 }
 

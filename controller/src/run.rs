@@ -357,8 +357,9 @@ pub(crate) const fn store_of(kind: LogStoreKind) -> StoreKind {
 }
 
 /// The leader promotes learners itself, once they have the blobs.
-fn consensus_config() -> drydock_consensus::Config {
-    drydock_consensus::Config { auto_promote: false, ..Default::default() }
+fn consensus_config(config: &Config) -> drydock_consensus::Config {
+    let timing = if config.one_machine { drydock_consensus::Config::on_one_machine() } else { Default::default() };
+    drydock_consensus::Config { auto_promote: false, ..timing }
 }
 
 /// Refuses the disk of a member that the others know by another name.
@@ -377,7 +378,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let (identity, start) = first_or_again(config, &addresses).await?;
     let founds = matches!(start, Start::Bootstrap(_));
     let (directory, metrics, store) = (Directory::default(), Metrics::new(), store_of(config.log_store));
-    let links = Links::new(directory.clone(), tokio::runtime::Handle::current());
+    let links = Links::new(directory.clone(), config.one_machine, tokio::runtime::Handle::current());
     let (view, events) = (View::new(empty_state(), 0), EventRing::new(0));
     let (leaderships, dirty, audit) = (Leaderships::new(), DirtyFeed::default(), Audit::start(&config.data_dir));
     links.let_speak(!founds);
@@ -390,7 +391,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         identity,
         expected_marker: None,
         start,
-        config: consensus_config(),
+        config: consensus_config(config),
         seed: u64::from_le_bytes(identity::random_id()?.to_le_bytes()),
         on_sync: OnSync::new(move |took| raft.synced(took)),
     };
@@ -406,9 +407,10 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let credentials = Credentials::new(node.identity(), addresses.peer.clone());
     tracing::info!(name = config.name, id = node.id(), api = addresses.api, peer = addresses.peer, "controller starts");
     let (unreachable, forwarded) = (handle.clone(), Forwarded::default());
-    links.begin(credentials.clone(), move |peer| unreachable.unreachable(peer));
+    links.begin(credentials.clone(), move |peer, is_down| unreachable.unreachable(peer, is_down));
     let core = Arc::new(Core {
         me: credentials.id,
+        one_machine: config.one_machine,
         name: config.name.clone(),
         finishes_upgrade: false.into(),
         fingerprint: credentials.fingerprint,
@@ -530,10 +532,8 @@ impl Running {
 
 /// Completes once the files of the log are gone. Looks on a thread that may block: the disk may not answer at all.
 async fn disk_lost(mut vigil: Vigil) -> RunError {
-    let mut look = tokio::time::interval(DISK_LOOK);
-    look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
-        look.tick().await;
+        crate::rounds::pause(DISK_LOOK).await;
         let looked = tokio::task::spawn_blocking(move || vigil.look().map(|()| vigil)).await;
         vigil = match looked {
             Ok(Ok(vigil)) => vigil,

@@ -36,8 +36,8 @@ use crate::core::Core;
 use crate::health;
 use crate::limits::{
     API_CONCURRENT_STREAMS_MAX, API_KEEPALIVE_INTERVAL, API_KEEPALIVE_TIMEOUT, API_MESSAGE_BYTES_MAX,
-    API_RESPONSE_BYTES_MAX, API_WINDOW_BYTES, PEER_CONCURRENT_STREAMS_MAX, PEER_MESSAGE_BYTES_MAX,
-    PEER_SERVED_KEEPALIVE, PEER_WINDOW_BYTES,
+    API_RESPONSE_BYTES_MAX, API_WINDOW_BYTES, ONE_MACHINE_KEEPALIVE, PEER_CONCURRENT_STREAMS_MAX,
+    PEER_MESSAGE_BYTES_MAX, PEER_SERVED_KEEPALIVE, PEER_WINDOW_BYTES,
 };
 use crate::peers::server::PeerService;
 
@@ -165,7 +165,7 @@ pub(crate) async fn serve_peers(
         .initial_stream_window_size(PEER_WINDOW_BYTES)
         .initial_connection_window_size(PEER_WINDOW_BYTES)
         .max_concurrent_streams(PEER_CONCURRENT_STREAMS_MAX)
-        .http2_keepalive_interval(Some(PEER_SERVED_KEEPALIVE))
+        .http2_keepalive_interval(Some(if core.one_machine { ONE_MACHINE_KEEPALIVE } else { PEER_SERVED_KEEPALIVE }))
         .http2_keepalive_timeout(Some(PEER_SERVED_KEEPALIVE))
         .layer(NoPages(Arc::clone(&core.public_names)))
         .layer(layer_fn(move |services| Guard { core: Arc::clone(&core), is_peer_port: true, services }))

@@ -39,7 +39,7 @@ impl Standstill {
     pub(crate) async fn watch(&self, clock: &Clock) -> Infallible {
         loop {
             drop(self.beat(clock));
-            tokio::time::sleep(STANDSTILL_LOOK).await;
+            crate::rounds::pause(STANDSTILL_LOOK).await;
         }
     }
 

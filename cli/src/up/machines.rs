@@ -26,6 +26,8 @@ pub struct Machines {
     known: BTreeSet<String>,
     /// The last trouble that was told; it is told once.
     told: String,
+    /// A request of the last look has failed.
+    has_failed: bool,
 }
 
 impl Machines {
@@ -35,12 +37,20 @@ impl Machines {
         let entries = std::fs::read_dir(children.folder()).into_iter().flatten().flatten();
         let names =
             entries.filter(|entry| entry.path().is_dir()).filter_map(|entry| entry.file_name().into_string().ok());
-        Self { known: names.filter(|name| is_id(name)).collect(), told: String::new() }
+        Self { known: names.filter(|name| is_id(name)).collect(), told: String::new(), has_failed: false }
+    }
+
+    /// Whether a look is needed although the cluster hasn't changed: an agent may have ended, or something must be tried again.
+    #[must_use]
+    pub fn needs_attention(&self) -> bool {
+        self.has_failed || !self.known.is_empty() || !self.told.is_empty()
     }
 
     /// One look, at all regions. What fails is tried again by the next.
     pub async fn look(&mut self, children: &mut Children, client: &Client, docker: Option<&Docker>, console: &Console) {
-        let Ok(regions) = list(&client.patient(PATIENCE)).await else { return };
+        let listed = list(&client.patient(PATIENCE)).await;
+        self.has_failed = listed.is_err();
+        let Ok(regions) = listed else { return };
         let all = || regions.iter().flat_map(|(_, listed)| &listed.machines);
         let mut ended = Vec::new();
         for id in self.known.iter().filter(|id| !all().any(|one| one.instance_id == **id && !one.cluster.is_empty())) {
@@ -60,6 +70,7 @@ impl Machines {
                 is_told &= client.ask(Kind::Once, report).await.is_ok();
             }
         }
+        self.has_failed = !is_told;
         // Its folder goes last: until then another run would report it again.
         for id in ended.into_iter().filter(|_| is_told) {
             forget(children.folder(), &id, docker).await;

@@ -1,5 +1,6 @@
 //! `drydock up`: controllers and container instances on this machine, each a process of its own, under one supervisor.
 
+mod activity;
 pub mod children;
 pub mod clean;
 pub mod console;
@@ -53,6 +54,8 @@ use warnings::Warnings;
 
 /// How often is looked whether a controller is lost, and which machines Auto Scaling groups want.
 const LOOK: Duration = Duration::from_millis(500);
+/// The same pause while nothing changes.
+const IDLE_LOOK: Duration = Duration::from_secs(1);
 
 /// Arguments of the command.
 #[derive(Debug, Args)]
@@ -397,15 +400,19 @@ async fn work(
         return Ok(());
     }
     console.text(&next_steps(&layout, &subject(&context, arguments.example, address).await));
-    let (mut machines, mut look) = (Machines::of(children), tokio::time::interval(LOOK));
-    look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let (mut machines, mut activity) = (Machines::of(children), activity::Activity::default());
     let (mut detours, mut warnings) = (Detours::default(), Warnings::default());
     loop {
-        look.tick().await;
         replacing.look(children, &client, console, When::Running).await;
-        machines.look(children, &client, docker, console).await;
-        detours.look(&client, console).await;
-        warnings.look(&client, console).await;
+        let has_changed = activity.probe(&client).await;
+        if has_changed || machines.needs_attention() {
+            machines.look(children, &client, docker, console).await;
+        }
+        if activity.is_recent() {
+            detours.look(&client, console).await;
+            warnings.look(&client, console).await;
+        }
+        tokio::time::sleep(if activity.is_recent() { LOOK } else { IDLE_LOOK }).await;
     }
 }
 

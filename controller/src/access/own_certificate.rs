@@ -102,7 +102,7 @@ pub(crate) async fn keep(core: &Arc<Core>, config: &Config) -> Infallible {
                 std::sync::atomic::Ordering::Relaxed,
             );
         }
-        tokio::time::sleep(ACCESS_CHECK_EVERY).await;
+        crate::rounds::pause(ACCESS_CHECK_EVERY).await;
     }
 }
 

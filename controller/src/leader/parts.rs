@@ -16,6 +16,7 @@ use drydock_state::{Command, Millis};
 use super::{Leader, deployment_functions, functions};
 use crate::clock_watch;
 use crate::core::Core;
+use crate::limits::ONE_MACHINE_LIVENESS_MS;
 use crate::machine::Dirty;
 
 /// A part with all that it needs of the shell.
@@ -99,7 +100,12 @@ impl Part for PartContext<Liveness> {
         if let Next::Propose(proposal) = &next {
             tracing::warn!(command = ?proposal.command, "a container instance was not heard from and counts as disconnected");
         }
-        next
+        match next {
+            Next::Until(Some(at)) if self.core.one_machine => {
+                Next::Until(Some(at.next_multiple_of(ONE_MACHINE_LIVENESS_MS)))
+            }
+            next => next,
+        }
     }
 
     fn settled(&mut self, fate: Fate) {

@@ -1,6 +1,7 @@
 //! The way to one peer: a task that holds one open stream of raft messages to it, and dials again whenever it is lost.
 //! Messages wait in the [`PeerQueue`]; raft is told when they can't be sent.
 
+use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -15,10 +16,10 @@ use tokio_util::sync::CancellationToken;
 use tonic::transport::{Channel, Endpoint};
 
 use super::queue::PeerQueue;
-use super::{DISMISSED_KEY, Dismissed};
+use super::{DISMISSED_KEY, Dismissed, Unreachable};
 use crate::limits::{
     PEER_CONNECT_MAX, PEER_KEEPALIVE_INTERVAL, PEER_KEEPALIVE_TIMEOUT, PEER_MESSAGE_BYTES_MAX, PEER_REDIAL_MAX,
-    PEER_REDIAL_MIN, PEER_REFUSED_WAIT, PEER_STREAM_KEEPALIVE_INTERVAL, PEER_WINDOW_BYTES, UNREACHED_MIN,
+    PEER_REDIAL_MIN, PEER_REFUSED_WAIT, PEER_WINDOW_BYTES, UNREACHED_MIN,
 };
 
 /// The way to one peer. Dropping it ends its task and its stream.
@@ -42,7 +43,7 @@ struct Dialler {
     queue: PeerQueue,
     connected: Arc<AtomicBool>,
     redial: Arc<Notify>,
-    unreachable: Arc<dyn Fn(RaftId) + Send + Sync>,
+    unreachable: Unreachable,
     dismissed: watch::Sender<Option<(Dismissed, RaftId)>>,
 }
 
@@ -82,8 +83,9 @@ impl Link {
         id: RaftId,
         address: &str,
         hello: PeerHello,
-        unreachable: Arc<dyn Fn(RaftId) + Send + Sync>,
+        unreachable: Unreachable,
         dismissed: watch::Sender<Option<(Dismissed, RaftId)>>,
+        keepalive: Duration,
         runtime: &tokio::runtime::Handle,
     ) -> Result<Self, tonic::transport::Error> {
         let endpoint = endpoint(address)?;
@@ -102,7 +104,7 @@ impl Link {
         let dialler = Dialler {
             id,
             address: address.to_owned(),
-            endpoint: endpoint.http2_keep_alive_interval(PEER_STREAM_KEEPALIVE_INTERVAL),
+            endpoint: endpoint.http2_keep_alive_interval(keepalive),
             hello,
             queue: link.queue.clone(),
             connected: Arc::clone(&link.connected),
@@ -144,6 +146,8 @@ impl Drop for Link {
 enum Lost {
     /// The peer isn't there, or went away.
     Unreachable(String),
+    /// Nobody listens on the peer's port.
+    Down(String),
     /// The peer is there and wants nothing of us.
     Refused(String),
 }
@@ -174,7 +178,7 @@ impl Dialler {
             let lost = self.hold().await;
             let connected = self.connected.swap(false, Ordering::Relaxed);
             self.queue.clear();
-            (self.unreachable)(self.id);
+            (self.unreachable)(self.id, matches!(lost, Lost::Down(_)));
             match lost {
                 Lost::Refused(reason) => {
                     // Waited first: a link to a former member, opened before the log was replayed, is closed by then.
@@ -185,7 +189,7 @@ impl Dialler {
                         refused = reason;
                     }
                 }
-                Lost::Unreachable(reason) => {
+                Lost::Unreachable(reason) | Lost::Down(reason) => {
                     tracing::debug!(peer = self.id, address = self.address, reason, "peer is not reachable");
                     if connected {
                         wait = PEER_REDIAL_MIN;
@@ -204,6 +208,7 @@ impl Dialler {
     async fn hold(&self) -> Lost {
         let channel = match PROCESS.connect(&self.endpoint).await {
             Ok(channel) => channel,
+            Err(error) if is_connection_refused(&error) => return Lost::Down(with_causes(&error)),
             Err(error) => return Lost::Unreachable(with_causes(&error)),
         };
         self.connected.store(true, Ordering::Relaxed);
@@ -230,6 +235,13 @@ impl Dialler {
     }
 }
 
+fn is_connection_refused(error: &(dyn std::error::Error + 'static)) -> bool {
+    let mut causes = std::iter::successors(Some(error), |error| error.source());
+    causes.any(|cause| {
+        cause.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
+    })
+}
+
 /// An error with what lies under it: tonic's own text stops at "transport error".
 pub(crate) fn with_causes(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
@@ -239,4 +251,20 @@ pub(crate) fn with_causes(error: &dyn std::error::Error) -> String {
         cause = inner.source();
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "tests")]
+
+    use super::{connect, io, is_connection_refused};
+
+    #[tokio::test]
+    async fn only_a_closed_port_shows_that_a_peer_is_down() {
+        // The port is bound, so no other test can take it, but nobody listens on it.
+        let socket = tokio::net::TcpSocket::new_v4().unwrap();
+        socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        assert!(is_connection_refused(&connect(&socket.local_addr().unwrap().to_string()).await.unwrap_err()));
+        assert!(!is_connection_refused(&io::Error::from(io::ErrorKind::TimedOut)));
+    }
 }

@@ -9,6 +9,7 @@ pub(crate) mod server;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
 
 use drydock_consensus::{Identity, Membership, Peers, RaftId, SnapshotFetch};
 use drydock_leader::level;
@@ -17,6 +18,7 @@ use drydock_state::command::SCHEMA;
 use tokio::sync::watch;
 use tonic::transport::Channel;
 
+use crate::limits::{ONE_MACHINE_KEEPALIVE, PEER_STREAM_KEEPALIVE_INTERVAL};
 use crate::members::Directory;
 use link::Link;
 
@@ -60,8 +62,8 @@ impl Dismissed {
     }
 }
 
-/// Tells raft that a peer can't be reached.
-type Unreachable = Arc<dyn Fn(RaftId) + Send + Sync>;
+/// Tells raft that a peer can't be reached, and whether its port refuses connections.
+pub(crate) type Unreachable = Arc<dyn Fn(RaftId, bool) + Send + Sync>;
 
 /// The ways to all peers; clones share them.
 #[derive(Clone)]
@@ -82,6 +84,8 @@ struct Shared {
     speaks: AtomicBool,
     /// Set when a member refuses this controller for good: why, and which.
     dismissed: watch::Sender<Option<(Dismissed, RaftId)>>,
+    /// The time between pings on a stream of raft messages.
+    keepalive: Duration,
     runtime: tokio::runtime::Handle,
 }
 
@@ -115,7 +119,7 @@ pub(crate) fn from_hex(text: &str) -> Option<u128> {
 
 impl Links {
     /// No links yet: they open with the first membership.
-    pub(crate) fn new(directory: Directory, runtime: tokio::runtime::Handle) -> Self {
+    pub(crate) fn new(directory: Directory, one_machine: bool, runtime: tokio::runtime::Handle) -> Self {
         Self(Arc::new(Shared {
             credentials: OnceLock::new(),
             directory,
@@ -125,12 +129,13 @@ impl Links {
             unreachable: OnceLock::new(),
             speaks: AtomicBool::new(true),
             dismissed: watch::Sender::new(None),
+            keepalive: if one_machine { ONE_MACHINE_KEEPALIVE } else { PEER_STREAM_KEEPALIVE_INTERVAL },
             runtime,
         }))
     }
 
     /// Who we are and whom to tell about lost peers. Opens the links to the members known so far.
-    pub(crate) fn begin(&self, credentials: Credentials, unreachable: impl Fn(RaftId) + Send + Sync + 'static) {
+    pub(crate) fn begin(&self, credentials: Credentials, unreachable: impl Fn(RaftId, bool) + Send + Sync + 'static) {
         let _ = self.0.credentials.set(credentials);
         let _ = self.0.unreachable.set(Arc::new(unreachable));
         self.refresh();
@@ -161,7 +166,8 @@ impl Links {
             }
             let hello = credentials.hello(id);
             let dismissed = self.0.dismissed.clone();
-            match Link::open(id, &address, hello, Arc::clone(unreachable), dismissed, &self.0.runtime) {
+            match Link::open(id, &address, hello, Arc::clone(unreachable), dismissed, self.0.keepalive, &self.0.runtime)
+            {
                 Ok(link) => drop(open.insert(id, link)),
                 Err(error) => tracing::error!(peer = id, address, %error, "a member's peer address can't be dialled"),
             }

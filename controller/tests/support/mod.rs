@@ -74,6 +74,7 @@ fn config(name: &str, folder: &TempDir, api: SocketAddr, peer: SocketAddr) -> Co
         trust: Default::default(),
         secrets_key: None,
         log_store: LogStoreKind::RaftEngine,
+        one_machine: false,
         clocks: Clocks::default(),
         settings: BootstrapSettings { healthy_after_ms: Some(100), ..BootstrapSettings::default() },
     }

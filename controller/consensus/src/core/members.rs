@@ -13,6 +13,7 @@ use crate::state_machine::StateMachine;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PendingTransfer {
     tag: Tag,
+    successor: RaftId,
     deadline: u64,
 }
 
@@ -102,7 +103,7 @@ impl<S: StateMachine> Core<S> {
                 self.append_proposals();
                 self.raw.transfer_leader(successor);
                 let deadline = self.now + self.config.election_ticks as u64;
-                if let Some(earlier) = self.transfer.replace(PendingTransfer { tag, deadline }) {
+                if let Some(earlier) = self.transfer.replace(PendingTransfer { tag, successor, deadline }) {
                     let result = Err(TransferError::Timeout);
                     self.effects.resolved.push(Resolved::Transfer { tag: earlier.tag, result });
                 }
@@ -129,6 +130,13 @@ impl<S: StateMachine> Core<S> {
             && let Some(transfer) = self.transfer.take()
         {
             self.effects.resolved.push(Resolved::Transfer { tag: transfer.tag, result: Ok(leader) });
+        }
+    }
+
+    /// Lets a transfer to this peer time out at the next tick.
+    pub(super) fn abandon_transfer_to(&mut self, peer: RaftId) {
+        if let Some(transfer) = self.transfer.as_mut().filter(|transfer| transfer.successor == peer) {
+            transfer.deadline = self.now;
         }
     }
 

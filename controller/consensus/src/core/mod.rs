@@ -24,6 +24,7 @@ mod raft_side;
 mod reads;
 mod show;
 mod snapshots;
+mod time;
 mod view;
 mod waiters;
 mod work;
@@ -40,7 +41,7 @@ pub use work::{Effects, Input, LogRead, MakeSnapshot, Resolved, Tag, Work};
 
 use self::members::PendingTransfer;
 use self::propose::Proposals;
-use self::raft_side::{Acknowledged, EARLY_TICKS, asks_early, election_timeout, raft_config, tidy};
+use self::raft_side::{Acknowledged, election_timeout, raft_config, tidy};
 use self::reads::Reads;
 use self::snapshots::{Incoming, Outgoing};
 use self::view::LogView;
@@ -225,45 +226,6 @@ impl<S: StateMachine> Core<S> {
         self.must_write = true;
     }
 
-    /// Feeds time. More than [`Config::ticks_per_turn_max`] count as that many: a stall of our own is not the
-    /// leader's silence.
-    pub fn tick(&mut self, ticks: u64) {
-        for _ in 0..ticks.min(self.config.ticks_per_turn_max()) {
-            self.now += 1;
-            if !self.replaying() {
-                self.raw.tick();
-                self.observe();
-                self.campaign_early();
-            }
-        }
-        self.expire();
-        if self.announced {
-            self.promote_learners();
-        }
-    }
-
-    fn campaign_early(&mut self) {
-        let raft = &self.raw.raft;
-        let (quiet, asked) = (raft.election_elapsed as u64 >= EARLY_TICKS, raft.state == StateRole::Candidate);
-        if self.met_leader || asked || !quiet {
-            return;
-        }
-        if asks_early(&self.config, &self.membership, self.id, raft.term, self.now) {
-            if let Err(error) = self.raw.campaign() {
-                tracing::debug!(%error, "no early election");
-            }
-            self.observe();
-        }
-    }
-
-    /// Everything that ends by time.
-    fn expire(&mut self) {
-        self.expire_proposals();
-        self.expire_reads();
-        self.expire_transfer();
-        self.expire_outgoing();
-    }
-
     /// Feeds one input. What comes of it is in the next [`Core::ready`].
     ///
     /// # Errors
@@ -275,6 +237,7 @@ impl<S: StateMachine> Core<S> {
             Input::Read { tag } => self.read(tag),
             Input::Step(message) => self.step(message)?,
             Input::Unreachable(peer) => self.raw.report_unreachable(peer),
+            Input::Down(peer) => self.peer_is_down(peer),
             Input::Change { tag, change } => self.change(tag, &change),
             Input::Transfer { tag, to } => self.start_transfer(tag, to),
             Input::CheckPeer { tag, peer, marker } => self.check_peer(tag, peer, marker),

@@ -33,6 +33,8 @@ pub enum Input {
     Step(Message),
     /// Messages to a peer were lost.
     Unreachable(RaftId),
+    /// A peer's port refuses connections, so its process has ended.
+    Down(RaftId),
     /// A change of the membership. Resolved exactly once.
     Change {
         /// Its name.

@@ -40,6 +40,7 @@ pub(super) enum Command {
     },
     Unreachable {
         peer: RaftId,
+        is_down: bool,
     },
     Change {
         change: MemberChange,
@@ -169,13 +170,13 @@ impl<S: StateMachine, P: Peers> Driver<S, P> {
         self.work()?;
         self.show_status();
         while !self.stopped {
-            self.wait()?;
+            let slept = self.wait()?;
             while let Ok(result) = self.job_results.1.try_recv() {
                 self.job_ended(result)?;
             }
-            let ticked = self.tick()?;
+            let ticked = self.tick(slept)?;
             self.work()?;
-            if ticked || self.core.role_changes_since_asked() {
+            if ticked || self.core.quiet_ticks() > 0 || self.core.role_changes_since_asked() {
                 self.show_status();
             }
             let late = self.stop_by.is_some_and(|by| by <= Instant::now());
@@ -186,16 +187,22 @@ impl<S: StateMachine, P: Peers> Driver<S, P> {
         self.work()
     }
 
-    /// Takes the proposals that wait, if the core wants them; else blocks until the next input or tick. Then takes all
-    /// inputs that wait, up to the bound.
-    fn wait(&mut self) -> Result<(), Fatal> {
+    /// Takes the proposals that wait, if the core wants them; else blocks until the next input, or the next tick that isn't quiet. Then takes
+    /// all inputs that wait, up to the bound. Returns the number of quiet ticks that passed before the inputs.
+    fn wait(&mut self) -> Result<u32, Fatal> {
         let took = self.core.wants_proposals() && self.take_proposals()?;
-        let patience = if took { Instant::now() } else { self.ticked + self.config.tick };
+        let quiet = u32::try_from(self.core.quiet_ticks()).unwrap_or_default();
+        let patience = if took { Instant::now() } else { self.ticked + self.config.tick * (quiet + 1) };
         // `recv_deadline` spins and yields before and after it sleeps, which is a tenth of what an idle controller does.
         let mut select = Select::new();
         select.recv(&self.commands);
         let received = select.select_deadline(patience).ok().map(|ready| ready.recv(&self.commands));
         self.stopped |= received.as_ref().is_some_and(Result::is_err);
+        let slept = self.ticks_passed().min(quiet);
+        if slept > 0 {
+            self.ticked += self.config.tick * slept;
+            self.core.tick(slept.into());
+        }
         let mut next = received.and_then(Result::ok);
         for taken in 1.. {
             let Some(command) = next else { break };
@@ -206,7 +213,7 @@ impl<S: StateMachine, P: Peers> Driver<S, P> {
         if !took && self.core.wants_proposals() {
             self.take_proposals()?;
         }
-        Ok(())
+        Ok(slept)
     }
 
     /// Feeds all proposals that wait; `false`: there are none, and the next one wakes this thread.
@@ -234,7 +241,8 @@ impl<S: StateMachine, P: Peers> Driver<S, P> {
                     }
                 }
             }
-            Command::Unreachable { peer } => Input::Unreachable(peer),
+            Command::Unreachable { peer, is_down: false } => Input::Unreachable(peer),
+            Command::Unreachable { peer, is_down: true } => Input::Down(peer),
             Command::Change { change, reply } => Input::Change { tag: self.waiting.add(Waiter::Change(reply)), change },
             Command::Transfer { to, reply } => Input::Transfer { tag: self.waiting.add(Waiter::Transfer(reply)), to },
             Command::CheckPeer { peer, marker, reply } => {
@@ -251,16 +259,19 @@ impl<S: StateMachine, P: Peers> Driver<S, P> {
 
     /// Feeds the ticks that have passed, after the inputs: a message that waited counts before the time that it waited.
     /// Proposals come with them even if the core could do without: it knows how long they may wait.
-    fn tick(&mut self) -> Result<bool, Fatal> {
-        let passed = self.ticked.elapsed().as_nanos() / self.config.tick.as_nanos().max(1);
-        let ticks = u32::try_from(passed).unwrap_or(u32::MAX);
+    fn tick(&mut self, slept: u32) -> Result<bool, Fatal> {
+        let ticks = self.ticks_passed();
         if ticks == 0 {
-            return Ok(false);
+            return Ok(slept > 0);
         }
         self.ticked += self.config.tick * ticks;
         self.take_proposals()?;
-        self.core.tick(u64::from(ticks));
+        self.core.tick(u64::from(ticks).min(self.config.ticks_per_turn_max() - u64::from(slept)));
         Ok(true)
+    }
+
+    fn ticks_passed(&self) -> u32 {
+        u32::try_from(self.ticked.elapsed().as_nanos() / self.config.tick.as_nanos().max(1)).unwrap_or(u32::MAX)
     }
 
     fn show_status(&mut self) {

@@ -111,13 +111,14 @@ impl<O: Send + 'static> Handle<O> {
         queued
     }
 
-    /// Tells that messages to a peer were lost. Call it once per failure, not per message.
-    pub fn unreachable(&self, peer: RaftId) {
+    /// Tells that messages to a peer were lost. Call it once per failure, not per message. `is_down` means that the peer's port refuses
+    /// connections.
+    pub fn unreachable(&self, peer: RaftId, is_down: bool) {
         // Lost when the queue is full: heartbeats find out as well.
-        let _ = self.commands.try_send(Command::Unreachable { peer });
+        let _ = self.commands.try_send(Command::Unreachable { peer, is_down });
     }
 
-    /// The replica's view of itself, at most one tick old (a change of role, term or leader: at once).
+    /// The replica's view of itself, at most one heartbeat old (a change of role, term or leader: at once).
     #[must_use]
     pub fn status(&self) -> Arc<Status> {
         self.shared.status.lock().unwrap_or_else(PoisonError::into_inner).clone()

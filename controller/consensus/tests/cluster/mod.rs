@@ -14,6 +14,7 @@
 mod checks;
 mod members;
 mod replica;
+mod timing;
 mod world;
 
 use drydock_consensus::RaftId;

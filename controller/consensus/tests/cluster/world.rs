@@ -184,6 +184,13 @@ impl World {
         self.asked.retain(|(at, _, _), _| *at != id);
     }
 
+    /// The other replicas find this replica's port closed, rightly or not.
+    pub fn report_down(&mut self, id: RaftId) {
+        for other in self.alive().into_iter().filter(|other| *other != id) {
+            self.input(other, Input::Down(id));
+        }
+    }
+
     pub fn alive(&self) -> Vec<RaftId> {
         self.replicas.iter().filter(|(_, replica)| replica.core.is_some()).map(|(id, _)| *id).collect()
     }
@@ -228,7 +235,7 @@ impl World {
         self.cut.clear();
     }
 
-    fn input(&mut self, id: RaftId, input: Input) {
+    pub fn input(&mut self, id: RaftId, input: Input) {
         let Some(replica) = self.replicas.get_mut(&id) else { return };
         if replica.core.is_some() {
             replica.inbox.push(input);

@@ -1,0 +1,33 @@
+//! Whether the cluster has changed lately. `up` asks its expensive questions only then, so an idle cluster stays idle.
+
+use std::time::{Duration, Instant};
+
+use crate::client::Client;
+
+/// The timeout of a probe.
+const PATIENCE: Duration = Duration::from_secs(1);
+/// A change counts as recent for this long. Edges follow a change a moment later, and some questions are asked only every two seconds.
+const RECENT: Duration = Duration::from_secs(3);
+
+/// The last change that was seen.
+#[derive(Debug, Default)]
+pub(super) struct Activity {
+    index: Option<u64>,
+    changed: Option<Instant>,
+}
+
+impl Activity {
+    /// Whether the log has grown since the last probe. A probe without a response counts as a change.
+    pub(super) async fn probe(&mut self, client: &Client) -> bool {
+        let index = client.patient(PATIENCE).applied_index().await.ok().flatten();
+        let has_changed = index.is_none() || index != self.index;
+        if has_changed {
+            *self = Self { index, changed: Some(Instant::now()) };
+        }
+        has_changed
+    }
+
+    pub(super) fn is_recent(&self) -> bool {
+        self.changed.is_some_and(|changed| changed.elapsed() < RECENT)
+    }
+}
