@@ -163,6 +163,8 @@ pub struct DockerConfig {
     pub awsvpc_network: Option<String>,
     /// Whether the agent starts its network helper, a container that may enter the network namespaces of tasks.
     pub network_helper: bool,
+    /// How many tasks have their network set up at once. Default: one for each processor.
+    pub parallel_networks: Option<std::num::NonZeroU16>,
     /// Addresses of this machine for tasks that ask for a public one (`assignPublicIp`), as a range. Default: there are none.
     #[serde(deserialize_with = "range")]
     pub public_addresses: Option<Cidr>,
@@ -287,6 +289,7 @@ impl Default for DockerConfig {
             image_cleanup: true,
             awsvpc_network: None,
             network_helper: true,
+            parallel_networks: None,
             public_addresses: None,
             bind_ip: "0.0.0.0".into(),
             port_forwarder: None,

@@ -221,6 +221,7 @@ impl Children {
             "account_id": self.layout.account_id,
             "secrets_key": self.secrets_key()?,
             "trust": { "stay_open": true },
+            "one_machine": true,
             "settings": {
                 "healthy_after_ms": self.layout.healthy_after_ms,
                 "fast": self.layout.fast,
@@ -430,6 +431,7 @@ impl Children {
 
     /// What an agent of the default cluster is told.
     pub(super) fn agent_config(&self, name: &str, zone: &str) -> serde_json::Value {
+        let processors = std::thread::available_parallelism().map_or(1, usize::from);
         json!({
             "name": name,
             "machine": self.docker.then(machine),
@@ -443,6 +445,8 @@ impl Children {
             "docker": {
                 "bind_ip": self.layout.listen,
                 "public_addresses": self.public_addresses.map(|range| range.to_string()),
+                // The agents share one Docker engine.
+                "parallel_networks": processors.div_ceil(usize::from(self.layout.instances).max(1)),
                 "logins": image::logins(),
                 "port_forwarder": self.port_forwarder,
                 "efs_folder": self.folder.join(EFS),

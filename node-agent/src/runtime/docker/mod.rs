@@ -35,6 +35,7 @@ pub mod forwards;
 mod gate;
 mod gpu;
 mod image;
+mod lanes;
 mod linux;
 mod log_driver;
 mod login;
@@ -156,6 +157,7 @@ pub struct DockerRuntime {
     pub(crate) folder: Option<PathBuf>,
     /// Networks that are known to be there.
     pub(crate) vpcs: Arc<vpc::Known>,
+    lanes: Arc<lanes::Lanes>,
     /// What tasks let in.
     pub(crate) gate: Arc<Gate>,
     /// Public addresses of tasks.
@@ -195,6 +197,7 @@ impl DockerRuntime {
         }
         Ok(Self {
             docker,
+            lanes: Arc::new(lanes::Lanes::new(settings.parallel_networks)),
             settings,
             instance: instance.to_owned(),
             capabilities: crate::attributes::docker_capabilities(api_minor, &info),

@@ -14,6 +14,7 @@ use drydock_engine::{
     given_address, given_network,
 };
 use drydock_proto::ecs::{ContainerDefinition, IpcMode, NetworkMode, PidMode};
+use futures_util::future::OptionFuture;
 
 use super::{
     DockerRuntime, LABEL_CONTAINER, LABEL_INSTANCE, LABEL_TASK, LOST, Made, PAUSE, connection, create, error, failed,
@@ -32,7 +33,14 @@ pub(crate) async fn provide(runtime: &DockerRuntime, task: &Arc<TaskSpec>) -> Re
         Some(address) => vpc::ensure(runtime, address.subnet).await?,
         None => DEFAULT_NETWORK.to_owned(),
     };
-    let (made, is_new) = Box::pin(hold(runtime, task, &image, &network, address.as_ref())).await?;
+    let holding = async {
+        let _lane = runtime.lanes.enter(!task.assigned.targets.is_empty()).await;
+        Box::pin(hold(runtime, task, &image, &network, address.as_ref())).await
+    };
+    // The first task needs the helper as soon as its namespace exists. The helper has logged why it isn't ready.
+    let helper = runtime.helper.as_ref().filter(|_| address.is_some());
+    let (held, _) = tokio::join!(holding, OptionFuture::from(helper.map(|helper| helper.connect())));
+    let (made, is_new) = held?;
     let pause = Some(PauseContainer { runtime_id: made.id.clone(), is_new });
     if task.network_mode() != NetworkMode::Awsvpc {
         return Ok(ProvidedNetwork { pause, ..ProvidedNetwork::default() });
