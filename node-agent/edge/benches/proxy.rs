@@ -2,7 +2,7 @@
 //! rounds. It says little about rates: clients and targets share the machine. The time of a proxy's own process is nearly the same on a busy
 //! machine as on a quiet one.
 //!
-//! Then what idle connections hold.
+//! Then the edge's rate on one processor and on two, and what idle connections hold. `DRYDOCK_BIN` names a `drydock` program to measure.
 //!
 //! `cargo bench -p drydock-edge --bench proxy -- [--requests N] [--rounds N] [--idle N] [--nginx PROGRAM]`
 #![allow(clippy::print_stdout, reason = "a benchmark prints, and its figures are for people")]
@@ -82,10 +82,16 @@ impl Drop for Proxy {
 }
 
 impl Proxy {
-    /// On one processor, as both are to have the same.
-    fn start(name: &'static str, at: SocketAddr, program: &str, arguments: &[String]) -> Result<Self> {
+    /// Starts the proxy on these processors, which are a list for `taskset`.
+    fn start(
+        name: &'static str,
+        at: SocketAddr,
+        processors: &str,
+        program: &str,
+        arguments: &[String],
+    ) -> Result<Self> {
         let mut command = Command::new("taskset");
-        command.args(["-c", "0", program]).args(arguments).stdin(Stdio::null());
+        command.args(["-c", processors, program]).args(arguments).stdin(Stdio::null());
         let child = command.spawn().with_context(|| format!("start {name} by taskset"))?;
         Ok(Self { name, at, child })
     }
@@ -203,7 +209,7 @@ fn nginx(program: &str, folder: &std::path::Path, target: SocketAddr) -> Result<
     let file = folder.join("nginx.conf");
     std::fs::write(&file, config)?;
     let arguments = ["-c".to_owned(), file.display().to_string(), "-p".to_owned(), folder.display().to_string()];
-    Proxy::start("nginx", at, program, &arguments).map(Some)
+    Proxy::start("nginx", at, "0", program, &arguments).map(Some)
 }
 
 fn percentile(times: &mut [Duration], percent: usize) -> Duration {
@@ -229,16 +235,52 @@ fn compare(what: &str, unit: &str, rounds: &mut [Vec<f64>], aim: f64) {
     }
 }
 
+/// Starts an edge that forwards to `target`. The world is the edge's controller.
+async fn edge(target: SocketAddr, processors: &str) -> Result<(World, Proxy)> {
+    let at = world::address();
+    let world = World::without_edge(forwards(at, PORT, ProtocolEnum::Http, &[target])).await?;
+    let (controller, folder) = (&*world.config.controllers[0], world.folder().join("edge").display().to_string());
+    let (program, told) = match std::env::var("DRYDOCK_BIN") {
+        Ok(program) => (program, vec!["edge", "--join", controller, "--data-dir", &folder]),
+        Err(_) => (std::env::current_exe()?.display().to_string(), vec![EDGE, controller, &folder]),
+    };
+    let told: Vec<String> = told.into_iter().map(str::to_owned).collect();
+    let edge = Proxy::start("edge", (at, PORT).into(), processors, &program, &told)?;
+    Ok((world, edge))
+}
+
+/// Prints the rates of an edge on one processor and of an edge on two, and the number of processors that each keeps busy.
+async fn scale(on_one: &Proxy, target: SocketAddr, arguments: &Arguments) -> Result<()> {
+    if std::thread::available_parallelism()?.get() < 2 {
+        return Ok(());
+    }
+    let (_world, on_two) = edge(target, "0,1").await?;
+    world::wait_until_served(on_two.at).await?;
+    load(on_two.at, WARM_UP).await?;
+    let mut sides =
+        [("one processor", on_one), ("two processors", &on_two)].map(|side| (side, Duration::ZERO, Duration::ZERO));
+    for _ in 0..arguments.rounds {
+        for ((_, proxy), elapsed, busy) in &mut sides {
+            let (begun, before) = (Instant::now(), proxy.time()?);
+            load(proxy.at, arguments.requests).await?;
+            (*elapsed, *busy) = (*elapsed + begun.elapsed(), *busy + proxy.time()? - before);
+        }
+    }
+    for ((name, _), elapsed, busy) in sides {
+        let rate = (arguments.rounds * arguments.requests) as f64 / elapsed.as_secs_f64();
+        println!(
+            "the edge on {name}: {rate:.0} requests a second, with {:.2} processors busy",
+            busy.div_duration_f64(elapsed)
+        );
+    }
+    Ok(())
+}
+
 async fn measure(arguments: &Arguments) -> Result<()> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let target = listener.local_addr()?;
     tokio::spawn(serve(listener));
-    let at = world::address();
-    let world = World::without_edge(forwards(at, PORT, ProtocolEnum::Http, &[target])).await?;
-    let own = std::env::current_exe()?.display().to_string();
-    let folder = world.folder().join("edge").display().to_string();
-    let told = [EDGE.to_owned(), world.config.controllers[0].clone(), folder];
-    let edge = Proxy::start("edge", (at, PORT).into(), &own, &told)?;
+    let (world, edge) = edge(target, "0").await?;
     let nginx = nginx(&arguments.nginx, world.folder(), target)?;
     let proxies: Vec<Proxy> = [Some(edge), nginx].into_iter().flatten().collect();
     for proxy in &proxies {
@@ -267,8 +309,9 @@ async fn measure(arguments: &Arguments) -> Result<()> {
             );
         }
     }
-    compare("time a request", "µs", &mut micros, 1.5);
+    compare("time a request", "µs", &mut micros, 1.15);
     compare("p99", "ms", &mut p99s, 2.0);
+    scale(&proxies[0], target, arguments).await?;
     let held = hold_idle(&proxies[0], arguments.idle).await?;
     println!("{} idle connections of clients: {held:.1} KiB each", arguments.idle);
     Ok(())
