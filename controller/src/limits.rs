@@ -62,7 +62,8 @@ pub const PEER_KEEPALIVE_TIMEOUT: Duration = Duration::from_millis(250);
 /// The same two on connections that peers have dialled. They watch those themselves: these pings only clear away what a peer that is gone
 /// has left.
 pub const PEER_SERVED_KEEPALIVE: Duration = Duration::from_secs(2);
-/// Replaces both slower intervals between controllers on one machine, where the kernel closes the connections of a process that ends.
+/// Replaces [`PEER_STREAM_KEEPALIVE_INTERVAL`] and [`PEER_SERVED_KEEPALIVE`] between controllers on one machine, where the kernel closes
+/// the connections of a process that ends.
 pub const ONE_MACHINE_KEEPALIVE: Duration = Duration::from_secs(60);
 /// HTTP/2 flow-control window of a peer's stream and connection, in bytes.
 pub const PEER_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
@@ -376,7 +377,7 @@ pub const API_RESPONSE_BYTES_MAX: usize = 16 * 1024 * 1024;
 pub const API_CONCURRENT_STREAMS_MAX: u32 = 2_000;
 /// HTTP/2 flow-control window of a stream, in bytes; a connection has four of these.
 pub const API_WINDOW_BYTES: u32 = 256 * 1024;
-/// From this many writes in progress, a gRPC connection gathers responses before it sends them.
+/// With at least this many writes in progress, a gRPC connection gathers responses before it sends them.
 pub const GATHERED_WRITES_MIN: usize = 8;
 /// A ping goes out on a connection this often.
 pub const API_KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);

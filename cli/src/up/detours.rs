@@ -6,29 +6,45 @@ use std::time::{Duration, Instant};
 
 use drydock_proto::control::DescribeEdgesRequest;
 use drydock_words::address::name_in;
+use futures_util::future::join_all;
 
 use super::console::Console;
 use crate::client::{Client, Kind};
+use crate::failure::Failure;
 
-/// Between two questions, each of which goes to all controllers; and for so long the answer is waited for.
+/// The time between two questions, each of which goes to all controllers.
 const ASK_EVERY: Duration = Duration::from_secs(2);
+/// How long a controller that is down is tried again.
+const PATIENCE: Duration = Duration::from_millis(100);
 
 /// What is remembered between two looks.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Detours {
+    /// Each controller is asked for its own edges. One controller would open new connections to ask the others.
+    controllers: Vec<Client>,
     told: BTreeSet<String>,
     asked: Option<Instant>,
 }
 
 impl Detours {
+    /// For the controllers with these API addresses.
+    ///
+    /// # Errors
+    /// An address can't be used.
+    pub fn new(addresses: &[String]) -> Result<Self, Failure> {
+        let controllers = addresses.iter().map(|address| Ok(Client::new(address, true)?.patient(PATIENCE)));
+        Ok(Self { controllers: controllers.collect::<Result<_, Failure>>()?, told: BTreeSet::new(), asked: None })
+    }
+
     /// One look. What fails is tried again by a later one.
-    pub async fn look(&mut self, client: &Client, console: &Console) {
+    pub async fn look(&mut self, console: &Console) {
         if self.asked.is_some_and(|asked| asked.elapsed() < ASK_EVERY) {
             return;
         }
-        let answer = client.patient(ASK_EVERY).ask(Kind::Read, DescribeEdgesRequest { own: false }).await;
+        let asking = self.controllers.iter().map(|client| client.ask(Kind::Read, DescribeEdgesRequest { own: true }));
+        let answers = join_all(asking).await;
         self.asked = Some(Instant::now());
-        let places = answer.into_iter().flat_map(|answer| answer.edges).flat_map(|edge| edge.listeners);
+        let places = answers.into_iter().flatten().flat_map(|answer| answer.edges).flat_map(|edge| edge.listeners);
         for place in places.filter(|place| !place.reason.is_empty()) {
             let owner = name_in(place.listener_arn.rsplit_once('/').map_or("", |(owner, _)| owner));
             let how = match place.address.as_str() {

@@ -26,7 +26,7 @@ pub struct Machines {
     known: BTreeSet<String>,
     /// The last trouble that was told; it is told once.
     told: String,
-    /// A request of the last look has failed.
+    /// Whether a request failed during the last look.
     has_failed: bool,
 }
 

@@ -54,7 +54,7 @@ use warnings::Warnings;
 
 /// How often is looked whether a controller is lost, and which machines Auto Scaling groups want.
 const LOOK: Duration = Duration::from_millis(500);
-/// The same pause while nothing changes.
+/// The polling interval while the cluster is idle.
 const IDLE_LOOK: Duration = Duration::from_secs(1);
 
 /// Arguments of the command.
@@ -401,15 +401,15 @@ async fn work(
     }
     console.text(&next_steps(&layout, &subject(&context, arguments.example, address).await));
     let (mut machines, mut activity) = (Machines::of(children), activity::Activity::default());
-    let (mut detours, mut warnings) = (Detours::default(), Warnings::default());
+    let (mut detours, mut warnings) = (Detours::new(&layout.api_addresses())?, Warnings::default());
     loop {
         replacing.look(children, &client, console, When::Running).await;
         let has_changed = activity.probe(&client).await;
         if has_changed || machines.needs_attention() {
             machines.look(children, &client, docker, console).await;
         }
-        if activity.is_recent() {
-            detours.look(&client, console).await;
+        if activity.take_turn() {
+            detours.look(console).await;
             warnings.look(&client, console).await;
         }
         tokio::time::sleep(if activity.is_recent() { LOOK } else { IDLE_LOOK }).await;

@@ -167,7 +167,7 @@ fn a_task_whose_target_fails_is_replaced_after_the_grace_period() {
     world.run_for(0);
     let old = stopping(&world).remove(0);
     let reason = format!("Task failed ELB health checks in (target-group {group})");
-    assert_eq!((old.key, old.stopped_reason.as_deref()), (task, Some(reason.as_str())));
+    assert_eq!((old.key, old.stopped_reason()), (task, reason.as_str()));
     let events = world.events("web");
     assert!(events.iter().any(|one| one.contains("(instance i-") && one.contains("is unhealthy in")), "{events:#?}");
 }

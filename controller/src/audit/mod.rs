@@ -88,7 +88,7 @@ impl Waiting {
         DateTime::from_secs(self.second().cast_signed()).fmt(Format::DateTime).unwrap_or_default()
     }
 
-    /// The event, with the text of its [`Self::time`].
+    /// The event as it is written. `time` is the result of [`Self::time`].
     fn event<'a>(&'a self, time: &'a str) -> Event<'a> {
         static NO_ORIGIN: LazyLock<Origin> = LazyLock::new(Origin::default);
         let Self { request, id, error_code, details } = self;

@@ -49,11 +49,9 @@ fn a_subnet_s_addresses_are_given_once_and_come_back() {
     assert!(late.is_stopped() && late.private_ipv4.is_none());
     assert_eq!(&*late.attachments[0].status, "FAILED");
     assert_eq!(
-        late.stopped_reason.as_deref(),
-        Some(
-            "Unexpected EC2 error while attempting to Create Network Interface with public IP assignment disabled in \
-             subnet 'subnet-1': InsufficientFreeAddressesInSubnet"
-        )
+        late.stopped_reason(),
+        "Unexpected EC2 error while attempting to Create Network Interface with public IP assignment disabled in \
+         subnet 'subnet-1': InsufficientFreeAddressesInSubnet"
     );
     check_replay(&world);
     // Told to stop it keeps its address; once it has stopped another may have it.

@@ -82,8 +82,8 @@ impl<S: StateMachine> Core<S> {
         }
     }
 
-    /// Stops waiting for a peer whose process has ended. If the peer was the leader, only this voter's place in the order of candidates
-    /// remains of its election timeout. A false report is harmless, because voters that still hear the leader refuse the pre-vote.
+    /// Stops waiting for a peer whose process has ended. If the peer was the leader, this voter skips the base election timeout and waits
+    /// only for its turn. A false report is harmless, because voters that still hear the leader refuse the pre-vote.
     pub(super) fn peer_is_down(&mut self, peer: RaftId) {
         self.raw.report_unreachable(peer);
         self.heard.remove(&peer);

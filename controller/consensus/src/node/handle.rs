@@ -111,7 +111,7 @@ impl<O: Send + 'static> Handle<O> {
         queued
     }
 
-    /// Tells that messages to a peer were lost. Call it once per failure, not per message. `is_down` means that the peer's port refuses
+    /// Reports that messages to a peer were lost. Call it once per failure, not per message. `is_down` means that the peer's port refuses
     /// connections.
     pub fn unreachable(&self, peer: RaftId, is_down: bool) {
         // Lost when the queue is full: heartbeats find out as well.

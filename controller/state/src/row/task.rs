@@ -327,7 +327,7 @@ impl TaskRow {
         self.gpus.as_deref().map_or(&[], Vec::as_slice)
     }
 
-    /// The reason why the task stops, or an empty text.
+    /// Why the task stopped, or an empty string.
     #[must_use]
     pub fn stopped_reason(&self) -> &str {
         self.stopped_reason.as_deref().map_or("", String::as_str)

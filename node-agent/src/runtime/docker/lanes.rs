@@ -2,8 +2,12 @@
 //! is ready at about the same time, and the other tasks are ready sooner.
 
 use std::num::{NonZeroU16, NonZeroUsize};
+use std::time::Duration;
 
-use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
+use tokio::sync::{Mutex, Semaphore};
+
+/// After this time, work continues outside its lane, so one stuck call to Docker doesn't hold up the other tasks.
+const HELD_MAX: Duration = Duration::from_secs(3);
 
 /// The queue of one agent.
 #[derive(Debug)]
@@ -20,10 +24,18 @@ impl Lanes {
         Self { free: Semaphore::new(count.map_or(1, NonZeroUsize::get)), unhurried: Mutex::new(()) }
     }
 
-    /// Waits for a lane, which is held until the permit is dropped.
-    pub(crate) async fn enter(&self, has_load_balancer: bool) -> Option<SemaphorePermit<'_>> {
-        let _turn = if has_load_balancer { None } else { Some(self.unhurried.lock().await) };
-        self.free.acquire().await.ok()
+    /// Waits for a lane, and does the work in it.
+    pub(crate) async fn run<T>(&self, has_load_balancer: bool, work: impl Future<Output = T>) -> T {
+        let turn = if has_load_balancer { None } else { Some(self.unhurried.lock().await) };
+        let lane = self.free.acquire().await;
+        drop(turn);
+        let mut work = std::pin::pin!(work);
+        let finished = tokio::time::timeout(HELD_MAX, &mut work).await;
+        drop(lane);
+        match finished {
+            Ok(result) => result,
+            Err(_) => work.await,
+        }
     }
 }
 
@@ -32,19 +44,28 @@ mod tests {
     use std::cell::RefCell;
 
     use futures_util::future::join_all;
+    use tokio::sync::Notify;
 
     use super::{Lanes, NonZeroU16};
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn tasks_take_turns_and_a_task_behind_a_load_balancer_skips_the_queue() {
         let (lanes, story) = (Lanes::new(NonZeroU16::new(1)), RefCell::new(String::new()));
         let set_up = async |name: char| {
-            let _lane = lanes.enter(name == 'W').await;
             story.borrow_mut().push(name);
             tokio::task::yield_now().await;
             story.borrow_mut().push(name);
         };
-        join_all("abcdW".chars().map(|name| set_up(name))).await;
+        join_all("abcdW".chars().map(|name| lanes.run(name == 'W', set_up(name)))).await;
         assert_eq!(story.into_inner(), "aabbWWccdd");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn work_that_is_stuck_gives_up_its_lane_and_still_finishes() {
+        let (lanes, unstuck) = (Lanes::new(NonZeroU16::new(1)), Notify::new());
+        let both = async {
+            tokio::join!(biased; lanes.run(false, unstuck.notified()), lanes.run(false, async { unstuck.notify_one() }))
+        };
+        assert!(tokio::time::timeout(super::HELD_MAX * 2, both).await.is_ok());
     }
 }

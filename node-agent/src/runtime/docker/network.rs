@@ -14,7 +14,6 @@ use drydock_engine::{
     given_address, given_network,
 };
 use drydock_proto::ecs::{ContainerDefinition, IpcMode, NetworkMode, PidMode};
-use futures_util::future::OptionFuture;
 
 use super::{
     DockerRuntime, LABEL_CONTAINER, LABEL_INSTANCE, LABEL_TASK, LOST, Made, PAUSE, connection, create, error, failed,
@@ -33,14 +32,12 @@ pub(crate) async fn provide(runtime: &DockerRuntime, task: &Arc<TaskSpec>) -> Re
         Some(address) => vpc::ensure(runtime, address.subnet).await?,
         None => DEFAULT_NETWORK.to_owned(),
     };
-    let holding = async {
-        let _lane = runtime.lanes.enter(!task.assigned.targets.is_empty()).await;
-        Box::pin(hold(runtime, task, &image, &network, address.as_ref())).await
-    };
-    // The first task needs the helper as soon as its namespace exists. The helper has logged why it isn't ready.
-    let helper = runtime.helper.as_ref().filter(|_| address.is_some());
-    let (held, _) = tokio::join!(holding, OptionFuture::from(helper.map(|helper| helper.connect())));
-    let (made, is_new) = held?;
+    if let Some(helper) = runtime.helper.clone().filter(|_| address.is_some()) {
+        // The first task needs the helper as soon as its namespace exists. The helper logs why it can't start.
+        tokio::spawn(async move { drop(helper.connect().await) });
+    }
+    let holding = Box::pin(hold(runtime, task, &image, &network, address.as_ref()));
+    let (made, is_new) = runtime.lanes.run(!task.assigned.targets.is_empty(), holding).await?;
     let pause = Some(PauseContainer { runtime_id: made.id.clone(), is_new });
     if task.network_mode() != NetworkMode::Awsvpc {
         return Ok(ProvidedNetwork { pause, ..ProvidedNetwork::default() });
