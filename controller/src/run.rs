@@ -401,12 +401,11 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         Node::start(options, machine, peers, move |fatal| drop(tell_fatal.send(fatal)))
     });
     let (node, handle) = started.await.map_err(|error| RunError::Panicked(error.to_string()))??;
-    let vigil = Vigil::begin(&config.data_dir, store)?;
+    let (vigil, forwarded) = (Vigil::begin(&config.data_dir, store)?, Forwarded::default());
     // Before anything is sent: two controllers under one id would vote twice.
     check_name(&directory, node.id(), config)?;
-    let credentials = Credentials::new(node.identity(), addresses.peer.clone());
+    let (credentials, unreachable) = (Credentials::new(node.identity(), addresses.peer.clone()), handle.clone());
     tracing::info!(name = config.name, id = node.id(), api = addresses.api, peer = addresses.peer, "controller starts");
-    let (unreachable, forwarded) = (handle.clone(), Forwarded::default());
     links.begin(credentials.clone(), move |peer, is_down| unreachable.unreachable(peer, is_down));
     let core = Arc::new(Core {
         me: credentials.id,
