@@ -1,6 +1,8 @@
 //! Sees to it that the state's time is that of most controllers' clocks, and that one whose own clock is wrong says so and hands
 //! leadership to one whose clock is right.
 
+use std::convert::Infallible;
+
 use drydock_consensus::{RaftId, Role};
 use drydock_leader::agreed;
 use drydock_leader::keys::Keys;
@@ -8,6 +10,7 @@ use drydock_leader::limits::CLOCK_OFF_MS;
 use drydock_state::Millis;
 
 use crate::core::Core;
+use crate::limits::STATE_TIME_LOOK;
 use crate::peer_watch::PeerReport;
 
 /// The last thing that was said, so that it is said once.
@@ -30,6 +33,18 @@ pub(crate) fn words(ms: Millis) -> String {
         (0, 0, minutes) => format!("{minutes} min"),
         (0, hours, minutes) => format!("{hours} h {minutes} min"),
         (days, hours, _) => format!("{days} d {hours} h"),
+    }
+}
+
+/// Keeps a follower's clock at the state's time, which jumps when a cluster is founded and when the leader sets it. Never ends.
+pub(crate) async fn follow_state(core: &Core) -> Infallible {
+    // The view lives as long as the core.
+    drop(core.view.subscribe().wait_for(|_| core.view.now().state.now() > 0).await);
+    loop {
+        if core.leaderships.now().role != Role::Leader {
+            core.clock.see(core.view.now().state.now());
+        }
+        crate::rounds::pause(STATE_TIME_LOOK).await;
     }
 }
 

@@ -36,7 +36,9 @@ impl CloudWatch {
 impl Core {
     /// Stores measurements, and hands them to the other controllers.
     pub(crate) async fn share(&self, measurements: Measurements) {
-        let measurements = &Measurements { at: self.clock.now_ms(), ..measurements };
+        // A follower's clock may not have seen the state's latest time yet.
+        let at = self.clock.now_ms().max(self.view.now().state.now());
+        let measurements = &Measurements { at, ..measurements };
         self.cloudwatch.write().take(&self.view.now().state, measurements);
         let members = self.directory.now();
         let channels = members.by_id.keys().filter(|id| **id != self.me).filter_map(|id| self.links.channel(*id));

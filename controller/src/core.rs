@@ -102,6 +102,7 @@ impl Core {
         tokio::select! {
             never = self.standstill.watch(&self.clock) => never,
             never = peer_watch::watch(self) => never,
+            never = crate::clock_watch::follow_state(self) => never,
             never = self.watch_queues() => never,
             never = Box::pin(self.collect_metrics()) => never,
             never = self.disk.watch() => never,

@@ -22,6 +22,9 @@ pub const ONE_MACHINE_PEERS_LOOK: Duration = Duration::from_secs(10);
 /// On one machine, the leader looks for silent agents once in this many milliseconds.
 pub const ONE_MACHINE_LIVENESS_MS: u64 = 1_000;
 
+/// How often a follower's clock takes over the state's time.
+pub const STATE_TIME_LOOK: Duration = Duration::from_millis(500);
+
 /// Times at which a controller looks how much room its disk has.
 pub const ROOM_LOOK: Duration = Duration::from_secs(2);
 
