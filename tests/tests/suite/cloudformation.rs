@@ -89,8 +89,13 @@ async fn come_and_go(up: &Up, home: &Path, stacks: &[(&str, &str)], image: &str)
         let clusters: Value = drydock_tests::aws_port::done(&up.aws, "ListClusters", &json!({}))?["clusterArns"].take();
         let own =
             clusters.as_array().into_iter().flatten().filter_map(Value::as_str).find(|arn| !arn.ends_with("/default"));
-        let images = up.images(own.context("no cluster")?)?;
-        ensure!(images.iter().all(|(used, runs)| *runs && *used == format!("\"{image}\"")), "{images:?}");
+        // A machine that joins after the deployment may still get a task, because the service rebalances its zones.
+        let cluster = own.context("no cluster")?;
+        let images = up.images(cluster)?;
+        ensure!(images.iter().all(|(used, _)| *used == format!("\"{image}\"")), "{images:?}");
+        let all_run =
+            async || up.images(cluster)?.iter().all(|(_, runs)| *runs).then_some(()).context("a task is starting");
+        wait::holds("all tasks run", WAIT, all_run).await?;
         copy(home, home, (&image, &format!("{image}{NEXT}")))?;
     }
     stacks.iter().rev().try_for_each(|(name, _)| up.drydock(&["stack", "delete", name]).map(drop))
