@@ -20,8 +20,6 @@ use crate::wait;
 pub const SECURITY_GROUP: &str = "sg-balancer";
 /// Wait for one operation, elections included.
 const OPERATION_MAX: Duration = Duration::from_secs(30);
-/// Where listeners are, since nobody needs a right for that port.
-const PORT: i32 = 8_080;
 /// Wait for a first answer.
 const OPEN_MAX: Duration = Duration::from_secs(30);
 /// Wait for requests to be answered.
@@ -80,17 +78,19 @@ impl Balancer {
             forward_config: Some(forward),
             ..Default::default()
         };
+        // Load balancers of two clusters can get the same address, so each has a port of its own.
+        let port = crate::ports::free()?;
         let request = elb::CreateListenerInput {
             load_balancer_arn: made.load_balancer_arn.clone(),
             protocol: Some(elb::ProtocolEnum::Http.into()),
-            port: Some(PORT),
+            port: Some(port.into()),
             default_actions: vec![action],
             ..Default::default()
         };
         let listener = operation!(apis, create_listener, request).listeners.pop().context("a listener")?;
         let request = elb::DescribeRulesInput { listener_arn: listener.listener_arn, ..Default::default() };
         let rule = operation!(apis, describe_rules, request).rules.pop().context("a rule")?;
-        let address = format!("{}:{PORT}", made.dns_name());
+        let address = format!("{}:{port}", made.dns_name());
         Ok(Self { address, groups, rule: rule.rule_arn.unwrap_or_default() })
     }
 
