@@ -127,7 +127,12 @@ impl Client {
         let login = Login::find(options.endpoint.as_deref())?;
         let known = Some(login.controllers.join(",")).filter(|known| options.endpoint.is_none() && !known.is_empty());
         let client = Self::new(known.as_deref().unwrap_or(options.endpoints()), options.stale)?;
-        Self { login: Arc::new(login), ..client }.in_region(options.region.as_deref())
+        client.logged_in(login).in_region(options.region.as_deref())
+    }
+
+    /// The same client with these credentials.
+    pub(crate) fn logged_in(self, login: Login) -> Self {
+        Self { login: Arc::new(login), ..self }
     }
 
     /// The same client, which goes on trying for `patience` where no controller can answer.

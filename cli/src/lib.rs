@@ -13,6 +13,7 @@ pub mod commands;
 pub mod failure;
 pub mod hello;
 mod huge_pages;
+mod join_lines;
 pub mod load;
 pub mod login;
 mod manual;

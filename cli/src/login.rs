@@ -69,6 +69,11 @@ impl Login {
         Ok(Self::read(&Path::new(DATA_ROOT).join("controller")).ok().filter(is_meant).unwrap_or_default())
     }
 
+    /// The credentials in a member's data folder, once the member has a certificate.
+    pub(crate) fn of_member(data_dir: &Path) -> Option<Self> {
+        Self::read(data_dir).ok().filter(|login| login.tls.name().is_some())
+    }
+
     /// Reads a user's file or a member's data folder.
     ///
     /// # Errors

@@ -25,11 +25,11 @@ use crate::arguments::Options;
 use crate::aws_flags::AwsFlags;
 use crate::commands::flags;
 use crate::failure::Failure;
-use crate::huge_pages;
 use crate::load::{Shape, load};
 use crate::login::DATA_ROOT;
 use crate::token_flags::TokenFlags;
 use crate::up::Runtime;
+use crate::{huge_pages, join_lines};
 
 const API_PORT: u16 = 7_700;
 /// Threads of an agent: it mostly waits.
@@ -55,7 +55,8 @@ pub struct ControllerFlags {
     /// An address of this machine for all three ports: 7700 for the API, 7701 for other controllers, and 4566 for AWS's clients.
     #[arg(long, conflicts_with = "config")]
     address: Option<IpAddr>,
-    /// Founds a closed cluster, which other machines join with tokens. Give this only at the first start of the first controller.
+    /// Founds a closed cluster. A terminal also shows the lines to paste on the other machines. Give this only at the first start of the
+    /// first controller.
     #[arg(long, conflicts_with_all = ["join", "initial"])]
     init: bool,
     /// The API's address [default: 127.0.0.1:7700].
@@ -321,6 +322,9 @@ pub fn controller(flags: ControllerFlags) -> Result<(), Failure> {
     log_to_stderr();
     let runtime = drydock_controller::runtime().map_err(Failure::system("can't start the runtime"))?;
     runtime.spawn(huge_pages::take_once_large());
+    if config.trust.init && join_lines::are_due(&config.data_dir) {
+        join_lines::print_when_founded(config.data_dir.clone());
+    }
     // As a task, because each of its timers would otherwise wake a worker and then this thread.
     let running = runtime.spawn(Box::pin(async move { drydock_controller::run(config, stopped(with_parent)).await }));
     let ended = runtime.block_on(running).unwrap_or_else(|error| Err(RunError::Panicked(error.to_string())));

@@ -30,7 +30,7 @@ impl TokenFlags {
                 "warning: `ps` shows --token to other users; prefer --token-file or {VARIABLE}\n"
             ));
         }
-        if Login::read(data_dir).is_ok_and(|login| login.tls.name().is_some()) {
+        if Login::of_member(data_dir).is_some() {
             return Ok(None);
         }
         let given = self.token.or_else(|| std::env::var(VARIABLE).ok().filter(|text| !text.is_empty()));

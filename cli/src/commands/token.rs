@@ -7,8 +7,8 @@ use super::trust::expiry;
 use super::{Context, flags};
 use crate::client::Kind;
 use crate::failure::Failure;
+use crate::join_lines;
 use crate::output::Table;
-use crate::token_flags::VARIABLE;
 
 /// The verbs of the command.
 #[derive(Debug, Subcommand)]
@@ -52,14 +52,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             if !screen.is_for_people() {
                 return Ok(());
             }
-            let flags = match &*role {
-                "controller" => format!("{} --address ADDRESS", created.controllers.first().map_or("", String::as_str)),
-                _ => created.controllers.join(","),
-            };
-            crate::output::print(&format!(
-                "\nOn the new machine, run:\n{VARIABLE}={} drydock {role} --join {flags}\n",
-                created.token
-            ))
+            crate::output::print(&format!("\nOn the new machine, run:\n{}\n", join_lines::line(&role, &created)))
         }
         Verb::List => {
             let listed = client.ask(Kind::Read, ListTokensRequest {}).await?;

@@ -22,6 +22,8 @@ const SCRIPTS: [(&str, &str); 6] = [
     ("systemctl", include_str!("machines/systemctl")),
     ("unit", include_str!("machines/unit")),
 ];
+/// The members that the page starts by hand.
+const ROLES: [&str; 2] = ["controller", "agent"];
 /// Where most commands of the page are typed.
 const FIRST: &str = "10.0.0.1";
 /// Machines with a controller and an agent: address, name, zone.
@@ -97,8 +99,8 @@ pub(crate) struct Machines {
     id: String,
     /// What was set in each one's shell, for the commands after it.
     set: BTreeMap<String, String>,
-    /// The latest join token, which the reader would paste.
-    token: String,
+    /// The latest join token for each role, which the reader would paste.
+    tokens: BTreeMap<String, String>,
 }
 
 impl Machines {
@@ -123,7 +125,7 @@ impl Machines {
         }
         let children = std::fs::read_to_string(format!("/proc/{0}/task/{0}/children", all.id()))?;
         let id = children.split_whitespace().next().context("a first process of the machines")?.to_owned();
-        let machines = Self { folder, all, id, set: BTreeMap::new(), token: String::new() };
+        let machines = Self { folder, all, id, set: BTreeMap::new(), tokens: BTreeMap::new() };
         // What `cargo build --release` leaves in the operator's clone.
         let program = format!("#!/bin/sh\nexec '{}' \"$@\"\n", drydock_tests::binary().display());
         machines.write(FIRST, Path::new("target/release/drydock"), &program)?;
@@ -148,10 +150,33 @@ impl Machines {
         self.on(machine, &line)?.ok().map(drop)
     }
 
+    /// Starts the first controller on a terminal, and keeps the tokens of the lines that it prints.
+    async fn found(&mut self, machine: &str, line: &str) -> Result<()> {
+        let place = "/run/typed-controller";
+        let typed = format!("script -qfc 'echo $$ >{place}.id; exec {line}' {place}.log </dev/null >/dev/null 2>&1 &");
+        self.on(machine, &typed)?.ok()?;
+        for role in ROLES {
+            let command = format!(" drydock {role} --join {machine}:7700");
+            let token = wait::until(&command, READY_MAX, async || {
+                let shown = self.on(machine, &format!("cat {place}.log"))?.ok()?;
+                let token =
+                    shown.lines().find_map(|line| line.strip_prefix("DRYDOCK_JOIN_TOKEN=")?.split_once(&command));
+                token.map(|(token, _)| token.to_owned()).with_context(|| shown.clone())
+            });
+            let token = token.await?.0;
+            self.tokens.insert(role.to_owned(), token);
+        }
+        Ok(())
+    }
+
     /// Does what is typed on a machine.
     async fn follow(&mut self, machine: &str, line: &str) -> Result<()> {
-        if let Some(kind) = ["controller", "agent"].iter().find(|kind| line.contains(&format!("drydock {kind} --"))) {
-            let (place, line) = (format!("/run/typed-{kind}"), line.replace("dd1.…", self.token.trim()));
+        if line.starts_with("drydock controller --init") {
+            return self.found(machine, line).await;
+        }
+        if let Some(kind) = ROLES.into_iter().find(|kind| line.contains(&format!("drydock {kind} --"))) {
+            let token = self.tokens.get(kind).map_or("", |token| token.trim());
+            let (place, line) = (format!("/run/typed-{kind}"), line.replace("dd1.…", token));
             return self.on(machine, &format!("{line} >{place}.log 2>&1 & echo $! >{place}.id"))?.ok().map(drop);
         }
         if line.starts_with("systemctl enable") {
@@ -162,8 +187,8 @@ impl Machines {
             return wait::holds(line, READY_MAX, async || self.on(machine, line)?.ok().map(drop)).await.map(drop);
         }
         let ran = self.on(machine, line)?;
-        if line.starts_with("drydock token create") {
-            self.token.clone_from(&ran.stdout);
+        if let Some(role) = line.strip_prefix("drydock token create --role ") {
+            self.tokens.insert(role.to_owned(), ran.stdout.clone());
         }
         let only_asks = line.contains("controller recover") && !line.ends_with("--force");
         if !(only_asks && ran.stderr.contains("nothing is done yet")) {

@@ -115,6 +115,8 @@ async fn nothing_can_be_read_on_the_network_or_in_the_logs() -> Result<()> {
     let mut secrets = vec![
         site.join(LAST, "agent", &format!("--machine {LAST} --runtime docker --stop-tasks-on-exit"))?,
         "planted-secret".to_owned(),
+        // Without a terminal, --init prints no join lines.
+        "DRYDOCK_JOIN_TOKEN".to_owned(),
     ];
     for (controller, edge) in [(ALL[1], FIRST), (LAST, LAST)] {
         secrets.push(site.join(controller, "controller", &format!("--address {controller}"))?);

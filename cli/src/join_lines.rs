@@ -1,0 +1,66 @@
+//! The lines that an operator pastes on other machines to join them to a closed cluster.
+
+use std::io::IsTerminal as _;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use drydock_proto::control::{CreateTokenRequest, CreateTokenResponse};
+
+use crate::client::{Client, Kind};
+use crate::failure::Failure;
+use crate::login::Login;
+use crate::output;
+use crate::processes::on_one_thread;
+use crate::token_flags::VARIABLE;
+
+/// The pause between two checks for a new controller's first certificate.
+const CERTIFICATE_POLL: Duration = Duration::from_millis(100);
+/// The first tokens are valid for an hour.
+const VALID_SECONDS: u64 = 3_600;
+
+/// The command that starts a member with this token.
+pub(crate) fn line(role: &str, created: &CreateTokenResponse) -> String {
+    let flags = match role {
+        "controller" => format!("{} --address ADDRESS", created.controllers.first().map_or("", String::as_str)),
+        _ => created.controllers.join(","),
+    };
+    format!("{VARIABLE}={} drydock {role} --join {flags}", created.token)
+}
+
+/// Whether `--init` prints join lines: only at the first start, and only on a terminal, because tokens must stay out of logs.
+pub(crate) fn are_due(data_dir: &Path) -> bool {
+    std::io::stdout().is_terminal() && Login::of_member(data_dir).is_none()
+}
+
+/// Prints the lines for a cluster of three machines as soon as the controller in this folder has founded it. Returns at once.
+pub(crate) fn print_when_founded(data_dir: PathBuf) {
+    std::thread::spawn(move || {
+        if let Err(failure) = on_one_thread(create_and_print(&data_dir)) {
+            output::complain(&format!(
+                "warning: the join lines can't be shown: {failure}\nRun `drydock token create`.\n"
+            ));
+        }
+    });
+}
+
+async fn create_and_print(data_dir: &Path) -> Result<(), Failure> {
+    let login = loop {
+        match Login::of_member(data_dir) {
+            Some(login) => break login,
+            None => tokio::time::sleep(CERTIFICATE_POLL).await,
+        }
+    };
+    let client = Client::new(&login.controllers.join(","), false)?.logged_in(login);
+    let create = async |role: &str, uses| {
+        let request =
+            CreateTokenRequest { role: role.to_owned(), uses, valid_seconds: VALID_SECONDS, name: String::new() };
+        client.ask(Kind::Once, request).await.map(|created| line(role, &created))
+    };
+    let (controller, agent) = (create("controller", 2).await?, create("agent", 3).await?);
+    output::print(&format!(
+        "\nThe cluster is ready.\n\n\
+         To add a controller, run this on up to two other machines, each with its own address:\n{controller}\n\n\
+         To add an agent, run this on up to three machines:\n{agent}\n\n\
+         These tokens expire in an hour. `drydock token create` makes more.\n\n"
+    ))
+}
