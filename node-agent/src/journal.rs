@@ -225,8 +225,9 @@ impl Store {
             sled::Config::new().path(path).cache_capacity(CACHE_BYTES).flush_every_ms(None).mode(sled::Mode::LowSpace);
         let deadline = Instant::now() + LOCK_MAX;
         let db = loop {
-            // sled panics on some damages.
-            let opened = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| settings.open()));
+            // sled panics on some damages. It also allocates 26 MiB of zeroes that it hardly uses, and the allocator leaves them
+            // untouched only in the fresh memory of a new thread.
+            let opened = std::thread::scope(|scope| scope.spawn(|| settings.open()).join());
             match opened.map_err(|_| io::Error::other("sled panicked"))? {
                 // Only the text tells this error from others.
                 Err(sled::Error::Io(error)) if error.to_string().contains("could not acquire lock") => {
