@@ -376,8 +376,7 @@ pub fn edge(flags: EdgeFlags, options: &Options) -> Result<(), Failure> {
     let with_parent = flags.exit_with_parent;
     let config = edge_config(flags, options)?;
     log_to_stderr();
-    // As many threads as there are processors: traffic is all that it does.
-    let runtime = tokio::runtime::Runtime::new().map_err(Failure::system("can't start the runtime"))?;
+    let runtime = drydock_edge::runtime().map_err(Failure::system("can't start the runtime"))?;
     let ended = runtime.block_on(async { drydock_edge::run(config, stopped(with_parent)).await });
     runtime.shutdown_timeout(RUNTIME_END_MAX);
     ended.map_err(|error| Failure::Other(error.to_string()))

@@ -319,8 +319,7 @@ async fn measure(arguments: &Arguments) -> Result<()> {
 
 fn main() -> Result<()> {
     let given: Vec<String> = std::env::args().collect();
-    // As many threads as the processors that it may use, as `drydock edge` has.
-    let runtime = tokio::runtime::Runtime::new()?;
+    let runtime = drydock_edge::runtime()?;
     if let [_, kind, controller, folder] = &given[..]
         && kind == EDGE
     {

@@ -9,6 +9,8 @@ use bytes::{Buf as _, Bytes};
 use drydock_tls::Stream;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
+use crate::gather;
+
 /// How the first bytes differ.
 #[derive(Debug)]
 pub(crate) enum Edit {
@@ -76,7 +78,7 @@ impl AsyncWrite for Edited {
         match (&self.edit, slices.first()) {
             // hyper has the whole head of a request in its first slice.
             (Some(_), Some(first)) => self.poll_write(cx, first),
-            _ => Pin::new(&mut self.stream).poll_write_vectored(cx, slices),
+            _ => gather::poll_write(Pin::new(&mut self.stream), cx, slices),
         }
     }
 

@@ -47,14 +47,19 @@ impl Kept {
     ///
     /// # Errors
     /// The folder can't be written.
-    pub(crate) fn write(&self, table: &Table) -> Result<()> {
-        let table = table.encode_to_vec();
-        let new = self.0.with_extension("new");
-        let mut file = std::fs::OpenOptions::new().create(true).write(true).truncate(true).mode(0o600).open(&new)?;
-        file.write_all(MARK)?;
-        file.write_all(&crc32c::crc32c(&table).to_le_bytes())?;
-        file.write_all(&table)?;
-        std::fs::rename(new, &self.0)
+    pub(crate) async fn write(&self, table: &Table) -> Result<()> {
+        let (path, table) = (self.0.clone(), table.encode_to_vec());
+        // A slow disk must not delay requests, which may share the caller's thread.
+        tokio::task::spawn_blocking(move || {
+            let new = path.with_extension("new");
+            let mut file =
+                std::fs::OpenOptions::new().create(true).write(true).truncate(true).mode(0o600).open(&new)?;
+            file.write_all(MARK)?;
+            file.write_all(&crc32c::crc32c(&table).to_le_bytes())?;
+            file.write_all(&table)?;
+            std::fs::rename(new, path)
+        })
+        .await?
     }
 }
 
@@ -65,13 +70,13 @@ mod tests {
 
     use super::Kept;
 
-    #[test]
-    fn a_table_comes_back_and_half_of_one_does_not() {
+    #[tokio::test]
+    async fn a_table_comes_back_and_half_of_one_does_not() {
         let folder = tempfile::tempdir().unwrap();
         let kept = Kept::within(&folder.path().join("new")).unwrap();
         assert_eq!(kept.read().unwrap(), None);
         let table = Table { number: 7, cookie_key: vec![1; 40], ..Table::default() };
-        kept.write(&table).unwrap();
+        kept.write(&table).await.unwrap();
         assert_eq!(kept.read().unwrap(), Some(table));
         let bytes = std::fs::read(&kept.0).unwrap();
         std::fs::write(&kept.0, &bytes[..bytes.len() - 1]).unwrap();

@@ -12,6 +12,7 @@ pub mod config;
 mod edge;
 mod edited;
 mod failover;
+mod gather;
 mod http;
 mod kept;
 mod limits;
@@ -44,6 +45,7 @@ use drydock_routing::Site;
 use drydock_tls::{Enrolment, PROCESS, Role};
 use futures_util::future::{OptionFuture, join};
 use tokio::net::TcpListener;
+use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{mpsc, watch};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -61,6 +63,15 @@ const TUNNEL_PORT: u16 = 7_704;
 const NEWS_MAX: usize = 64;
 /// For so long a new edge waits for a controller's table before it begins with that of its last run, whose targets may be gone.
 const FIRST_TABLE_MAX: Duration = Duration::from_secs(1);
+
+/// A runtime with a thread for each processor. On one processor, it uses the cheaper scheduler that shares no work between threads.
+///
+/// # Errors
+/// The system lacks the resources.
+pub fn runtime() -> std::io::Result<Runtime> {
+    let has_one_processor = std::thread::available_parallelism().is_ok_and(|count| count.get() == 1);
+    if has_one_processor { Builder::new_current_thread() } else { Builder::new_multi_thread() }.enable_all().build()
+}
 
 /// Runs an edge until `shutdown` completes. Requests that are under way then may end.
 ///

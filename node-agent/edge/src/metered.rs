@@ -8,6 +8,7 @@ use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
+use crate::gather;
 use crate::http::heads::Heads;
 use crate::patience::Watch;
 
@@ -60,7 +61,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Metered<S> {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<Result<usize>> {
-        let written = Pin::new(&mut self.inner).poll_write_vectored(cx, slices);
+        let written = gather::poll_write(Pin::new(&mut self.inner), cx, slices);
         self.is_blocked = written.is_pending();
         if let Poll::Ready(Ok(bytes)) = written {
             count(&self.watch, &self.watch.sent, bytes);

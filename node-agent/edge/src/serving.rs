@@ -101,14 +101,14 @@ impl Serving {
                     self.go_back();
                     self.end_leaving();
                     self.leave_unreached();
-                    self.write();
+                    self.write().await;
                     if tidied.elapsed() >= TIDY_EVERY {
                         tidied = Instant::now();
                         self.tidy();
                     }
                 }
                 () = &mut stop => {
-                    self.write();
+                    self.write().await;
                     return self.ports;
                 }
             }
@@ -239,12 +239,12 @@ impl Serving {
         }
     }
 
-    fn write(&mut self) {
+    async fn write(&mut self) {
         if self.is_written {
             return;
         }
         // A file of some kilobytes, at most twice a second.
-        if let Err(error) = self.kept.write(&self.table) {
+        if let Err(error) = self.kept.write(&self.table).await {
             tracing::warn!(%error, "the table can't be kept: without a controller, a restarted edge serves nothing");
         }
         self.is_written = true;
