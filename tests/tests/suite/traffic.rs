@@ -191,6 +191,8 @@ async fn no_request_fails_whatever_changes() -> Result<()> {
     cluster.ready().await?;
     deploy(&ecs, "four").await?;
     ecs.stable("web").await?;
+    // After a long outage, the edge can reconnect later than this deployment ends.
+    has_traffic(&balancer.address, "four").await?;
     load.goes_on(ANSWERS_MIN.saturating_sub(load.answered()).max(ANSWERS_EACH)).await?;
 
     let seen = load.end().await?;
