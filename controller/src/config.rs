@@ -271,12 +271,17 @@ impl Endpoint {
     }
 }
 
+/// The default region of a controller that is given none.
+pub const DEFAULT_REGION: &str = "us-east-1";
+/// The account id of a controller that is given none.
+pub const DEFAULT_ACCOUNT: &str = "000000000000";
+
 fn default_region() -> String {
-    "us-east-1".to_owned()
+    DEFAULT_REGION.to_owned()
 }
 
 fn default_account() -> String {
-    "000000000000".to_owned()
+    DEFAULT_ACCOUNT.to_owned()
 }
 
 impl Config {

@@ -235,7 +235,8 @@ impl Access for AccessApi {
         let mut controllers = members.api_addresses();
         // A controller joins through the first address, and this controller is known to be up.
         controllers.sort_by_key(|address| members.by_id.get(&self.core.me).is_none_or(|me| me.api_address != *address));
-        Ok(Response::new(CreateTokenResponse { token: token.reveal(), controllers }))
+        let (region, account_id) = (self.core.scope.region.clone(), self.core.scope.account.clone());
+        Ok(Response::new(CreateTokenResponse { token: token.reveal(), controllers, region, account_id }))
     }
 
     async fn list_tokens(&self, request: Request<ListTokensRequest>) -> Reply<ListTokensResponse> {
