@@ -87,3 +87,31 @@ async fn of_ten_thousand_clients_those_above_the_limit_are_refused_within_bounde
     edge.terminate(STOP_MAX).await?;
     cluster.finish().await
 }
+
+/// An edge that has only one processor uses a different scheduler.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn an_edge_on_one_processor_responds_and_stops() -> Result<()> {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let allowed = status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:"));
+    let Some(processor) = allowed.and_then(|list| list.trim().split(['-', ',']).next()) else {
+        drydock_tests::skipped("only Linux pins a process to a processor");
+        return Ok(());
+    };
+    let cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
+    let balancer = Balancer::make(&cluster.apis()?, 0).await?;
+    let mut command = Command::new("taskset");
+    command.args(["--cpu-list", processor]).arg(drydock_tests::binary());
+    command
+        .args(["edge", "--endpoint", &cluster.controllers[0].api_address, "--data-dir"])
+        .arg(cluster.folder().join("edge"));
+    let edge = Process::start("edge", command, &cluster.folder().join("edge.log"))?;
+    let request = async || {
+        let mut connection = Connection::dial(&balancer.address).await?;
+        connection.call(b"GET / HTTP/1.1\r\nHost: web\r\n\r\n").await
+    };
+    let answer = wait::until("the edge responds", READY_MAX, request).await?.0;
+    ensure!(answer.status == 503, "a group without targets responded with {}", answer.status);
+    edge.terminate(STOP_MAX).await?;
+    cluster.finish().await
+}
