@@ -1,4 +1,8 @@
-"""Queues and topics through boto3. Takes the endpoints of three controllers."""
+"""Queues and topics through boto3. Takes the endpoints of three controllers, the leader's first.
+
+A follower responds with HTTP 500 if the leader pauses for a quarter of a second, and boto3 then retries. So messages that must arrive
+only once are sent to the leader.
+"""
 
 import json
 import queue
@@ -12,7 +16,17 @@ import boto3
 from botocore.exceptions import ClientError
 
 SQS = [boto3.client("sqs", endpoint_url=url) for url in sys.argv[1:]]
-SNS = boto3.client("sns", endpoint_url=sys.argv[2], region_name="eu-west-1")
+SNS = boto3.client("sns", endpoint_url=sys.argv[1], region_name="eu-west-1")
+LOST_RECEIVES = []
+
+
+def note_lost_receive(response, **_):
+    if response is None or response[0].status_code >= 500:
+        LOST_RECEIVES.append(response)
+
+
+for client in SQS:
+    client.meta.events.register_first("needs-retry.sqs.ReceiveMessage", note_lost_receive)
 
 
 def code_of(call, **arguments):
@@ -23,7 +37,11 @@ def code_of(call, **arguments):
 
 
 def receive(sqs, url):
-    (message,) = sqs.receive_message(QueueUrl=url, WaitTimeSeconds=20)["Messages"]
+    # A receive whose response was lost hides its message for 30 seconds.
+    for _ in range(9):
+        if (messages := sqs.receive_message(QueueUrl=url, WaitTimeSeconds=20).get("Messages")) or not LOST_RECEIVES:
+            break
+    (message,) = messages
     sqs.delete_message(QueueUrl=url, ReceiptHandle=message["ReceiptHandle"])
     return message["Body"]
 

@@ -24,10 +24,11 @@ async fn boto3_sends_receives_and_publishes() -> Result<()> {
         drydock_tests::skipped("boto3 isn't installed");
         return Ok(());
     }
-    let cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
-    let mut command = client("python3", cluster.folder());
+    let mut cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
+    let (leader, mut command) = (cluster.leader().await?, client("python3", cluster.folder()));
     command.arg(workspace::root().join("tests/clients/messaging.py"));
-    Run::of(command.args(cluster.controllers.iter().map(|one| format!("http://{}", one.aws_address))))?.ok()?;
+    let endpoints = (leader..leader + 3).map(|at| format!("http://{}", cluster.controllers[at % 3].aws_address));
+    Run::of(command.args(endpoints))?.ok()?;
     cluster.finish().await
 }
 
