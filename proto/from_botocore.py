@@ -116,6 +116,13 @@ SERVICES = {
         "GetDeploymentTarget ListDeploymentTargets PutLifecycleEventHookExecutionStatus "
         "BatchGetDeployments BatchGetDeploymentTargets",
     }},
+    "lambda": {"title": "Lambda", "model": ("lambda", "2015-03-31"), "rpcs": "Lambda", "operations": {
+        "function": "CreateFunction GetFunction DeleteFunction GetFunctionConfiguration ListFunctions UpdateFunctionCode "
+        "UpdateFunctionConfiguration PublishVersion ListVersionsByFunction GetFunctionCodeSigningConfig Invoke "
+        "PutFunctionConcurrency GetFunctionConcurrency DeleteFunctionConcurrency "
+        "CreateAlias GetAlias UpdateAlias DeleteAlias ListAliases AddPermission RemovePermission GetPolicy "
+        "TagResource UntagResource ListTags",
+    }},
     "resourcegroupstaggingapi": {
         "title": "the Resource Groups Tagging API", "model": ("resourcegroupstaggingapi", "2017-01-26"),
         "rpcs": "ResourceGroupsTaggingApi", "operations": {"tag": "GetResources GetTagKeys GetTagValues"},
@@ -164,7 +171,7 @@ EXTRA_VALUES = {
     "ServiceDeploymentLifecycleStage": ["PRE_PRODUCTION_TRAFFIC_SHIFT"],
 }
 # Enums whose values AWS writes with a small letter first, whatever its model says: EC2's, of VPC endpoints.
-SMALL_VALUES = ("State",)
+SMALL_VALUES = (("ec2", "State"),)
 # Shapes and members that AWS documents (rule 2.3) and that an older botocore lacks.
 EXTRA_SHAPES = {
     "ThresholdType": {"type": "string", "enum": ["COUNT", "BOUNDED_PERCENT", "UNBOUNDED_PERCENT"]},
@@ -224,6 +231,19 @@ EMIT_EMPTY = {
 OMIT_EMPTY = {"DescribeSecretResponse": "CrossAccountReplicas"}
 # Messages in which an empty list or map differs from an absent one. They note the empty ones in a member that AWS doesn't have.
 KEEP_EMPTY = ("RegisterTaskDefinitionRequest", "TaskDefinition", "UpdateDeploymentGroupInput")
+# Fields that AWS doesn't have: the declaration and the comment of each. A new field goes at the end of its list.
+PROVISION = ("optional bytes provision", "a drydock.state.v1.FunctionProvision, which only controllers can set")
+FROM_STACK = [
+    PROVISION,
+    ("optional string inline_code", "source code, which becomes a zip with this one file"),
+    ("optional string inline_file", "the name of that file"),
+    ("optional bool may_lack_code", "a missing S3 object fails the function instead of the request"),
+]
+OWN_FIELDS = {
+    "CreateFunctionRequest": FROM_STACK,
+    "UpdateFunctionCodeRequest": FROM_STACK,
+    "UpdateFunctionConfigurationRequest": [PROVISION],
+}
 # How a file of rpcs begins.
 API_HEAD = """\
 // The API over gRPC: one rpc an operation, with AWS's own names and shapes. Written by proto/from_botocore.py.
@@ -383,6 +403,8 @@ class Writer:
         if name in KEEP_EMPTY:
             lines.append("  // Not AWS's: the lists and maps that were given and are empty, which protobuf can't tell from absent ones.")
             lines.append("  repeated string given_empty = %d [(drydock.wire.given_empty) = true];" % OWN_NUMBERS)
+        for number, (declaration, comment) in enumerate(OWN_FIELDS.get(name, []), OWN_NUMBERS):
+            lines += ["  // Not AWS's: %s." % comment, "  %s = %d;" % (declaration, number)]
         lines.append("}")
         for wrapper in wrappers:
             lines += ["", self.list(wrapper, wrapper[:-4])]
@@ -399,7 +421,7 @@ class Writer:
         numbers = self.number(name, names)
         lines = ["enum %s {" % name, "  %s_UNSPECIFIED = 0;" % snake(name).upper()]
         for value, label in zip(values, names):
-            value = value[:1].lower() + value[1:] if name in SMALL_VALUES else value
+            value = value[:1].lower() + value[1:] if (self.package, name) in SMALL_VALUES else value
             plain = label[len(snake(name)) + 1:] == value
             tail = "" if plain else ' [(drydock.wire.spelling) = "%s"]' % value
             lines.append("  %s = %d%s;" % (label, numbers[label], tail))

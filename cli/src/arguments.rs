@@ -309,6 +309,13 @@ pub enum Command {
         /// The folder for the socket on which the agent reaches it.
         folder: PathBuf,
     },
+    /// The first process in the container of a Lambda function.
+    #[command(hide = true)]
+    FunctionRunner {
+        /// The command that starts the function's runtime [default: the runtime's bootstrap file].
+        #[arg(last = true)]
+        command: Vec<std::ffi::OsString>,
+    },
 }
 
 impl Command {

@@ -70,6 +70,10 @@ pub fn run(cli: Cli) -> Result<(), Failure> {
         Command::Edge { verb: None, flags } => processes::edge(*flags, &options),
         Command::ServeHello(arguments) => processes::on_one_thread(hello::run(&arguments)),
         Command::NetworkHelper { folder } => processes::network_helper(&folder),
+        Command::FunctionRunner { command } => processes::on_one_thread(async {
+            let ended = drydock_node_agent::functions::runner::run(command, processes::stop_signal()).await;
+            ended.map_err(Failure::system("the function's runner can't run"))
+        }),
         Command::Ci { verb: None, arguments } => processes::on_one_thread(ci::run(*arguments, screen(&options))),
         Command::Up(arguments) => processes::on_one_thread(up::run(*arguments, screen(&options))),
         Command::Simulate(arguments) if !arguments.is_live() => simulate::run(&arguments, &screen(&options)),

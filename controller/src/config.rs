@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
-pub use drydock_databases::check_image;
 use drydock_model::browsers::PublicNames;
 use http::Uri;
 use serde::{Deserialize, Serialize};
@@ -401,6 +400,20 @@ impl Config {
 /// It can't be read, isn't in the form, or has no key.
 pub fn check_keys(file: &Path) -> Result<(), KeysError> {
     Keys::read(file).map(drop)
+}
+
+/// Checks one entry of `managed_images`, whose key is an engine or a Lambda runtime.
+///
+/// # Errors
+/// A message for the user.
+pub fn check_image(key: &str, image: &str) -> Result<(), String> {
+    if !drydock_lambda::runtimes::is_known(key) {
+        drydock_databases::check_engine(key)?;
+    }
+    if image.is_empty() || !image.bytes().all(|byte| byte.is_ascii_graphic()) {
+        return Err(format!("{image:?} isn't the name of an image"));
+    }
+    Ok(())
 }
 
 /// Whether `name` may name a controller.

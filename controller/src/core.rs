@@ -26,6 +26,7 @@ use crate::disk::Disk;
 use crate::edges::Edges;
 use crate::events::EventRing;
 use crate::execs::Execs;
+use crate::functions::Functions;
 use crate::identity::Seeds;
 use crate::invocations::Invocations;
 use crate::leader::Leader;
@@ -89,6 +90,7 @@ pub(crate) struct Core {
     pub(crate) cloudwatch: CloudWatch,
     pub(crate) execs: Execs,
     pub(crate) messaging: Messaging,
+    pub(crate) functions: Functions,
     pub(crate) edges: Edges,
     pub(crate) certificates: Certificates,
     pub(crate) tickets: Tickets,

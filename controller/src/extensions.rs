@@ -33,7 +33,8 @@ impl Core {
     ) -> Result<Cow<'a, Request>, ApiError> {
         let seals = matches!(request, Request::Ssm(_) | Request::SecretsManager(_))
             || certificates::seals(request)
-            || stacks::is_for_stacks(request);
+            || stacks::is_for_stacks(request)
+            || matches!(request.name(), ("lambda", "CreateFunction" | "UpdateFunctionConfiguration"));
         let provides =
             self.order(&caller.scope, request).is_ok_and(|order| order.is_some_and(|order| order.needs_keys()));
         if seals || provides {
@@ -81,7 +82,8 @@ impl Core {
         request: Request,
         seed: u128,
     ) -> Result<Request, AwsError> {
-        let request = self.planned(state, scope, request, seed)?;
+        let mut request = self.planned(state, scope, request, seed)?;
+        self.seal_variables(scope, &mut request, seed)?;
         certificates::sealed(&self.vault, scope, self.provided(scope, request, seed)?, seed)
     }
 
@@ -92,6 +94,7 @@ impl Core {
     pub(crate) fn completed(
         &self,
         state: &State,
+        scope: &Scope,
         request: &Request,
         mut response: Response,
     ) -> Result<Response, AwsError> {
@@ -101,6 +104,7 @@ impl Core {
         {
             answer.json = json!({ "authorizationData": [{ "proxyEndpoint": self.aws_url }] }).to_string();
         }
+        self.open_variables(state, scope, &mut response);
         certificates::complete(&self.vault, state, request, response)
     }
 }

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
+use drydock_model::arn::Scope;
 use drydock_model::error::{AwsError, ExceptionName};
+use drydock_model::registry;
 use drydock_storage::blobs::Blob;
 use serde_json::{Value, json};
 
@@ -30,7 +32,32 @@ pub(crate) fn image_id(reference: &str) -> Value {
     json!({ if reference.contains(':') { "imageDigest" } else { "imageTag" }: reference })
 }
 
+/// The path of an image's name, and its digest or else its tag.
+fn split(name: &str) -> (&str, &str) {
+    let (name, digest) = name.split_once('@').map_or((name, None), |(name, digest)| (name, Some(digest)));
+    let (path, tag) = name.split_once(':').unwrap_or((name, "latest"));
+    (path, digest.unwrap_or(tag))
+}
+
 impl Repository {
+    /// The repository of an image, with the image's digest or tag. `None` if the image's host isn't the cluster's registry.
+    ///
+    /// # Errors
+    /// As [`Self::at`].
+    pub(crate) async fn of_image<'a>(core: &Arc<Core>, image: &'a str) -> Result<Option<(Self, &'a str)>, ApiError> {
+        let (host, caller) = (registry::host(image).unwrap_or_default(), Caller::root(core.scope.clone()));
+        let (path, reference) = split(image.split_once('/').map_or("", |(_, name)| name));
+        let repository = if let Some(region) = drydock_storage::blobs::region_of(host, &core.scope) {
+            let caller = Caller::root(Scope { region: region.to_owned(), ..caller.scope });
+            Self { core: Arc::clone(core), caller, name: path.to_owned() }
+        } else if drydock_storage::blobs::is_address(&core.view.now().state, &core.scope, host) {
+            Self::at(core, &caller, path).await?
+        } else {
+            return Ok(None);
+        };
+        Ok(Some((repository, reference)))
+    }
+
     /// The one that a path of the registry means.
     ///
     /// # Errors

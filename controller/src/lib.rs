@@ -8,6 +8,7 @@
 //! - `recovery` makes a new cluster of a folder or a backup, while nothing runs.
 //! - `peers` carries raft's messages, snapshots and forwarded requests; `membership` changes who the controllers are.
 //! - `extensions` has the steps that a few operations of pure services need from a controller.
+//! - `functions` carries out the invocations of Lambda functions, which never enter the log.
 //! - `metrics` counts what happens and prints it to whoever watches.
 //! - `explain` tells what the deciders say of a service or a task.
 //! - `parameters` and `secrets` are the edges of their stores; `vault` seals their values, so that none is in the log.
@@ -46,6 +47,7 @@ mod files;
 mod foreign;
 mod forward;
 mod founding;
+mod functions;
 mod health;
 mod identity;
 mod images;

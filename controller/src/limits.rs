@@ -303,6 +303,29 @@ pub const FOREIGN_LEADERLESS_MIN: Duration = Duration::from_secs(2);
 /// Wait for the answer.
 pub const FOREIGN_ASK_MAX: Duration = Duration::from_secs(1);
 
+// --- Lambda functions ------------------------------------------------------------------------------------------
+
+/// Bytes of a zip in a request. A larger zip must come from S3.
+pub const FUNCTION_ZIP_BYTES_MAX: usize = 52_428_800;
+/// Bytes of a request on the AWS wire that may carry a zip in base64. A larger request is refused.
+pub const FUNCTION_REQUEST_BYTES_MAX: usize = 70_167_211;
+/// Bytes of an image's name. A longer name is refused.
+pub const FUNCTION_IMAGE_BYTES_MAX: usize = 1_024;
+/// Bytes of an invocation's client context, in base64. A longer context is refused.
+pub const FUNCTION_CONTEXT_BYTES_MAX: usize = 3_583;
+/// Invocations of one function that run or wait on one controller. Further invocations are throttled.
+pub const FUNCTION_CALLS_MAX: usize = 1_000;
+/// An invocation is throttled after this wait, unless the first environment of its version is starting.
+pub const FUNCTION_WAIT_MAX: Duration = Duration::from_secs(30);
+/// How often the first invocation in a line looks at the state, and asks for another environment.
+pub const FUNCTION_LOOK: Duration = Duration::from_millis(20);
+/// An environment that has refused a call counts as busy for this long.
+pub const FUNCTION_REFUSED_PAUSE: Duration = Duration::from_millis(100);
+/// After this wait, an invocation may take the room of other versions' idle environments.
+pub const FUNCTION_URGENT: Duration = Duration::from_secs(1);
+/// Bytes of the events of all invocations that run or wait on one controller. Further invocations are throttled.
+pub const FUNCTION_EVENT_BYTES_MAX: usize = 256 * 1024 * 1024;
+
 // --- The API's port --------------------------------------------------------------------------------------------
 
 /// Bytes of one request. A larger one is refused with `OUT_OF_RANGE`, unread.
@@ -333,7 +356,7 @@ pub const AWS_HELD_BYTES_MAX: usize = 128 * 1024 * 1024;
 pub const FILES_WANTED: u64 = 65_536;
 /// Wait for the body of a request on the AWS wire.
 pub const AWS_BODY_MAX: Duration = Duration::from_secs(30);
-/// Bytes of a body on the AWS wire that are read at most, to refuse it; then the connection is closed.
+/// Bytes beyond its limit that are read of a body on the AWS wire, to refuse it; then the connection is closed.
 pub const AWS_BODY_READ_MAX: usize = 64 * 1024 * 1024;
 /// Requests that are with another cloud (`aws.fallback_endpoint`), and no more than an eighth of the files that the process may have open. One
 /// more is refused with `ThrottlingException`.

@@ -91,6 +91,9 @@ impl Core {
                 let task = self.interrupt_task(InterruptTaskRequest::decode(body).map_err(bad)?).await?;
                 Ok(InterruptTaskResponse { task: Some(task) }.encode_to_vec())
             }
+            "GrowFunction" => {
+                self.grow_function(caller, Message::decode(body).map_err(bad)?).await.map(|()| Vec::new())
+            }
             "NoteChecked" => {
                 self.note_checked(Checked::decode(body).map_err(bad)?).await?;
                 Ok(Vec::new())

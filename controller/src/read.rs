@@ -74,7 +74,7 @@ impl Core {
             }
             request => {
                 let response = answer::read(state, scope, self.clock.now_ms(), request, self.aws_url.as_deref())?;
-                self.completed(state, request, response)?
+                self.completed(state, scope, request, response)?
             }
         };
         Ok(Answer { response, index: version.index })

@@ -441,17 +441,17 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         execs: Execs::default(),
         cloudwatch: Default::default(),
         messaging: Default::default(),
+        functions: Default::default(),
         edges: Edges::default(),
         certificates: Certificates::default(),
         tickets: Tickets::default(),
         leader: arc_swap::ArcSwapOption::empty(),
     });
     forwarded.begin(Arc::clone(&core));
-    let Addresses { api: api_address, peer: peer_address, .. } = addresses;
-    let announcement = AddControllerRequest { id: core.me, name: config.name.clone(), api_address, peer_address };
-    let doors = joining::doors(config, !directory.now().by_id.is_empty());
+    let (name, doors) = (config.name.clone(), joining::doors(config, !directory.now().by_id.is_empty()));
+    let member = AddControllerRequest { id: core.me, name, api_address: addresses.api, peer_address: addresses.peer };
     let peer_service = PeerService { links, directory, handle, forwarded, stop: CancellationToken::new() };
-    Ok(Running { core, node, peer_service, founds, announcement: (doors, announcement), vigil, fatal })
+    Ok(Running { core, node, peer_service, founds, announcement: (doors, member), vigil, fatal })
 }
 
 impl Running {

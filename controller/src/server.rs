@@ -3,7 +3,9 @@
 
 use std::sync::Arc;
 
+use drydock_model::lambda::MESSAGE_BYTES_MAX;
 use drydock_proto::agent::agent_control_server::AgentControlServer;
+use drydock_proto::agent::functions_server::FunctionsServer;
 use drydock_proto::agent::store_server::StoreServer;
 use drydock_proto::control::access_server::AccessServer;
 use drydock_proto::control::control_server::ControlServer;
@@ -26,6 +28,7 @@ use crate::api::agents::AgentApi;
 use crate::api::control::ControlApi;
 use crate::api::directory::DirectoryApi;
 use crate::api::edges::EdgeApi;
+use crate::api::functions::FunctionsApi;
 use crate::api::operations::Operations;
 use crate::api::store::StoreApi;
 use crate::aws::fallback::Fallbacks;
@@ -42,10 +45,11 @@ use crate::limits::{
 use crate::peers::server::PeerService;
 
 /// The services of the API port beside AWS's.
-const OWN_SERVICES: [&str; 9] = [
+const OWN_SERVICES: [&str; 10] = [
     "drydock.control.v1.Access",
     "drydock.control.v1.Control",
     "drydock.agent.v1.AgentControl",
+    "drydock.agent.v1.Functions",
     "drydock.agent.v1.Store",
     "drydock.edge.v1.EdgeControl",
     "drydock.resolver.v1.Directory",
@@ -106,6 +110,8 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
         .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
     let directory = DirectoryServer::new(DirectoryApi { core: Arc::clone(&core), stop: stop.clone() });
     let store = StoreServer::new(StoreApi { core: Arc::clone(&core), granted: Default::default() });
+    let functions = FunctionsServer::new(FunctionsApi { core: Arc::clone(&core), stop: stop.clone() })
+        .max_decoding_message_size(MESSAGE_BYTES_MAX);
     let watched = Arc::clone(&core);
     let clients = incoming(listener).inspect_ok(move |stream| {
         if let Ok(client) = stream.peer_addr() {
@@ -140,6 +146,7 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
         .add_service(control)
         .add_service(agents)
         .add_service(store)
+        .add_service(functions)
         .add_service(edges)
         .add_service(directory)
         .add_service(health_server)

@@ -214,7 +214,7 @@ async fn without_another_cloud_its_services_are_refused_by_name() {
     for (first, headers, content, code, service) in [
         ("PUT /a", &[signed("s3express")][..], "application/xml", "<Error><Code>NotImplemented</Code>", "s3express"),
         ("POST /", &[signed("ses"), form.to_owned()], "text/xml", "<Code>InvalidAction</Code>", "ses"),
-        ("GET /2015-03-31/functions", &[signed("lambda")], "application/json", "{\"message\":", "lambda"),
+        ("GET /v1/apis", &[signed("appsync")], "application/json", "{\"message\":", "appsync"),
         (
             "POST /",
             &[signed("codebuild"), "X-Amz-Target: CodeBuild_20161006.ListProjects".to_owned()],

@@ -175,7 +175,7 @@ pub struct DockerConfig {
     pub port_forwarder: Option<String>,
     /// A folder of Docker's machine that stands for EFS, with a folder for each file system. Default: there is no EFS.
     pub efs_folder: Option<PathBuf>,
-    /// A folder of Docker's machine for the data of databases and their snapshots. Default: `volumes` in the data folder.
+    /// A folder of Docker's machine for the data of databases, their snapshots, and the code of functions. Default: `volumes` in the data folder.
     pub volumes_folder: Option<PathBuf>,
     /// Where containers with the log driver `awslogs` write.
     pub awslogs: Awslogs,

@@ -4,14 +4,14 @@
 //! the leading controller (`session.rs`), the journal (`journal.rs`), the runtimes ([`runtime`]), log reads
 //! (`log_read.rs`), the room on the disk (`disk.rs`), commands in containers (`exec.rs`), the log streams of `awslogs` (`logs/`), the endpoint that containers ask
 //! (`endpoint/`), and what both it and security groups do inside a task's network namespace (`namespace.rs`, `netfilter.rs`). The
-//! network [`helper`] serves DNS there. A pretended fleet is many of them (`fleet.rs`).
+//! network [`helper`] serves DNS there. Lambda's invocations pass through [`functions`]. A pretended fleet is many of them (`fleet.rs`).
 //!
 //! Architecture invariants:
 //! - No decision about a task is taken here: it is the engine's, or it is in a runtime's mapping of ECS's words.
 //! - A task that runs keeps running when the controllers, this agent or Docker's API are away. Stopping the agent
 //!   stops no task, unless `stop_tasks_on_exit` says so.
-//! - The identity, the credentials, the journal, log streams and the simulated runtime's table are all that is on disk; the journal may be
-//!   lost. Of a pretended fleet it is the identity alone.
+//! - The identity, the credentials, the journal, log streams, the files of managed tasks and the simulated runtime's table are all that
+//!   is on disk; the journal may be lost. Of a pretended fleet it is the identity alone.
 //! - It knows nothing of raft or of the controllers' state: the two meet only in `drydock-proto`, `drydock-model` and `drydock-tls`.
 
 mod agent;
@@ -24,6 +24,7 @@ pub mod error;
 mod exec;
 mod fetch;
 mod fleet;
+pub mod functions;
 pub mod helper;
 mod identity;
 mod journal;
@@ -146,6 +147,7 @@ async fn run_instance(
             let docker = docker
                 .with_endpoint(endpoint)
                 .with_helper(helper)
+                .with_functions()
                 .with_credentials(config.credentials.clone())
                 .on_ec2_instance(config.ec2_instance_id.clone())
                 .kept_in(&data.path);

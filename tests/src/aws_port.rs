@@ -106,6 +106,18 @@ pub fn call_in(address: &str, scope: &str, target: &str, body: &Value) -> Result
     send(address, &head, &body.to_string())
 }
 
+/// Calls a service that speaks REST with JSON. `line` has the method and the path.
+///
+/// # Errors
+/// No answer.
+pub fn call_rest(address: &str, scope: &str, line: &str, body: &Value) -> Result<Answer> {
+    let head = format!(
+        "{line} HTTP/1.1\r\nAuthorization: AWS4-HMAC-SHA256 Credential=AKID/20261126/{scope}/aws4_request, SignedHeaders=host, \
+         Signature=0\r\n"
+    );
+    send(address, &head, &if body.is_null() { String::new() } else { body.to_string() })
+}
+
 /// Asks Certificate Manager for a certificate; the answer may be a refusal.
 ///
 /// # Errors

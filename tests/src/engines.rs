@@ -1,4 +1,4 @@
-//! Databases and caches on Docker, from the image that `tests/engines/make-image` makes.
+//! Databases, caches and functions on Docker, from the image that `tests/engines/make-image` makes.
 
 use anyhow::{Context as _, Result};
 use serde_json::{Value, json};
@@ -18,7 +18,7 @@ pub fn image() -> Option<String> {
     image
 }
 
-/// Starts a cluster with one agent on Docker, whose databases and caches use this image.
+/// Starts a cluster with one agent on Docker, whose databases, caches and Python functions use this image.
 ///
 /// # Errors
 /// The cluster doesn't start.
@@ -27,7 +27,7 @@ pub async fn cluster(image: &str, options: Options) -> Result<Cluster> {
     let mut cluster =
         Cluster::prepare(Options { instances: 1, runtime: "docker", capacity: (8_192, 16_384), agent, ..options })
             .await?;
-    let images: Value = ENGINES.into_iter().map(|engine| (engine, image)).collect();
+    let images: Value = ENGINES.into_iter().chain(["python3.13"]).map(|engine| (engine, image)).collect();
     for controller in &cluster.controllers {
         controller.configure(&json!({ "settings": { "managed_engines": "run", "managed_images": images } }))?;
     }

@@ -371,7 +371,19 @@ Resources:
         DefaultCacheBehavior: {TargetOriginId: bucket, ViewerProtocolPolicy: redirect-to-https}
   Connection: {Type: AWS::CodeStarConnections::Connection, Properties: {ConnectionName: every, ProviderType: GitHub, Tags: [{Key: v, Value: !Ref Version}]}}
 
-  Function: {Type: AWS::Lambda::Function, Properties: {Role: !GetAtt Role.Arn, Code: {ZipFile: !Ref Version}}}
+  Function:
+    Type: AWS::Lambda::Function
+    Properties:
+      Role: !GetAtt Role.Arn
+      Runtime: python3.13
+      Handler: index.handle
+      Code: {ZipFile: !Ref Version}
+      Environment: {Variables: {PORT: 8080, NEXT: !If [Next, true, false], PASSWORD: !Ref Password}}
+      Timeout: !If [Next, !Ref AWS::NoValue, 10]
+      ReservedConcurrentExecutions: !If [Next, !Ref AWS::NoValue, 2]
+      Tags: [{Key: !Sub 'v${Version}', Value: x}]
+  FunctionVersion: {Type: AWS::Lambda::Version, Properties: {FunctionName: !Ref Function, Description: !Ref Version}}
+  FunctionAlias: {Type: AWS::Lambda::Alias, Properties: {FunctionName: !Ref Function, Name: live, FunctionVersion: !GetAtt FunctionVersion.Version}}
   Permission: {Type: AWS::Lambda::Permission, Properties: {FunctionName: !Ref Function, Action: 'lambda:InvokeFunction', Principal: sns.amazonaws.com}}
   Mapping: {Type: AWS::Lambda::EventSourceMapping, Properties: {FunctionName: !Ref Function, EventSourceArn: !GetAtt Queue.Arn}}
   Metadata: {Type: AWS::CDK::Metadata, Properties: {Analytics: !Ref Version}}

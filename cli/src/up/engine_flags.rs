@@ -1,4 +1,4 @@
-//! The flags of `drydock up` for databases and caches.
+//! The flags of `drydock up` for databases, caches and functions.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,8 @@ pub struct EngineFlags {
     /// [default: auto, or the previous value].
     #[arg(long, value_name = "MODE", value_parser = ["auto", "run", "record"])]
     pub engines: Option<String>,
-    /// An image for new databases or caches instead of the official image, such as postgres=postgis/postgis:16-3.5; repeat for more.
+    /// An image for new databases, caches or a Lambda runtime instead of the official image, such as postgres=postgis/postgis:16-3.5 or
+    /// python3.13=my-python; repeat for more.
     #[arg(long, value_name = "ENGINE=IMAGE", value_parser = engine_image)]
     engine_image: Vec<(String, String)>,
 }

@@ -1,5 +1,5 @@
-//! What stands for a Lambda function, since none can run here: an HTTP address of the user's own. A request gives it in the
-//! function's place, or gives the function's ARN, and a parameter has the address.
+//! How a deployment's hook names its function. An HTTP address can take the place of a Lambda function: the hook gives either the
+//! address, or the function's ARN while a parameter has the address.
 
 use crate::arn::partition;
 use crate::error::AwsError;
@@ -16,7 +16,7 @@ const NAME_BYTES_MAX: usize = 128;
 pub enum Function<'a> {
     /// At an HTTP address.
     At(&'a str),
-    /// At the address that this parameter has.
+    /// At the address that this parameter has. Without the parameter, it is the Lambda function itself.
     Parameter(String),
 }
 
@@ -33,6 +33,14 @@ pub fn function(target: &str) -> Result<Function<'_>, AwsError> {
             "{target} is neither the ARN of a Lambda function nor an HTTP address that stands for one."
         ))
     })
+}
+
+/// The message for a hook whose function doesn't exist, and has no address in this parameter.
+#[must_use]
+pub fn missing(target: &str, parameter: &str) -> String {
+    format!(
+        "The function {target} doesn't exist. Create it, or put an HTTP address that stands for it into the parameter {parameter}."
+    )
 }
 
 /// Checks an address that stands for a function.

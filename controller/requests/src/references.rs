@@ -37,7 +37,8 @@ fn check_unreserved(request: &Request, cluster: Option<&str>) -> Result<(), AwsE
         _ => cluster.filter(|_| request.is_write()),
     };
     if changed.map(short_name) == Some(managed::CLUSTER) {
-        let text = format!("The name {} is reserved for the tasks of databases and caches.", managed::CLUSTER);
+        let text =
+            format!("The name {} is reserved for the tasks of databases, caches and functions.", managed::CLUSTER);
         return Err(AwsError::invalid_parameter(text));
     }
     Ok(())

@@ -16,9 +16,9 @@ use crate::core::Core;
 use crate::limits::AUDIT_TEXT_CHARS_MAX;
 
 /// Like CloudTrail, the audit trail leaves out the traffic of applications.
-const DATA_EVENTS: &str = "dynamodb:DeleteItem dynamodb:PutItem ecr:UploadLayerPart events:PutEvents logs:PutLogEvents \
-    s3:AbortMultipartUpload s3:DeleteObject s3:PutObject sns:Publish sqs:ChangeMessageVisibility sqs:DeleteMessage sqs:ReceiveMessage \
-    sqs:SendMessage";
+const DATA_EVENTS: &str = "dynamodb:DeleteItem dynamodb:PutItem ecr:UploadLayerPart events:PutEvents lambda:InvokeFunction \
+    logs:PutLogEvents s3:AbortMultipartUpload s3:DeleteObject s3:PutObject sns:Publish sqs:ChangeMessageVisibility sqs:DeleteMessage \
+    sqs:ReceiveMessage sqs:SendMessage";
 /// These never enter the log, so the controller that is asked records them.
 const RECORDED_READS: &str =
     "ecs:ExecuteCommand secretsmanager:BatchGetSecretValue secretsmanager:GetSecretValue ssm:GetParameter*";

@@ -10,6 +10,7 @@ pub(crate) mod directory;
 pub(crate) mod edges;
 pub(crate) mod errors;
 pub(crate) mod exec;
+pub(crate) mod functions;
 pub(crate) mod logs;
 pub(crate) mod operations;
 pub(crate) mod store;

@@ -90,7 +90,7 @@ impl Operations {
         if operation.is_write() {
             self.core.standstill.check_client(&self.core.clock, client)?;
             // tonic drops the call of a client that has left.
-            return self.core.write_for_client(operation, caller, None, std::future::pending()).await;
+            return self.core.write_for_client(operation, caller, None, None, std::future::pending()).await;
         }
         self.core.read(operation, caller, Freshness::of(metadata)?).await
     }

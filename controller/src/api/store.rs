@@ -5,7 +5,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use drydock_access::agents;
 use drydock_access::permissions::Permission;
-use drydock_model::arn::Scope;
 use drydock_model::registry;
 use drydock_proto::agent::store_server::Store;
 use drydock_proto::agent::{
@@ -72,13 +71,6 @@ fn blobs(described: &Value) -> Vec<Blob> {
     described.as_array().into_iter().flatten().filter_map(blob).collect()
 }
 
-/// The path of an image's name, and its digest or else its tag.
-fn split(name: &str) -> (&str, &str) {
-    let (name, digest) = name.split_once('@').map_or((name, None), |(name, digest)| (name, Some(digest)));
-    let (path, tag) = name.split_once(':').unwrap_or((name, "latest"));
-    (path, digest.unwrap_or(tag))
-}
-
 /// The digest of a manifest, and what it says.
 async fn read(repository: &Repository, reference: &str) -> Result<(String, Value), Status> {
     let missing = || Status::not_found(format!("the repository {} has no image {reference}", repository.name));
@@ -104,21 +96,15 @@ impl Store for StoreApi {
     async fn find_image(&self, request: Request<FindImageRequest>) -> Result<Response<FindImageResponse>, Status> {
         let agent = self.authorize(&request, agents::PULL, &request.get_ref().image)?;
         let (core, FindImageRequest { image, architecture }) = (&self.core, request.into_inner());
-        let (host, caller) = (registry::host(&image).unwrap_or_default(), Caller::root(core.scope.clone()));
-        let (path, reference) = split(image.split_once('/').map_or("", |(_, name)| name));
-        let found = if let Some(region) = drydock_storage::blobs::region_of(host, &core.scope) {
-            let caller = Caller::root(Scope { region: region.to_owned(), ..caller.scope });
-            let repository = Repository { core: Arc::clone(core), caller, name: path.to_owned() };
-            match parts(&repository, reference, &architecture).await {
+        let is_like_aws =
+            drydock_storage::blobs::region_of(registry::host(&image).unwrap_or_default(), &core.scope).is_some();
+        let found = match Repository::of_image(core, &image).await.map_err(status)? {
+            Some((repository, reference)) => match parts(&repository, reference, &architecture).await {
                 // AWS may have an account of this number, too.
-                Err(status) if status.code() == tonic::Code::NotFound => FindImageResponse::default(),
+                Err(status) if is_like_aws && status.code() == tonic::Code::NotFound => FindImageResponse::default(),
                 found => found?,
-            }
-        } else if drydock_storage::blobs::is_address(&core.view.now().state, &core.scope, host) {
-            let repository = Repository::at(core, &caller, path).await.map_err(status)?;
-            parts(&repository, reference, &architecture).await?
-        } else {
-            FindImageResponse::default()
+            },
+            None => FindImageResponse::default(),
         };
         self.grant(agent, found.config.iter().chain(&found.layers));
         Ok(Response::new(found))
@@ -137,7 +123,7 @@ impl Store for StoreApi {
 
     async fn read_blob(&self, request: Request<Blob>) -> Result<Response<Self::ReadBlobStream>, Status> {
         if !self.is_granted(&guard::caller(&request)?, &request.get_ref().digest) {
-            self.authorize(&request, "drydock:ReadBlob", &request.get_ref().digest)?;
+            self.authorize(&request, agents::READ_BLOB, &request.get_ref().digest)?;
         }
         let Blob { digest, size } = request.into_inner();
         let unavailable = |error: BlobError| Status::unavailable(error.to_string());

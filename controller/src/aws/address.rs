@@ -111,6 +111,15 @@ impl Address {
         }
     }
 
+    /// The largest body that the operation takes.
+    pub(super) fn body_bytes_max(&self) -> usize {
+        match (self.service.as_ref().map(|service| service.signing), &*self.operation.name) {
+            (Ok("lambda"), "Invoke") => drydock_model::lambda::EVENT_BYTES_MAX,
+            (Ok("lambda"), "CreateFunction" | "UpdateFunctionCode") => crate::limits::FUNCTION_REQUEST_BYTES_MAX,
+            _ => crate::limits::API_MESSAGE_BYTES_MAX,
+        }
+    }
+
     /// What the wire of its service is.
     pub(super) fn model(&self) -> &'static Model<'static> {
         self.service.as_ref().map_or(&NO_WIRE, |service| service.model())

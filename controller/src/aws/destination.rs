@@ -10,12 +10,13 @@ use super::{address, scope, services};
 const NAME_CHARS_MAX: usize = 64;
 
 /// Services of which something acts here, and another cloud has more. RDS always stays, because it names Drydock's subnets.
-const IN_PART: [&str; 12] = [
+const IN_PART: [&str; 13] = [
     "application-autoscaling",
     "cloudformation",
     "dynamodb",
     "elasticache",
     "events",
+    "lambda",
     "monitoring",
     "route53",
     "s3",

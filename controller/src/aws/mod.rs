@@ -229,7 +229,7 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     let protocol = address.protocol;
     // Held until the answer is rendered, which counts from then on.
     let mut share = core.held.share();
-    let bytes = body_of(body, core, &mut share).await?;
+    let bytes = body_up_to(body, address.body_bytes_max(), core, &mut share).await?;
     let plain = decompressed(head, &bytes, &mut share)?;
     let parameters = address.parameters(&head.uri, plain.as_deref().unwrap_or(&bytes));
     let (service, operation) = address.open(&parameters)?;
@@ -245,7 +245,11 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     let sent = Sent { path: uri.path(), query, headers: &headers, body: &parameters };
     let request = service.request(protocol, operation, &sent).map_err(|failure| service.words(failure))?;
     core.authorize_request(&mut caller, &request).map_err(|error| Failure::denied(error, protocol, service.signing))?;
-    let document = call(port, request, operation, head, &caller).await;
+    // An invocation can take minutes, and has a budget of its own.
+    if request.name() == ("lambda", "Invoke") {
+        drop((plain, bytes, share));
+    }
+    let document = call(port, request, operation, head, &caller, id).await;
     let document = document.map_err(|failure| service.words(failure))?;
     let completed = registry::completed(port, service.signing, (&operation.name, document), head, &caller);
     let document = Box::pin(completed).await?;
@@ -278,9 +282,14 @@ fn rendered(core: &Core, answer: Answer, protocol: Protocol) -> Response {
     response
 }
 
+/// The whole body of a request with the usual limit.
+async fn body_of(body: Body, core: &Core, share: &mut Share) -> Result<Vec<u8>, Failure> {
+    body_up_to(body, API_MESSAGE_BYTES_MAX, core, share).await
+}
+
 /// The whole body. Of one that is too large, or comes when too much is held already, the rest is read and forgotten, within
 /// bounds: a client that can't get rid of it would never see why it is refused.
-async fn body_of(body: Body, core: &Core, share: &mut Share) -> Result<Vec<u8>, Failure> {
+async fn body_up_to(body: Body, max: usize, core: &Core, share: &mut Share) -> Result<Vec<u8>, Failure> {
     let read = async {
         let (mut whole, mut length, mut parts) = (Vec::new(), 0, body.into_data_stream());
         let mut room = core.held.has_room();
@@ -289,16 +298,16 @@ async fn body_of(body: Body, core: &Core, share: &mut Share) -> Result<Vec<u8>, 
             length += part.len();
             room = room && core.held.has_room();
             match length {
-                _ if room && length <= API_MESSAGE_BYTES_MAX => {
+                _ if room && length <= max => {
                     share.add(part.len());
                     whole.extend_from_slice(&part);
                 }
-                _ if length <= AWS_BODY_READ_MAX => whole = Vec::new(),
+                _ if length <= max + AWS_BODY_READ_MAX => whole = Vec::new(),
                 _ => break,
             }
         }
-        match length > API_MESSAGE_BYTES_MAX {
-            true => Err(Failure::too_large(API_MESSAGE_BYTES_MAX)),
+        match length > max {
+            true => Err(Failure::too_large(max)),
             false if !room => Err(ApiError::Overloaded("too many bytes are held".to_owned()).into()),
             false => Ok(whole),
         }
@@ -314,6 +323,7 @@ async fn call(
     operation: &Operation,
     head: &Parts,
     caller: &Caller,
+    id: &str,
 ) -> Result<Vec<u8>, Failure> {
     let request = gate::as_of(caller, request)?;
     let core = &port.core;
@@ -323,7 +333,7 @@ async fn call(
             // The standstill may have begun while its body was on the way.
             core.standstill.check_client(&core.clock, head.extensions.get().copied())?;
             let hangup = port.stop.run_until_cancelled(stalling::Socket::hangup(head.extensions.get())).map(drop);
-            core.write_for_client(request, caller, streams::header(&head.headers, "host"), hangup).await
+            core.write_for_client(request, caller, streams::header(&head.headers, "host"), Some(id), hangup).await
         }
         false => {
             core.catch_up().await;

@@ -129,7 +129,7 @@ impl Blobs {
 
 impl Incoming {
     /// With more bytes.
-    async fn with(mut self, bytes: Bytes) -> Result<Self, BlobError> {
+    pub(crate) async fn with(mut self, bytes: Bytes) -> Result<Self, BlobError> {
         blocking(move || self.write(&bytes).map(|()| self)).await
     }
 

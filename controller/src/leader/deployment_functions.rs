@@ -1,5 +1,5 @@
-//! Asks the functions of CodeDeploy's deployments: at each HTTP address that stands for one, a POST with what CodeDeploy gives a Lambda
-//! function. It may reply with a `hookStatus`, as those of services do, or answer by PutLifecycleEventHookExecutionStatus. A new
+//! Asks the functions of CodeDeploy's deployments, or the HTTP addresses that stand for them.
+//! A function may reply with a `hookStatus`, as those of services do, or answer by PutLifecycleEventHookExecutionStatus. A new
 //! leader asks again, so that a function may be asked twice.
 
 use std::collections::BTreeSet;
@@ -11,7 +11,7 @@ use drydock_state::State;
 use serde_json::Value;
 
 use super::Leader;
-use super::functions::{ANSWER_WAIT_MAX, WRITE_AGAIN_AFTER, address_at, post};
+use super::functions::{WRITE_AGAIN_AFTER, call};
 use crate::core::Core;
 use crate::propose::Stamp;
 
@@ -42,17 +42,9 @@ pub(super) fn ask_new(core: &Arc<Core>, leader: &Arc<Leader>, state: &State) {
 
 /// What a function says; `None` where it answers later.
 async fn ask(core: &Core, question: &Question) -> Option<Result<(), String>> {
-    let place = question.place().map_err(|error| error.message);
-    let address = place.and_then(|place| address_at(core, &core.view.now().state, &question.scope, place));
     let (deployment, function) = (&question.deployment, &question.function);
-    let replied = match address {
-        Ok(address) => {
-            tracing::info!(deployment, function, address, "a deployment asks its function");
-            let reply = tokio::time::timeout(ANSWER_WAIT_MAX, post(&address, question.event().to_string())).await;
-            reply.unwrap_or_else(|_| Err("didn't answer within 15 minutes".to_owned()))
-        }
-        Err(why) => Err(why),
-    };
+    tracing::info!(deployment, function, "a deployment asks its function");
+    let replied = call(core, &question.scope, function, question.place(), question.event().to_string()).await;
     let body = match replied {
         Ok(body) => serde_json::from_slice::<Value>(&body).unwrap_or_default(),
         Err(why) => return Some(Err(format!("{function} {why}"))),

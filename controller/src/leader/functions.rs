@@ -1,14 +1,16 @@
-//! Asks the functions of lifecycle hooks (rule 2.3/hook-lambda): at each HTTP address that stands for one, a POST with what ECS gives a
-//! Lambda function. What it answers becomes a change of the deployment, and the reconcilers go on from there. A new leader asks
-//! again, so that a function may be asked twice.
+//! Asks the functions of lifecycle hooks (rule 2.3/hook-lambda): a Lambda function is invoked, and an HTTP address that stands for one gets
+//! the same event in a POST. What it answers becomes a change of the deployment, and the reconcilers go on from there. A new leader
+//! asks again, so that a function may be asked twice.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use axum::body::{Body, to_bytes};
+use drydock_lambda::proto::lambda::InvocationRequest;
 use drydock_leader::{Fate, Proposal};
 use drydock_model::arn::Scope;
+use drydock_model::error::AwsError;
 use drydock_model::functions::{Function, check_address, function};
 use drydock_model::requests::deployment_configuration::HOOK_DETAILS_BYTES_MAX;
 use drydock_state::key::Key;
@@ -25,7 +27,7 @@ use crate::parameters;
 use crate::propose::Stamp;
 
 /// How long a Lambda function may run.
-pub(super) const ANSWER_WAIT_MAX: Duration = Duration::from_mins(15);
+const ANSWER_WAIT_MAX: Duration = Duration::from_mins(15);
 /// What a function may answer: its details, and room for the rest.
 const ANSWER_BYTES_MAX: usize = HOOK_DETAILS_BYTES_MAX + 4_096;
 /// After so many seconds a function that answers IN_PROGRESS is asked again, unless it says otherwise.
@@ -150,33 +152,49 @@ async fn write(core: &Core, leader: &Leader, key: DeploymentKey, answered: &Hook
 async fn ask(core: &Core, state: &State, key: DeploymentKey, hook: &HookRow) -> Result<Answer, String> {
     let event = query::hook_event(state, key, hook).ok_or("can't be told of a service that is gone")?;
     let target = hook.function.as_ref().map(|function| &*function.target).unwrap_or_default();
-    let address = address(core, state, key, target)?;
-    tracing::info!(target, address, stage = %event["lifecycleStage"], "a lifecycle hook asks its function");
-    let answer = tokio::time::timeout(ANSWER_WAIT_MAX, post(&address, event.to_string())).await;
-    let answer = answer.unwrap_or_else(|_| Err("didn't answer within 15 minutes".to_owned()))?;
+    let scope = state.cluster(key.service.cluster).and_then(|cluster| state.scope(cluster.scope));
+    let scope = scope.ok_or("can't be told of a service that is gone")?;
+    tracing::info!(target, stage = %event["lifecycleStage"], "a lifecycle hook asks its function");
+    let answer = call(core, scope, target, function(target), event.to_string()).await?;
     serde_json::from_slice(&answer).map_err(|error| format!("answered with no hookStatus: {error}"))
 }
 
-/// The HTTP address that stands for a function.
-fn address(core: &Core, state: &State, key: DeploymentKey, target: &str) -> Result<String, String> {
-    let scope = state.cluster(key.service.cluster).and_then(|cluster| state.scope(cluster.scope));
-    let scope = scope.ok_or("can't be told of a service that is gone")?;
-    address_at(core, state, scope, function(target).map_err(|error| error.message)?)
-}
-
-/// The same of a function of this region.
-pub(super) fn address_at(core: &Core, state: &State, scope: &Scope, at: Function<'_>) -> Result<String, String> {
-    let name = match at {
-        Function::At(address) => return Ok(address.to_owned()),
-        Function::Parameter(name) => name,
+/// Sends an event to a hook's function, or to the HTTP address that stands for the function. An error completes a sentence that starts
+/// with the target.
+pub(super) async fn call(
+    core: &Core,
+    scope: &Scope,
+    target: &str,
+    place: Result<Function<'_>, AwsError>,
+    event: String,
+) -> Result<Vec<u8>, String> {
+    let address = match place.map_err(|error| error.message)? {
+        Function::At(address) => address.to_owned(),
+        Function::Parameter(name) => {
+            let opened =
+                core.view.now().state.parameter(scope, &name).map(|row| parameters::open(&core.vault, scope, row));
+            let Some(opened) = opened else { return invoke(core, scope, target, event).await };
+            let address = opened.map_err(|error| error.message)?;
+            check_address(&address).map_err(|why| format!("has no address in the parameter {name}: {why}"))?;
+            address
+        }
     };
-    let row = state.parameter(scope, &name);
-    let row = row.ok_or_else(|| format!("has no address: the parameter {name} is gone"))?;
-    let address = parameters::open(&core.vault, scope, row).map_err(|error| error.message)?;
-    check_address(&address).map(|()| address).map_err(|why| format!("has no address in the parameter {name}: {why}"))
+    let answer = tokio::time::timeout(ANSWER_WAIT_MAX, post(&address, event)).await;
+    answer.unwrap_or_else(|_| Err("didn't answer within 15 minutes".to_owned()))
 }
 
-pub(super) async fn post(address: &str, event: String) -> Result<Vec<u8>, String> {
+async fn invoke(core: &Core, scope: &Scope, target: &str, event: String) -> Result<Vec<u8>, String> {
+    let request =
+        InvocationRequest { function_name: Some(target.to_owned()), payload: Some(event.into()), ..Default::default() };
+    let response = core.invoke(request, scope, None).await.map_err(|error| format!("can't be invoked: {error}"))?;
+    match response.payload.unwrap_or_default() {
+        error if response.function_error.is_some() => Err(format!("failed: {:.512}", String::from_utf8_lossy(&error))),
+        answer if answer.len() > ANSWER_BYTES_MAX => Err(format!("answered with more than {ANSWER_BYTES_MAX} bytes")),
+        answer => Ok(answer),
+    }
+}
+
+async fn post(address: &str, event: String) -> Result<Vec<u8>, String> {
     let (answer, _connection) = super::http::post(address, &[("content-type", "application/json")], event).await?;
     if !answer.status().is_success() {
         return Err(format!("answered with status {}", answer.status().as_u16()));

@@ -63,7 +63,7 @@ pub(super) async fn run(core: Arc<Core>, term: u64) {
     }
 }
 
-async fn call(core: &Core, term: u64, due: &Due) -> Result<(), ApiError> {
+async fn call(core: &Arc<Core>, term: u64, due: &Due) -> Result<(), ApiError> {
     let (caller, stamp) = (Caller::root((*due.scope).clone()), core.stamp(term));
     let command: Result<Command, Refusal> = match decide(core, due, &caller, &stamp).await {
         Ok(command) => Ok(command),
@@ -84,7 +84,7 @@ async fn call(core: &Core, term: u64, due: &Due) -> Result<(), ApiError> {
     }
 }
 
-async fn decide(core: &Core, due: &Due, caller: &Caller, stamp: &Stamp) -> Result<Command, ApiError> {
+async fn decide(core: &Arc<Core>, due: &Due, caller: &Caller, stamp: &Stamp) -> Result<Command, ApiError> {
     let request = match &due.action {
         Next::Write(call) => return Ok(Command::Call(call.clone())),
         Next::Call { service, operation, request } => {
@@ -93,7 +93,7 @@ async fn decide(core: &Core, due: &Due, caller: &Caller, stamp: &Stamp) -> Resul
         }
         Next::Idle | Next::At(_) => None,
     };
-    let request = request
+    let mut request = request
         .filter(Request::is_write)
         .ok_or_else(|| AwsError::client("A timer can only call a write operation."))?;
     crate::write::check(&request, &caller.scope)?;
@@ -107,6 +107,7 @@ async fn decide(core: &Core, due: &Due, caller: &Caller, stamp: &Stamp) -> Resul
             Err(error) => Err(drydock_kit::refused("ServiceUnavailableException", error.to_string()).into()),
         };
     }
+    core.store_code(&mut request, caller).await?;
     let request = core.prepared(&request, caller, stamp.term).await?;
     core.decide(&request, caller, stamp.seed).await
 }

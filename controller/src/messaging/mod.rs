@@ -59,7 +59,8 @@ pub(crate) fn with_purge_as_write(request: Request) -> Result<Request, AwsError>
 }
 
 impl Core {
-    /// Carries out a client's write. `host` is the address that the client used, and `hangup` completes when a long poll should end.
+    /// Carries out a client's write. `host` is the address that the client used, `request_id` is the id of the response, and `hangup`
+    /// completes when a long poll should end.
     ///
     /// # Errors
     /// See [`Core::write`].
@@ -68,8 +69,12 @@ impl Core {
         request: Request,
         caller: &Caller,
         host: Option<&str>,
+        request_id: Option<&str>,
         hangup: impl Future<Output = ()>,
     ) -> Result<Answer, ApiError> {
+        if request.name().0 == "lambda" {
+            return Box::pin(self.write_to_lambda(request, caller, request_id)).await;
+        }
         let Some(write) = of_messaging(&request) else { return self.write(request, caller).await };
         // Until an upgrade is finished, all queues are empty, and entries must mean the same to the previous release.
         let is_upgraded = self.next_schema() >= SCHEMA_STRICTER;

@@ -113,6 +113,16 @@ pub trait Integration: Sync {
         None
     }
 
+    /// Whether there is a Lambda function with this name or ARN.
+    fn has_function(&self, state: &State, scope: &Scope, name: &str) -> Option<bool> {
+        None
+    }
+
+    /// The digests of the blobs that the service's documents refer to. Every service is asked.
+    fn blobs(&self, state: &State) -> Vec<String> {
+        Vec::new()
+    }
+
     /// The sealed values in the service's documents. Every service is asked.
     fn sealed(&self, state: &State) -> Vec<Sealed> {
         Vec::new()
@@ -216,6 +226,12 @@ impl State {
     #[must_use]
     pub fn alarm(&self, scope: &Scope, name: &str) -> Option<Alarm> {
         self.ask(|service| service.alarm(self, scope, name))
+    }
+
+    /// Whether there is a Lambda function with this name or ARN.
+    #[must_use]
+    pub fn has_function(&self, scope: &Scope, name: &str) -> bool {
+        self.ask(|service| service.has_function(self, scope, name)) == Some(true)
     }
 
     /// The services that answer questions.

@@ -22,6 +22,7 @@ mod vxlan;
 
 pub(crate) use client::Helper;
 pub use container::shared_libraries;
+pub(crate) use protocol::socket_in;
 pub(crate) use protocol::{Filter, Process};
 pub use server::run;
 

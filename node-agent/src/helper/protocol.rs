@@ -86,7 +86,7 @@ pub(super) enum Request {
 }
 
 /// The path of the socket in an open folder. The folder's own path may be too long for the address of a socket.
-pub(super) fn socket_in(folder: &File) -> PathBuf {
+pub(crate) fn socket_in(folder: &File) -> PathBuf {
     format!("/proc/self/fd/{}/socket", folder.as_raw_fd()).into()
 }
 

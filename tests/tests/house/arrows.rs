@@ -50,7 +50,17 @@ const TABLE: &[Row] = &[
     Row {
         krate: "drydock-model",
         ours: &["drydock-proto"],
-        others: Some(&["prost", "prost-types", "regex", "serde", "serde_json", "siphasher", "thiserror"]),
+        others: Some(&[
+            "flate2",
+            "prost",
+            "prost-types",
+            "rawzip",
+            "regex",
+            "serde",
+            "serde_json",
+            "siphasher",
+            "thiserror",
+        ]),
         never: OUTSIDE,
     },
     Row {

@@ -33,6 +33,7 @@ mod explain;
 mod files;
 mod fleets;
 mod full_disks;
+mod functions;
 mod grafana;
 mod guests;
 mod hooks;

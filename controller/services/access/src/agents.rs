@@ -1,7 +1,9 @@
-//! An agent's permissions: the secrets, files and images that the live tasks on its instance name, and those tasks' protection.
+//! An agent's permissions: the secrets, files, images and zips that the live tasks on its instance name, and those tasks' protection.
 
 use drydock_kit::{Query, Scope, State};
 use drydock_model::arn::short_name;
+use drydock_model::lambda::Launch;
+use drydock_model::managed;
 use drydock_proto::ecs::{ContainerDefinition, EnvironmentFile};
 use drydock_state::InstanceKey;
 use drydock_state::row::TaskRow;
@@ -11,6 +13,8 @@ use crate::permissions::Permission;
 
 /// The action for an image of the cluster's registry. Its resource is the image's name.
 pub const PULL: &str = "drydock:FindImage";
+/// The action for a function's zip. Its resource is the blob's digest.
+pub const READ_BLOB: &str = "drydock:ReadBlob";
 
 /// Whether the agent of an instance has a permission.
 #[must_use]
@@ -31,6 +35,10 @@ fn needs(state: &State, task: &TaskRow, action: &str, resource: &str) -> bool {
             containers.flat_map(references).any(|from| arn_of(state, scope, from) == [resource])
         }
         PULL => containers.any(|container| repository(container.image()) == repository(resource)),
+        READ_BLOB => {
+            let mut zips = containers.filter_map(|container| Launch::of(container)?.code);
+            *task.definition.family == *managed::CLUSTER && zips.any(|zip| zip.digest == resource)
+        }
         "s3:GetObject" => {
             let overrides = task.launch.overrides.iter().flat_map(|all| &all.container_overrides);
             let files = containers

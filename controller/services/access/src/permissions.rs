@@ -20,6 +20,7 @@ pub struct Permission {
 pub fn action(signing: &str, operation: &str) -> String {
     let name = match (signing, operation) {
         ("sqs" | "sns", _) => operation.trim_end_matches("Batch"),
+        ("lambda", "Invoke") => "InvokeFunction",
         ("s3", "HeadObject") => "GetObject",
         (
             "s3",
@@ -124,6 +125,7 @@ impl Reader<'_> {
                 names.map(|url| self.arn("", url.trim_end_matches('/').rsplit('/').next().unwrap_or(url))).collect()
             }
             ("sns", _) => self.arns("", &["TopicArn", "TargetArn", "SubscriptionArn", "ResourceArn", "Name"]),
+            ("lambda", _) => self.texts(&["FunctionName", "Resource"]).map(|name| self.function(name)).collect(),
             ("dynamodb", _) => self.arns("table/", &["TableName", "ResourceArn"]),
             ("ecr", _) => self.arns("repository/", &["repositoryName", "repositoryNames", "resourceArn"]),
             // A change set's ARN selects its own stack, whichever stack the request names.
@@ -156,6 +158,15 @@ impl Reader<'_> {
     fn parameter(&self, name: &str) -> String {
         let arn = self.arn("parameter/", name.trim().trim_start_matches('/'));
         arn.split(':').take(6).collect::<Vec<_>>().join(":")
+    }
+
+    /// A request names a function by its name, its ARN or a partial ARN, and may name the qualifier separately.
+    fn function(&self, name: &str) -> String {
+        let name = name.split_once(":function:").map_or(name, |(_, name)| name);
+        match self.texts(&["Qualifier"]).next().filter(|_| !name.contains(':')) {
+            Some(qualifier) => self.arn("", &format!("function:{name}:{qualifier}")),
+            None => self.arn("", &format!("function:{name}")),
+        }
     }
 
     /// A secret's ARN ends with six characters that requests may leave out.

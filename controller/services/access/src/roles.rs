@@ -33,6 +33,7 @@ const READS: [&str; 11] = [
 ];
 /// Reads of secrets and of applications' data. A template's URL can name any object in S3. A final `*` stands for any ending.
 const CONFIDENTIAL: &str = "cloudformation:GetTemplateSummary cloudformation:ValidateTemplate dynamodb:BatchGetItem dynamodb:GetItem \
+    lambda:GetFunction lambda:GetFunctionConfiguration lambda:ListFunctions lambda:ListVersionsByFunction \
     s3:GetObject secretsmanager:BatchGetSecretValue secretsmanager:GetSecretValue ssm:GetParameter*";
 /// A deployer's writes that belong to no cluster.
 const PREPARES: &str = "ecr:CompleteLayerUpload ecr:InitiateLayerUpload ecr:PutImage ecr:UploadLayerPart ecs:DeregisterTaskDefinition \
@@ -148,9 +149,13 @@ impl Audience {
             ("drydock.control.v1.Control", "DescribeEdges") | ("drydock.resolver.v1.Directory", "Watch") => {
                 Self::UsersAndAgents
             }
-            ("drydock.agent.v1.AgentControl" | "drydock.agent.v1.Store" | "drydock.resolver.v1.Directory", _) => {
-                Self::Agents
-            }
+            (
+                "drydock.agent.v1.AgentControl"
+                | "drydock.agent.v1.Functions"
+                | "drydock.agent.v1.Store"
+                | "drydock.resolver.v1.Directory",
+                _,
+            ) => Self::Agents,
             ("drydock.edge.v1.EdgeControl", _) => Self::Edges,
             _ => Self::Users,
         }

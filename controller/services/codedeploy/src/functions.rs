@@ -2,7 +2,7 @@
 //! PutLifecycleEventHookExecutionStatus. So may the HTTP addresses that stand for them here, or with what they reply.
 
 use drydock_kit::{Apply, AwsError, Millis, Scope, State, refused};
-use drydock_model::functions::{Function, PARAMETERS, function};
+use drydock_model::functions::{Function, PARAMETERS, function, missing};
 use serde_json::{Value, json};
 
 use crate::deployments::{deployment, is_over};
@@ -27,13 +27,13 @@ pub(crate) fn place(target: &str) -> Result<Function<'_>, AwsError> {
     function(target)
 }
 
-/// Whether there is an address that stands for a function, so that no deployment is the first to miss it.
+/// Checks that a function exists or has an address, so that no deployment is the first to miss it.
 pub(super) fn check_function(state: &State, scope: &Scope, target: &str) -> Result<(), AwsError> {
     let invalid = |text: String| refused("InvalidRevisionException", text);
     match place(target).map_err(|error| invalid(error.message))? {
-        Function::Parameter(name) if state.parameter(scope, &name).is_none() => Err(invalid(format!(
-            "No Lambda function can run here. Put the HTTP address that stands for {target} into the parameter {name}."
-        ))),
+        Function::Parameter(name) if state.parameter(scope, &name).is_none() && !state.has_function(scope, target) => {
+            Err(invalid(missing(target, &name)))
+        }
         _ => Ok(()),
     }
 }

@@ -94,23 +94,23 @@ impl Engine {
     }
 }
 
-/// Checks one entry of the setting that replaces the official images.
+/// Checks a key of the setting that replaces the official images.
 ///
 /// # Errors
 /// A message for the user.
-pub fn check_image(key: &str, image: &str) -> Result<(), String> {
+pub fn check_engine(key: &str) -> Result<(), String> {
     let (name, version) = key.split_once(':').map_or((key, None), |(name, version)| (name, Some(version)));
     let Some(engine) = ENGINES.iter().find(|engine| engine.name == name) else {
         let names: Vec<_> = ENGINES.iter().map(|engine| engine.name).collect();
-        return Err(format!("there is no engine {name:?}; choose from {}", names.join(", ")));
+        return Err(format!(
+            "there is no engine {name:?}; choose from {}, or a Lambda runtime such as python3.13",
+            names.join(", ")
+        ));
     };
     if version.is_some_and(|version| engine.major(version).as_deref() != Some(version)) {
         return Err(format!(
             "the version in {key:?} must be the tag of the official image, as in postgres:16 or redis:7.2"
         ));
-    }
-    if image.is_empty() || !image.bytes().all(|byte| byte.is_ascii_graphic()) {
-        return Err(format!("{image:?} isn't the name of an image"));
     }
     Ok(())
 }

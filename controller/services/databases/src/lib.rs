@@ -18,7 +18,7 @@ pub mod proto {
 
 use drydock_kit::{SCHEMA_CALLS, Service, State, managed};
 use drydock_model::managed::Engines;
-pub use engines::check_image;
+pub use engines::check_engine;
 
 /// RDS and ElastiCache.
 pub static SERVICE: Service = Service {

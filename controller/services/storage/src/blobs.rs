@@ -46,7 +46,7 @@ fn of_ecr<'a>(state: &'a State, scope: &'a Scope) -> Records<'a> {
 /// The digests of all bytes that something is made of.
 #[must_use]
 pub fn digests(state: &State) -> BTreeSet<String> {
-    let mut all = BTreeSet::new();
+    let mut all: BTreeSet<String> = state.integrations().into_iter().flat_map(|service| service.blobs(state)).collect();
     for scope in state.scopes() {
         let records = of_ecr(state, scope);
         all.extend(Layer::under(&records, "").map(|(_, layer)| layer.blob.digest));

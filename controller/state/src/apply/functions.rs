@@ -1,8 +1,7 @@
-//! Functions that a service's hooks ask: each has an address when the service is written, so that no deployment is the first to
-//! miss it.
+//! The functions of a service's hooks must exist when the service is written, so that no deployment is the first to miss them.
 
 use drydock_model::error::AwsError;
-use drydock_model::functions::{Function, function};
+use drydock_model::functions::{Function, function, missing};
 use drydock_model::requests::deployment_configuration::has_function;
 use drydock_proto::ecs;
 
@@ -24,10 +23,9 @@ impl Apply<'_> {
             let target = hook.hook_target_arn();
             if let Function::Parameter(name) = function(target)?
                 && self.state.parameter(self.scope, &name).is_none()
+                && !self.state.has_function(self.scope, target)
             {
-                return Err(AwsError::invalid_parameter(format!(
-                    "No Lambda function can run here. Put the HTTP address that stands for {target} into the parameter {name}."
-                )));
+                return Err(AwsError::invalid_parameter(missing(target, &name)));
             }
         }
         Ok(())

@@ -32,6 +32,7 @@ mod exec;
 mod failures;
 mod firelens;
 pub mod forwards;
+mod function;
 mod gate;
 mod gpu;
 mod image;
@@ -84,6 +85,7 @@ use crate::clock::Clock;
 use crate::config::{CredentialsConfig, DockerConfig};
 use crate::endpoint::Endpoint;
 use crate::endpoint::marks::Ids;
+use crate::functions::Environments;
 use crate::helper::Helper;
 use crate::leftovers;
 use crate::runtime::{ContainerRuntime, EVENTS_MAX, ExecIo, LogLine, LogQuery, RuntimeEvent};
@@ -153,6 +155,7 @@ pub struct DockerRuntime {
     pub(crate) endpoint: Option<Arc<Endpoint>>,
     /// Serves DNS in the tasks' namespaces.
     pub(crate) helper: Option<Arc<Helper>>,
+    functions: Option<Arc<Environments>>,
     /// The agent's own, with its whole path; `None` where it has none.
     pub(crate) folder: Option<PathBuf>,
     /// Networks that are known to be there.
@@ -212,6 +215,7 @@ impl DockerRuntime {
             place: String::new(),
             endpoint: None,
             helper: None,
+            functions: None,
             folder: None,
             vpcs: Arc::default(),
             gate: Arc::default(),
@@ -254,10 +258,20 @@ impl DockerRuntime {
         Self { gate: Arc::new(Gate::new(helper.clone())), helper, ..self }
     }
 
+    /// Runs Lambda functions, if Docker can mount this machine's folders. Agents may share the folder for volumes.
+    #[must_use]
+    pub(crate) fn with_functions(self) -> Self {
+        let volumes = self.settings.volumes_folder.as_ref().filter(|_| self.is_local());
+        Self {
+            functions: volumes.map(|all| Environments::new(all.join(format!("functions-{:.12}", self.instance)))),
+            ..self
+        }
+    }
+
     /// The same for what needs no endpoint, and must not keep one's sockets open.
     #[must_use]
     pub(crate) fn without_endpoint(&self) -> Self {
-        Self { endpoint: None, helper: None, gate: Arc::default(), ..self.clone() }
+        Self { endpoint: None, helper: None, functions: None, gate: Arc::default(), ..self.clone() }
     }
 
     /// One cycle of the cleaning of images, as if it were a time (milliseconds since 1970); gives what was removed.
@@ -293,6 +307,7 @@ impl DockerRuntime {
         let labels = seen.config.as_ref().and_then(|config| config.labels.as_ref());
         self.wanted_ports.see(seen.id.as_deref(), labels);
         forwards::follow(self, seen).await;
+        function::follow(self, seen);
         let task_arn = labels.and_then(|labels| labels.get(LABEL_TASK));
         if let (Some(endpoint), Some(task_arn)) = (&self.endpoint, task_arn) {
             endpoint.follow(task_arn, seen).await;
@@ -410,6 +425,7 @@ impl ContainerRuntime for DockerRuntime {
 
     fn session(&self, controller: &str, welcome: &Welcome) {
         self.own_registry.is_at(controller);
+        self.functions.iter().for_each(|functions| functions.session(controller, welcome));
         self.helper.iter().for_each(|helper| helper.session(controller));
         self.endpoint.iter().for_each(|endpoint| endpoint.aws_port().is_at(controller, welcome));
     }
@@ -423,6 +439,7 @@ impl ContainerRuntime for DockerRuntime {
     }
 
     async fn pull(&self, spec: &ContainerSpec) -> Result<String, RuntimeError> {
+        function::download(self, spec).await?;
         image::get(self, spec).await
     }
 
@@ -444,6 +461,7 @@ impl ContainerRuntime for DockerRuntime {
         open_files::bound(&mut body, spec.definition(), self.open_files_max);
         variables::tell_defaults(self, spec, &mut body).await;
         firelens::set_up(self, spec, &mut body).await?;
+        function::set_up(self, spec, &mut body).await?;
         volume::create(self, spec).await?;
         body.host_config.get_or_insert_default().cgroup_parent = self.cgroups.provide(&spec.task);
         let made = self.create_named(&create::name(&spec.task, spec.name()), spec.task.task_arn(), body).await?;
@@ -530,11 +548,12 @@ impl ContainerRuntime for DockerRuntime {
     }
 
     async fn release_network(&self, task_arn: &str) -> Result<(), RuntimeError> {
+        function::release(self, task_arn).await;
         network::release(self, task_arn).await
     }
 
     async fn forget_task(&self, task_arn: &str) -> Result<(), RuntimeError> {
-        network::release(self, task_arn).await?;
+        self.release_network(task_arn).await?;
         firelens::remove(self, task_arn);
         self.cgroups.remove(short_name(task_arn));
         volume::remove(self, task_arn).await

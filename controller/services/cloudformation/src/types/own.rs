@@ -6,17 +6,13 @@ use serde_json::{Value, json};
 use crate::proto::state::Stack;
 use crate::store::{CLEANING, CLEANING_REVERTED, DELETED, REVERTING};
 
-const NO_CODE: &str = "Recorded only: Drydock doesn't run Lambda functions.";
-
 pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::CloudFormation::Stack", put_stack, delete_stack),
     ResourceType::new("AWS::CloudFormation::WaitConditionHandle", put_row, |_| Ok(()))
         .note("The handle isn't a URL in Drydock. Signal the wait condition with SignalResource."),
     ResourceType::new("AWS::CloudFormation::WaitCondition", put_wait_condition, |_| Ok(())),
     ResourceType::new("AWS::CDK::Metadata", put_row, |_| Ok(())),
-    ResourceType::new("AWS::Lambda::Function", put_function, |_| Ok(())).named("FunctionName", 64).note(NO_CODE),
-    ResourceType::new("AWS::Lambda::Permission", put_row, |_| Ok(())).note(NO_CODE),
-    ResourceType::new("AWS::Lambda::EventSourceMapping", put_row, |_| Ok(())).note(NO_CODE),
+    ResourceType::new("AWS::Lambda::EventSourceMapping", put_row, |_| Ok(())).recorded(),
 ];
 
 /// A resource that is nothing but its properties.
@@ -25,11 +21,6 @@ pub(super) fn put_row(run: &Run<'_>) -> Step {
     drop(run.request("*", json!({ "Tags": run.tags() })));
     run.created(run.name, "Id");
     Ok(())
-}
-
-fn put_function(run: &Run<'_>) -> Step {
-    run.set("Arn", run.arn("lambda", &format!("function:{}", run.name)));
-    put_row(run)
 }
 
 fn put_wait_condition(run: &Run<'_>) -> Step {

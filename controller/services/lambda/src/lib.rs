@@ -1,0 +1,127 @@
+//! Lambda: functions with their versions, aliases and permissions, and the managed tasks that are their execution environments.
+//! Invocations never enter the log. A controller finds their [`Target`], and asks for more environments with a [`pool`]'s demand.
+
+mod aliases;
+mod configuration;
+mod functions;
+mod names;
+mod permissions;
+pub mod pool;
+pub mod provision;
+mod resource_types;
+pub mod runtimes;
+mod settings;
+mod target;
+mod task;
+mod versions;
+
+/// The types that are generated from this crate's .proto files.
+pub mod proto {
+    include!(concat!(env!("OUT_DIR"), "/proto.rs"));
+}
+
+use aliases::*;
+use drydock_kit::{
+    Api, AwsError, Document, DocumentKind, ExceptionName, Integration, Protocol, Rpc, SCHEMA_STRICTER, Scope, Service,
+    State, apply_message, operations, refused,
+};
+use functions::*;
+use permissions::*;
+use proto::lambda::{self, AliasConfiguration};
+use proto::state::{LambdaFunction, LambdaPolicy, LambdaPool, LambdaVersion};
+use settings::*;
+pub use target::Target;
+use versions::*;
+
+const OPERATIONS: &[Rpc] = proto::lambda_operations!(operations!);
+const INVALID: &str = "InvalidParameterValueException";
+
+/// Lambda.
+pub static SERVICE: Service = Service {
+    apis: &[Api {
+        unsupported: ExceptionName::Own(INVALID),
+        fault: "ServiceException",
+        ..Api::new("Lambda", "lambda", &[Protocol::RestJson], "lambda", "")
+    }],
+    operations: &[OPERATIONS],
+    internal: &[(pool::GROW, |apply, request| apply_message(apply, request, pool::grow))],
+    kinds: &[
+        DocumentKind::of::<LambdaFunction>(),
+        DocumentKind::of::<LambdaVersion>(),
+        DocumentKind::of::<AliasConfiguration>(),
+        DocumentKind::of::<LambdaPolicy>(),
+        DocumentKind::of::<LambdaPool>(),
+    ],
+    integration: Some(&Functions),
+    tagged,
+    resource_types: &[resource_types::TYPES],
+    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
+};
+
+impl Document for LambdaFunction {
+    const KIND: &'static str = "lambda:function";
+}
+
+impl Document for LambdaVersion {
+    const KIND: &'static str = "lambda:version";
+}
+
+impl Document for AliasConfiguration {
+    const KIND: &'static str = "lambda:alias";
+}
+
+impl Document for LambdaPolicy {
+    const KIND: &'static str = "lambda:policy";
+}
+
+impl Document for LambdaPool {
+    const KIND: &'static str = "lambda:pool";
+}
+
+struct Functions;
+
+impl Integration for Functions {
+    fn has_function(&self, state: &State, scope: &Scope, name: &str) -> Option<bool> {
+        Some(Target::find(state, scope, name, None, 0.0).is_ok())
+    }
+
+    fn blobs(&self, state: &State) -> Vec<String> {
+        let versions = state.scopes().flat_map(|scope| state.documents::<LambdaVersion>(scope, ""));
+        versions.filter_map(|version| Some(version.code?.digest)).filter(|digest| !digest.is_empty()).collect()
+    }
+}
+
+/// Lambda's exception for a wrong value.
+pub fn invalid(message: impl Into<String>) -> AwsError {
+    refused(INVALID, message)
+}
+
+fn not_found(message: impl Into<String>) -> AwsError {
+    refused("ResourceNotFoundException", message)
+}
+
+fn conflict(message: impl Into<String>) -> AwsError {
+    refused("ResourceConflictException", message)
+}
+
+/// The exception for a value that breaks a constraint of AWS's model.
+fn violation(field: &str, value: impl std::fmt::Display, constraint: &str) -> AwsError {
+    let value = value.to_string();
+    refused(
+        "ValidationException",
+        format!(
+            "1 validation error detected: Value '{value:.256}' at '{field}' failed to satisfy constraint: Member must {constraint}"
+        ),
+    )
+}
+
+fn check_revision(asked: Option<&str>, current: &str) -> Result<(), AwsError> {
+    if asked.is_none_or(|asked| asked == current) {
+        return Ok(());
+    }
+    Err(refused(
+        "PreconditionFailedException",
+        "The Revision Id provided does not match the latest Revision Id. Call the GetFunction/GetAlias API to retrieve the \
+         latest Revision Id",
+    ))
+}

@@ -1,0 +1,134 @@
+//! The resource policies of functions. They are stored, and never enforced.
+
+use drydock_kit::{Apply, AwsError, Query, State, refused};
+use drydock_model::arn::partition;
+use drydock_proto::json::WireEnum as _;
+use serde_json::{Value, json};
+
+use crate::names::{LATEST, Name};
+use crate::proto::lambda::{
+    AddPermissionRequest, AddPermissionResponse, FunctionUrlAuthType, GetPolicyRequest, GetPolicyResponse,
+    RemovePermissionRequest, RemovePermissionResponse,
+};
+use crate::proto::state::LambdaPolicy;
+use crate::{check_revision, conflict, invalid, not_found, violation};
+
+/// Bytes of a policy. A statement that would exceed them is refused.
+const POLICY_BYTES_MAX: usize = 20_480;
+
+/// The policy of an existing function, version or alias. It may be empty.
+fn policy(state: &State, name: Name<'_>) -> Result<LambdaPolicy, AwsError> {
+    let revision_id = name.version(state)?.described(name).revision_id.unwrap_or_default();
+    Ok(state.document(name.scope, &name.key()).unwrap_or(LambdaPolicy { statements: Vec::new(), revision_id }))
+}
+
+fn has_id(statement: &str, id: &str) -> bool {
+    serde_json::from_str::<Value>(statement).is_ok_and(|statement| statement["Sid"] == id)
+}
+
+fn principal(name: Name<'_>, text: &str) -> Result<Value, AwsError> {
+    match text {
+        "*" => Ok(text.into()),
+        _ if text.starts_with("arn:") => Ok(json!({ "AWS": text })),
+        _ if text.len() == 12 && text.bytes().all(|byte| byte.is_ascii_digit()) => {
+            Ok(json!({ "AWS": format!("arn:{}:iam::{text}:root", partition(&name.scope.region)) }))
+        }
+        _ if text.contains(".amazon") => Ok(json!({ "Service": text })),
+        _ => Err(invalid("The provided principal was invalid. Please check the principal and try again.")),
+    }
+}
+
+fn statement(name: Name<'_>, request: &AddPermissionRequest) -> Result<String, AwsError> {
+    let mut statement = json!({
+        "Sid": request.statement_id(), "Effect": "Allow", "Principal": principal(name, request.principal())?,
+        "Action": request.action(), "Resource": name.arn(),
+    });
+    let conditions = [
+        ("ArnLike", "AWS:SourceArn", request.source_arn.as_deref()),
+        ("StringEquals", "AWS:SourceAccount", request.source_account.as_deref()),
+        ("StringEquals", "aws:PrincipalOrgID", request.principal_org_id.as_deref()),
+        ("StringEquals", "lambda:EventSourceToken", request.event_source_token.as_deref()),
+        (
+            "StringEquals",
+            "lambda:FunctionUrlAuthType",
+            request.function_url_auth_type.and_then(FunctionUrlAuthType::spelling),
+        ),
+        ("Bool", "lambda:InvokedViaFunctionUrl", request.invoked_via_function_url().then_some("true")),
+    ];
+    for (operator, key, value) in conditions {
+        if let Some(value) = value {
+            statement["Condition"][operator][key] = value.into();
+        }
+    }
+    statement.sort_all_objects();
+    Ok(statement.to_string())
+}
+
+fn store(apply: &mut Apply<'_>, name: Name<'_>, statements: Vec<String>) {
+    if statements.is_empty() {
+        return apply.remove_document::<LambdaPolicy>(name.scope, &name.key());
+    }
+    let policy = LambdaPolicy { statements, revision_id: apply.ids.uuid() };
+    apply.put_document(name.scope, &name.key(), &policy);
+}
+
+pub(crate) fn add_permission(
+    apply: &mut Apply<'_>,
+    request: &AddPermissionRequest,
+) -> Result<AddPermissionResponse, AwsError> {
+    let (name, id) =
+        (Name::parse(apply.scope, request.function_name(), request.qualifier.as_deref())?, request.statement_id());
+    if !crate::names::is_word(&id.replace('.', "_"), 100) {
+        return Err(violation("statementId", id, "satisfy regular expression pattern: ([a-zA-Z0-9-_.]+)"));
+    }
+    if request.action() != "*" && !request.action().starts_with("lambda:") {
+        return Err(violation(
+            "action",
+            request.action(),
+            "satisfy regular expression pattern: (lambda:[*]|lambda:[a-zA-Z]+|[*])",
+        ));
+    }
+    if name.qualifier == Some(LATEST) {
+        return Err(invalid("We currently do not support adding policies for $LATEST."));
+    }
+    let (LambdaPolicy { mut statements, revision_id }, statement) =
+        (policy(apply.state, name)?, statement(name, request)?);
+    check_revision(request.revision_id.as_deref(), &revision_id)?;
+    if statements.iter().any(|known| has_id(known, id)) {
+        return Err(conflict(format!(
+            "The statement id ({id}) provided already exists. Please provide a new statement id, or remove the existing statement."
+        )));
+    }
+    statements.push(statement.clone());
+    let size: usize = statements.iter().map(String::len).sum();
+    if size > POLICY_BYTES_MAX {
+        let message = format!("The final policy size ({size}) is bigger than the limit ({POLICY_BYTES_MAX}).");
+        return Err(refused("PolicyLengthExceededException", message));
+    }
+    store(apply, name, statements);
+    Ok(AddPermissionResponse { statement: Some(statement) })
+}
+
+pub(crate) fn remove_permission(
+    apply: &mut Apply<'_>,
+    request: &RemovePermissionRequest,
+) -> Result<RemovePermissionResponse, AwsError> {
+    let (name, id) =
+        (Name::parse(apply.scope, request.function_name(), request.qualifier.as_deref())?, request.statement_id());
+    let LambdaPolicy { mut statements, revision_id } = policy(apply.state, name)?;
+    check_revision(request.revision_id.as_deref(), &revision_id)?;
+    let place = statements.iter().position(|known| has_id(known, id));
+    statements.remove(place.ok_or_else(|| not_found(format!("Statement {id:.100} is not found in resource policy.")))?);
+    store(apply, name, statements);
+    Ok(RemovePermissionResponse {})
+}
+
+pub(crate) fn get_policy(query: &Query<'_>, request: &GetPolicyRequest) -> Result<GetPolicyResponse, AwsError> {
+    let name = Name::parse(query.scope, request.function_name(), request.qualifier.as_deref())?;
+    let LambdaPolicy { statements, revision_id } = policy(query.state, name)?;
+    if statements.is_empty() {
+        return Err(not_found("The resource you requested does not exist."));
+    }
+    let policy = format!(r#"{{"Version":"2012-10-17","Id":"default","Statement":[{}]}}"#, statements.join(","));
+    Ok(GetPolicyResponse { policy: Some(policy), revision_id: Some(revision_id) })
+}

@@ -1,0 +1,124 @@
+//! The settings that all versions of a function share: tags and reserved concurrency.
+
+use std::collections::BTreeMap;
+
+use drydock_kit::tags::{self, Problem, TAGS_MAX};
+use drydock_kit::{Apply, AwsError, Query, Tagged};
+use drydock_state::Fail;
+
+use crate::names::Name;
+use crate::proto::lambda::{
+    Concurrency, DeleteFunctionConcurrencyRequest, DeleteFunctionConcurrencyResponse, GetFunctionConcurrencyRequest,
+    GetFunctionConcurrencyResponse, ListTagsRequest, ListTagsResponse, PutFunctionConcurrencyRequest,
+    TagResourceRequest, TagResourceResponse, UntagResourceRequest, UntagResourceResponse,
+};
+use crate::proto::state::LambdaFunction;
+use crate::{invalid, pool, violation};
+
+/// An account has 1,000 concurrent executions, of which AWS keeps 100 unreserved.
+const RESERVED_MAX: u32 = 900;
+
+pub(crate) fn check_tags(all: &BTreeMap<String, String>) -> Result<(), AwsError> {
+    if all.len() > TAGS_MAX {
+        return Err(invalid("Number of tags exceeds resource tag limit."));
+    }
+    // Stacks add tags that start with `aws:`.
+    let is_wrong = |(key, value): &(&String, &String)| {
+        tags::problem(key, value).is_some_and(|problem| problem != Problem::Reserved)
+    };
+    let constraint = "have a key of 1 to 128 characters, and a value of at most 256";
+    all.iter().find(is_wrong).map_or(Ok(()), |(key, _)| Err(violation("tags", key, constraint)))
+}
+
+/// Changes the function with a name, unless `change` refuses.
+fn update(
+    apply: &mut Apply<'_>,
+    name: &str,
+    change: impl FnOnce(&mut LambdaFunction) -> Result<(), AwsError>,
+) -> Result<LambdaFunction, AwsError> {
+    let mut function = Name::unqualified(apply.scope, name)?.function(apply.state)?;
+    change(&mut function)?;
+    apply.put_document(apply.scope, &function.name, &function);
+    Ok(function)
+}
+
+pub(crate) fn tag_resource(
+    apply: &mut Apply<'_>,
+    request: &TagResourceRequest,
+) -> Result<TagResourceResponse, AwsError> {
+    update(apply, request.resource(), |function| {
+        function.tags.extend(request.tags.clone());
+        check_tags(&function.tags)
+    })?;
+    Ok(TagResourceResponse {})
+}
+
+pub(crate) fn untag_resource(
+    apply: &mut Apply<'_>,
+    request: &UntagResourceRequest,
+) -> Result<UntagResourceResponse, AwsError> {
+    update(apply, request.resource(), |function| {
+        function.tags.retain(|key, _| !request.tag_keys.contains(key));
+        Ok(())
+    })?;
+    Ok(UntagResourceResponse {})
+}
+
+pub(crate) fn list_tags(query: &Query<'_>, request: &ListTagsRequest) -> Result<ListTagsResponse, AwsError> {
+    Ok(ListTagsResponse { tags: Name::unqualified(query.scope, request.resource())?.function(query.state)?.tags })
+}
+
+pub(crate) fn tagged(query: &Query<'_>) -> Vec<Tagged> {
+    let tagged = |function: &LambdaFunction| {
+        let name = Name { scope: query.scope, function: &function.name, qualifier: None };
+        Tagged::new(
+            name.arn(),
+            "lambda:function",
+            function.tags.iter().map(|(key, value)| (key.as_str(), value.as_str())),
+        )
+    };
+    query.state.documents(query.scope, "").iter().map(tagged).collect()
+}
+
+fn reserve(apply: &mut Apply<'_>, name: &str, reserved: Option<u32>) -> Result<(), Fail> {
+    let function = update(apply, name, |function| {
+        function.reserved_concurrency = reserved;
+        Ok(())
+    })?;
+    pool::stop_surplus(apply, &function)
+}
+
+pub(crate) fn put_function_concurrency(
+    apply: &mut Apply<'_>,
+    request: &PutFunctionConcurrencyRequest,
+) -> Result<Concurrency, Fail> {
+    let given = request.reserved_concurrent_executions;
+    let reserved = given.and_then(|count| u32::try_from(count).ok());
+    let reserved = reserved.ok_or_else(|| {
+        violation("reservedConcurrentExecutions", given.unwrap_or(-1), "have value greater than or equal to 0")
+    })?;
+    if reserved > RESERVED_MAX {
+        let message = "Specified ReservedConcurrentExecutions for function decreases account's UnreservedConcurrentExecution below its \
+                       minimum value of [100].";
+        return Err(invalid(message).into());
+    }
+    reserve(apply, request.function_name(), Some(reserved))?;
+    Ok(Concurrency { reserved_concurrent_executions: given })
+}
+
+pub(crate) fn delete_function_concurrency(
+    apply: &mut Apply<'_>,
+    request: &DeleteFunctionConcurrencyRequest,
+) -> Result<DeleteFunctionConcurrencyResponse, Fail> {
+    reserve(apply, request.function_name(), None).map(|()| DeleteFunctionConcurrencyResponse {})
+}
+
+pub(crate) fn get_function_concurrency(
+    query: &Query<'_>,
+    request: &GetFunctionConcurrencyRequest,
+) -> Result<GetFunctionConcurrencyResponse, AwsError> {
+    let reserved = Name::unqualified(query.scope, request.function_name())?.function(query.state)?.reserved_concurrency;
+    Ok(GetFunctionConcurrencyResponse {
+        reserved_concurrent_executions: reserved.and_then(|count| count.try_into().ok()),
+    })
+}

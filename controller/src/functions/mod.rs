@@ -1,0 +1,178 @@
+//! Carries out the invocations of Lambda functions. An invocation waits for an idle execution environment ([`waiting`]), and travels to
+//! that environment's agent ([`agents`]). Only the start of an environment enters the log. [`code`] prepares the writes of functions.
+
+pub(crate) mod agents;
+mod code;
+mod waiting;
+
+use std::sync::Arc;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use drydock_kit::refused;
+use drydock_lambda::proto::lambda::{InvocationRequest, InvocationResponse, InvocationType, LogType};
+use drydock_lambda::{Target, invalid};
+use drydock_model::arn::Scope;
+use drydock_model::error::AwsError;
+use drydock_model::lambda::{error_payload, invocation_seconds_max};
+use drydock_proto::agent::{FunctionCall, FunctionOutcome, FunctionResult};
+use drydock_requests::Request;
+use serde::de::IgnoredAny;
+use tokio::sync::Notify;
+use waiting::{Turn, Waiter};
+
+use crate::api::errors::ApiError;
+use crate::caller::Caller;
+use crate::core::Core;
+use crate::limits::FUNCTION_CONTEXT_BYTES_MAX;
+use crate::write::{Answer, unexpected};
+
+/// One controller's invocations.
+#[derive(Debug, Default)]
+pub(crate) struct Functions {
+    agents: agents::Agents,
+    lines: waiting::Lines,
+    /// Wakes the invocations that wait, because an environment may have become available.
+    changed: Notify,
+}
+
+/// The parts of a call that the request determines.
+fn call_of(request: &mut InvocationRequest) -> Result<FunctionCall, AwsError> {
+    let content = |message: String| refused("InvalidRequestContentException", message);
+    if request.invocation_type() == InvocationType::Event {
+        return Err(invalid(
+            "Drydock doesn't support asynchronous invocations. Use the InvocationType RequestResponse.",
+        ));
+    }
+    if request.durable_execution_name.is_some() || request.tenant_id.is_some() {
+        return Err(invalid("Drydock supports neither DurableExecutionName nor TenantId."));
+    }
+    let payload = request.payload.take().filter(|bytes| !bytes.is_empty()).unwrap_or_else(|| b"{}".to_vec());
+    serde_json::from_slice::<IgnoredAny>(&payload)
+        .map_err(|error| content(format!("Could not parse request body into json: {error}")))?;
+    let client_context = request.client_context.as_deref().map(|encoded| {
+        let decoded = STANDARD.decode(encoded).ok().filter(|_| encoded.len() <= FUNCTION_CONTEXT_BYTES_MAX);
+        let object = decoded.and_then(|json| serde_json::from_slice(&json).ok()).map(serde_json::Value::Object);
+        object.map(|object| object.to_string()).ok_or_else(|| {
+            content(format!(
+                "Client context must be a valid Base64-encoded JSON object of at most {FUNCTION_CONTEXT_BYTES_MAX} bytes."
+            ))
+        })
+    });
+    Ok(FunctionCall {
+        payload,
+        client_context: client_context.transpose()?.unwrap_or_default(),
+        wants_log: request.log_type() == LogType::Tail,
+        ..FunctionCall::default()
+    })
+}
+
+fn response_of(result: FunctionResult, target: &Target) -> InvocationResponse {
+    InvocationResponse {
+        status_code: Some(200),
+        function_error: (result.outcome() == FunctionOutcome::Failed).then(|| "Unhandled".to_owned()),
+        log_result: (!result.log.is_empty()).then(|| STANDARD.encode(&result.log)),
+        payload: Some(result.payload),
+        executed_version: target.configuration.version.clone(),
+        durable_execution_arn: None,
+    }
+}
+
+impl Core {
+    /// Carries out a client's write to Lambda, which may be an invocation.
+    ///
+    /// # Errors
+    /// See [`Core::write`] and [`Core::invoke`].
+    pub(crate) async fn write_to_lambda(
+        self: &Arc<Self>,
+        mut request: Request,
+        caller: &Caller,
+        request_id: Option<&str>,
+    ) -> Result<Answer, ApiError> {
+        if let Some(invocation) = request.message_mut::<InvocationRequest>().map(std::mem::take) {
+            let mut response = request.decode_response(&[]).map_err(|_| unexpected("Invoke"))?;
+            *response.message_mut().ok_or_else(|| unexpected("Invoke"))? =
+                self.invoke(invocation, &caller.scope, request_id).await?;
+            return Ok(Answer { response, index: self.view.index() });
+        }
+        let kept = self.store_code(&mut request, caller).await?;
+        let mut answer = self.write(request, caller).await?;
+        if let Some(kept) = kept {
+            self.confirm_blob(kept).await.map_err(|error| code::unstored(&error))?;
+        }
+        self.open_variables(&self.view.now().state, &caller.scope, &mut answer.response);
+        Ok(answer)
+    }
+
+    /// Runs a function once. The function's own failure is a response.
+    ///
+    /// # Errors
+    /// Lambda's exception; or the environment was lost while the function ran.
+    pub(crate) async fn invoke(
+        &self,
+        mut request: InvocationRequest,
+        scope: &Scope,
+        request_id: Option<&str>,
+    ) -> Result<InvocationResponse, ApiError> {
+        self.takes_part()?;
+        // After an update, no new invocation may reach the old code.
+        self.catch_up().await;
+        let (mut call, seed) = (call_of(&mut request)?, self.seeds.next());
+        let dice = f64::from((self.seeds.next() % 1_000_000) as u32) / 1e6;
+        let find = || {
+            let state = &self.view.now().state;
+            let target = Target::find(state, scope, request.function_name(), request.qualifier.as_deref(), dice)?;
+            target.check_state().map(|()| target)
+        };
+        let mut target = find()?;
+        if request.invocation_type() == InvocationType::DryRun {
+            return Ok(InvocationResponse { status_code: Some(204), ..InvocationResponse::default() });
+        }
+        call.request_id = request_id.map_or_else(|| crate::aws::uuid(seed), str::to_owned);
+        call.trace_id = format!("Root=1-{:08x}-{:024x};Sampled=0", self.clock.wall_ms() / 1_000, seed >> 32);
+        let mut waiter = Waiter::admit(self, scope, &target, call.payload.len())?;
+        loop {
+            let result = match waiter.turn(&target).await? {
+                Turn::Outdated => None,
+                Turn::Failed(why) => {
+                    let payload =
+                        error_payload("Sandbox.Failure", &format!("RequestId: {} Error: {why}", call.request_id));
+                    Some(FunctionResult {
+                        outcome: FunctionOutcome::Failed.into(),
+                        payload,
+                        ..FunctionResult::default()
+                    })
+                }
+                Turn::Ready(environment) => {
+                    call.patience_seconds = invocation_seconds_max(target.configuration.timeout().unsigned_abs());
+                    target.configuration.function_arn().clone_into(&mut call.function_arn);
+                    waiter.run(environment, &target, call.clone()).await?
+                }
+            };
+            match result {
+                Some(result) => return Ok(response_of(result, &target)),
+                None => target = find()?,
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_event_and_a_client_context_must_be_json() {
+        let call = |payload: &str, context: Option<&str>| {
+            let client_context = context.map(|text| STANDARD.encode(text));
+            let mut request = InvocationRequest { payload: Some(payload.into()), client_context, ..Default::default() };
+            call_of(&mut request).map(|call| (call.payload, call.client_context)).map_err(|error| error.name.as_str())
+        };
+        assert_eq!(call("", None), Ok((b"{}".to_vec(), String::new())));
+        assert_eq!(call(" [1] ", Some("{\n\"custom\": {}}")), Ok((b" [1] ".to_vec(), r#"{"custom":{}}"#.to_owned())));
+        let long = format!(r#"{{"a":"{}"}}"#, "x".repeat(FUNCTION_CONTEXT_BYTES_MAX));
+        for (payload, context) in [("text", None), ("{} {}", None), ("{}", Some("[]")), ("{}", Some(&*long))] {
+            assert_eq!(call(payload, context), Err("InvalidRequestContentException"), "{payload}");
+        }
+    }
+}

@@ -1,0 +1,302 @@
+//! Gives each invocation an idle execution environment. The invocations of a version wait in a line, whose first asks the leader for
+//! more environments. Controllers needn't agree on which environments are idle, because a busy environment refuses a call.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, Weak};
+use std::time::Duration;
+
+use drydock_kit::refused;
+use drydock_lambda::proto::state::FunctionDemand;
+use drydock_lambda::{Target, pool};
+use drydock_model::arn::Scope;
+use drydock_model::lambda::START_SECONDS_MAX;
+use drydock_proto::agent::{FunctionCall, FunctionOutcome, FunctionResult};
+use drydock_state::row::TaskRow;
+use drydock_state::{Command, State, TaskKey};
+use tokio::time::Instant;
+
+use super::Functions;
+use super::agents::{Agent, locked};
+use crate::api::errors::ApiError;
+use crate::caller::Caller;
+use crate::core::Core;
+use crate::limits::{
+    FUNCTION_CALLS_MAX, FUNCTION_EVENT_BYTES_MAX, FUNCTION_LOOK, FUNCTION_REFUSED_PAUSE, FUNCTION_URGENT,
+    FUNCTION_WAIT_MAX,
+};
+
+/// The function's tag with the time that a simulated invocation takes.
+const SIMULATED_DELAY: &str = "drydock.sim/http-delay-ms";
+const NO_HOST: &str = "No container instance can run the function. The function needs an agent that takes Fargate tasks, has \
+                       enough memory, and is in the zone of one of its subnets.";
+
+/// Values that exist while an invocation holds them. The number of holders is the reference count.
+#[derive(Debug, Default)]
+struct Held<T>(Mutex<BTreeMap<String, Weak<T>>>);
+
+impl<T: Default> Held<T> {
+    /// The value of a key, unless it has `max` holders already.
+    fn get(&self, key: &str, max: usize) -> Option<Arc<T>> {
+        let mut all = locked(&self.0);
+        let value = all.get(key).and_then(Weak::upgrade).unwrap_or_else(|| {
+            let new = Arc::default();
+            all.retain(|_, value| value.strong_count() > 0);
+            all.insert(key.to_owned(), Arc::downgrade(&new));
+            new
+        });
+        (Arc::strong_count(&value) <= max).then_some(value)
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Lines {
+    /// Held by each invocation of a function, until it ends.
+    admitted: Held<()>,
+    /// Held by the invocations that wait for a revision. The first holds the lock.
+    lines: Held<tokio::sync::Mutex<Starts>>,
+    /// The tasks that run a call of this controller, and the tasks that have refused a call, with the time for the next attempt.
+    busy: Mutex<BTreeMap<TaskKey, Option<Instant>>>,
+    /// The size of the admitted invocations' events.
+    bytes: AtomicUsize,
+}
+
+/// The starts that a line has seen.
+#[derive(Debug, Default)]
+struct Starts {
+    pending: BTreeSet<TaskKey>,
+    /// It fails all invocations that were waiting at that time.
+    failure: Option<(Instant, String)>,
+}
+
+pub(super) enum Turn<'a> {
+    Ready(Environment<'a>),
+    /// The function was updated or deleted.
+    Outdated,
+    /// No environment can start, for this reason.
+    Failed(String),
+}
+
+/// An environment that is reserved for one call.
+pub(super) struct Environment<'a> {
+    functions: &'a Functions,
+    task: TaskKey,
+    route: Route,
+    has_refused: bool,
+}
+
+enum Route {
+    Agent(Arc<Agent>),
+    Simulated,
+}
+
+impl Drop for Environment<'_> {
+    fn drop(&mut self) {
+        let (mut busy, now) = (locked(&self.functions.lines.busy), Instant::now());
+        busy.remove(&self.task);
+        if self.has_refused {
+            busy.retain(|_, until| until.is_none_or(|until| until > now));
+            busy.insert(self.task, Some(now + FUNCTION_REFUSED_PAUSE));
+        }
+        self.functions.changed.notify_waiters();
+    }
+}
+
+fn is_busy(busy: &BTreeMap<TaskKey, Option<Instant>>, task: TaskKey) -> bool {
+    busy.get(&task).is_some_and(|until| until.is_none_or(|until| until > Instant::now()))
+}
+
+fn throttled() -> ApiError {
+    refused("TooManyRequestsException", "Rate Exceeded.").into()
+}
+
+/// One invocation, from its admission to its result.
+pub(super) struct Waiter<'a> {
+    core: &'a Core,
+    scope: &'a Scope,
+    arrived: Instant,
+    refusals: usize,
+    bytes: usize,
+    _admitted: Arc<()>,
+}
+
+impl Drop for Waiter<'_> {
+    fn drop(&mut self) {
+        self.core.functions.lines.bytes.fetch_sub(self.bytes, Ordering::Relaxed);
+    }
+}
+
+impl<'a> Waiter<'a> {
+    /// # Errors
+    /// The function's reserved concurrency is used up, or too many invocations wait.
+    pub(super) fn admit(core: &'a Core, scope: &'a Scope, target: &Target, bytes: usize) -> Result<Self, ApiError> {
+        let max = target.reserved_concurrency().unwrap_or(FUNCTION_CALLS_MAX);
+        let key = format!("{} {} {}", scope.region, scope.account, target.function.name);
+        let admitted = core.functions.lines.admitted.get(&key, max).ok_or_else(throttled)?;
+        let others = core.functions.lines.bytes.fetch_add(bytes, Ordering::Relaxed);
+        let waiter = Self { core, scope, arrived: Instant::now(), refusals: 0, bytes, _admitted: admitted };
+        if others + bytes > FUNCTION_EVENT_BYTES_MAX { Err(throttled()) } else { Ok(waiter) }
+    }
+
+    /// Waits for an environment.
+    ///
+    /// # Errors
+    /// No environment became available in time.
+    pub(super) async fn turn(&self, target: &Target) -> Result<Turn<'a>, ApiError> {
+        let functions = &self.core.functions;
+        let line = functions.lines.lines.get(target.configuration.revision_id(), usize::MAX).ok_or_else(throttled)?;
+        let mut starts = line.lock().await;
+        let watch = async {
+            loop {
+                let changed = functions.changed.notified();
+                if let Some(turn) = self.look(target, &mut starts).await? {
+                    return Ok(turn);
+                }
+                drop(tokio::time::timeout(FUNCTION_LOOK, changed).await);
+            }
+        };
+        tokio::select! {
+            biased;
+            turn = watch => turn,
+            never = self.grow(target, || Arc::strong_count(&line)) => match never {},
+        }
+    }
+
+    fn route(&self, state: &State, task: &TaskRow) -> Option<Route> {
+        if task.instance_key().and_then(|key| state.instance(key)).is_some_and(|host| pool::is_simulated(host)) {
+            return (task.is_running() && pool::is_connected(state, task)).then_some(Route::Simulated);
+        }
+        self.core.functions.agents.of(task, self.core.is_closed()).map(Route::Agent)
+    }
+
+    /// Takes the oldest idle environment, so that the newest are the first to stop when the load falls.
+    fn take(&self, state: &State, tasks: &[Arc<TaskRow>]) -> Option<Environment<'a>> {
+        let functions = &self.core.functions;
+        let mut busy = locked(&functions.lines.busy);
+        let mut idle = tasks.iter().filter(|task| !is_busy(&busy, task.key));
+        let (task, route) = idle.find_map(|task| Some((task.key, self.route(state, task)?)))?;
+        busy.insert(task, None);
+        Some(Environment { functions, task, route, has_refused: false })
+    }
+
+    /// `None` if the invocation should wait on.
+    async fn look(&self, target: &Target, starts: &mut Starts) -> Result<Option<Turn<'a>>, ApiError> {
+        let (state, scope, waited) = (&self.core.view.now().state, self.scope, self.arrived.elapsed());
+        let tasks = target.environments(state, scope);
+        if let Some(environment) = self.take(state, &tasks) {
+            starts.pending.remove(&environment.task);
+            return Ok(Some(Turn::Ready(environment)));
+        }
+        if !target.is_current(state, scope) {
+            return Ok(Some(Turn::Outdated));
+        }
+        let (ready, starting): (Vec<_>, Vec<_>) = tasks.iter().partition(|task| self.route(state, task).is_some());
+        // Other controllers use the reserved concurrency. One refusal may also come from an environment that has just exited.
+        if target.reserved_concurrency().is_some_and(|reserved| ready.len() >= reserved && self.refusals > reserved) {
+            return Err(throttled());
+        }
+        starts.pending.extend(starting.iter().filter(|task| task.is_pending()).map(|task| task.key));
+        let ended = starts.pending.extract_if(.., |key| !starting.iter().any(|task| task.key == *key));
+        if let Some(why) = ended.filter_map(|key| pool::failure(state.task(key)?)).last().filter(|_| ready.is_empty()) {
+            starts.failure = Some((Instant::now(), why));
+        }
+        if let Some((_, why)) = starts.failure.as_ref().filter(|(at, _)| *at >= self.arrived) {
+            return Ok(Some(Turn::Failed(why.clone())));
+        }
+        let is_cold = ready.is_empty() && !starting.is_empty();
+        if is_cold && waited >= Duration::from_secs(START_SECONDS_MAX.into()) {
+            let stuck = starting.iter().filter(|task| task.is_running()).map(|task| task.key.id.to_be_bytes().into());
+            self.demand(FunctionDemand { stuck: stuck.collect(), ..target.demand(0) }).await;
+            return Ok(Some(Turn::Failed(format!("No environment started within {START_SECONDS_MAX} seconds."))));
+        }
+        if tasks.is_empty() && !target.demand(1).has_host(state, scope) {
+            return Ok(Some(Turn::Failed(NO_HOST.to_owned())));
+        }
+        match self.core.leaderships.now().leader {
+            _ if is_cold || waited < FUNCTION_WAIT_MAX => Ok(None),
+            None => Err(ApiError::Unavailable("no controller leads, so no environment can start; retry".to_owned())),
+            Some(_) => Err(throttled()),
+        }
+    }
+
+    /// Keeps asking for one environment for each call that runs or waits.
+    async fn grow(&self, target: &Target, waiting: impl Fn() -> usize) -> Infallible {
+        loop {
+            let tasks = target.environments(&self.core.view.now().state, self.scope);
+            let demand = {
+                let all = locked(&self.core.functions.lines.busy);
+                let running = tasks.iter().filter(|task| is_busy(&all, task.key)).count();
+                let busy = all.keys().filter(|task| is_busy(&all, **task)).map(|task| task.id.to_be_bytes().into());
+                let is_urgent = self.arrived.elapsed() >= FUNCTION_URGENT;
+                FunctionDemand { busy: busy.collect(), is_urgent, ..target.demand(running + waiting()) }
+            };
+            self.demand(demand).await;
+            tokio::time::sleep(FUNCTION_LOOK).await;
+        }
+    }
+
+    /// Asks the leader, unless the demand would change nothing.
+    async fn demand(&self, demand: FunctionDemand) {
+        let core = self.core;
+        if demand.call(&core.view.now().state, self.scope, core.clock.now_ms()).is_some() {
+            let caller = Caller::named(self.scope.clone(), "functions".to_owned());
+            if let Err(error) = core.on_leader::<_, ()>(&caller, "GrowFunction", &demand).await {
+                tracing::debug!(%error, function = demand.name, "no environment was started");
+            }
+            core.catch_up().await;
+            core.functions.changed.notify_waiters();
+        }
+    }
+
+    /// Sends a call to an environment. `None` if the environment refused, so that the function hasn't seen the event.
+    ///
+    /// # Errors
+    /// The environment was lost.
+    pub(super) async fn run(
+        &mut self,
+        mut environment: Environment<'_>,
+        target: &Target,
+        call: FunctionCall,
+    ) -> Result<Option<FunctionResult>, ApiError> {
+        let result = match &environment.route {
+            Route::Agent(agent) => {
+                agent.call(FunctionCall { task_id: format!("{:032x}", environment.task.id), ..call }).await
+            }
+            Route::Simulated => {
+                let delay = target.function.tags.get(SIMULATED_DELAY).and_then(|millis| millis.parse().ok());
+                let timeout = Duration::from_secs(target.configuration.timeout().unsigned_abs().into());
+                tokio::time::sleep(Duration::from_millis(delay.unwrap_or_default()).min(timeout)).await;
+                FunctionResult {
+                    outcome: FunctionOutcome::Succeeded.into(),
+                    payload: call.payload,
+                    ..FunctionResult::default()
+                }
+            }
+        };
+        match result.outcome() {
+            FunctionOutcome::Refused => {
+                (environment.has_refused, self.refusals) = (true, self.refusals + 1);
+                Ok(None)
+            }
+            FunctionOutcome::Unspecified => Err(ApiError::Unknown(
+                "The function's execution environment was lost during the invocation. The function may have run."
+                    .to_owned(),
+            )),
+            FunctionOutcome::Succeeded | FunctionOutcome::Failed => Ok(Some(result)),
+        }
+    }
+}
+
+impl Core {
+    /// On the leader, takes the next step towards a demand.
+    ///
+    /// # Errors
+    /// See [`Core::propose_for`].
+    pub(crate) async fn grow_function(&self, caller: &Caller, mut demand: FunctionDemand) -> Result<(), ApiError> {
+        let (version, stamp) = (self.view.now(), self.stamp(self.leaderships.now().term));
+        demand.choose_image(&version.state, &caller.scope, &self.settings.managed_images);
+        let Some(call) = demand.call(&version.state, &caller.scope, stamp.now_ms) else { return Ok(()) };
+        self.propose_for(stamp, caller.clone(), Command::Call(call)).await.map(drop)
+    }
+}

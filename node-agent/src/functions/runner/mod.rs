@@ -1,0 +1,270 @@
+//! The first process of an execution environment. It takes one invocation at a time from its agent, starts the function's runtime when
+//! there is none, and writes Lambda's lines to the log. AWS's own emulator doesn't survive concurrent invocations, and isn't in every image.
+
+mod api;
+mod log;
+mod runtime;
+
+use std::ffi::OsString;
+use std::io::{self, Write as _};
+use std::path::Path;
+use std::time::Duration;
+
+use drydock_model::lambda::{IDLE_SECONDS_MAX, LAUNCH, Launch, START_SECONDS_MAX, error_payload};
+use drydock_proto::agent::{FunctionCall, FunctionOutcome, FunctionResult};
+use log::{Log, Output};
+use runtime::{Failure, Runtime, Starter};
+use tokio::io::AsyncWriteExt as _;
+use tokio::net::UnixStream;
+use tokio::time::Instant;
+
+use super::{SOCKET_FOLDER, frames};
+
+/// The address of the Runtime API.
+const API: &str = "127.0.0.1:9001";
+/// The pause between two attempts to reach the agent.
+const CONNECT_PAUSE: Duration = Duration::from_millis(100);
+
+struct Runner {
+    launch: Launch,
+    starter: Starter,
+    log: Log,
+    /// Absent before the first invocation, and after a failure.
+    runtime: Option<Runtime>,
+}
+
+/// The figures of an invocation.
+#[derive(Default)]
+struct Report {
+    /// Only if the runtime had to be started.
+    init: Option<Duration>,
+    duration: Duration,
+    memory_mib: u64,
+}
+
+/// Runs until the environment is idle for too long, or until `shutdown` completes. An invocation is always finished first. An empty
+/// command stands for the bootstrap file of the function's runtime.
+///
+/// # Errors
+/// The process wasn't started by an agent, or the Runtime API's port is taken.
+pub async fn run(command: Vec<OsString>, shutdown: impl Future<Output = ()>) -> io::Result<()> {
+    let launch =
+        serde_json::from_str(&std::env::var(LAUNCH).map_err(|_| io::Error::other("only an agent can start it"))?)?;
+    // A log that can't be written must not fail an invocation.
+    let output = |bytes: &[u8]| drop(io::stdout().write_all(bytes));
+    let (mut runner, mut shutdown) = (Runner::new(launch, command, API, output)?, std::pin::pin!(shutdown));
+    let mut connection = None;
+    loop {
+        let (mut stream, call) = tokio::select! {
+            biased;
+            () = &mut shutdown => return Ok(()),
+            () = tokio::time::sleep(Duration::from_secs(IDLE_SECONDS_MAX.into())) => return Ok(()),
+            next = next_call(connection.take()) => next,
+        };
+        if stream.write_u8(0).await.is_ok() {
+            let result = runner.invoke(&call).await;
+            connection = frames::write(&mut stream, &result).await.ok().map(|()| stream);
+        }
+    }
+}
+
+/// Waits for an invocation, and connects again whenever the agent restarts.
+async fn next_call(mut connection: Option<UnixStream>) -> (UnixStream, FunctionCall) {
+    loop {
+        if connection.is_none() {
+            connection = UnixStream::connect(Path::new(SOCKET_FOLDER).join("socket")).await.ok();
+        }
+        if let Some(mut stream) = connection.take()
+            && let Ok(call) = frames::read(&mut stream).await
+        {
+            return (stream, call);
+        }
+        tokio::time::sleep(CONNECT_PAUSE).await;
+    }
+}
+
+impl Runner {
+    fn new(launch: Launch, command: Vec<OsString>, api: &str, output: Output) -> io::Result<Self> {
+        Ok(Self { starter: Starter::new(&launch, command, api)?, launch, log: Log::open(output)?, runtime: None })
+    }
+
+    async fn invoke(&mut self, call: &FunctionCall) -> FunctionResult {
+        let (id, mut report) = (&call.request_id, Report::default());
+        self.log.begin();
+        let ended = self.attempt(call, &mut report).await;
+        let (outcome, payload, status) = match ended {
+            Ok((outcome, payload)) => (outcome, payload, String::new()),
+            Err(Failure::Reported(payload)) => (FunctionOutcome::Failed, payload, "\tStatus: error".to_owned()),
+            Err(Failure::Late(seconds)) => {
+                let message = format!("RequestId: {id} Error: Task timed out after {seconds}.00 seconds");
+                (FunctionOutcome::Failed, error_payload("Sandbox.Timedout", &message), "\tStatus: timeout".to_owned())
+            }
+            Err(Failure::Broken(kind, why)) => {
+                let message = format!("RequestId: {id} Error: {why}");
+                self.log.line(&message);
+                (FunctionOutcome::Failed, error_payload(kind, &message), format!("\tStatus: error\tError Type: {kind}"))
+            }
+        };
+        let millis = |time: Duration| format!("{:.2} ms", time.as_secs_f64() * 1_000.0);
+        let billed = (report.duration + report.init.unwrap_or_default()).as_micros().div_ceil(1_000);
+        let init = report.init.map(|time| format!("\tInit Duration: {}", millis(time))).unwrap_or_default();
+        self.log.line(&format!(
+            "END RequestId: {id}\nREPORT RequestId: {id}\tDuration: {}\tBilled Duration: {billed} ms\tMemory Size: {} MB\t\
+             Max Memory Used: {} MB{init}{status}\t",
+            millis(report.duration),
+            self.launch.memory_mib,
+            report.memory_mib,
+        ));
+        let log = if call.wants_log { self.log.tail() } else { Vec::new() };
+        FunctionResult { request_id: String::new(), outcome: outcome.into(), payload, log }
+    }
+
+    /// Runs the handler. After a failure the runtime is gone, and the next invocation starts another.
+    async fn attempt(
+        &mut self,
+        call: &FunctionCall,
+        report: &mut Report,
+    ) -> Result<(FunctionOutcome, Vec<u8>), Failure> {
+        let timeout = self.launch.timeout_seconds;
+        let mut warm = self.runtime.take();
+        if let Some(runtime) = &mut warm
+            && runtime.until_ready(timeout).await.is_err()
+        {
+            warm = None;
+        }
+        let ready = match warm {
+            Some(runtime) => Ok(runtime),
+            None => {
+                let started = Instant::now();
+                let cold = self.initialized().await;
+                report.init = Some(started.elapsed());
+                cold
+            }
+        };
+        self.log.line(&format!("START RequestId: {} Version: {}", call.request_id, self.launch.version));
+        let (mut runtime, started) = (ready?, Instant::now());
+        let ended = runtime.invoke(call, timeout).await;
+        (report.duration, report.memory_mib) = (started.elapsed(), runtime.peak_memory_mib());
+        self.runtime = ended.is_ok().then_some(runtime);
+        ended
+    }
+
+    async fn initialized(&self) -> Result<Runtime, Failure> {
+        let mut runtime = self.starter.start(&self.log).await?;
+        runtime.until_ready(START_SECONDS_MAX).await.map(|()| runtime)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// A runtime whose event says how it behaves. Its responses have the id of its process.
+    const RUNTIME: &str = r#"
+import http.client, json, os, sys, time
+def post(path, body):
+    api.request("POST", "/2018-06-01/runtime" + path, body)
+    response = api.getresponse()
+    response.read()
+    return response.status
+api = http.client.HTTPConnection(os.environ["AWS_LAMBDA_RUNTIME_API"])
+if sys.argv[1] == "broken":
+    post("/init/error", '{"errorType": "Runtime.ImportModuleError"}')
+    sys.exit(1)
+while True:
+    api.request("GET", "/2018-06-01/runtime/invocation/next")
+    response = api.getresponse()
+    event, path = json.load(response), "/invocation/" + response.headers["Lambda-Runtime-Aws-Request-Id"]
+    print("handling", event, end="", flush=True)
+    if event == "hang": time.sleep(600)
+    if event == "crash": sys.exit(3)
+    if event == "quit": sys.exit(0)
+    if event == "raise": post(path + "/error", '{"errorType": "KeyError"}')
+    elif event == "flood": post(path + "/response", "x" * 6291557)
+    else:
+        left = int(response.headers["Lambda-Runtime-Deadline-Ms"]) - time.time() * 1000
+        post(path + "/response", json.dumps([os.getpid(), post("/invocation/other/response", "1"), left]))
+    if event == "leave": sys.exit(0)
+"#;
+
+    /// `None` without Python.
+    fn runner(mode: &str, timeout_seconds: u32) -> Option<Runner> {
+        std::process::Command::new("python3").arg("--version").output().ok()?;
+        let launch = Launch { version: "7".to_owned(), timeout_seconds, memory_mib: 128, ..Launch::default() };
+        Some(
+            Runner::new(launch, ["python3", "-c", RUNTIME, mode].map(OsString::from).into(), "127.0.0.1:0", |_| {})
+                .unwrap(),
+        )
+    }
+
+    /// Whether the invocation succeeded, its payload and its log.
+    async fn invoke(runner: &mut Runner, event: &str) -> (bool, Value, String) {
+        let payload = json!(event).to_string().into_bytes();
+        let call = FunctionCall { request_id: "ID".to_owned(), payload, wants_log: true, ..FunctionCall::default() };
+        let result = runner.invoke(&call).await;
+        let succeeded = result.outcome() == FunctionOutcome::Succeeded;
+        (succeeded, serde_json::from_slice(&result.payload).unwrap(), String::from_utf8(result.log).unwrap())
+    }
+
+    #[tokio::test]
+    async fn a_warm_runtime_is_used_again_and_the_log_has_lambdas_lines() {
+        let Some(mut runner) = runner("", 600) else { return };
+        let (succeeded, first, log) = invoke(&mut runner, "hello").await;
+        assert!(succeeded && first[1] == 400, "a response to another request must be refused: {first}");
+        assert!((500_000.0..=600_000.0).contains(&first[2].as_f64().unwrap()), "{first}");
+        assert!(
+            log.starts_with(
+                "START RequestId: ID Version: 7\nhandling hello\nEND RequestId: ID\nREPORT RequestId: ID\tDuration: "
+            ),
+            "{log}"
+        );
+        assert!(log.contains("\tMemory Size: 128 MB\t") && log.contains("\tInit Duration: "), "{log}");
+        let (_, second, log) = invoke(&mut runner, "again").await;
+        assert!(second[0] == first[0] && !log.contains("Init Duration") && !log.contains("hello"), "{second} {log}");
+    }
+
+    #[tokio::test]
+    async fn a_failure_gets_lambdas_error_and_the_next_invocation_works() {
+        let Some(mut runner) = runner("", 600) else { return };
+        let mut process = invoke(&mut runner, "hello").await.1[0].take();
+        let too_large = "Response payload size exceeded maximum allowed payload size (6291556 bytes).";
+        for (event, kind, message, restarts) in [
+            ("raise", "KeyError", None, false),
+            ("flood", "Function.ResponseSizeTooLarge", Some(too_large), false),
+            ("crash", "Runtime.ExitError", Some("RequestId: ID Error: Runtime exited with error: exit status 3"), true),
+            ("quit", "Runtime.ExitError", Some("RequestId: ID Error: Runtime exited without providing a reason"), true),
+            ("hang", "Sandbox.Timedout", Some("RequestId: ID Error: Task timed out after 1.00 seconds"), true),
+        ] {
+            // The previous invocation's runtime must be ready before the short timeout applies.
+            runner.runtime.as_mut().unwrap().until_ready(600).await.ok().unwrap();
+            runner.launch.timeout_seconds = if event == "hang" { 1 } else { 600 };
+            let (succeeded, error, _) = invoke(&mut runner, event).await;
+            assert_eq!(
+                (succeeded, error["errorType"].as_str(), error["errorMessage"].as_str()),
+                (false, Some(kind), message)
+            );
+            runner.launch.timeout_seconds = 600;
+            let (succeeded, mut next, _) = invoke(&mut runner, "hello").await;
+            assert_eq!((succeeded, next[0] != process), (true, restarts), "after {event}");
+            process = next[0].take();
+        }
+        assert!(invoke(&mut runner, "leave").await.0);
+        assert!(invoke(&mut runner, "hello").await.0, "a runtime that exits between invocations fails neither");
+    }
+
+    #[tokio::test]
+    async fn a_runtime_that_cannot_start_fails_each_invocation() {
+        let Some(mut runner) = runner("broken", 600) else { return };
+        for _ in 0..2 {
+            assert_eq!(invoke(&mut runner, "hello").await.1, json!({ "errorType": "Runtime.ImportModuleError" }));
+        }
+        let mut missing = Runner::new(Launch::default(), vec!["/no/bootstrap".into()], "127.0.0.1:0", |_| {}).unwrap();
+        let error = invoke(&mut missing, "hello").await.1;
+        assert!(
+            error["errorType"] == "Runtime.InvalidEntrypoint" && error.to_string().contains("/no/bootstrap"),
+            "{error}"
+        );
+    }
+}

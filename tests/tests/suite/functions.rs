@@ -1,0 +1,167 @@
+//! Lambda functions on real processes. The gate's test has simulated environments. The others run AWS's runtime client for Python, and a
+//! shell script, on Docker.
+
+use std::process::Command;
+
+use anyhow::{Context as _, Result, ensure};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use drydock_model::zip;
+use drydock_tests::aws_clients::{Stack, client};
+use drydock_tests::aws_port::{self, Answer, call_rest};
+use drydock_tests::cluster::{Cluster, Member, Options};
+use drydock_tests::docker::{self, Engine};
+use drydock_tests::ecs_client::SETTLE_MAX;
+use drydock_tests::process::Run;
+use drydock_tests::{engines, wait, workspace};
+use serde_json::{Value, json};
+
+use crate::stacks::{copy, terraform};
+
+/// A runtime that responds with the time at which it started, its variable and the event.
+const SHELL_RUNTIME: &str = r#"api=http://$AWS_LAMBDA_RUNTIME_API/2018-06-01/runtime/invocation started=$(date +%s)
+while wget -S -O /tmp/event "$api/next" 2>/tmp/head; do
+    id=$(sed -n 's/.*aws-request-id: //p' /tmp/head)
+    wget -q -O /dev/null --post-data "[$started, \"$WORD\", $(cat /tmp/event)]" "$api/$id/response"
+done"#;
+
+/// Calls Lambda. `path` follows `functions`.
+fn ask(controller: &Member, method: &str, path: &str, body: &Value) -> Result<Answer> {
+    let version = if path.ends_with("concurrency") { "2017-10-31" } else { "2015-03-31" };
+    let line = format!("{method} /{version}/functions{path}");
+    call_rest(&controller.aws_address, "us-east-1/lambda", &line, body)
+}
+
+fn create(controller: &Member, name: &str, mut request: Value) -> Result<Answer> {
+    (request["FunctionName"], request["Role"]) = (name.into(), "arn:aws:iam::000000000000:role/function".into());
+    ask(controller, "POST", "", &request)
+}
+
+fn invoke(controller: &Member, name: &str, event: &Value) -> Result<Value> {
+    let answer = ask(controller, "POST", &format!("/{name}/invocations"), event)?;
+    ensure!(answer.status == 200, "{answer:?}");
+    answer.json()
+}
+
+fn applied(controller: &Member) -> Result<u64> {
+    let page = aws_port::get(&controller.aws_address, "/metrics")?.body;
+    Ok(page.lines().find_map(|line| line.strip_prefix("drydock_raft_applied_index ")).unwrap().parse()?)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn warm_invocations_use_one_task_and_write_nothing() -> Result<()> {
+    let mut cluster = Cluster::start(Options { instances: 1, ..Options::default() }).await?;
+    let leader = cluster.leader().await?;
+    let (leader, follower) = (&cluster.controllers[leader], &cluster.controllers[(leader + 1) % 3]);
+    let with_zip = |bytes: &[u8]| {
+        let (code, environment) =
+            (json!({ "ZipFile": STANDARD.encode(bytes) }), json!({ "Variables": { "KEY": "hunter2" } }));
+        json!({ "Runtime": "python3.13", "Handler": "a.b", "Code": code, "Environment": environment })
+    };
+    assert!(create(follower, "echo", with_zip(b"no zip"))?.body.contains("Could not unzip"));
+    let created = create(leader, "echo", with_zip(&zip::write(&[("a.py", 0o100_644, b"")])?))?;
+    assert_eq!((created.status, &created.json()?["Environment"]["Variables"]["KEY"]), (201, &json!("hunter2")));
+    assert!(ask(leader, "GET", "/echo", &Value::Null)?.body.contains("hunter2"));
+    assert_eq!(Run::of(Command::new("grep").args(["-rlF", "hunter2"]).arg(cluster.folder()))?.stdout, "");
+
+    assert_eq!(invoke(leader, "echo", &json!("cold"))?, "cold");
+    let before = applied(leader)?;
+    let has_caught_up = async || {
+        cluster.controllers.iter().try_for_each(|one| (applied(one)? >= before).then_some(()).context("not yet"))
+    };
+    wait::holds("the followers know the function", SETTLE_MAX, has_caught_up).await?;
+    for number in 0..100 {
+        assert_eq!(invoke(&cluster.controllers[number % 3], "echo", &json!(number))?, number);
+    }
+    ensure!(applied(leader)? < before + 10, "only the leader's own entries were written");
+    let tasks = aws_port::done(&follower.aws_address, "ListTasks", &json!({ "cluster": "drydock-managed" }))?;
+    assert_eq!(tasks["taskArns"].as_array().map(Vec::len), Some(1));
+
+    ask(leader, "PUT", "/echo/concurrency", &json!({ "ReservedConcurrentExecutions": 0 }))?;
+    let status =
+        |name: &str| ask(leader, "POST", &format!("/{name}/invocations"), &json!({})).map(|answer| answer.status);
+    assert_eq!((status("echo")?, status("absent")?), (429, 404));
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_python_function_from_terraform_behaves_as_on_aws() -> Result<()> {
+    let Some((image, tool)) = engines::image().zip(terraform()) else { return Ok(()) };
+    let cluster = engines::cluster(&image, Options::default()).await?;
+    let (home, address) = (cluster.folder().join("stack"), &cluster.controllers[0].aws_address);
+    copy(&workspace::root().join("tests/clients/functions"), &home, ("", ""))?;
+    std::fs::write(
+        home.join("handler.zip"),
+        zip::write(&[("handler.py", 0o100_644, &std::fs::read(home.join("handler.py"))?)])?,
+    )?;
+    let stack = Stack::init_with(tool, home, address)?;
+    stack.run(&["apply", "-auto-approve"])?;
+    stack.run(&["plan", "-detailed-exitcode"])?;
+    let endpoints = cluster.controllers.iter().map(|one| format!("http://{}", one.aws_address));
+    Run::of(client("python3", &stack.home).arg("client.py").args(endpoints))?.ok()?;
+
+    // The function lets the first stage pass, and raises an exception at the second stage.
+    let ecs = |operation: &str, request: Value| {
+        aws_port::call_in(
+            address,
+            "eu-west-1/ecs",
+            &format!("AmazonEC2ContainerServiceV20141113.{operation}"),
+            &request,
+        )?
+        .json()
+    };
+    let target = "arn:aws:lambda:eu-west-1:000000000000:function:orders:live";
+    let hooks = json!([{ "hookTargetArn": target, "lifecycleStages": ["PRE_SCALE_UP", "POST_SCALE_UP"] }]);
+    let configuration = json!({ "strategy": "BLUE_GREEN", "lifecycleHooks": hooks });
+    ecs("CreateCluster", json!({ "clusterName": "shop" }))?;
+    ecs("RegisterTaskDefinition", crate::web("web", &image))?;
+    let request = json!({ "cluster": "shop", "serviceName": "web", "taskDefinition": "web", "desiredCount": 0, "deploymentConfiguration": configuration });
+    ecs("CreateService", request)?;
+    wait::holds("the hook fails the deployment", SETTLE_MAX, async || {
+        let listed = ecs("DescribeServices", json!({ "cluster": "shop", "services": ["web"] }))?.to_string();
+        ensure!(listed.contains("orders:live failed: ") && listed.contains("KeyError"), "{listed}");
+        Ok(())
+    })
+    .await?;
+    stack.run(&["destroy", "-auto-approve"])?;
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_warm_image_survives_its_agent_and_the_loss_of_a_majority() -> Result<()> {
+    let Some(engine) = Engine::reach().inspect_err(|why| drydock_tests::skipped(&why.to_string())).ok() else {
+        return Ok(());
+    };
+    engine.need_image()?;
+    let mut cluster =
+        engines::cluster(docker::IMAGE, Options { docker_host: Some(engine.host()), ..Options::default() }).await?;
+    let image = |name: &str| {
+        json!({
+            "PackageType": "Image", "Code": { "ImageUri": name }, "Timeout": 60, "Environment": { "Variables": { "WORD": "a $b" } },
+            "ImageConfig": { "EntryPoint": ["sh", "-c"], "Command": [SHELL_RUNTIME] },
+        })
+    };
+    let leader = cluster.leader().await?;
+    create(&cluster.controllers[leader], "lacking", image("127.0.0.1:1/absent"))?;
+    let failure = invoke(&cluster.controllers[leader], "lacking", &json!({}))?;
+    assert!(failure["errorType"] == "Sandbox.Failure" && failure.to_string().contains("CannotPull"), "{failure}");
+
+    create(&cluster.controllers[leader], "shell", image(docker::IMAGE))?;
+    let first = invoke(&cluster.controllers[leader], "shell", &json!(7))?;
+    assert_eq!((&first[1], &first[2]), (&json!("a $b"), &json!(7)), "{first}");
+    cluster.agents[0].kill()?;
+    cluster.agents[0].start()?;
+    cluster.ready().await?;
+    let leader = cluster.leader().await?;
+    let survivor = (leader + 1) % 3;
+    assert_eq!(invoke(&cluster.controllers[survivor], "shell", &json!(7))?, first);
+    for lost in [leader, (leader + 2) % 3] {
+        cluster.controllers[lost].kill()?;
+    }
+    assert_eq!(invoke(&cluster.controllers[survivor], "shell", &json!(7))?, first);
+    cluster.start_all()?;
+    cluster.ready().await?;
+    cluster.finish().await
+}
