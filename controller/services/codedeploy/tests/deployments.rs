@@ -342,7 +342,7 @@ fn an_appspec_says_only_what_is_obeyed() {
         (spec(json!({"Colour": "red"}), json!({})), "Colour isn't known in Properties"),
         (spec(json!({}), json!({"Resources": []})), "exactly one TargetService"),
         (spec(json!({}), json!({"Hooks": [{"Later": "check"}]})), "Later isn't known in Hooks"),
-        (spec(json!({}), json!({"Hooks": test})), "Put the HTTP address that stands for check into the parameter"),
+        (spec(json!({}), json!({"Hooks": test})), "The function check doesn't exist. Create it, or put an HTTP"),
         (repeating, "repeat too much"),
         (json!({"revisionType": "String", "string": {"content": expanding}}), "it can have 1024000 bytes"),
     ] {
