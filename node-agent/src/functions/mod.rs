@@ -1,5 +1,5 @@
 //! The execution environments of Lambda functions. The first process of each is this program as its [`runner`], which connects to a
-//! socket in a folder of its own. The agent passes invocations from the controllers ([`callers`]) to these sockets, one at a time.
+//! socket in a folder of its own. The agent passes invocations from the controllers (`callers.rs`) to these sockets, one at a time.
 
 mod callers;
 mod files;
