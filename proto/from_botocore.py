@@ -121,7 +121,11 @@ SERVICES = {
         "UpdateFunctionConfiguration PublishVersion ListVersionsByFunction GetFunctionCodeSigningConfig Invoke "
         "PutFunctionConcurrency GetFunctionConcurrency DeleteFunctionConcurrency "
         "CreateAlias GetAlias UpdateAlias DeleteAlias ListAliases AddPermission RemovePermission GetPolicy "
-        "TagResource UntagResource ListTags",
+        "TagResource UntagResource ListTags "
+        "CreateEventSourceMapping GetEventSourceMapping UpdateEventSourceMapping DeleteEventSourceMapping ListEventSourceMappings "
+        "PutFunctionEventInvokeConfig GetFunctionEventInvokeConfig UpdateFunctionEventInvokeConfig "
+        "DeleteFunctionEventInvokeConfig ListFunctionEventInvokeConfigs "
+        "CreateFunctionUrlConfig GetFunctionUrlConfig UpdateFunctionUrlConfig DeleteFunctionUrlConfig ListFunctionUrlConfigs",
     }},
     "resourcegroupstaggingapi": {
         "title": "the Resource Groups Tagging API", "model": ("resourcegroupstaggingapi", "2017-01-26"),
@@ -151,6 +155,8 @@ RECORDED = {
     "scheduler": {"title": "EventBridge Scheduler", "model": ("scheduler", "2021-06-30")},
     "wafv2": {"title": "WAF", "model": ("wafv2", "2019-07-29")},
     "cloudfront": {"title": "CloudFront", "model": ("cloudfront", "2020-05-31")},
+    "apigatewayv2": {"title": "API Gateway's HTTP APIs", "model": ("apigatewayv2", "2018-11-29")},
+    "apigateway": {"title": "API Gateway's REST APIs", "model": ("apigateway", "2015-07-09")},
     "codestar-connections": {"title": "CodeStar Connections", "model": ("codestar-connections", "2019-12-01")},
 }
 CRATES = os.path.join(HERE, "..", "controller", "services")
@@ -230,7 +236,7 @@ EMIT_EMPTY = {
 # Lists of answers that are left out where they are empty, unlike all others.
 OMIT_EMPTY = {"DescribeSecretResponse": "CrossAccountReplicas"}
 # Messages in which an empty list or map differs from an absent one. They note the empty ones in a member that AWS doesn't have.
-KEEP_EMPTY = ("RegisterTaskDefinitionRequest", "TaskDefinition", "UpdateDeploymentGroupInput")
+KEEP_EMPTY = ("RegisterTaskDefinitionRequest", "TaskDefinition", "UpdateDeploymentGroupInput", "UpdateEventSourceMappingRequest")
 # Fields that AWS doesn't have: the declaration and the comment of each. A new field goes at the end of its list.
 PROVISION = ("optional bytes provision", "a drydock.state.v1.FunctionProvision, which only controllers can set")
 FROM_STACK = [
@@ -243,6 +249,10 @@ OWN_FIELDS = {
     "CreateFunctionRequest": FROM_STACK,
     "UpdateFunctionCodeRequest": FROM_STACK,
     "UpdateFunctionConfigurationRequest": [PROVISION],
+    "InvocationRequest": [
+        ("optional string request_id", "the id that the function sees, which controllers set"),
+        ("optional string trace_header", "the caller's X-Amzn-Trace-Id"),
+    ],
 }
 # How a file of rpcs begins.
 API_HEAD = """\

@@ -107,6 +107,7 @@ impl Core {
             never = crate::clock_watch::follow_state(self) => never,
             never = self.watch_queues() => never,
             never = Box::pin(self.collect_metrics()) => never,
+            never = Box::pin(self.share_function_usage()) => never,
             never = self.disk.watch() => never,
         }
     }

@@ -30,6 +30,7 @@ mod browsers;
 mod caller;
 mod caller_identity;
 mod certificates;
+mod client_writes;
 mod clock;
 mod clock_watch;
 mod cloudwatch;

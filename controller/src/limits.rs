@@ -323,6 +323,18 @@ pub const FUNCTION_LOOK: Duration = Duration::from_millis(20);
 pub const FUNCTION_REFUSED_PAUSE: Duration = Duration::from_millis(100);
 /// After this wait, an invocation may take the room of other versions' idle environments.
 pub const FUNCTION_URGENT: Duration = Duration::from_secs(1);
+/// Invocations that the leader's timers have under way, in total and for one function. Further invocations wait.
+pub const TIMER_INVOCATIONS_MAX: usize = 512;
+/// See [`TIMER_INVOCATIONS_MAX`].
+pub const TIMER_INVOCATIONS_PER_FUNCTION_MAX: usize = 32;
+/// A queue's poller waits this long after an error, after a throttled invocation, and while its queue or its function is missing.
+pub const POLLER_PAUSE: Duration = Duration::from_secs(1);
+/// The shortest time between two looks at the event source mappings.
+pub const MAPPINGS_PAUSE: Duration = Duration::from_millis(20);
+/// A controller shares the usage of functions at most this often.
+pub const FUNCTION_USAGE_PAUSE: Duration = Duration::from_millis(500);
+/// Bytes of an invocation's trace header. A longer header is replaced.
+pub const FUNCTION_TRACE_BYTES_MAX: usize = 256;
 /// Bytes of the events of all invocations that run or wait on one controller. Further invocations are throttled.
 pub const FUNCTION_EVENT_BYTES_MAX: usize = 256 * 1024 * 1024;
 

@@ -107,6 +107,7 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
         .max_decoding_message_size(API_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
     let edges = EdgeControlServer::new(EdgeApi { core: Arc::clone(&core), stop: stop.clone() })
+        .max_decoding_message_size(drydock_model::lambda::MESSAGE_BYTES_MAX)
         .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
     let directory = DirectoryServer::new(DirectoryApi { core: Arc::clone(&core), stop: stop.clone() });
     let store = StoreServer::new(StoreApi { core: Arc::clone(&core), granted: Default::default() });

@@ -386,6 +386,51 @@ Resources:
   FunctionAlias: {Type: AWS::Lambda::Alias, Properties: {FunctionName: !Ref Function, Name: live, FunctionVersion: !GetAtt FunctionVersion.Version}}
   Permission: {Type: AWS::Lambda::Permission, Properties: {FunctionName: !Ref Function, Action: 'lambda:InvokeFunction', Principal: sns.amazonaws.com}}
   Mapping: {Type: AWS::Lambda::EventSourceMapping, Properties: {FunctionName: !Ref Function, EventSourceArn: !GetAtt Queue.Arn}}
+  Retries: {Type: AWS::Lambda::EventInvokeConfig, Properties: {FunctionName: !Ref Function, Qualifier: $LATEST, MaximumRetryAttempts: !If [Next, 0, 1]}}
+  FunctionUrl: {Type: AWS::Lambda::Url, Properties: {TargetFunctionArn: !GetAtt Function.Arn, AuthType: NONE, Cors: !If [Next, !Ref AWS::NoValue, {AllowOrigins: ['*']}]}}
+  HttpApi: {Type: AWS::ApiGatewayV2::Api, Properties: {Name: every, ProtocolType: HTTP, Description: !Ref Version, Tags: {version: !Ref Version}}}
+  HttpLink: {Type: AWS::ApiGatewayV2::VpcLink, Properties: {Name: !Sub 'v${Version}', SubnetIds: [!Ref A]}}
+  HttpIntegration:
+    Type: AWS::ApiGatewayV2::Integration
+    Properties:
+      ApiId: !Ref HttpApi
+      IntegrationType: HTTP_PROXY
+      IntegrationMethod: ANY
+      IntegrationUri: !Ref Listener
+      ConnectionType: VPC_LINK
+      ConnectionId: !Ref HttpLink
+      PayloadFormatVersion: '1.0'
+      RequestParameters: {'overwrite:header.x-version': !Ref Version}
+  HttpRoute: {Type: AWS::ApiGatewayV2::Route, Properties: {ApiId: !Ref HttpApi, RouteKey: !Sub 'GET /v${Version}', Target: !Sub 'integrations/${HttpIntegration}'}}
+  HttpDeployment: {Type: AWS::ApiGatewayV2::Deployment, DependsOn: HttpRoute, Properties: {ApiId: !Ref HttpApi, Description: !Ref Version}}
+  HttpStage: {Type: AWS::ApiGatewayV2::Stage, Properties: {ApiId: !Ref HttpApi, StageName: live, DeploymentId: !Ref HttpDeployment, StageVariables: {version: !Ref Version}}}
+  RestApi: {Type: AWS::ApiGateway::RestApi, Properties: {Name: every, Description: !Ref Version, Tags: [{Key: version, Value: !Ref Version}]}}
+  RestAccount: {Type: AWS::ApiGateway::Account, Properties: {CloudWatchRoleArn: !GetAtt Role.Arn}}
+  RestLink: {Type: AWS::ApiGateway::VpcLink, Properties: {Name: !Sub 'v${Version}', TargetArns: [!Ref Balancer]}}
+  RestResource: {Type: AWS::ApiGateway::Resource, Properties: {RestApiId: !Ref RestApi, ParentId: !GetAtt RestApi.RootResourceId, PathPart: '{proxy+}'}}
+  RestMethod:
+    Type: AWS::ApiGateway::Method
+    Properties:
+      RestApiId: !Ref RestApi
+      ResourceId: !Ref RestResource
+      HttpMethod: ANY
+      AuthorizationType: NONE
+      ApiKeyRequired: !If [Next, true, false]
+      Integration:
+        Type: AWS_PROXY
+        IntegrationHttpMethod: POST
+        Uri: !Sub 'arn:aws:apigateway:${AWS::Region}:lambda:path/2015-03-31/functions/${Function.Arn}/invocations'
+  RestDeployment: {Type: AWS::ApiGateway::Deployment, DependsOn: RestMethod, Properties: {RestApiId: !Ref RestApi, Description: !Ref Version}}
+  RestStage:
+    Type: AWS::ApiGateway::Stage
+    Properties:
+      RestApiId: !Ref RestApi
+      DeploymentId: !Ref RestDeployment
+      StageName: live
+      MethodSettings: [{ResourcePath: '/*', HttpMethod: '*', ThrottlingBurstLimit: !If [Next, 10, 20]}]
+  RestKey: {Type: AWS::ApiGateway::ApiKey, Properties: {Enabled: true, Description: !Ref Version}}
+  RestPlan: {Type: AWS::ApiGateway::UsagePlan, Properties: {ApiStages: [{ApiId: !Ref RestApi, Stage: !Ref RestStage}], Quota: {Limit: !If [Next, 10, 20], Period: DAY}}}
+  RestPlanKey: {Type: AWS::ApiGateway::UsagePlanKey, Properties: {KeyId: !Ref RestKey, KeyType: API_KEY, UsagePlanId: !Ref RestPlan}}
   Metadata: {Type: AWS::CDK::Metadata, Properties: {Analytics: !Ref Version}}
   Handle: {Type: AWS::CloudFormation::WaitConditionHandle}
   Condition: {Type: AWS::CloudFormation::WaitCondition, Properties: {Handle: !Ref Handle, Count: 0, Timeout: 60}}

@@ -23,13 +23,13 @@ pub enum Screen {
     Events,
     /// The machines.
     Fleet,
-    /// Load balancers, databases, queues or schedules.
+    /// The resources of one category, such as queues.
     Resources(Category),
 }
 
 impl Screen {
     /// All of them.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::Now,
         Self::Service,
         Self::Task,
@@ -39,6 +39,7 @@ impl Screen {
         Self::Resources(Category::LoadBalancer),
         Self::Resources(Category::Database),
         Self::Resources(Category::Queue),
+        Self::Resources(Category::Function),
         Self::Resources(Category::Schedule),
         Self::Resources(Category::Stack),
     ];
@@ -56,6 +57,7 @@ impl Screen {
             Self::Resources(Category::LoadBalancer) => "/_drydock/load-balancers",
             Self::Resources(Category::Database) => "/_drydock/databases",
             Self::Resources(Category::Queue) => "/_drydock/queues",
+            Self::Resources(Category::Function) => "/_drydock/functions",
             Self::Resources(Category::Schedule) => "/_drydock/schedules",
             Self::Resources(Category::Stack) => "/_drydock/stacks",
         }

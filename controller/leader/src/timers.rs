@@ -55,6 +55,12 @@ pub struct Due {
 }
 
 impl Due {
+    /// Whether the document is still as it was when it asked.
+    #[must_use]
+    pub fn is_current(&self, state: &State) -> bool {
+        state.document_row(&self.key).is_some_and(|row| row.version() == self.version)
+    }
+
     /// The command to propose, given the action's own command or the reason why the action is refused. Returns `None` if
     /// the log's schema can't carry the refusal.
     #[must_use]

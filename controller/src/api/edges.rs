@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use drydock_access::{Trust, members};
 use drydock_elb::routing;
+use drydock_lambda::proto::lambda::InvocationRequest;
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{DescribeEdgesRequest, Edge};
 use drydock_proto::edge::edge_control_server::EdgeControl;
 use drydock_proto::edge::edge_message::Message;
-use drydock_proto::edge::{EdgeMessage, Table};
+use drydock_proto::edge::{EdgeMessage, InvokeFunctionRequest, InvokeFunctionResponse, Table};
 use drydock_proto::elasticloadbalancingv2::TargetHealthStateEnum as State;
 use drydock_proto::raft::Measurements;
 use futures_util::future::join_all;
@@ -55,6 +56,37 @@ impl EdgeControl for EdgeApi {
         let (to, tables) = mpsc::channel(1);
         tokio::spawn(hold(Arc::clone(&self.core), known, takes_changes, messages, to, self.stop.clone()));
         Ok(Response::new(ReceiverStream::new(tables).boxed()))
+    }
+
+    async fn invoke_function(
+        &self,
+        request: Request<InvokeFunctionRequest>,
+    ) -> Result<Response<InvokeFunctionResponse>, Status> {
+        let InvokeFunctionRequest { source_arn, function_arn, payload, request_id, trace_header } =
+            request.into_inner();
+        let scope = routing::scope_of_function(&self.core.view.now().state, &source_arn, &function_arn);
+        let scope =
+            scope.ok_or_else(|| Status::permission_denied("no gateway or target group leads to this function"))?;
+        let request = InvocationRequest {
+            function_name: Some(function_arn),
+            payload: Some(payload),
+            request_id: Some(request_id)
+                .filter(|id| id.len() == 36 && id.bytes().all(|byte| byte == b'-' || byte.is_ascii_hexdigit())),
+            trace_header: Some(trace_header),
+            ..InvocationRequest::default()
+        };
+        Ok(Response::new(match Box::pin(self.core.invoke(request, &scope)).await {
+            Ok(response) => InvokeFunctionResponse {
+                has_failed: response.function_error.is_some(),
+                payload: response.payload.unwrap_or_default(),
+                is_throttled: false,
+            },
+            Err(error) => InvokeFunctionResponse {
+                payload: error.to_string().into(),
+                has_failed: true,
+                is_throttled: error.is_throttled(),
+            },
+        }))
     }
 }
 

@@ -56,7 +56,7 @@ impl Address {
             };
         }
         let signed = scope::service(headers);
-        if let Some((protocol, service)) = signed.and_then(services::of_rest) {
+        if let Some((protocol, service)) = signed.and_then(|name| services::of_rest(name, uri.path())) {
             let operation = service.model().operation_at(method.as_str(), uri.path(), uri.query().unwrap_or_default());
             return match operation {
                 Some(operation) => found(protocol, Ok(service), operation),

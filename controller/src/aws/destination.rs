@@ -10,7 +10,8 @@ use super::{address, scope, services};
 const NAME_CHARS_MAX: usize = 64;
 
 /// Services of which something acts here, and another cloud has more. RDS always stays, because it names Drydock's subnets.
-const IN_PART: [&str; 13] = [
+const IN_PART: [&str; 14] = [
+    "apigateway",
     "application-autoscaling",
     "cloudformation",
     "dynamodb",

@@ -5,6 +5,7 @@
 
 mod address;
 mod connections;
+mod custom_resources;
 mod dashboard;
 mod destination;
 mod failure;
@@ -113,6 +114,7 @@ pub(crate) async fn serve(
         .route("/metrics", get(figures))
         .route(session::PATH, get(session::open))
         .route(drydock_messaging::LINK_PATH, get(topic_links::follow))
+        .route(&custom_resources::route(), axum::routing::put(custom_resources::respond))
         .route(drydock_dashboard::LOGIN_PATH, axum::routing::post(dashboard::log_in))
         .fallback(any)
         .with_state(port.clone())
@@ -243,10 +245,11 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
         headers.iter().filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?))).collect();
     let query = uri.query().unwrap_or_default();
     let sent = Sent { path: uri.path(), query, headers: &headers, body: &parameters };
-    let request = service.request(protocol, operation, &sent).map_err(|failure| service.words(failure))?;
+    let mut request = service.request(protocol, operation, &sent).map_err(|failure| service.words(failure))?;
     core.authorize_request(&mut caller, &request).map_err(|error| Failure::denied(error, protocol, service.signing))?;
     // An invocation can take minutes, and has a budget of its own.
-    if request.name() == ("lambda", "Invoke") {
+    if let Some(invocation) = request.message_mut::<drydock_lambda::proto::lambda::InvocationRequest>() {
+        invocation.trace_header = streams::header(&head.headers, "x-amzn-trace-id").map(str::to_owned);
         drop((plain, bytes, share));
     }
     let document = call(port, request, operation, head, &caller, id).await;

@@ -109,8 +109,12 @@ pub(super) fn of_forms(signing: &str) -> Option<(Protocol, &'static Service)> {
 }
 
 /// The service that signs by this name, where method and path say what it is asked, and its protocol.
-pub(super) fn of_rest(signing: &str) -> Option<(Protocol, &'static Service)> {
-    let service = signed(signing)?;
+pub(super) fn of_rest(signing: &str, path: &str) -> Option<(Protocol, &'static Service)> {
+    // Both of API Gateway's APIs sign by one name.
+    let package = (signing == "apigateway" && path.starts_with("/v2/")).then_some("apigatewayv2");
+    let service = package
+        .and_then(|package| SERVICES.iter().find(|service| service.package == package))
+        .or_else(|| signed(signing))?;
     let is_rest = |protocol: &&Protocol| matches!(protocol, Protocol::RestJson | Protocol::RestXml);
     Some((*service.protocols.iter().find(is_rest)?, service))
 }

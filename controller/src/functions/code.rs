@@ -27,6 +27,10 @@ use crate::images::Repository;
 use crate::limits::{FUNCTION_IMAGE_BYTES_MAX, FUNCTION_ZIP_BYTES_MAX};
 use crate::secrets;
 
+/// The modules with which the inline code of a template responds for a custom resource.
+const PYTHON_RESPONSE: (&str, &str) = ("cfnresponse.py", include_str!("cfnresponse.py"));
+const NODE_RESPONSE: (&str, &str) = ("node_modules/cfn-response.js", include_str!("cfn-response.js"));
+
 pub(super) fn unstored(error: &BlobError) -> ApiError {
     match error {
         BlobError::Full => refused("CodeStorageExceededException", error.to_string()).into(),
@@ -81,7 +85,9 @@ impl Core {
             }
             Some(Source::Zip(bytes)) => bytes,
             Some(Source::Inline(file, text)) => {
-                zip::write(&[(&file, 0o100_644, text.as_bytes())]).map_err(|error| invalid(error.to_string()))?
+                let (module, source) = if file == "index.py" { PYTHON_RESPONSE } else { NODE_RESPONSE };
+                zip::write(&[(&file, 0o100_644, text.as_bytes()), (module, 0o100_644, source.as_bytes())])
+                    .map_err(|error| invalid(error.to_string()))?
             }
             Some(Source::Object(object, may_lack)) => {
                 let (bucket, key) =

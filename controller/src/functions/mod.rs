@@ -1,14 +1,16 @@
 //! Carries out the invocations of Lambda functions. An invocation waits for an idle execution environment ([`waiting`]), and travels to
-//! that environment's agent ([`agents`]). Only the start of an environment enters the log. [`code`] prepares the writes of functions.
+//! that environment's agent ([`agents`]). Only asynchronous events and the starts of environments enter the log. [`code`] prepares the writes of functions.
 
 pub(crate) mod agents;
 mod code;
+mod usage;
 mod waiting;
 
 use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use drydock_kit::functions::PAYLOAD_BYTES_MAX;
 use drydock_kit::refused;
 use drydock_lambda::proto::lambda::{InvocationRequest, InvocationResponse, InvocationType, LogType};
 use drydock_lambda::{Target, invalid};
@@ -24,7 +26,7 @@ use waiting::{Turn, Waiter};
 use crate::api::errors::ApiError;
 use crate::caller::Caller;
 use crate::core::Core;
-use crate::limits::FUNCTION_CONTEXT_BYTES_MAX;
+use crate::limits::{FUNCTION_CONTEXT_BYTES_MAX, FUNCTION_TRACE_BYTES_MAX};
 use crate::write::{Answer, unexpected};
 
 /// One controller's invocations.
@@ -32,18 +34,27 @@ use crate::write::{Answer, unexpected};
 pub(crate) struct Functions {
     agents: agents::Agents,
     lines: waiting::Lines,
+    usage: usage::Usage,
     /// Wakes the invocations that wait, because an environment may have become available.
     changed: Notify,
+}
+
+impl ApiError {
+    /// Whether Lambda has refused an invocation because too many are under way.
+    pub(crate) fn is_throttled(&self) -> bool {
+        matches!(self, Self::Aws(error) if error.name.as_str() == "TooManyRequestsException")
+    }
+}
+
+fn is_trace(header: &str) -> bool {
+    header.len() <= FUNCTION_TRACE_BYTES_MAX
+        && header.contains("Root=")
+        && header.bytes().all(|byte| byte.is_ascii_graphic())
 }
 
 /// The parts of a call that the request determines.
 fn call_of(request: &mut InvocationRequest) -> Result<FunctionCall, AwsError> {
     let content = |message: String| refused("InvalidRequestContentException", message);
-    if request.invocation_type() == InvocationType::Event {
-        return Err(invalid(
-            "Drydock doesn't support asynchronous invocations. Use the InvocationType RequestResponse.",
-        ));
-    }
     if request.durable_execution_name.is_some() || request.tenant_id.is_some() {
         return Err(invalid("Drydock supports neither DurableExecutionName nor TenantId."));
     }
@@ -62,6 +73,8 @@ fn call_of(request: &mut InvocationRequest) -> Result<FunctionCall, AwsError> {
     Ok(FunctionCall {
         payload,
         client_context: client_context.transpose()?.unwrap_or_default(),
+        request_id: request.request_id().to_owned(),
+        trace_id: request.trace_header.clone().filter(|header| is_trace(header)).unwrap_or_default(),
         wants_log: request.log_type() == LogType::Tail,
         ..FunctionCall::default()
     })
@@ -89,10 +102,21 @@ impl Core {
         caller: &Caller,
         request_id: Option<&str>,
     ) -> Result<Answer, ApiError> {
-        if let Some(invocation) = request.message_mut::<InvocationRequest>().map(std::mem::take) {
+        if let Some(invocation) = request.message_mut::<InvocationRequest>() {
+            invocation.request_id = request_id.map(str::to_owned);
+            if invocation.invocation_type() == InvocationType::Event {
+                let call = call_of(invocation)?;
+                if call.payload.len() > PAYLOAD_BYTES_MAX {
+                    let text = format!("An asynchronous event can have at most {PAYLOAD_BYTES_MAX} bytes.");
+                    return Err(refused("RequestTooLargeException", text).into());
+                }
+                (invocation.payload, invocation.trace_header) = (Some(call.payload), Some(call.trace_id));
+                return self.write_in_slot(request, caller).await;
+            }
+            let invocation = std::mem::take(invocation);
             let mut response = request.decode_response(&[]).map_err(|_| unexpected("Invoke"))?;
             *response.message_mut().ok_or_else(|| unexpected("Invoke"))? =
-                self.invoke(invocation, &caller.scope, request_id).await?;
+                self.invoke(invocation, &caller.scope).await?;
             return Ok(Answer { response, index: self.view.index() });
         }
         let kept = self.store_code(&mut request, caller).await?;
@@ -112,7 +136,6 @@ impl Core {
         &self,
         mut request: InvocationRequest,
         scope: &Scope,
-        request_id: Option<&str>,
     ) -> Result<InvocationResponse, ApiError> {
         self.takes_part()?;
         // After an update, no new invocation may reach the old code.
@@ -128,11 +151,28 @@ impl Core {
         if request.invocation_type() == InvocationType::DryRun {
             return Ok(InvocationResponse { status_code: Some(204), ..InvocationResponse::default() });
         }
-        call.request_id = request_id.map_or_else(|| crate::aws::uuid(seed), str::to_owned);
-        call.trace_id = format!("Root=1-{:08x}-{:024x};Sampled=0", self.clock.wall_ms() / 1_000, seed >> 32);
-        let mut waiter = Waiter::admit(self, scope, &target, call.payload.len())?;
+        if call.request_id.is_empty() {
+            call.request_id = crate::aws::uuid(seed);
+        }
+        if call.trace_id.is_empty() {
+            call.trace_id = format!("Root=1-{:08x}-{:024x};Sampled=0", self.clock.wall_ms() / 1_000, seed >> 32);
+        }
+        let result = self.run_function(call, &mut target, scope, find).await;
+        self.functions.usage.count(scope, &target, &result);
+        result.map(|(result, _)| response_of(result, &target))
+    }
+
+    /// Returns the result, and the number of the function's invocations that were under way. `find` looks for the target again.
+    async fn run_function(
+        &self,
+        mut call: FunctionCall,
+        target: &mut Target,
+        scope: &Scope,
+        find: impl Fn() -> Result<Target, AwsError>,
+    ) -> Result<(FunctionResult, usize), ApiError> {
+        let mut waiter = Waiter::admit(self, scope, target, call.payload.len())?;
         loop {
-            let result = match waiter.turn(&target).await? {
+            let result = match waiter.turn(target).await? {
                 Turn::Outdated => None,
                 Turn::Failed(why) => {
                     let payload =
@@ -146,12 +186,12 @@ impl Core {
                 Turn::Ready(environment) => {
                     call.patience_seconds = invocation_seconds_max(target.configuration.timeout().unsigned_abs());
                     target.configuration.function_arn().clone_into(&mut call.function_arn);
-                    waiter.run(environment, &target, call.clone()).await?
+                    waiter.run(environment, target, call.clone()).await?
                 }
             };
             match result {
-                Some(result) => return Ok(response_of(result, &target)),
-                None => target = find()?,
+                Some(result) => return Ok((result, waiter.concurrent)),
+                None => *target = find()?,
             }
         }
     }

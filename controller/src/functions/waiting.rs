@@ -84,6 +84,8 @@ pub(super) struct Environment<'a> {
     task: TaskKey,
     route: Route,
     has_refused: bool,
+    /// The busy environments of the version, including this one.
+    busy: usize,
 }
 
 enum Route {
@@ -119,6 +121,8 @@ pub(super) struct Waiter<'a> {
     refusals: usize,
     bytes: usize,
     _admitted: Arc<()>,
+    /// The invocations of the version that were running when this one began, including itself.
+    pub(super) concurrent: usize,
 }
 
 impl Drop for Waiter<'_> {
@@ -135,7 +139,8 @@ impl<'a> Waiter<'a> {
         let key = format!("{} {} {}", scope.region, scope.account, target.function.name);
         let admitted = core.functions.lines.admitted.get(&key, max).ok_or_else(throttled)?;
         let others = core.functions.lines.bytes.fetch_add(bytes, Ordering::Relaxed);
-        let waiter = Self { core, scope, arrived: Instant::now(), refusals: 0, bytes, _admitted: admitted };
+        let waiter =
+            Self { core, scope, arrived: Instant::now(), refusals: 0, bytes, _admitted: admitted, concurrent: 0 };
         if others + bytes > FUNCTION_EVENT_BYTES_MAX { Err(throttled()) } else { Ok(waiter) }
     }
 
@@ -177,7 +182,8 @@ impl<'a> Waiter<'a> {
         let mut idle = tasks.iter().filter(|task| !is_busy(&busy, task.key));
         let (task, route) = idle.find_map(|task| Some((task.key, self.route(state, task)?)))?;
         busy.insert(task, None);
-        Some(Environment { functions, task, route, has_refused: false })
+        let busy = tasks.iter().filter(|task| is_busy(&busy, task.key)).count();
+        Some(Environment { functions, task, route, has_refused: false, busy })
     }
 
     /// `None` if the invocation should wait on.
@@ -259,6 +265,7 @@ impl<'a> Waiter<'a> {
         target: &Target,
         call: FunctionCall,
     ) -> Result<Option<FunctionResult>, ApiError> {
+        self.concurrent = environment.busy;
         let result = match &environment.route {
             Route::Agent(agent) => {
                 agent.call(FunctionCall { task_id: format!("{:032x}", environment.task.id), ..call }).await
@@ -266,8 +273,12 @@ impl<'a> Waiter<'a> {
             Route::Simulated => {
                 let delay = target.function.tags.get(SIMULATED_DELAY).and_then(|millis| millis.parse().ok());
                 let timeout = Duration::from_secs(target.configuration.timeout().unsigned_abs().into());
-                tokio::time::sleep(Duration::from_millis(delay.unwrap_or_default()).min(timeout)).await;
+                let duration = Duration::from_millis(delay.unwrap_or_default()).min(timeout);
+                tokio::time::sleep(duration).await;
+                let duration_ms = u32::try_from(duration.as_millis()).unwrap_or(u32::MAX).max(1);
                 FunctionResult {
+                    duration_ms,
+                    billed_ms: duration_ms,
                     outcome: FunctionOutcome::Succeeded.into(),
                     payload: call.payload,
                     ..FunctionResult::default()

@@ -186,7 +186,7 @@ pub(super) async fn call(
 async fn invoke(core: &Core, scope: &Scope, target: &str, event: String) -> Result<Vec<u8>, String> {
     let request =
         InvocationRequest { function_name: Some(target.to_owned()), payload: Some(event.into()), ..Default::default() };
-    let response = core.invoke(request, scope, None).await.map_err(|error| format!("can't be invoked: {error}"))?;
+    let response = core.invoke(request, scope).await.map_err(|error| format!("can't be invoked: {error}"))?;
     match response.payload.unwrap_or_default() {
         error if response.function_error.is_some() => Err(format!("failed: {:.512}", String::from_utf8_lossy(&error))),
         answer if answer.len() > ANSWER_BYTES_MAX => Err(format!("answered with more than {ANSWER_BYTES_MAX} bytes")),

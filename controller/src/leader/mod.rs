@@ -9,6 +9,7 @@ pub(crate) mod log_queries;
 pub(crate) mod logs;
 mod outbox;
 mod parts;
+mod pollers;
 pub(crate) mod reports;
 mod samplers;
 pub(crate) mod sessions;
@@ -160,6 +161,7 @@ impl Scope {
         begin(core, &leader, Checkpoints::new(leader.now()));
         leader.spawn(with_this_release(Arc::clone(core), Arc::clone(&leader), given));
         leader.spawn(timers::run(Arc::clone(core), term));
+        leader.spawn(pollers::run(Arc::clone(core)));
         leader.spawn(outbox::run(Arc::clone(core), term));
         leader.spawn(crate::blobs::audit::promote_learners(Arc::clone(core)));
         functions::ask_open(core, &leader, &version.state);

@@ -59,22 +59,17 @@ pub(crate) fn with_purge_as_write(request: Request) -> Result<Request, AwsError>
 }
 
 impl Core {
-    /// Carries out a client's write. `host` is the address that the client used, `request_id` is the id of the response, and `hangup`
-    /// completes when a long poll should end.
+    /// Carries out a client's write to a queue or a topic. For the arguments, see [`Core::write_for_client`].
     ///
     /// # Errors
     /// See [`Core::write`].
-    pub(crate) async fn write_for_client(
+    pub(crate) async fn write_to_messaging(
         self: &Arc<Self>,
         request: Request,
         caller: &Caller,
         host: Option<&str>,
-        request_id: Option<&str>,
         hangup: impl Future<Output = ()>,
     ) -> Result<Answer, ApiError> {
-        if request.name().0 == "lambda" {
-            return Box::pin(self.write_to_lambda(request, caller, request_id)).await;
-        }
         let Some(write) = of_messaging(&request) else { return self.write(request, caller).await };
         // Until an upgrade is finished, all queues are empty, and entries must mean the same to the previous release.
         let is_upgraded = self.next_schema() >= SCHEMA_STRICTER;
@@ -105,7 +100,7 @@ impl Core {
     }
 
     /// Other writes wait behind no more messages than the slots hold, however many clients send.
-    async fn write_in_slot(self: &Arc<Self>, request: Request, caller: &Caller) -> Result<Answer, ApiError> {
+    pub(crate) async fn write_in_slot(self: &Arc<Self>, request: Request, caller: &Caller) -> Result<Answer, ApiError> {
         let slots = u32::try_from(request.encoded_len().div_ceil(MESSAGE_SLOT_BYTES)).unwrap_or(u32::MAX);
         let slots = self.messaging.slots.acquire_many(slots.min(MESSAGE_SLOTS));
         let late = |_| ApiError::Overloaded("Rate exceeded: too many messages are under way; retry later".to_owned());
@@ -114,7 +109,7 @@ impl Core {
         self.write(request, &Caller::named(caller.scope.clone(), caller.principal.clone())).await
     }
 
-    fn empty_response(&self, request: &Request, caller: &Caller) -> Result<Answer, ApiError> {
+    pub(crate) fn empty_response(&self, request: &Request, caller: &Caller) -> Result<Answer, ApiError> {
         let (version, empty) = (self.view.now(), drydock_kit::proto::recorded::Answer { json: "{}".to_owned() });
         let response =
             answer::written(&version.state, &caller.scope, request, Outcome::Answered(empty.encode_to_vec()))?;

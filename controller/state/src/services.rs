@@ -118,6 +118,11 @@ pub trait Integration: Sync {
         None
     }
 
+    /// Stores an event for the function with this ARN, which the leader then invokes asynchronously.
+    fn send_to_function(&self, apply: &mut Apply<'_>, arn: &str, event: &str) -> Option<Result<(), AwsError>> {
+        None
+    }
+
     /// The digests of the blobs that the service's documents refer to. Every service is asked.
     fn blobs(&self, state: &State) -> Vec<String> {
         Vec::new()

@@ -1,10 +1,12 @@
 //! What all connections of an edge share.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
+use drydock_routing::gateway::Usage;
 use drydock_routing::{Balancer, Routes};
+use tonic::transport::Channel;
 
 use crate::access_log::AccessLog;
 use crate::config::Config;
@@ -24,6 +26,11 @@ pub(crate) struct Edge {
     /// Bytes that connections and requests hold of large heads.
     pub(crate) head_bytes: Arc<AtomicUsize>,
     pub(crate) waiting_room: WaitingRoom,
+    /// The connection to the controller of the latest session, which runs the functions.
+    pub(crate) controller: ArcSwapOption<Channel>,
+    /// Bytes of the requests that are being read for functions, or wait for them.
+    pub(crate) event_bytes: Arc<AtomicUsize>,
+    pub(crate) gateway_usage: Mutex<Usage>,
     /// Of clients.
     connections: AtomicUsize,
     connections_max: usize,
@@ -42,6 +49,9 @@ impl Edge {
             routes: ArcSwap::default(),
             head_bytes: Arc::default(),
             waiting_room: WaitingRoom::default(),
+            controller: ArcSwapOption::default(),
+            event_bytes: Arc::default(),
+            gateway_usage: Mutex::default(),
             connections: AtomicUsize::new(0),
             connections_max,
         }))

@@ -51,3 +51,5 @@ pub(crate) const TIDY_EVERY: Duration = Duration::from_secs(5);
 pub(crate) const HELD_MAX: usize = 1_000;
 /// A request waits this long for a sleeping service, or until shortly before its idle timeout. It then gets 503.
 pub(crate) const HOLD_MAX: Duration = Duration::from_secs(300);
+/// Bytes of a request's body, and of a response, for the function of a target group. A larger request gets 413, and a larger response 502.
+pub(crate) const BALANCER_FUNCTION_BYTES_MAX: usize = 1_024 * 1_024;

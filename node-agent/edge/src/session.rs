@@ -80,7 +80,8 @@ async fn attend(
     report: &mut watch::Receiver<Report>,
     held: &mut bool,
 ) -> Result<(), String> {
-    let mut client = EdgeControlClient::new(connect(address).await?).max_decoding_message_size(TABLE_BYTES_MAX);
+    let channel = connect(address).await?;
+    let mut client = EdgeControlClient::new(channel.clone()).max_decoding_message_size(TABLE_BYTES_MAX);
     let (to, out) = mpsc::channel(OUT_MAX);
     let say = async |message| {
         let sent = to.send(EdgeMessage { message: Some(message) }).await;
@@ -96,6 +97,7 @@ async fn attend(
     let (mut tables, first) = opened.map_err(|status| refusal(&status))?;
     let first = first.ok_or("the stream ended before a table")?;
     *held = true;
+    edge.controller.store(Some(Arc::new(channel)));
     tracing::info!(%address, number = first.number, "a controller sends tables");
     let take =
         async |table: Table| news.send(News::Table(Box::new(table))).await.map_err(|_| "the edge ends".to_owned());

@@ -32,9 +32,10 @@ impl Directory {
             return self.allows(&client.groups, egress, port, |_| true).then(|| Route::Machine(machine.clone()));
         }
         let is_allowed = |one: &&LoadBalancer| self.admits(one, client, port) && self.may_call(client, one, port);
-        let load_balancer = self.load_balancers.all(&to.ip().to_string()).find(is_allowed)?;
-        let listener = self.listeners.all(&load_balancer.arn).find(|listener| listener.port == port)?;
-        Some(Route::Listener(listener.arn.clone()))
+        // Gateways share one address.
+        let listener = |one: &LoadBalancer| self.listeners.all(&one.arn).find(|listener| listener.port == port);
+        let found = self.load_balancers.all(&to.ip().to_string()).filter(is_allowed).find_map(listener)?;
+        Some(Route::Listener(found.arn.clone()))
     }
 
     /// Whether security groups allow TCP at a port, by a rule of one direction for which `is_peer` holds.

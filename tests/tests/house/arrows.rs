@@ -164,7 +164,7 @@ const TABLE: &[Row] = &[
     Row {
         krate: "drydock-routing",
         ours: &["drydock-proto"],
-        others: Some(&["base64", "bytes", "hmac", "http", "prost-types", "sha2"]),
+        others: Some(&["base64", "bytes", "hmac", "http", "percent-encoding", "prost-types", "serde_json", "sha2"]),
         never: OUTSIDE,
     },
     Row { krate: "drydock-resolver", ours: &["drydock-model"], others: Some(&["hickory-proto"]), never: OUTSIDE },

@@ -1,4 +1,4 @@
-//! Lambda functions on real processes. The gate's test has simulated environments. The others run AWS's runtime client for Python, and a
+//! Lambda functions on real processes. The gate's tests have simulated environments. The others run AWS's runtime client for Python, and a
 //! shell script, on Docker.
 
 use std::process::Command;
@@ -81,6 +81,67 @@ async fn warm_invocations_use_one_task_and_write_nothing() -> Result<()> {
     let status =
         |name: &str| ask(leader, "POST", &format!("/{name}/invocations"), &json!({})).map(|answer| answer.status);
     assert_eq!((status("echo")?, status("absent")?), (429, 404));
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_api_and_a_queue_invoke_a_function() -> Result<()> {
+    let mut cluster = Cluster::start(Options { instances: 1, ..Options::default() }).await?;
+    let leader = cluster.leader().await?;
+    let survivor = cluster.controllers[(leader + 1) % 3].aws_address.clone();
+    let image = json!({ "PackageType": "Image", "Code": { "ImageUri": "echo" } });
+    let function = create(&cluster.controllers[leader], "echo", image)?.json()?["FunctionArn"].take();
+    let api = json!({ "name": "echo", "protocolType": "HTTP", "target": function, "routeKey": "GET /pets/{id}" });
+    let api = call_rest(&survivor, "us-east-1/apigateway", "POST /v2/apis", &api)?.json()?;
+    let address = api["apiEndpoint"].as_str().with_context(|| api.to_string())?.trim_start_matches("http://");
+    let responds = async || {
+        let answer = aws_port::get(address, "/pets/7")?;
+        ensure!(answer.status == 200 && answer.json()?["pathParameters"]["id"] == "7", "{answer:?}");
+        Ok(())
+    };
+    wait::holds("the API responds", SETTLE_MAX, responds).await?;
+    assert_eq!(aws_port::get(address, "/shops")?.status, 404);
+
+    let sqs = |operation: &str, mut request: Value| {
+        request[if operation == "CreateQueue" { "QueueName" } else { "QueueUrl" }] = "jobs".into();
+        aws_port::call_in(&survivor, "us-east-1/sqs", &format!("AmazonSQS.{operation}"), &request)?.json()
+    };
+    sqs("CreateQueue", json!({}))?;
+    let mapping = json!({ "FunctionName": "echo", "EventSourceArn": "arn:aws:sqs:us-east-1:000000000000:jobs" });
+    let mapping = call_rest(&survivor, "us-east-1/lambda", "POST /2015-03-31/event-source-mappings", &mapping)?;
+    assert_eq!(mapping.status, 202, "{mapping:?}");
+    cluster.controllers[leader].kill()?;
+    cluster.controllers[leader].start()?;
+    cluster.ready().await?;
+    assert!(sqs("SendMessage", json!({ "MessageBody": "job" }))?["MessageId"].is_string());
+    wait::holds("the new leader's poller deletes the message", SETTLE_MAX, async || {
+        let counts = sqs("GetQueueAttributes", json!({ "AttributeNames": ["All"] }))?["Attributes"].take();
+        ensure!(
+            counts["ApproximateNumberOfMessages"] == "0" && counts["ApproximateNumberOfMessagesNotVisible"] == "0",
+            "{counts}"
+        );
+        Ok(())
+    })
+    .await?;
+    wait::holds("the API still responds", SETTLE_MAX, responds).await?;
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn the_serverless_example_works_through_all_of_its_callers() -> Result<()> {
+    let Some((image, tool)) = engines::image().zip(terraform()) else { return Ok(()) };
+    let cluster = engines::cluster(&image, Options::default()).await?;
+    let (home, address) = (cluster.folder().join("stack"), &cluster.controllers[0].aws_address);
+    copy(&workspace::root().join("examples/serverless"), &home, ("", ""))?;
+    std::fs::write(home.join("app.zip"), zip::write(&[("app.py", 0o100_644, &std::fs::read(home.join("app.py"))?)])?)?;
+    let stack = Stack::init_with(tool, home, address)?;
+    stack.run(&["apply", "-auto-approve"])?;
+    stack.run(&["plan", "-detailed-exitcode"])?;
+    let script = workspace::root().join("tests/clients/functions/callers.py");
+    let outputs = stack.run(&["output", "-json"])?;
+    Run::of(client("python3", &stack.home).arg(script).args([format!("http://{address}"), outputs]))?.ok()?;
+    stack.run(&["destroy", "-auto-approve"])?;
     cluster.finish().await
 }
 

@@ -18,6 +18,9 @@ pub(super) struct Meter<'a> {
     sets: Vec<Vec<(&'static str, String)>>,
 }
 
+/// AWS bills a month as 730 hours.
+const MONTH_SECONDS: f64 = 730.0 * 3_600.0;
+
 /// The length of a minute, which `--fast` shortens.
 fn minute_ms(sight: &PageContext<'_>) -> u32 {
     u32::try_from(sight.state.settings().shortened(60).max(1) * 1_000).unwrap_or(u32::MAX)
@@ -46,6 +49,7 @@ impl<'a> Meter<'a> {
         let (namespace, name) = match one.category {
             Category::LoadBalancer => (drydock_state::balancing::arns::metric_namespace(&one.arn), "LoadBalancer"),
             _ if one.arn.contains(":sqs:") => ("AWS/SQS", "QueueName"),
+            _ if one.arn.contains(":function:") => ("AWS/Lambda", "FunctionName"),
             _ => ("", ""),
         };
         Self {
@@ -119,6 +123,15 @@ impl<'a> Meter<'a> {
                 rate("Sent", "NumberOfMessagesSent"),
                 rate("Deleted", "NumberOfMessagesDeleted"),
             ],
+            "AWS/Lambda" => {
+                let dollars = self.rates(&["EstimatedCharges"], CHART_MINUTES).into_iter();
+                vec![
+                    rate("Invocations", "Invocations"),
+                    rate("Errors", "Errors"),
+                    level("Duration", " ms", "Duration"),
+                    chart("Cost on AWS", " $/month", dollars.map(|rate| Some(rate? * MONTH_SECONDS)).collect()),
+                ]
+            }
             "AWS/NetworkELB" => vec![rate("New connections", "NewFlowCount"), rate("Bytes", "ProcessedBytes")],
             BALANCERS if !self.sets.is_empty() => {
                 let [requests, errors] = self.requests_and_errors(CHART_MINUTES);

@@ -1,4 +1,4 @@
-//! The pages of load balancers, queues, databases and schedules.
+//! The pages of the resources beside services, such as load balancers and queues.
 
 use std::collections::BTreeSet;
 
@@ -47,6 +47,7 @@ impl Resources {
             Category::LoadBalancer => ("Load balancers", "load balancers", Some("load-balancer list")),
             Category::Database => ("Databases and caches", "databases or caches", Some("database list")),
             Category::Queue => ("Queues and topics", "queues or topics", None),
+            Category::Function => ("Functions and APIs", "functions or APIs", None),
             Category::Schedule => ("Schedules and rules", "schedules or rules", Some("automation list")),
             Category::Stack => ("Stacks", "stacks", Some("stack list")),
         };

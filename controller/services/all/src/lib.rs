@@ -14,6 +14,7 @@ pub static ALL: Registry = Registry(&[
     &drydock_databases::SERVICE,
     &drydock_automation::SERVICE,
     &drydock_lambda::SERVICE,
+    &drydock_apigateway::SERVICE,
     &drydock_recorded::SERVICE,
     &drydock_cloudformation::SERVICE,
     &drydock_tagging::SERVICE,

@@ -1,6 +1,7 @@
 //! All tests of this crate, as one program.
 #![allow(clippy::unwrap_used, clippy::needless_pass_by_value, reason = "tests")]
 
+mod callers;
 #[path = "../../../../proto/tests/dice.rs"]
 #[allow(clippy::disallowed_types, reason = "prost-reflect takes a HashMap")]
 mod dice;

@@ -118,6 +118,7 @@ fn unsupported(records: &Records<'_>, target: &impl Fields) -> Option<String> {
             let is_built_in = matches!(service, "ecs" | "logs" | "secretsmanager" | "ssm");
             (is_declared || is_generated || is_built_in) && !crate::metrics::is_operation(service, &operation)
         }
+        Some(events::TargetKind::Function) => records.state.has_function(records.scope, target.text("Arn")),
         kind => kind.is_some(),
     };
     (!works).then(|| format!("Drydock can't invoke {}", target.text("Arn")))

@@ -24,11 +24,12 @@ pub use deferred::{Keys, resolve};
 use drydock_kit::{AwsError, DocumentKind, SCHEMA_STRICTER, Service, Timer, apply_message, refused};
 pub use prepare::{FILES, FROM_FILE, Leader, WantedFile, prepare, wanted_file};
 use proto::state::{
-    Stack, StackCall, StackCallResult, StackChangeSet, StackDrift, StackEvent, StackInstance, StackPlan, StackResource,
-    StackSet,
+    CustomRequest, Stack, StackCall, StackCallResult, StackChangeSet, StackDrift, StackEvent, StackInstance, StackPlan,
+    StackResource, StackSet,
 };
 use serde_json::Value;
 pub use template::{TEMPLATE_BYTES_MAX, Template};
+pub use types::custom::{RESPOND, RESPONSE_BYTES_MAX, RESPONSE_PATH};
 
 /// The name of the service in calls and in signatures.
 pub const PACKAGE: &str = "cloudformation";
@@ -50,10 +51,22 @@ pub static SERVICE: Service = Service {
         DocumentKind::of::<StackDrift>(),
         DocumentKind::of::<StackSet>(),
         DocumentKind::of::<StackInstance>(),
+        DocumentKind::of::<CustomRequest>(),
     ],
-    timers: &[Timer::of::<Stack>(), Timer::of::<StackCall>(), Timer::of::<StackInstance>()],
+    timers: &[
+        Timer::of::<Stack>(),
+        Timer::of::<StackCall>(),
+        Timer::of::<StackInstance>(),
+        Timer::of::<CustomRequest>(),
+    ],
     integration: Some(&overview::Stacks),
-    resource_types: &[types::ecs::TYPES, types::configuration::TYPES, types::own::TYPES, types::cdk::TYPES],
+    resource_types: &[
+        types::ecs::TYPES,
+        types::configuration::TYPES,
+        types::own::TYPES,
+        types::cdk::TYPES,
+        types::custom::TYPES,
+    ],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
 };
 

@@ -43,8 +43,10 @@ static ANYTHING: LazyLock<Schema> = LazyLock::new(|| Schema {
 
 impl Schema {
     pub(crate) fn of(name: &str) -> &'static Self {
-        let found =
-            LINES.get(name).and_then(|(json, schema)| schema.get_or_init(|| serde_json::from_str(json).ok()).as_ref());
+        let found = LINES
+            .get(name)
+            .filter(|_| name != crate::types::custom::GENERIC)
+            .and_then(|(json, schema)| schema.get_or_init(|| serde_json::from_str(json).ok()).as_ref());
         found.unwrap_or(&ANYTHING)
     }
 

@@ -8,6 +8,7 @@ use drydock_kit::managed::Workload;
 use drydock_kit::table::template::{at, items, number, text};
 use drydock_kit::table::{Members, Records};
 use drydock_kit::{Document as _, Scope, State};
+use drydock_proto::edge::Gateway;
 use drydock_proto::resolver::entry::Kind;
 use drydock_proto::resolver::{
     Endpoint, Entry, Instance, Interface, Listener, LoadBalancer, RecordSet, SecurityGroup, Service, Zone,
@@ -49,6 +50,7 @@ pub fn changes(earlier: &State, now: &State) -> BTreeMap<String, Entry> {
     let entries = |state: &State| -> BTreeMap<String, Kind> {
         let mut all: BTreeMap<String, Kind> = keys.iter().filter_map(|key| of_document(state, key)).collect();
         all.extend(keys.iter().filter_map(|key| of_workload(state, key)).flatten());
+        all.extend(keys.iter().filter_map(|key| of_gateway(state, key)).flatten());
         all.extend(tasks.iter().filter_map(|key| of_task(state, *key)));
         all.extend(tasks.iter().filter_map(|key| targets(state, *key)).flatten());
         all.extend(services.iter().filter_map(|key| endpoints(state, *key)).flatten());
@@ -89,6 +91,15 @@ fn of_document(state: &State, key: &DocumentKey) -> Option<(String, Kind)> {
         _ => return None,
     };
     Some((name.to_owned(), kind))
+}
+
+/// Tasks reach an API or a function's URL like an internet-facing load balancer.
+fn of_gateway(state: &State, key: &DocumentKey) -> Option<[(String, Kind); 2]> {
+    let scope = state.scope(key.scope).filter(|_| *key.kind == *Gateway::KIND)?;
+    let Gateway { arn, address, port, .. } = state.document(scope, &key.name)?;
+    let listener = Listener { arn: arn.clone(), load_balancer_arn: arn.clone(), port };
+    let balancer = LoadBalancer { arn: arn.clone(), address, ..LoadBalancer::default() };
+    Some([(format!("listener/{arn}"), Kind::Listener(listener)), (arn, Kind::LoadBalancer(balancer))])
 }
 
 /// The endpoints of a database or a cache. Each name is a zone of its own, so the names of real databases still resolve elsewhere.

@@ -168,7 +168,8 @@ impl ActionContext<'_> {
     fn check_protocol(&self, group: &TargetGroup) -> Result<(), AwsError> {
         use ProtocolEnum::{Http, Https, Tcp, TcpUdp, Tls, Udp};
         let spelled = |protocol: ProtocolEnum| ProtocolEnum::spelling(protocol.into()).unwrap_or_default();
-        let (ours, theirs) = (self.listener.protocol(), group.protocol());
+        let theirs = if crate::functions::is_for_function(group) { Http } else { group.protocol() };
+        let ours = self.listener.protocol();
         let fits = match ours {
             Http | Https => matches!(theirs, Http | Https),
             Tcp => matches!(theirs, Tcp | TcpUdp),

@@ -56,7 +56,7 @@ wish_of!(CreateTargetGroupInput, ModifyTargetGroupInput);
 
 /// Whether an application load balancer leads to a group.
 fn is_application_s(group: &TargetGroup) -> bool {
-    matches!(group.protocol(), ProtocolEnum::Http | ProtocolEnum::Https)
+    matches!(group.protocol(), ProtocolEnum::Http | ProtocolEnum::Https) || crate::functions::is_for_function(group)
 }
 
 impl Wish<'_> {
@@ -69,6 +69,14 @@ impl Wish<'_> {
         check_range(self.timeout, "healthCheckTimeoutSeconds", 2..=120)?;
         check_range(self.healthy, "healthyThresholdCount", 2..=10)?;
         check_range(self.unhealthy, "unhealthyThresholdCount", 2..=10)?;
+        if crate::functions::is_for_function(group) {
+            group.health_check_enabled = self.enabled.or(group.health_check_enabled).or(Some(false));
+            group.health_check_interval_seconds = self.interval.or(group.health_check_interval_seconds).or(Some(35));
+            group.health_check_timeout_seconds = self.timeout.or(group.health_check_timeout_seconds).or(Some(30));
+            group.healthy_threshold_count = self.healthy.or(group.healthy_threshold_count).or(Some(5));
+            group.unhealthy_threshold_count = self.unhealthy.or(group.unhealthy_threshold_count).or(Some(2));
+            return self.with_answer(group);
+        }
         if self.enabled == Some(false) {
             return Err(invalid(
                 "Health check enabled must be true for target groups with target type 'instance' or 'ip'",

@@ -10,6 +10,7 @@ mod certificates;
 mod conditions;
 mod dns;
 mod edges;
+mod functions;
 mod health_checks;
 mod listener_attributes;
 mod listeners;

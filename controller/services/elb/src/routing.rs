@@ -4,7 +4,9 @@
 use std::collections::BTreeSet;
 
 use drydock_kit::{Document, Scope, State};
-use drydock_proto::edge::{Certificate, Checked, CheckedTarget, Listener, LoadBalancer, OnDemand, Table, TargetGroup};
+use drydock_proto::edge::{
+    Certificate, Checked, CheckedTarget, Gateway, Listener, LoadBalancer, OnDemand, Table, TargetGroup,
+};
 use drydock_proto::elasticloadbalancingv2 as elb;
 use drydock_state::balancing::shares::rules_of;
 use drydock_state::balancing::{arns, associations};
@@ -12,6 +14,7 @@ use drydock_state::command::{Call, Command};
 use drydock_state::key::ScopeId;
 use prost::Message as _;
 
+use crate::functions::{function_of, is_for_function};
 use crate::proto::state::{CertificateAuthority, CertificateRow, CookieKey, RegisteredTarget};
 use crate::{
     CHECKED, attributes_of_listener, attributes_of_load_balancer, attributes_of_target_group, certificates_of,
@@ -25,6 +28,7 @@ use crate::{
 pub fn table(state: &State) -> Table {
     let mut table = Table { cookie_key: cookie_key(state).unwrap_or_default(), ..Table::default() };
     for scope in state.scopes() {
+        table.load_balancers.extend(state.documents(scope, "").into_iter().map(of_gateway));
         let all: Vec<elb::LoadBalancer> = state.documents(scope, "");
         if all.is_empty() {
             continue;
@@ -66,6 +70,9 @@ fn written(earlier: &State, now: &State) -> Option<BTreeSet<(ScopeId, String)>> 
         if [CookieKey::KIND, CertificateRow::KIND, CertificateAuthority::KIND].contains(&&*key.kind) {
             return None;
         }
+        if *key.kind == *Gateway::KIND {
+            found.insert((key.scope, key.name.to_string()));
+        }
         if !key.kind.starts_with("elasticloadbalancing:") || *key.kind == *elb::TagDescription::KIND {
             continue;
         }
@@ -102,7 +109,47 @@ fn with_changed_targets(earlier: &State, now: &State) -> BTreeSet<(ScopeId, Stri
 
 fn balancer_in(state: &State, scope: ScopeId, arn: &str) -> Option<LoadBalancer> {
     let scope = state.scope(scope)?;
-    Some(load_balancer(state, scope, state.document(scope, arn)?))
+    let gateway = state.document(scope, arn).map(of_gateway);
+    gateway.or_else(|| Some(load_balancer(state, scope, state.document(scope, arn)?)))
+}
+
+/// A gateway is a load balancer with one listener, so edges open its port like any other port.
+fn of_gateway(gateway: Gateway) -> LoadBalancer {
+    let routes = gateway.stages.iter().flat_map(|stage| &stage.routes);
+    let idle_seconds = routes.map(|route| route.timeout_ms / 1_000).max().unwrap_or(0) + 30;
+    let listener = Listener {
+        listener: Some(elb::Listener {
+            listener_arn: Some(gateway.arn.clone()),
+            load_balancer_arn: Some(gateway.arn.clone()),
+            port: gateway.port.try_into().ok(),
+            protocol: Some(elb::ProtocolEnum::Http.into()),
+            ..elb::Listener::default()
+        }),
+        ..Listener::default()
+    };
+    LoadBalancer {
+        load_balancer: Some(elb::LoadBalancer {
+            load_balancer_arn: Some(gateway.arn.clone()),
+            dns_name: Some(gateway.address.clone()),
+            ..elb::LoadBalancer::default()
+        }),
+        attributes: vec![elb::LoadBalancerAttribute {
+            key: Some("idle_timeout.timeout_seconds".to_owned()),
+            value: Some(idle_seconds.to_string()),
+        }],
+        listeners: vec![Listener { gateway: Some(gateway), ..listener }],
+    }
+}
+
+/// The region of a gateway or a target group, if that resource leads to the function. Edges may invoke no other functions.
+#[must_use]
+pub fn scope_of_function(state: &State, source_arn: &str, function_arn: &str) -> Option<Scope> {
+    let leads_there = |scope: &&std::sync::Arc<Scope>| {
+        let mut gateways = state.keys_from::<Gateway>(scope, function_arn, "").take_while(|(rest, _)| rest.is_empty());
+        gateways.any(|(_, arn)| arn == source_arn)
+            || function_of(state, scope, source_arn).as_deref() == Some(function_arn)
+    };
+    state.scopes().find(leads_there).map(|scope| (**scope).clone())
 }
 
 fn group_in(state: &State, scope: ScopeId, arn: &str) -> Option<TargetGroup> {
@@ -139,12 +186,15 @@ fn listener(state: &State, scope: &Scope, found: elb::Listener) -> Listener {
         rules: rules_of(state, scope, found.listener_arn()),
         certificates: certificates_of(state, scope, &found).into_iter().map(named).collect(),
         listener: Some(found),
+        gateway: None,
     }
 }
 
 fn target_group(state: &State, scope: &Scope, found: elb::TargetGroup) -> TargetGroup {
-    let targets = targets_of(state, scope, &found, state.now());
+    let mut targets = targets_of(state, scope, &found, state.now());
+    targets.retain(|_| !is_for_function(&found));
     TargetGroup {
+        function_arn: function_of(state, scope, found.target_group_arn()).unwrap_or_default(),
         attributes: attributes_of_target_group(state, scope, &found),
         targets: targets.into_iter().map(|one| placed(state, scope, one.target)).collect(),
         starts_on_demand: state.document::<OnDemand>(scope, found.target_group_arn()).is_some(),

@@ -11,6 +11,7 @@ use drydock_state::command::SCHEMA_STRICTER;
 
 use crate::attributes::Takes::{Number, NumberOrOff, Switch, Text, Word};
 use crate::attributes::{Attribute, Owner, value};
+use crate::functions::is_for_function;
 use crate::refusals::{invalid, unfit};
 use crate::target_groups::target_group;
 
@@ -70,6 +71,8 @@ const ALL: &[Attribute<TargetGroup>] = &[
     (UNHEALTHY_DRAINS, Number(0, 360_000), |it| (!is_http(it)).then_some("0")),
 ];
 
+const OF_FUNCTIONS: &[Attribute<TargetGroup>] = &[("lambda.multi_value_headers.enabled", Switch, |_| Some("false"))];
+
 fn is_http(group: &TargetGroup) -> bool {
     matches!(group.protocol(), ProtocolEnum::Http | ProtocolEnum::Https)
 }
@@ -83,6 +86,14 @@ fn protocol(group: &TargetGroup) -> &'static str {
 }
 
 fn owner(of: &TargetGroup) -> Owner<'_, TargetGroup> {
+    if is_for_function(of) {
+        return Owner {
+            noun: "Target group",
+            kind: "target groups of the type 'lambda'".to_owned(),
+            table: OF_FUNCTIONS,
+            of,
+        };
+    }
     let kind = format!("target groups with the {} protocol", protocol(of));
     Owner { noun: "Target group", kind, table: ALL, of }
 }
@@ -103,6 +114,9 @@ pub(super) fn is_sticky(state: &State, scope: &Scope, of: &TargetGroup) -> bool 
 
 /// Refuses values that don't go together.
 fn check(of: &TargetGroup, all: &[TargetGroupAttribute], schema: u32) -> Result<(), AwsError> {
+    if is_for_function(of) {
+        return Ok(());
+    }
     let of_it = |key| value(all, key);
     let is_by_address = of_it(STICKY_BY) == "source_ip";
     if is_http(of) == is_by_address {

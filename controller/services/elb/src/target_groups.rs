@@ -1,6 +1,6 @@
 //! Target groups themselves.
 
-use drydock_kit::{Apply, AwsError, Query, Scope, State, refused};
+use drydock_kit::{Apply, AwsError, Query, SCHEMA_STRICTER, Scope, State, refused};
 use drydock_proto::elasticloadbalancingv2::{
     CreateTargetGroupInput, CreateTargetGroupOutput, DeleteTargetGroupInput, DeleteTargetGroupOutput,
     DescribeTargetGroupAttributesOutput, DescribeTargetGroupsInput, DescribeTargetGroupsOutput, ModifyTargetGroupInput,
@@ -106,8 +106,10 @@ pub(super) fn create_target_group(
 ) -> Result<CreateTargetGroupOutput, AwsError> {
     let (scope, name) = (apply.scope, request.name());
     check_name(name, "Target group")?;
-    let mut made = check_kind(request)?;
-    check_vpc(apply.state, request.vpc_id())?;
+    let mut made = match request.target_type() {
+        TargetTypeEnum::Lambda if apply.schema >= SCHEMA_STRICTER => crate::functions::new_group(request)?,
+        _ => check_kind(request).and_then(|made| check_vpc(apply.state, request.vpc_id()).map(|()| made))?,
+    };
     Wish::from(request).carry_out(&mut made)?;
     let tags = tagged(Vec::new(), &request.tags)?;
     (made.target_group_name, made.vpc_id) = (Some(name.to_owned()), request.vpc_id.clone());

@@ -18,6 +18,7 @@ use drydock_state::balancing::health::{ALL_ZONES, GroupTarget, health, said};
 use drydock_state::balancing::{target_name, tasks_in};
 use drydock_state::row::InstanceRow;
 
+use crate::functions::{self, is_for_function};
 use crate::proto::state::RegisteredTarget;
 use crate::quotas::TARGETS_MAX;
 use crate::refusals::{check_range, invalid, missing};
@@ -51,7 +52,11 @@ pub(crate) fn targets_of(state: &State, scope: &Scope, group: &TargetGroup, now:
     let registered = registered(state, scope, group.target_group_arn());
     let live = registered.into_iter().filter(|row| !is_gone(row, delay, now));
     let tasks = tasks_in(state, group, load_balancer.as_ref());
-    live.map(|row| shown(&row, load_balancer.as_ref())).chain(tasks).collect()
+    let shown = live.map(|row| shown(&row, load_balancer.as_ref()));
+    shown
+        .map(|one| if is_for_function(group) { GroupTarget { health: functions::health(), ..one } } else { one })
+        .chain(tasks)
+        .collect()
 }
 
 fn registered(state: &State, scope: &Scope, group: &str) -> Vec<RegisteredTarget> {
@@ -189,7 +194,10 @@ pub(super) fn register_targets(
     if request.targets.is_empty() {
         return Err(missing("targets"));
     }
-    let describe = |asked: &TargetDescription| described(apply.state, scope, &group, asked);
+    let describe = |asked: &TargetDescription| match is_for_function(&group) {
+        true => functions::described(apply.state, scope, &group, asked, request.targets.len() - 1),
+        false => described(apply.state, scope, &group, asked),
+    };
     let targets = request.targets.iter().map(describe).collect::<Result<Vec<_>, _>>()?;
     let known = registered(apply.state, scope, arn);
     let is_new = |target: &&TargetDescription| !known.iter().any(|row| row.target.as_ref() == Some(*target));
@@ -223,8 +231,8 @@ pub(super) fn deregister_targets(
     for asked in &request.targets {
         let name = target_name(arn, asked.id(), asked.port.or(group.port).unwrap_or_default());
         let Some(row) = apply.state.document::<RegisteredTarget>(scope, &name) else { continue };
-        if group.load_balancer_arns.is_empty() {
-            // Nothing can be under way to it.
+        if group.load_balancer_arns.is_empty() || is_for_function(&group) {
+            // Nothing can be under way to it, or an invocation ends by itself.
             apply.remove_document::<RegisteredTarget>(scope, &name);
         } else if row.draining_since.is_none() {
             apply.put_document(scope, &name, &RegisteredTarget { draining_since: Some(apply.now), ..row });
@@ -247,11 +255,11 @@ pub(super) fn describe_target_health(
     let describe = |found: GroupTarget| TargetHealthDescription {
         target: Some(TargetDescription {
             id: Some(found.target.id),
-            port: i32::try_from(found.target.port).ok(),
+            port: i32::try_from(found.target.port).ok().filter(|port| *port > 0),
             availability_zone: Some(found.target.availability_zone).filter(|zone| !zone.is_empty()),
             quic_server_id: None,
         }),
-        health_check_port: Some(checked_at(found.target.port)),
+        health_check_port: (!is_for_function(&group)).then(|| checked_at(found.target.port)),
         target_health: Some(found.health),
         ..TargetHealthDescription::default()
     };

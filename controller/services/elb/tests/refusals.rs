@@ -212,8 +212,7 @@ fn target_groups() {
             (with(json!({ "VpcId": "web" })), "ValidationError: The VPC ID 'web' is not found"),
             (
                 with(json!({ "TargetType": "lambda" })),
-                "ValidationError: 1 validation error detected: Value 'lambda' at 'targetType' failed to satisfy constraint: \
-                 Member must satisfy enum value set: [instance, ip]",
+                "ValidationError: Port cannot be specified for target groups with target type 'lambda'",
             ),
             (
                 with(json!({ "Protocol": "GENEVE" })),

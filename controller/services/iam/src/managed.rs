@@ -54,7 +54,7 @@ const POLICIES: [(&str, &str); 7] = [
 ];
 
 /// The main actions of other policies that task roles often have. These are evaluated, but are too incomplete to be read.
-const ABRIDGED: [(&str, &str); 20] = [
+const ABRIDGED: [(&str, &str); 21] = [
     ("/AdministratorAccess", "*"),
     ("/AmazonDynamoDBFullAccess", "dynamodb:*"),
     ("/AmazonECS_FullAccess", "ecs:*"),
@@ -71,6 +71,10 @@ const ABRIDGED: [(&str, &str); 20] = [
     ("/AWSLambda_FullAccess", "lambda:*"),
     ("/service-role/AWSLambdaBasicExecutionRole", "logs:CreateLogGroup logs:CreateLogStream logs:PutLogEvents"),
     ("/service-role/AWSLambdaRole", "lambda:InvokeFunction"),
+    (
+        "/service-role/AWSLambdaSQSQueueExecutionRole",
+        "sqs:ReceiveMessage sqs:DeleteMessage sqs:GetQueueAttributes logs:CreateLogGroup logs:CreateLogStream logs:PutLogEvents",
+    ),
     ("/service-role/AWSLambdaVPCAccessExecutionRole", "logs:CreateLogGroup logs:CreateLogStream logs:PutLogEvents"),
     ("/CloudWatchFullAccess", "cloudwatch:* logs:* sns:*"),
     ("/CloudWatchLogsFullAccess", "logs:*"),

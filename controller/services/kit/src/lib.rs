@@ -3,6 +3,8 @@
 //! Services are pure, like the state: a write gets the entry that is being applied, and checks everything before it changes anything.
 //! A read gets a version of the state.
 
+pub mod functions;
+pub mod gateways;
 pub mod managed;
 pub mod outbox;
 pub mod pages;

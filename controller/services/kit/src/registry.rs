@@ -8,11 +8,18 @@ use drydock_state::{Answer, Command};
 
 use crate::table::{self, Table};
 use crate::{
-    Api, Apply, AwsError, Call, DocumentKind, Handler, Integration, Query, Rpc, SCHEMA_CALLS, Scope, Service, State,
-    Timer,
+    Api, Apply, AwsError, Call, DocumentKind, Handler, Integration, Outcome, Query, Rpc, SCHEMA_CALLS, SCHEMA_STRICTER,
+    Scope, Service, State, Timer,
 };
 
-/// A list of services. The outbox, managed tasks and the service that carries the operations of tables are always part of the list.
+/// The writes and documents that several services share.
+static SHARED: Service = Service {
+    internal: &[(crate::functions::REPLY, |_, reply| Ok(Outcome::Answered(reply.to_vec())))],
+    kinds: &[DocumentKind::of::<drydock_proto::edge::Gateway>()],
+    ..Service::new(&[], &[], |_| SCHEMA_STRICTER)
+};
+
+/// A list of services. The services of this crate, such as the outbox and managed tasks, are always part of the list.
 pub struct Registry(pub &'static [&'static Service]);
 
 impl Registry {
@@ -24,7 +31,7 @@ impl Registry {
 
     /// The services.
     pub fn services(&self) -> impl Iterator<Item = &'static Service> + use<> {
-        self.0.iter().copied().chain([&table::SERVICE, &crate::outbox::SERVICE, &crate::managed::SERVICE])
+        self.0.iter().copied().chain([&table::SERVICE, &crate::outbox::SERVICE, &crate::managed::SERVICE, &SHARED])
     }
 
     /// All operations with generated types.

@@ -8,7 +8,6 @@ use crate::proto::lambda::{
     AliasConfiguration, CreateAliasRequest, DeleteAliasRequest, DeleteAliasResponse, GetAliasRequest,
     ListAliasesRequest, ListAliasesResponse, UpdateAliasRequest,
 };
-use crate::proto::state::LambdaPolicy;
 use crate::{check_revision, conflict, invalid, not_found, versions, violation};
 
 impl AliasConfiguration {
@@ -71,7 +70,7 @@ fn store(apply: &mut Apply<'_>, name: Name<'_>, mut alias: AliasConfiguration) -
 
 pub(crate) fn remove(apply: &mut Apply<'_>, name: Name<'_>) {
     apply.remove_document::<AliasConfiguration>(name.scope, &name.key());
-    apply.remove_document::<LambdaPolicy>(name.scope, &name.key());
+    crate::functions::forget_qualifier(apply, name);
 }
 
 pub(crate) fn create_alias(

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_kit::{Apply, AwsError, State, timestamp};
+use drydock_kit::{Apply, AwsError, Millis, State, timestamp};
 use drydock_proto::ecs::{AwsVpcConfiguration, NetworkConfiguration};
 
 use crate::proto::lambda::{
@@ -129,7 +129,7 @@ pub(crate) fn change(state: &State, own: &mut FunctionConfiguration, given: &Cha
     check(own)
 }
 
-fn check_range(field: &str, value: i32, range: &RangeInclusive<i32>) -> Result<(), AwsError> {
+pub(crate) fn check_range(field: &str, value: i32, range: &RangeInclusive<i32>) -> Result<(), AwsError> {
     match value {
         _ if value < *range.start() => {
             Err(violation(field, value, &format!("have value greater than or equal to {}", range.start())))
@@ -153,6 +153,10 @@ fn check(own: &FunctionConfiguration) -> Result<(), AwsError> {
     check_range("memorySize", own.memory_size(), &MEMORY_MIB)?;
     check_range("ephemeralStorage.size", own.ephemeral_storage.unwrap_or_default().size(), &STORAGE_MIB)?;
     check_description(own.description())?;
+    let dead_letters = own.dead_letter_config.as_ref().map(|config| config.target_arn());
+    if let Some(arn) = dead_letters.filter(|arn| !matches!(arn.split(':').nth(2), Some("sqs" | "sns"))) {
+        return Err(violation("deadLetterConfig.targetArn", arn, "be the ARN of a queue or a topic"));
+    }
     let role: Vec<&str> = own.role().splitn(6, ':').collect();
     if !matches!(role[..], ["arn", _, "iam", "", account, name] if account.len() == 12 && name.starts_with("role/"))
         || own.role().len() > 2_048
@@ -230,10 +234,14 @@ pub(crate) fn with_code(
     Ok(code)
 }
 
+/// A time with its milliseconds, and with `zone` at the end.
+pub(crate) fn time_text(at: Millis, zone: &str) -> String {
+    format!("{}.{:03}{zone}", timestamp(at - at % 1_000).to_string().trim_end_matches('Z'), at % 1_000)
+}
+
 /// Gives a changed configuration a new revision.
 pub(crate) fn revise(apply: &mut Apply<'_>, own: &mut FunctionConfiguration) {
-    let seconds = timestamp(apply.now - apply.now % 1_000).to_string();
-    own.last_modified = Some(format!("{}.{:03}+0000", seconds.trim_end_matches('Z'), apply.now % 1_000));
+    own.last_modified = Some(time_text(apply.now, "+0000"));
     own.revision_id = Some(apply.ids.uuid());
     own.set_last_update_status(LastUpdateStatus::Successful);
 }

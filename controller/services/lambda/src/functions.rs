@@ -8,9 +8,9 @@ use crate::configuration::{self, refuse_unsupported};
 use crate::names::{LATEST, Name, is_version};
 use crate::proto::lambda::{
     AliasConfiguration, Concurrency, CreateFunctionRequest, DeleteFunctionRequest, DeleteFunctionResponse,
-    FunctionCodeLocation, FunctionConfiguration, GetFunctionCodeSigningConfigRequest,
+    FunctionCodeLocation, FunctionConfiguration, FunctionEventInvokeConfig, GetFunctionCodeSigningConfigRequest,
     GetFunctionCodeSigningConfigResponse, GetFunctionConfigurationRequest, GetFunctionRequest, GetFunctionResponse,
-    InvocationRequest, InvocationResponse, PackageType, UpdateFunctionCodeRequest, UpdateFunctionConfigurationRequest,
+    PackageType, UpdateFunctionCodeRequest, UpdateFunctionConfigurationRequest,
 };
 use crate::proto::state::{LambdaFunction, LambdaPolicy, LambdaPool, LambdaVersion};
 use crate::provision::{decoded, secret_of, store_variables};
@@ -177,16 +177,24 @@ pub(crate) fn delete_function(
     };
     for own in gone.iter().filter_map(|version| version.configuration.as_ref()) {
         apply.remove_document::<LambdaVersion>(name.scope, &name.with(own.version()).key());
-        apply.remove_document::<LambdaPolicy>(name.scope, &name.with(own.version()).key());
+        forget_qualifier(apply, name.with(own.version()));
     }
     release(apply, name, &gone)?;
     if name.qualifier.is_none() {
         aliases.iter().for_each(|alias| crate::aliases::remove(apply, name.with(alias.name())));
-        apply.remove_document::<LambdaPolicy>(name.scope, &name.key());
+        forget_qualifier(apply, name);
+        crate::events::forget(apply, name.function);
         apply.remove_document::<LambdaPool>(name.scope, name.function);
         apply.remove_document::<LambdaFunction>(name.scope, name.function);
     }
     Ok(DeleteFunctionResponse { status_code: Some(204) })
+}
+
+/// Removes the policy, the settings for events and the URL of a function, a version or an alias.
+pub(crate) fn forget_qualifier(apply: &mut Apply<'_>, name: Name<'_>) {
+    apply.remove_document::<LambdaPolicy>(name.scope, &name.key());
+    apply.remove_document::<FunctionEventInvokeConfig>(name.scope, &name.key());
+    crate::urls::remove(apply, name);
 }
 
 pub(crate) fn get_function_configuration(
@@ -224,9 +232,4 @@ pub(crate) fn get_function_code_signing_config(
 ) -> Result<GetFunctionCodeSigningConfigResponse, AwsError> {
     let function = Name::parse(query.scope, request.function_name(), None)?.function(query.state)?;
     Ok(GetFunctionCodeSigningConfigResponse { code_signing_config_arn: None, function_name: Some(function.name) })
-}
-
-/// Controllers carry out a client's invocation themselves, so only a timer's call gets here.
-pub(crate) fn invoke(_: &mut Apply<'_>, _: &InvocationRequest) -> Result<InvocationResponse, AwsError> {
-    Err(invalid("Schedules can't invoke functions in Drydock. Let the schedule run a task that invokes the function."))
 }

@@ -1,10 +1,15 @@
 //! Lambda: functions with their versions, aliases and permissions, and the managed tasks that are their execution environments.
-//! Invocations never enter the log. A controller finds their [`Target`], and asks for more environments with a [`pool`]'s demand.
+//! Synchronous invocations never enter the log. A controller finds their [`Target`], and asks for more environments with a [`pool`]'s demand.
 
 mod aliases;
+pub mod batches;
 mod configuration;
+mod destinations;
+mod events;
 mod functions;
+mod mappings;
 mod names;
+mod overview;
 mod permissions;
 pub mod pool;
 pub mod provision;
@@ -13,6 +18,7 @@ pub mod runtimes;
 mod settings;
 mod target;
 mod task;
+mod urls;
 mod versions;
 
 /// The types that are generated from this crate's .proto files.
@@ -21,16 +27,23 @@ pub mod proto {
 }
 
 use aliases::*;
+use destinations::*;
 use drydock_kit::{
-    Api, AwsError, Document, DocumentKind, ExceptionName, Integration, Protocol, Rpc, SCHEMA_STRICTER, Scope, Service,
-    State, apply_message, operations, refused,
+    Api, Apply, AwsError, Document, DocumentKind, ExceptionName, Integration, Protocol, Query, Rpc, SCHEMA_STRICTER,
+    Scope, Service, State, Timer, apply_message, operations, refused,
 };
+use drydock_state::query::component::{Category, Component};
+use events::invoke;
 use functions::*;
+use mappings::*;
 use permissions::*;
-use proto::lambda::{self, AliasConfiguration};
-use proto::state::{LambdaFunction, LambdaPolicy, LambdaPool, LambdaVersion};
+use proto::lambda::{self, AliasConfiguration, FunctionEventInvokeConfig, FunctionUrlConfig};
+use proto::state::{
+    LambdaBacklog, LambdaEvent, LambdaFunction, LambdaMapping, LambdaPolicy, LambdaPool, LambdaVersion,
+};
 use settings::*;
 pub use target::Target;
+use urls::*;
 use versions::*;
 
 const OPERATIONS: &[Rpc] = proto::lambda_operations!(operations!);
@@ -51,7 +64,13 @@ pub static SERVICE: Service = Service {
         DocumentKind::of::<AliasConfiguration>(),
         DocumentKind::of::<LambdaPolicy>(),
         DocumentKind::of::<LambdaPool>(),
+        DocumentKind::of::<LambdaEvent>(),
+        DocumentKind::of::<LambdaBacklog>(),
+        DocumentKind::of::<FunctionEventInvokeConfig>(),
+        DocumentKind::of::<LambdaMapping>(),
+        DocumentKind::of::<FunctionUrlConfig>(),
     ],
+    timers: &[Timer::of::<LambdaEvent>()],
     integration: Some(&Functions),
     tagged,
     resource_types: &[resource_types::TYPES],
@@ -83,6 +102,14 @@ struct Functions;
 impl Integration for Functions {
     fn has_function(&self, state: &State, scope: &Scope, name: &str) -> Option<bool> {
         Some(Target::find(state, scope, name, None, 0.0).is_ok())
+    }
+
+    fn send_to_function(&self, apply: &mut Apply<'_>, arn: &str, event: &str) -> Option<Result<(), AwsError>> {
+        Some(events::send(apply, arn, event))
+    }
+
+    fn components(&self, query: &Query<'_>, category: Category) -> Vec<Component> {
+        if category == Category::Function { overview::components(query) } else { Vec::new() }
     }
 
     fn blobs(&self, state: &State) -> Vec<String> {

@@ -47,6 +47,11 @@ fn pool(state: &State, scope: &Scope, function: &str) -> LambdaPool {
     state.document(scope, function).unwrap_or_default()
 }
 
+/// The number of a function's environments.
+pub(crate) fn count(state: &State, scope: &Scope, function: &str) -> usize {
+    live(state, pool(state, scope, function)).count()
+}
+
 /// The tasks of a revision that aren't stopping.
 pub(crate) fn usable(state: &State, scope: &Scope, function: &str, revision: &str) -> Vec<Arc<TaskRow>> {
     let own = live(state, pool(state, scope, function))
@@ -55,7 +60,7 @@ pub(crate) fn usable(state: &State, scope: &Scope, function: &str, revision: &st
 }
 
 impl LambdaFunction {
-    fn limit(&self) -> usize {
+    pub(crate) fn limit(&self) -> usize {
         self.reserved_concurrency.unwrap_or(ENVIRONMENTS_MAX) as usize
     }
 }

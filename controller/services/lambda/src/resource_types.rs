@@ -18,6 +18,15 @@ pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::Lambda::Permission", put_permission, |run| {
         run.remove("lambda:RemovePermission", run.request("FunctionName", json!({ "StatementId": run.id() })))
     }),
+    ResourceType::new("AWS::Lambda::EventSourceMapping", put_mapping, |run| {
+        run.remove("lambda:DeleteEventSourceMapping", json!({ "UUID": run.id() }))
+    }),
+    ResourceType::new("AWS::Lambda::EventInvokeConfig", put_event_settings, |run| {
+        run.remove("lambda:DeleteFunctionEventInvokeConfig", run.request("FunctionName Qualifier", Value::Null))
+    }),
+    ResourceType::new("AWS::Lambda::Url", put_url, |run| {
+        run.remove("lambda:DeleteFunctionUrlConfig", json!({ "FunctionName": run.id() }))
+    }),
 ];
 
 /// Deletes a function or a version, whose id is its name or its ARN.
@@ -77,7 +86,52 @@ fn put_function(run: &Run<'_>) -> Step {
         };
         run.call(operation, run.request("ReservedConcurrentExecutions", json!({ "FunctionName": run.name })))?;
     }
+    let version = Name::unqualified(run.query.scope, run.name)?.version(run.query.state);
+    if let Some(reason) = version.ok().and_then(|version| version.configuration?.state_reason) {
+        run.remark(format!("The function can't be invoked. {reason}"));
+    }
+    retag(run, &arn.into())
+}
+
+fn retag(run: &Run<'_>, arn: &Value) -> Step {
     run.retag(&json!({ "Resource": arn }), ["lambda:TagResource", "Tags"], ["lambda:UntagResource", "TagKeys"], None)
+}
+
+fn put_mapping(run: &Run<'_>) -> Step {
+    let queue = text(run.get("EventSourceArn"));
+    if queue.split(':').nth(2) != Some("sqs") {
+        drop(run.request("*", json!({ "Tags": run.tags() })));
+        run.created(run.name, "Id EventSourceMappingArn");
+        run.remark("Recorded only: Drydock reads only SQS queues, so this mapping has no effect.");
+        return Ok(());
+    }
+    let fields = "FunctionName Enabled BatchSize MaximumBatchingWindowInSeconds FilterCriteria ScalingConfig FunctionResponseTypes";
+    let defaults = json!({
+        "UUID": run.id(), "Enabled": true, "BatchSize": 10, "MaximumBatchingWindowInSeconds": 0, "FilterCriteria": {},
+        "ScalingConfig": {}, "FunctionResponseTypes": [],
+    });
+    let mut mapping = match run.is_new() {
+        true => run.call("lambda:CreateEventSourceMapping", run.request(fields, json!({ "EventSourceArn": queue })))?,
+        false => run.call("lambda:UpdateEventSourceMapping", run.request(fields, defaults))?,
+    };
+    run.created(mapping["UUID"].take(), "Id");
+    run.set("EventSourceMappingArn", mapping["EventSourceMappingArn"].clone());
+    retag(run, &mapping["EventSourceMappingArn"])
+}
+
+fn put_event_settings(run: &Run<'_>) -> Step {
+    let mut settings = run.call("lambda:PutFunctionEventInvokeConfig", run.request("*", Value::Null))?;
+    run.created(settings["FunctionArn"].take(), "");
+    Ok(())
+}
+
+fn put_url(run: &Run<'_>) -> Step {
+    let operation = if run.is_new() { "lambda:CreateFunctionUrlConfig" } else { "lambda:UpdateFunctionUrlConfig" };
+    let fields = "TargetFunctionArn>FunctionName Qualifier AuthType Cors InvokeMode";
+    let mut url = run.call(operation, run.request(fields, json!({ "Cors": {} })))?;
+    run.created(url["FunctionArn"].take(), "FunctionArn");
+    run.set("FunctionUrl", url["FunctionUrl"].take());
+    Ok(())
 }
 
 fn put_version(run: &Run<'_>) -> Step {

@@ -13,7 +13,7 @@ use crate::proto::lambda::{
     TagResourceRequest, TagResourceResponse, UntagResourceRequest, UntagResourceResponse,
 };
 use crate::proto::state::LambdaFunction;
-use crate::{invalid, pool, violation};
+use crate::{invalid, mappings, pool, violation};
 
 /// An account has 1,000 concurrent executions, of which AWS keeps 100 unreserved.
 const RESERVED_MAX: u32 = 900;
@@ -42,14 +42,25 @@ fn update(
     Ok(function)
 }
 
+/// Changes the tags of a function or of an event source mapping.
+fn retag(apply: &mut Apply<'_>, arn: &str, change: impl FnOnce(&mut BTreeMap<String, String>)) -> Result<(), AwsError> {
+    let Some(uuid) = mappings::uuid_in(arn) else {
+        let changed = update(apply, arn, |function| {
+            change(&mut function.tags);
+            check_tags(&function.tags)
+        });
+        return changed.map(drop);
+    };
+    let mut mapping = mappings::find(apply.state, apply.scope, uuid)?;
+    change(&mut mapping.tags);
+    check_tags(&mapping.tags).map(|()| apply.put_document(apply.scope, uuid, &mapping))
+}
+
 pub(crate) fn tag_resource(
     apply: &mut Apply<'_>,
     request: &TagResourceRequest,
 ) -> Result<TagResourceResponse, AwsError> {
-    update(apply, request.resource(), |function| {
-        function.tags.extend(request.tags.clone());
-        check_tags(&function.tags)
-    })?;
+    retag(apply, request.resource(), |tags| tags.extend(request.tags.clone()))?;
     Ok(TagResourceResponse {})
 }
 
@@ -57,15 +68,16 @@ pub(crate) fn untag_resource(
     apply: &mut Apply<'_>,
     request: &UntagResourceRequest,
 ) -> Result<UntagResourceResponse, AwsError> {
-    update(apply, request.resource(), |function| {
-        function.tags.retain(|key, _| !request.tag_keys.contains(key));
-        Ok(())
-    })?;
+    retag(apply, request.resource(), |tags| tags.retain(|key, _| !request.tag_keys.contains(key)))?;
     Ok(UntagResourceResponse {})
 }
 
 pub(crate) fn list_tags(query: &Query<'_>, request: &ListTagsRequest) -> Result<ListTagsResponse, AwsError> {
-    Ok(ListTagsResponse { tags: Name::unqualified(query.scope, request.resource())?.function(query.state)?.tags })
+    let tags = match mappings::uuid_in(request.resource()) {
+        Some(uuid) => mappings::find(query.state, query.scope, uuid)?.tags,
+        None => Name::unqualified(query.scope, request.resource())?.function(query.state)?.tags,
+    };
+    Ok(ListTagsResponse { tags })
 }
 
 pub(crate) fn tagged(query: &Query<'_>) -> Vec<Tagged> {

@@ -1,5 +1,6 @@
 //! Operations as clients and timers call them.
 
+use drydock_kit::functions::Invocation;
 use drydock_kit::{AwsError, Next, Registry};
 use drydock_leader::timers::{Due, Timers, Turn};
 use drydock_proto::Operation;
@@ -79,10 +80,14 @@ impl World {
     pub fn command_for(&self, due: &Due) -> Command {
         let command = match &due.action {
             Next::Write(call) => Ok(Command::Call(call.clone())),
-            Next::Call { service, operation, request } => {
-                Request::by_name(Registry::of(&self.state), service, operation, request)
-                    .and_then(|request| self.command(request))
-            }
+            Next::Call { service, operation, request } => match Invocation::of(service, operation, request) {
+                Some(call) if !call.is_event => (self.function)(&call).map(|reply| Command::Call(reply.into_call())),
+                event => {
+                    let request = event.map_or_else(|| request.clone(), |event| event.as_event());
+                    Request::by_name(Registry::of(&self.state), service, operation, &request)
+                        .and_then(|request| self.command(request))
+                }
+            },
             other => panic!("{other:?} is no call"),
         };
         due.command(&self.state, command.map_err(Into::into)).expect("the schema carries refusals")
@@ -109,6 +114,9 @@ impl World {
                     Turn::Until(_) => return calls,
                 }
             };
+            if let Next::Call { service, operation, request } = &due.action {
+                self.invoked.extend(Invocation::of(service, operation, request).filter(|call| !call.is_event));
+            }
             assert_ne!(self.apply(self.command_for(&due)), Outcome::Stale);
         }
         panic!("the timers never come to rest")

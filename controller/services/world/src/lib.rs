@@ -17,7 +17,8 @@ pub mod task_sets;
 use std::collections::BTreeMap;
 
 pub use calls::{ask, done, refused, text};
-use drydock_kit::{Registry, Service};
+use drydock_kit::functions::{FunctionReply, Invocation};
+use drydock_kit::{AwsError, Registry, Service};
 use drydock_model::arn::Scope;
 use drydock_model::capacity::Serves;
 use drydock_model::resources::Available;
@@ -49,6 +50,10 @@ pub struct World {
     pub task_sets: Vec<(TaskSetKey, u64)>,
     /// Of the envelopes.
     pub schema: u32,
+    /// Plays the functions that timers invoke. By default, each function returns its event.
+    pub function: fn(&Invocation) -> Result<FunctionReply, AwsError>,
+    /// The invocations that timers have made.
+    pub invoked: Vec<Invocation>,
     sequence: u64,
 }
 
@@ -69,6 +74,8 @@ impl Default for World {
             instances: BTreeMap::new(),
             task_sets: Vec::new(),
             schema: drydock_state::command::SCHEMA,
+            function: |call| Ok(FunctionReply { payload: call.payload.clone().into(), ..FunctionReply::default() }),
+            invoked: Vec::new(),
             sequence: 0,
         }
     }

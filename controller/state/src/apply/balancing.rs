@@ -107,9 +107,10 @@ impl Apply<'_> {
         let by_address = definition.network_mode() == ecs::NetworkMode::Awsvpc;
         let kind = match group.target_type() {
             TargetTypeEnum::Ip => "ip",
+            TargetTypeEnum::Lambda => "lambda",
             _ => "instance",
         };
-        if by_address != (kind == "ip") {
+        if kind != if by_address { "ip" } else { "instance" } {
             let mode = if by_address { "awsvpc" } else { mode_name(definition.network_mode()) };
             return refused(format!(
                 "The provided target group {arn} has target type {kind}, which is incompatible with the {mode} network mode \

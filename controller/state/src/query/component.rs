@@ -12,6 +12,8 @@ pub enum Category {
     Database,
     /// Queues and topics.
     Queue,
+    /// Lambda functions and APIs.
+    Function,
     /// Schedules, rules and scheduled actions.
     Schedule,
     /// CloudFormation's stacks.

@@ -8,6 +8,7 @@ use drydock_proto::elasticloadbalancingv2::TargetHealthStateEnum as State;
 use crate::Millis;
 use crate::cookie::{Kind, Seal, find};
 use crate::figures::GroupFigures;
+use crate::gateway::Format;
 use crate::request::{Chance, Request};
 use crate::routes::TargetName;
 
@@ -68,6 +69,8 @@ pub struct Group<L> {
     pub ends_unhealthy: bool,
     /// Connections begin with the client's address, by the PROXY protocol.
     pub says_client: bool,
+    /// The function that takes the place of targets, and the form of its events.
+    pub function: Option<(String, Format)>,
     /// All registered ones, those that leave, too.
     pub targets: Vec<Arc<Target<L>>>,
     /// What outlives a table.

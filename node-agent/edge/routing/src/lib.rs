@@ -1,6 +1,6 @@
 //! What an edge decides, without a socket, a clock or randomness of its own. [`Routes`] are compiled once from the controllers'
 //! table and then only read: a [`Listener`] finds the [`rule`] that a request meets, its action a [`Group`], and that one a target.
-//! [`headers`] says what of a request reaches the target, [`desync`] which requests are too ambiguous to be passed on.
+//! The listener of an API has a [`gateway`] instead of rules. [`headers`] says what of a request reaches the target, [`desync`] which requests are too ambiguous to be passed on.
 //!
 //! What must outlive a table (connections, requests under way, counts) hangs on a target's [`Live`], which the next table's target of
 //! the same name takes over. `L` is what the shell keeps there.
@@ -16,6 +16,7 @@ pub mod cookie;
 pub mod date;
 pub mod desync;
 pub mod figures;
+pub mod gateway;
 pub mod group;
 pub mod headers;
 pub mod limits;

@@ -10,6 +10,7 @@ use crate::Millis;
 use crate::balancer::Balancer;
 use crate::condition::Seen;
 use crate::cookie::{Kind, Seal, sets};
+use crate::gateway::Gateway;
 use crate::group::{Group, Picked, Stickiness, Target, Version};
 use crate::headers;
 use crate::refusal::Refusal;
@@ -37,6 +38,8 @@ pub struct Listener<L> {
     pub secured: Option<Secured>,
     /// Without a byte for so long, a connection of a network load balancer ends.
     pub tcp_idle: Millis,
+    /// The API or the function's URL that takes the place of rules.
+    pub gateway: Option<Arc<Gateway>>,
     /// In the order in which they are looked at.
     pub(crate) rules: Vec<Rule<L>>,
     pub(crate) seal: Arc<Seal>,
@@ -69,6 +72,8 @@ pub struct Decided<'r, L> {
 pub enum Outcome<'r, L> {
     /// It goes to a target.
     Forward(Chosen<'r, L>),
+    /// It goes to the function of this group.
+    Invoke(&'r Arc<Group<L>>),
     /// The client is sent elsewhere.
     Redirect(StatusCode, String),
     /// It has a fixed answer.
@@ -107,6 +112,12 @@ pub struct Chosen<'r, L> {
 impl<L> Listener<L> {
     /// Decides about a request.
     pub fn decide(&self, request: &Request<'_>, chance: &Chance<'_>) -> Decided<'_, L> {
+        if self.balancer.is_network {
+            // Only gateways bring requests here. Each gets a target as a new connection would.
+            let chosen = self.decide_flow((chance.draw)(), (chance.draw)(), chance);
+            let outcome = chosen.map_or(Outcome::Refused(Refusal::new(503), None), Outcome::Forward);
+            return Decided { priority: 0, evaluated: 0, outcome };
+        }
         if *request.method == Method::TRACE {
             return Decided { priority: 0, evaluated: 0, outcome: Outcome::Refused(Refusal::new(405), None) };
         }
@@ -144,6 +155,9 @@ impl<L> Listener<L> {
             return Outcome::Refused(Refusal::new(503), None);
         };
         let group = taken.group;
+        if group.function.is_some() {
+            return Outcome::Invoke(group);
+        }
         if !fits(request, group.version) {
             return Outcome::Refused(Refusal::new(464), Some(group));
         }

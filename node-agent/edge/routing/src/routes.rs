@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
+use std::ops::Bound;
 use std::sync::Arc;
 
 use drydock_proto::edge::{self, Table};
@@ -17,6 +18,7 @@ use crate::attributes::Attributes;
 use crate::balancer::Balancer;
 use crate::condition::Condition;
 use crate::cookie::{Seal, token};
+use crate::gateway::{Format, Gateway};
 use crate::group::{Algorithm, Crew, Group, Kept, Live, Stickiness, Target, Tunnel, Version};
 use crate::listener::{Listener, Secured};
 use crate::rule::{Action, Rule};
@@ -111,14 +113,20 @@ impl<L> Routes<L> {
             let arn = row.load_balancer.as_ref().and_then(|found| found.load_balancer_arn.as_deref());
             let Some(balancer) = arn.and_then(|arn| routes.balancers.get(arn)).cloned() else { continue };
             for row in &row.listeners {
-                let listener = routes.listener(row, &balancer, &seal);
+                let listener = routes.listener(row, &balancer, &seal, before);
                 routes.listeners.insert(listener.arn.clone(), Arc::new(listener));
             }
         }
         routes
     }
 
-    fn listener(&mut self, row: &edge::Listener, balancer: &Arc<Balancer>, seal: &Arc<Seal>) -> Listener<L> {
+    fn listener(
+        &mut self,
+        row: &edge::Listener,
+        balancer: &Arc<Balancer>,
+        seal: &Arc<Seal>,
+        before: &Self,
+    ) -> Listener<L> {
         let listener: ListenerRow = row.listener.clone().unwrap_or_default();
         let arn = listener.listener_arn.clone().unwrap_or_default();
         let attributes = Attributes::of(row.attributes.iter().map(|pair| (&pair.key, &pair.value)));
@@ -133,7 +141,12 @@ impl<L> Routes<L> {
             }
         }
         let is_default = |rule: &Rule<L>| rule.priority == 0;
-        if !rules.iter().any(is_default) {
+        let known = before.listeners.get(&arn).and_then(|listener| listener.gateway.clone());
+        let gateway = row
+            .gateway
+            .as_ref()
+            .map(|row| known.filter(|known| known.row == *row).unwrap_or_else(|| Arc::new(Gateway::new(row.clone()))));
+        if gateway.is_none() && !rules.iter().any(is_default) {
             // The listener's own words for its default rule.
             match Action::of(&listener.default_actions, &self.groups) {
                 Ok(action) => rules.push(Rule { priority: 0, conditions: Vec::new(), action }),
@@ -147,10 +160,11 @@ impl<L> Routes<L> {
             named_port: port.into(),
             protocol: listener.protocol(),
             balancer: Arc::clone(balancer),
-            says_server: attributes.is_on("routing.http.response.server.enabled", true),
+            says_server: attributes.is_on("routing.http.response.server.enabled", gateway.is_none()),
             answer_headers: answer_headers(&attributes),
             secured: secured(row, &listener, balancer),
             tcp_idle: attributes.millis("tcp.idle_timeout.seconds", 350),
+            gateway,
             rules,
             seal: Arc::clone(seal),
             arn,
@@ -198,6 +212,10 @@ impl<L> Routes<L> {
             ends_unhealthy: is_network
                 && attributes.is_on("target_health_state.unhealthy.connection_termination.enabled", true),
             says_client: attributes.is_on("proxy_protocol_v2.enabled", false),
+            function: (!row.function_arn.is_empty()).then(|| {
+                let has_lists = attributes.is_on("lambda.multi_value_headers.enabled", false);
+                (row.function_arn.clone(), if has_lists { Format::BalancerWithLists } else { Format::Balancer })
+            }),
             kept: old.map(|old| Arc::clone(&old.kept)).unwrap_or_else(|| Arc::new(Kept::default())),
             token: token(&[&arn]),
             algorithm: match attributes.text("load_balancing.algorithm.type") {
@@ -214,6 +232,14 @@ impl<L> Routes<L> {
             targets,
             arn,
         }
+    }
+
+    /// The listener that a gateway's route leads to.
+    #[must_use]
+    pub fn linked(&self, link: &edge::GatewayLink) -> Option<&Arc<Listener<L>>> {
+        let onward = self.listeners.range::<str, _>((Bound::Included(&*link.listener), Bound::Unbounded));
+        let mut named = onward.take_while(|(arn, _)| arn.starts_with(&link.listener)).map(|(_, listener)| listener);
+        named.find(|listener| listener.gateway.is_none() && [0, u32::from(listener.port)].contains(&link.port))
     }
 
     /// Every target with its name, in their order.

@@ -3,6 +3,7 @@
 
 mod checks;
 mod cookies;
+mod gateways;
 mod headers;
 mod rotation;
 mod rules;

@@ -81,6 +81,7 @@ pub(crate) fn group(name: &str, attributes: &[&str], targets: Vec<Target>) -> ed
     };
     edge::TargetGroup {
         starts_on_demand: false,
+        function_arn: String::new(),
         target_group: Some(TargetGroup {
             target_group_arn: Some(group_arn(name)),
             protocol: Some(ProtocolEnum::Http.into()),
@@ -108,6 +109,7 @@ pub(crate) fn table(attributes: &[&str], rules: Vec<Rule>, target_groups: Vec<ed
         attributes: Vec::<ListenerAttribute>::new(),
         rules,
         certificates: Vec::new(),
+        gateway: None,
     };
     Table {
         number: 7,
@@ -164,6 +166,7 @@ impl World {
     pub(crate) fn goes(&self, ask: &Ask) -> String {
         self.with(ask, |decided| match decided.outcome {
             Outcome::Forward(chosen) => chosen.target.id.clone(),
+            Outcome::Invoke(group) => group.arn.clone(),
             Outcome::Redirect(status, location) => format!("{} {location}", status.as_u16()),
             Outcome::Fixed(answer) => answer.status.as_u16().to_string(),
             Outcome::Refused(refusal, _) => format!("refused {}", refusal.status.as_u16()),
@@ -223,7 +226,7 @@ impl Ask {
         Self { speaks, ..self }
     }
 
-    fn request(&self) -> Request<'_> {
+    pub(crate) fn request(&self) -> Request<'_> {
         let Self { method, uri, raw_path, headers, source, speaks } = self;
         Request { method, uri, raw_path: *raw_path, headers, source: *source, speaks: *speaks }
     }

@@ -58,6 +58,15 @@ pub(crate) fn fixed<L>(listener: &Listener<L>, fixed: &FixedResponse, record: Op
     own(listener, fixed.status, content_type, fixed.body.clone().into(), record)
 }
 
+/// A response of a function or a gateway.
+pub(crate) fn whole(response: Response<Bytes>, mut record: Option<Record>) -> Response<Downward> {
+    if let Some(record) = &mut record {
+        record.what().elb_status = response.status().as_u16();
+        record.passes(response.body().len() as u64 + bytes(response.headers()));
+    }
+    response.map(|body| Downward { what: What::Own(Some(body).filter(|body| !body.is_empty())), record, busy: None })
+}
+
 fn own<L>(
     listener: &Listener<L>,
     status: StatusCode,

@@ -56,26 +56,50 @@ async fn respond(
     raw_path: Option<RawPath>,
 ) -> Response<Downward> {
     let listener = client.port.listener.load_full();
-    let seen = drydock_routing::Request {
-        method: request.method(),
-        uri: request.uri(),
-        raw_path: raw_path.as_ref().map(|raw| &*raw.0),
-        headers: request.headers(),
-        source: client.address.ip(),
-        speaks: speaks(client, &request),
-    };
+    if let Some(raw_path) = raw_path {
+        request.extensions_mut().insert(raw_path);
+    }
+    let seen = seen(client, &request);
     let log = client.edge.log.as_ref();
     let mut record = log.map(|log| Record::new(log, describe(client, &listener, &seen, request.version())));
     let verdict = match judge(&listener, &request, seen.raw_path, flaw, &mut record) {
         Ok(verdict) => verdict,
         Err(refusal) => return answer::refuse(&listener, refusal, record),
     };
+    let closes = verdict == Verdict::PassAndClose;
+    match &listener.gateway {
+        Some(gateway) => Box::pin(super::gateway::respond(client, &listener, gateway, request, record, closes)).await,
+        None => balance(client, &listener, request, record, closes).await,
+    }
+}
+
+/// A request as rules and routes see it.
+pub(super) fn seen<'a, B>(client: &Client, request: &'a Request<B>) -> drydock_routing::Request<'a> {
+    drydock_routing::Request {
+        method: request.method(),
+        uri: request.uri(),
+        raw_path: request.extensions().get::<RawPath>().map(|raw| &*raw.0),
+        headers: request.headers(),
+        source: client.address.ip(),
+        speaks: speaks(client, request),
+    }
+}
+
+/// Follows the rules of a listener, which is the client's own or the one that a gateway leads to.
+pub(super) async fn balance(
+    client: &Arc<Client>,
+    listener: &Arc<Listener<Link>>,
+    request: Request<Incoming>,
+    mut record: Option<Record>,
+    closes: bool,
+) -> Response<Downward> {
+    let seen = seen(client, &request);
     let chance = || Chance { now: clock::now(), zone: client.edge.zone.as_deref(), draw: &clock::draw };
     let awake;
     let mut decided = listener.decide(&seen, &chance());
     if let Some(group) = decided.outcome.sleeping_group() {
         Box::pin(client.edge.waiting_room.hold(&group.arn, listener.balancer.idle)).await;
-        awake = client.port.listener.load_full();
+        awake = Arc::clone(client.edge.routes.load().listeners.get(&listener.arn).unwrap_or(listener));
         decided = awake.decide(&seen, &chance());
     }
     listener.balancer.figures.rule_evaluations.add(decided.evaluated);
@@ -84,7 +108,7 @@ async fn respond(
         record.what().actions = match &decided.outcome {
             Outcome::Redirect(..) => "redirect",
             Outcome::Fixed(_) => "fixed-response",
-            Outcome::Forward(_) | Outcome::Refused(_, Some(_)) => "forward",
+            Outcome::Forward(_) | Outcome::Invoke(_) | Outcome::Refused(_, Some(_)) => "forward",
             Outcome::Refused(_, None) => "",
         };
     }
@@ -94,11 +118,11 @@ async fn respond(
             if let Some(record) = &mut record {
                 record.what().redirect.clone_from(&to);
             }
-            answer::redirect(&listener, status, to, record)
+            answer::redirect(listener, status, to, record)
         }
         Outcome::Fixed(fixed) => {
             listener.balancer.figures.fixed_responses.count();
-            answer::fixed(&listener, fixed, record)
+            answer::fixed(listener, fixed, record)
         }
         Outcome::Refused(refusal, group) => {
             if refusal.status.as_u16() == 507 {
@@ -107,15 +131,12 @@ async fn respond(
             if let (Some(record), Some(group)) = (&mut record, group) {
                 record.what().group.clone_from(&group.arn);
             }
-            answer::refuse(&listener, refusal, record)
+            answer::refuse(listener, refusal, record)
         }
-        Outcome::Forward(chosen) => {
-            if let Some(raw_path) = raw_path {
-                request.extensions_mut().insert(raw_path);
-            }
-            let closes = verdict == Verdict::PassAndClose;
-            forward(client, &listener, chosen, request, record, closes).await
+        Outcome::Invoke(group) => {
+            Box::pin(super::functions::respond(client, listener, group, request, record, closes)).await
         }
+        Outcome::Forward(chosen) => forward(client, listener, chosen, request, record, closes).await,
     }
 }
 
@@ -168,7 +189,7 @@ fn check(request: &Request<Incoming>) -> Result<(), Refusal> {
     headers::check(request.headers())
 }
 
-fn speaks(client: &Client, request: &Request<Incoming>) -> Speaks {
+fn speaks<B>(client: &Client, request: &Request<B>) -> Speaks {
     if !client.is_http2 {
         return Speaks::Http1;
     }
@@ -315,13 +336,11 @@ fn count(listener: &Listener<Link>, chosen: &Chosen<'_, Link>, client: &Client, 
     }
 }
 
-/// Makes the head of a request what the target gets.
-fn make_ready(
+/// Gives a request the headers that a target or a function gets.
+pub(super) fn add_forwarding_headers(
     head: &mut Parts,
     client: &Client,
     listener: &Listener<Link>,
-    way: Way,
-    wish: Option<&Wish>,
 ) -> Result<(), Refusal> {
     let passage = Passage {
         balancer: &listener.balancer,
@@ -332,10 +351,20 @@ fn make_ready(
         now: clock::now(),
         drawn: [clock::draw(), clock::draw()],
     };
-    let authority = head.uri.authority().cloned();
+    headers::to_target(&mut head.headers, head.uri.authority().map(Authority::as_str), &passage)
+}
+
+/// Makes the head of a request what the target gets.
+fn make_ready(
+    head: &mut Parts,
+    client: &Client,
+    listener: &Listener<Link>,
+    way: Way,
+    wish: Option<&Wish>,
+) -> Result<(), Refusal> {
     // TE is hop-by-hop, but gRPC requires it, and some servers reset a stream without it. HTTP/2 allows only `trailers`.
     let takes_trailers = way.version != Version::Http1 && head.headers.contains_key(TE);
-    headers::to_target(&mut head.headers, authority.as_ref().map(Authority::as_str), &passage)?;
+    add_forwarding_headers(head, client, listener)?;
     if let Some(wish) = wish {
         wish.pass(&mut head.headers);
     }

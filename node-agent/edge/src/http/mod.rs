@@ -4,6 +4,8 @@ pub(crate) mod answer;
 pub(crate) mod body;
 pub(crate) mod exchange;
 mod framing;
+mod functions;
+mod gateway;
 pub(crate) mod heads;
 pub(crate) mod raw_path;
 pub(crate) mod record;

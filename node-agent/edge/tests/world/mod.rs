@@ -13,7 +13,7 @@ use anyhow::{Context as _, Result};
 use drydock_edge::config::{Config, EdgeError};
 use drydock_proto::edge::edge_control_server::{EdgeControl, EdgeControlServer};
 use drydock_proto::edge::edge_message::Message;
-use drydock_proto::edge::{Checked, EdgeMessage, Served, Table};
+use drydock_proto::edge::{Checked, EdgeMessage, InvokeFunctionRequest, InvokeFunctionResponse, Served, Table};
 use futures_util::StreamExt as _;
 use futures_util::stream::BoxStream;
 use tempfile::TempDir;
@@ -71,6 +71,13 @@ impl EdgeControl for Controller {
             }
         });
         Ok(Response::new(WatchStream::new(self.tables.subscribe()).map(Ok).boxed()))
+    }
+
+    async fn invoke_function(
+        &self,
+        _: Request<InvokeFunctionRequest>,
+    ) -> Result<Response<InvokeFunctionResponse>, Status> {
+        Err(Status::unimplemented("This controller has no functions."))
     }
 }
 

@@ -46,6 +46,7 @@ pub(crate) fn forwards(at: Ipv4Addr, port: u16, protocol: ProtocolEnum, targets:
         }],
         target_groups: vec![TargetGroup {
             starts_on_demand: false,
+            function_arn: String::new(),
             target_group: Some(elb::TargetGroup {
                 target_group_arn: Some(GROUP.to_owned()),
                 protocol: Some(protocol.into()),

@@ -116,7 +116,9 @@ impl Runner {
             report.memory_mib,
         ));
         let log = if call.wants_log { self.log.tail() } else { Vec::new() };
-        FunctionResult { request_id: String::new(), outcome: outcome.into(), payload, log }
+        let [duration_ms, billed_ms] =
+            [report.duration.as_micros().div_ceil(1_000), billed].map(|ms| ms.try_into().unwrap_or(u32::MAX));
+        FunctionResult { request_id: String::new(), outcome: outcome.into(), payload, log, duration_ms, billed_ms }
     }
 
     /// Runs the handler. After a failure the runtime is gone, and the next invocation starts another.

@@ -1,5 +1,6 @@
 //! CloudFormation, with a leader, a reconciler and an agent that the tests play.
 
+mod custom;
 mod operations;
 mod templates;
 

@@ -157,8 +157,10 @@ fn every_type_has_a_schema_and_a_resource_in_the_template_of_all_types() {
     );
     let root = Template::parse(template).unwrap().root;
     for kind in ALL.services().flat_map(|service| service.resource_types).flat_map(|types| types.iter()) {
+        // A custom resource needs a provider, so it has its own tests.
         assert!(
-            root["Resources"].as_object().unwrap().values().any(|one| one["Type"] == kind.name),
+            kind.name.ends_with("::CustomResource")
+                || root["Resources"].as_object().unwrap().values().any(|one| one["Type"] == kind.name),
             "every-type.yaml lacks {}",
             kind.name
         );

@@ -3,7 +3,7 @@
 use drydock_kit::table::rows::{set, some};
 use drydock_kit::table::template::seconds;
 use drydock_kit::table::{Answered, Members, write_by_name};
-use drydock_kit::{Apply, AwsError, refused};
+use drydock_kit::{Apply, AwsError, functions, refused};
 use serde_json::{Value, json};
 
 use super::alarms::note;
@@ -81,19 +81,29 @@ fn change_state(apply: &mut Apply<'_>, transition: &AlarmTransition, is_forced: 
 
 /// Whether Drydock carries out an action.
 pub(crate) fn is_supported(action: &str) -> bool {
-    policy_in(action).is_some() || Arn::parse(action).is_some_and(|arn| arn.service == "sns")
+    policy_in(action).is_some() || Arn::parse(action).is_some_and(|arn| matches!(arn.service, "sns" | "lambda"))
 }
 
 fn act(apply: &mut Apply<'_>, action: &str, old: &Value, new: &Value) {
     let result = match policy_in(action) {
         Some(policy) => scaling::notify(apply, policy),
+        None if Arn::parse(action).is_some_and(|arn| arn.service == "lambda") => {
+            let event = json!({
+                "source": "aws.cloudwatch", "alarmArn": new["AlarmArn"], "accountId": apply.scope.account,
+                "time": format_time(TIME_FORMAT, apply.now), "region": apply.scope.region, "alarmData": detail(old, new),
+            });
+            functions::send_event(apply, action, &render(event)).map_err(|error| error.message)
+        }
         None if is_supported(action) => {
             let subject =
                 format!("{}: \"{}\" in {}", new.text("StateValue"), new.text("AlarmName"), apply.scope.region);
             let request = json!({ "TopicArn": action, "Subject": format!("{subject:.100}"), "Message": notification(apply, old, new) });
             write_by_name(apply, "sns", "Publish", &request.to_string()).map(drop).map_err(|error| error.message)
         }
-        None => Err("Drydock's alarms act only on SNS topics and the scaling policies of ECS services.".to_owned()),
+        None => {
+            Err("Drydock's alarms act only on SNS topics, functions and the scaling policies of ECS services."
+                .to_owned())
+        }
     };
     let (state, summary) = match result {
         Ok(()) => ("Succeeded", format!("Successfully executed action {action}")),

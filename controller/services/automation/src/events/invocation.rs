@@ -1,11 +1,11 @@
-//! Invocations of targets, with their retries and failures. Queues, topics and buses get an event within its entry. Any other call needs
-//! the leader, so it waits as a document whose timer makes the call.
+//! Invocations of targets, with their retries and failures. Queues, topics, buses and functions get an event within its entry. Any other
+//! call needs the leader, so it waits as a document whose timer makes the call.
 
 use drydock_kit::proto::state::RecordedResource;
 use drydock_kit::table::rows::set;
 use drydock_kit::table::{self, Answered};
 use drydock_kit::{
-    Apply, ClockShift, Document, Millis, Next, Outcome, Query, Reading, Refusal, Registry, Timed, refused,
+    Apply, ClockShift, Document, Millis, Next, Outcome, Query, Reading, Refusal, Registry, Timed, functions, refused,
 };
 use serde_json::{Value, json};
 
@@ -164,6 +164,11 @@ impl Invocation {
                 )
             }
             Kind::Topic => ("sns", "Publish", json!({ "TopicArn": self.target_arn, "Message": input })),
+            Kind::Function => (
+                "lambda",
+                "Invoke",
+                json!({ "FunctionName": self.target_arn, "InvocationType": "Event", "Payload": input }),
+            ),
             Kind::Task if overlaps(apply, cause, target) => {
                 return Err(refusal("SKIPPED", "The run was skipped, because the previous task is still there."));
             }
@@ -185,8 +190,11 @@ impl Invocation {
                 (*service, &**operation, targets::in_spelling_of(service, request))
             }
         };
-        let is_direct = matches!(kind, Kind::Queue(_) | Kind::Topic);
-        let result = if is_direct { send(apply, service, operation, &request).map(|_| true) } else { Ok(false) };
+        let result = match kind {
+            Kind::Queue(_) | Kind::Topic => send(apply, service, operation, &request).map(|_| true),
+            Kind::Function => functions::send_event(apply, &self.target_arn, input).map(|()| true),
+            _ => Ok(false),
+        };
         if !matches!(result, Ok(true)) {
             (self.service, self.operation, self.request) = (service.to_owned(), operation.to_owned(), render(request));
         }
@@ -243,7 +251,7 @@ impl Invocation {
     }
 
     fn retry_or_fail(mut self, apply: &mut Apply<'_>, why: &Refusal) {
-        let is_temporary = ["Throttl", "Unavailable", "OverLimit", "Server", "Capacity"]
+        let is_temporary = ["Throttl", "Unavailable", "OverLimit", "Server", "Capacity", "TooManyRequests"]
             .iter()
             .any(|word| why.exception.contains(word))
             || why.message.contains("No Container Instances");

@@ -50,7 +50,7 @@ pub(crate) static TABLE: Table = Table {
             of: Some(RULE),
             holds: Some(("ValidationException", "Rule can't be deleted since it has targets.")),
             acts: true,
-            promises: "tasks, queues, topics, log groups and buses are invoked; any other target is only stored",
+            promises: "tasks, queues, topics, functions, log groups and buses are invoked; any other target is only stored",
             ..Kind::PLAIN
         },
         Kind {

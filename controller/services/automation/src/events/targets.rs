@@ -15,6 +15,7 @@ pub(crate) enum Kind<'a> {
     Topic,
     LogGroup(&'a str),
     Bus(&'a str),
+    Function,
     /// Scheduler's universal target: a service's package and an operation.
     Any(&'a str, String),
 }
@@ -37,6 +38,7 @@ impl<'a> Kind<'a> {
             "ecs" => Some(Self::Task),
             "sqs" => Some(Self::Queue(arn.resource)),
             "sns" => Some(Self::Topic),
+            "lambda" => Some(Self::Function),
             "logs" => arn.resource.strip_prefix("log-group:").map(|name| Self::LogGroup(name.trim_end_matches(":*"))),
             "events" => arn.resource.strip_prefix("event-bus/").map(Self::Bus),
             _ => None,

@@ -2,6 +2,7 @@
 //! it sample the controller's own replica of the state.
 
 mod custom;
+mod functions;
 mod math;
 mod queries;
 mod reads;
@@ -87,6 +88,7 @@ impl Metrics {
         if let Some(traffic) = &measurements.traffic {
             self.take_traffic(traffic, now, minute);
         }
+        measurements.functions.iter().for_each(|usage| functions::take(&mut self.store, usage, now, minute));
         if let Some(custom) = &measurements.custom {
             let scope = Scope { region: custom.region.clone(), account: custom.account.clone() };
             let request = serde_json::from_str(&custom.request).unwrap_or_default();
@@ -99,7 +101,10 @@ impl Metrics {
     fn take_traffic(&mut self, traffic: &Traffic, now: Millis, minute: u64) {
         self.edge_heard_at = now;
         for metric in traffic.metrics.iter().filter(|metric| metric.value.is_finite() && metric.count > 0) {
-            let Some(Arn { scope, .. }) = Arn::parse(&metric.load_balancer_arn) else { continue };
+            // Gateways are in the edges' table as load balancers.
+            let Some(Arn { scope, service: "elasticloadbalancing", .. }) = Arn::parse(&metric.load_balancer_arn) else {
+                continue;
+            };
             let both = [
                 ("LoadBalancer", dimension(&metric.load_balancer_arn)),
                 ("TargetGroup", dimension(&metric.target_group_arn)),

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 
 use crate::proto::state::{Stack, StackChangeSet};
 use crate::store::REVIEW;
+use crate::types::custom;
 use crate::{deferred, invalid, json};
 
 /// Items of a page.
@@ -62,6 +63,9 @@ pub(crate) const TABLE: Table = Table {
         Operation::added("CreateStackInstances", Does::Apply(sets::create_instances), "", ""),
         Operation::added("UpdateStackInstances", Does::Apply(sets::update_instances), "", ""),
         Operation::added("DeleteStackInstances", Does::Apply(sets::delete_instances), "", ""),
+        Operation::added(custom::OPEN, Does::Apply(custom::open), "", "").internal(),
+        Operation::added(custom::RESPOND, Does::Apply(custom::respond), "", "").internal(),
+        Operation::added(custom::CLOSE, Does::Apply(custom::close), "", "").internal(),
         Operation::new("DescribeStackSet", Does::Answer(sets::describe), "", ""),
         Operation::new("ListStackSets", Does::Answer(sets::list), "", ""),
         Operation::new("DescribeStackInstance", Does::Answer(sets::describe_instance), "", ""),

@@ -368,7 +368,7 @@ impl Round<'_> {
         let ignored: Vec<String> = unused.map(|(name, _)| name.clone()).chain(step.dropped.iter().cloned()).collect();
         let ignored =
             (!ignored.is_empty()).then(|| format!("Drydock ignores these properties: {}.", ignored.join(", ")));
-        let notes = [Some(kind.note.to_owned()).filter(|note| !note.is_empty()), ignored];
-        notes.into_iter().flatten().collect::<Vec<_>>().join(" ")
+        let notes = [kind.note.to_owned(), report.remark.clone(), ignored.unwrap_or_default()];
+        notes.into_iter().filter(|note| !note.is_empty()).collect::<Vec<_>>().join(" ")
     }
 }

@@ -50,6 +50,8 @@ impl Values<'_> {
             query: self.query,
             home_region: self.home_region,
             stack_id: self.stack_id,
+            logical_id: &resource.logical_id,
+            type_name: &resource.r#type,
             purpose: Purpose::Read,
             name: &resource.name,
             properties,

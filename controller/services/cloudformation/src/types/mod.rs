@@ -2,6 +2,7 @@
 
 pub(crate) mod cdk;
 pub(crate) mod configuration;
+pub(crate) mod custom;
 pub(crate) mod ecs;
 pub(crate) mod own;
 
@@ -34,6 +35,7 @@ pub(crate) fn find(registry: &Registry, name: &str) -> Option<&'static ResourceT
         .flat_map(|service| service.resource_types)
         .flat_map(|types| types.iter())
         .find(|kind| kind.name == name)
+        .or_else(|| custom::TYPES.first().filter(|_| name.strip_prefix("Custom::").is_some_and(|own| !own.is_empty())))
 }
 
 /// Whether a replacement is in another place than the old resource, and can therefore have the same name.

@@ -12,7 +12,6 @@ pub(crate) const TYPES: &[ResourceType] = &[
         .note("The handle isn't a URL in Drydock. Signal the wait condition with SignalResource."),
     ResourceType::new("AWS::CloudFormation::WaitCondition", put_wait_condition, |_| Ok(())),
     ResourceType::new("AWS::CDK::Metadata", put_row, |_| Ok(())),
-    ResourceType::new("AWS::Lambda::EventSourceMapping", put_row, |_| Ok(())).recorded(),
 ];
 
 /// A resource that is nothing but its properties.

@@ -170,6 +170,8 @@ pub struct Report {
     pub attributes: Members,
     /// The properties that the handler has looked at. The user is told about the others.
     pub used: BTreeSet<String>,
+    /// A sentence for the user, or an empty text.
+    pub remark: String,
 }
 
 /// One run of a handler.
@@ -180,6 +182,10 @@ pub struct Run<'a> {
     pub home_region: &'a str,
     /// The stack's ARN.
     pub stack_id: &'a str,
+    /// The resource's name in the template.
+    pub logical_id: &'a str,
+    /// The resource's type, as the template has it.
+    pub type_name: &'a str,
     /// Why the handler runs.
     pub purpose: Purpose,
     /// The given or generated name.
@@ -207,6 +213,11 @@ pub struct Run<'a> {
 }
 
 impl Run<'_> {
+    /// Adds a sentence to the event that ends the step.
+    pub fn remark(&self, sentence: impl Into<String>) {
+        self.report.borrow_mut().remark = sentence.into();
+    }
+
     /// Whether the resource is being created.
     #[must_use]
     pub fn is_new(&self) -> bool {

@@ -136,13 +136,21 @@ pub fn make(apply: &mut Apply<'_>, scope: &Scope, changes: Vec<Change>) {
 }
 
 fn read_resource(query: &Query<'_>, request: &ReadResourceRequest) -> Result<Answer, AwsError> {
-    let (service, operation) = find(Registry::of(query.state), &request.service, &request.operation, false)?;
+    read_by_name(query, &request.service, &request.operation, &request.request).map(answered)
+}
+
+/// Answers a read of any table. `request` is JSON.
+///
+/// # Errors
+/// AWS's exception.
+pub fn read_by_name(query: &Query<'_>, package: &str, operation: &str, request: &str) -> Answered {
+    let (service, operation) = find(Registry::of(query.state), package, operation, false)?;
     let scope = &home(service, query.scope);
     let records = Records { service, state: query.state, scope, now: query.now, bits: 0 };
-    let mut given = members(&request.request)?;
+    let mut given = members(request)?;
     reads::check_size(&records, &given)?;
     (operation.prepare)(&records, &mut given)?;
-    reads::answer(&records, operation, &given).map(answered)
+    reads::answer(&records, operation, &given)
 }
 
 /// A write as it enters the log: without what isn't kept, such as passwords.

@@ -76,6 +76,8 @@ impl Filling<'_> {
             "uuid" => ids::uuid(self.bits, 0),
             "hex32" => ids::hex32(self.bits, 0),
             "hex16" => ids::hex32(self.bits, 0).chars().take(16).collect(),
+            "hex10" => ids::hex32(self.bits, 0).chars().take(10).collect(),
+            "iso" => crate::timestamp(self.now - self.now % 1_000).to_string(),
             "HEX16" => ids::hex32(self.bits, 0).chars().take(16).collect::<String>().to_uppercase(),
             path => return self.members.iter().find_map(|members| at(members, path)).cloned(),
         };

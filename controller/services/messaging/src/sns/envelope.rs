@@ -53,6 +53,20 @@ pub(super) fn notification(apply: &Apply<'_>, topic: &Topic, to: &Subscription, 
     document(apply, topic, &origin, fields)
 }
 
+/// A function's event for a notification.
+pub(super) fn for_function(to: &Subscription, notification: &str) -> String {
+    let mut fields = set(notification.parse().unwrap_or_default());
+    for (name, other) in [("SigningCertURL", "SigningCertUrl"), ("UnsubscribeURL", "UnsubscribeUrl")] {
+        let value = fields.remove(name).unwrap_or_default();
+        fields.insert(other.to_owned(), value);
+    }
+    fields.entry("Subject").or_insert(Value::Null);
+    fields.entry("MessageAttributes").or_insert_with(|| json!({}));
+    let record =
+        json!({ "EventSource": "aws:sns", "EventVersion": "1.0", "EventSubscriptionArn": to.arn(), "Sns": fields });
+    ordered(json!({ "Records": [record] }))
+}
+
 fn request(topic: &Topic, to: &Subscription, kind: &str, id: &str, body: String) -> HttpDelivery {
     let (retry_delays_ms, content_type) =
         retries::resolve(topic.attribute("DeliveryPolicy"), to.attribute("DeliveryPolicy"));

@@ -1,11 +1,11 @@
-//! Publish and PublishBatch. The entry of a Publish adds the message to all subscribed queues and to the outbox, or is refused if
+//! Publish and PublishBatch. The entry of a Publish adds the message to all subscribed queues, functions and the outbox, or is refused if
 //! there is no room for all copies.
 
 use std::collections::BTreeMap;
 
 use drydock_kit::table::rows::{set, text};
 use drydock_kit::table::{Answered, Members};
-use drydock_kit::{Apply, AwsError, Scope, outbox, refused};
+use drydock_kit::{Apply, AwsError, Scope, functions, outbox, refused};
 use serde_json::{Value, json};
 
 use super::filter::{self, Filter};
@@ -137,7 +137,8 @@ impl FanOut {
     fn new(apply: &Apply<'_>, arn: &str) -> Result<Self, AwsError> {
         let topic = Topic::open(apply.state, apply.scope, arn)?;
         let active = Subscription::of_topic(apply.state, apply.scope, arn).into_iter().filter(|one| {
-            one.protocol() == "sqs" || (!one.is_pending() && one.confirmation(apply.state, apply.scope).is_some())
+            matches!(one.protocol(), "sqs" | "lambda")
+                || (!one.is_pending() && one.confirmation(apply.state, apply.scope).is_some())
         });
         let subscriptions = active.filter_map(|one| one.filter().ok().map(|filter| (one, filter))).collect();
         Ok(Self { topic, subscriptions, work: 0 })
@@ -176,7 +177,9 @@ impl FanOut {
                     to.arn(),
                     envelope::notification_request(&self.topic, to, &message.id, payload.body),
                 );
-            } else {
+            } else if to.protocol() != "lambda"
+                || functions::send_event(apply, to.endpoint(), &envelope::for_function(to, &payload.body)).is_err()
+            {
                 enqueue(apply, to, &message, payload);
             }
         }
@@ -232,8 +235,8 @@ impl FanOut {
     }
 }
 
-/// Sends a copy to a subscribed queue. As on AWS, a copy that the queue refuses goes to the subscription's dead-letter queue, or is
-/// counted and discarded if there is none.
+/// Sends a copy to a subscribed queue. As on AWS, a copy that a queue or a function refuses goes to the subscription's dead-letter
+/// queue, or is counted and discarded if there is none.
 fn enqueue(apply: &mut Apply<'_>, to: &Subscription, message: &Publication<'_>, payload: MessagePayload) {
     let mut outgoing = Outgoing { payload, group: message.group, deduplication_id: None, delay_seconds: None };
     for arn in [to.endpoint().to_owned()].into_iter().chain(to.dead_letter_arn()) {

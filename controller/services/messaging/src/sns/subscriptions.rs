@@ -71,7 +71,7 @@ impl Subscription {
     }
 
     pub(super) fn is_raw(&self) -> bool {
-        self.attribute("RawMessageDelivery").eq_ignore_ascii_case("true")
+        self.attribute("RawMessageDelivery").eq_ignore_ascii_case("true") && self.protocol() != "lambda"
     }
 
     pub(super) fn is_pending(&self) -> bool {
@@ -268,8 +268,11 @@ fn describe(records: &Records<'_>, members: &Members) -> Entry {
         }
         _ if subscription.filter().is_err() => "its filter policy is invalid, so no message matches",
         "sqs" if !has_queue(records.state, subscription.endpoint()) => "its queue doesn't exist in Drydock",
-        "sqs" | "http" | "https" => "",
-        _ => "messages are delivered only to queues and HTTP endpoints",
+        "lambda" if !records.state.has_function(records.scope, subscription.endpoint()) => {
+            "its function doesn't exist in the topic's region"
+        }
+        "sqs" | "lambda" | "http" | "https" => "",
+        _ => "messages are delivered only to queues, functions and HTTP endpoints",
     };
     let name = format!("{}/{}", name_in(topic_arn), subscription.protocol());
     Entry::new(&name, consequence, vec![Reference::Arn(topic_arn.to_owned())])

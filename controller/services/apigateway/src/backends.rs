@@ -1,0 +1,95 @@
+//! The parts of a route that both kinds of APIs share: paths, functions, mappings and throttles.
+
+use drydock_kit::AwsError;
+use drydock_kit::pattern::millionths;
+use drydock_kit::resources::text;
+use drydock_proto::edge::gateway_route::Backend;
+use drydock_proto::edge::{GatewayFunction, GatewayMapping, GatewayRoute, GatewayThrottle};
+use serde_json::Value;
+
+use crate::{invalid, refuse_any};
+
+pub(crate) const METHODS: [&str; 8] = ["ANY", "DELETE", "GET", "HEAD", "OPTIONS", "PATCH", "POST", "PUT"];
+/// Bytes of a route's path. A longer path is refused.
+const PATH_BYTES_MAX: usize = 1_024;
+/// The values of `$context` that edges know.
+const CONTEXT: &str = "requestId extendedRequestId apiId accountId stage routeKey requestTimeEpoch path httpMethod domainName identity.sourceIp";
+/// Headers that frame a message. A mapping can't change them.
+const FRAMING: [&str; 8] =
+    ["connection", "content-length", "expect", "keep-alive", "te", "trailer", "transfer-encoding", "upgrade"];
+
+pub(crate) fn check_path(path: &str) -> Result<(), AwsError> {
+    let is_segment = |segment: &str| {
+        let name =
+            segment.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')).map(|name| name.trim_end_matches('+'));
+        let word = name.unwrap_or(segment);
+        !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-:$@~".contains(&byte))
+    };
+    let is_path = path == "/" || path.strip_prefix('/').is_some_and(|rest| rest.split('/').all(is_segment));
+    refuse_any(&[
+        (
+            !is_path || path.len() > PATH_BYTES_MAX,
+            "A path's segments may have a-zA-Z0-9._-:$@~, or be a variable in braces.",
+        ),
+        (path.contains("+}/"), "A greedy path variable must be at the end of the path."),
+    ])
+}
+
+/// The function in an integration's URI, which is the function's ARN or API Gateway's ARN for invoking it.
+pub(crate) fn function(uri: &str, is_first_format: bool) -> Result<Backend, AwsError> {
+    let arn = uri.split_once("/functions/").map_or(uri, |(_, rest)| rest.trim_end_matches("/invocations"));
+    refuse_any(&[(
+        !arn.starts_with("arn:") || arn.split(':').nth(2) != Some("lambda") || arn.len() > PATH_BYTES_MAX,
+        "The URI of an integration of the type AWS_PROXY must name a Lambda function.",
+    )])?;
+    Ok(Backend::Function(GatewayFunction { arn: arn.to_owned(), is_first_format }))
+}
+
+/// The ARN of the function or the load balancer that a route leads to.
+pub(crate) fn receiver(route: &GatewayRoute) -> Option<String> {
+    match route.backend.as_ref()? {
+        Backend::Function(function) => Some(function.arn.clone()),
+        Backend::Link(link) => Some(link.listener.rsplit_once('/')?.0.replacen(":listener/", ":loadbalancer/", 1)),
+        Backend::Mock(_) => None,
+    }
+}
+
+/// A mapping whose value has its placeholders in the form `${…}`.
+pub(crate) fn mapping(status: u32, [action, place, name]: [&str; 3], value: &str) -> Result<GatewayMapping, AwsError> {
+    let starts = ["request.header.", "request.querystring.", "request.path", "stageVariables.", "response.header."];
+    let is_known = |name: &str| {
+        starts.iter().any(|start| name.starts_with(start))
+            || name.strip_prefix("context.").is_some_and(|own| CONTEXT.split(' ').any(|known| known == own))
+    };
+    if let Some(unknown) =
+        value.split("${").skip(1).filter_map(|rest| Some(rest.split_once('}')?.0)).find(|name| !is_known(name))
+    {
+        return Err(invalid(format!(
+            "Drydock doesn't support {unknown:.256} in mappings. Let the backend read that value."
+        )));
+    }
+    refuse_any(&[
+        (
+            place == "header" && FRAMING.contains(&&*name.to_ascii_lowercase()),
+            "Operations on this header are restricted.",
+        ),
+        (name.len() + value.len() > PATH_BYTES_MAX, "A mapping can have at most 1024 bytes."),
+    ])?;
+    let [action, place, name, value] = [action, place, name, value].map(str::to_owned);
+    Ok(GatewayMapping { status, action, place, name, value })
+}
+
+/// A bucket, unless neither a rate nor a burst is set. A negative number counts as not set.
+pub(crate) fn throttle(rate: &Value, burst: &Value) -> Option<GatewayThrottle> {
+    let rate = millionths(&text(rate)).and_then(|exact| u64::try_from(exact / 1_000).ok());
+    (rate.is_some() || burst.as_u64().is_some()).then(|| GatewayThrottle {
+        requests_in_1000_seconds: rate.unwrap_or(10_000_000),
+        burst: burst.as_u64().unwrap_or(5_000),
+    })
+}
+
+/// An integration's timeout.
+pub(crate) fn timeout_ms(given: &Value, max: u32) -> Result<u32, AwsError> {
+    let given = given.as_u64().and_then(|ms| u32::try_from(ms).ok()).filter(|ms| (50..=max).contains(ms));
+    given.ok_or_else(|| invalid(format!("Timeout should be between 50 ms and {max} ms")))
+}

@@ -1,0 +1,99 @@
+//! API Gateway. Tables hold the resources of HTTP APIs and REST APIs. A deployment freezes an API's routes, and every write that concerns
+//! a stage compiles the API to the document that edges serve. Requests to an API never enter the log.
+
+mod backends;
+mod http;
+mod patches;
+mod publishing;
+mod resource_types;
+mod rest;
+
+/// The types that are generated from this crate's .proto files.
+pub mod proto {
+    include!(concat!(env!("OUT_DIR"), "/proto.rs"));
+}
+
+use drydock_kit::table::rows::{set, text};
+use drydock_kit::table::{Members, Record, Records};
+use drydock_kit::{AwsError, DocumentKind, Integration, Query, SCHEMA_STRICTER, Service, gateways, refused};
+use drydock_state::query::component::{Category, Component};
+use serde_json::{Value, json};
+
+const INVALID: &str = "BadRequestException";
+const MISSING: &str = "NotFoundException";
+const NO_AUTHORIZERS: &str = "Drydock has no authorizers and doesn't verify signatures, and it never leaves a protected route open. Use the \
+                              authorization type NONE, and check callers in the function or the service.";
+
+/// Both of API Gateway's APIs.
+pub static SERVICE: Service = Service {
+    tables: &[&rest::TABLE, &http::TABLE],
+    kinds: &[DocumentKind::of::<proto::state::ApiSnapshot>()],
+    integration: Some(&Apis),
+    resource_types: &[resource_types::TYPES],
+    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
+};
+
+struct Apis;
+
+impl Integration for Apis {
+    fn components(&self, query: &Query<'_>, category: Category) -> Vec<Component> {
+        let kinds = [(&http::TABLE, "HTTP API", "ApiId", "Name"), (&rest::TABLE, "REST API", "restApiId", "name")];
+        let of_kind = |(table, kind, id, name)| {
+            let records = Records::new(table, query.state, query.scope);
+            records.all(records.kind(publishing::API)).into_iter().filter_map(move |api| {
+                let gateway = publishing::gateway(&records, text(&api.members, id))?;
+                let urls = gateway
+                    .stages
+                    .iter()
+                    .map(|stage| format!("{}/{}", gateways::url(&gateway), stage.name.replace("$default", "")));
+                let routes = gateway.stages.iter().flat_map(|stage| &stage.routes);
+                Some(Component {
+                    kind,
+                    name: text(&api.members, name).to_owned(),
+                    status: if gateway.stages.is_empty() { "not deployed" } else { "active" }.to_owned(),
+                    summary: format!("{} routes", routes.clone().count()),
+                    facts: vec![("Id", gateway.id.clone()), ("URL", urls.collect::<Vec<_>>().join(", "))],
+                    sends_to: routes.filter_map(backends::receiver).collect(),
+                    arn: gateway.arn,
+                    ..Component::default()
+                })
+            })
+        };
+        kinds.into_iter().filter(|_| category == Category::Function).flat_map(of_kind).collect()
+    }
+}
+
+fn invalid(message: impl Into<String>) -> AwsError {
+    refused(INVALID, message)
+}
+
+/// Refuses with the sentence of the first condition that is true.
+fn refuse_any(conditions: &[(bool, &str)]) -> Result<(), AwsError> {
+    conditions.iter().find(|(is_wrong, _)| *is_wrong).map_or(Ok(()), |(_, sentence)| Err(invalid(*sentence)))
+}
+
+/// A field, or `null`.
+fn field<'a>(members: &'a Members, name: &str) -> &'a Value {
+    members.get(name).unwrap_or(&Value::Null)
+}
+
+/// Whether a field has a value that isn't empty.
+fn has(members: &Members, name: &str) -> bool {
+    ![Value::Null, json!(""), json!({}), json!([])].contains(field(members, name))
+}
+
+/// The resources of a kind whose key starts with this id.
+fn under(records: &Records<'_>, kind: &str, id: &str) -> Vec<Record> {
+    records.names_under(records.kind(kind), id).iter().filter_map(|name| records.get(name)).collect()
+}
+
+/// The fields of the resource with this key.
+fn find(records: &Records<'_>, kind: &str, key: Value) -> Result<Members, AwsError> {
+    Ok(records.named(records.kind(kind), &set(key))?.1.members)
+}
+
+fn check_stage_name(name: &str) -> Result<(), AwsError> {
+    let is_word = (1..=128).contains(&name.len())
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
+    refuse_any(&[(!is_word, "Stage name only allows a-zA-Z0-9_-")])
+}

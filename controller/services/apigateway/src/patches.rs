@@ -1,0 +1,111 @@
+//! The `patchOperations` with which all resources of REST APIs are updated.
+
+use drydock_kit::AwsError;
+use drydock_kit::resources::text;
+use drydock_kit::table::rows::{items, some};
+use drydock_kit::table::{Members, Records};
+use serde_json::{Value, json};
+
+use crate::invalid;
+
+/// The fields that aren't texts, by their last names.
+const NUMBERS: &str = "minimumCompressionSize timeoutInMillis burstLimit rateLimit limit offset throttlingBurstLimit throttlingRateLimit cacheTtlInSeconds";
+const SWITCHES: &str = "disableExecuteApiEndpoint apiKeyRequired cacheClusterEnabled tracingEnabled enabled metricsEnabled dataTraceEnabled \
+    cachingEnabled cacheDataEncrypted requireAuthorizationForCacheControl insecureSkipVerification";
+const LISTS: &str = "binaryMediaTypes cacheKeyParameters authorizationScopes apiStages types vpcEndpointIds";
+/// The paths of a stage's method settings, and their fields.
+pub(crate) const METHOD_SETTINGS: [(&str, &str); 10] = [
+    ("metrics/enabled", "metricsEnabled"),
+    ("logging/dataTrace", "dataTraceEnabled"),
+    ("logging/loglevel", "loggingLevel"),
+    ("throttling/burstLimit", "throttlingBurstLimit"),
+    ("throttling/rateLimit", "throttlingRateLimit"),
+    ("caching/enabled", "cachingEnabled"),
+    ("caching/ttlInSeconds", "cacheTtlInSeconds"),
+    ("caching/dataEncrypted", "cacheDataEncrypted"),
+    ("caching/requireAuthorizationForCacheControl", "requireAuthorizationForCacheControl"),
+    ("caching/unauthorizedCacheControlHeaderStrategy", "unauthorizedCacheControlHeaderStrategy"),
+];
+/// Steps of a path. A longer path is refused.
+const STEPS_MAX: usize = 3;
+
+fn is_among(name: &str, list: &str) -> bool {
+    list.split_whitespace().any(|known| known == name)
+}
+
+/// The steps to the field that a path names.
+fn steps(path: &str, is_stage: bool, fields: &str) -> Vec<String> {
+    let path = path.strip_prefix('/').unwrap_or(path);
+    let steps: Vec<String> = path.split('/').map(|step| step.replace("~1", "/").replace("~0", "~")).collect();
+    if !is_stage || steps.len() == 1 || is_among(&steps[0], fields) {
+        return steps;
+    }
+    let setting = METHOD_SETTINGS
+        .iter()
+        .find_map(|(end, field)| Some((path.strip_suffix(end)?.strip_suffix('/')?, Some(*field))));
+    let (method, field) = setting.unwrap_or((path, None));
+    ["methodSettings", method].into_iter().chain(field).map(str::to_owned).collect()
+}
+
+fn patch(resource: &mut Value, steps: &[String], operation: &Value, has_flags: bool) -> Option<()> {
+    let (given, is_removal) = (text(&operation["value"]), operation["op"] == "remove");
+    let (name, rest) = steps.split_first()?;
+    let own = resource.as_object_mut()?.entry(name).or_insert(Value::Null);
+    if is_among(name, LISTS) {
+        let word = if rest.is_empty() || operation["op"] == "replace" { given } else { rest.join("/") };
+        let item = word
+            .split_once(':')
+            .filter(|_| name == "apiStages")
+            .map_or_else(|| json!(word), |(api, stage)| json!({ "apiId": api, "stage": stage }));
+        let is_same = |old: &Value| {
+            *old == item || (item.is_object() && old["apiId"] == item["apiId"] && old["stage"] == item["stage"])
+        };
+        let kept = own.as_array().into_iter().flatten().filter(|old| operation["op"] != "replace" && !is_same(old));
+        *own = kept.cloned().chain((!is_removal).then(|| item.clone())).collect();
+        return (name != "apiStages" || item.is_object()).then_some(());
+    }
+    match rest {
+        [] if is_removal || (given.is_empty() && is_among(name, NUMBERS)) => *own = Value::Null,
+        [] if is_among(name, NUMBERS) => *own = Value::Number(given.parse().ok()?),
+        [] if is_among(name, SWITCHES) || has_flags => *own = Value::Bool(given.to_ascii_lowercase().parse().ok()?),
+        [] => *own = given.into(),
+        [key] if name == "variables" || name.ends_with("Templates") => {
+            *own = Value::Object(own.as_object().cloned().unwrap_or_default());
+            own[key] = if is_removal { Value::Null } else { given.into() };
+        }
+        _ => {
+            *own = Value::Object(own.as_object().cloned().unwrap_or_default());
+            patch(own, rest, operation, has_flags)?;
+        }
+    }
+    own.as_object_mut().into_iter().for_each(|fields| fields.retain(|_, value| !value.is_null()));
+    Some(())
+}
+
+/// Replaces the patches of a request with the new values of the fields that they change. `fields` may be changed.
+pub(crate) fn resolve(records: &Records<'_>, kind: &str, fields: &str, given: &mut Members) -> Result<(), AwsError> {
+    let kind = records.kind(kind);
+    let mut resource = Value::Object(
+        records
+            .named(kind, given)
+            .map(|(_, found)| found.members)
+            .or_else(|error| if kind.key.is_empty() { Ok(Members::new()) } else { Err(error) })?,
+    );
+    let mut changes = some(given, kind.key);
+    for operation in items(given, "patchOperations") {
+        let path = text(&operation["path"]);
+        let steps = steps(&path, kind.name == "stage", fields);
+        let is_known = steps.len() <= STEPS_MAX
+            && is_among(&steps[0], fields)
+            && matches!(operation["op"].as_str(), Some("add" | "remove" | "replace"));
+        let has_flags = kind.name.starts_with("method") && steps[0].ends_with("Parameters");
+        is_known.then(|| patch(&mut resource, &steps, operation, has_flags)).flatten().ok_or_else(|| {
+            invalid(format!(
+                "Invalid patch path or value for '{path:.256}'. Drydock can change these fields: {fields}."
+            ))
+        })?;
+        changes.insert(steps[0].clone(), resource[&steps[0]].clone());
+    }
+    *given = changes;
+    Ok(())
+}

@@ -1,0 +1,362 @@
+//! CloudFormation's `AWS::ApiGatewayV2::*` and `AWS::ApiGateway::*`.
+
+use drydock_kit::gateways;
+use drydock_kit::resources::{ResourceType, Run, Step, Stop, entries, is_missing, items, text};
+use drydock_kit::table::Records;
+use serde_json::{Value, json};
+
+use crate::patches::METHOD_SETTINGS;
+use crate::{publishing, rest};
+
+const NO_OPENAPI: &str = "Drydock doesn't import OpenAPI definitions. Declare the routes or methods as resources.";
+const METHOD: &str = "RestApiId>restApiId ResourceId>resourceId HttpMethod>httpMethod";
+
+pub(crate) const TYPES: &[ResourceType] = &[
+    ResourceType::new("AWS::ApiGatewayV2::Api", put_http_api, |run| delete_http(run, "Api", "ApiId")),
+    ResourceType::new(
+        "AWS::ApiGatewayV2::Route",
+        |run| put_http(run, "Route", "RouteId", "*", json!({})),
+        |run| delete_http(run, "Route", "RouteId"),
+    ),
+    ResourceType::new("AWS::ApiGatewayV2::Integration", put_http_integration, |run| {
+        delete_http(run, "Integration", "IntegrationId")
+    }),
+    ResourceType::new("AWS::ApiGatewayV2::Stage", put_http_stage, |run| delete_http(run, "Stage", "StageName")),
+    ResourceType::new(
+        "AWS::ApiGatewayV2::Deployment",
+        |run| put_http(run, "Deployment", "DeploymentId", "*", json!({})),
+        |run| delete_http(run, "Deployment", "DeploymentId"),
+    ),
+    ResourceType::new("AWS::ApiGatewayV2::VpcLink", put_http_link, |run| delete_http(run, "VpcLink", "VpcLinkId")),
+    ResourceType::new("AWS::ApiGateway::RestApi", put_api, |run| delete(run, "RestApi", "restApiId")),
+    ResourceType::new("AWS::ApiGateway::Resource", put_resource, |run| delete(run, "Resource", "resourceId")),
+    ResourceType::new("AWS::ApiGateway::Method", put_method, |run| {
+        run.remove("apigateway:DeleteMethod", run.request(METHOD, Value::Null))
+    }),
+    ResourceType::new("AWS::ApiGateway::Deployment", put_deployment, delete_deployment),
+    ResourceType::new("AWS::ApiGateway::Stage", put_stage, |run| delete(run, "Stage", "stageName")),
+    ResourceType::new("AWS::ApiGateway::ApiKey", put_key, |run| delete(run, "ApiKey", "apiKey")).named("Name", 64),
+    ResourceType::new("AWS::ApiGateway::UsagePlan", put_plan, |run| delete(run, "UsagePlan", "usagePlanId")),
+    ResourceType::new("AWS::ApiGateway::UsagePlanKey", put_plan_key, |run| {
+        run.remove("apigateway:DeleteUsagePlanKey", run.request("UsagePlanId>usagePlanId KeyId>keyId", Value::Null))
+    }),
+    ResourceType::new("AWS::ApiGateway::VpcLink", put_link, |run| delete(run, "VpcLink", "vpcLinkId")),
+    ResourceType::new("AWS::ApiGateway::Account", put_account, |_| Ok(())).recorded(),
+];
+
+fn arn(run: &Run<'_>, path: &str) -> String {
+    let region = &run.query.scope.region;
+    format!("arn:{}:apigateway:{region}::/{path}", drydock_model::arn::partition(region))
+}
+
+fn refuse_openapi(run: &Run<'_>) -> Step {
+    if run.has("Body") || run.has("BodyS3Location") { Err(Stop::failed(NO_OPENAPI)) } else { Ok(()) }
+}
+
+/// Creates or updates a resource of an HTTP API. `id` is the field with its id.
+fn put_http(run: &Run<'_>, noun: &str, id: &str, fields: &str, mut fixed: Value) -> Step {
+    if !run.is_new() {
+        fixed[id] = run.id().into();
+    }
+    let mut response = run.call(
+        &format!("apigatewayv2:{}{noun}", if run.is_new() { "Create" } else { "Update" }),
+        run.request(fields, fixed),
+    )?;
+    run.created(response[id].take(), &format!("{id} Id"));
+    if let Some(url) = response.get("ApiEndpoint") {
+        run.set("ApiEndpoint", url.clone());
+    }
+    Ok(())
+}
+
+fn delete_http(run: &Run<'_>, noun: &str, id: &str) -> Step {
+    run.remove(&format!("apigatewayv2:Delete{noun}"), run.request("ApiId", json!({ id: run.id() })))
+}
+
+fn retag_http(run: &Run<'_>, path: &str) -> Step {
+    run.retag(
+        &json!({ "ResourceArn": arn(run, path) }),
+        ["apigatewayv2:TagResource", "Tags"],
+        ["apigatewayv2:UntagResource", "TagKeys"],
+        None,
+    )
+}
+
+/// A map for an update, in which an empty text removes each entry that the template has dropped.
+fn with_removals(run: &Run<'_>, property: &str) -> Value {
+    let dropped = entries(&run.before[property]).map(|(name, _)| (name.clone(), json!("")));
+    dropped.chain(entries(run.get(property)).map(|(name, value)| (name.clone(), text(value).into()))).collect()
+}
+
+fn put_http_api(run: &Run<'_>) -> Step {
+    refuse_openapi(run)?;
+    let creation = if run.is_new() { "ProtocolType Target RouteKey" } else { "" };
+    if run.updated("Target RouteKey") {
+        return Err(Stop::failed(
+            "Drydock can't update Target and RouteKey. Declare the route and its integration as resources.",
+        ));
+    }
+    let fields = format!(
+        "Name Description Version CorsConfiguration DisableExecuteApiEndpoint RouteSelectionExpression IpAddressType {creation}"
+    );
+    put_http(run, "Api", "ApiId", &fields, json!({}))?;
+    if run.updated("CorsConfiguration") && !run.has("CorsConfiguration") {
+        run.call("apigatewayv2:DeleteCorsConfiguration", json!({ "ApiId": run.id() }))?;
+    }
+    retag_http(run, &format!("apis/{}", run.id()))
+}
+
+fn put_http_integration(run: &Run<'_>) -> Step {
+    let mappings = |own: &Value| {
+        items(&own["ResponseParameters"])
+            .iter()
+            .map(|one| (text(&one["Destination"]), one["Source"].clone()))
+            .collect::<Value>()
+    };
+    let dropped = entries(&run.before["ResponseParameters"]).map(|(status, _)| (status.clone(), json!({})));
+    let responses: Value = dropped
+        .chain(entries(run.get("ResponseParameters")).map(|(status, own)| (status.clone(), mappings(own))))
+        .collect();
+    put_http(
+        run,
+        "Integration",
+        "IntegrationId",
+        "*",
+        json!({ "RequestParameters": with_removals(run, "RequestParameters"), "ResponseParameters": responses }),
+    )
+}
+
+fn put_http_stage(run: &Run<'_>) -> Step {
+    for (key, _) in entries(&run.before["RouteSettings"]).filter(|(key, _)| run.get("RouteSettings").get(key).is_none())
+    {
+        run.call("apigatewayv2:DeleteRouteSettings", run.request("ApiId StageName", json!({ "RouteKey": key })))?;
+    }
+    let fixed = json!({ "StageVariables": with_removals(run, "StageVariables"), "AutoDeploy": false, "DefaultRouteSettings": {} });
+    put_http(run, "Stage", "StageName", "ApiId StageName AutoDeploy DefaultRouteSettings *", fixed)?;
+    retag_http(run, &format!("apis/{}/stages/{}", text(run.get("ApiId")), run.id()))
+}
+
+fn put_http_link(run: &Run<'_>) -> Step {
+    put_http(run, "VpcLink", "VpcLinkId", if run.is_new() { "*" } else { "Name" }, json!({}))?;
+    retag_http(run, &format!("vpclinks/{}", run.id()))
+}
+
+fn lower(name: &str) -> String {
+    name.split_at_checked(1).map_or_else(String::new, |(first, rest)| first.to_lowercase() + rest)
+}
+
+/// A structure whose own fields start with a small letter.
+fn lowered(value: &Value) -> Value {
+    if value.is_object() {
+        entries(value).map(|(name, field)| (lower(name), field.clone())).collect()
+    } else {
+        value.clone()
+    }
+}
+
+/// A request for a REST API from these properties.
+fn request(run: &Run<'_>, fields: &str, fixed: Value) -> Value {
+    lowered(&run.request(fields, fixed))
+}
+
+fn create(run: &Run<'_>, noun: &str, request: Value, attribute: &str) -> Step {
+    if run.is_new() {
+        run.created(run.call(&format!("apigateway:Create{noun}"), request)?["id"].take(), attribute);
+    }
+    Ok(())
+}
+
+fn delete(run: &Run<'_>, noun: &str, id: &str) -> Step {
+    run.remove(&format!("apigateway:Delete{noun}"), request(run, "RestApiId", json!({ id: run.id() })))
+}
+
+fn operation(op: &str, path: &str, value: &Value) -> Value {
+    json!({ "op": op, "path": format!("/{path}"), "value": text(value) })
+}
+
+/// The patches for the properties that an update has changed. Each is a scalar, or a structure or a map of scalars.
+fn changes(run: &Run<'_>, properties: &str) -> Vec<Value> {
+    let mut all = Vec::new();
+    for property in properties.split_whitespace().filter(|property| run.updated(property)) {
+        let (name, value) = (lower(property), run.get(property));
+        let key = |own: &str| if property == "Variables" { own.to_owned() } else { lower(own) };
+        all.push(operation(
+            if value.is_null() || value.is_object() { "remove" } else { "replace" },
+            &name,
+            &if value.is_object() { Value::Null } else { value.clone() },
+        ));
+        all.extend(entries(value).map(|(own, field)| operation("replace", &format!("{name}/{}", key(own)), field)));
+    }
+    all
+}
+
+/// Sends patches, and brings the tags up to date. `path` is the end of the resource's ARN.
+fn update(run: &Run<'_>, noun: &str, mut key: Value, patches: Vec<Value>, path: &str) -> Step {
+    if !patches.is_empty() {
+        key["patchOperations"] = patches.into();
+        run.call(&format!("apigateway:Update{noun}"), key)?;
+    }
+    run.retag(
+        &json!({ "resourceArn": arn(run, path) }),
+        ["apigateway:TagResource", "tags"],
+        ["apigateway:UntagResource", "tagKeys"],
+        None,
+    )
+}
+
+/// The patches for a list that an update has changed.
+fn list_changes(run: &Run<'_>, property: &str, word: fn(&Value) -> String) -> Vec<Value> {
+    let all = [("remove", run.removed(property)), ("add", run.added(property))].into_iter().filter(|_| !run.is_new());
+    all.flat_map(|(op, items)| items.into_iter().map(move |item| operation(op, &lower(property), &word(item).into())))
+        .collect()
+}
+
+fn put_api(run: &Run<'_>) -> Step {
+    refuse_openapi(run)?;
+    let fixed = json!({ "Name": run.name, "EndpointConfiguration": lowered(run.get("EndpointConfiguration")) });
+    let scalars = "Name Description MinimumCompressionSize DisableExecuteApiEndpoint";
+    create(
+        run,
+        "RestApi",
+        request(run, &format!("{scalars} BinaryMediaTypes Policy$ CloneFrom ApiKeySourceType>ApiKeySource"), fixed),
+        "RestApiId",
+    )?;
+    run.set("RootResourceId", format!("{}r", run.id()));
+    let patches = [changes(run, scalars), list_changes(run, "BinaryMediaTypes", text)].concat();
+    update(run, "RestApi", json!({ "restApiId": run.id() }), patches, &format!("restapis/{}", run.id()))
+}
+
+fn put_resource(run: &Run<'_>) -> Step {
+    create(run, "Resource", request(run, "*", Value::Null), "ResourceId")
+}
+
+/// An update puts the method anew, which takes effect with the next deployment.
+fn put_method(run: &Run<'_>) -> Step {
+    let (key, integration) = (run.request(METHOD, Value::Null), run.get("Integration"));
+    let put = |noun: &str, fields: &Value| {
+        let request =
+            entries(&lowered(fields)).chain(entries(&key)).map(|(name, value)| (name.clone(), value.clone())).collect();
+        run.call(&format!("apigateway:Put{noun}"), request).map(drop)
+    };
+    if !run.is_new() {
+        run.remove("apigateway:DeleteMethod", key.clone())?;
+    }
+    let responses = items(run.get("MethodResponses"));
+    put("Method", &run.request("AuthorizationType *", json!({ "AuthorizationType": "NONE" })))?;
+    run.created(entries(&key).map(|(_, part)| text(part)).collect::<Vec<_>>().join("|"), "");
+    responses.iter().try_for_each(|response| put("MethodResponse", response))?;
+    if integration.is_object() {
+        put(
+            "Integration",
+            &entries(integration)
+                .filter(|(name, _)| *name != "IntegrationResponses")
+                .map(|(name, value)| (name.clone(), value.clone()))
+                .collect(),
+        )?;
+    }
+    items(&integration["IntegrationResponses"]).iter().try_for_each(|response| put("IntegrationResponse", response))
+}
+
+/// Tells the user the stage's URL, because the URL that a template builds leads to AWS.
+fn remark_url(run: &Run<'_>) {
+    let gateway =
+        publishing::gateway(&Records::new(&rest::TABLE, run.query.state, run.query.scope), &text(run.get("RestApiId")));
+    if let Some(gateway) = gateway.filter(|_| run.has("StageName")) {
+        run.remark(format!("The stage's URL is {}/{}.", gateways::url(&gateway), text(run.get("StageName"))));
+    }
+}
+
+fn put_deployment(run: &Run<'_>) -> Step {
+    let fixed = json!({ "CanarySettings": lowered(run.get("DeploymentCanarySettings")) });
+    create(run, "Deployment", request(run, "RestApiId Description StageName", fixed), "DeploymentId")?;
+    remark_url(run);
+    Ok(())
+}
+
+/// A deployment takes the stage along that it has created, unless the stage has moved on.
+fn delete_deployment(run: &Run<'_>) -> Step {
+    let stage = request(run, "RestApiId StageName", Value::Null);
+    match run.has("StageName").then(|| run.read("apigateway:GetStage", &stage, "/deploymentId")) {
+        Some(Ok(deployment)) if deployment == run.id() => run.remove("apigateway:DeleteStage", stage)?,
+        Some(Err(Stop::Failed(refusal))) if !is_missing(&refusal) => return Err(Stop::Failed(refusal)),
+        _ => {}
+    }
+    delete(run, "Deployment", "deploymentId")
+}
+
+fn put_stage(run: &Run<'_>) -> Step {
+    let fields = "DeploymentId Description CacheClusterEnabled CacheClusterSize TracingEnabled Variables";
+    if run.is_new() {
+        let fixed = json!({ "CanarySettings": lowered(run.get("CanarySetting")) });
+        run.call("apigateway:CreateStage", request(run, &format!("RestApiId StageName {fields}"), fixed))?;
+        run.created(run.get("StageName").clone(), "");
+    }
+    let mut patches = changes(run, fields);
+    if run.changed("MethodSettings") {
+        patches.push(operation("remove", "methodSettings", &Value::Null));
+        for own in items(run.get("MethodSettings")).iter().map(lowered) {
+            let method = format!("{}/{}", text(&own["resourcePath"]).trim_start_matches('/'), text(&own["httpMethod"]));
+            patches.extend(
+                METHOD_SETTINGS.iter().filter_map(|(path, field)| {
+                    Some(operation("replace", &format!("{method}/{path}"), own.get(field)?))
+                }),
+            );
+        }
+    }
+    remark_url(run);
+    let path = format!("restapis/{}/stages/{}", text(run.get("RestApiId")), run.id());
+    update(run, "Stage", request(run, "RestApiId StageName", Value::Null), patches, &path)
+}
+
+fn put_key(run: &Run<'_>) -> Step {
+    create(
+        run,
+        "ApiKey",
+        request(run, "Description Enabled CustomerId Value", json!({ "Name": run.name })),
+        "APIKeyId",
+    )?;
+    update(
+        run,
+        "ApiKey",
+        json!({ "apiKey": run.id() }),
+        changes(run, "Description Enabled CustomerId"),
+        &format!("apikeys/{}", run.id()),
+    )
+}
+
+fn put_plan(run: &Run<'_>) -> Step {
+    let stages: Value = items(run.get("ApiStages")).iter().map(lowered).collect();
+    let fixed = json!({ "Name": run.name, "ApiStages": stages, "Throttle": lowered(run.get("Throttle")), "Quota": lowered(run.get("Quota")) });
+    create(run, "UsagePlan", request(run, "UsagePlanName>Name Description", fixed), "Id")?;
+    let stage = |own: &Value| format!("{}:{}", text(&own["ApiId"]), text(&own["Stage"]));
+    let patches = [changes(run, "Description Throttle Quota"), list_changes(run, "ApiStages", stage)].concat();
+    update(run, "UsagePlan", json!({ "usagePlanId": run.id() }), patches, &format!("usageplans/{}", run.id()))
+}
+
+fn put_plan_key(run: &Run<'_>) -> Step {
+    if run.is_new() {
+        run.call("apigateway:CreateUsagePlanKey", request(run, "*", Value::Null))?;
+        run.created(format!("{}:{}", text(run.get("KeyId")), text(run.get("UsagePlanId"))), "Id");
+    }
+    Ok(())
+}
+
+fn put_link(run: &Run<'_>) -> Step {
+    create(run, "VpcLink", request(run, "Name Description TargetArns", Value::Null), "VpcLinkId")?;
+    update(
+        run,
+        "VpcLink",
+        json!({ "vpcLinkId": run.id() }),
+        changes(run, "Name Description"),
+        &format!("vpclinks/{}", run.id()),
+    )
+}
+
+fn put_account(run: &Run<'_>) -> Step {
+    run.call(
+        "apigateway:UpdateAccount",
+        json!({ "patchOperations": [operation("replace", "cloudwatchRoleArn", run.get("CloudWatchRoleArn"))] }),
+    )?;
+    run.created(run.name, "Id");
+    Ok(())
+}

@@ -1,0 +1,296 @@
+//! The resources, methods and integrations of REST APIs, and the routes that a deployment makes of them.
+
+use drydock_kit::proto::state::RecordedResource;
+use drydock_kit::resources::{self, entries, items};
+use drydock_kit::table::rows::{set, some, text};
+use drydock_kit::table::{self, Answered, Change, Changed, Decided, Members, Records, reads};
+use drydock_kit::{Apply, AwsError, refused};
+use drydock_proto::edge::gateway_route::Backend;
+use drydock_proto::edge::{GatewayKind, GatewayLink, GatewayMock, GatewayRoute};
+use serde_json::{Value, json};
+
+use super::{
+    INTEGRATION, INTEGRATION_FIELDS, INTEGRATION_RESPONSE, LINK, METHOD, METHOD_RESPONSE, OF_METHOD, RESOURCE, TABLE,
+};
+use crate::publishing::{self, API, ROUTES_MAX, api_in};
+use crate::{NO_AUTHORIZERS, backends, field, find, has, invalid, refuse_any, under};
+
+const NO_VELOCITY: &str =
+    "Drydock doesn't support Velocity templates. Use a proxy integration, and build the response in a function.";
+/// Bytes of a mock's response. A larger response is refused.
+const MOCK_BYTES_MAX: usize = 4_096;
+
+pub(super) fn check_new_api(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+    refuse_any(&[(has(given, "cloneFrom"), "Drydock can't clone an API. Create its resources one by one.")])?;
+    publishing::check_room(records, API, "", 1)
+}
+
+pub(super) fn check_api(_: &Records<'_>, api: &mut Members) -> Result<(), AwsError> {
+    refuse_any(&[(text(api, "apiKeySource") != "HEADER", NO_AUTHORIZERS)])
+}
+
+pub(super) fn api_changed(apply: &mut Apply<'_>, changed: &Changed, _: &mut Members) {
+    let id = api_in(&changed.name);
+    if changed.before.is_none() {
+        publishing::open(apply, GatewayKind::Rest, id);
+        let root = set(json!({ "restApiId": id, "resourceId": format!("{id}r"), "id": format!("{id}r"), "path": "/" }));
+        let change = Records::new(&TABLE, apply.state, apply.scope).put(TABLE.kind(RESOURCE), root);
+        table::make(apply, apply.scope, change.into_iter().collect());
+    } else if changed.name.starts_with(&TABLE.prefix(TABLE.kind(API))) {
+        publishing::close(apply, id);
+    }
+}
+
+pub(super) fn check_new_resource(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+    let (api, part) = (text(given, "restApiId"), text(given, "pathPart"));
+    let parent = find(records, RESOURCE, json!({ "restApiId": api, "resourceId": text(given, "parentId") }))?;
+    let path = format!("{}/{part}", text(&parent, "path").trim_end_matches('/'));
+    refuse_any(&[(part.is_empty() || part.contains('/'), "A path part must be one segment.")])
+        .and_then(|()| backends::check_path(&path))?;
+    let is_rival = |other: &Members| {
+        let own = text(other, "pathPart");
+        other.get("parentId") == given.get("parentId")
+            && (own == part || [own, part].iter().all(|one| one.starts_with('{') && !one.ends_with("+}")))
+    };
+    if under(records, RESOURCE, api).iter().any(|other| is_rival(&other.members)) {
+        return Err(refused(
+            "ConflictException",
+            format!("Another resource with the same parent already has this name: {part}"),
+        ));
+    }
+    publishing::check_room(records, RESOURCE, api, ROUTES_MAX)?;
+    given.insert("path".to_owned(), path.into());
+    Ok(())
+}
+
+/// The names and the fields of the resources of a kind that belong to a resource or a method.
+fn parts(records: &Records<'_>, kind: &str, owner: &Members, key: &[&str]) -> Vec<(String, Members)> {
+    let start =
+        records.prefix(records.kind(kind)) + &key.iter().map(|name| text(owner, name)).collect::<Vec<_>>().join("\0");
+    let rows = records.state.documents_from::<RecordedResource>(records.scope, &start, "");
+    let own = rows.filter(|(name, _)| name.len() == start.len() || name[start.len()..].starts_with('\0'));
+    own.filter_map(|(name, row)| Some((name.to_owned(), serde_json::from_str(&row.json).ok()?))).collect()
+}
+
+fn removals(records: &Records<'_>, owner: &Members, key: &[&str]) -> Vec<Change> {
+    let all = [METHOD, METHOD_RESPONSE, INTEGRATION, INTEGRATION_RESPONSE]
+        .into_iter()
+        .flat_map(|kind| parts(records, kind, owner, key));
+    all.map(|(name, _)| Change::Remove(name)).collect()
+}
+
+/// Deletes a resource with the resources below it.
+pub(super) fn delete_resource(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    let start = format!("{}/", text(&find(records, RESOURCE, given.clone().into())?, "path"));
+    refuse_any(&[(start == "//", "The root resource can't be deleted.")])?;
+    let mut changes = Vec::new();
+    for (name, own) in parts(records, RESOURCE, given, &["restApiId"]) {
+        if format!("{}/", text(&own, "path")).starts_with(&start) {
+            changes.extend(removals(records, &own, &OF_METHOD[..2]).into_iter().chain([Change::Remove(name)]));
+        }
+    }
+    Ok((changes, Members::new()))
+}
+
+pub(super) fn delete_method(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
+    records.named(records.kind(METHOD), given).map(|_| (removals(records, given, OF_METHOD), Members::new()))
+}
+
+/// Adds a map of parts by one of their fields, unless there are none.
+fn add_parts(to: &mut Members, name: &str, by: &str, parts: Vec<(String, Members)>) {
+    let map: Members = parts.into_iter().map(|(_, own)| (text(&own, by).to_owned(), own.into())).collect();
+    to.extend((!map.is_empty()).then(|| (name.to_owned(), map.into())));
+}
+
+fn with_methods(records: &Records<'_>, mut resource: Members) -> Members {
+    let all = parts(records, METHOD, &resource, &OF_METHOD[..2]).into_iter();
+    add_parts(
+        &mut resource,
+        "resourceMethods",
+        "httpMethod",
+        all.filter_map(|(name, own)| Some((name, method(records, &own).ok()?))).collect(),
+    );
+    resource
+}
+
+pub(super) fn resource(records: &Records<'_>, given: &Members) -> Answered {
+    Ok(with_methods(records, find(records, RESOURCE, given.clone().into())?))
+}
+
+pub(super) fn resources(records: &Records<'_>, given: &Members) -> Answered {
+    records.named(records.kind(API), given)?;
+    let (page, position) =
+        reads::page(records, records.kind(RESOURCE), given, under(records, RESOURCE, text(given, "restApiId")))?;
+    let all: Vec<Members> = page.into_iter().map(|own| with_methods(records, own.members)).collect();
+    Ok(set(json!({ "items": all, "position": position })))
+}
+
+pub(super) fn method(records: &Records<'_>, given: &Members) -> Answered {
+    let mut own = records.named(records.kind(METHOD), given)?.1.members;
+    add_parts(&mut own, "methodResponses", "statusCode", parts(records, METHOD_RESPONSE, given, OF_METHOD));
+    own.extend(integration(records, given).ok().map(|found| ("methodIntegration".to_owned(), found.into())));
+    Ok(own)
+}
+
+pub(super) fn integration(records: &Records<'_>, given: &Members) -> Answered {
+    let mut own =
+        records.filling(&[&records.named(records.kind(INTEGRATION), given)?.1.members]).members(INTEGRATION_FIELDS);
+    add_parts(&mut own, "integrationResponses", "statusCode", parts(records, INTEGRATION_RESPONSE, given, OF_METHOD));
+    Ok(own)
+}
+
+pub(super) fn check_new_method(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+    records.named(records.kind(RESOURCE), given)?;
+    publishing::check_room(records, METHOD, text(given, "restApiId"), 2 * ROUTES_MAX)
+}
+
+pub(super) fn check_method(_: &Records<'_>, own: &mut Members) -> Result<(), AwsError> {
+    refuse_any(&[
+        (!backends::METHODS.contains(&text(own, "httpMethod")), "Invalid HTTP method specified"),
+        (!text(own, "authorizationType").eq_ignore_ascii_case("NONE"), NO_AUTHORIZERS),
+        (
+            has(own, "requestValidatorId"),
+            "Drydock has no request validators. Validate requests in the function or the service.",
+        ),
+    ])
+}
+
+pub(super) fn check_has_method(records: &Records<'_>, own: &mut Members) -> Result<(), AwsError> {
+    records.named(records.kind(METHOD), own).map(drop)
+}
+
+pub(super) fn check_integration(records: &Records<'_>, own: &mut Members) -> Result<(), AwsError> {
+    check_has_method(records, own)?;
+    compile(records, own).map(drop)
+}
+
+pub(super) fn check_integration_response(records: &Records<'_>, own: &mut Members) -> Result<(), AwsError> {
+    let integration = records.named(records.kind(INTEGRATION), own)?.1.members;
+    // A proxy integration ignores its responses.
+    if text(&integration, "type") == "MOCK" { mock(own).map(drop) } else { Ok(()) }
+}
+
+fn has_directives(template: &Value) -> bool {
+    let text = resources::text(template);
+    ["$input", "$context", "$util", "$stageVariables", "#set", "#if", "#foreach"].iter().any(|word| text.contains(word))
+}
+
+fn mock(response: &Members) -> Result<GatewayMock, AwsError> {
+    let mut own = GatewayMock { status: text(response, "statusCode").parse().unwrap_or(500), ..GatewayMock::default() };
+    for (name, value) in entries(field(response, "responseParameters")) {
+        let constant = value.as_str().and_then(|text| text.strip_prefix('\'')?.strip_suffix('\''));
+        let constant = constant.ok_or_else(|| invalid("The headers of a mock must be constants in single quotes."))?;
+        own.headers.insert(name.trim_start_matches("method.response.header.").to_owned(), constant.to_owned());
+    }
+    let template = entries(field(response, "responseTemplates")).next().map_or(&Value::Null, |(_, template)| template);
+    own.body = resources::text(template);
+    refuse_any(&[
+        (has_directives(template), NO_VELOCITY),
+        (prost::Message::encoded_len(&own) > MOCK_BYTES_MAX, "A mock's response can have at most 4 KiB."),
+    ])?;
+    Ok(own)
+}
+
+/// The template for a mapping's source, such as `method.request.header.x` or a constant in quotes.
+fn source(given: &str) -> String {
+    match given.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\'')) {
+        Some(constant) => constant.to_owned(),
+        None => format!("${{{}}}", given.trim_start_matches("method.").replacen("multivalue", "", 1)),
+    }
+}
+
+fn link(records: &Records<'_>, own: &Members, route: &mut GatewayRoute) -> Result<Backend, AwsError> {
+    let link = find(records, LINK, json!({ "vpcLinkId": text(own, "connectionId") }))
+        .map_err(|error| invalid(error.message))?;
+    let (scheme, rest) =
+        text(own, "uri").split_once("://").ok_or_else(|| invalid("Invalid HTTP endpoint specified for URI"))?;
+    let (host, target) = rest.split_once('/').unwrap_or((rest, ""));
+    let (path, query) = target.split_once('?').unwrap_or((target, ""));
+    let mut path = format!("/{path}");
+    route.mappings.push(backends::mapping(0, ["overwrite", "header", "host"], host)?);
+    for (name, value) in query.split('&').filter_map(|pair| pair.split_once('=')) {
+        route.mappings.push(backends::mapping(0, ["overwrite", "querystring", name], value)?);
+    }
+    refuse_any(&[(
+        entries(field(own, "requestParameters")).count() + route.mappings.len() > 50,
+        "An integration can have at most 50 mappings.",
+    )])?;
+    for (key, given) in entries(field(own, "requestParameters")) {
+        let value = source(&resources::text(given));
+        match key.trim_start_matches("integration.request.").split_once('.') {
+            Some(("path", name)) if path.len() + value.len() < 1_024 => {
+                path = path.replacen(&format!("{{{name}}}"), &value, 1)
+            }
+            Some((place @ ("header" | "querystring"), name)) => {
+                route.mappings.push(backends::mapping(0, ["overwrite", place, name], &value)?)
+            }
+            _ => return Err(invalid(format!("Invalid mapping expression specified: {key:.256}"))),
+        }
+    }
+    route.mappings.push(backends::mapping(0, ["overwrite", "path", ""], &path)?);
+    let port = host.rsplit_once(':').and_then(|(_, port)| port.parse().ok()).unwrap_or(if scheme == "https" {
+        443
+    } else {
+        80
+    });
+    let listener = format!(
+        "{:.512}/",
+        resources::text(&field(&link, "targetArns")[0]).replacen(":loadbalancer/", ":listener/", 1)
+    );
+    let method = Some(text(own, "integrationHttpMethod")).filter(|method| *method != "ANY").unwrap_or_default();
+    Ok(Backend::Link(GatewayLink { listener, port, method: format!("{method:.16}") }))
+}
+
+/// The parts of a route that its integration determines.
+fn compile(records: &Records<'_>, own: &Members) -> Result<GatewayRoute, AwsError> {
+    let cache_key = items(field(own, "cacheKeyParameters")).iter().map(|name| source(&resources::text(name)));
+    let cache_key = cache_key
+        .map(|value| Ok(backends::mapping(0, ["", "", ""], &value)?.value))
+        .collect::<Result<_, AwsError>>()?;
+    let mut route = GatewayRoute {
+        timeout_ms: backends::timeout_ms(field(own, "timeoutInMillis"), 29_000)?,
+        cache_key,
+        ..Default::default()
+    };
+    refuse_any(&[(
+        text(own, "responseTransferMode") == "STREAM",
+        "Drydock doesn't support response streaming. Use BUFFERED.",
+    )])?;
+    route.backend = match text(own, "type") {
+        "AWS_PROXY" => Some(backends::function(text(own, "uri"), true)?),
+        "HTTP_PROXY" if text(own, "connectionType") == "VPC_LINK" => Some(link(records, own, &mut route)?),
+        "MOCK" => {
+            refuse_any(&[(
+                entries(field(own, "requestTemplates")).any(|(_, template)| has_directives(template)),
+                NO_VELOCITY,
+            )])?;
+            let responses = parts(records, INTEGRATION_RESPONSE, own, OF_METHOD);
+            let default = responses.iter().find(|(_, response)| !has(response, "selectionPattern"));
+            default.map(|(_, response)| mock(response)).transpose()?.map(Backend::Mock)
+        }
+        _ => {
+            return Err(invalid(
+                "Drydock supports AWS_PROXY to a function, HTTP_PROXY by a VPC link, and MOCK. Use one of these types.",
+            ));
+        }
+    };
+    Ok(route)
+}
+
+/// The API's routes as they are now.
+pub(super) fn routes(records: &Records<'_>, api: &str) -> Result<Vec<GatewayRoute>, AwsError> {
+    let route = |own: &Members| {
+        let integration = find(records, INTEGRATION, some(own, OF_METHOD).into())
+            .map_err(|_| invalid("No integration defined for method"))?;
+        Ok(GatewayRoute {
+            method: text(own, "httpMethod").to_owned(),
+            path: text(&records.named(records.kind(RESOURCE), own)?.1.members, "path").to_owned(),
+            resource_id: text(own, "resourceId").to_owned(),
+            needs_key: field(own, "apiKeyRequired") == true,
+            ..compile(records, &integration)?
+        })
+    };
+    let methods = under(records, METHOD, api);
+    refuse_any(&[(methods.is_empty(), "The REST API doesn't contain any methods")])?;
+    methods.iter().map(|own| route(&own.members)).collect()
+}

@@ -1,0 +1,217 @@
+//! Event source mappings, which connect a queue to a function. The leader polls the queues, as [`crate::batches`] says.
+
+use drydock_kit::pattern::Pattern;
+use drydock_kit::table::{read_by_name, template};
+use drydock_kit::{Apply, AwsError, Document, Keys, Query, Scope, State, timestamp};
+use drydock_model::arn::partition;
+use serde_json::json;
+
+use crate::configuration::{check_range, refuse_unsupported};
+use crate::names::Name;
+use crate::proto::lambda::{
+    CreateEventSourceMappingRequest, DeleteEventSourceMappingRequest, EventSourceMappingConfiguration as Configuration,
+    GetEventSourceMappingRequest, ListEventSourceMappingsRequest, ListEventSourceMappingsResponse,
+    UpdateEventSourceMappingRequest,
+};
+use crate::proto::state::LambdaMapping;
+use crate::{conflict, invalid, not_found, settings, versions};
+
+pub(crate) const ENABLED: &str = "Enabled";
+/// Mappings of a region. Each holds a long poll on the leader, so more are refused.
+const MAPPINGS_MAX: usize = 1_000;
+/// Filters of a mapping, and the bytes of each. More are refused.
+const FILTERS_MAX: usize = 10;
+const PATTERN_BYTES_MAX: usize = 4_096;
+
+impl Document for LambdaMapping {
+    const KIND: &'static str = "lambda:mapping";
+    const KEYS: Option<Keys<Self>> =
+        Some(|mapping| mapping.configuration.iter().map(|own| own.event_source_arn().to_owned()).collect());
+}
+
+/// The UUID in the ARN of a mapping.
+pub(crate) fn uuid_in(arn: &str) -> Option<&str> {
+    arn.split_once(":event-source-mapping:").map(|(_, uuid)| uuid)
+}
+
+pub(crate) fn find(state: &State, scope: &Scope, uuid: &str) -> Result<LambdaMapping, AwsError> {
+    state.document(scope, uuid).ok_or_else(|| not_found("The resource you requested does not exist."))
+}
+
+/// The visibility timeout of the queue with this ARN, in seconds. `None` if the region has no such queue.
+pub(crate) fn visibility_of(state: &State, scope: &Scope, arn: &str) -> Option<u32> {
+    let request = json!({ "QueueName": arn.rsplit(':').next(), "AttributeNames": ["QueueArn", "VisibilityTimeout"] });
+    let queue = read_by_name(&Query::new(state, scope), "sqs", "GetQueueAttributes", &request.to_string()).ok()?;
+    let seconds = template::text(&queue, "Attributes.VisibilityTimeout").parse().ok();
+    seconds.filter(|_| template::text(&queue, "Attributes.QueueArn") == arn)
+}
+
+/// Refuses the fields that are only valid for streams and brokers.
+macro_rules! refuse_streams {
+    ($request:expr; $($field:ident)*) => {
+        if $($request.$field.is_some() ||)* !$request.source_access_configurations.is_empty() {
+            return Err(invalid("The request has a field for streams or brokers, which isn't supported for an SQS queue."));
+        }
+    };
+}
+
+fn check_batches(own: &Configuration) -> Result<(), AwsError> {
+    let (size, window) = (own.batch_size(), own.maximum_batching_window_in_seconds());
+    check_range("batchSize", size, &(1..=10_000))?;
+    check_range("maximumBatchingWindowInSeconds", window, &(0..=300))?;
+    let concurrency = own.scaling_config.and_then(|scaling| scaling.maximum_concurrency);
+    check_range("scalingConfig.maximumConcurrency", concurrency.unwrap_or(2), &(2..=1_000))?;
+    let (is_fifo, filters) =
+        (own.event_source_arn().ends_with(".fifo"), own.filter_criteria.clone().unwrap_or_default());
+    refuse_unsupported(&[
+        (is_fifo && window > 0, "Batching window is not supported for FIFO queues"),
+        (is_fifo && size > 10, "Maximum batch size for FIFO queues is 10"),
+        (
+            size > 10 && window == 0,
+            "Maximum batch window in seconds must be greater than 0 if maximum batch size is greater than 10",
+        ),
+        (filters.filters.len() > FILTERS_MAX, "A mapping can have at most 10 filters."),
+        (
+            filters.filters.iter().any(|one| one.pattern().len() > PATTERN_BYTES_MAX),
+            "A filter can have at most 4096 bytes.",
+        ),
+    ])?;
+    let wrong = filters.filters.iter().find_map(|filter| Pattern::parse(filter.pattern()).err());
+    wrong.map_or(Ok(()), |why| Err(invalid(format!("Invalid filter pattern definition. {why}"))))
+}
+
+fn store(apply: &mut Apply<'_>, mut mapping: LambdaMapping, enabled: bool) -> Result<Configuration, AwsError> {
+    let own = mapping.configuration.get_or_insert_default();
+    own.filter_criteria.take_if(|criteria| criteria.filters.is_empty());
+    own.scaling_config.take_if(|scaling| scaling.maximum_concurrency.is_none());
+    check_batches(own)?;
+    let (queue, function) = (own.event_source_arn(), own.function_arn());
+    // A mapping whose queue or function is gone can still be disabled.
+    if enabled || apply.state.document::<LambdaMapping>(apply.scope, own.uuid()).is_none() {
+        let version = Name::parse(apply.scope, function, None)?.version(apply.state);
+        let timeout =
+            version.map_err(|_| invalid("Function does not exist"))?.configuration.unwrap_or_default().timeout();
+        let visibility = visibility_of(apply.state, apply.scope, queue)
+            .ok_or_else(|| invalid(format!("The queue {queue:.256} does not exist in the function's region.")))?;
+        if visibility < timeout.unsigned_abs() {
+            return Err(invalid(format!(
+                "Queue visibility timeout: {visibility} seconds is less than Function timeout: {timeout} seconds"
+            )));
+        }
+    }
+    let others = apply.state.documents_by::<LambdaMapping>(apply.scope, queue);
+    let mut others = others.into_iter().filter_map(|(_, other)| other.configuration);
+    if let Some(other) = others.find(|other| other.uuid != own.uuid && other.function_arn() == function) {
+        return Err(conflict(format!(
+            "An event source mapping with SQS arn (\" {queue} \") and function (\" {function} \") already exists. Please update or \
+             delete the existing mapping with UUID {}",
+            other.uuid()
+        )));
+    }
+    own.state = Some(if enabled { ENABLED } else { "Disabled" }.to_owned());
+    (own.state_transition_reason, own.last_modified) = (Some("USER_INITIATED".to_owned()), Some(timestamp(apply.now)));
+    let stored = own.clone();
+    apply.put_document(apply.scope, stored.uuid(), &mapping);
+    Ok(stored)
+}
+
+pub(crate) fn create_event_source_mapping(
+    apply: &mut Apply<'_>,
+    request: &CreateEventSourceMappingRequest,
+) -> Result<Configuration, AwsError> {
+    if request.event_source_arn().split(':').nth(2) != Some("sqs") {
+        return Err(invalid(
+            "Drydock supports only SQS queues as event sources. Read a stream or a broker with an ECS service.",
+        ));
+    }
+    refuse_streams!(request; starting_position starting_position_timestamp parallelization_factor destination_config
+        maximum_record_age_in_seconds bisect_batch_on_function_error maximum_retry_attempts tumbling_window_in_seconds
+        self_managed_event_source amazon_managed_kafka_event_source_config self_managed_kafka_event_source_config
+        document_db_event_source_config logging_config);
+    settings::check_tags(&request.tags)?;
+    if apply.state.count_documents::<LambdaMapping>(apply.scope, "") >= MAPPINGS_MAX {
+        return Err(invalid(format!("A region can have at most {MAPPINGS_MAX} event source mappings in Drydock.")));
+    }
+    let (Scope { region, account }, uuid, given) = (apply.scope, apply.ids.uuid(), request.clone());
+    let own = Configuration {
+        event_source_mapping_arn: Some(format!(
+            "arn:{}:lambda:{region}:{account}:event-source-mapping:{uuid}",
+            partition(region)
+        )),
+        uuid: Some(uuid),
+        event_source_arn: given.event_source_arn,
+        function_arn: Some(Name::parse(apply.scope, request.function_name(), None)?.arn()),
+        batch_size: given.batch_size.or(Some(10)),
+        maximum_batching_window_in_seconds: given.maximum_batching_window_in_seconds.or(Some(0)),
+        filter_criteria: given.filter_criteria,
+        scaling_config: given.scaling_config,
+        function_response_types: given.function_response_types,
+        kms_key_arn: given.kms_key_arn,
+        metrics_config: given.metrics_config,
+        provisioned_poller_config: given.provisioned_poller_config,
+        ..Configuration::default()
+    };
+    store(apply, LambdaMapping { configuration: Some(own), tags: given.tags }, request.enabled != Some(false))
+}
+
+pub(crate) fn update_event_source_mapping(
+    apply: &mut Apply<'_>,
+    request: &UpdateEventSourceMappingRequest,
+) -> Result<Configuration, AwsError> {
+    let (mut mapping, given) = (find(apply.state, apply.scope, request.uuid())?, request.clone());
+    refuse_streams!(request; parallelization_factor destination_config maximum_record_age_in_seconds
+        bisect_batch_on_function_error maximum_retry_attempts tumbling_window_in_seconds amazon_managed_kafka_event_source_config
+        self_managed_kafka_event_source_config document_db_event_source_config logging_config);
+    let own = mapping.configuration.get_or_insert_default();
+    if let Some(name) = &given.function_name {
+        own.function_arn = Some(Name::parse(apply.scope, name, None)?.arn());
+    }
+    own.batch_size = given.batch_size.or(own.batch_size);
+    own.maximum_batching_window_in_seconds =
+        given.maximum_batching_window_in_seconds.or(own.maximum_batching_window_in_seconds);
+    own.filter_criteria = given.filter_criteria.or(own.filter_criteria.take());
+    own.scaling_config = given.scaling_config.or(own.scaling_config);
+    own.kms_key_arn = given.kms_key_arn.or(own.kms_key_arn.take());
+    own.metrics_config = given.metrics_config.or(own.metrics_config.take());
+    own.provisioned_poller_config = given.provisioned_poller_config.or(own.provisioned_poller_config.take());
+    if !given.function_response_types.is_empty()
+        || given.given_empty.iter().any(|list| list == "FunctionResponseTypes[]")
+    {
+        own.function_response_types = given.function_response_types;
+    }
+    let enabled = given.enabled.unwrap_or(own.state() == ENABLED);
+    store(apply, mapping, enabled)
+}
+
+pub(crate) fn delete_event_source_mapping(
+    apply: &mut Apply<'_>,
+    request: &DeleteEventSourceMappingRequest,
+) -> Result<Configuration, AwsError> {
+    let own = find(apply.state, apply.scope, request.uuid())?.configuration.unwrap_or_default();
+    apply.remove_document::<LambdaMapping>(apply.scope, request.uuid());
+    Ok(Configuration { state: Some("Deleting".to_owned()), ..own })
+}
+
+pub(crate) fn get_event_source_mapping(
+    query: &Query<'_>,
+    request: &GetEventSourceMappingRequest,
+) -> Result<Configuration, AwsError> {
+    Ok(find(query.state, query.scope, request.uuid())?.configuration.unwrap_or_default())
+}
+
+pub(crate) fn list_event_source_mappings(
+    query: &Query<'_>,
+    request: &ListEventSourceMappingsRequest,
+) -> Result<ListEventSourceMappingsResponse, AwsError> {
+    let function = request.function_name.as_deref().map(|name| Name::parse(query.scope, name, None)).transpose()?;
+    let (function, queue) = (function.map(Name::arn), request.event_source_arn.clone());
+    let all = query.state.documents::<LambdaMapping>(query.scope, "").into_iter().filter_map(|one| one.configuration);
+    let wanted = all.filter(|own| {
+        (function.is_none() || function == own.function_arn) && (queue.is_none() || queue == own.event_source_arn)
+    });
+    let (event_source_mappings, next_marker) =
+        versions::page(wanted, "mappings", (request.marker.as_deref(), request.max_items), |own| {
+            own.uuid().to_owned()
+        })?;
+    Ok(ListEventSourceMappingsResponse { event_source_mappings, next_marker })
+}
