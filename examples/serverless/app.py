@@ -14,7 +14,8 @@ def api(event: dict[str, Any], _context: object) -> dict[str, Any]:
     """Accepts an order from an API, a function URL or a load balancer."""
     body = base64.b64decode(event["body"]).decode() if event["isBase64Encoded"] else event["body"]
     sent = sqs.send_message(QueueUrl=os.environ["ORDERS"], MessageBody=body)
-    return {"statusCode": 202, "headers": {"content-type": "application/json"}, "body": json.dumps({"id": sent["MessageId"]})}
+    headers = {"content-type": "application/json"}
+    return {"statusCode": 202, "headers": headers, "body": json.dumps({"id": sent["MessageId"]})}
 
 
 def worker(event: dict[str, Any], _context: object) -> dict[str, Any]:
