@@ -157,6 +157,7 @@ RECORDED = {
     "cloudfront": {"title": "CloudFront", "model": ("cloudfront", "2020-05-31")},
     "apigatewayv2": {"title": "API Gateway's HTTP APIs", "model": ("apigatewayv2", "2018-11-29")},
     "apigateway": {"title": "API Gateway's REST APIs", "model": ("apigateway", "2015-07-09")},
+    "stepfunctions": {"title": "Step Functions", "model": ("stepfunctions", "2016-11-23")},
     "codestar-connections": {"title": "CodeStar Connections", "model": ("codestar-connections", "2019-12-01")},
 }
 CRATES = os.path.join(HERE, "..", "controller", "services")

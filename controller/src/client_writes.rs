@@ -26,6 +26,7 @@ impl Core {
         match request.name() {
             ("lambda", _) => Box::pin(self.write_to_lambda(request, caller, request_id)).await,
             ("sqs" | "sns", _) => self.write_to_messaging(request, caller, host, hangup).await,
+            ("stepfunctions", "GetActivityTask") => Box::pin(self.poll_activity(request, caller, hangup)).await,
             _ => self.write(request, caller).await,
         }
     }

@@ -21,6 +21,7 @@
 #![forbid(unsafe_code)]
 
 mod access;
+mod activities;
 mod api;
 mod appspecs;
 mod audit;

@@ -204,6 +204,12 @@ pub const MESSAGE_SLOT_BYTES: usize = 8 * 1024;
 pub const MESSAGE_SLOT_WAIT_MAX: Duration = Duration::from_secs(10);
 /// Long polls that wait at one controller. Further long polls are throttled.
 pub const LONG_POLLS_MAX: usize = 5_000;
+/// How long a worker's poll waits for an activity's task.
+pub const ACTIVITY_POLL: Duration = Duration::from_secs(60);
+/// The shortest time between two looks of such a poll at the state.
+pub const ACTIVITY_POLL_PAUSE: Duration = Duration::from_millis(50);
+/// Such polls that wait at one controller. Further polls are throttled.
+pub const ACTIVITY_POLLS_MAX: usize = 1_000;
 /// The pause after a long poll's write found no message. This controller's clock may be ahead of the leader's.
 pub const LONG_POLL_PAUSE: Duration = Duration::from_millis(10);
 /// Requests to HTTP endpoints that the leader makes at once. Further requests wait.

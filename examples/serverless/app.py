@@ -1,4 +1,4 @@
-"""An API that puts orders into a queue, and a worker that confirms them."""
+"""An API that puts orders into a queue, and a worker that starts a workflow for each."""
 
 import base64
 import json
@@ -8,6 +8,7 @@ from typing import Any
 import boto3
 
 sqs = boto3.client("sqs")
+workflows = boto3.client("stepfunctions")
 
 
 def api(event: dict[str, Any], _context: object) -> dict[str, Any]:
@@ -19,11 +20,12 @@ def api(event: dict[str, Any], _context: object) -> dict[str, Any]:
 
 
 def worker(event: dict[str, Any], _context: object) -> dict[str, Any]:
-    """Confirms a batch of orders, and reports the orders that have no item."""
+    """Starts a workflow for each order of a batch, and reports the orders that have no item."""
     failures = []
     for record in event["Records"]:
         try:
-            sqs.send_message(QueueUrl=os.environ["CONFIRMED"], MessageBody=json.loads(record["body"])["item"])
+            order = json.dumps({"item": json.loads(record["body"])["item"]})
+            workflows.start_execution(stateMachineArn=os.environ["WORKFLOW"], input=order)
         except (KeyError, ValueError):
             failures.append({"itemIdentifier": record["messageId"]})
     return {"batchItemFailures": failures}

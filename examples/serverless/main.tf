@@ -1,5 +1,5 @@
-# Orders arrive through an HTTP API, a REST API with a key, or a function URL. They wait in a queue until a worker confirms them.
-# Run `python3 -m zipfile -c app.zip app.py` before `terraform apply`.
+# Orders arrive through an HTTP API, a REST API with a key, or a function URL. They wait in a queue until a worker starts a workflow,
+# which packs the order in an ECS task and then confirms it. Run `python3 -m zipfile -c app.zip app.py` before `terraform apply`.
 
 terraform {
   required_providers {
@@ -26,15 +26,18 @@ resource "aws_iam_role" "shop" {
   name = "shop"
   assume_role_policy = jsonencode({
     Version   = "2012-10-17"
-    Statement = [{ Effect = "Allow", Action = "sts:AssumeRole", Principal = { Service = "lambda.amazonaws.com" } }]
+    Statement = [{ Effect = "Allow", Action = "sts:AssumeRole", Principal = { Service = ["lambda.amazonaws.com", "states.amazonaws.com"] } }]
   })
 }
 
-resource "aws_iam_role_policy" "queues" {
+resource "aws_iam_role_policy" "shop" {
   role = aws_iam_role.shop.name
   policy = jsonencode({
-    Version   = "2012-10-17"
-    Statement = [{ Effect = "Allow", Action = "sqs:*", Resource = concat([aws_sqs_queue.orders.arn], values(aws_sqs_queue.results)[*].arn) }]
+    Version = "2012-10-17"
+    Statement = [
+      { Effect = "Allow", Action = "sqs:*", Resource = concat([aws_sqs_queue.orders.arn], values(aws_sqs_queue.results)[*].arn) },
+      { Effect = "Allow", Action = ["states:StartExecution", "ecs:RunTask", "ecs:StopTask", "ecs:DescribeTasks", "events:*"], Resource = "*" },
+    ]
   })
 }
 
@@ -50,7 +53,7 @@ resource "aws_lambda_function" "shop" {
   memory_size      = 256
 
   environment {
-    variables = { ORDERS = aws_sqs_queue.orders.url, CONFIRMED = aws_sqs_queue.results["confirmed"].url }
+    variables = { ORDERS = aws_sqs_queue.orders.url, WORKFLOW = aws_sfn_state_machine.order.arn }
   }
 }
 

@@ -431,6 +431,13 @@ Resources:
   RestKey: {Type: AWS::ApiGateway::ApiKey, Properties: {Enabled: true, Description: !Ref Version}}
   RestPlan: {Type: AWS::ApiGateway::UsagePlan, Properties: {ApiStages: [{ApiId: !Ref RestApi, Stage: !Ref RestStage}], Quota: {Limit: !If [Next, 10, 20], Period: DAY}}}
   RestPlanKey: {Type: AWS::ApiGateway::UsagePlanKey, Properties: {KeyId: !Ref RestKey, KeyType: API_KEY, UsagePlanId: !Ref RestPlan}}
+  Activity: {Type: AWS::StepFunctions::Activity, Properties: {Name: every, Tags: [{Key: version, Value: !Ref Version}]}}
+  Workflow:
+    Type: AWS::StepFunctions::StateMachine
+    Properties:
+      RoleArn: !GetAtt Role.Arn
+      Definition: {Comment: !Ref Version, StartAt: Work, States: {Work: {Type: Task, Resource: '${activity}', End: true}}}
+      DefinitionSubstitutions: {activity: !Ref Activity}
   Metadata: {Type: AWS::CDK::Metadata, Properties: {Analytics: !Ref Version}}
   Handle: {Type: AWS::CloudFormation::WaitConditionHandle}
   Condition: {Type: AWS::CloudFormation::WaitCondition, Properties: {Handle: !Ref Handle, Count: 0, Timeout: 60}}

@@ -29,7 +29,7 @@ pub enum Screen {
 
 impl Screen {
     /// All of them.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::Now,
         Self::Service,
         Self::Task,
@@ -40,6 +40,7 @@ impl Screen {
         Self::Resources(Category::Database),
         Self::Resources(Category::Queue),
         Self::Resources(Category::Function),
+        Self::Resources(Category::Workflow),
         Self::Resources(Category::Schedule),
         Self::Resources(Category::Stack),
     ];
@@ -58,6 +59,7 @@ impl Screen {
             Self::Resources(Category::Database) => "/_drydock/databases",
             Self::Resources(Category::Queue) => "/_drydock/queues",
             Self::Resources(Category::Function) => "/_drydock/functions",
+            Self::Resources(Category::Workflow) => "/_drydock/workflows",
             Self::Resources(Category::Schedule) => "/_drydock/schedules",
             Self::Resources(Category::Stack) => "/_drydock/stacks",
         }

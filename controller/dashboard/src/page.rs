@@ -28,7 +28,7 @@ pub const ASSETS: [(&str, &str, &str); 3] = [
 /// What the keys do. The script finds most of them by `data-key`.
 const KEYS: [(&str, &str); 11] = [
     ("n e f", "Overview, Events, Fleet"),
-    ("a t q u h m", "Load balancers, Databases, Queues, Functions, Schedules, Stacks"),
+    ("a t q u w h m", "Load balancers, Databases, Queues, Functions, Workflows, Schedules, Stacks"),
     ("s l v", "the service, its logs, its timeline"),
     ("/", "the filter"),
     ("+ r d b x", "scale, rehearse, redeploy, roll back, stop; Enter confirms"),
@@ -203,6 +203,7 @@ impl Page {
             (Screen::Resources(Category::Database), "Databases", "t"),
             (Screen::Resources(Category::Queue), "Queues", "q"),
             (Screen::Resources(Category::Function), "Functions", "u"),
+            (Screen::Resources(Category::Workflow), "Workflows", "w"),
             (Screen::Resources(Category::Schedule), "Schedules", "h"),
             (Screen::Resources(Category::Stack), "Stacks", "m"),
             (Screen::Events, "Events", "e"),

@@ -10,7 +10,7 @@ use super::{address, scope, services};
 const NAME_CHARS_MAX: usize = 64;
 
 /// Services of which something acts here, and another cloud has more. RDS always stays, because it names Drydock's subnets.
-const IN_PART: [&str; 14] = [
+const IN_PART: [&str; 15] = [
     "apigateway",
     "application-autoscaling",
     "cloudformation",
@@ -25,6 +25,7 @@ const IN_PART: [&str; 14] = [
     "servicediscovery",
     "sns",
     "sqs",
+    "states",
 ];
 
 /// Whether another cloud can take the place of a service that Drydock has.

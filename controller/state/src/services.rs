@@ -16,7 +16,7 @@ use crate::key::Millis;
 use crate::network::MadeWithRules;
 use crate::query::Query;
 use crate::query::catalog::{Entry, Selection};
-use crate::query::component::{Category, Component};
+use crate::query::component::{Category, Component, Flow};
 use crate::registries::Registry;
 use crate::row::Sealed;
 use crate::service_connect::Namespace;
@@ -144,6 +144,11 @@ pub trait Integration: Sync {
     /// Describes a region's resources of one category. Every service is asked.
     fn components(&self, query: &Query<'_>, category: Category) -> Vec<Component> {
         Vec::new()
+    }
+
+    /// The latest executions of the state machine with this ARN, as graphs.
+    fn flows(&self, query: &Query<'_>, arn: &str) -> Option<Vec<Flow>> {
+        None
     }
 
     /// Announces ECS's events at the end of their entry. The service must not cause further events of ECS here.

@@ -60,10 +60,12 @@ def failures_reach_their_queue():
     assert json.loads(received("failed"))["responsePayload"]["errorType"] == "KeyError"
     assert post(outputs["function_url"], {"count": 1}) == 202
     assert json.loads(received("failed")) == {"count": 1}
+    assert post(outputs["function_url"], {"item": "piano"}) == 202
+    assert received("failed") == "piano does not fit"
 
 
 def a_vpc_link_leads_to_a_load_balancer_with_a_function():
-    subnets = [subnet["SubnetId"] for subnet in ec2.describe_subnets()["Subnets"]][:2]
+    subnets = [subnet["SubnetId"] for subnet in ec2.describe_subnets()["Subnets"] if subnet["DefaultForAz"]][:2]
     balancer = elb.create_load_balancer(Name="shop", Subnets=subnets)["LoadBalancers"][0]
     group = elb.create_target_group(Name="api", TargetType="lambda")["TargetGroups"][0]["TargetGroupArn"]
     elb.register_targets(TargetGroupArn=group, Targets=[{"Id": functions.get_function_configuration(FunctionName="api")["FunctionArn"]}])

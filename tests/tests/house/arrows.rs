@@ -33,6 +33,8 @@ const OF_SERVICES: &[&str] = &[
     "serde",
     "serde-saphyr",
     "serde_json",
+    "serde_json_path",
+    "sha1_smol",
     "sha2",
     "siphasher",
     "x509-cert",

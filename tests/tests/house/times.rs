@@ -12,6 +12,9 @@ const UNTIMED: &[&str] = &[
     "NetworkInterface",
     // Only its version's number is read again.
     "CreatePolicyVersionResponse",
+    // Their time of modification is only shown.
+    "FunctionEventInvokeConfig",
+    "LambdaMapping",
 ];
 
 /// Whether there is a timestamp in the message of this full name, however deep.

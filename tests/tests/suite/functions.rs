@@ -9,6 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use drydock_model::zip;
 use drydock_tests::aws_clients::{Stack, client};
 use drydock_tests::aws_port::{self, Answer, call_rest};
+use drydock_tests::balancer::start_edge;
 use drydock_tests::cluster::{Cluster, Member, Options};
 use drydock_tests::docker::{self, Engine};
 use drydock_tests::ecs_client::SETTLE_MAX;
@@ -85,10 +86,10 @@ async fn warm_invocations_use_one_task_and_write_nothing() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_api_and_a_queue_invoke_a_function() -> Result<()> {
+async fn an_api_a_queue_and_a_workflow_invoke_a_function() -> Result<()> {
     let mut cluster = Cluster::start(Options { instances: 1, ..Options::default() }).await?;
     let leader = cluster.leader().await?;
-    let survivor = cluster.controllers[(leader + 1) % 3].aws_address.clone();
+    let (survivor, edge) = (cluster.controllers[(leader + 1) % 3].aws_address.clone(), start_edge(&cluster)?);
     let image = json!({ "PackageType": "Image", "Code": { "ImageUri": "echo" } });
     let function = create(&cluster.controllers[leader], "echo", image)?.json()?["FunctionArn"].take();
     let api = json!({ "name": "echo", "protocolType": "HTTP", "target": function, "routeKey": "GET /pets/{id}" });
@@ -124,6 +125,30 @@ async fn an_api_and_a_queue_invoke_a_function() -> Result<()> {
     })
     .await?;
     wait::holds("the API still responds", SETTLE_MAX, responds).await?;
+
+    let states = |operation: &str, request: Value| {
+        let target = format!("AWSStepFunctions.{operation}");
+        aws_port::call_in(&survivor, "us-east-1/states", &target, &request)?.json()
+    };
+    let activity = states("CreateActivity", json!({ "name": "approve" }))?["activityArn"].take();
+    let steps = json!({
+        "Echo": { "Type": "Task", "Resource": function, "Next": "Approve" }, "Approve": { "Type": "Task", "Resource": activity, "End": true },
+    });
+    let definition = json!({ "StartAt": "Echo", "States": steps }).to_string();
+    let machine = json!({ "name": "m", "definition": definition, "roleArn": "arn:aws:iam::000000000000:role/m" });
+    let machine = states("CreateStateMachine", machine)?["stateMachineArn"].take();
+    let execution =
+        states("StartExecution", json!({ "stateMachineArn": machine, "input": "[7]" }))?["executionArn"].take();
+    let task = states("GetActivityTask", json!({ "activityArn": activity }))?;
+    assert_eq!(task["input"], "[7]", "{task}");
+    states("SendTaskSuccess", json!({ "taskToken": task["taskToken"], "output": "8" }))?;
+    wait::holds("the execution succeeds", SETTLE_MAX, async || {
+        let described = states("DescribeExecution", json!({ "executionArn": execution }))?;
+        (described["output"] == "8").then_some(()).with_context(|| described.to_string())
+    })
+    .await?;
+    assert!(aws_port::get(&survivor, "/_drydock/workflows")?.body.contains("Task, succeeded"));
+    drop(edge);
     cluster.finish().await
 }
 
@@ -133,14 +158,17 @@ async fn the_serverless_example_works_through_all_of_its_callers() -> Result<()>
     let Some((image, tool)) = engines::image().zip(terraform()) else { return Ok(()) };
     let cluster = engines::cluster(&image, Options::default()).await?;
     let (home, address) = (cluster.folder().join("stack"), &cluster.controllers[0].aws_address);
+    let edge = start_edge(&cluster)?;
     copy(&workspace::root().join("examples/serverless"), &home, ("", ""))?;
     std::fs::write(home.join("app.zip"), zip::write(&[("app.py", 0o100_644, &std::fs::read(home.join("app.py"))?)])?)?;
     let stack = Stack::init_with(tool, home, address)?;
+    std::fs::write(stack.home.join("terraform.tfvars"), format!("image = {image:?}\n"))?;
     stack.run(&["apply", "-auto-approve"])?;
     stack.run(&["plan", "-detailed-exitcode"])?;
     let script = workspace::root().join("tests/clients/functions/callers.py");
     let outputs = stack.run(&["output", "-json"])?;
     Run::of(client("python3", &stack.home).arg(script).args([format!("http://{address}"), outputs]))?.ok()?;
+    drop(edge);
     stack.run(&["destroy", "-auto-approve"])?;
     cluster.finish().await
 }

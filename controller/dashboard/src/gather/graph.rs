@@ -191,6 +191,7 @@ impl<'a> Graph<'a> {
         found.sort_by_key(|(_, one)| (one.name != address.text, one.condition.min(Condition::Changing)));
         let shown = found.iter().take(RESOURCES_MAX).map(|(node, one)| {
             let sight = &self.sight.in_region(&one.region);
+            let query = drydock_state::query::Query::at(sight.state, sight.scope, sight.now);
             let rules = if category == Category::LoadBalancer { traffic::rules(sight, &one.arn) } else { Vec::new() };
             Resource {
                 neighbours: self
@@ -200,6 +201,7 @@ impl<'a> Graph<'a> {
                     .map(|tile| (tile.name, tile.page))
                     .collect(),
                 charts: Meter::of_component(&self.sight, one).charts(),
+                flows: sight.state.ask(|service| service.flows(&query, &one.arn)).unwrap_or_default(),
                 all_routes: rules.len(),
                 routes: traffic::with_targets(sight, rules),
                 all_neighbours: self.around(*node).count(),

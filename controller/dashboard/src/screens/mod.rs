@@ -4,6 +4,7 @@ pub mod charts;
 mod deployment;
 pub mod events;
 pub mod fleet;
+mod flow;
 pub mod logs;
 pub mod map;
 pub mod now;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use drydock_model::managed::CLUSTER;
-use drydock_state::query::component::{Category, Component};
+use drydock_state::query::component::{Category, Component, Flow};
 use maud::{Markup, html};
 
 use super::charts::Charts;
@@ -24,6 +24,8 @@ pub struct Resource {
     pub all_neighbours: usize,
     /// Its metrics.
     pub charts: Charts,
+    /// The latest executions of a state machine.
+    pub flows: Vec<Flow>,
     /// The rules of a load balancer.
     pub routes: Vec<Route>,
     /// The number of its rules before some were left out.
@@ -48,6 +50,7 @@ impl Resources {
             Category::Database => ("Databases and caches", "databases or caches", Some("database list")),
             Category::Queue => ("Queues and topics", "queues or topics", None),
             Category::Function => ("Functions and APIs", "functions or APIs", None),
+            Category::Workflow => ("Workflows", "state machines", None),
             Category::Schedule => ("Schedules and rules", "schedules or rules", Some("automation list")),
             Category::Stack => ("Stacks", "stacks", Some("stack list")),
         };
@@ -92,6 +95,7 @@ impl Resource {
                 }
                 (more(self.all_neighbours, self.neighbours.len(), "connections"))
                 (self.charts)
+                @for flow in &self.flows { (super::flow::render(flow)) }
                 @for route in &self.routes { (route.render(&beside.places)) }
                 (more(self.all_routes, self.routes.len(), "rules"))
             }

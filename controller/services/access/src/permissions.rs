@@ -126,6 +126,7 @@ impl Reader<'_> {
             }
             ("sns", _) => self.arns("", &["TopicArn", "TargetArn", "SubscriptionArn", "ResourceArn", "Name"]),
             ("lambda", _) => self.texts(&["FunctionName", "Resource"]).map(|name| self.function(name)).collect(),
+            ("states", _) => self.arns("", &["stateMachineArn", "executionArn", "activityArn", "resourceArn"]),
             ("dynamodb", _) => self.arns("table/", &["TableName", "ResourceArn"]),
             ("ecr", _) => self.arns("repository/", &["repositoryName", "repositoryNames", "resourceArn"]),
             // A change set's ARN selects its own stack, whichever stack the request names.

@@ -32,7 +32,7 @@ const READS: [&str; 11] = [
     "Validate",
 ];
 /// Reads of secrets and of applications' data. A template's URL can name any object in S3. A final `*` stands for any ending.
-const CONFIDENTIAL: &str = "apigateway:GetApiKey* apigateway:GetUsagePlanKey* \
+const CONFIDENTIAL: &str = "apigateway:GetApiKey* apigateway:GetUsagePlanKey* states:DescribeExecution states:GetActivityTask states:GetExecutionHistory \
     cloudformation:GetTemplateSummary cloudformation:ValidateTemplate dynamodb:BatchGetItem dynamodb:GetItem \
     lambda:GetFunction lambda:GetFunctionConfiguration lambda:ListFunctions lambda:ListVersionsByFunction \
     s3:GetObject secretsmanager:BatchGetSecretValue secretsmanager:GetSecretValue ssm:GetParameter*";

@@ -15,6 +15,7 @@ pub static ALL: Registry = Registry(&[
     &drydock_automation::SERVICE,
     &drydock_lambda::SERVICE,
     &drydock_apigateway::SERVICE,
+    &drydock_stepfunctions::SERVICE,
     &drydock_recorded::SERVICE,
     &drydock_cloudformation::SERVICE,
     &drydock_tagging::SERVICE,

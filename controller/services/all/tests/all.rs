@@ -13,6 +13,7 @@ mod stricter;
 mod survey;
 mod tables;
 mod together;
+mod workflows;
 
 fn world() -> drydock_world::World {
     drydock_world::World::with(drydock_services::ALL.0)

@@ -137,7 +137,7 @@ fn rule(records: &Records<'_>, fields: &Members) -> Entry {
     let is_silent = |source: &str| {
         source
             .strip_prefix("aws.")
-            .is_some_and(|name| !["ecs", "cloudwatch", "application-autoscaling"].contains(&name))
+            .is_some_and(|name| !["ecs", "cloudwatch", "application-autoscaling", "states"].contains(&name))
     };
     let sources = pattern.list("source");
     let problem = if pattern["detail-type"] == json!(["AWS API Call via CloudTrail"]) {

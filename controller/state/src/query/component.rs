@@ -14,6 +14,8 @@ pub enum Category {
     Queue,
     /// Lambda functions and APIs.
     Function,
+    /// State machines.
+    Workflow,
     /// Schedules, rules and scheduled actions.
     Schedule,
     /// CloudFormation's stacks.
@@ -67,4 +69,36 @@ pub struct Component {
     pub listens: Option<(u16, Vec<String>)>,
     /// The id of the managed task that runs the server.
     pub task: String,
+}
+
+/// One execution of a state machine.
+#[derive(Debug, Clone, Default)]
+pub struct Flow {
+    /// The execution's name.
+    pub name: String,
+    /// How the execution is doing.
+    pub condition: Condition,
+    /// One or two words for the condition.
+    pub status: String,
+    /// When the execution started.
+    pub started_at: crate::Millis,
+    /// When the execution ended.
+    pub stopped_at: Option<crate::Millis>,
+    /// A sentence about a failure.
+    pub problem: String,
+    /// The states of the definition. The first is the start.
+    pub states: Vec<FlowState>,
+}
+
+/// One state of a [`Flow`].
+#[derive(Debug, Clone, Default)]
+pub struct FlowState {
+    /// The state's name.
+    pub name: String,
+    /// Such as `Task`.
+    pub kind: String,
+    /// The result of the latest visit, or `None` if the execution hasn't been there.
+    pub condition: Option<Condition>,
+    /// The indices of the states that can follow.
+    pub next: Vec<usize>,
 }

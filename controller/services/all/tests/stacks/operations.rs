@@ -314,7 +314,7 @@ fn drift_detection_finds_changed_and_deleted_resources() {
 #[test]
 fn the_log_and_the_responses_lack_the_value_of_a_no_echo_parameter() {
     let mut cloud = Cloud::new();
-    let body = "Parameters: {P: {Type: String, NoEcho: true}}\nResources: {F: {Type: AWS::Logs::SubscriptionFilter, Properties: {LogGroupName: g, FilterPattern: p, DestinationArn: !Sub 'x${P}'}}}";
+    let body = "Parameters: {P: {Type: String, NoEcho: true}}\nResources: {M: {Type: AWS::CDK::Metadata, Properties: {Analytics: !Sub 'x${P}'}}}";
     let request = Cloud::request("s", body, &[("P", "hunter2")]);
     let stack = cloud.run("CreateStack", request);
     assert_eq!(

@@ -166,7 +166,7 @@ fn every_type_has_a_schema_and_a_resource_in_the_template_of_all_types() {
         );
         let has_schema = schemas.contains(&format!("\n{} ", kind.name))
             || kind.name.starts_with("Custom::")
-            || kind.name == "AWS::CDK::Metadata";
+            || ["AWS::CDK::Metadata", "AWS::CloudFormation::CustomResource"].contains(&kind.name);
         assert!(has_schema, "run proto/from_cfn_schemas.py for {}", kind.name);
     }
 }

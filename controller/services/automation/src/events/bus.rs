@@ -17,6 +17,8 @@ use super::{DEFAULT_BUS, RULES, input, targets_of};
 use crate::proto::state::{Ancestry, TimetableFiring, Trigger};
 use crate::resource::{self, Fields as _, ISO, format_time};
 
+/// The internal operation with which other services publish their events.
+pub(super) const ANNOUNCE: &str = "AnnounceEvent";
 /// Entries of PutEvents, and their bytes together. More are refused.
 const ENTRIES_MAX: usize = 10;
 const BYTES_MAX: usize = 256 * 1_024;
@@ -71,6 +73,13 @@ pub(crate) fn envelope(
 pub(crate) fn announce(apply: &mut Apply<'_>, source: &str, kind: &str, resources: &[&str], detail: &Value) {
     let event = envelope(apply, source, kind, resources, detail.clone(), apply.now);
     publish(apply, DEFAULT_BUS, &event, &Ancestry::default());
+}
+
+/// Like [`announce`], for a service in another crate.
+#[allow(clippy::unnecessary_wraps, reason = "the signature of an operation")]
+pub(super) fn announce_for_service(apply: &mut Apply<'_>, given: &Members) -> Answered {
+    announce(apply, given.text("Source"), given.text("DetailType"), &[given.text("Resource")], given.field("Detail"));
+    Ok(Members::new())
 }
 
 /// The fields of `event` are sorted, so that every replica renders the same text.

@@ -169,6 +169,9 @@ impl Invocation {
                 "Invoke",
                 json!({ "FunctionName": self.target_arn, "InvocationType": "Event", "Payload": input }),
             ),
+            Kind::StateMachine => {
+                ("stepfunctions", "StartExecution", json!({ "stateMachineArn": self.target_arn, "input": input }))
+            }
             Kind::Task if overlaps(apply, cause, target) => {
                 return Err(refusal("SKIPPED", "The run was skipped, because the previous task is still there."));
             }
@@ -251,10 +254,11 @@ impl Invocation {
     }
 
     fn retry_or_fail(mut self, apply: &mut Apply<'_>, why: &Refusal) {
-        let is_temporary = ["Throttl", "Unavailable", "OverLimit", "Server", "Capacity", "TooManyRequests"]
-            .iter()
-            .any(|word| why.exception.contains(word))
-            || why.message.contains("No Container Instances");
+        let is_temporary =
+            ["Throttl", "Unavailable", "OverLimit", "Server", "Capacity", "TooManyRequests", "ExecutionLimit"]
+                .iter()
+                .any(|word| why.exception.contains(word))
+                || why.message.contains("No Container Instances");
         self.next_at = apply.now + apply.state.settings().shortened((1_000 << self.retries.min(16)).min(RETRY_MAX_MS));
         if !is_temporary {
             self.fail(apply, why, None);

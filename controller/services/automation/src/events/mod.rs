@@ -50,7 +50,7 @@ pub(crate) static TABLE: Table = Table {
             of: Some(RULE),
             holds: Some(("ValidationException", "Rule can't be deleted since it has targets.")),
             acts: true,
-            promises: "tasks, queues, topics, functions, log groups and buses are invoked; any other target is only stored",
+            promises: "tasks, queues, topics, functions, state machines, log groups and buses are invoked; any other target is only stored",
             ..Kind::PLAIN
         },
         Kind {
@@ -75,6 +75,7 @@ pub(crate) static TABLE: Table = Table {
         Operation::added("UpdateEventBus", Does::Change, BUS, WHOLE),
         Operation::added("DeleteEventBus", Does::Forget, BUS, "{}").prepared(rules::check_bus_is_unused),
         Operation::added("PutEvents", Does::Apply(bus::put_events), BUS, "{}"),
+        Operation::added(bus::ANNOUNCE, Does::Apply(bus::announce_for_service), BUS, "{}").internal(),
         Operation::new("TestEventPattern", Does::Answer(rules::test_pattern), RULE, "{}"),
         Operation::new("ListRuleNamesByTarget", Does::Answer(rules::names_by_target), RULE, "{}"),
         Operation::new(overview::LIST, Does::Answer(overview::list), RULE, "{}").internal(),

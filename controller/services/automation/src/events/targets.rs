@@ -16,6 +16,7 @@ pub(crate) enum Kind<'a> {
     LogGroup(&'a str),
     Bus(&'a str),
     Function,
+    StateMachine,
     /// Scheduler's universal target: a service's package and an operation.
     Any(&'a str, String),
 }
@@ -29,6 +30,7 @@ impl<'a> Kind<'a> {
                 "applicationautoscaling" => "application-autoscaling",
                 "cloudwatchlogs" => "logs",
                 "eventbridge" | "cloudwatchevents" => "events",
+                "sfn" => "stepfunctions",
                 other => other,
             };
             return action.split_at_checked(1).map(|(first, rest)| Self::Any(package, first.to_uppercase() + rest));
@@ -39,6 +41,7 @@ impl<'a> Kind<'a> {
             "sqs" => Some(Self::Queue(arn.resource)),
             "sns" => Some(Self::Topic),
             "lambda" => Some(Self::Function),
+            "states" => Some(Self::StateMachine),
             "logs" => arn.resource.strip_prefix("log-group:").map(|name| Self::LogGroup(name.trim_end_matches(":*"))),
             "events" => arn.resource.strip_prefix("event-bus/").map(Self::Bus),
             _ => None,
@@ -89,7 +92,7 @@ pub(super) fn check_of_rule(target: &Value) -> Result<(), String> {
 /// Scheduler spells all fields in PascalCase, unlike some services.
 pub(super) fn in_spelling_of(service: &str, request: Value) -> Value {
     match service {
-        "ecs" | "ecr" | "logs" | "codedeploy" => in_ecs_spelling(request),
+        "ecs" | "ecr" | "logs" | "codedeploy" | "stepfunctions" => in_ecs_spelling(request),
         "rds" => set(request).into_iter().map(|(name, field)| (name.replace("Db", "DB"), field)).collect(),
         _ => request,
     }

@@ -68,6 +68,7 @@ impl Survey<'_> {
             Category::Database,
             Category::Queue,
             Category::Function,
+            Category::Workflow,
             Category::Schedule,
             Category::Stack,
         ];

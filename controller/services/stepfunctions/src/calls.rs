@@ -1,0 +1,273 @@
+//! The work of Task states. Each attempt is a document whose timer makes its call exactly once, and which then waits for the result.
+
+use drydock_kit::functions::FunctionReply;
+use drydock_kit::pattern::millionths;
+use drydock_kit::resources::{decode_response, items, text};
+use drydock_kit::table::rows::{self, set};
+use drydock_kit::table::{Answered, Members, Records};
+use drydock_kit::{Apply, AwsError, Document, Keys, Next, Outcome, Query, Refusal, Scope, State, Timed, refused};
+use drydock_state::event::{Event, EventKind};
+use drydock_state::row::TaskRow;
+use serde_json::{Value, json};
+
+use crate::journal::{Journal, commit, resolve};
+use crate::proto::state::{WorkflowCall, WorkflowExecution, WorkflowResult};
+use crate::resource::{Action, Resource, Wait};
+use crate::table::{ACTIVITY, TABLE};
+use crate::{Failure, VALUE_BYTES_MAX, executions, last_part};
+
+const TASK_FAILED: &str = "States.TaskFailed";
+
+/// Under ID/NUMBER.
+impl Document for WorkflowCall {
+    const KIND: &'static str = "states:call";
+    const KEYS: Option<Keys<Self>> = Some(|call| {
+        let waits_for_worker = !call.is_sent && call.resource.contains(":activity:");
+        let queued = waits_for_worker.then(|| format!("{} {:016x}", call.resource, call.order));
+        queued
+            .into_iter()
+            .chain((!call.awaited.is_empty()).then(|| last_part(&call.awaited.replace('/', ":")).to_owned()))
+            .collect()
+    });
+}
+
+pub(crate) fn open(apply: &mut Apply<'_>, scope: &Scope, id: &str, call: &WorkflowCall) {
+    apply.put_document(
+        scope,
+        &format!("{id}/{}", call.number),
+        &WorkflowCall { order: apply.state.applied_index(), ..call.clone() },
+    );
+}
+
+pub(crate) fn cancel(apply: &mut Apply<'_>, scope: &Scope, id: &str, number: u64) {
+    let name = format!("{id}/{number}");
+    match apply.state.document::<WorkflowCall>(scope, &name).filter(|call| !call.awaited.is_empty()) {
+        Some(call) => apply.put_document(scope, &name, &WorkflowCall { is_cancelled: true, ..call }),
+        None => apply.remove_document::<WorkflowCall>(scope, &name),
+    }
+}
+
+/// Sorted fields with capital first letters, and times in milliseconds.
+fn capitalized(value: Value) -> Value {
+    let field = |(mut name, value): (String, Value)| {
+        let seconds =
+            millionths(&text(&value)).filter(|_| value.is_number() && (name.ends_with("At") || name.ends_with("Date")));
+        name.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
+        (
+            name,
+            seconds
+                .and_then(|exact| i64::try_from((exact + 500) / 1_000).ok())
+                .map_or_else(|| capitalized(value), Value::from),
+        )
+    };
+    match value {
+        Value::Object(fields) => {
+            fields.into_iter().map(field).collect::<std::collections::BTreeMap<_, _>>().into_iter().collect()
+        }
+        Value::Array(all) => all.into_iter().map(capitalized).collect(),
+        other => other,
+    }
+}
+
+fn described(state: &State, scope: &Scope, task: &TaskRow) -> Value {
+    capitalized(serde_json::to_value(Query::new(state, scope).render_task(task)).unwrap_or_default())
+}
+
+impl Timed for WorkflowCall {
+    fn next(&self, name: &str, query: &Query<'_>) -> Next {
+        const REASON: &str = "The Task state in AWS Step Functions was cancelled.";
+        match (Resource::parse(&self.resource), self.awaited.split('/').nth(1)) {
+            (_, Some(cluster)) if self.is_cancelled => {
+                Next::call("ecs", "StopTask", json!({ "cluster": cluster, "task": self.awaited, "reason": REASON }))
+            }
+            _ if self.is_cancelled => {
+                Next::call(TABLE.name, "StopExecution", json!({ "executionArn": self.awaited, "cause": REASON }))
+            }
+            (Ok(resource), _) if !self.is_sent => {
+                let id = name.split('/').next().unwrap_or_default();
+                resource.call(resolve(query.state, query.scope, id, &self.parameters).parse().unwrap_or_default())
+            }
+            _ => Next::Idle,
+        }
+    }
+
+    fn complete(self, name: &str, apply: &mut Apply<'_>, result: Result<&Outcome, &Refusal>) {
+        let (Ok(resource), false) = (Resource::parse(&self.resource), self.is_cancelled) else {
+            return apply.remove_document::<Self>(apply.scope, name);
+        };
+        let refusal = |why: &Refusal| Failure::new(&format!("{}.{}", resource.service, why.exception), &why.message);
+        match result.map_err(refusal).and_then(|outcome| response(apply, &resource, outcome)) {
+            Ok(response) if resource.wait != Wait::Response => {
+                let started = response.get("ExecutionArn").unwrap_or(&response["Tasks"][0]["TaskArn"]);
+                let awaited = if resource.wait == Wait::Token { String::new() } else { text(started) };
+                apply.put_document(apply.scope, name, &Self { is_sent: true, awaited, ..self });
+            }
+            result => self.settle(name, apply, apply.scope, result.map(|value| value.to_string())),
+        }
+    }
+}
+
+fn response(apply: &Apply<'_>, resource: &Resource<'_>, outcome: &Outcome) -> Result<Value, Failure> {
+    match (resource.action, outcome) {
+        (Action::Function | Action::Invoke, _) => {
+            let FunctionReply { payload, is_error, version } = FunctionReply::of(outcome);
+            // Only the response to an asynchronous invocation lacks a version.
+            if version.is_empty() && payload.is_empty() {
+                return Ok(json!({ "StatusCode": 202 }));
+            }
+            let body = String::from_utf8_lossy(&payload);
+            let value: Value = body.parse().unwrap_or_else(|_| body.as_ref().into());
+            match resource.action {
+                _ if is_error => Err(Failure::new(value["errorType"].as_str().unwrap_or("Lambda.Unknown"), body)),
+                Action::Function => Ok(value),
+                _ => Ok(json!({ "ExecutedVersion": version, "Payload": value, "StatusCode": 200 })),
+            }
+        }
+        (_, Outcome::Tasks(tasks, failures)) => {
+            let failures = capitalized(serde_json::to_value(failures).unwrap_or_default());
+            if tasks.is_empty() && resource.wait != Wait::Response {
+                return Err(Failure::new("AmazonECS.Unknown", failures.to_string()));
+            }
+            Ok(
+                json!({ "Failures": failures, "Tasks": tasks.iter().map(|task| described(apply.state, apply.scope, task)).collect::<Value>() }),
+            )
+        }
+        (_, Outcome::Answered(bytes)) => {
+            let response = capitalized(decode_response(apply.state, "", bytes));
+            if response["FailedEntryCount"].as_u64() > Some(0) {
+                Err(Failure::new("EventBridge.FailedEntry", response.to_string()))
+            } else {
+                Ok(response)
+            }
+        }
+        _ => Ok(json!({})),
+    }
+}
+
+impl WorkflowCall {
+    /// The execution, and the position of the frame that waits for this call.
+    fn owner<'a>(&self, state: &'a State, scope: &'a Scope, now: u64) -> Option<(Journal<'a>, usize)> {
+        let own = state.document::<WorkflowExecution>(scope, &self.execution).filter(|_| !self.is_cancelled)?;
+        let at = own.frames.iter().position(|frame| frame.call == self.number)?;
+        Some((Journal::new(state, scope, now, &self.execution, own), at))
+    }
+
+    /// Ends the call, and gives its frame the output or the failure.
+    fn settle(&self, name: &str, apply: &mut Apply<'_>, scope: &Scope, result: Result<String, Failure>) {
+        apply.remove_document::<Self>(scope, name);
+        let Some((mut journal, at)) = self.owner(apply.state, scope, apply.now) else { return };
+        journal.own.frames[at].result = Some(match result {
+            Ok(output) if output.len() > VALUE_BYTES_MAX => journal.failed(&Failure::too_large()),
+            Ok(output) => WorkflowResult { text: journal.keep(&output), ..WorkflowResult::default() },
+            Err(failure) => journal.failed(&failure),
+        });
+        let step = journal.finish();
+        commit(apply, scope, &step);
+    }
+
+    /// Restarts the wait for a heartbeat. `worker` names a worker that has just taken the task.
+    fn beat(&self, apply: &mut Apply<'_>, worker: Option<&str>) {
+        let Some((mut journal, at)) = self.owner(apply.state, apply.scope, apply.now) else { return };
+        if let Some(worker) = worker {
+            let (worker, previous) = (journal.keep(&format!("{worker:.80}")), journal.own.frames[at].last_event);
+            journal.own.frames[at].last_event = journal.log("ActivityStarted", previous, &[("workerName", &worker)]);
+        }
+        let frame = &mut journal.own.frames[at];
+        frame.heartbeat_at = if frame.heartbeat_ms > 0 { apply.now + frame.heartbeat_ms } else { 0 };
+        let step = journal.finish();
+        commit(apply, apply.scope, &step);
+    }
+}
+
+/// The calls that wait for the task or the execution whose ARN has this last part.
+fn waiting(state: &State, scope: &Scope, id: &str) -> Vec<(String, WorkflowCall)> {
+    state.documents_by(scope, id).into_iter().map(|(name, call)| (name.to_owned(), call)).collect()
+}
+
+/// Ends the states whose tasks have stopped.
+pub(crate) fn tasks_changed(apply: &mut Apply<'_>, events: &[Event]) {
+    for Event { kind, scope, .. } in events {
+        let EventKind::Task { task, .. } = kind else { continue };
+        if !task.is_stopped() {
+            continue;
+        }
+        for (name, call) in waiting(apply.state, scope, &task.key.to_string()) {
+            let task = described(apply.state, scope, task);
+            let has_succeeded = items(&task["Containers"]).iter().all(|container| container["ExitCode"] == 0);
+            call.settle(
+                &name,
+                apply,
+                scope,
+                if has_succeeded { Ok(task.to_string()) } else { Err(Failure::new(TASK_FAILED, task.to_string())) },
+            );
+        }
+    }
+}
+
+/// Ends the states that wait for a nested execution.
+pub(crate) fn execution_ended(apply: &mut Apply<'_>, scope: &Scope, own: &WorkflowExecution) {
+    for (name, call) in
+        waiting(apply.state, scope, last_part(&own.arn)).into_iter().filter(|(_, call)| call.awaited == own.arn)
+    {
+        let mut result =
+            capitalized(executions::description(apply.state, scope, own, drydock_kit::table::template::seconds).into());
+        if own.status == "SUCCEEDED" && call.resource.ends_with(":2") {
+            ["Input", "Output"]
+                .into_iter()
+                .for_each(|field| result[field] = text(&result[field]).parse().unwrap_or_default());
+        }
+        let result = result.to_string();
+        call.settle(
+            &name,
+            apply,
+            scope,
+            if own.status == "SUCCEEDED" { Ok(result) } else { Err(Failure::new(TASK_FAILED, result)) },
+        );
+    }
+}
+
+fn with_token(apply: &Apply<'_>, given: &Members) -> Result<(String, WorkflowCall), AwsError> {
+    let (token, invalid) =
+        (rows::text(given, "taskToken"), || refused("InvalidToken", "Invalid Token: 'Invalid token'"));
+    let [id, number, _] = token.splitn(3, '.').collect::<Vec<_>>()[..] else { return Err(invalid()) };
+    let name = format!("{id}/{number}");
+    match apply.state.document::<WorkflowCall>(apply.scope, &name) {
+        Some(call) if call.token == token => Ok((name, call)),
+        Some(_) => Err(invalid()),
+        None => Err(refused("TaskTimedOut", "Task Timed Out: 'Provided task does not exist anymore'")),
+    }
+}
+
+pub(crate) fn send_success(apply: &mut Apply<'_>, given: &Members) -> Answered {
+    let ((name, call), output) = (with_token(apply, given)?, rows::text(given, "output"));
+    executions::check_json(output).map_err(|why| refused("InvalidOutput", format!("Invalid Output: '{why}'")))?;
+    call.settle(&name, apply, apply.scope, Ok(output.to_owned()));
+    Ok(Members::new())
+}
+
+pub(crate) fn send_failure(apply: &mut Apply<'_>, given: &Members) -> Answered {
+    let (name, call) = with_token(apply, given)?;
+    call.settle(&name, apply, apply.scope, Err(Failure::new(rows::text(given, "error"), rows::text(given, "cause"))));
+    Ok(Members::new())
+}
+
+pub(crate) fn send_heartbeat(apply: &mut Apply<'_>, given: &Members) -> Answered {
+    with_token(apply, given)?.1.beat(apply, None);
+    Ok(Members::new())
+}
+
+/// The name of the call that has waited longest for a worker of an activity.
+#[must_use]
+pub fn waiting_task<'a>(state: &'a State, scope: &Scope, activity_arn: &str) -> Option<&'a str> {
+    state.keys_from::<WorkflowCall>(scope, &format!("{activity_arn} "), "").next().map(|(_, name)| name)
+}
+
+pub(crate) fn take_task(apply: &mut Apply<'_>, given: &Members) -> Answered {
+    Records::new(&TABLE, apply.state, apply.scope).named(TABLE.kind(ACTIVITY), given)?;
+    let name = waiting_task(apply.state, apply.scope, rows::text(given, "activityArn")).unwrap_or_default().to_owned();
+    let Some(call) = apply.state.document::<WorkflowCall>(apply.scope, &name) else { return Ok(Members::new()) };
+    apply.put_document(apply.scope, &name, &WorkflowCall { is_sent: true, ..call.clone() });
+    call.beat(apply, Some(rows::text(given, "workerName")));
+    let input = resolve(apply.state, apply.scope, name.split('/').next().unwrap_or_default(), &call.parameters);
+    Ok(set(json!({ "taskToken": call.token, "input": input })))
+}

@@ -1,0 +1,180 @@
+//! Paths and payload templates. As on AWS, a path that names one place gives the value there, and any other path gives a list.
+
+use std::borrow::Cow;
+use std::cell::Cell;
+
+use serde_json::{Map, Value};
+use serde_json_path::JsonPath;
+
+use crate::{Failure, VALUE_BYTES_MAX, intrinsics};
+
+/// Bytes of a path. A longer path is refused.
+const PATH_BYTES_MAX: usize = 512;
+/// Brackets, parentheses and commas after a path's first wildcard or filter. The search takes exponential time in their number.
+const PUNCTUATION_MAX: usize = 10;
+/// Bytes that the paths and functions of one state may copy.
+const WORK_BYTES_MAX: usize = 16 * VALUE_BYTES_MAX;
+
+enum Segment<'a> {
+    Field(&'a str),
+    Index(i64),
+}
+
+pub(crate) struct Path<'a> {
+    /// Empty for the input, `$` for the context, or the name of a variable.
+    root: &'a str,
+    segments: Vec<Segment<'a>>,
+    /// The rest of the path, from its first part that can match several values.
+    search: Option<JsonPath>,
+}
+
+/// The segment at the start of a text, and the text after it.
+fn segment(text: &str) -> Option<(Segment<'_>, &str)> {
+    if let Some(rest) = text.strip_prefix('.').filter(|rest| !rest.starts_with('[')) {
+        let (name, rest) = rest.split_at(rest.find(['.', '[']).unwrap_or(rest.len()));
+        return (!name.is_empty() && name != "*").then_some((Segment::Field(name), rest));
+    }
+    let inner = text.strip_prefix('.').unwrap_or(text).strip_prefix('[')?;
+    if let Some(quote) = inner.chars().next().filter(|letter| matches!(letter, '\'' | '"')) {
+        let (name, rest) = inner[1..].split_once(quote)?;
+        return Some((Segment::Field(name), rest.strip_prefix(']')?));
+    }
+    let (number, rest) = inner.split_once(']')?;
+    Some((Segment::Index(number.parse().ok()?), rest))
+}
+
+impl<'a> Path<'a> {
+    pub(crate) fn parse(text: &'a str) -> Result<Self, String> {
+        let invalid = || format!("The value '{text:.256}' is not a valid JSONPath.");
+        let rest = text.strip_prefix('$').filter(|_| text.len() <= PATH_BYTES_MAX).ok_or_else(invalid)?;
+        let (root, mut rest) = rest.split_at(rest.find(['.', '[']).unwrap_or(rest.len()));
+        if root != "$" && !root.chars().all(|letter| letter.is_alphanumeric() || letter == '_') {
+            return Err(invalid());
+        }
+        let mut segments = Vec::new();
+        while let Some((found, later)) = segment(rest) {
+            segments.push(found);
+            rest = later;
+        }
+        if rest.matches(['[', '(', ',']).count() > PUNCTUATION_MAX
+            || rest.matches("..").count() > 1
+            || rest.contains('$')
+        {
+            return Err(format!("The path '{text:.256}' is too complex for Drydock. Split it between several states."));
+        }
+        let search =
+            (!rest.is_empty()).then(|| JsonPath::parse(&format!("${rest}"))).transpose().map_err(|_| invalid())?;
+        Ok(Self { root, segments, search })
+    }
+
+    /// Whether the path names one place in the input.
+    pub(crate) const fn is_reference(&self) -> bool {
+        self.root.is_empty() && self.search.is_none()
+    }
+
+    /// Puts a value at this place, and creates the objects on the way. `None` if something else is in the way.
+    pub(crate) fn set(&self, whole: &mut Value, value: Value) -> Option<()> {
+        let place = self.segments.iter().try_fold(whole, |place, segment| match segment {
+            Segment::Field(name) => Some(place.as_object_mut()?.entry(*name).or_insert_with(|| Map::new().into())),
+            Segment::Index(index) => place.get_mut(usize::try_from(*index).ok()?),
+        })?;
+        *place = value;
+        Some(())
+    }
+}
+
+/// Everything that the paths of a state can read beside their input.
+pub(crate) struct Environment {
+    pub(crate) context: Value,
+    pub(crate) variables: Value,
+    /// The source of random numbers, which changes with each number.
+    pub(crate) seed: Cell<u128>,
+    pub(crate) copied_bytes: Cell<usize>,
+}
+
+impl Environment {
+    pub(crate) fn random(&self) -> u128 {
+        self.seed.set(drydock_model::ids::hash(self.seed.get(), 1));
+        self.seed.get()
+    }
+
+    pub(crate) fn charge(&self, bytes: usize) -> Result<(), Failure> {
+        self.copied_bytes.set(self.copied_bytes.get().saturating_add(bytes));
+        if self.copied_bytes.get() > WORK_BYTES_MAX { Err(Failure::too_large()) } else { Ok(()) }
+    }
+
+    fn copy(&self, value: &Value) -> Result<Value, Failure> {
+        self.charge(value.to_string().len()).map(|()| value.clone())
+    }
+
+    /// `None` if the input has nothing at this path.
+    pub(crate) fn find<'v>(&'v self, text: &str, input: &'v Value) -> Result<Option<Cow<'v, Value>>, Failure> {
+        let path = Path::parse(text).map_err(Failure::runtime)?;
+        let root = match path.root {
+            "" => Some(input),
+            "$" => Some(&self.context),
+            name => self.variables.get(name),
+        };
+        let found = path.segments.iter().fold(root, |place, segment| match segment {
+            Segment::Field(name) => place?.get(name),
+            Segment::Index(index) => {
+                let (all, distance) = (place?.as_array()?, usize::try_from(index.unsigned_abs()).ok()?);
+                all.get(if *index < 0 { all.len().checked_sub(distance)? } else { distance })
+            }
+        });
+        match (found, path.search) {
+            (Some(found), Some(search)) => {
+                let all = search.query(found).into_iter().map(|value| self.copy(value));
+                Ok(Some(Cow::Owned(all.collect::<Result<_, _>>()?)))
+            }
+            _ => Ok(found.map(Cow::Borrowed)),
+        }
+    }
+
+    /// The value of a path or of an intrinsic function.
+    pub(crate) fn evaluate(&self, text: &str, input: &Value) -> Result<Value, Failure> {
+        if !text.starts_with('$') {
+            return intrinsics::evaluate(self, text, input);
+        }
+        let missing = || Failure::runtime(format!("The JSONPath '{text}' could not be found in the input."));
+        self.copy(&*self.find(text, input)?.ok_or_else(missing)?)
+    }
+
+    /// Fills a payload template.
+    pub(crate) fn fill(&self, template: &Value, input: &Value) -> Result<Value, Failure> {
+        let field = |(name, value): (&String, &Value)| match name.strip_suffix(".$").zip(value.as_str()) {
+            Some((name, text)) => Ok((name.to_owned(), self.evaluate(text, input)?)),
+            None => Ok((name.clone(), self.fill(value, input)?)),
+        };
+        match template {
+            Value::Object(fields) => fields.iter().map(field).collect::<Result<Map<_, _>, _>>().map(Value::Object),
+            Value::Array(items) => items.iter().map(|item| self.fill(item, input)).collect(),
+            other => Ok(other.clone()),
+        }
+    }
+
+    /// Applies InputPath or OutputPath.
+    pub(crate) fn select(&self, path: Option<&Value>, input: Value) -> Result<Value, Failure> {
+        match path {
+            None => Ok(input),
+            Some(Value::String(text)) => self.evaluate(text, &input),
+            Some(_) => Ok(Map::new().into()),
+        }
+    }
+
+    /// The value of a field, or of the path in the field whose name has `Path` at the end. `null` if there is neither.
+    pub(crate) fn field_or_path(&self, body: &Value, name: &str, input: &Value) -> Result<Value, Failure> {
+        body[format!("{name}Path")].as_str().map_or_else(|| Ok(body[name].clone()), |text| self.evaluate(text, input))
+    }
+}
+
+/// Applies ResultPath.
+pub(crate) fn merge(path: Option<&Value>, mut input: Value, result: Value) -> Result<Value, Failure> {
+    let Some(path) = path else { return Ok(result) };
+    if let Some(text) = path.as_str() {
+        Path::parse(text).map_err(Failure::runtime)?.set(&mut input, result).ok_or_else(|| {
+            Failure::new("States.ResultPathMatchFailure", format!("Unable to apply ReferencePath {text} to the input."))
+        })?;
+    }
+    Ok(input)
+}
