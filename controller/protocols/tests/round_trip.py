@@ -23,7 +23,6 @@ SERVICES = {
     "sts": ["query"], "iam": ["query"], "elbv2": ["query"], "autoscaling": ["query"], "cloudformation": ["query"],
     "cloudwatch": ["query", "smithy-rpc-v2-cbor"], "ec2": ["ec2"],
     "efs": ["rest-json"], "scheduler": ["rest-json"], "lambda": ["rest-json"], "apigateway": ["rest-json"],
-    "apigatewayv2": ["rest-json"],
     "route53": ["rest-xml"], "cloudfront": ["rest-xml"],
 }
 # Structures inside each other: some shapes have themselves as members.

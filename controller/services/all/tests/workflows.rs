@@ -72,7 +72,7 @@ fn each_attempt_starts_exactly_one_task_and_an_exit_code_is_retried_and_caught()
     }
     let task = output(&mut world, execution)["task"].take();
     assert_eq!((&task["Containers"][0]["ExitCode"], &task["StartedBy"]), (&json!(3), &json!("AWS Step Functions")));
-    assert!(task["CreatedAt"].as_u64() > Some(1_000_000_000_000), "{task}");
+    assert!(task["CreatedAt"].as_u64().is_some_and(|ms| world.now.abs_diff(ms) < 10_000), "{task}");
 }
 
 #[test]

@@ -95,7 +95,10 @@ impl Timed for WorkflowCall {
         let (Ok(resource), false) = (Resource::parse(&self.resource), self.is_cancelled) else {
             return apply.remove_document::<Self>(apply.scope, name);
         };
-        let refusal = |why: &Refusal| Failure::new(&format!("{}.{}", resource.service, why.exception), &why.message);
+        let refusal = |why: &Refusal| {
+            let name = why.exception.trim_end_matches("Exception");
+            Failure::new(&format!("{}.{name}Exception", resource.service), &why.message)
+        };
         match result.map_err(refusal).and_then(|outcome| response(apply, &resource, outcome)) {
             Ok(response) if resource.wait != Wait::Response => {
                 let started = response.get("ExecutionArn").unwrap_or(&response["Tasks"][0]["TaskArn"]);
@@ -171,6 +174,7 @@ impl WorkflowCall {
         if let Some(worker) = worker {
             let (worker, previous) = (journal.keep(&format!("{worker:.80}")), journal.own.frames[at].last_event);
             journal.own.frames[at].last_event = journal.log("ActivityStarted", previous, &[("workerName", &worker)]);
+            journal.own.frames[at].due_at = apply.now + journal.own.frames[at].timeout_ms;
         }
         let frame = &mut journal.own.frames[at];
         frame.heartbeat_at = if frame.heartbeat_ms > 0 { apply.now + frame.heartbeat_ms } else { 0 };
@@ -191,7 +195,10 @@ pub(crate) fn tasks_changed(apply: &mut Apply<'_>, events: &[Event]) {
         if !task.is_stopped() {
             continue;
         }
-        for (name, call) in waiting(apply.state, scope, &task.key.to_string()) {
+        for (name, call) in waiting(apply.state, scope, &task.key.to_string())
+            .into_iter()
+            .filter(|(_, call)| call.awaited.contains(":task/"))
+        {
             let task = described(apply.state, scope, task);
             let has_succeeded = items(&task["Containers"]).iter().all(|container| container["ExitCode"] == 0);
             call.settle(
@@ -262,8 +269,12 @@ pub fn waiting_task<'a>(state: &'a State, scope: &Scope, activity_arn: &str) -> 
     state.keys_from::<WorkflowCall>(scope, &format!("{activity_arn} "), "").next().map(|(_, name)| name)
 }
 
+pub(crate) fn check_activity(state: &State, scope: &Scope, arn: &str) -> Result<(), AwsError> {
+    Records::new(&TABLE, state, scope).named(TABLE.kind(ACTIVITY), &set(json!({ "activityArn": arn }))).map(drop)
+}
+
 pub(crate) fn take_task(apply: &mut Apply<'_>, given: &Members) -> Answered {
-    Records::new(&TABLE, apply.state, apply.scope).named(TABLE.kind(ACTIVITY), given)?;
+    check_activity(apply.state, apply.scope, rows::text(given, "activityArn"))?;
     let name = waiting_task(apply.state, apply.scope, rows::text(given, "activityArn")).unwrap_or_default().to_owned();
     let Some(call) = apply.state.document::<WorkflowCall>(apply.scope, &name) else { return Ok(Members::new()) };
     apply.put_document(apply.scope, &name, &WorkflowCall { is_sent: true, ..call.clone() });

@@ -145,9 +145,10 @@ fn check_handlers(handlers: &[Value]) -> Result<(), String> {
     handlers.iter().enumerate().try_for_each(|(at, handler)| {
         let names = items(&handler["ErrorEquals"]);
         demand(!names.is_empty() && names.iter().all(Value::is_string), "ErrorEquals must be a list of names.")?;
-        let mut numbers =
-            ["IntervalSeconds", "MaxAttempts", "MaxDelaySeconds"].into_iter().filter_map(|name| handler.get(name));
-        demand(numbers.all(Value::is_u64), "IntervalSeconds, MaxAttempts and MaxDelaySeconds must be whole numbers.")?;
+        for (name, least) in [("IntervalSeconds", 1), ("MaxAttempts", 0), ("MaxDelaySeconds", 1)] {
+            let is_valid = handler.get(name).is_none_or(|number| number.as_u64() >= Some(least));
+            demand(is_valid, &format!("{name} must be a whole number of at least {least}."))?;
+        }
         demand(
             handler.get("BackoffRate").is_none_or(|rate| rate.as_f64() >= Some(1.0)),
             "BackoffRate must be at least 1.",

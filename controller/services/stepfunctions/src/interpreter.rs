@@ -14,7 +14,7 @@ use crate::proto::state::{
     WorkflowCall, WorkflowExecution, WorkflowFrame as Frame, WorkflowPhase as Phase, WorkflowResult,
 };
 use crate::resource::{Action, Resource, Wait};
-use crate::{Failure, TIMEOUT, VALUE_BYTES_MAX, choices, digest, last_part, time_of, time_text};
+use crate::{Failure, TIMEOUT, VALUE_BYTES_MAX, calls, choices, digest, last_part, time_of, time_text};
 
 /// The log's name for the write that stores a step.
 pub(crate) const STEP: &str = "/drydock.stepfunctions/Step";
@@ -24,10 +24,14 @@ const STEP_BYTES_MAX: usize = 48 * 1_024;
 /// An execution fails with more events, bytes of history, frames or bytes of variables.
 const EVENTS_MAX: u64 = 25_000;
 const HISTORY_BYTES_MAX: u64 = 64 << 20;
-const FRAMES_MAX: usize = 250;
+const FRAMES_MAX: usize = 400;
 const VARIABLES_BYTES_MAX: usize = 32 * 1_024;
 /// Iterations of a Map state at a time.
 const CONCURRENCY_MAX: u64 = 40;
+/// In an execution with this many frames, each Map state has only one iteration at a time.
+const CROWD: usize = 150;
+/// A step also ends once it has parsed inputs of this size, because the other timers wait for it.
+const PARSED_BYTES_MAX: usize = 2 << 20;
 const SECONDS_MAX: u64 = 99_999_999;
 const HEARTBEAT_TIMEOUT: &str = "States.HeartbeatTimeout";
 
@@ -39,7 +43,13 @@ impl Timed for WorkflowExecution {
         let journal = Journal::new(query.state, query.scope, query.now, name, self.clone());
         let root = journal.value(&self.definition).unwrap_or_default();
         let deadline = self.started_at + root["TimeoutSeconds"].as_u64().unwrap_or(31_536_000).min(SECONDS_MAX) * 1_000;
-        let due_at = self.frames.iter().filter_map(due_at).chain([deadline]).min().unwrap_or(deadline);
+        let due_at = self
+            .frames
+            .iter()
+            .filter_map(|frame| due_at(frame, self.frames.len()))
+            .chain([deadline])
+            .min()
+            .unwrap_or(deadline);
         if query.now < due_at && !self.frames.is_empty() {
             return Next::At(due_at);
         }
@@ -56,11 +66,12 @@ impl Timed for WorkflowExecution {
 }
 
 /// When a frame can make its next move. `None` if it waits for others.
-fn due_at(frame: &Frame) -> Option<Millis> {
+fn due_at(frame: &Frame, frames: usize) -> Option<Millis> {
     match frame.phase() {
         _ if frame.result.is_some() => Some(0),
         Phase::Forked => {
-            let can_start = frame.started < frame.children && frame.started - frame.ended < frame.concurrency;
+            let limit = if frames >= CROWD && frame.concurrency <= CONCURRENCY_MAX { 1 } else { frame.concurrency };
+            let can_start = frame.started < frame.children && frame.started - frame.ended < limit;
             (can_start || frame.ended == frame.children).then_some(0)
         }
         Phase::Calling if frame.heartbeat_at > 0 => Some(frame.due_at.min(frame.heartbeat_at)),
@@ -121,21 +132,25 @@ struct Run<'a> {
 
 impl<'a> Run<'a> {
     fn advance(&mut self) {
+        let (input_bytes, mut parsed_bytes) = (self.journal.text(&self.journal.own.input).len(), 0);
         for _ in 0..MOVES_MAX {
             let Journal { own, now, step, .. } = &mut self.journal;
-            let Some(at) = own.frames.iter().position(|frame| due_at(frame).is_some_and(|at| at <= *now)) else {
+            let Some(at) =
+                own.frames.iter().position(|frame| due_at(frame, own.frames.len()).is_some_and(|at| at <= *now))
+            else {
                 return;
             };
             if own.events >= EVENTS_MAX - 1 || own.bytes > HISTORY_BYTES_MAX || own.frames.len() > FRAMES_MAX {
-                let cause = "The execution has reached 25,000 events, 64 MiB of history, or 250 branches and iterations at a time.";
+                let cause = "The execution has reached 25,000 events, 64 MiB of history, or 400 branches and iterations at a time.";
                 let result = self.journal.failed(&Failure::runtime(cause));
                 return self.journal.close("Failed", result);
             }
-            if step.encoded_len() > STEP_BYTES_MAX {
+            if step.encoded_len() > STEP_BYTES_MAX || parsed_bytes > PARSED_BYTES_MAX {
                 return;
             }
             // The frame goes to the back, so that a busy loop doesn't starve the other branches.
             let mut frame = own.frames.remove(at);
+            parsed_bytes += input_bytes + self.journal.text(&frame.input).len();
             match self.make_move(&mut frame).or_else(|failure| self.recover(&mut frame, &failure)) {
                 Ok(Moved::Stays) => self.journal.own.frames.push(frame),
                 Ok(Moved::Ended(text)) => self.end(&frame, WorkflowResult { text, ..WorkflowResult::default() }),
@@ -285,10 +300,14 @@ impl<'a> Run<'a> {
             .body
             .get("Parameters")
             .map_or_else(|| Ok(input.clone()), |template| environment.fill(template, input))?;
-        frame.due_at = now + duration_ms(&environment, state, "TimeoutSeconds", input)?.unwrap_or(SECONDS_MAX * 1_000);
+        frame.timeout_ms = duration_ms(&environment, state, "TimeoutSeconds", input)?.unwrap_or(SECONDS_MAX * 1_000);
         frame.heartbeat_ms = duration_ms(&environment, state, "HeartbeatSeconds", input)?.unwrap_or(0);
-        // An activity's heartbeats begin when a worker takes its task.
+        // An activity's timeouts begin when a worker takes its task.
         let is_activity = resource.action == Action::Activity;
+        if is_activity && calls::check_activity(self.journal.state, self.journal.scope, resource.arn).is_err() {
+            return Err(Failure::runtime(format!("The activity {} does not exist.", resource.arn)));
+        }
+        frame.due_at = now + if is_activity { SECONDS_MAX * 1_000 } else { frame.timeout_ms };
         frame.heartbeat_at = if frame.heartbeat_ms > 0 && !is_activity { now + frame.heartbeat_ms } else { 0 };
         let (parameters, prefix, scope) =
             (self.journal.keep_value(&parameters)?, resource.event_prefix(), self.journal.scope);

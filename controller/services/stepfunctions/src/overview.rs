@@ -28,7 +28,7 @@ fn status(own: &WorkflowExecution) -> (Condition, String) {
     }
 }
 
-/// A sentence about a failure. For a task, it names the containers that have failed.
+/// A sentence about a failure. For a task, it names the containers that have failed. Any other cause may have data that readers mustn't see.
 fn problem(query: &Query<'_>, own: &WorkflowExecution) -> String {
     let Some(result) = own.result.as_ref().filter(|result| result.has_failed) else { return String::new() };
     let cause = resolve(query.state, query.scope, &own.id, &result.text);
@@ -40,7 +40,7 @@ fn problem(query: &Query<'_>, own: &WorkflowExecution) -> String {
             format!("The container {} has no exit code: {}", text(&container["Name"]), text(&task["StoppedReason"]))
         }
     });
-    let cause = sentences.reduce(|all, sentence| format!("{all} {sentence}")).unwrap_or(cause);
+    let cause = sentences.reduce(|all, sentence| format!("{all} {sentence}")).unwrap_or_default();
     format!("{} {cause:.1000}", result.error).trim().to_owned()
 }
 

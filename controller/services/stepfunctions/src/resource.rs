@@ -5,14 +5,14 @@ use drydock_kit::functions::Invocation;
 use drydock_kit::resources::{camel, text};
 use serde_json::{Value, json};
 
-/// Each action with its services' names in an optimized integration and in `aws-sdk`, and the prefix of its errors.
-const ACTIONS: [(Action, [&str; 2], &str); 6] = [
-    (Action::Invoke, ["lambda:invoke", ""], "Lambda"),
-    (Action::RunTask, ["ecs:runTask", "ecs:runTask"], "ECS"),
-    (Action::SendMessage, ["sqs:sendMessage", "sqs:sendMessage"], "SQS"),
-    (Action::Publish, ["sns:publish", "sns:publish"], "SNS"),
-    (Action::PutEvents, ["events:putEvents", "eventbridge:putEvents"], "EventBridge"),
-    (Action::StartExecution, ["states:startExecution", "sfn:startExecution"], "StepFunctions"),
+/// Each action with its name and the prefix of its errors, first in an optimized integration and then in `aws-sdk`.
+const ACTIONS: [(Action, [&str; 2], [&str; 2]); 6] = [
+    (Action::Invoke, ["lambda:invoke", ""], ["Lambda", ""]),
+    (Action::RunTask, ["ecs:runTask", "ecs:runTask"], ["ECS", "Ecs"]),
+    (Action::SendMessage, ["sqs:sendMessage", "sqs:sendMessage"], ["SQS", "Sqs"]),
+    (Action::Publish, ["sns:publish", "sns:publish"], ["SNS", "Sns"]),
+    (Action::PutEvents, ["events:putEvents", "eventbridge:putEvents"], ["EventBridge", "EventBridge"]),
+    (Action::StartExecution, ["states:startExecution", "sfn:startExecution"], ["StepFunctions", "Sfn"]),
 ];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -75,7 +75,7 @@ impl<'a> Resource<'a> {
                             ("sync:2", Action::StartExecution, 0) => Wait::End(true),
                             _ => return None,
                         };
-                        Some((action, wait, service))
+                        Some((action, wait, service[column]))
                     },
                 )
             }

@@ -151,14 +151,14 @@ fn put_machine(run: &Run<'_>) -> Step {
         }
         definition = definition.replace(&placeholder, &value);
     }
-    let name = text(run.get("StateMachineName"));
+    let name = run.name;
     let arn = run.arn("states", &format!("stateMachine:{name}"));
     let mut request = camel(&run.request(
         "RoleArn LoggingConfiguration TracingConfiguration EncryptionConfiguration",
         json!({ "Definition": definition }),
     ));
     if run.is_new() {
-        (request["name"], request["type"]) = (name.as_str().into(), run.or("StateMachineType", "STANDARD"));
+        (request["name"], request["type"]) = (name.into(), run.or("StateMachineType", "STANDARD"));
         run.refuse_existing(|| run.read("stepfunctions:DescribeStateMachine", &json!({ "stateMachineArn": arn }), ""))?;
         run.call("stepfunctions:CreateStateMachine", request)?;
     } else {

@@ -121,8 +121,8 @@ fn a_failing_branch_stops_the_others_and_is_retried_and_caught() {
 #[test]
 fn an_activity_needs_heartbeats_and_each_attempt_has_its_own_token() {
     let activity = json!({ "activityArn": format!("arn:aws:states:{}:{}:activity:a", drydock_world::scope().region, drydock_world::scope().account) });
-    let retry = json!([{ "ErrorEquals": ["States.Timeout"], "IntervalSeconds": 0 }]);
-    let task = json!({ "Type": "Task", "Resource": activity["activityArn"], "HeartbeatSeconds": 10, "Retry": retry, "End": true });
+    let retry = json!([{ "ErrorEquals": ["States.Timeout"] }]);
+    let task = json!({ "Type": "Task", "Resource": activity["activityArn"], "HeartbeatSeconds": 10, "TimeoutSeconds": 30, "Retry": retry, "End": true });
     let (mut world, execution) = start(json!({ "A": task }), json!(1));
     done(&mut world, "CreateActivity", json!({ "name": "a" }));
     let after = |world: &mut World, seconds: u64| {
@@ -130,10 +130,12 @@ fn an_activity_needs_heartbeats_and_each_attempt_has_its_own_token() {
         world.run_timers();
         done(world, "GetActivityTask", activity.clone())["taskToken"].take()
     };
-    let first = after(&mut world, 0);
+    world.run_timers();
+    let first = after(&mut world, 60);
     assert_eq!(after(&mut world, 9), Value::Null);
     done(&mut world, "SendTaskHeartbeat", json!({ "taskToken": first }));
     assert_eq!(after(&mut world, 9), Value::Null);
+    assert_eq!(after(&mut world, 1), Value::Null);
     let second = after(&mut world, 1);
     let forged = json!(format!("{}x", second.as_str().unwrap()));
     let results = [first, forged, second]
@@ -149,6 +151,21 @@ fn an_activity_needs_heartbeats_and_each_attempt_has_its_own_token() {
         json!({ "executionArn": execution["executionArn"], "reverseOrder": true, "maxResults": 3 }),
     );
     assert_eq!(text(&history, "/events/2/activitySucceededEventDetails/output"), "2");
+}
+
+#[test]
+fn nested_maps_wait_for_room() {
+    let map = |name: &str, inner: Value| json!({ "Type": "Map", "Iterator": { "StartAt": name, "States": { name: inner } }, "End": true });
+    let input = json!(vec![vec![0; 21]; 21]);
+    let states = json!({ "A": map("B", map("C", json!({ "Type": "Wait", "Seconds": 1, "End": true }))) });
+    assert_eq!(run(states, input.clone()).0, input);
+}
+
+#[test]
+fn a_missing_activity_fails_the_execution() {
+    let task =
+        json!({ "Type": "Task", "Resource": "arn:aws:states:eu-west-1:123456789012:activity:typo", "End": true });
+    assert_eq!(run(json!({ "A": task }), json!({})).0, "States.Runtime");
 }
 
 #[test]
