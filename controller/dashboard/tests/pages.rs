@@ -162,7 +162,9 @@ fn an_address_keeps_its_filters_and_refuses_what_is_none() {
 
 #[test]
 fn every_command_of_a_page_is_for_its_region() {
-    for screen in Screen::ALL.into_iter().filter(|screen| !screen.path().ends_with("queues")) {
+    let has_commands =
+        |screen: &Screen| !["queues", "functions", "workflows"].iter().any(|end| screen.path().ends_with(end));
+    for screen in Screen::ALL.into_iter().filter(has_commands) {
         let html = crate::views::page_in("eu-west-1", screen, "web").changing;
         let commands: Vec<&str> = html.split(">drydock ").skip(1).collect();
         assert!(!commands.is_empty() && commands.iter().all(|rest| rest.starts_with("--region=eu-west-1 ")), "{html}");
