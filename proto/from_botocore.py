@@ -158,6 +158,9 @@ RECORDED = {
     "apigatewayv2": {"title": "API Gateway's HTTP APIs", "model": ("apigatewayv2", "2018-11-29")},
     "apigateway": {"title": "API Gateway's REST APIs", "model": ("apigateway", "2015-07-09")},
     "stepfunctions": {"title": "Step Functions", "model": ("stepfunctions", "2016-11-23")},
+    "codebuild": {"title": "CodeBuild", "model": ("codebuild", "2016-10-06")},
+    "codepipeline": {"title": "CodePipeline", "model": ("codepipeline", "2015-07-09")},
+    "xray": {"title": "X-Ray", "model": ("xray", "2016-04-12")},
     "codestar-connections": {"title": "CodeStar Connections", "model": ("codestar-connections", "2019-12-01")},
 }
 CRATES = os.path.join(HERE, "..", "controller", "services")

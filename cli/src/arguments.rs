@@ -316,6 +316,9 @@ pub enum Command {
         #[arg(last = true)]
         command: Vec<std::ffi::OsString>,
     },
+    /// The first process in the container of a build.
+    #[command(hide = true)]
+    BuildRunner,
 }
 
 impl Command {

@@ -21,6 +21,7 @@ pub mod output;
 pub mod processes;
 pub mod simulate;
 mod token_flags;
+mod trace_flags;
 pub mod up;
 
 use std::process::ExitCode;
@@ -73,6 +74,11 @@ pub fn run(cli: Cli) -> Result<(), Failure> {
         Command::FunctionRunner { command } => processes::on_one_thread(async {
             let ended = drydock_node_agent::functions::runner::run(command, processes::stop_signal()).await;
             ended.map_err(Failure::system("the function's runner can't run"))
+        }),
+        Command::BuildRunner => processes::on_one_thread(async {
+            let code =
+                drydock_node_agent::builds::run().await.map_err(Failure::system("the build's runner can't run"))?;
+            std::process::exit(code.into())
         }),
         Command::Ci { verb: None, arguments } => processes::on_one_thread(ci::run(*arguments, screen(&options))),
         Command::Up(arguments) => processes::on_one_thread(up::run(*arguments, screen(&options))),

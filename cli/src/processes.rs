@@ -43,7 +43,7 @@ const CONFIG: Shape = Shape { wrapper: "", read_only: &[] };
 #[derive(Debug, Default, clap::Args)]
 pub struct ControllerFlags {
     /// Settings as JSON or YAML: name, data_dir, api, aws, peer, public_names, initial, join, region, account_id, secrets_key,
-    /// log_store, settings.
+    /// log_store, traces, settings.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// A name that is unique among the controllers [default with --address: the host name].
@@ -104,6 +104,8 @@ pub struct ControllerFlags {
     /// The storage engine for the raft log [default: raft-engine].
     #[arg(long, value_enum)]
     log_store: Option<LogStore>,
+    #[command(flatten)]
+    traces: crate::trace_flags::TraceFlags,
     /// In a new cluster, shortens ECS's long waits to a twentieth, such as back-offs and the 40 s before a task counts as healthy.
     #[arg(long)]
     fast: bool,
@@ -485,6 +487,7 @@ fn controller_config(mut flags: ControllerFlags) -> Result<ControllerConfig, Fai
     config.account_id = flags.account_id.unwrap_or(config.account_id);
     config.secrets_key = flags.secrets_key.or(config.secrets_key);
     config.log_store = flags.log_store.map_or(config.log_store, LogStoreKind::from);
+    config.traces.otlp_endpoint = flags.traces.otlp_endpoint.or(config.traces.otlp_endpoint);
     config.settings.fast |= flags.fast;
     if let Some(time) = flags.healthy_after {
         config.settings.healthy_after_ms = u64::try_from(time.as_millis()).ok();

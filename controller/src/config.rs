@@ -13,6 +13,7 @@ use crate::aws::keys::Keys;
 pub use crate::aws::keys::KeysError;
 use crate::clock::Clocks;
 use crate::limits::{MEMBERS_INITIAL_MAX, NAME_BYTES_MAX};
+pub use crate::traces::config::{TraceSettings, collector_url};
 pub use crate::vault::{VaultError, make_secrets_key};
 
 /// Everything that a controller is told at its start.
@@ -62,6 +63,9 @@ pub struct Config {
     /// Where the raft log rests.
     #[serde(default)]
     pub log_store: LogStoreKind,
+    /// Where spans go.
+    #[serde(default)]
+    pub traces: TraceSettings,
     /// Settings that change decisions: put into the replicated state when the cluster is new, ignored afterwards.
     #[serde(default)]
     pub settings: BootstrapSettings,
@@ -313,6 +317,7 @@ impl Config {
     pub fn check(&self) -> Result<(), ConfigError> {
         let refuse = |text: String| Err(ConfigError(text));
         check_name(&self.name)?;
+        self.traces.otlp_endpoint.as_deref().map(collector_url).transpose()?;
         for (engine, image) in &self.settings.managed_images {
             check_image(engine, image).map_err(ConfigError)?;
         }
@@ -502,6 +507,7 @@ mod tests {
             account_id: "000000000000".to_owned(),
             secrets_key: None,
             trust: Default::default(),
+            traces: Default::default(),
             log_store: LogStoreKind::RaftEngine,
             settings: BootstrapSettings::default(),
             one_machine: false,

@@ -40,6 +40,7 @@ use crate::peer_watch;
 use crate::peers::Links;
 use crate::propose::Admission;
 use crate::standstill::Standstill;
+use crate::traces::Traces;
 use crate::vault::Vault;
 use crate::view::{Version, View};
 
@@ -91,6 +92,7 @@ pub(crate) struct Core {
     pub(crate) execs: Execs,
     pub(crate) messaging: Messaging,
     pub(crate) functions: Functions,
+    pub(crate) traces: Traces,
     pub(crate) edges: Edges,
     pub(crate) certificates: Certificates,
     pub(crate) tickets: Tickets,
@@ -108,6 +110,7 @@ impl Core {
             never = self.watch_queues() => never,
             never = Box::pin(self.collect_metrics()) => never,
             never = Box::pin(self.share_function_usage()) => never,
+            never = Box::pin(self.traces.export()) => never,
             never = self.disk.watch() => never,
         }
     }

@@ -87,6 +87,7 @@ mod standstill;
 mod status;
 mod tables;
 mod targets;
+mod traces;
 mod upgrade;
 mod vault;
 mod view;

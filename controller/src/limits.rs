@@ -473,3 +473,14 @@ pub const AUDIT_REFUSALS_MAX: usize = 600;
 pub const AUDIT_EVENTS_MAX: u32 = 10_000;
 /// The timeout for another controller's part of the audit trail.
 pub const AUDIT_LOOKUP_MAX: Duration = Duration::from_secs(8);
+
+/// Bytes of the spans that wait for the collector. Further spans are dropped and counted.
+pub const SPAN_BYTES_MAX: usize = 16 * 1_024 * 1_024;
+/// Bytes of the spans in one request to the collector, before they become JSON.
+pub const SPAN_BATCH_BYTES_MAX: usize = 512 * 1_024;
+/// Spans are collected for this long, and then sent together.
+pub const SPAN_PAUSE: Duration = Duration::from_millis(200);
+/// The timeout for the collector's response. The spans of that request are then dropped.
+pub const COLLECTOR_RESPONSE_MAX: Duration = Duration::from_secs(10);
+/// Bytes of an X-Ray segment, as on AWS. A larger segment is refused.
+pub const SEGMENT_BYTES_MAX: usize = 64 * 1_024;

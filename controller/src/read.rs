@@ -41,6 +41,9 @@ impl Core {
         if let Some(response) = self.serve_metrics(&request, &caller.scope).await? {
             return Ok(Answer { response, index: version.index });
         }
+        if let Some(response) = self.traces.serve(&request)? {
+            return Ok(Answer { response, index: version.index });
+        }
         let request = self.with_objects(&request, &caller.scope).await?;
         let answer = self.read_in(&version, &request, caller);
         if freshness == Freshness::default()

@@ -442,6 +442,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         cloudwatch: Default::default(),
         messaging: Default::default(),
         functions: Default::default(),
+        traces: crate::traces::Traces::new(&config.traces),
         edges: Edges::default(),
         certificates: Certificates::default(),
         tickets: Tickets::default(),

@@ -217,10 +217,10 @@ async fn without_another_cloud_its_services_are_refused_by_name() {
         ("GET /v1/apis", &[signed("appsync")], "application/json", "{\"message\":", "appsync"),
         (
             "POST /",
-            &[signed("codebuild"), "X-Amz-Target: CodeBuild_20161006.ListProjects".to_owned()],
+            &[signed("kinesis"), "X-Amz-Target: Kinesis_20131202.ListStreams".to_owned()],
             "application/x-amz-json-1.1",
             "\"UnknownOperationException\"",
-            "codebuild",
+            "kinesis",
         ),
         (
             "POST /service/Kinesis_20131202/operation/ListStreams",

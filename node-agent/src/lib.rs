@@ -4,7 +4,8 @@
 //! the leading controller (`session.rs`), the journal (`journal.rs`), the runtimes ([`runtime`]), log reads
 //! (`log_read.rs`), the room on the disk (`disk.rs`), commands in containers (`exec.rs`), the log streams of `awslogs` (`logs/`), the endpoint that containers ask
 //! (`endpoint/`), and what both it and security groups do inside a task's network namespace (`namespace.rs`, `netfilter.rs`). The
-//! network [`helper`] serves DNS there. Lambda's invocations pass through [`functions`]. A pretended fleet is many of them (`fleet.rs`).
+//! network [`helper`] serves DNS there. Lambda's invocations pass through [`functions`], and [`builds`] runs a buildspec inside its task.
+//! A pretended fleet is many of them (`fleet.rs`).
 //!
 //! Architecture invariants:
 //! - No decision about a task is taken here: it is the engine's, or it is in a runtime's mapping of ECS's words.
@@ -16,6 +17,7 @@
 
 mod agent;
 mod attributes;
+pub mod builds;
 mod clock;
 pub mod config;
 mod disk;

@@ -438,6 +438,47 @@ Resources:
       RoleArn: !GetAtt Role.Arn
       Definition: {Comment: !Ref Version, StartAt: Work, States: {Work: {Type: Task, Resource: '${activity}', End: true}}}
       DefinitionSubstitutions: {activity: !Ref Activity}
+  Project:
+    Type: AWS::CodeBuild::Project
+    Properties:
+      ServiceRole: !GetAtt Role.Arn
+      Source: {Type: NO_SOURCE, BuildSpec: !Sub '{"version": "0.2", "env": {"variables": {"V": "${Version}"}}}'}
+      Artifacts: {Type: NO_ARTIFACTS}
+      Environment: {Type: LINUX_CONTAINER, ComputeType: BUILD_GENERAL1_SMALL, Image: 'aws/codebuild/standard:7.0'}
+      Tags: [{Key: !Sub 'v${Version}', Value: x}]
+  Pipeline:
+    Type: AWS::CodePipeline::Pipeline
+    Properties:
+      RoleArn: !GetAtt Role.Arn
+      ArtifactStore: {Type: S3, Location: !Ref Bucket}
+      Stages:
+        - Name: Source
+          Actions:
+            - Name: Get
+              ActionTypeId: {Category: Source, Owner: AWS, Provider: S3, Version: '1'}
+              Configuration: {S3Bucket: !Ref Bucket, S3ObjectKey: !Sub 'v${Version}.zip', PollForSourceChanges: false}
+              OutputArtifacts: [{Name: source}]
+        - Name: Build
+          Actions:
+            - Name: Build
+              ActionTypeId: {Category: Build, Owner: AWS, Provider: CodeBuild, Version: '1'}
+              Configuration: {ProjectName: !Ref Project}
+              InputArtifacts: [{Name: source}]
+  Webhook:
+    Type: AWS::CodePipeline::Webhook
+    Properties:
+      TargetPipeline: !Ref Pipeline
+      TargetPipelineVersion: 1
+      TargetAction: Get
+      Authentication: UNAUTHENTICATED
+      AuthenticationConfiguration: {}
+      Filters: [{JsonPath: $.ref, MatchEquals: !Ref Version}]
+  TraceGroup: {Type: AWS::XRay::Group, Properties: {GroupName: every, FilterExpression: !Sub 'responsetime > ${Version}'}}
+  SamplingRule:
+    Type: AWS::XRay::SamplingRule
+    Properties:
+      SamplingRule:
+        {RuleName: every, Priority: !If [Next, 2, 1], FixedRate: 0.5, ReservoirSize: 1, Host: '*', HTTPMethod: '*', ResourceARN: '*', ServiceName: '*', ServiceType: '*', URLPath: '*'}
   Metadata: {Type: AWS::CDK::Metadata, Properties: {Analytics: !Ref Version}}
   Handle: {Type: AWS::CloudFormation::WaitConditionHandle}
   Condition: {Type: AWS::CloudFormation::WaitCondition, Properties: {Handle: !Ref Handle, Count: 0, Timeout: 60}}

@@ -36,6 +36,7 @@ pub mod service;
 pub mod service_deployment;
 pub mod service_description;
 pub mod service_flags;
+mod service_images;
 pub mod service_revisions;
 pub mod service_traffic;
 pub mod stack;

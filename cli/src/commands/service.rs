@@ -17,8 +17,8 @@ use super::locate::{self, Subject};
 use super::service_flags::{CreateFlags, UpdateFlags};
 use super::task_definition::DefinitionFile;
 use super::{
-    Context, explain, flags, interrupt, logs, open, pages, rollback, service_description, service_revisions,
-    service_traffic, timeline, wait,
+    Context, explain, flags, interrupt, logs, open, pages, rollback, service_description, service_images,
+    service_revisions, service_traffic, timeline, wait,
 };
 use crate::client::{Kind, client_token};
 use crate::failure::Failure;
@@ -72,6 +72,9 @@ pub enum Verb {
         /// A task definition to register first (JSON or YAML, `-` is stdin).
         #[arg(short, long, value_name = "FILE")]
         file: Option<PathBuf>,
+        /// An imagedefinitions.json, as CodePipeline takes it. Registers and deploys the current task definition with these images.
+        #[arg(long, value_name = "FILE", conflicts_with_all = ["file", "task_definition"])]
+        images: Option<PathBuf>,
         /// Rehearses the deployment in virtual time first. If an expectation fails, asks for confirmation on a terminal, and otherwise
         /// exits with code 1 and changes nothing. A scenario can add its own expectations.
         #[arg(long, value_name = "SCENARIO", require_equals = true)]
@@ -217,8 +220,11 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             let rules = |request: &_| rules::update_service(request).err().map(|error| error.message);
             update(context, request, wait, "updated").await.map_err(|failure| placed(failure, source.as_ref(), rules))
         }
-        Verb::Deploy { service, task_definition, file, rehearse, wait } => {
-            let file = file.map(|file| DefinitionFile::read(context, &file)).transpose()?;
+        Verb::Deploy { service, task_definition, file, images, rehearse, wait } => {
+            let file = match images {
+                Some(images) => Some(service_images::next_definition(context, &service, &images).await?.into()),
+                None => file.map(|file| DefinitionFile::read(context, &file)).transpose()?,
+            };
             if let Some(scenario) = rehearse {
                 let next = match (&file, &task_definition) {
                     (Some(file), _) => Next::Read(Box::new(file.checked()?)),
@@ -275,7 +281,11 @@ fn from_file<T: serde::de::DeserializeOwned + Default>(
 }
 
 /// With the place in the file, where it is about a value of one.
-fn placed<T: serde::de::DeserializeOwned>(failure: Failure, source: Option<&Source>, rules: Rules<T>) -> Failure {
+pub(super) fn placed<T: serde::de::DeserializeOwned>(
+    failure: Failure,
+    source: Option<&Source>,
+    rules: Rules<T>,
+) -> Failure {
     match source {
         Some(source) => failure.placed(source, rules),
         None => failure,

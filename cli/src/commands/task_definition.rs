@@ -134,7 +134,14 @@ pub async fn register_file(
 #[derive(Debug)]
 pub(super) struct DefinitionFile {
     request: RegisterTaskDefinitionRequest,
-    source: Source,
+    /// Absent if the definition was derived from a registered definition.
+    source: Option<Source>,
+}
+
+impl From<RegisterTaskDefinitionRequest> for DefinitionFile {
+    fn from(request: RegisterTaskDefinitionRequest) -> Self {
+        Self { request, source: None }
+    }
 }
 
 impl DefinitionFile {
@@ -143,18 +150,20 @@ impl DefinitionFile {
         // Files often have it, ECS refuses it, and the tools that deploy them leave it out.
         request.given_empty.retain(|list| list != "tags[]");
         notes.iter().for_each(|note| context.screen.note(&format!("note: {note}")));
-        Ok(Self { request, source })
+        Ok(Self { request, source: Some(source) })
     }
 
     /// The request, where a rehearsal can take it.
     pub(super) fn checked(&self) -> Result<RegisterTaskDefinitionRequest, Failure> {
-        crate::simulate::check_definition(&self.request, &self.source)?;
+        self.source.iter().try_for_each(|source| crate::simulate::check_definition(&self.request, source))?;
         Ok(self.request.clone())
     }
 
     pub(super) async fn register(self, context: &Context) -> Result<RegisterTaskDefinitionResponse, Failure> {
         let rules = |request: &_| validate_registration(request).err().map(|error| error.message);
-        register(context, self.request).await.map_err(|failure| failure.placed(&self.source, rules))
+        register(context, self.request)
+            .await
+            .map_err(|failure| super::service::placed(failure, self.source.as_ref(), rules))
     }
 }
 

@@ -112,11 +112,27 @@ pub struct Loaded<T> {
 /// # Errors
 /// The file can't be read, is too large, isn't text ([`text_file`]), or has faults; all that can be told at once are.
 pub fn load<T: DeserializeOwned>(file: &Path, shape: Shape) -> Result<Loaded<T>, LoadError> {
+    let (name, text) = read_text(file)?;
+    from_text(&name, &text, shape)
+}
+
+/// Reads a file that has a list in JSON.
+///
+/// # Errors
+/// As [`load`].
+pub fn load_list<T: DeserializeOwned>(file: &Path) -> Result<Vec<T>, LoadError> {
+    let (name, text) = read_text(file)?;
+    let list = json::parse(&text).map_err(|complaint| vec![complaint]).and_then(|root| deserialize::read(&root));
+    list.map_err(|complaints| LoadError::Wrong(render(&name, &text, &complaints)))
+}
+
+/// The file's name for messages, and its text.
+fn read_text(file: &Path) -> Result<(String, String), LoadError> {
     let name = if file == Path::new("-") { "stdin".to_owned() } else { file.display().to_string() };
     let bytes = read(file, &name)?;
     let text = text_file::decode(&bytes);
     let text = text.map_err(|error| LoadError::Wrong(format!("{name}:{}: {}", error.line, error.advice())))?;
-    from_text(&name, &text, shape)
+    Ok((name, text.into()))
 }
 
 fn read(file: &Path, name: &str) -> Result<Vec<u8>, LoadError> {

@@ -119,6 +119,8 @@ pub struct Children {
     pub public_addresses: Option<Cidr>,
     /// The controllers' settings for databases and caches.
     pub engines: EngineFlags,
+    /// The collector of traces.
+    pub otlp_endpoint: Option<String>,
     /// What controllers and the edge are told of load balancers.
     pub traffic: TrafficFlags,
     /// Names by which others reach the controllers.
@@ -157,6 +159,7 @@ impl Children {
             s3_folder: None,
             public_addresses: None,
             engines: EngineFlags::default(),
+            otlp_endpoint: None,
             traffic: TrafficFlags::default(),
             public_names: Vec::new(),
             port_forwarder: None,
@@ -222,6 +225,7 @@ impl Children {
             "secrets_key": self.secrets_key()?,
             "trust": { "stay_open": true },
             "one_machine": true,
+            "traces": { "otlp_endpoint": self.otlp_endpoint },
             "settings": {
                 "healthy_after_ms": self.layout.healthy_after_ms,
                 "fast": self.layout.fast,

@@ -99,6 +99,8 @@ pub struct Arguments {
     aws: AwsFlags,
     #[command(flatten)]
     engines: engine_flags::EngineFlags,
+    #[command(flatten)]
+    traces: crate::trace_flags::TraceFlags,
     /// The address that the APIs listen on. There is no authentication: anybody who reaches this address controls the cluster.
     #[arg(long, value_name = "ADDRESS")]
     listen: Option<IpAddr>,
@@ -212,6 +214,7 @@ pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
         children.s3_folder = Some(whole);
     }
     children.engines = arguments.engines.clone();
+    children.otlp_endpoint.clone_from(&arguments.traces.otlp_endpoint);
     children.public_addresses = arguments.public_addresses;
     children.traffic.clone_from(&arguments.traffic);
     children.public_names.clone_from(&arguments.public_name);

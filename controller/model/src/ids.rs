@@ -31,6 +31,13 @@ pub fn hex32(seed: u128, ordinal: u32) -> String {
     format!("{:032x}", hash(seed, ordinal))
 }
 
+/// Bytes as hexadecimal digits in lower case.
+#[must_use]
+pub fn hex(bytes: &[u8]) -> String {
+    let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]);
+    digits.filter_map(|digit| char::from_digit(digit.into(), 16)).collect()
+}
+
 /// `xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx`, shaped as a random UUID: ids of containers, attachments and events.
 #[must_use]
 pub fn uuid(seed: u128, ordinal: u32) -> String {

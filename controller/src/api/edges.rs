@@ -114,6 +114,7 @@ async fn hold(
                 Some(Message::Demand(demand)) => {
                     drop(join_all(demand.target_group_arns.iter().map(|group| wake(&core, group))).await)
                 }
+                Some(Message::Spans(report)) => core.traces.add(report.spans),
                 // A newer edge may say what nobody here knows.
                 Some(Message::Hello(_)) | None => {}
             }
@@ -154,7 +155,7 @@ async fn send_tables(core: &Core, takes_changes: bool, to: &mpsc::Sender<Result<
             let table = if table.is_change && !takes_changes { routing::table(&now.state) } else { table };
             let mut table = Table { number: now.index, cluster: hex(core.fingerprint), ..table };
             if !table.is_change {
-                table.admission = members::admission(&now.state);
+                (table.admission, table.wants_spans) = (members::admission(&now.state), core.traces.has_collector());
             }
             core.certificates.complete(&core.vault, &now.state, &mut table);
             let listeners = table.load_balancers.iter().flat_map(|balancer| &balancer.listeners);

@@ -198,7 +198,7 @@ mod tests {
             ("/", &[target("AmazonSSM.GetParameter")], "", (Protocol::Json11, "ssm", "ssm:GetParameter")),
             ("/", &[target("AmazonSSM.x.GetParameter")], "", (Protocol::Json11, "ssm", "Unknown")),
             ("/", &[target("RunTask")], "", (Protocol::Json11, unknown, "Unknown")),
-            ("/", &[target("CodeBuild_20161006.CreateProject"), old], "", (Protocol::Json10, unknown, "Unknown")),
+            ("/", &[target("Kinesis_20131202.CreateStream"), old], "", (Protocol::Json10, unknown, "Unknown")),
             ("/", &[for_sts], identity, (Protocol::Query, "sts", "GetCallerIdentity")),
             ("/", &[("host", "sts.us-east-1.amazonaws.com")], identity, (Protocol::Query, "sts", "GetCallerIdentity")),
             ("/", &[for_ecs, form], identity, (Protocol::Query, "sts", "GetCallerIdentity")),
@@ -206,7 +206,7 @@ mod tests {
             ("/000000000000/jobs", &[form], "Action=SendMessage", (Protocol::Query, "sqs", "sqs:SendMessage")),
             ("/", &[form], "", (Protocol::Query, "MissingAction", "Unknown")),
             ("/", &[("host", "localhost")], "", (Protocol::Json11, unknown, "Unknown")),
-            ("/service/CodeBuild_20161006/operation/CreateProject", &[], "", (Protocol::Cbor, unknown, "Unknown")),
+            ("/service/Kinesis_20131202/operation/CreateStream", &[], "", (Protocol::Cbor, unknown, "Unknown")),
             // Which ECS doesn't speak.
             (&format!("/service/{ecs}/operation/RunTask"), &[], "", (Protocol::Cbor, unknown, "Unknown")),
         ] {

@@ -10,10 +10,11 @@ use super::{address, scope, services};
 const NAME_CHARS_MAX: usize = 64;
 
 /// Services of which something acts here, and another cloud has more. RDS always stays, because it names Drydock's subnets.
-const IN_PART: [&str; 15] = [
+const IN_PART: [&str; 17] = [
     "apigateway",
     "application-autoscaling",
     "cloudformation",
+    "codebuild",
     "dynamodb",
     "elasticache",
     "events",
@@ -26,6 +27,7 @@ const IN_PART: [&str; 15] = [
     "sns",
     "sqs",
     "states",
+    "xray",
 ];
 
 /// Whether another cloud can take the place of a service that Drydock has.

@@ -2,12 +2,12 @@
 //! accepts it, none is stored, and it ends with the key.
 
 use ctutils::CtEq as _;
+use drydock_kit::hex;
 use drydock_state::Millis;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
 
 use super::Port;
-use crate::blobs::hex;
 use crate::caller::Caller;
 
 /// A pass for one purpose. `user` is an access key id, or a profile of `--require-signature`.

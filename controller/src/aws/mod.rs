@@ -247,10 +247,13 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     let sent = Sent { path: uri.path(), query, headers: &headers, body: &parameters };
     let mut request = service.request(protocol, operation, &sent).map_err(|failure| service.words(failure))?;
     core.authorize_request(&mut caller, &request).map_err(|error| Failure::denied(error, protocol, service.signing))?;
+    let trace_header = streams::header(&head.headers, "x-amzn-trace-id");
     // An invocation can take minutes, and has a budget of its own.
     if let Some(invocation) = request.message_mut::<drydock_lambda::proto::lambda::InvocationRequest>() {
-        invocation.trace_header = streams::header(&head.headers, "x-amzn-trace-id").map(str::to_owned);
+        invocation.trace_header = trace_header.map(str::to_owned);
         drop((plain, bytes, share));
+    } else if let Some(header) = trace_header {
+        crate::traces::inherit(&mut request, header);
     }
     let document = call(port, request, operation, head, &caller, id).await;
     let document = document.map_err(|failure| service.words(failure))?;

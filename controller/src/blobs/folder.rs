@@ -11,13 +11,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
+use drydock_kit::hex;
 use drydock_storage::blobs::{BLOB_BYTES_MAX, Blob};
 use rustix::io::Errno;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::Notify;
 
+use super::BlobError;
 use super::sums::{Summing, Sums};
-use super::{BlobError, hex};
 use crate::limits::{BLOB_ALWAYS_VERIFIED_BYTES_MAX, BLOB_PART_BYTES, BLOB_ROOM_BYTES_MIN};
 
 pub(crate) const FOLDER: &str = "blobs";

@@ -69,11 +69,6 @@ pub(crate) struct Kept {
     holders: BTreeSet<RaftId>,
 }
 
-/// Bytes as digits.
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 /// The disk may block, and digests take their time: not on a worker of the runtime.
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, BlobError> + Send + 'static,

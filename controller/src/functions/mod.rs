@@ -3,6 +3,7 @@
 
 pub(crate) mod agents;
 mod code;
+mod spans;
 mod usage;
 mod waiting;
 
@@ -140,7 +141,7 @@ impl Core {
         self.takes_part()?;
         // After an update, no new invocation may reach the old code.
         self.catch_up().await;
-        let (mut call, seed) = (call_of(&mut request)?, self.seeds.next());
+        let mut call = call_of(&mut request)?;
         let dice = f64::from((self.seeds.next() % 1_000_000) as u32) / 1e6;
         let find = || {
             let state = &self.view.now().state;
@@ -152,13 +153,12 @@ impl Core {
             return Ok(InvocationResponse { status_code: Some(204), ..InvocationResponse::default() });
         }
         if call.request_id.is_empty() {
-            call.request_id = crate::aws::uuid(seed);
+            call.request_id = crate::aws::uuid(self.seeds.next());
         }
-        if call.trace_id.is_empty() {
-            call.trace_id = format!("Root=1-{:08x}-{:024x};Sampled=0", self.clock.wall_ms() / 1_000, seed >> 32);
-        }
+        let traced = self.begin_trace(&mut call);
         let result = self.run_function(call, &mut target, scope, find).await;
         self.functions.usage.count(scope, &target, &result);
+        self.end_trace(traced, &target, result.as_ref().ok().map(|(result, _)| result));
         result.map(|(result, _)| response_of(result, &target))
     }
 

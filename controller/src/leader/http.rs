@@ -1,4 +1,4 @@
-//! The HTTP client for the addresses that users name: functions of hooks, and subscribers. Each request has its own connection.
+//! The HTTP client for the addresses that users name: functions of hooks, subscribers, and the collector of traces. Each request has its own connection.
 
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
@@ -34,7 +34,7 @@ static TLS: LazyLock<Result<TlsConnector, rustls::Error>> = LazyLock::new(|| {
 
 /// Sends a POST. The response's body can be read until the returned handle is dropped. An error completes a sentence that starts with the
 /// name of the address.
-pub(super) async fn post(
+pub(crate) async fn post(
     address: &str,
     headers: &[(&str, &str)],
     body: String,

@@ -4,7 +4,7 @@
 mod deployment_functions;
 mod drains;
 mod functions;
-mod http;
+pub(crate) mod http;
 pub(crate) mod log_queries;
 pub(crate) mod logs;
 mod outbox;
@@ -162,6 +162,7 @@ impl Scope {
         leader.spawn(with_this_release(Arc::clone(core), Arc::clone(&leader), given));
         leader.spawn(timers::run(Arc::clone(core), term));
         leader.spawn(pollers::run(Arc::clone(core)));
+        leader.spawn(crate::traces::follow_executions(Arc::clone(core)));
         leader.spawn(outbox::run(Arc::clone(core), term));
         leader.spawn(crate::blobs::audit::promote_learners(Arc::clone(core)));
         functions::ask_open(core, &leader, &version.state);

@@ -240,6 +240,16 @@ pub(crate) fn text(core: &Core) -> Result<String, std::fmt::Error> {
     scrape::show(core, &mut page);
     core.metrics.show(&mut page);
     cloudwatch::show(core, &mut page);
+    for (end, help, count) in [
+        ("sent", "Spans that the collector has taken", &core.traces.sent),
+        ("dropped", "Spans that were dropped because the collector is absent, slow or failing", &core.traces.dropped),
+    ] {
+        page.counters(
+            &format!("drydock_spans_{end}"),
+            help,
+            page::one(count.load(std::sync::atomic::Ordering::Relaxed)),
+        );
+    }
     process::show(&mut page);
     let mut text = String::new();
     text::encode(&mut text, &page.registry())?;

@@ -113,6 +113,15 @@ impl State {
         self.document_key::<D>(scope, prefix).map_or(0, |first| self.rows_from(first).count())
     }
 
+    /// The encoded size of each document of a kind. No document is decoded.
+    pub fn document_sizes<D: Document>(&self, scope: &Scope) -> Vec<usize> {
+        self.document_key::<D>(scope, "")
+            .into_iter()
+            .flat_map(|first| self.rows_from(first))
+            .map(|row| row.body.len())
+            .collect()
+    }
+
     /// The documents that have a secondary key (see [`Document::KEYS`]), each with its name, ordered by name.
     pub fn documents_by<D: Document>(&self, scope: &Scope, key: &str) -> Vec<(&str, D)> {
         let Some(key) = self.document_key::<D>(scope, key) else { return Vec::new() };

@@ -72,6 +72,7 @@ fn config(name: &str, folder: &TempDir, api: SocketAddr, peer: SocketAddr) -> Co
         region: "us-east-1".to_owned(),
         account_id: "000000000000".to_owned(),
         trust: Default::default(),
+        traces: Default::default(),
         secrets_key: None,
         log_store: LogStoreKind::RaftEngine,
         one_machine: false,

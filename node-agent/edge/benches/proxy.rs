@@ -2,7 +2,7 @@
 //! rounds. It says little about rates: clients and targets share the machine. The time of a proxy's own process is nearly the same on a busy
 //! machine as on a quiet one.
 //!
-//! Then the edge's rate on one processor and on two, and what idle connections hold. `DRYDOCK_BIN` names a `drydock` program to measure.
+//! Then the same time for a route of an API beside its load balancer alone, the edge's rate on one processor and on two, and what idle connections hold. `DRYDOCK_BIN` names a `drydock` program to measure.
 //!
 //! `cargo bench -p drydock-edge --bench proxy -- [--requests N] [--rounds N] [--idle N] [--nginx PROGRAM]`
 #![allow(clippy::print_stdout, reason = "a benchmark prints, and its figures are for people")]
@@ -17,6 +17,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail};
 use drydock_edge::config::Config;
+use drydock_proto::edge::gateway_route::Backend;
+use drydock_proto::edge::{Gateway, GatewayKind, GatewayLink, GatewayRoute, GatewayStage, Table};
 use drydock_proto::elasticloadbalancingv2::ProtocolEnum;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -27,12 +29,14 @@ use tokio::net::{TcpListener, TcpStream};
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 use world::World;
-use world::tables::forwards;
+use world::tables::{LISTENER, forwards};
 
 /// Connections of clients, each with one request in progress.
 const CLIENTS: usize = 64;
 /// Of both proxies, each at an address of its own.
 const PORT: u16 = 8_080;
+/// Of the API, at the edge's address.
+const GATEWAY_PORT: u16 = 8_081;
 /// Bytes of an answer's body.
 const BODY_BYTES: usize = 1_024;
 const REQUEST: &[u8] = b"GET / HTTP/1.1\r\nhost: example.com\r\nuser-agent: bench\r\naccept: */*\r\n\r\n";
@@ -217,17 +221,17 @@ fn percentile(times: &mut [Duration], percent: usize) -> Duration {
     times.get(times.len() * percent / 100).copied().unwrap_or_default()
 }
 
-/// Prints the medians of the rounds: the edge's, and nginx's where it is there.
-fn compare(what: &str, unit: &str, rounds: &mut [Vec<f64>], aim: f64) {
+/// Prints the medians of the rounds: the edge's, and the peer's if it has rounds.
+fn compare(what: &str, unit: &str, rounds: &mut [Vec<f64>], peer: &str, aim: f64) {
     let median = |found: &mut Vec<f64>| {
         found.sort_by(f64::total_cmp);
         found.get(found.len() / 2).copied()
     };
     match rounds.iter_mut().filter_map(median).collect::<Vec<_>>()[..] {
-        [edge, nginx] => {
-            let times = edge / nginx;
+        [edge, other] => {
+            let times = edge / other;
             println!(
-                "median {what}: {edge:.2} {unit} and {nginx:.2} {unit}: {times:.2} times nginx's (aimed at: {aim})"
+                "median {what}: {edge:.2} {unit} and {other:.2} {unit}: {times:.2} times {peer}'s (aimed at: {aim})"
             );
         }
         [edge] => println!("median {what}: {edge:.2} {unit}"),
@@ -235,10 +239,49 @@ fn compare(what: &str, unit: &str, rounds: &mut [Vec<f64>], aim: f64) {
     }
 }
 
+/// Adds an HTTP API with 20 routes, which lead to the table's listener through a VPC link.
+fn with_gateway(mut table: Table) -> Table {
+    const ARN: &str = "arn:aws:execute-api:us-east-1:000000000000:bench";
+    let route = |path: String| GatewayRoute {
+        method: "GET".to_owned(),
+        path,
+        backend: Some(Backend::Link(GatewayLink { listener: LISTENER.to_owned(), ..GatewayLink::default() })),
+        timeout_ms: 30_000,
+        ..GatewayRoute::default()
+    };
+    let routes = (1..20).map(|number| format!("/things{number}/{{id}}")).chain(["/".to_owned()]).map(route).collect();
+    let stages = vec![GatewayStage { name: "$default".to_owned(), routes, ..GatewayStage::default() }];
+    let mut own = table.load_balancers[0].clone();
+    own.load_balancer.get_or_insert_default().load_balancer_arn = Some(ARN.to_owned());
+    for listener in &mut own.listeners {
+        let described = listener.listener.get_or_insert_default();
+        (described.listener_arn, described.port) = (Some(ARN.to_owned()), Some(GATEWAY_PORT.into()));
+        listener.rules.clear();
+        listener.gateway =
+            Some(Gateway { kind: GatewayKind::Http.into(), stages: stages.clone(), ..Gateway::default() });
+    }
+    table.load_balancers.push(own);
+    table
+}
+
+/// Prints the edge's time for a request to the API, beside its time for a request to the load balancer.
+async fn gateway(edge: &Proxy, arguments: &Arguments) -> Result<()> {
+    let mut micros = [Vec::new(), Vec::new()];
+    for _ in 0..arguments.rounds {
+        for (port, micros) in [GATEWAY_PORT, PORT].into_iter().zip(&mut micros) {
+            let before = edge.time()?;
+            let count = load((edge.at.ip(), port).into(), arguments.requests).await?.len();
+            micros.push((edge.time()? - before).as_secs_f64() * 1e6 / count as f64);
+        }
+    }
+    compare("time a request to an API", "µs", &mut micros, "the load balancer", 1.2);
+    Ok(())
+}
+
 /// Starts an edge that forwards to `target`. The world is the edge's controller.
 async fn edge(target: SocketAddr, processors: &str) -> Result<(World, Proxy)> {
     let at = world::address();
-    let world = World::without_edge(forwards(at, PORT, ProtocolEnum::Http, &[target])).await?;
+    let world = World::without_edge(with_gateway(forwards(at, PORT, ProtocolEnum::Http, &[target]))).await?;
     let (controller, folder) = (&*world.config.controllers[0], world.folder().join("edge").display().to_string());
     let (program, told) = match std::env::var("DRYDOCK_BIN") {
         Ok(program) => (program, vec!["edge", "--join", controller, "--data-dir", &folder]),
@@ -309,8 +352,9 @@ async fn measure(arguments: &Arguments) -> Result<()> {
             );
         }
     }
-    compare("time a request", "µs", &mut micros, 1.15);
-    compare("p99", "ms", &mut p99s, 2.0);
+    compare("time a request", "µs", &mut micros, "nginx", 1.15);
+    compare("p99", "ms", &mut p99s, "nginx", 2.0);
+    gateway(&proxies[0], arguments).await?;
     scale(&proxies[0], target, arguments).await?;
     let held = hold_idle(&proxies[0], arguments.idle).await?;
     println!("{} idle connections of clients: {held:.1} KiB each", arguments.idle);

@@ -11,6 +11,7 @@ use tonic::transport::Channel;
 use crate::access_log::AccessLog;
 use crate::config::Config;
 use crate::link::Link;
+use crate::spans::Recorder;
 use crate::waiting_room::WaitingRoom;
 
 /// One running edge.
@@ -31,6 +32,7 @@ pub(crate) struct Edge {
     /// Bytes of the requests that are being read for functions, or wait for them.
     pub(crate) event_bytes: Arc<AtomicUsize>,
     pub(crate) gateway_usage: Mutex<Usage>,
+    pub(crate) spans: Recorder,
     /// Of clients.
     connections: AtomicUsize,
     connections_max: usize,
@@ -52,6 +54,7 @@ impl Edge {
             controller: ArcSwapOption::default(),
             event_bytes: Arc::default(),
             gateway_usage: Mutex::default(),
+            spans: Recorder::default(),
             connections: AtomicUsize::new(0),
             connections_max,
         }))

@@ -29,6 +29,7 @@ mod serving;
 mod session;
 pub mod sidecar;
 mod simulated;
+mod spans;
 mod tcp;
 mod tls;
 mod traffic;

@@ -102,6 +102,7 @@ async fn attend(
     let take =
         async |table: Table| news.send(News::Table(Box::new(table))).await.map_err(|_| "the edge ends".to_owned());
     admission::follow(&first);
+    edge.spans.set_wanted(first.wants_spans);
     let mut whole = first;
     take(whole.clone()).await?;
     // All that is known is said again to each controller.
@@ -121,6 +122,9 @@ async fn attend(
                 demand().await?;
                 if let Some(traffic) = reporter.report(&edge.routes.load_full()) {
                     say(Message::Traffic(traffic)).await?;
+                }
+                if let Some(spans) = edge.spans.take() {
+                    say(Message::Spans(spans)).await?;
                 }
             }
             table = tables.next() => match table {

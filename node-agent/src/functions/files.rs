@@ -53,10 +53,11 @@ impl Prepared {
         self.mounts().filter_map(|(folder, _)| folder.file_name()?.to_str()).collect::<Vec<_>>().join(" ")
     }
 
-    /// The command that starts the runner in any image. The function's command follows.
-    pub(crate) fn command(&self) -> Vec<String> {
+    /// The command that starts this program with these arguments in any image.
+    pub(crate) fn command(&self, arguments: &[&str]) -> Vec<String> {
         let loader = [format!("{RUNNER_FOLDER}/{LOADER}"), "--library-path".to_owned(), RUNNER_FOLDER.to_owned()];
-        let program = [format!("{RUNNER_FOLDER}/drydock"), "function-runner".to_owned(), "--".to_owned()];
+        let program =
+            [format!("{RUNNER_FOLDER}/drydock")].into_iter().chain(arguments.iter().map(|word| (*word).to_owned()));
         loader.into_iter().filter(|_| self.runner.join(LOADER).exists()).chain(program).collect()
     }
 }
@@ -75,7 +76,7 @@ fn create_folder(path: &Path) -> io::Result<()> {
 }
 
 /// Unpacks a zip into an empty folder. Links are created last, so nothing is ever written through a link.
-fn unpack(bytes: &[u8], folder: &Path) -> Result<(), ZipError> {
+pub(crate) fn unpack(bytes: &[u8], folder: &Path) -> Result<(), ZipError> {
     let mut links = Vec::new();
     zip::read(bytes, |name, kind, content| {
         let path = folder.join(name);

@@ -14,10 +14,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use drydock_engine::RuntimeError;
-use drydock_model::lambda::Launch;
+use drydock_model::lambda::Code;
 use drydock_proto::agent::{FunctionCall, FunctionOutcome, FunctionResult, Welcome};
 use files::Files;
-pub(crate) use files::Prepared;
+pub(crate) use files::{Prepared, unpack};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::watch;
@@ -72,9 +72,9 @@ impl Environments {
     }
 
     /// Copies the runner and unpacks the code, unless both are there.
-    pub(crate) async fn prepare(&self, launch: &Launch) -> Result<Prepared, RuntimeError> {
+    pub(crate) async fn prepare(&self, code: Option<&Code>) -> Result<Prepared, RuntimeError> {
         let controller = self.callers.borrow().of_session.clone();
-        self.files.prepare(launch.code.as_ref(), controller).await
+        self.files.prepare(code, controller).await
     }
 
     /// Opens a task's socket, unless it is open. Returns the socket's folder. `uses` is from [`Prepared::names`].

@@ -5,6 +5,7 @@ import io
 import json
 import sys
 import time
+import urllib.request
 import uuid
 import zipfile
 from concurrent.futures import ThreadPoolExecutor
@@ -96,6 +97,31 @@ def an_update_lets_the_running_invocation_finish():
     assert (finish()["generation"], result({}, Qualifier="live")["generation"]) == (1, 1)
 
 
+def an_api_obeys_its_alias_its_cors_and_both_formats_of_cookies():
+    url = session.client("apigatewayv2", endpoint_url=sys.argv[1]).get_apis()["Items"][0]["ApiEndpoint"]
+    opener, origin = urllib.request.build_opener(urllib.request.ProxyHandler({})), {"Origin": "https://shop.example"}
+    for version in ("1.0", "2.0"):
+        response = opener.open(urllib.request.Request(f"{url}/{version}", headers=origin))
+        assert (response.read(), response.headers["Access-Control-Allow-Origin"]) == (b"1", origin["Origin"]), response.headers
+        assert response.headers.get_all("Set-Cookie") == ["a=1; Expires=Wed, 21 Oct 2037 07:28:00 GMT", "b=2"], response.headers
+    preflight = opener.open(urllib.request.Request(f"{url}/2.0", headers=origin | {"Access-Control-Request-Method": "GET"}, method="OPTIONS"))
+    assert (preflight.status, preflight.headers["Access-Control-Allow-Methods"]) == (204, "GET"), preflight.headers
+
+
+def begin_a_long_invocation():
+    """Starts an invocation that outlasts every idle timeout. The returned function checks its end."""
+    code = {"ZipFile": Path(__file__).with_name("handler.zip").read_bytes()}
+    role = api.get_function_configuration(FunctionName="orders")["Role"]
+    api.create_function(FunctionName="slow", Role=role, Runtime="python3.13", Handler="handler.handle", Code=code, Timeout=120)
+    first = result({}, name="slow")["stream"]
+    running, deadline = ThreadPoolExecutor(1).submit(result, {"do": "linger"}, clients[-1], name="slow"), time.monotonic() + 60
+    while not logs.filter_log_events(logGroupName="/aws/lambda/slow", filterPattern="linger")["events"]:
+        assert time.monotonic() < deadline
+    # A client's retry gets another environment.
+    assert result({}, name="slow")["stream"] != first
+    return lambda: running.result()["stream"] == first
+
+
 def a_failure_gets_lambdas_error_and_the_next_invocation_works():
     stream = result({})["stream"]
     errors = {"raise": "KeyError", "crash": "Runtime.ExitError", "flood": "Function.ResponseSizeTooLarge", "exhaust": "Runtime.ExitError"}
@@ -111,9 +137,12 @@ def a_failure_gets_lambdas_error_and_the_next_invocation_works():
     api.update_function_configuration(FunctionName="orders", Handler="handler.handle")
 
 
+has_ended_well = begin_a_long_invocation()
 concurrent_cold_invocations_all_succeed()
 the_function_has_lambdas_context_and_logs()
 an_update_lets_the_running_invocation_finish()
+an_api_obeys_its_alias_its_cors_and_both_formats_of_cookies()
 a_failure_gets_lambdas_error_and_the_next_invocation_works()
 reserved_concurrency_throttles_on_every_controller()
 payloads_have_lambdas_limits()
+assert has_ended_well()

@@ -11,6 +11,12 @@ def handle(event, context):
     print("handling", action)
     if "lifecycleStage" in event:
         return {"hookStatus": "SUCCEEDED"} if event["lifecycleStage"] == "PRE_SCALE_UP" else event["missing"]
+    if "requestContext" in event:
+        cookies = ["a=1; Expires=Wed, 21 Oct 2037 07:28:00 GMT", "b=2"]
+        more = {"cookies": cookies} if event["version"] == "2.0" else {"multiValueHeaders": {"Set-Cookie": cookies}}
+        return {"statusCode": 200, "body": str(GENERATION)} | more
+    if action == "linger":
+        threading.Event().wait(90)
     if action == "raise":
         raise KeyError("order")
     if action == "crash":

@@ -89,3 +89,34 @@ resource "aws_lambda_permission" "events" {
   principal     = "events.amazonaws.com"
   source_arn    = "arn:aws:events:eu-west-1:000000000000:rule/nightly"
 }
+
+resource "aws_apigatewayv2_api" "orders" {
+  name          = "orders"
+  protocol_type = "HTTP"
+
+  cors_configuration {
+    allow_origins = ["https://shop.example"]
+    allow_methods = ["GET"]
+  }
+}
+
+resource "aws_apigatewayv2_integration" "live" {
+  for_each               = toset(["1.0", "2.0"])
+  api_id                 = aws_apigatewayv2_api.orders.id
+  integration_type       = "AWS_PROXY"
+  integration_uri        = aws_lambda_alias.live.invoke_arn
+  payload_format_version = each.key
+}
+
+resource "aws_apigatewayv2_route" "live" {
+  for_each  = aws_apigatewayv2_integration.live
+  api_id    = aws_apigatewayv2_api.orders.id
+  route_key = "GET /${each.key}"
+  target    = "integrations/${each.value.id}"
+}
+
+resource "aws_apigatewayv2_stage" "default" {
+  api_id      = aws_apigatewayv2_api.orders.id
+  name        = "$default"
+  auto_deploy = true
+}

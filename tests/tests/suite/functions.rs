@@ -187,8 +187,10 @@ async fn a_python_function_from_terraform_behaves_as_on_aws() -> Result<()> {
     let stack = Stack::init_with(tool, home, address)?;
     stack.run(&["apply", "-auto-approve"])?;
     stack.run(&["plan", "-detailed-exitcode"])?;
-    let endpoints = cluster.controllers.iter().map(|one| format!("http://{}", one.aws_address));
+    let (edge, endpoints) =
+        (start_edge(&cluster)?, cluster.controllers.iter().map(|one| format!("http://{}", one.aws_address)));
     Run::of(client("python3", &stack.home).arg("client.py").args(endpoints))?.ok()?;
+    drop(edge);
 
     // The function lets the first stage pass, and raises an exception at the second stage.
     let ecs = |operation: &str, request: Value| {
@@ -252,5 +254,101 @@ async fn a_warm_image_survives_its_agent_and_the_loss_of_a_majority() -> Result<
     assert_eq!(invoke(&cluster.controllers[survivor], "shell", &json!(7))?, first);
     cluster.start_all()?;
     cluster.ready().await?;
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn two_hundred_cold_starts_lose_no_invocation_and_no_log_line() -> Result<()> {
+    let Some(engine) = Engine::reach().inspect_err(|why| drydock_tests::skipped(&why.to_string())).ok() else {
+        return Ok(());
+    };
+    engine.need_image()?;
+    let options = Options { controllers: 1, docker_host: Some(engine.host()), ..Options::default() };
+    let cluster = engines::cluster(docker::IMAGE, options).await?;
+    let controller = &cluster.controllers[0];
+    // Each deletion stops an environment right after its only invocation.
+    let cold_start = |number: usize| {
+        let name = format!("f{number}");
+        let function = json!({
+            "PackageType": "Image", "Code": { "ImageUri": docker::IMAGE }, "Timeout": 60, "LoggingConfig": { "LogGroup": "cold" },
+            "ImageConfig": { "EntryPoint": ["sh", "-c"], "Command": [format!("echo initializing\n{SHELL_RUNTIME}")] },
+        });
+        create(controller, &name, function)?;
+        let result = invoke(controller, &name, &json!(number))?;
+        ensure!(result[2] == number, "{result}");
+        ask(controller, "DELETE", &format!("/{name}"), &Value::Null).map(drop)
+    };
+    std::thread::scope(|scope| {
+        let threads = [0, 1, 2, 3].map(|first| scope.spawn(move || (first..200).step_by(4).try_for_each(cold_start)));
+        threads.into_iter().try_for_each(|thread| thread.join().unwrap())
+    })?;
+    wait::holds("the log has every line", SETTLE_MAX, async || {
+        let (mut request, mut lines) = (json!({ "logGroupName": "cold" }), String::new());
+        while lines.is_empty() || request["nextToken"].is_string() {
+            let mut page = aws_port::call_logs(&controller.aws_address, "FilterLogEvents", &request)?.json()?;
+            (lines, request["nextToken"]) = (lines + &page.to_string(), page["nextToken"].take());
+        }
+        let counts = ["initializing", "START RequestId", "END RequestId", "Init Duration"]
+            .map(|line| lines.matches(line).count());
+        ensure!(counts == [200; 4], "{counts:?}");
+        Ok(())
+    })
+    .await?;
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_killed_log_router_fails_a_state_unless_the_state_has_a_token() -> Result<()> {
+    let cluster = Cluster::start(Options { controllers: 1, instances: 1, ..Options::default() }).await?;
+    let address = &cluster.controllers[0].aws_address;
+    let container = |name: &str, label: &str, value: &str| json!({ "name": name, "image": name, "memory": 64, "essential": name == "job", "dockerLabels": { format!("drydock.sim/{label}"): value } });
+    let containers = [container("job", "run-for-ms", "100"), container("log_router", "stop-exit-code", "137")];
+    aws_port::done(address, "RegisterTaskDefinition", &json!({ "family": "job", "containerDefinitions": containers }))?;
+    let states = |operation: &str, request: Value| {
+        aws_port::call_in(address, "us-east-1/states", &format!("AWSStepFunctions.{operation}"), &request)?.json()
+    };
+    let start = |wait: &str, overrides: Value| {
+        let parameters = json!({ "TaskDefinition": "job", "Group": wait, "Overrides": overrides });
+        let state = json!({ "Type": "Task", "Resource": format!("arn:aws:states:::ecs:runTask.{wait}"), "Parameters": parameters, "End": true });
+        let definition = json!({ "StartAt": "Run", "States": { "Run": state } }).to_string();
+        let machine = states(
+            "CreateStateMachine",
+            json!({ "name": wait, "definition": definition, "roleArn": "arn:aws:iam::000000000000:role/m" }),
+        )?;
+        states("StartExecution", json!({ "stateMachineArn": machine["stateMachineArn"] }))
+            .map(|started| json!({ "executionArn": started["executionArn"] }))
+    };
+    let ended = async |execution: Value| {
+        let ended = wait::until("the execution ends", SETTLE_MAX, async || {
+            Some(states("DescribeExecution", execution.clone())?)
+                .filter(|own| own["status"] != "RUNNING")
+                .context("it runs")
+        });
+        ended.await.map(|(own, _)| own)
+    };
+    let failed = ended(start("sync", json!({}))?).await?;
+    assert_eq!(failed["error"], "States.TaskFailed", "{failed}");
+    let cause: Value = failed["cause"].as_str().context("no cause")?.parse()?;
+    let explained = cluster.command(&["task", "explain", cause["TaskArn"].as_str().context("no task")?])?.ok()?;
+    assert!(explained.lines().any(|line| line.contains("log_router") && line.contains("137")), "{explained}");
+
+    let variable = json!({ "Name": "TOKEN", "Value.$": "$$.Task.Token" });
+    let execution =
+        start("waitForTaskToken", json!({ "ContainerOverrides": [{ "Name": "job", "Environment": [variable] }] }))?;
+    let (token, _) = wait::until("the task with the token stops", SETTLE_MAX, async || {
+        let stopped = aws_port::done(address, "ListTasks", &json!({ "desiredStatus": "STOPPED" }))?;
+        let tasks = aws_port::done(address, "DescribeTasks", &json!({ "tasks": stopped["taskArns"] }))?["tasks"].take();
+        let own = tasks
+            .as_array()
+            .into_iter()
+            .flatten()
+            .find(|task| task["group"] != "sync" && task["lastStatus"] == "STOPPED");
+        Ok(own.context("not yet")?["overrides"]["containerOverrides"][0]["environment"][0]["value"].clone())
+    })
+    .await?;
+    states("SendTaskSuccess", json!({ "taskToken": token, "output": "1" }))?;
+    assert_eq!(ended(execution).await?["status"], "SUCCEEDED");
     cluster.finish().await
 }

@@ -14,7 +14,7 @@ const DENIALS_MAX: usize = 2_000;
 /// secrets, logs and images of all tasks.
 const TOLERATED: &str = "cloudwatch:Get* cloudwatch:ListMetrics cloudwatch:PutMetricData dynamodb:DeleteItem dynamodb:GetItem \
     dynamodb:PutItem events:PutEvents servicediscovery:Discover* sns:Publish sqs:ChangeMessageVisibility sqs:DeleteMessage sqs:GetQueue* \
-    sqs:ReceiveMessage sqs:SendMessage";
+    sqs:ReceiveMessage sqs:SendMessage xray:GetSampling* xray:PutTelemetryRecords xray:PutTraceSegments";
 
 impl Document for Denial {
     const KIND: &'static str = "task-roles:denial";

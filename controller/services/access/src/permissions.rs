@@ -127,6 +127,10 @@ impl Reader<'_> {
             ("sns", _) => self.arns("", &["TopicArn", "TargetArn", "SubscriptionArn", "ResourceArn", "Name"]),
             ("lambda", _) => self.texts(&["FunctionName", "Resource"]).map(|name| self.function(name)).collect(),
             ("states", _) => self.arns("", &["stateMachineArn", "executionArn", "activityArn", "resourceArn"]),
+            ("codebuild", _) => {
+                let named = self.texts(&["projectName", "name", "names", "id", "ids"]);
+                named.map(|name| self.arn("project/", short_name(name).split(':').next().unwrap_or(name))).collect()
+            }
             ("dynamodb", _) => self.arns("table/", &["TableName", "ResourceArn"]),
             ("ecr", _) => self.arns("repository/", &["repositoryName", "repositoryNames", "resourceArn"]),
             // A change set's ARN selects its own stack, whichever stack the request names.

@@ -16,6 +16,7 @@ pub static ALL: Registry = Registry(&[
     &drydock_lambda::SERVICE,
     &drydock_apigateway::SERVICE,
     &drydock_stepfunctions::SERVICE,
+    &drydock_codebuild::SERVICE,
     &drydock_recorded::SERVICE,
     &drydock_cloudformation::SERVICE,
     &drydock_tagging::SERVICE,

@@ -173,3 +173,15 @@ fn bad_mappings_destinations_and_urls_are_refused() {
         );
     }
 }
+
+#[test]
+fn a_mapping_says_when_its_queue_is_gone() {
+    let world = &mut world();
+    let mapping = json!({ "FunctionName": "f", "EventSourceArn": arn("sqs", "q") });
+    let mapping = json!({ "UUID": done(world, "lambda:CreateEventSourceMapping", mapping)["UUID"] });
+    let result =
+        |world: &mut World| done(world, "lambda:GetEventSourceMapping", mapping.clone())["LastProcessingResult"].take();
+    assert_eq!(result(world), Value::Null);
+    done(world, "sqs:DeleteQueue", json!({ "QueueUrl": "q" }));
+    assert_eq!(result(world), "PROBLEM: The queue does not exist.");
+}

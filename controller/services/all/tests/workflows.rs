@@ -123,3 +123,26 @@ fn a_token_travels_in_one_message_and_a_rule_sees_the_end() {
     done(&mut world, "stepfunctions:SendTaskSuccess", json!({ "taskToken": token, "output": "2" }));
     assert_eq!(only_message(&mut world)["detail"]["output"], "2");
 }
+
+#[test]
+fn a_state_waits_for_its_build_and_stops_that_build_when_it_times_out() {
+    for (exit, expected) in [(Some(0), "SUCCEEDED"), (Some(72), "States.TaskFailed"), (None, "States.Timeout")] {
+        let mut world = world();
+        world.apply(drydock_state::Command::NewEpoch);
+        let room = Available { cpu: 1_024, memory_mib: 1_024, ..Available::default() };
+        world.join_with("b", room, "eu-west-1a", &[drydock_model::managed::CAPABILITY]);
+        let project = json!({ "name": "app", "source": { "type": "S3", "location": "a/b" }, "environment": { "image": "tools" } });
+        done(&mut world, "codebuild:CreateProject", project);
+        let mut state = task("codebuild:startBuild.sync", json!({ "ProjectName": "app" }));
+        (state["TimeoutSeconds"], state["OutputPath"]) = (60.into(), "$.Build.BuildStatus".into());
+        state["Catch"] = json!([{ "ErrorEquals": ["States.ALL"], "Next": "B" }]);
+        let execution = start(&mut world, json!({ "A": state, "B": { "Type": "Succeed", "OutputPath": "$.Error" } }));
+        settle(&mut world);
+        match exit {
+            Some(code) => drop(script::step(&mut world, &format!("report t1 STOPPED host=b container=build exit={code}"))),
+            None => world.now += 60_000,
+        }
+        assert_eq!(output(&mut world, execution), expected);
+        assert_eq!(world.state.all_tasks().map(|task| task.is_told_to_stop()).collect::<Vec<_>>(), [true]);
+    }
+}

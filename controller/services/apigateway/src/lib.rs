@@ -47,12 +47,20 @@ impl Integration for Apis {
                     .iter()
                     .map(|stage| format!("{}/{}", gateways::url(&gateway), stage.name.replace("$default", "")));
                 let routes = gateway.stages.iter().flat_map(|stage| &stage.routes);
+                let stages = records.names_under(records.kind(publishing::STAGE), &gateway.id);
+                let mut settings = stages.iter().filter_map(|name| records.get(name)).flat_map(|stage| stage.members);
+                let wants_logs = settings.any(|(name, _)| name.eq_ignore_ascii_case("AccessLogSettings"));
+                let logs = if wants_logs { "None. The settings for access logs are only stored." } else { "" };
                 Some(Component {
                     kind,
                     name: text(&api.members, name).to_owned(),
                     status: if gateway.stages.is_empty() { "not deployed" } else { "active" }.to_owned(),
                     summary: format!("{} routes", routes.clone().count()),
-                    facts: vec![("Id", gateway.id.clone()), ("URL", urls.collect::<Vec<_>>().join(", "))],
+                    facts: vec![
+                        ("Id", gateway.id.clone()),
+                        ("URL", urls.collect::<Vec<_>>().join(", ")),
+                        ("Logs", logs.to_owned()),
+                    ],
                     sends_to: routes.filter_map(backends::receiver).collect(),
                     arn: gateway.arn,
                     ..Component::default()

@@ -9,7 +9,6 @@ use drydock_kit::{Apply, AwsError, Document, Scope, gateways, refused};
 use drydock_model::arn::partition;
 use drydock_proto::edge::gateway_route::Backend;
 use drydock_proto::edge::{Gateway, GatewayKind, GatewayRoute, GatewayStage};
-use prost::Message as _;
 use serde_json::Value;
 
 use crate::proto::state::ApiSnapshot;
@@ -47,9 +46,9 @@ pub(crate) fn check_room(records: &Records<'_>, kind: &str, api: &str, max: usiz
     if records.names_under(records.kind(kind), api).len() >= max {
         return Err(refused(limit, format!("An API can have at most {max} resources of this type: {kind}.")));
     }
-    let all: Vec<Gateway> = state.scopes().flat_map(|scope| state.documents(scope, "")).collect();
-    let is_full = all.iter().map(Gateway::encoded_len).sum::<usize>() > GATEWAY_BYTES_MAX
-        || (kind == API && all.len() >= gateways::GATEWAYS_MAX as usize);
+    let sizes: Vec<usize> = state.scopes().flat_map(|scope| state.document_sizes::<Gateway>(scope)).collect();
+    let is_full = sizes.iter().sum::<usize>() > GATEWAY_BYTES_MAX
+        || (kind == API && sizes.len() >= gateways::GATEWAYS_MAX as usize);
     if is_full { Err(refused(limit, "The cluster has too many APIs, or their stages are too large.")) } else { Ok(()) }
 }
 

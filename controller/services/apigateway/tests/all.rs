@@ -146,3 +146,10 @@ fn a_stage_accepts_the_keys_of_its_usage_plans_until_they_are_deleted() {
     api.done("DeleteUsagePlan", json!({ "usagePlanId": plan }));
     assert_eq!(quotas(&api), [0; 0]);
 }
+
+#[test]
+fn a_resource_policy_is_refused_because_nothing_would_enforce_it() {
+    let patches = json!([{ "op": "replace", "path": "/policy", "value": r#"{"Statement": []}"# }]);
+    let refusal = Api::rest().ask("UpdateRestApi", json!({ "patchOperations": patches })).unwrap_err();
+    assert!(refusal.contains("doesn't enforce the resource policies"), "{refusal}");
+}

@@ -66,7 +66,10 @@ impl Invocation {
     /// The request for Invoke that stores the event.
     #[must_use]
     pub fn as_event(&self) -> Value {
-        json!({ "FunctionName": self.function, "InvocationType": "Event", "Payload": STANDARD.encode(&self.payload) })
+        json!({
+            "FunctionName": self.function, "InvocationType": "Event", "Payload": STANDARD.encode(&self.payload),
+            "TraceHeader": self.trace_header,
+        })
     }
 }
 

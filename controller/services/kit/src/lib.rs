@@ -23,6 +23,7 @@ pub mod proto {
 
 pub use drydock_model::arn::Scope;
 pub use drydock_model::error::{AwsError, ExceptionName};
+pub use drydock_model::ids::hex;
 pub use drydock_protocols::Protocol;
 pub use drydock_state::command::{Call, SCHEMA_CALLS, SCHEMA_STRICTER};
 pub use drydock_state::query::{Query, Tagged, millis, timestamp};
@@ -36,4 +37,10 @@ pub use service::{Api, Bounds, Service};
 /// A refusal, by the name that the exception has in AWS's model of the service.
 pub fn refused(exception: &'static str, message: impl Into<String>) -> AwsError {
     AwsError::new(ExceptionName::Own(exception), message)
+}
+
+/// A time in the format of RFC 3339 with its milliseconds, and with `zone` at the end.
+#[must_use]
+pub fn time_text(at: Millis, zone: &str) -> String {
+    format!("{}.{:03}{zone}", timestamp(at - at % 1_000).to_string().trim_end_matches('Z'), at % 1_000)
 }

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_kit::{Apply, AwsError, Millis, State, timestamp};
+use drydock_kit::{Apply, AwsError, State, time_text};
 use drydock_proto::ecs::{AwsVpcConfiguration, NetworkConfiguration};
 
 use crate::proto::lambda::{
@@ -232,11 +232,6 @@ pub(crate) fn with_code(
     own.state_reason = Some(code.problem.clone()).filter(|problem| !problem.is_empty());
     own.set_state(if own.state_reason.is_some() { lambda::State::Failed } else { lambda::State::Active });
     Ok(code)
-}
-
-/// A time with its milliseconds, and with `zone` at the end.
-pub(crate) fn time_text(at: Millis, zone: &str) -> String {
-    format!("{}.{:03}{zone}", timestamp(at - at % 1_000).to_string().trim_end_matches('Z'), at % 1_000)
 }
 
 /// Gives a changed configuration a new revision.

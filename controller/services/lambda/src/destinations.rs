@@ -2,10 +2,10 @@
 
 use drydock_kit::functions::FunctionReply;
 use drydock_kit::table::write_by_name;
-use drydock_kit::{Apply, AwsError, Document, Query, Refusal, Scope, State, timestamp};
+use drydock_kit::{Apply, AwsError, Document, Query, Refusal, Scope, State, time_text, timestamp};
 use serde_json::{Value, json};
 
-use crate::configuration::{check_range, time_text};
+use crate::configuration::check_range;
 use crate::names::{LATEST, Name};
 use crate::proto::lambda::{
     DeleteFunctionEventInvokeConfigRequest, DeleteFunctionEventInvokeConfigResponse, FunctionEventInvokeConfig,

@@ -14,7 +14,7 @@ use crate::proto::lambda::{
     UpdateEventSourceMappingRequest,
 };
 use crate::proto::state::LambdaMapping;
-use crate::{conflict, invalid, not_found, settings, versions};
+use crate::{Target, conflict, invalid, not_found, settings, versions};
 
 pub(crate) const ENABLED: &str = "Enabled";
 /// Mappings of a region. Each holds a long poll on the leader, so more are refused.
@@ -44,6 +44,21 @@ pub(crate) fn visibility_of(state: &State, scope: &Scope, arn: &str) -> Option<u
     let queue = read_by_name(&Query::new(state, scope), "sqs", "GetQueueAttributes", &request.to_string()).ok()?;
     let seconds = template::text(&queue, "Attributes.VisibilityTimeout").parse().ok();
     seconds.filter(|_| template::text(&queue, "Attributes.QueueArn") == arn)
+}
+
+/// Why an enabled mapping does nothing, in the form of AWS's LastProcessingResult.
+pub(crate) fn problem(state: &State, scope: &Scope, own: &Configuration) -> Option<String> {
+    let why = match Target::find(state, scope, own.function_arn(), None, 0.0).and_then(|target| target.check_state()) {
+        _ if own.state() != ENABLED => return None,
+        Err(error) => error.message,
+        Ok(()) if visibility_of(state, scope, own.event_source_arn()).is_some() => return None,
+        Ok(()) => "The queue does not exist.".to_owned(),
+    };
+    Some(format!("PROBLEM: {why}"))
+}
+
+fn with_problem(query: &Query<'_>, own: Configuration) -> Configuration {
+    Configuration { last_processing_result: problem(query.state, query.scope, &own), ..own }
 }
 
 /// Refuses the fields that are only valid for streams and brokers.
@@ -196,7 +211,7 @@ pub(crate) fn get_event_source_mapping(
     query: &Query<'_>,
     request: &GetEventSourceMappingRequest,
 ) -> Result<Configuration, AwsError> {
-    Ok(find(query.state, query.scope, request.uuid())?.configuration.unwrap_or_default())
+    Ok(with_problem(query, find(query.state, query.scope, request.uuid())?.configuration.unwrap_or_default()))
 }
 
 pub(crate) fn list_event_source_mappings(
@@ -209,9 +224,10 @@ pub(crate) fn list_event_source_mappings(
     let wanted = all.filter(|own| {
         (function.is_none() || function == own.function_arn) && (queue.is_none() || queue == own.event_source_arn)
     });
-    let (event_source_mappings, next_marker) =
+    let (page, next_marker) =
         versions::page(wanted, "mappings", (request.marker.as_deref(), request.max_items), |own| {
             own.uuid().to_owned()
         })?;
+    let event_source_mappings = page.into_iter().map(|own| with_problem(query, own)).collect();
     Ok(ListEventSourceMappingsResponse { event_source_mappings, next_marker })
 }

@@ -9,13 +9,14 @@ use drydock_state::query::component::{Component, Condition};
 use crate::names::Name;
 use crate::proto::lambda::FunctionUrlConfig;
 use crate::proto::state::{LambdaFunction, LambdaMapping};
-use crate::{destinations, events, pool, runtimes};
+use crate::{destinations, events, mappings, pool, runtimes};
 
 pub(crate) fn components(&Query { state, scope, .. }: &Query<'_>) -> Vec<Component> {
     let mut queues = BTreeMap::<String, Vec<String>>::new();
     for own in state.documents::<LambdaMapping>(scope, "").into_iter().filter_map(|mapping| mapping.configuration) {
         let (function, queue) = (own.function_arn().split(':').nth(6), own.event_source_arn().rsplit(':').next());
-        let queue = format!("{} ({})", queue.unwrap_or_default(), own.state().to_lowercase());
+        let status = if mappings::problem(state, scope, &own).is_some() { "not polled" } else { own.state() };
+        let queue = format!("{} ({})", queue.unwrap_or_default(), status.to_lowercase());
         queues.entry(function.unwrap_or_default().to_owned()).or_default().push(queue);
     }
     let component = |function: &LambdaFunction| {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use drydock_kit::managed::{log_stream, subnets_or_default};
 use drydock_kit::{Apply, Scope, State, timestamp};
 use drydock_model::arn::partition;
 use drydock_model::lambda::{Code, IDLE_SECONDS_MAX, LAUNCH, Launch, VARIABLES, invocation_seconds_max};
@@ -62,20 +63,6 @@ fn variables(own: &FunctionConfiguration, code: &LambdaCode, stream: &str) -> Ve
     all.into_iter().filter(|pair| !pair.value().is_empty()).collect()
 }
 
-fn log_configuration(own: &FunctionConfiguration, scope: &Scope, stream: &str) -> ecs::LogConfiguration {
-    let options = [
-        ("awslogs-region", &*scope.region),
-        ("awslogs-group", own.logging_config.as_ref().map(|logging| logging.log_group()).unwrap_or_default()),
-        ("awslogs-create-group", "true"),
-        ("awslogs-stream", stream),
-    ];
-    ecs::LogConfiguration {
-        log_driver: Some(ecs::LogDriver::Awslogs.into()),
-        options: options.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
-        ..Default::default()
-    }
-}
-
 impl LambdaVersion {
     pub(crate) fn task_memory_mib(&self) -> u32 {
         self.configuration.as_ref().map_or(0, |own| own.memory_size().unsigned_abs()) + RUNNER_MIB
@@ -84,14 +71,7 @@ impl LambdaVersion {
     /// The subnets of its VpcConfig, or else those of the default VPC.
     pub(crate) fn subnets(&self, state: &State, scope: &Scope) -> Vec<String> {
         let own = self.configuration.as_ref().and_then(|own| own.vpc_config.as_ref()).map(|vpc| vpc.subnet_ids.clone());
-        own.filter(|subnets| !subnets.is_empty()).unwrap_or_else(|| {
-            state
-                .known_subnets(scope)
-                .iter()
-                .filter(|subnet| subnet.is_default)
-                .map(|subnet| subnet.id.to_string())
-                .collect()
-        })
+        subnets_or_default(state, scope, own.unwrap_or_default())
     }
 
     pub(crate) fn task(&self, apply: &mut Apply<'_>, host: InstanceKey, runtime_image: &str) -> ManagedTask {
@@ -128,7 +108,11 @@ impl LambdaVersion {
                 max_swap: Some(0),
                 ..Default::default()
             }),
-            log_configuration: Some(log_configuration(&own, scope, &stream)),
+            log_configuration: Some(log_stream(
+                scope,
+                own.logging_config.clone().unwrap_or_default().log_group(),
+                &stream,
+            )),
             stop_timeout: invocation_seconds_max(own.timeout().unsigned_abs()).try_into().ok(),
             // A simulated environment has no runner that could notice that it is idle.
             docker_labels: BTreeMap::from([("drydock.sim/run-for-ms".to_owned(), format!("{IDLE_SECONDS_MAX}000"))]),

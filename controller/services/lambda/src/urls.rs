@@ -1,11 +1,11 @@
 //! Function URLs. Each is a gateway with one route.
 
-use drydock_kit::{Apply, AwsError, Document, Query, State, gateways};
+use drydock_kit::{Apply, AwsError, Document, Query, State, gateways, time_text};
 use drydock_proto::edge::gateway_route::Backend;
 use drydock_proto::edge::{Gateway, GatewayCors, GatewayFunction, GatewayKind, GatewayRoute, GatewayStage};
 use prost::Message as _;
 
-use crate::configuration::{check_range, refuse_unsupported, time_text};
+use crate::configuration::{check_range, refuse_unsupported};
 use crate::names::{Name, is_version};
 use crate::proto::lambda::{
     Cors, CreateFunctionUrlConfigRequest, CreateFunctionUrlConfigResponse, DeleteFunctionUrlConfigRequest,

@@ -1,12 +1,11 @@
 //! A message's body and attributes: their rules, their size, and the digests that SDKs verify.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use drydock_kit::pattern::millionths;
-use drydock_kit::{AwsError, Document, refused};
+use drydock_kit::{AwsError, Document, hex, refused};
 use md5::{Digest as _, Md5};
 use serde_json::{Value, json};
 use sha2::Sha256;
@@ -122,11 +121,4 @@ pub(crate) fn md5_of_attributes(attributes: &Attributes) -> Option<String> {
         [with_length(name.as_bytes()), with_length(one.data_type.as_bytes()), transport, with_length(&one.value)]
     });
     (!attributes.is_empty()).then(|| md5(encoded.collect::<Vec<_>>().concat()))
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
 }

@@ -2,6 +2,7 @@
 //! and has no other effect. Each service is a table (`drydock_kit::table`).
 
 mod cloudfront;
+mod codepipeline;
 mod codestar_connections;
 mod descriptions;
 mod efs;
@@ -10,6 +11,7 @@ mod logs;
 mod redshift;
 mod resource_types;
 mod wafv2;
+mod xray;
 
 /// The types that are generated from this crate's .proto files.
 pub mod proto {
@@ -28,6 +30,8 @@ pub static SERVICE: Service = Service {
         &wafv2::TABLE,
         &cloudfront::TABLE,
         &codestar_connections::TABLE,
+        &codepipeline::TABLE,
+        &xray::TABLE,
         &logs::TABLE,
     ],
     integration: Some(&Recorded),

@@ -1,6 +1,6 @@
 //! CloudFormation's types for the services that are only recorded.
 
-use drydock_kit::resources::{ResourceType, Run, Step, camel, items, text};
+use drydock_kit::resources::{ResourceType, Run, Step, camel, entries, items, text};
 use drydock_kit::table::rows::set;
 use serde_json::{Value, json};
 
@@ -55,6 +55,25 @@ pub(crate) const TYPES: &[ResourceType] = &[
     .recorded(),
     ResourceType::new("AWS::CodeStarConnections::Connection", put_connection, |run| {
         run.remove("codestar-connections:DeleteConnection", json!({ "ConnectionArn": run.id() }))
+    })
+    .recorded(),
+    ResourceType::new("AWS::CodePipeline::Pipeline", put_pipeline, |run| {
+        run.remove("codepipeline:DeletePipeline", json!({ "name": run.id() }))
+    })
+    .named("Name", 100)
+    .recorded(),
+    ResourceType::new("AWS::CodePipeline::Webhook", put_webhook, |run| {
+        run.remove("codepipeline:DeleteWebhook", json!({ "name": run.id() }))
+    })
+    .named("Name", 100)
+    .recorded(),
+    ResourceType::new("AWS::XRay::Group", put_trace_group, |run| {
+        run.remove("xray:DeleteGroup", json!({ "GroupARN": run.id() }))
+    })
+    .replaced_by("GroupName")
+    .recorded(),
+    ResourceType::new("AWS::XRay::SamplingRule", put_sampling_rule, |run| {
+        run.remove("xray:DeleteSamplingRule", json!({ "RuleARN": run.id() }))
     })
     .recorded(),
 ];
@@ -300,4 +319,59 @@ fn put_connection(run: &Run<'_>) -> Step {
         );
     }
     run.retag_as_usual("codestar-connections", &json!({ "ResourceArn": run.id() }))
+}
+
+fn put_pipeline(run: &Run<'_>) -> Step {
+    let fields = "RoleArn ArtifactStore Stages ExecutionMode PipelineType Variables Triggers";
+    let mut pipeline = camel(&run.request(fields, json!({ "Name": run.name })));
+    // The keys of an action's configuration keep their capital letters.
+    for (at, stage) in items(run.get("Stages")).iter().enumerate() {
+        for (place, action) in items(&stage["Actions"]).iter().enumerate() {
+            if let Some(configuration) = pipeline.pointer_mut(&format!("/stages/{at}/actions/{place}/configuration")) {
+                *configuration =
+                    entries(&action["Configuration"]).map(|(key, value)| (key.clone(), text(value))).collect();
+            }
+        }
+    }
+    if run.has("ArtifactStores") {
+        let stores = items(run.get("ArtifactStores")).iter();
+        pipeline["artifactStores"] = stores.map(|one| (text(&one["Region"]), camel(&one["ArtifactStore"]))).collect();
+    }
+    let verb = if run.is_new() { "Create" } else { "Update" };
+    let stored = run.call(&format!("codepipeline:{verb}Pipeline"), json!({ "pipeline": pipeline }))?;
+    run.created(run.name, "");
+    run.set("Version", text(&stored["pipeline"]["version"]));
+    run.set("Arn", run.arn("codepipeline", run.name));
+    let (tag, untag) = (["codepipeline:TagResource", "tags"], ["codepipeline:UntagResource", "tagKeys"]);
+    run.retag(&json!({ "resourceArn": run.attribute("Arn") }), tag, untag, Some(["key", "value"]))
+}
+
+fn put_webhook(run: &Run<'_>) -> Step {
+    let _ = (run.get("TargetPipelineVersion"), run.get("RegisterWithThirdParty"));
+    let mut webhook =
+        camel(&run.request("TargetPipeline TargetAction Filters Authentication", json!({ "Name": run.name })));
+    webhook["authenticationConfiguration"] = run.or("AuthenticationConfiguration", json!({}));
+    run.set("Url", run.call("codepipeline:PutWebhook", json!({ "webhook": webhook }))?["webhook"]["url"].take());
+    run.created(run.name, "Id");
+    Ok(())
+}
+
+fn put_trace_group(run: &Run<'_>) -> Step {
+    let verb = if run.is_new() { "Create" } else { "Update" };
+    let request = run.request("GroupName FilterExpression InsightsConfiguration", json!({}));
+    run.created(run.call(&format!("xray:{verb}Group"), request)?["Group"]["GroupARN"].take(), "GroupARN");
+    run.retag_as_usual("xray", &json!({ "ResourceARN": run.id() }))
+}
+
+fn put_sampling_rule(run: &Run<'_>) -> Step {
+    let mut rule = set(run.get("SamplingRule").clone());
+    rule.entry("RuleName").or_insert(run.name.into());
+    let mut stored = if run.is_new() {
+        rule.entry("Version").or_insert(1.into());
+        run.call("xray:CreateSamplingRule", json!({ "SamplingRule": rule }))?
+    } else {
+        run.call("xray:UpdateSamplingRule", json!({ "SamplingRuleUpdate": rule }))?
+    };
+    run.created(stored["SamplingRuleRecord"]["SamplingRule"]["RuleARN"].take(), "RuleARN");
+    run.retag_as_usual("xray", &json!({ "ResourceARN": run.id() }))
 }

@@ -4,8 +4,11 @@ use drydock_kit::functions::FunctionReply;
 use drydock_kit::pattern::millionths;
 use drydock_kit::resources::{decode_response, items, text};
 use drydock_kit::table::rows::{self, set};
-use drydock_kit::table::{Answered, Members, Records};
-use drydock_kit::{Apply, AwsError, Document, Keys, Next, Outcome, Query, Refusal, Scope, State, Timed, refused};
+use drydock_kit::table::{Answered, Members, Records, read_by_name};
+use drydock_kit::{
+    Apply, AwsError, Call, Document, Keys, Millis, Next, Outcome, Query, Refusal, Scope, State, Timed, refused,
+};
+use drydock_state::Answer;
 use drydock_state::event::{Event, EventKind};
 use drydock_state::row::TaskRow;
 use serde_json::{Value, json};
@@ -17,6 +20,10 @@ use crate::table::{ACTIVITY, TABLE};
 use crate::{Failure, VALUE_BYTES_MAX, executions, last_part};
 
 const TASK_FAILED: &str = "States.TaskFailed";
+/// The log's name for the write that ends the wait for a build. The request is the call's name.
+pub(crate) const END_BUILD: &str = "/drydock.stepfunctions/EndBuild";
+/// How often a state looks at its build.
+const BUILD_POLL_MS: Millis = 500;
 
 /// Under ID/NUMBER.
 impl Document for WorkflowCall {
@@ -50,8 +57,8 @@ pub(crate) fn cancel(apply: &mut Apply<'_>, scope: &Scope, id: &str, number: u64
 /// Sorted fields with capital first letters, and times in milliseconds.
 fn capitalized(value: Value) -> Value {
     let field = |(mut name, value): (String, Value)| {
-        let seconds =
-            millionths(&text(&value)).filter(|_| value.is_number() && (name.ends_with("At") || name.ends_with("Date")));
+        let seconds = millionths(&text(&value))
+            .filter(|_| value.is_number() && ["At", "Date", "Time"].iter().any(|end| name.ends_with(end)));
         name.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
         (
             name,
@@ -77,6 +84,11 @@ impl Timed for WorkflowCall {
     fn next(&self, name: &str, query: &Query<'_>) -> Next {
         const REASON: &str = "The Task state in AWS Step Functions was cancelled.";
         match (Resource::parse(&self.resource), self.awaited.split('/').nth(1)) {
+            (_, Some(id)) if self.awaited.contains(":build/") => match self.is_cancelled {
+                true => Next::call("codebuild", "StopBuild", json!({ "id": id })),
+                false if self.build(query)["BuildComplete"] == false => Next::At(query.now + BUILD_POLL_MS),
+                false => Next::Write(Call { operation: END_BUILD.to_owned(), request: name.into() }),
+            },
             (_, Some(cluster)) if self.is_cancelled => {
                 Next::call("ecs", "StopTask", json!({ "cluster": cluster, "task": self.awaited, "reason": REASON }))
             }
@@ -85,7 +97,10 @@ impl Timed for WorkflowCall {
             }
             (Ok(resource), _) if !self.is_sent => {
                 let id = name.split('/').next().unwrap_or_default();
-                resource.call(resolve(query.state, query.scope, id, &self.parameters).parse().unwrap_or_default())
+                resource.call(
+                    resolve(query.state, query.scope, id, &self.parameters).parse().unwrap_or_default(),
+                    &self.trace_header,
+                )
             }
             _ => Next::Idle,
         }
@@ -101,7 +116,11 @@ impl Timed for WorkflowCall {
         };
         match result.map_err(refusal).and_then(|outcome| response(apply, &resource, outcome)) {
             Ok(response) if resource.wait != Wait::Response => {
-                let started = response.get("ExecutionArn").unwrap_or(&response["Tasks"][0]["TaskArn"]);
+                let started = match resource.action {
+                    Action::StartExecution => &response["ExecutionArn"],
+                    Action::StartBuild => &response["Build"]["Arn"],
+                    _ => &response["Tasks"][0]["TaskArn"],
+                };
                 let awaited = if resource.wait == Wait::Token { String::new() } else { text(started) };
                 apply.put_document(apply.scope, name, &Self { is_sent: true, awaited, ..self });
             }
@@ -147,7 +166,29 @@ fn response(apply: &Apply<'_>, resource: &Resource<'_>, outcome: &Outcome) -> Re
     }
 }
 
+#[allow(clippy::unnecessary_wraps, reason = "the signature of a write")]
+pub(crate) fn end_build(apply: &mut Apply<'_>, request: &[u8]) -> Answer {
+    let name = &*String::from_utf8_lossy(request);
+    if let Some(call) = apply.state.document::<WorkflowCall>(apply.scope, name) {
+        let build = call.build(&Query::new(apply.state, apply.scope));
+        let (has_succeeded, result) = (build["BuildStatus"] == "SUCCEEDED", json!({ "Build": build }).to_string());
+        call.settle(
+            name,
+            apply,
+            apply.scope,
+            if has_succeeded { Ok(result) } else { Err(Failure::new(TASK_FAILED, result)) },
+        );
+    }
+    Ok(Outcome::Done)
+}
+
 impl WorkflowCall {
+    /// The awaited build, or `null` if its project was deleted.
+    fn build(&self, query: &Query<'_>) -> Value {
+        let found = read_by_name(query, "codebuild", "BatchGetBuilds", &json!({ "ids": [self.awaited] }).to_string());
+        capitalized(Value::Object(found.unwrap_or_default())["builds"][0].clone())
+    }
+
     /// The execution, and the position of the frame that waits for this call.
     fn owner<'a>(&self, state: &'a State, scope: &'a Scope, now: u64) -> Option<(Journal<'a>, usize)> {
         let own = state.document::<WorkflowExecution>(scope, &self.execution).filter(|_| !self.is_cancelled)?;

@@ -5,6 +5,7 @@ use drydock_kit::table::rows::{set, some, text};
 use drydock_kit::table::template::{number, seconds};
 use drydock_kit::table::{Answered, Changed, Members, Records};
 use drydock_kit::{Apply, AwsError, Millis, Scope, State, refused};
+use drydock_model::traces::Context;
 use serde_json::{Value, json};
 
 use crate::journal::{self, Journal, REGION_BYTES_MAX, commit, resolve};
@@ -77,6 +78,9 @@ pub(crate) fn start(apply: &mut Apply<'_>, given: &Members) -> Answered {
         id,
         secret,
         started_at: apply.now,
+        trace_header: Context::of_amazon(text(given, "traceHeader"))
+            .map(|caller| caller.to_string())
+            .unwrap_or_default(),
         ..WorkflowExecution::default()
     };
     let mut journal = Journal::new(apply.state, apply.scope, apply.now, &key, own);
@@ -166,7 +170,8 @@ fn page_size(given: &Members) -> usize {
     usize::try_from(number(given, "maxResults")).ok().filter(|size| *size > 0).unwrap_or(100).min(1_000)
 }
 
-/// The executions of a state machine, the newest first, each with the token at which a page would start with it.
+/// The executions of a state machine, the newest first, each with the token at which a page would start with it. A status may
+/// precede the ARN.
 pub(crate) fn newest<'a>(
     state: &'a State,
     scope: &'a Scope,
@@ -179,10 +184,9 @@ pub(crate) fn newest<'a>(
 
 pub(crate) fn list(records: &Records<'_>, given: &Members) -> Answered {
     records.named(records.kind(MACHINE), given)?;
-    let all = newest(records.state, records.scope, text(given, "stateMachineArn"), text(given, "nextToken"));
-    let shown = all.map(|(token, own)| (token, summary(&own, seconds)));
-    let mut wanted = shown.filter(|(_, own)| given.get("statusFilter").is_none_or(|status| *status == own["status"]));
-    let page: Vec<Members> = wanted.by_ref().take(page_size(given)).map(|(_, own)| own).collect();
+    let selection = [text(given, "statusFilter"), text(given, "stateMachineArn")].concat();
+    let mut wanted = newest(records.state, records.scope, &selection, text(given, "nextToken"));
+    let page: Vec<Members> = wanted.by_ref().take(page_size(given)).map(|(_, own)| summary(&own, seconds)).collect();
     Ok(set(json!({ "executions": page, "nextToken": wanted.next().map(|(token, _)| token) })))
 }
 

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use drydock_kit::resources::{entries, items, text};
-use drydock_kit::{Call, Millis, Next, Query, Timed};
+use drydock_kit::{Call, Millis, Next, Query, Timed, time_text};
 use prost::Message as _;
 use serde_json::{Value, json};
 
@@ -14,7 +14,7 @@ use crate::proto::state::{
     WorkflowCall, WorkflowExecution, WorkflowFrame as Frame, WorkflowPhase as Phase, WorkflowResult,
 };
 use crate::resource::{Action, Resource, Wait};
-use crate::{Failure, TIMEOUT, VALUE_BYTES_MAX, calls, choices, digest, last_part, time_of, time_text};
+use crate::{Failure, TIMEOUT, VALUE_BYTES_MAX, calls, choices, digest, last_part, time_of, traces};
 
 /// The log's name for the write that stores a step.
 pub(crate) const STEP: &str = "/drydock.stepfunctions/Step";
@@ -28,6 +28,8 @@ const FRAMES_MAX: usize = 400;
 const VARIABLES_BYTES_MAX: usize = 32 * 1_024;
 /// Iterations of a Map state at a time.
 const CONCURRENCY_MAX: u64 = 40;
+/// The concurrency of a Parallel state, whose branches may wait for each other.
+const ALL_BRANCHES: u64 = u64::MAX;
 /// In an execution with this many frames, each Map state has only one iteration at a time.
 const CROWD: usize = 150;
 /// A step also ends once it has parsed inputs of this size, because the other timers wait for it.
@@ -70,7 +72,7 @@ fn due_at(frame: &Frame, frames: usize) -> Option<Millis> {
     match frame.phase() {
         _ if frame.result.is_some() => Some(0),
         Phase::Forked => {
-            let limit = if frames >= CROWD && frame.concurrency <= CONCURRENCY_MAX { 1 } else { frame.concurrency };
+            let limit = if frames >= CROWD && frame.concurrency != ALL_BRANCHES { 1 } else { frame.concurrency };
             let can_start = frame.started < frame.children && frame.started - frame.ended < limit;
             (can_start || frame.ended == frame.children).then_some(0)
         }
@@ -196,9 +198,9 @@ impl<'a> Run<'a> {
         let context = json!({
             "Execution": {
                 "Id": own.arn, "Name": last_part(&own.arn), "Input": self.journal.value(&own.input)?, "RoleArn": own.role_arn,
-                "StartTime": time_text(own.started_at), "RedriveCount": 0,
+                "StartTime": time_text(own.started_at, "Z"), "RedriveCount": 0,
             },
-            "State": { "Name": self.state(frame).name, "EnteredTime": time_text(frame.entered_at), "RetryCount": frame.retries.iter().sum::<u32>() },
+            "State": { "Name": self.state(frame).name, "EnteredTime": time_text(frame.entered_at, "Z"), "RetryCount": frame.retries.iter().sum::<u32>() },
             "StateMachine": { "Id": own.machine_arn, "Name": last_part(&own.machine_arn) },
         });
         let seed =
@@ -216,7 +218,7 @@ impl<'a> Run<'a> {
         if frame.phase() == Phase::Unspecified {
             let (name, input) = (self.journal.keep(state.name), frame.input.clone());
             self.log(frame, &format!("{}StateEntered", state.kind), &[("name", &name), ("input", &input)]);
-            frame.entered_at = self.journal.now;
+            (frame.entered_at, frame.entry_event) = (self.journal.now, frame.last_event);
             frame.set_phase(Phase::Ready);
         }
         let environment = self.environment(frame)?;
@@ -273,7 +275,7 @@ impl<'a> Run<'a> {
                             limit.unwrap_or(CONCURRENCY_MAX).min(CONCURRENCY_MAX),
                         )
                     }
-                    _ => (state.branches().len(), u64::MAX),
+                    _ => (state.branches().len(), ALL_BRANCHES),
                 };
                 (frame.children, frame.concurrency, frame.started, frame.ended) = (count as u64, concurrency, 0, 0);
                 let length = if state.kind == "Map" { count.to_string() } else { String::new() };
@@ -326,6 +328,7 @@ impl<'a> Run<'a> {
             resource,
             parameters,
             token,
+            trace_header: traces::position(&self.journal.own, frame.entry_event).to_string(),
             ..WorkflowCall::default()
         });
         frame.call = number;

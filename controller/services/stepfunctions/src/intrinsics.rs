@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use drydock_kit::hex;
 use serde_json::{Value, json};
 use sha2::Digest as _;
 
+use crate::Failure;
 use crate::paths::{Environment, Path};
-use crate::{Failure, hex};
 
 const NAMES: &str = "Array ArrayContains ArrayGetItem ArrayLength ArrayPartition ArrayRange ArrayUnique Base64Decode Base64Encode \
                      Format Hash JsonMerge JsonToString MathAdd MathRandom StringSplit StringToJson UUID";

@@ -26,7 +26,8 @@ impl Document for WorkflowExecution {
         let (machine, at) = (&own.machine_arn, own.stopped_at);
         let closed = [format!("closed {at:016x}"), format!("closed:{machine} {at:016x}")];
         let newest_first = format!("{machine} {:016x}{}", !own.started_at, own.id);
-        closed.into_iter().filter(|_| !own.status.is_empty()).chain([newest_first]).collect()
+        let by_status = format!("{}{newest_first}", if own.status.is_empty() { "RUNNING" } else { &own.status });
+        closed.into_iter().filter(|_| !own.status.is_empty()).chain([by_status, newest_first]).collect()
     });
 
     fn shift_times(&mut self, shift: &ClockShift) {

@@ -12,6 +12,7 @@ mod overview;
 mod paths;
 mod resource;
 mod table;
+pub mod traces;
 
 /// The types that are generated from this crate's .proto files.
 pub mod proto {
@@ -20,7 +21,7 @@ pub mod proto {
 
 pub use calls::waiting_task;
 use drydock_kit::{
-    Apply, AwsError, DocumentKind, Integration, Millis, Query, SCHEMA_STRICTER, Service, Timer, apply_message,
+    Apply, AwsError, DocumentKind, Integration, Query, SCHEMA_STRICTER, Service, Timer, apply_message, hex,
 };
 use drydock_state::event::Event;
 use drydock_state::query::component::{Category, Component, Flow};
@@ -35,7 +36,10 @@ const TIMEOUT: &str = "States.Timeout";
 /// Step Functions.
 pub static SERVICE: Service = Service {
     tables: &[&table::TABLE],
-    internal: &[(interpreter::STEP, |apply, request| apply_message(apply, request, take_step))],
+    internal: &[
+        (interpreter::STEP, |apply, request| apply_message(apply, request, take_step)),
+        (calls::END_BUILD, calls::end_build),
+    ],
     kinds: &[
         DocumentKind::of::<WorkflowExecution>(),
         DocumentKind::of::<WorkflowValue>(),
@@ -96,14 +100,6 @@ impl Failure {
     }
 }
 
-fn hex(bytes: &[u8]) -> String {
-    bytes
-        .iter()
-        .flat_map(|byte| [byte >> 4, byte & 15])
-        .filter_map(|digit| char::from_digit(digit.into(), 16))
-        .collect()
-}
-
 /// 32 hexadecimal digits that don't give the text away.
 fn digest(text: &str) -> String {
     hex(&Sha256::digest(text)[..16])
@@ -117,11 +113,4 @@ fn last_part(arn: &str) -> &str {
 /// The milliseconds since 1970 of a timestamp in the format of RFC 3339.
 fn time_of(value: &Value) -> Option<i64> {
     Some(value.as_str()?.parse::<jiff::Timestamp>().ok()?.as_millisecond())
-}
-
-fn time_text(at: Millis) -> String {
-    format!(
-        "{:.3}",
-        i64::try_from(at).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok()).unwrap_or_default()
-    )
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use drydock_kit::Query;
 use drydock_kit::resources::{items, text};
-use drydock_kit::table::{Record, Records, rows};
+use drydock_kit::table::{Record, Records, rows, template};
 use drydock_state::query::component::{Component, Condition, Flow, FlowState};
 use serde_json::Value;
 
@@ -54,6 +54,7 @@ pub(crate) fn components(query: &Query<'_>) -> Vec<Component> {
         let named = states.iter().flat_map(|state| {
             [&state.body["Resource"], &state.body["Parameters"]["FunctionName"], &state.body["Parameters"]["TopicArn"]]
         });
+        let wants_logs = !matches!(template::text(&members, "loggingConfiguration.level"), "" | "OFF");
         Component {
             kind: "State machine",
             name: last_part(arn).to_owned(),
@@ -62,6 +63,9 @@ pub(crate) fn components(query: &Query<'_>) -> Vec<Component> {
             condition: if condition == Condition::Failing { Condition::Warning } else { condition },
             status,
             summary: format!("{} states", states.len()),
+            facts: Vec::from_iter(
+                wants_logs.then(|| ("Logs", "None. The logging settings are only stored.".to_owned())),
+            ),
             problem: latest.map(|own| problem(query, &own)).unwrap_or_default(),
             sends_to: named.map(text).filter(|arn| arn.starts_with("arn:") && !arn.contains(":::")).collect(),
             ..Component::default()

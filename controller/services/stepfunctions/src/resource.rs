@@ -6,13 +6,14 @@ use drydock_kit::resources::{camel, text};
 use serde_json::{Value, json};
 
 /// Each action with its name and the prefix of its errors, first in an optimized integration and then in `aws-sdk`.
-const ACTIONS: [(Action, [&str; 2], [&str; 2]); 6] = [
+const ACTIONS: [(Action, [&str; 2], [&str; 2]); 7] = [
     (Action::Invoke, ["lambda:invoke", ""], ["Lambda", ""]),
     (Action::RunTask, ["ecs:runTask", "ecs:runTask"], ["ECS", "Ecs"]),
     (Action::SendMessage, ["sqs:sendMessage", "sqs:sendMessage"], ["SQS", "Sqs"]),
     (Action::Publish, ["sns:publish", "sns:publish"], ["SNS", "Sns"]),
     (Action::PutEvents, ["events:putEvents", "eventbridge:putEvents"], ["EventBridge", "EventBridge"]),
     (Action::StartExecution, ["states:startExecution", "sfn:startExecution"], ["StepFunctions", "Sfn"]),
+    (Action::StartBuild, ["codebuild:startBuild", "codebuild:startBuild"], ["CodeBuild", "CodeBuild"]),
 ];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,13 +27,14 @@ pub(crate) enum Action {
     Publish,
     PutEvents,
     StartExecution,
+    StartBuild,
 }
 
 /// The event that ends a Task state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Wait {
     Response,
-    /// The end of the task or the execution. The flag says whether an execution's input and output are parsed.
+    /// The end of the task, the build or the execution. The flag says whether an execution's input and output are parsed.
     End(bool),
     Token,
 }
@@ -71,7 +73,9 @@ impl<'a> Resource<'a> {
                         let wait = match (suffix, action, column) {
                             ("", ..) => Wait::Response,
                             ("waitForTaskToken", ..) => Wait::Token,
-                            ("sync", Action::RunTask | Action::StartExecution, 0) => Wait::End(false),
+                            ("sync", Action::RunTask | Action::StartExecution | Action::StartBuild, 0) => {
+                                Wait::End(false)
+                            }
                             ("sync:2", Action::StartExecution, 0) => Wait::End(true),
                             _ => return None,
                         };
@@ -96,9 +100,10 @@ impl<'a> Resource<'a> {
     }
 
     /// The call for a state's parameters.
-    pub(crate) fn call(&self, mut given: Value) -> Next {
+    pub(crate) fn call(&self, mut given: Value, trace_header: &str) -> Next {
         let invoke = |function, payload: &Value, is_event| {
-            Invocation { function, payload: payload.to_string(), is_event, ..Invocation::default() }.next()
+            let (payload, trace_header) = (payload.to_string(), trace_header.to_owned());
+            Invocation { function, payload, trace_header, is_event, ..Invocation::default() }.next()
         };
         let (service, operation) = match self.action {
             Action::Activity => return Next::Idle,
@@ -136,7 +141,12 @@ impl<'a> Resource<'a> {
             Action::StartExecution => {
                 stringify(&mut given, "Input");
                 given = camel(&given);
+                given.as_object_mut().map(|fields| fields.entry("traceHeader").or_insert(trace_header.into()));
                 ("stepfunctions", "StartExecution")
+            }
+            Action::StartBuild => {
+                given = camel(&given);
+                ("codebuild", "StartBuild")
             }
         };
         Next::call(service, operation, given)

@@ -239,3 +239,32 @@ fn damaged_expressions_never_panic() {
     }
     assert!((10..300).contains(&accepted), "{accepted}");
 }
+
+#[test]
+fn the_spans_of_an_execution_nest_like_its_states() {
+    let branch = |name: &str, state: Value| json!({ "StartAt": name, "States": { name: state } });
+    let branches = [branch("Quick", json!({ "Type": "Succeed" })), branch("Broken", json!({ "Type": "Fail" }))];
+    let fork = json!({ "Type": "Parallel", "Branches": branches, "End": true, "Catch": [{ "ErrorEquals": ["States.ALL"], "Next": "B" }] });
+    let (mut world, execution) =
+        start(json!({ "A": fork, "B": { "Type": "Wait", "Seconds": 2, "End": true } }), json!({}));
+    let listed = |world: &mut World, status: &str| {
+        let machine = done(world, "DescribeExecution", execution.clone())["stateMachineArn"].take();
+        done(world, "ListExecutions", json!({ "stateMachineArn": machine, "statusFilter": status }))["executions"][0]["name"].clone()
+    };
+    assert_eq!((listed(&mut world, "RUNNING"), listed(&mut world, "SUCCEEDED")), (json!("e"), Value::Null));
+    finish(&mut world, &execution);
+    assert_eq!((listed(&mut world, "RUNNING"), listed(&mut world, "SUCCEEDED")), (Value::Null, json!("e")));
+    let spans = drydock_stepfunctions::traces::spans(&world.state, &drydock_world::scope(), "m:e");
+    let outline = spans.iter().map(|span| {
+        let parent = spans.iter().find(|other| other.span_id == span.parent_id).map_or("", |parent| &parent.name);
+        (parent, &*span.name, (span.end_micros - span.start_micros) / 1_000_000, span.has_failed)
+    });
+    let expected = [
+        ("", "m", 2, false),
+        ("m", "A", 0, false),
+        ("A", "Quick", 0, false),
+        ("A", "Broken", 0, true),
+        ("m", "B", 2, false),
+    ];
+    assert_eq!(outline.collect::<Vec<_>>(), expected);
+}

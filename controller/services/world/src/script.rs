@@ -208,6 +208,8 @@ impl<'a> Line<'a> {
             if let Some(other) = self.get("from") {
                 report.instance = world.instance(other).id;
             }
+            // An agent reports under the cluster of its own instance.
+            report.task.cluster = self.get("host").map_or(task.cluster, |host| world.instance(host).cluster);
             report.stop_code = self.get("code").map(stop_code);
             report.stopped_reason = self.get("reason").unwrap_or_default().replace('_', " ");
             if let Some(health) = self.get("health") {
@@ -215,7 +217,7 @@ impl<'a> Line<'a> {
             }
             if let Some(exit) = self.number("exit") {
                 report.containers.push(drydock_state::command::ContainerReport {
-                    name: "app".into(),
+                    name: self.get("container").unwrap_or("app").into(),
                     last_status: drydock_model::status::ContainerStatus::Stopped,
                     exit_code: Some(exit),
                     reason: String::new(),

@@ -7,6 +7,7 @@ use axum::http::HeaderMap;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
+use drydock_kit::hex;
 use md5::Md5;
 use serde_json::{Map, Value, json};
 use sha2::Digest as _;
@@ -15,7 +16,6 @@ use super::super::failure::Failure;
 use super::super::streams::header;
 use super::checksum::Sum;
 use super::{SIGNED, refused};
-use crate::blobs::hex;
 
 /// What the names of checksums begin with in headers and trailers.
 const CHECKSUM: &str = "x-amz-checksum-";

@@ -67,10 +67,15 @@ async fn respond(
         Err(refusal) => return answer::refuse(&listener, refusal, record),
     };
     let closes = verdict == Verdict::PassAndClose;
-    match &listener.gateway {
+    let span = client.edge.spans.begin(&listener, &mut request);
+    let response = match &listener.gateway {
         Some(gateway) => Box::pin(super::gateway::respond(client, &listener, gateway, request, record, closes)).await,
         None => balance(client, &listener, request, record, closes).await,
+    };
+    if let Some(span) = span {
+        client.edge.spans.end(*span, response.status());
     }
+    response
 }
 
 /// A request as rules and routes see it.

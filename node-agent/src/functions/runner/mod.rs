@@ -4,24 +4,27 @@
 mod api;
 mod log;
 mod runtime;
+mod segments;
 
 use std::ffi::OsString;
 use std::io::{self, Write as _};
 use std::path::Path;
 use std::time::Duration;
 
-use drydock_model::lambda::{IDLE_SECONDS_MAX, LAUNCH, Launch, START_SECONDS_MAX, error_payload};
+use drydock_model::lambda::{IDLE_SECONDS_MAX, LAUNCH, Launch, RESPONSE_BYTES_MAX, START_SECONDS_MAX, error_payload};
 use drydock_proto::agent::{FunctionCall, FunctionOutcome, FunctionResult};
 use log::{Log, Output};
+pub(crate) use runtime::role_keys;
 use runtime::{Failure, Runtime, Starter};
+use segments::Daemon;
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::UnixStream;
 use tokio::time::Instant;
 
 use super::{SOCKET_FOLDER, frames};
 
-/// The address of the Runtime API.
-const API: &str = "127.0.0.1:9001";
+/// The addresses of the Runtime API and of the X-Ray daemon.
+const ADDRESSES: [&str; 2] = ["127.0.0.1:9001", "127.0.0.1:2000"];
 /// The pause between two attempts to reach the agent.
 const CONNECT_PAUSE: Duration = Duration::from_millis(100);
 
@@ -29,6 +32,7 @@ struct Runner {
     launch: Launch,
     starter: Starter,
     log: Log,
+    daemon: Daemon,
     /// Absent before the first invocation, and after a failure.
     runtime: Option<Runtime>,
 }
@@ -52,7 +56,7 @@ pub async fn run(command: Vec<OsString>, shutdown: impl Future<Output = ()>) -> 
         serde_json::from_str(&std::env::var(LAUNCH).map_err(|_| io::Error::other("only an agent can start it"))?)?;
     // A log that can't be written must not fail an invocation.
     let output = |bytes: &[u8]| drop(io::stdout().write_all(bytes));
-    let (mut runner, mut shutdown) = (Runner::new(launch, command, API, output)?, std::pin::pin!(shutdown));
+    let (mut runner, mut shutdown) = (Runner::new(launch, command, ADDRESSES, output)?, std::pin::pin!(shutdown));
     let mut connection = None;
     loop {
         let (mut stream, call) = tokio::select! {
@@ -84,8 +88,10 @@ async fn next_call(mut connection: Option<UnixStream>) -> (UnixStream, FunctionC
 }
 
 impl Runner {
-    fn new(launch: Launch, command: Vec<OsString>, api: &str, output: Output) -> io::Result<Self> {
-        Ok(Self { starter: Starter::new(&launch, command, api)?, launch, log: Log::open(output)?, runtime: None })
+    fn new(launch: Launch, command: Vec<OsString>, [api, daemon]: [&str; 2], output: Output) -> io::Result<Self> {
+        let daemon = Daemon::open(daemon)?;
+        let starter = Starter::new(&launch, command, api, daemon.address)?;
+        Ok(Self { starter, launch, log: Log::open(output)?, daemon, runtime: None })
     }
 
     async fn invoke(&mut self, call: &FunctionCall) -> FunctionResult {
@@ -118,7 +124,16 @@ impl Runner {
         let log = if call.wants_log { self.log.tail() } else { Vec::new() };
         let [duration_ms, billed_ms] =
             [report.duration.as_micros().div_ceil(1_000), billed].map(|ms| ms.try_into().unwrap_or(u32::MAX));
-        FunctionResult { request_id: String::new(), outcome: outcome.into(), payload, log, duration_ms, billed_ms }
+        let segments = self.daemon.take(RESPONSE_BYTES_MAX.saturating_sub(payload.len()));
+        FunctionResult {
+            request_id: String::new(),
+            outcome: outcome.into(),
+            payload,
+            log,
+            duration_ms,
+            billed_ms,
+            segments,
+        }
     }
 
     /// Runs the handler. After a failure the runtime is gone, and the next invocation starts another.
@@ -165,7 +180,7 @@ mod tests {
 
     /// A runtime whose event says how it behaves. Its responses have the id of its process.
     const RUNTIME: &str = r#"
-import http.client, json, os, sys, time
+import http.client, json, os, socket, sys, time
 def post(path, body):
     api.request("POST", "/2018-06-01/runtime" + path, body)
     response = api.getresponse()
@@ -180,6 +195,9 @@ while True:
     response = api.getresponse()
     event, path = json.load(response), "/invocation/" + response.headers["Lambda-Runtime-Aws-Request-Id"]
     print("handling", event, end="", flush=True)
+    if event == "trace":
+        host, port = os.environ["AWS_XRAY_DAEMON_ADDRESS"].split(":")
+        socket.socket(type=socket.SOCK_DGRAM).sendto(b'{"format": "json"}\n{"id": 1}', (host, int(port)))
     if event == "hang": time.sleep(600)
     if event == "crash": sys.exit(3)
     if event == "quit": sys.exit(0)
@@ -196,8 +214,13 @@ while True:
         std::process::Command::new("python3").arg("--version").output().ok()?;
         let launch = Launch { version: "7".to_owned(), timeout_seconds, memory_mib: 128, ..Launch::default() };
         Some(
-            Runner::new(launch, ["python3", "-c", RUNTIME, mode].map(OsString::from).into(), "127.0.0.1:0", |_| {})
-                .unwrap(),
+            Runner::new(
+                launch,
+                ["python3", "-c", RUNTIME, mode].map(OsString::from).into(),
+                ["127.0.0.1:0"; 2],
+                |_| {},
+            )
+            .unwrap(),
         )
     }
 
@@ -257,12 +280,22 @@ while True:
     }
 
     #[tokio::test]
+    async fn a_segment_goes_with_the_result_of_its_invocation() {
+        let Some(mut runner) = runner("", 600) else { return };
+        for (event, expected) in [(r#""trace""#, &[r#"{"id": 1}"#][..]), ("1", &[])] {
+            let call = FunctionCall { request_id: "ID".to_owned(), payload: event.into(), ..FunctionCall::default() };
+            assert_eq!(runner.invoke(&call).await.segments, expected);
+        }
+    }
+
+    #[tokio::test]
     async fn a_runtime_that_cannot_start_fails_each_invocation() {
         let Some(mut runner) = runner("broken", 600) else { return };
         for _ in 0..2 {
             assert_eq!(invoke(&mut runner, "hello").await.1, json!({ "errorType": "Runtime.ImportModuleError" }));
         }
-        let mut missing = Runner::new(Launch::default(), vec!["/no/bootstrap".into()], "127.0.0.1:0", |_| {}).unwrap();
+        let mut missing =
+            Runner::new(Launch::default(), vec!["/no/bootstrap".into()], ["127.0.0.1:0"; 2], |_| {}).unwrap();
         let error = invoke(&mut missing, "hello").await.1;
         assert!(
             error["errorType"] == "Runtime.InvalidEntrypoint" && error.to_string().contains("/no/bootstrap"),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io;
+use std::net::SocketAddr;
 use std::os::unix::process::ExitStatusExt as _;
 use std::path::Path;
 use std::process::{ExitStatus, Stdio};
@@ -46,6 +47,7 @@ pub(super) struct Starter {
     command: Vec<OsString>,
     execution_environment: String,
     listener: std::net::TcpListener,
+    daemon: SocketAddr,
 }
 
 /// A runtime that was started. Dropping it kills its processes.
@@ -59,7 +61,7 @@ pub(super) struct Runtime {
 }
 
 /// The role's keys as variables, if they are Drydock's own keys. Keys for a real account would expire.
-async fn role_keys() -> Option<[(&'static str, String); 3]> {
+pub(crate) async fn role_keys() -> Option<[(&'static str, String); 3]> {
     let path = std::env::var("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI").ok()?;
     std::env::var("AWS_ENDPOINT_URL").ok().filter(|url| url.contains(ENDPOINT))?;
     let (mut stream, mut response) = (tokio::net::TcpStream::connect((ENDPOINT, 80)).await.ok()?, String::new());
@@ -76,7 +78,7 @@ async fn role_keys() -> Option<[(&'static str, String); 3]> {
 }
 
 impl Starter {
-    pub(super) fn new(launch: &Launch, mut command: Vec<OsString>, api: &str) -> io::Result<Self> {
+    pub(super) fn new(launch: &Launch, mut command: Vec<OsString>, api: &str, daemon: SocketAddr) -> io::Result<Self> {
         if command.is_empty() {
             let is_custom = launch.runtime.starts_with("provided");
             let in_opt =
@@ -93,7 +95,7 @@ impl Starter {
         let listener = std::net::TcpListener::bind(api)?;
         listener.set_nonblocking(true)?;
         let runtime = if launch.runtime.is_empty() { "Image" } else { &launch.runtime };
-        Ok(Self { command, execution_environment: format!("AWS_Lambda_{runtime}"), listener })
+        Ok(Self { command, execution_environment: format!("AWS_Lambda_{runtime}"), listener, daemon })
     }
 
     pub(super) async fn start(&self, log: &Log) -> Result<Runtime, Failure> {
@@ -108,6 +110,8 @@ impl Starter {
                 .fold(&mut command, Command::env_remove)
                 .args(arguments)
                 .envs(keys.into_iter().flatten())
+                .env("AWS_XRAY_DAEMON_ADDRESS", self.daemon.to_string())
+                .env("AWS_XRAY_CONTEXT_MISSING", "LOG_ERROR")
                 .envs(own);
             command
                 .env("AWS_EXECUTION_ENV", &self.execution_environment)

@@ -1,8 +1,11 @@
-//! Turns a managed task's container into the execution environment of a Lambda function.
+//! Turns a managed task's container into the execution environment of a Lambda function, or into a build.
+
+use std::path::Path;
 
 use bollard::models::{ContainerCreateBody, ContainerInspectResponse};
 use drydock_engine::{ContainerSpec, RuntimeError};
 use drydock_model::arn::short_name;
+use drydock_model::builds::ORDER;
 use drydock_model::lambda::Launch;
 use drydock_model::managed;
 
@@ -21,17 +24,25 @@ fn environment<'a>(
     let Some(launch) = Launch::of(spec.definition()).filter(|_| spec.task.assigned.cluster == managed::CLUSTER) else {
         return Ok(None);
     };
-    let environments = runtime
+    Ok(Some((environments(runtime)?, launch)))
+}
+
+fn environments(runtime: &DockerRuntime) -> Result<&Environments, RuntimeError> {
+    runtime
         .functions
         .as_deref()
-        .ok_or_else(|| failed("functions need an agent on the machine that runs Docker"))?;
-    Ok(Some((environments, launch)))
+        .ok_or_else(|| failed("functions and builds need an agent on the machine that runs Docker"))
+}
+
+fn mount<'a>(body: &mut ContainerCreateBody, folders: impl Iterator<Item = (&'a Path, &'static str)>) {
+    let binds = body.host_config.get_or_insert_default().binds.get_or_insert_default();
+    binds.extend(folders.map(|(folder, place)| format!("{}:{place}:ro", folder.display())));
 }
 
 /// Gets the files of an environment, as part of its pull.
 pub(super) async fn download(runtime: &DockerRuntime, spec: &ContainerSpec) -> Result<(), RuntimeError> {
     let Some((environments, launch)) = environment(runtime, spec)? else { return Ok(()) };
-    environments.prepare(&launch).await.map(drop)
+    environments.prepare(launch.code.as_ref()).await.map(drop)
 }
 
 /// Mounts the files, and puts the runner before the container's command.
@@ -40,8 +51,16 @@ pub(super) async fn set_up(
     spec: &ContainerSpec,
     body: &mut ContainerCreateBody,
 ) -> Result<(), RuntimeError> {
+    if spec.task.assigned.cluster == managed::CLUSTER
+        && spec.definition().environment.iter().any(|pair| pair.name() == ORDER)
+    {
+        let prepared = environments(runtime)?.prepare(None).await?;
+        body.entrypoint = Some(prepared.command(&["build-runner"]));
+        mount(body, prepared.mounts());
+        return Ok(());
+    }
     let Some((environments, launch)) = environment(runtime, spec)? else { return Ok(()) };
-    let prepared = environments.prepare(&launch).await?;
+    let prepared = environments.prepare(launch.code.as_ref()).await?;
     let socket = environments.listen(spec.task.task_id(), &prepared.names());
     let socket = socket.map_err(|cause| failed(format!("the function's socket can't be opened: {cause}")))?;
     if launch.code.is_none() {
@@ -50,12 +69,11 @@ pub(super) async fn set_up(
         let parts = [body.entrypoint.take().or(own.entrypoint), body.cmd.take().or(own.cmd)];
         body.cmd = Some(parts.into_iter().flatten().flatten().collect());
     }
-    body.entrypoint = Some(prepared.command());
+    body.entrypoint = Some(prepared.command(&["function-runner", "--"]));
     body.labels.get_or_insert_default().insert(LABEL.to_owned(), prepared.names());
     let host = body.host_config.get_or_insert_default();
     host.cpu_shares = Some(i64::from(launch.memory_mib) * 1_024 / MIB_PER_VCPU);
-    let mounts = prepared.mounts().chain([(&*socket, SOCKET_FOLDER)]);
-    host.binds.get_or_insert_default().extend(mounts.map(|(folder, place)| format!("{}:{place}:ro", folder.display())));
+    mount(body, prepared.mounts().chain([(&*socket, SOCKET_FOLDER)]));
     Ok(())
 }
 

@@ -26,7 +26,12 @@ pub(super) fn check_new_api(records: &Records<'_>, given: &mut Members) -> Resul
 }
 
 pub(super) fn check_api(_: &Records<'_>, api: &mut Members) -> Result<(), AwsError> {
-    refuse_any(&[(text(api, "apiKeySource") != "HEADER", NO_AUTHORIZERS)])
+    let no_policies = "Drydock doesn't enforce the resource policies of APIs, and it never leaves a protected API open. Remove the policy, and \
+                       check callers in the function or the service.";
+    refuse_any(&[
+        (text(api, "apiKeySource") != "HEADER", NO_AUTHORIZERS),
+        (!text(api, "policy").is_empty(), no_policies),
+    ])
 }
 
 pub(super) fn api_changed(apply: &mut Apply<'_>, changed: &Changed, _: &mut Members) {

@@ -36,6 +36,45 @@ pub fn hosts(state: &State) -> impl Iterator<Item = &Arc<InstanceRow>> {
     })
 }
 
+/// Of the hosts that have room in the zone of one of these subnets, the one with the most free memory. Simulated hosts come last.
+pub fn roomiest<'a>(
+    state: &State,
+    scope: &Scope,
+    hosts: impl Iterator<Item = &'a Arc<InstanceRow>>,
+    needs: &Needs,
+    subnets: &[String],
+) -> Option<InstanceKey> {
+    let subnets = state.locate(scope, subnets);
+    let fitting = hosts.filter(|host| host.takes_tasks() && host.remaining.fits(needs).is_ok());
+    let near = fitting.filter(|host| is_near(state, scope, host, &subnets));
+    near.max_by_key(|host| (*host.info.runtime == *"docker", host.remaining.memory_mib)).map(|host| host.key)
+}
+
+/// The given subnets, or else those of the default VPC.
+#[must_use]
+pub fn subnets_or_default(state: &State, scope: &Scope, given: Vec<String>) -> Vec<String> {
+    if !given.is_empty() {
+        return given;
+    }
+    state.known_subnets(scope).iter().filter(|subnet| subnet.is_default).map(|subnet| subnet.id.to_string()).collect()
+}
+
+/// Sends a container's output to a stream, and creates the log group if necessary.
+#[must_use]
+pub fn log_stream(scope: &Scope, group: &str, stream: &str) -> ecs::LogConfiguration {
+    let options = [
+        ("awslogs-region", &*scope.region),
+        ("awslogs-group", group),
+        ("awslogs-create-group", "true"),
+        ("awslogs-stream", stream),
+    ];
+    ecs::LogConfiguration {
+        log_driver: Some(ecs::LogDriver::Awslogs.into()),
+        options: options.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
+        ..Default::default()
+    }
+}
+
 impl Workload {
     /// The host of the volume, or else the host with the most free memory. `None` means that the task must wait.
     pub(super) fn choose_host(&self, state: &State, scope: &Scope) -> Option<InstanceKey> {
@@ -45,10 +84,7 @@ impl Workload {
         let server = self.server.as_ref()?;
         let needs =
             Needs { cpu: RESERVED_CPU.into(), memory_mib: server.reserved_mib, interfaces: 1, ..Needs::default() };
-        let fitting = hosts(state).filter(|host| host.takes_tasks() && host.remaining.fits(&needs).is_ok());
-        let subnets = state.locate(scope, &server.subnets);
-        let near = fitting.filter(|host| is_near(state, scope, host, &subnets));
-        near.max_by_key(|host| (*host.info.runtime == *"docker", host.remaining.memory_mib)).map(|host| host.key)
+        roomiest(state, scope, hosts(state), &needs, &server.subnets)
     }
 
     /// Whether one of the server's subnets is in the zone of the host that has the volume.

@@ -1,0 +1,135 @@
+//! Starts a build's task, and notes that task's end. The timer only notices that a step is due, and `apply` decides the step again.
+
+use std::sync::Arc;
+
+use drydock_kit::managed::{hosts, roomiest};
+use drydock_kit::table::write_by_name;
+use drydock_kit::{Apply, Call, Millis, Next, Outcome, Query, Scope, State, Timed};
+use drydock_model::builds::failed_phases;
+use drydock_model::resources::Needs;
+use drydock_state::row::{InstanceRow, TaskRow};
+use drydock_state::{Answer, ClusterId, Fail, InstanceKey, TaskKey};
+use serde_json::json;
+
+use crate::proto::state::Build;
+use crate::settings::{RESERVED_MIB, Settings};
+
+/// The log's name for a step. The request is the build's id.
+pub(crate) const STEP: &str = "/drydock.codebuild/Step";
+/// How often the timer looks at a build that is in progress.
+const POLL_MS: Millis = 500;
+
+enum Step {
+    Start(InstanceKey),
+    TimeOut,
+    NoteEnd,
+}
+
+/// The host for a build. Simulated hosts count only in a cluster without Docker, and privileges need a host that also grants them to tasks.
+pub(crate) fn host(state: &State, scope: &Scope, settings: &Settings, needs: &Needs) -> Option<InstanceKey> {
+    let is_real = |host: &Arc<InstanceRow>| *host.info.runtime == *"docker";
+    let (has_docker, is_privileged) = (hosts(state).any(is_real), settings.order().is_privileged);
+    let suitable =
+        hosts(state).filter(|host| is_real(host) == has_docker && (!is_privileged || host.info.serves.ec2()));
+    roomiest(state, scope, suitable, needs, &settings.subnets(state, scope))
+}
+
+impl Build {
+    pub(crate) fn row<'a>(&self, state: &'a State) -> Option<&'a Arc<TaskRow>> {
+        state.task(TaskKey { cluster: ClusterId(self.cluster), id: u128::from_be_bytes(*self.task.first_chunk()?) })
+    }
+
+    fn due(&self, state: &State, scope: &Scope, now: Millis) -> Option<Step> {
+        let settings = self.status.is_empty().then(|| self.settings())?;
+        if self.task.is_empty() {
+            let needs = Needs { memory_mib: RESERVED_MIB.into(), interfaces: 1, ..Needs::default() };
+            let is_late = now >= self.started_at + settings.minutes_in_ms("queuedTimeoutInMinutes");
+            return if is_late { Some(Step::TimeOut) } else { host(state, scope, &settings, &needs).map(Step::Start) };
+        }
+        match self.row(state).filter(|task| !task.is_stopped()) {
+            Some(task) => {
+                (now >= task.times.created_at + settings.minutes_in_ms("timeoutInMinutes")).then_some(Step::TimeOut)
+            }
+            None => Some(Step::NoteEnd),
+        }
+    }
+
+    fn note_end(&mut self, state: &State) {
+        let task = self.row(state);
+        let container = task.and_then(|task| task.containers.first());
+        let code = container.and_then(|container| container.exit_code);
+        match code.and_then(failed_phases) {
+            Some(phases) => self.failed_phases = phases.into_iter().map(str::to_owned).collect(),
+            None => {
+                let reason = container
+                    .and_then(|container| container.reason.as_deref())
+                    .or(task.map(|task| task.stopped_reason()));
+                let code = code.map(|code| format!(" (exit code {code})")).unwrap_or_default();
+                self.problem = format!("The build's task has stopped: {:.1000}{code}", reason.unwrap_or_default());
+            }
+        }
+        (if code == Some(0) { "SUCCEEDED" } else { "FAILED" }).clone_into(&mut self.status);
+    }
+}
+
+impl Timed for Build {
+    fn next(&self, name: &str, query: &Query<'_>) -> Next {
+        match self.due(query.state, query.scope, query.now) {
+            Some(_) => Next::Write(Call { operation: STEP.to_owned(), request: name.into() }),
+            None if self.status.is_empty() => Next::At(query.now + POLL_MS),
+            None => Next::Idle,
+        }
+    }
+}
+
+pub(crate) fn take(apply: &mut Apply<'_>, request: &[u8]) -> Answer {
+    let id = &*String::from_utf8_lossy(request);
+    let Some(mut build) = apply.state.document::<Build>(apply.scope, id) else { return Ok(Outcome::Done) };
+    match build.due(apply.state, apply.scope, apply.now) {
+        None => {}
+        Some(Step::TimeOut) => abort(apply, id, &mut build, "TIMED_OUT", "The build has timed out."),
+        Some(Step::Start(host)) => {
+            match apply.start_managed(build.settings().task(apply.state, apply.scope, host, build.started_at)) {
+                Ok(task) => {
+                    (build.cluster, build.task) = (task.key.cluster.0, task.key.id.to_be_bytes().into());
+                    apply.put_document(apply.scope, id, &build);
+                }
+                Err(Fail::Refused(error)) => abort(apply, id, &mut build, "FAULT", &error.message),
+                Err(halt) => return Err(halt),
+            }
+        }
+        Some(Step::NoteEnd) => {
+            build.note_end(apply.state);
+            build.ended_at = apply.now;
+            store(apply, id, &build);
+        }
+    }
+    Ok(Outcome::Done)
+}
+
+/// Ends a build that is in progress, and stops its task.
+pub(crate) fn abort(apply: &mut Apply<'_>, id: &str, build: &mut Build, status: &str, reason: &str) {
+    if !build.status.is_empty() {
+        return;
+    }
+    if let Some(task) = build.row(apply.state).map(|task| task.key) {
+        // This fails only for a task that the state contradicts, and every replica then leaves the task alone.
+        drop(apply.stop_managed(task, reason));
+    }
+    (build.status, build.problem, build.ended_at) = (status.to_owned(), reason.to_owned(), apply.now);
+    store(apply, id, build);
+}
+
+/// Stores a build that has a new status, and tells EventBridge.
+pub(crate) fn store(apply: &mut Apply<'_>, id: &str, build: &Build) {
+    apply.put_document(apply.scope, id, build);
+    let shown = build.described(apply.state, apply.scope);
+    let more = json!({ "build-complete": shown["buildComplete"], "build-number": build.number });
+    let detail = json!({
+        "additional-information": more, "build-id": shown["arn"], "build-status": shown["buildStatus"], "current-phase": shown["currentPhase"],
+        "project-name": build.project, "version": "1",
+    });
+    let event = json!({ "Source": "aws.codebuild", "DetailType": "CodeBuild Build State Change", "Resource": shown["arn"], "Detail": detail });
+    // Only a registry without EventBridge refuses this write.
+    drop(write_by_name(apply, "events", "AnnounceEvent", &event.to_string()));
+}

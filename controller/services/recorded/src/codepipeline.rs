@@ -1,0 +1,125 @@
+//! CodePipeline: pipelines and their webhooks. No pipeline ever runs.
+
+use drydock_kit::table::rows::set;
+use drydock_kit::table::template::{number, text};
+use drydock_kit::table::{Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging};
+use drydock_kit::{AwsError, Protocol};
+use serde_json::{Value, json};
+
+pub(super) const PIPELINE: &str = "pipeline";
+const WEBHOOK: &str = "webhook";
+const A_PIPELINE: &str = r#"{ "pipeline": "{pipeline}", "tags": "{tags}" }"#;
+const NEVER_RUNS: Does = Does::Answer(|records, _| {
+    Err(records.invalid(
+        "Drydock records pipelines, but doesn't run them. Use StartBuild and `drydock service deploy --images`, or a state machine.",
+    ))
+});
+
+pub(super) const TABLE: Table = Table {
+    name: "codepipeline",
+    title: "CodePipeline",
+    endpoint: Endpoint::new(&[Protocol::Cbor, Protocol::Json11], "codepipeline", "CodePipeline_20150709."),
+    kinds: &[
+        Kind {
+            name: PIPELINE,
+            key: &["name"],
+            made: r#"{ "arn": "arn:{partition}:codepipeline:{region}:{account}:{name}", "created": "{now}" }"#,
+            changed: r#"{ "updated": "{now}" }"#,
+            arn: "arn",
+            missing: ("PipelineNotFoundException", "Account '{account}' does not have a pipeline with name '{key}'"),
+            exists: (
+                "PipelineNameInUseException",
+                "A pipeline with the name '{name}' already exists in account '{account}'",
+            ),
+            promises: "it never runs; see [Builds and pipelines](builds.md#pipelines)",
+            ..Kind::PLAIN
+        },
+        Kind {
+            name: WEBHOOK,
+            key: &["name"],
+            made: r#"{ "arn": "arn:{partition}:codepipeline:{region}:{account}:webhook:{name}", "url": "https://webhooks.invalid/{hex32}" }"#,
+            arn: "arn",
+            shown_tags: "tags",
+            missing: ("WebhookNotFoundException", "The webhook '{key}' does not exist."),
+            promises: "its URL leads nowhere",
+            ..Kind::PLAIN
+        },
+    ],
+    operations: &[
+        Operation::added("CreatePipeline", Does::Create, PIPELINE, A_PIPELINE).prepared(next_version),
+        Operation::added("UpdatePipeline", Does::Change, PIPELINE, A_PIPELINE).prepared(next_version),
+        Operation::new(
+            "GetPipeline",
+            Does::Get,
+            PIPELINE,
+            r#"{ "pipeline": "{pipeline}", "metadata": { "pipelineArn": "{arn}", "created": "{created}", "updated": "{updated}" } }"#,
+        ),
+        Operation::new(
+            "ListPipelines",
+            Does::List,
+            PIPELINE,
+            r#"{ "pipelines": [{
+                "name": "{name}", "version": "{pipeline.version}", "pipelineType": "{pipeline.pipelineType}",
+                "executionMode": "{pipeline.executionMode}", "created": "{created}", "updated": "{updated}"
+            }] }"#,
+        ),
+        Operation::added("DeletePipeline", Does::Forget, PIPELINE, "{}"),
+        Operation::new("StartPipelineExecution", NEVER_RUNS, PIPELINE, "{}"),
+        Operation::new("ListPipelineExecutions", Does::Get, PIPELINE, r#"{ "pipelineExecutionSummaries": [] }"#)
+            .prepared(|_, given| rename(given, "pipelineName", "name")),
+        Operation::added("PutWebhook", Does::Put, WEBHOOK, r#"{ "webhook": "{*}" }"#).prepared(|records, given| {
+            records.named(records.kind(PIPELINE), &set(json!({ "name": text(given, "webhook.targetPipeline") })))?;
+            given.insert("name".to_owned(), text(given, "webhook.name").into());
+            rename(given, "webhook", "definition")
+        }),
+        // This list has capital letters in the names of its pages, so it has only one page.
+        Operation::new(
+            "ListWebhooks",
+            Does::Answer(|records, _| {
+                let kind = records.kind(WEBHOOK);
+                Ok(set(
+                    json!({ "webhooks": records.all(kind).iter().map(|one| records.shown(kind, one)).collect::<Value>() }),
+                ))
+            }),
+            WEBHOOK,
+            "{}",
+        ),
+        Operation::added("DeleteWebhook", Does::Forget, WEBHOOK, "{}"),
+        Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "tags": "{tags}" }"#),
+        Operation::added("TagResource", Does::Tag, "", "{}"),
+        Operation::added("UntagResource", Does::Untag, "", "{}"),
+    ],
+    tagging: Tagging {
+        arn: "resourceArn",
+        pair: Some(("key", "value")),
+        keys: "tagKeys",
+        missing: ("ResourceNotFoundException", "The resource {arn} does not exist."),
+    },
+    pages: Pages { size: "maxResults", from: "nextToken", next: "nextToken" },
+    invalid: "ValidationException",
+    limit: "LimitExceededException",
+};
+
+#[allow(clippy::unnecessary_wraps, reason = "the signature of a step")]
+fn rename(given: &mut Members, old: &str, new: &str) -> Result<(), AwsError> {
+    let value = given.remove(old).unwrap_or_default();
+    given.insert(new.to_owned(), value);
+    Ok(())
+}
+
+/// Gives a declaration its defaults and its version.
+fn next_version(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+    let mut pipeline = set(given.remove("pipeline").unwrap_or_default());
+    given.insert("name".to_owned(), pipeline.get("name").cloned().unwrap_or_default());
+    let known = records.get(&records.name(records.kind(PIPELINE), given)?).unwrap_or_default();
+    pipeline.insert("version".to_owned(), (number(&known.members, "pipeline.version") + 1).into());
+    pipeline.entry("pipelineType").or_insert("V1".into());
+    pipeline.entry("executionMode").or_insert("SUPERSEDED".into());
+    let stages = pipeline.get_mut("stages").and_then(Value::as_array_mut).into_iter().flatten();
+    let actions = stages.filter_map(|stage| stage.get_mut("actions")?.as_array_mut()).flatten();
+    for action in actions.filter_map(Value::as_object_mut) {
+        action.entry("runOrder").or_insert(1.into());
+    }
+    given.insert("pipeline".to_owned(), pipeline.into());
+    Ok(())
+}

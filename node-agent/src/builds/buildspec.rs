@@ -1,0 +1,126 @@
+//! Reads a buildspec of version 0.2.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+/// Values in a buildspec, and the bytes of its texts once aliases are expanded. A larger buildspec is refused.
+const NODES_MAX: usize = 100_000;
+const EXPANDED_BYTES_MAX: usize = 4 << 20;
+
+type Ignored = Option<IgnoredAny>;
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+pub(super) struct Buildspec {
+    version: String,
+    pub(super) env: Environment,
+    pub(super) phases: BTreeMap<String, Option<Phase>>,
+    pub(super) artifacts: Artifacts,
+    run_as: Ignored,
+    proxy: Ignored,
+    batch: Ignored,
+    reports: Ignored,
+    cache: Ignored,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+pub(super) struct Environment {
+    pub(super) shell: Option<String>,
+    pub(super) variables: BTreeMap<String, String>,
+    pub(super) parameter_store: BTreeMap<String, String>,
+    pub(super) secrets_manager: BTreeMap<String, String>,
+    exported_variables: Ignored,
+    git_credential_helper: Ignored,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+pub(super) struct Phase {
+    pub(super) commands: Vec<String>,
+    pub(super) finally: Vec<String>,
+    pub(super) on_failure: Option<String>,
+    run_as: Ignored,
+    runtime_versions: Ignored,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+pub(super) struct Artifacts {
+    pub(super) files: Patterns,
+    pub(super) exclude_paths: Patterns,
+    pub(super) base_directory: String,
+    pub(super) discard_paths: String,
+    name: Ignored,
+    enable_symlinks: Ignored,
+    s3_prefix: Ignored,
+    secondary_artifacts: Ignored,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(untagged)]
+pub(super) enum Patterns {
+    One(String),
+    Many(Vec<String>),
+}
+
+impl Default for Patterns {
+    fn default() -> Self {
+        Self::Many(Vec::new())
+    }
+}
+
+impl Patterns {
+    pub(super) fn all(&self) -> &[String] {
+        match self {
+            Self::One(pattern) => std::slice::from_ref(pattern),
+            Self::Many(patterns) => patterns,
+        }
+    }
+}
+
+impl Buildspec {
+    pub(super) fn parse(text: &str) -> Result<Self, String> {
+        let options = serde_saphyr::options! {
+            with_snippet: false,
+            budget: serde_saphyr::budget! { max_depth: 16, max_nodes: NODES_MAX, max_total_scalar_bytes: EXPANDED_BYTES_MAX },
+        };
+        let own: Self = serde_saphyr::from_str_with_options(text, options)
+            .map_err(|error| format!("The buildspec is not valid: {}", error.without_snippet()))?;
+        if own.version != "0.2" {
+            return Err("The buildspec needs `version: 0.2`.".to_owned());
+        }
+        match own.phases.keys().find(|name| !["install", "pre_build", "build", "post_build"].contains(&name.as_str())) {
+            Some(name) => Err(format!(
+                "The buildspec has the phase {name}, but the phases are install, pre_build, build and post_build."
+            )),
+            None => Ok(own),
+        }
+    }
+
+    /// The settings that have no effect.
+    pub(super) fn ignored(&self) -> Vec<&'static str> {
+        let in_a_phase = |has: fn(&Phase) -> bool| self.phases.values().flatten().any(has);
+        let all = [
+            ("run-as", self.run_as.is_some() || in_a_phase(|phase| phase.run_as.is_some())),
+            ("runtime-versions", in_a_phase(|phase| phase.runtime_versions.is_some())),
+            (
+                "on-failure: RETRY",
+                in_a_phase(|phase| phase.on_failure.as_ref().is_some_and(|text| text.starts_with("RETRY"))),
+            ),
+            ("proxy", self.proxy.is_some()),
+            ("batch", self.batch.is_some()),
+            ("reports", self.reports.is_some()),
+            ("cache", self.cache.is_some()),
+            ("exported-variables", self.env.exported_variables.is_some()),
+            ("git-credential-helper", self.env.git_credential_helper.is_some()),
+            ("artifacts.name", self.artifacts.name.is_some()),
+            ("enable-symlinks", self.artifacts.enable_symlinks.is_some()),
+            ("s3-prefix", self.artifacts.s3_prefix.is_some()),
+            ("secondary-artifacts", self.artifacts.secondary_artifacts.is_some()),
+        ];
+        all.into_iter().filter(|(_, is_given)| *is_given).map(|(name, _)| name).collect()
+    }
+}

@@ -1,0 +1,174 @@
+//! The first process of a build's task: gets the source, runs the buildspec's phases and uploads the artifacts. Its output is the build's
+//! log, and its exit code names the phases that have failed.
+
+mod artifacts;
+mod aws;
+mod buildspec;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use aws::Cloud;
+use buildspec::Buildspec;
+use drydock_model::builds::{ORDER, Order, PHASES, exit_code};
+use drydock_model::text_file;
+use tokio::process::Command;
+
+/// The script by which CodeBuild's images start their Docker daemon, before it runs its arguments.
+const DAEMON_STARTER: &str = "/usr/local/bin/dockerd-entrypoint.sh";
+/// As on AWS, each command has its own shell, which takes over the variables and the folder of the previous command. `exit` therefore ends
+/// only its own command. The arguments are the folder for that state, the command, and whether the build is succeeding.
+const WRAPPER: &str = r#"drydock_state=$1 drydock_command=$2
+[ ! -e "$drydock_state/variables" ] || { . "$drydock_state/variables"; cd "$PWD"; }
+export CODEBUILD_BUILD_SUCCEEDING=$3
+set --
+trap '{ drydock_code=$?; set +x; } 2>/dev/null; export PWD; export -p >"$drydock_state/variables"; exit $drydock_code' EXIT
+set -a
+eval "$drydock_command""#;
+
+struct Build<'a, C> {
+    order: &'a Order,
+    cloud: &'a C,
+    /// It holds the source, and the shells' state.
+    folder: PathBuf,
+    say: &'a dyn Fn(&str),
+    failed: Vec<&'static str>,
+}
+
+/// Runs the build that the agent has ordered, and returns the exit code.
+///
+/// # Errors
+/// The process wasn't started by an agent.
+pub async fn run() -> io::Result<u8> {
+    let order =
+        serde_json::from_str(&std::env::var(ORDER).map_err(|_| io::Error::other("only an agent can start it"))?)?;
+    // A log that can't be written must not fail the build.
+    let say = |line: &str| drop(writeln!(io::stdout(), "[Container] {line}"));
+    let build = Build {
+        order: &order,
+        cloud: &aws::Endpoint,
+        folder: "/codebuild/output".into(),
+        say: &say,
+        failed: Vec::new(),
+    };
+    Ok(exit_code(&build.run().await))
+}
+
+impl<C: Cloud> Build<'_, C> {
+    /// Returns the phases that have failed.
+    async fn run(mut self) -> Vec<&'static str> {
+        let [download, phases @ .., upload] = PHASES;
+        let prepared = self.prepare().await;
+        let Some((spec, variables)) = self.end(download, prepared) else { return self.failed };
+        for name in phases {
+            let Some(Some(phase)) = spec.phases.get(&name.to_lowercase()) else { continue };
+            (self.say)(&format!("Entering phase {name}"));
+            let shell = spec.env.shell.as_deref().unwrap_or("/bin/sh");
+            let result = self.commands(shell, &phase.commands, &variables, self.failed.is_empty()).await;
+            let finally =
+                self.commands(shell, &phase.finally, &variables, self.failed.is_empty() && result.is_ok()).await;
+            let goes_on = match phase.on_failure.as_deref() {
+                Some("ABORT") => false,
+                Some("CONTINUE") => true,
+                _ => matches!(name, "BUILD" | "POST_BUILD"),
+            };
+            if self.end(name, result.and(finally)).is_none() && !goes_on {
+                return self.failed;
+            }
+        }
+        if !self.order.artifacts.is_empty() && !spec.artifacts.files.all().is_empty() {
+            let result = artifacts::upload(self.cloud, self.order, &spec.artifacts, &self.source()).await;
+            self.end(upload, result);
+        }
+        self.failed
+    }
+
+    fn source(&self) -> PathBuf {
+        self.folder.join("src")
+    }
+
+    fn end<T>(&mut self, phase: &'static str, result: Result<T, String>) -> Option<T> {
+        if let Err(why) = &result {
+            (self.say)(why);
+            self.failed.push(phase);
+        }
+        (self.say)(&format!("Phase complete: {phase} State: {}", if result.is_ok() { "SUCCEEDED" } else { "FAILED" }));
+        result.ok()
+    }
+
+    /// Gets the source, the buildspec and the variables.
+    async fn prepare(&self) -> Result<(Buildspec, BTreeMap<String, String>), String> {
+        let source = self.source();
+        std::fs::create_dir_all(&source).map_err(|error| format!("{} can't be created: {error}", source.display()))?;
+        if !self.order.source.is_empty() {
+            let zip = self.cloud.get_object(&self.order.source).await?;
+            crate::functions::unpack(&zip, &source)
+                .map_err(|error| format!("The source can't be unpacked: {error}"))?;
+        }
+        let bytes = match &*self.order.buildspec {
+            text if text.contains('\n') || text.starts_with('{') => text.as_bytes().to_vec(),
+            arn if arn.starts_with("arn:") => self.cloud.get_object(arn.rsplit(":::").next().unwrap_or(arn)).await?,
+            path => {
+                let path = if path.is_empty() { "buildspec.yml" } else { path };
+                std::fs::read(source.join(path))
+                    .map_err(|error| format!("The buildspec {path} can't be read: {error}"))?
+            }
+        };
+        let spec = Buildspec::parse(
+            &text_file::decode(&bytes).map_err(|error| format!("The buildspec is no text: {error}"))?,
+        )?;
+        if !spec.ignored().is_empty() {
+            (self.say)(&format!(
+                "Warning: Drydock ignores these settings of the buildspec: {}.",
+                spec.ignored().join(", ")
+            ));
+        }
+        let env = &spec.env;
+        let own = [
+            ("PLAINTEXT", &env.variables),
+            ("PARAMETER_STORE", &env.parameter_store),
+            ("SECRETS_MANAGER", &env.secrets_manager),
+        ];
+        let own = own.into_iter().flat_map(|(kind, all)| all.iter().map(move |(name, value)| (name, (kind, value))));
+        let given = self.order.variables.iter().map(|(name, (kind, value))| (name, (kind.as_str(), value)));
+        let mut variables = BTreeMap::from([("CODEBUILD_SRC_DIR".to_owned(), source.display().to_string())]);
+        for (name, (kind, value)) in own.chain(given).collect::<BTreeMap<_, _>>() {
+            let value = self.cloud.resolve(kind, value).await;
+            variables.insert(name.clone(), value.map_err(|why| format!("The variable {name} can't be read: {why}"))?);
+        }
+        if self.order.is_privileged && Path::new(DAEMON_STARTER).exists() {
+            let status = Command::new(DAEMON_STARTER).arg("true").stdin(Stdio::null()).status().await;
+            status.ok().filter(|status| status.success()).ok_or("The image's Docker daemon didn't start.")?;
+        }
+        Ok((spec, variables))
+    }
+
+    /// Runs commands until one fails.
+    async fn commands(
+        &self,
+        shell: &str,
+        commands: &[String],
+        variables: &BTreeMap<String, String>,
+        is_succeeding: bool,
+    ) -> Result<(), String> {
+        for command in commands {
+            (self.say)(&format!("Running command {command}"));
+            let mut process = Command::new(shell);
+            process
+                .args(["-c", WRAPPER, shell])
+                .arg(&self.folder)
+                .args([command.as_str(), if is_succeeding { "1" } else { "0" }]);
+            process.env_remove(ORDER).envs(variables).current_dir(self.source()).stdin(Stdio::null());
+            let status =
+                process.status().await.map_err(|error| format!("The shell {shell} can't be started: {error}"))?;
+            if !status.success() {
+                return Err(format!("Command did not exit successfully: {status}"));
+            }
+        }
+        Ok(())
+    }
+}

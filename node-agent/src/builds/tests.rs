@@ -1,0 +1,113 @@
+//! Builds in a folder of their own, with objects and secrets in memory.
+
+use std::cell::RefCell;
+
+use drydock_model::builds::failed_phases;
+use drydock_model::zip;
+use serde_json::{Value, json};
+
+use super::*;
+
+#[derive(Default)]
+struct Memory(RefCell<BTreeMap<String, Vec<u8>>>);
+
+impl Cloud for Memory {
+    async fn get_object(&self, location: &str) -> Result<Vec<u8>, String> {
+        self.0.borrow().get(location).cloned().ok_or_else(|| format!("{location} is missing"))
+    }
+
+    async fn put_object(&self, location: &str, bytes: &[u8]) -> Result<(), String> {
+        self.0.borrow_mut().insert(location.to_owned(), bytes.to_vec());
+        Ok(())
+    }
+
+    async fn call(&self, _: &str, _: &str, request: &Value) -> Result<Value, String> {
+        Ok(json!({ "Parameter": { "Value": request["Name"] }, "SecretString": request.to_string() }))
+    }
+}
+
+/// The failed phases, the log, and the artifacts as texts.
+async fn build(buildspec: &str) -> (Vec<&'static str>, String, BTreeMap<String, String>) {
+    let (folder, cloud, log) = (tempfile::tempdir().unwrap(), Memory::default(), RefCell::new(String::new()));
+    let files = [("buildspec.yml", 0o100_644, buildspec.as_bytes()), ("app/main.c", 0o100_644, b"main")];
+    cloud.put_object("in/source.zip", &zip::write(&files).unwrap()).await.unwrap();
+    let variables = [("GIVEN".to_owned(), ("PLAINTEXT".to_owned(), "a 'b' $c".to_owned()))].into();
+    let order =
+        Order { source: "in/source.zip".to_owned(), artifacts: "out".to_owned(), variables, ..Order::default() };
+    let say = |line: &str| *log.borrow_mut() += &format!("{line}\n");
+    let failed =
+        Build { order: &order, cloud: &cloud, folder: folder.path().to_owned(), say: &say, failed: Vec::new() }
+            .run()
+            .await;
+    assert_eq!(failed_phases(exit_code(&failed).into()).as_ref(), Some(&failed));
+    let objects = cloud.0.take().into_iter();
+    let artifacts = objects
+        .filter_map(|(key, bytes)| Some((key.strip_prefix("out/")?.to_owned(), String::from_utf8(bytes).unwrap())));
+    (failed, log.take(), artifacts.collect())
+}
+
+#[tokio::test]
+async fn commands_share_their_variables_and_their_folder() {
+    let buildspec = r#"
+version: 0.2
+env:
+  variables: { GIVEN: loses, NUMBER: 1.10 }
+  parameter-store: { PARAMETER: /shop/url }
+  secrets-manager: { SECRET: "arn:aws:secretsmanager:r:1:secret:db:VersionStage:AWSPREVIOUS" }
+phases:
+  install:
+    runtime-versions: { python: 3.13 }
+    commands: [cd app, TAG=v1, exit 0, true]
+  build:
+    commands:
+      - mkdir deep && echo "$GIVEN|$NUMBER|$PARAMETER|$SECRET|$TAG" >deep/a.txt
+      - echo skipped >deep/b.txt
+artifacts:
+  base-directory: app
+  files: ["**/*.txt", main.?]
+  exclude-paths: "**/b*"
+"#;
+    let (failed, log, artifacts) = build(buildspec).await;
+    assert!(failed.is_empty() && log.contains("ignores these settings of the buildspec: runtime-versions."), "{log}");
+    assert_eq!(json!(artifacts), json!({ "deep/a.txt": "a 'b' $c|1.10|/shop/url|AWSPREVIOUS|v1\n", "main.c": "main" }));
+}
+
+#[tokio::test]
+async fn a_failure_skips_the_phases_that_codebuild_skips() {
+    for (failing, more, expected) in [
+        ("PRE_BUILD", "", None),
+        ("PRE_BUILD", "on-failure: CONTINUE,", Some("finally 0\npost 0\n")),
+        ("BUILD", "", Some("finally 0\npost 0\n")),
+        ("BUILD", "on-failure: ABORT,", None),
+    ] {
+        let note = |word: &str| format!("'echo {word} $CODEBUILD_BUILD_SUCCEEDING >>notes'");
+        let buildspec = format!(
+            "version: 0.2\nartifacts: {{ files: notes }}\nphases:\n  post_build: {{ commands: [{}] }}\n  {}: {{ {more} commands: [exit 3, {}], finally: [{}] }}",
+            note("post"),
+            failing.to_lowercase(),
+            note("skipped"),
+            note("finally"),
+        );
+        let (failed, log, artifacts) = build(&buildspec).await;
+        assert_eq!((failed, artifacts.get("notes").map(String::as_str)), (vec![failing], expected), "{log}");
+        assert!(log.contains("exit status: 3") && log.contains("echo finally"), "{log}");
+    }
+}
+
+#[tokio::test]
+async fn a_wrong_buildspec_fails_with_its_reason() {
+    let bomb =
+        (1..30).fold("a0: &a0 [x]\n".to_owned(), |text, at| format!("{text}a{at}: &a{at} [*a{0}, *a{0}]\n", at - 1));
+    for (buildspec, phase, reason) in [
+        ("version: 0.1", "DOWNLOAD_SOURCE", "needs `version: 0.2`"),
+        ("version: 0.2\nphases: { test: {} }", "DOWNLOAD_SOURCE", "has the phase test"),
+        ("version: 0.2\nphases:\n  build:\n    commands:\n      - echo a: b", "DOWNLOAD_SOURCE", "line 5"),
+        (&format!("version: 0.2\ncache:\n  {}", bomb.replace('\n', "\n  ")), "DOWNLOAD_SOURCE", "is not valid"),
+        ("version: 0.2\nenv: { secrets-manager: { A: 'db:absent' } }", "DOWNLOAD_SOURCE", "has no JSON key absent"),
+        ("version: 0.2\nartifacts: { files: [absent] }", "UPLOAD_ARTIFACTS", "No file matches"),
+    ] {
+        let (failed, log, _) = build(buildspec).await;
+        assert!(failed == [phase] && log.contains(reason), "{buildspec}: {log}");
+    }
+    assert_eq!([1, 125, 127, 137, -1].map(failed_phases), [const { None }; 5]);
+}
