@@ -1,7 +1,7 @@
 //! The time of a warm invocation beside a request to a Python HTTP server behind a load balancer, and the time of a cold invocation beside
 //! RunTask.
 //!
-//! `DRYDOCK_TEST_ENGINES=IMAGE cargo bench -p drydock-tests --bench functions`
+//! `DRYDOCK_TEST_ENGINES=IMAGE cargo bench -p drydock-tests --bench functions -- [warm] [cold]`
 #![allow(clippy::print_stdout, reason = "a benchmark prints its results")]
 
 use std::time::{Duration, Instant};
@@ -17,7 +17,7 @@ use drydock_tests::http::Connection;
 use drydock_tests::{engines, wait};
 use serde_json::{Value, json};
 
-const WARM_ROUNDS: usize = 41;
+const WARM_ROUNDS: usize = 21;
 const REQUESTS: u32 = 100;
 const COLD_ROUNDS: usize = 11;
 const HANDLER: &str = "def handle(event, context): return event";
@@ -64,7 +64,7 @@ async fn warm(sides: &[(&str, &str)]) -> Result<()> {
     }
     let medians: Vec<Duration> = times.into_iter().map(median).collect();
     for ((name, _), time) in sides.iter().zip(&medians) {
-        println!("{name:40}{time:>10.0?}  {:.2} times the server's time", time.div_duration_f64(medians[0]));
+        println!("{name:40}{time:>10.2?}  {:.2} times the server's time", time.div_duration_f64(medians[0]));
     }
     Ok(())
 }
@@ -82,7 +82,7 @@ fn runtime_start(image: &str) -> Result<Duration> {
     const TIMER: &str = "import os, socket, subprocess, time
 api = socket.create_server(('127.0.0.1', 9001))
 begun = time.monotonic()
-subprocess.Popen('/var/runtime/bootstrap', env=os.environ | {'AWS_LAMBDA_RUNTIME_API': '127.0.0.1:9001', '_HANDLER': 'json.dumps'})
+subprocess.Popen('/var/runtime/bootstrap', stdout=subprocess.DEVNULL, env=os.environ | {'AWS_LAMBDA_RUNTIME_API': '127.0.0.1:9001', '_HANDLER': 'json.dumps'})
 api.accept()
 print(time.monotonic() - begun, flush=True)
 os._exit(0)";
@@ -119,7 +119,7 @@ async fn cold(address: &str, image: &str, network: &Value) -> Result<()> {
     let [cold, task, runtime] = times.map(median);
     let ratio = cold.div_duration_f64(task + runtime);
     println!(
-        "A cold invocation: {cold:.0?}. RunTask to RUNNING: {task:.0?}. The runtime's start: {runtime:.0?}. Ratio: {ratio:.2}"
+        "A cold invocation: {cold:.2?}. RunTask to RUNNING: {task:.0?}. The runtime's start: {runtime:.0?}. Ratio: {ratio:.2}"
     );
     Ok(())
 }
@@ -167,8 +167,15 @@ async fn main() -> Result<()> {
         ("Invoke at a follower", follower),
         ("The function behind an HTTP API", api),
     ];
-    warm(&sides).await?;
-    cold(leader, &image, &network).await?;
-    drop(edge);
+    let is_left_out = |part: &str, other: &str| {
+        std::env::args().any(|word| word == other) && std::env::args().all(|word| word != part)
+    };
+    if !is_left_out("warm", "cold") {
+        warm(&sides).await?;
+    }
+    if !is_left_out("cold", "warm") {
+        cold(leader, &image, &network).await?;
+    }
+    edge.kill()?;
     cluster.finish().await
 }
