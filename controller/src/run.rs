@@ -382,9 +382,8 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let (view, events) = (View::new(empty_state(), 0), EventRing::new(0));
     let (leaderships, dirty, audit) = (Leaderships::new(), DirtyFeed::default(), Audit::start(&config.data_dir));
     links.let_speak(!founds);
-    let told = (leaderships.clone(), directory.clone(), dirty.clone());
+    let (told, raft) = ((leaderships.clone(), directory.clone(), dirty.clone()), metrics.raft.clone());
     let machine = Machine::new(view.clone(), events.clone(), told, metrics.clone(), Arc::clone(&audit));
-    let (raft, invocations) = (metrics.raft.clone(), machine.invocations.clone());
     let options = NodeOptions {
         data_dir: config.data_dir.clone(),
         store,
@@ -395,7 +394,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         seed: u64::from_le_bytes(identity::random_id()?.to_le_bytes()),
         on_sync: OnSync::new(move |took| raft.synced(took)),
     };
-    let ((tell_fatal, fatal), peers) = (oneshot::channel(), links.clone());
+    let ((tell_fatal, fatal), peers, invocations) = (oneshot::channel(), links.clone(), machine.invocations.clone());
     // Reads the whole state from the disk: not on a worker of the runtime.
     let started = tokio::task::spawn_blocking(move || {
         Node::start(options, machine, peers, move |fatal| drop(tell_fatal.send(fatal)))

@@ -1,5 +1,6 @@
 //! `drydock service deploy --images`, which does the work of CodePipeline's ECS action.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use drydock_proto::ecs::{DescribeTaskDefinitionRequest, RegisterTaskDefinitionRequest, TaskDefinitionField};
@@ -28,8 +29,11 @@ pub(super) async fn next_definition(
     file: &Path,
 ) -> Result<RegisterTaskDefinitionRequest, Failure> {
     let images: Vec<Image> = load_list(file)?;
-    if images.is_empty() {
-        return Err(Failure::Usage(format!("{} names no image", file.display())));
+    if images.is_empty() || images.iter().map(|image| &image.name).collect::<BTreeSet<_>>().len() < images.len() {
+        return Err(Failure::Usage(format!(
+            "{} must name at least one container, and no container twice",
+            file.display()
+        )));
     }
     let (services, failures) = pages::services(&context.client, &context.cluster, &[service.to_owned()]).await?;
     context.none_failed(&failures)?;

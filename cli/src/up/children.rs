@@ -16,7 +16,7 @@ use tokio::sync::mpsc;
 use super::TrafficFlags;
 use super::console::Console;
 use super::engine_flags::EngineFlags;
-use super::layout::{ControllerPlace, DataDir, FLEET, Layout, replace, taken};
+use super::layout::{ControllerPlace, DataDir, FLEET, Layout, replace_with_mode, taken};
 use super::supervise::{NOTICES_MAX, Notice, Program, Supervised};
 use super::{image, ready};
 use crate::aws_flags::AwsFlags;
@@ -472,7 +472,8 @@ impl Children {
 
     fn program(&self, kind: &str, name: &str, config: &serde_json::Value, grace: Duration) -> Result<Program, Failure> {
         let file = self.folder.join(format!("{name}.json"));
-        replace(&file, &format!("{config:#}\n"))?;
+        // The collector's URL may have a password.
+        replace_with_mode(&file, &format!("{config:#}\n"), if kind == "controller" { 0o600 } else { 0o666 })?;
         Ok(Program {
             name: name.to_owned(),
             arguments: [kind, "--config", &path_text(&file)?, "--exit-with-parent"].map(str::to_owned).into(),

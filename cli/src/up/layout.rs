@@ -4,6 +4,7 @@
 use std::fs::{File, TryLockError};
 use std::io::{Read as _, Seek as _, Write as _};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use drydock_node_agent::config::FLEET_MAX;
@@ -460,9 +461,17 @@ fn random_id() -> Result<u64, Failure> {
 /// # Errors
 /// The folder can't be written.
 pub fn replace(file: &Path, text: &str) -> Result<(), Failure> {
+    replace_with_mode(file, text, 0o666)
+}
+
+/// Like [`replace`], with these permissions before the umask.
+///
+/// # Errors
+/// The folder can't be written.
+pub fn replace_with_mode(file: &Path, text: &str, mode: u32) -> Result<(), Failure> {
     let doing = || Failure::system(format!("can't write {}", file.display()));
     let beside = file.with_extension("new");
-    let mut new = File::create(&beside).map_err(doing())?;
+    let mut new = File::options().write(true).create(true).truncate(true).mode(mode).open(&beside).map_err(doing())?;
     new.write_all(text.as_bytes()).and_then(|()| new.sync_all()).map_err(doing())?;
     std::fs::rename(&beside, file).map_err(doing())
 }

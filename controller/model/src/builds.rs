@@ -10,6 +10,8 @@ pub const ORDER: &str = "DRYDOCK_BUILD";
 pub const PHASES: [&str; 6] = ["DOWNLOAD_SOURCE", "INSTALL", "PRE_BUILD", "BUILD", "POST_BUILD", "UPLOAD_ARTIFACTS"];
 /// The bit that tells a runner's report from other exit codes.
 const REPORTED: u8 = 64;
+/// The bit of a build that was cut short. No signal has such a high code.
+const CUT_SHORT: u8 = 128;
 
 /// The work of one build.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,17 +31,28 @@ pub struct Order {
     pub is_privileged: bool,
 }
 
-/// The exit code by which a runner reports the phases that have failed.
-#[must_use]
-pub fn exit_code(failed: &[&str]) -> u8 {
-    let bits = PHASES.iter().enumerate().filter(|(_, phase)| failed.contains(phase));
-    bits.fold(0, |code, (at, _)| code | REPORTED | (1 << at))
+/// How a build has ended. A runner tells this by its exit code.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Report {
+    /// The phases that have failed, in their order.
+    pub failed: Vec<&'static str>,
+    /// No phase has run after the last failure.
+    pub is_cut_short: bool,
 }
 
-/// The phases that have failed. `None` if the exit code isn't a runner's report. No phase follows a failed download, which rules out Docker's
-/// own codes 125 and 127.
-#[must_use]
-pub fn failed_phases(code: i32) -> Option<Vec<&'static str>> {
-    let failed: Vec<_> = (0..).zip(PHASES).filter(|(at, _)| code & (1 << at) != 0).map(|(_, phase)| phase).collect();
-    (i32::from(exit_code(&failed)) == code && (code & 1 == 0 || failed.len() == 1)).then_some(failed)
+impl Report {
+    /// Zero for a success.
+    #[must_use]
+    pub fn exit_code(&self) -> u8 {
+        let bits = PHASES.iter().enumerate().filter(|(_, phase)| self.failed.contains(phase));
+        bits.fold(0, |code, (at, _)| code | REPORTED | (u8::from(self.is_cut_short) * CUT_SHORT) | (1 << at))
+    }
+
+    /// `None` if the exit code isn't a runner's report. No phase follows a failed download, which rules out Docker's own codes.
+    #[must_use]
+    pub fn of(code: i32) -> Option<Self> {
+        let failed = (0..).zip(PHASES).filter(|(at, _)| code & (1 << at) != 0).map(|(_, phase)| phase).collect();
+        let report = Self { failed, is_cut_short: code & i32::from(CUT_SHORT) != 0 };
+        (i32::from(report.exit_code()) == code && (code & 1 == 0 || report.failed.len() == 1)).then_some(report)
+    }
 }

@@ -47,7 +47,7 @@ impl ApiError {
     }
 }
 
-fn is_trace(header: &str) -> bool {
+pub(crate) fn is_trace(header: &str) -> bool {
     header.len() <= FUNCTION_TRACE_BYTES_MAX
         && header.contains("Root=")
         && header.bytes().all(|byte| byte.is_ascii_graphic())

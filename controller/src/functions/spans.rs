@@ -23,7 +23,10 @@ impl Core {
         let (now_ms, given) = (self.clock.wall_ms(), Context::of_amazon(&call.trace_id));
         let caller = given.unwrap_or_else(|| Context::new(now_ms, self.seeds.next()));
         if !self.traces.has_collector() || !caller.is_sampled {
-            call.trace_id = Context { is_sampled: false, ..caller }.to_string();
+            // The function may have its own exporter, which needs the caller's decision.
+            if given.is_none() {
+                call.trace_id = Context { is_sampled: false, ..caller }.to_string();
+            }
             return None;
         }
         let (mut span, inner) = caller.child((self.seeds.next() >> 64) as u64);

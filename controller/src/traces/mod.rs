@@ -55,8 +55,13 @@ impl Traces {
                 *bytes += span.encoded_len();
                 waiting.push_back(span);
                 self.arrived.notify_one();
-            } else if self.dropped.fetch_add(1, Ordering::Relaxed) == 0 && !self.has_collector() {
-                tracing::warn!("X-Ray segments are dropped, because `traces.otlp_endpoint` names no collector");
+            } else if self.dropped.fetch_add(1, Ordering::Relaxed) == 0 {
+                let why = if self.has_collector() {
+                    "the collector is too slow"
+                } else {
+                    "`traces.otlp_endpoint` names no collector"
+                };
+                tracing::warn!("spans are dropped, because {why}");
             }
         }
     }
@@ -127,11 +132,13 @@ impl Traces {
 pub(crate) fn inherit(request: &mut Request, header: &str) {
     let Some(write) = request.message_mut::<WriteResourceRequest>() else { return };
     let is_traced = matches!(&*write.operation, "SendMessage" | "SendMessageBatch" | "StartExecution");
-    let Some(context) = drydock_model::traces::Context::of_amazon(header).filter(|_| is_traced) else { return };
+    if !is_traced || !crate::functions::is_trace(header) {
+        return;
+    }
     let Ok(Value::Object(mut given)) = write.request.parse() else { return };
-    let attributes = json!({ "AWSTraceHeader": { "DataType": "String", "StringValue": context.to_string() } });
+    let attributes = json!({ "AWSTraceHeader": { "DataType": "String", "StringValue": header } });
     let (name, value) = match &*write.operation {
-        "StartExecution" => ("traceHeader", context.to_string().into()),
+        "StartExecution" => ("traceHeader", header.into()),
         _ => ("MessageSystemAttributes", attributes),
     };
     match given.get_mut("Entries").and_then(Value::as_array_mut) {

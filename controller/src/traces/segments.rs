@@ -34,10 +34,13 @@ pub(super) fn spans(document: &str, service: Option<&str>) -> Result<Vec<Span>, 
     if span_id(&text(&segment["id"])).is_none() || !segment["start_time"].is_number() || !segment["name"].is_string() {
         return Err(refusal(&segment["id"], "MissingField", "It needs a name, an id of 16 digits and a start_time."));
     }
+    if !segment["end_time"].is_number() && segment["in_progress"] != true {
+        return Err(refusal(&segment["id"], "MissingField", "It needs an end_time, unless it is in progress."));
+    }
     let (parent, mut spans) =
         (Context { trace, span: span_id(&text(&segment["parent_id"])), is_sampled: true }, Vec::new());
     let (name, is_part) = (format!("{:.200}", text(&segment["name"])), segment["type"] == "subsegment");
-    add(&segment, parent, service.filter(|_| is_part).unwrap_or(&name), is_part, &mut spans);
+    add(&segment, parent, if is_part { service.unwrap_or("unknown_service") } else { &name }, is_part, &mut spans);
     Ok(spans)
 }
 
@@ -117,7 +120,9 @@ mod tests {
             segment[name] = value;
             spans(&segment.to_string(), None).map(|spans| spans.len()).map_err(|refusal| text(&refusal["ErrorCode"]))
         };
-        assert_eq!(with("end_time", Value::Null), Ok(1));
+        assert_eq!(with("end_time", Value::Null), Err("MissingField".to_owned()));
+        let unfinished = segment().to_string().replace(r#""end_time":3.25"#, r#""in_progress":true"#);
+        assert_eq!(spans(&unfinished, None).map(|spans| spans.len()), Ok(1));
         assert_eq!(with("end_time", json!(-1e300)), Ok(2));
         assert_eq!(with("trace_id", json!("1-2-3")), Err("InvalidTraceId".to_owned()));
         assert_eq!(with("id", json!(7)), Err("MissingField".to_owned()));

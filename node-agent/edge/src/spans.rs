@@ -40,11 +40,15 @@ impl Recorder {
         let amazon = header(TRACE_ID.as_str());
         let given = Context::of_amazon(amazon).or_else(|| Context::of_w3c(header("traceparent")));
         let new = || Context::new(clock::now(), (u128::from(clock::draw()) << 64) | u128::from(clock::draw()));
-        let (span, inner) = Some(given.unwrap_or_else(new)).filter(|caller| caller.is_sampled)?.child(clock::draw());
+        let caller = given.unwrap_or_else(|| Context { is_sampled: !amazon.contains("Sampled=0"), ..new() });
+        let (span, inner) = caller.child(clock::draw());
         let is_custom =
             |field: &&str| !matches!(field.trim().split('=').next(), Some("" | "Root" | "Parent" | "Sampled"));
         let value = amazon.split(';').filter(is_custom).fold(inner.to_string(), |value, field| value + ";" + field);
         request.headers_mut().insert(TRACE_ID, HeaderValue::try_from(value).ok()?);
+        if !caller.is_sampled {
+            return None;
+        }
         let service = match &listener.gateway {
             Some(gateway) => format!("api-{}", gateway.row.id),
             None => listener.balancer.name.split('/').nth(1).unwrap_or_default().to_owned(),

@@ -7,67 +7,94 @@ use std::path::{Path, PathBuf};
 
 use drydock_model::builds::Order;
 use drydock_model::zip::{self, UNPACKED_BYTES_MAX};
-use regex::RegexSet;
+use regex::Regex;
 
 use super::aws::Cloud;
-use super::buildspec::Artifacts;
 
-/// Patterns with `*`, `?` and `**`. A pattern that matches a folder also matches its files.
-fn matcher(patterns: &[String]) -> Result<RegexSet, String> {
-    let expression = |pattern: &String| {
-        let escaped = regex::escape(pattern.trim_start_matches("./").trim_end_matches('/'));
-        let wildcards = [(r"\*\*/", "(.*/)?"), (r"\*\*", ".*"), (r"\*", "[^/]*"), (r"\?", "[^/]")];
-        format!(
-            "(?s)^{}(/.*)?$",
-            wildcards.iter().fold(escaped, |text, (wildcard, meaning)| text.replace(wildcard, meaning))
-        )
-    };
-    RegexSet::new(patterns.iter().map(expression))
-        .map_err(|error| format!("The artifacts' patterns are not valid: {error}"))
+/// The artifacts of a buildspec, after its variables have been replaced.
+pub(super) struct Selection {
+    pub(super) base: PathBuf,
+    pub(super) files: Vec<String>,
+    pub(super) excluded: Vec<String>,
+    /// The artifacts lose their folders.
+    pub(super) is_flat: bool,
 }
 
-/// The files below a folder, by their relative paths. Links to folders aren't followed.
-fn walk(folder: &Path) -> io::Result<Vec<(String, PathBuf)>> {
-    let (mut folders, mut files) = (vec![(String::new(), folder.to_owned())], Vec::new());
-    while let Some((prefix, folder)) = folders.pop() {
+/// Matches paths with a pattern that has `*`, `?` and `**`. `end` is an expression for the rest of a path.
+fn matcher(pattern: &str, end: &str) -> Result<Regex, String> {
+    let wildcards = [(r"\*\*/", "(.*/)?"), (r"\*\*", ".*"), (r"\*", "[^/]*"), (r"\?", "[^/]")];
+    let expression =
+        wildcards.iter().fold(regex::escape(pattern), |text, (wildcard, meaning)| text.replace(wildcard, meaning));
+    Regex::new(&format!("(?s)^{expression}{end}$"))
+        .map_err(|error| format!("The pattern {pattern:.200} is not valid: {error}"))
+}
+
+/// The files at or below a path. Links to folders below the path aren't followed.
+fn walk(start: PathBuf) -> io::Result<Vec<PathBuf>> {
+    let (mut folders, mut files) = if start.is_dir() { (vec![start], Vec::new()) } else { (Vec::new(), vec![start]) };
+    while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(folder)? {
             let entry = entry?;
-            let name = format!("{prefix}{}", entry.file_name().to_string_lossy());
-            if entry.file_type()?.is_dir() {
-                folders.push((name + "/", entry.path()));
-            } else if entry.path().is_file() {
-                files.push((name, entry.path()));
-            }
+            (if entry.file_type()?.is_dir() { &mut folders } else { &mut files }).push(entry.path());
         }
     }
+    files.retain(|path| path.is_file());
+    files.sort();
     Ok(files)
 }
 
-pub(super) async fn upload(cloud: &impl Cloud, order: &Order, wanted: &Artifacts, source: &Path) -> Result<(), String> {
-    let (included, excluded) = (matcher(wanted.files.all())?, matcher(wanted.exclude_paths.all())?);
-    let base = source.join(&wanted.base_directory);
-    let found = walk(&base).map_err(|error| format!("The folder {} can't be read: {error}", base.display()))?;
-    let (mut files, mut total) = (BTreeMap::new(), 0);
-    for (name, path) in found.into_iter().filter(|(name, _)| included.is_match(name) && !excluded.is_match(name)) {
-        let unreadable = |error: io::Error| format!("The artifact {name} can't be read: {error}");
-        let metadata = path.metadata().map_err(unreadable)?;
-        total += metadata.len();
-        if total > UNPACKED_BYTES_MAX {
-            return Err(format!("The artifacts have more than {UNPACKED_BYTES_MAX} bytes."));
+impl Selection {
+    /// A path or a pattern without `.`, and relative to the base if it is inside the base.
+    fn relative(&self, path: &Path) -> String {
+        let whole: PathBuf = self.base.join(path).components().collect();
+        whole.strip_prefix(&self.base).unwrap_or(&whole).to_string_lossy().into_owned()
+    }
+
+    /// The files, by their names among the artifacts. A pattern without wildcards may name a whole folder.
+    fn find(&self) -> Result<BTreeMap<String, PathBuf>, String> {
+        let excluded = self.excluded.iter().map(|pattern| matcher(&self.relative(pattern.as_ref()), "(/.*)?"));
+        let (excluded, mut found) = (excluded.collect::<Result<Vec<_>, _>>()?, BTreeMap::new());
+        for pattern in self.files.iter().map(|pattern| self.relative(pattern.as_ref())) {
+            let fixed: PathBuf =
+                Path::new(&pattern).iter().take_while(|part| !part.to_string_lossy().contains(['*', '?'])).collect();
+            let included = matcher(&pattern, if pattern.contains(['*', '?']) { "" } else { ".*" })?;
+            let start = self.base.join(fixed);
+            for path in walk(start.clone()).map_err(|error| format!("{} can't be read: {error}", start.display()))? {
+                let name = self.relative(&path);
+                if included.is_match(&name) && !excluded.iter().any(|pattern| pattern.is_match(&name)) {
+                    let own = name.rsplit('/').next().filter(|_| self.is_flat).unwrap_or(name.trim_start_matches('/'));
+                    found.insert(own.to_owned(), path);
+                }
+            }
         }
-        let is_flat = ["yes", "true"].contains(&&*wanted.discard_paths.to_lowercase());
-        let key = name.rsplit('/').next().filter(|_| is_flat).unwrap_or(&name).to_owned();
-        files.insert(key, (metadata.mode(), std::fs::read(&path).map_err(unreadable)?));
+        Ok(found)
     }
-    if files.is_empty() {
-        return Err("No file matches the artifacts' patterns.".to_owned());
+
+    pub(super) async fn upload(&self, cloud: &impl Cloud, order: &Order) -> Result<(), String> {
+        let (mut files, mut total) = (Vec::new(), 0);
+        for (name, path) in self.find()? {
+            let unreadable = |error: io::Error| format!("The artifact {} can't be read: {error}", path.display());
+            let metadata = path.metadata().map_err(unreadable)?;
+            total += metadata.len();
+            if total > UNPACKED_BYTES_MAX {
+                return Err(format!("The artifacts have more than {UNPACKED_BYTES_MAX} bytes."));
+            }
+            files.push((name, metadata.mode(), std::fs::read(&path).map_err(unreadable)?));
+        }
+        if files.is_empty() {
+            return Err(format!(
+                "No file in {} matches the artifacts' patterns: {}",
+                self.base.display(),
+                self.files.join(", ")
+            ));
+        }
+        if order.is_zipped {
+            let entries: Vec<_> = files.iter().map(|(name, mode, bytes)| (&**name, *mode, &**bytes)).collect();
+            return cloud.put_object(&order.artifacts, &zip::write(&entries).map_err(|error| error.to_string())?).await;
+        }
+        for (name, _, bytes) in &files {
+            cloud.put_object(&format!("{}/{name}", order.artifacts), bytes).await?;
+        }
+        Ok(())
     }
-    if order.is_zipped {
-        let entries: Vec<_> = files.iter().map(|(name, (mode, bytes))| (&**name, *mode, &**bytes)).collect();
-        return cloud.put_object(&order.artifacts, &zip::write(&entries).map_err(|error| error.to_string())?).await;
-    }
-    for (name, (_, bytes)) in &files {
-        cloud.put_object(&format!("{}/{name}", order.artifacts), bytes).await?;
-    }
-    Ok(())
 }

@@ -20,6 +20,8 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'
 /// Attempts of a request while the controllers fail or can't be reached, and the pause between two attempts.
 const ATTEMPTS_MAX: u32 = 10;
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// The timeout of one attempt.
+const ATTEMPT_MAX: Duration = Duration::from_mins(5);
 
 /// The services that a build uses. An error is a sentence for the build's log.
 pub(super) trait Cloud {
@@ -45,8 +47,8 @@ pub(super) trait Cloud {
         let (secret, rest) = parts.split_at(if value.starts_with("arn:") { parts.len().min(7) } else { 1 });
         let part = |at: usize| rest.get(at).filter(|part| !part.is_empty());
         let request = json!({ "SecretId": secret.join(":"), "VersionStage": part(1), "VersionId": part(2) });
-        let whole =
-            text(&self.call("secretsmanager", "secretsmanager.GetSecretValue", &request).await?["SecretString"]);
+        let found = self.call("secretsmanager", "secretsmanager.GetSecretValue", &request).await?;
+        let whole = found["SecretString"].as_str().ok_or("The secret is binary.")?.to_owned();
         let Some(key) = part(0) else { return Ok(whole) };
         let field = whole.parse::<Value>().ok().and_then(|fields| fields.get(key).map(text));
         field.ok_or_else(|| format!("The secret {} has no JSON key {key}.", secret.join(":")))
@@ -81,10 +83,22 @@ async fn exchange(host: &str, head: &str, body: &[u8]) -> std::io::Result<(u16, 
     stream.write_all(head.as_bytes()).await?;
     // A server that refuses a request may close the connection before it has read the body.
     drop(stream.write_all(body).await);
-    stream.take(UNPACKED_BYTES_MAX).read_to_end(&mut response).await?;
+    stream.take(UNPACKED_BYTES_MAX + u64::from(u16::MAX)).read_to_end(&mut response).await?;
     let end = response.windows(4).position(|bytes| bytes == b"\r\n\r\n").ok_or(std::io::ErrorKind::UnexpectedEof)?;
-    let status = String::from_utf8_lossy(&response[..end]).split(' ').nth(1).and_then(|code| code.parse().ok());
-    Ok((status.unwrap_or(500), response.split_off(end + 4)))
+    let (body, head) = (response.split_off(end + 4), String::from_utf8_lossy(&response).to_lowercase());
+    let length = head.lines().find_map(|line| line.strip_prefix("content-length:")?.trim().parse::<u64>().ok());
+    match length {
+        Some(length) if length > UNPACKED_BYTES_MAX => Ok((413, b"The object is too large.".to_vec())),
+        Some(length) if length > body.len() as u64 => Err(std::io::ErrorKind::UnexpectedEof.into()),
+        _ => Ok((head.split(' ').nth(1).and_then(|code| code.parse().ok()).unwrap_or(500), body)),
+    }
+}
+
+/// The message of a refusal in XML, or else the whole body.
+fn reason(body: &[u8]) -> String {
+    let text = String::from_utf8_lossy(body);
+    let message = text.split_once("<Message>").and_then(|(_, rest)| rest.split_once("</Message>"));
+    format!("{:.1000}", message.map_or(&*text, |(message, _)| message))
 }
 
 async fn send(service: &str, line: [&str; 2], more: &[(&str, &str)], body: &[u8]) -> Result<Vec<u8>, String> {
@@ -96,10 +110,13 @@ async fn send(service: &str, line: [&str; 2], more: &[(&str, &str)], body: &[u8]
         if let Some(head) =
             role_keys().await.and_then(|keys| head(service, line, &headers, body, keys.map(|(_, key)| key)))
         {
-            match exchange(host, &head, body).await {
+            match tokio::time::timeout(ATTEMPT_MAX, exchange(host, &head, body))
+                .await
+                .unwrap_or_else(|late| Err(late.into()))
+            {
                 Ok((200, body)) => return Ok(body),
                 Ok((status, body)) => {
-                    problem = format!("HTTP {status}: {:.1000}", String::from_utf8_lossy(&body).replace('\n', " "));
+                    problem = format!("{} (HTTP {status})", reason(&body));
                     if status < 500 {
                         break;
                     }

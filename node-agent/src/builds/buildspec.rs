@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
 use serde::de::IgnoredAny;
+use serde::{Deserialize, Deserializer};
 
 /// Values in a buildspec, and the bytes of its texts once aliases are expanded. A larger buildspec is refused.
 const NODES_MAX: usize = 100_000;
@@ -11,12 +11,20 @@ const EXPANDED_BYTES_MAX: usize = 4 << 20;
 
 type Ignored = Option<IgnoredAny>;
 
+/// A key whose entries are all commented out has no value.
+fn or_empty<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(from: D) -> Result<T, D::Error> {
+    Option::deserialize(from).map(Option::unwrap_or_default)
+}
+
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Buildspec {
     version: String,
+    #[serde(deserialize_with = "or_empty")]
     pub(super) env: Environment,
+    #[serde(deserialize_with = "or_empty")]
     pub(super) phases: BTreeMap<String, Option<Phase>>,
+    #[serde(deserialize_with = "or_empty")]
     pub(super) artifacts: Artifacts,
     run_as: Ignored,
     proxy: Ignored,
@@ -29,8 +37,11 @@ pub(super) struct Buildspec {
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Environment {
     pub(super) shell: Option<String>,
+    #[serde(deserialize_with = "or_empty")]
     pub(super) variables: BTreeMap<String, String>,
+    #[serde(deserialize_with = "or_empty")]
     pub(super) parameter_store: BTreeMap<String, String>,
+    #[serde(deserialize_with = "or_empty")]
     pub(super) secrets_manager: BTreeMap<String, String>,
     exported_variables: Ignored,
     git_credential_helper: Ignored,
@@ -39,7 +50,9 @@ pub(super) struct Environment {
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Phase {
+    #[serde(deserialize_with = "or_empty")]
     pub(super) commands: Vec<String>,
+    #[serde(deserialize_with = "or_empty")]
     pub(super) finally: Vec<String>,
     pub(super) on_failure: Option<String>,
     run_as: Ignored,
@@ -49,7 +62,9 @@ pub(super) struct Phase {
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Artifacts {
+    #[serde(deserialize_with = "or_empty")]
     pub(super) files: Patterns,
+    #[serde(deserialize_with = "or_empty")]
     pub(super) exclude_paths: Patterns,
     pub(super) base_directory: String,
     pub(super) discard_paths: String,
@@ -91,6 +106,13 @@ impl Buildspec {
             .map_err(|error| format!("The buildspec is not valid: {}", error.without_snippet()))?;
         if own.version != "0.2" {
             return Err("The buildspec needs `version: 0.2`.".to_owned());
+        }
+        let mut reactions = own.phases.values().flatten().filter_map(|phase| phase.on_failure.as_deref());
+        if let Some(word) = reactions.find(|word| !matches!(*word, "ABORT" | "CONTINUE") && !word.starts_with("RETRY"))
+        {
+            return Err(format!(
+                "The buildspec has `on-failure: {word}`, but the values are ABORT, CONTINUE and RETRY."
+            ));
         }
         match own.phases.keys().find(|name| !["install", "pre_build", "build", "post_build"].contains(&name.as_str())) {
             Some(name) => Err(format!(

@@ -12,9 +12,10 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
+use artifacts::Selection;
 use aws::Cloud;
-use buildspec::Buildspec;
-use drydock_model::builds::{ORDER, Order, PHASES, exit_code};
+use buildspec::{Artifacts, Buildspec};
+use drydock_model::builds::{ORDER, Order, PHASES, Report};
 use drydock_model::text_file;
 use tokio::process::Command;
 
@@ -23,12 +24,20 @@ const DAEMON_STARTER: &str = "/usr/local/bin/dockerd-entrypoint.sh";
 /// As on AWS, each command has its own shell, which takes over the variables and the folder of the previous command. `exit` therefore ends
 /// only its own command. The arguments are the folder for that state, the command, and whether the build is succeeding.
 const WRAPPER: &str = r#"drydock_state=$1 drydock_command=$2
-[ ! -e "$drydock_state/variables" ] || { . "$drydock_state/variables"; cd "$PWD"; }
+drydock_end() { drydock_code=$?; set +x; export PWD; export -p >"$drydock_state/variables"; exit $drydock_code; }
+if [ -e "$drydock_state/variables" ]; then . "$drydock_state/variables"; cd "$PWD"; else cd "$CODEBUILD_SRC_DIR"; fi
 export CODEBUILD_BUILD_SUCCEEDING=$3
 set --
-trap '{ drydock_code=$?; set +x; } 2>/dev/null; export PWD; export -p >"$drydock_state/variables"; exit $drydock_code' EXIT
+trap '{ drydock_end; } 2>/dev/null' EXIT
 set -a
-eval "$drydock_command""#;
+eval "$drydock_command"
+{ drydock_end; } 2>/dev/null"#;
+
+/// The shell and the variables of a build's first command.
+struct Shell {
+    program: String,
+    variables: BTreeMap<String, String>,
+}
 
 struct Build<'a, C> {
     order: &'a Order,
@@ -55,36 +64,67 @@ pub async fn run() -> io::Result<u8> {
         say: &say,
         failed: Vec::new(),
     };
-    Ok(exit_code(&build.run().await))
+    Ok(build.run().await.exit_code())
 }
 
 impl<C: Cloud> Build<'_, C> {
-    /// Returns the phases that have failed.
-    async fn run(mut self) -> Vec<&'static str> {
+    async fn run(mut self) -> Report {
+        let is_cut_short = self.phases().await.is_none();
+        Report { failed: self.failed, is_cut_short }
+    }
+
+    /// `None` if a failure has ended the build.
+    async fn phases(&mut self) -> Option<()> {
         let [download, phases @ .., upload] = PHASES;
         let prepared = self.prepare().await;
-        let Some((spec, variables)) = self.end(download, prepared) else { return self.failed };
+        let (spec, shell) = self.end(download, prepared)?;
         for name in phases {
             let Some(Some(phase)) = spec.phases.get(&name.to_lowercase()) else { continue };
             (self.say)(&format!("Entering phase {name}"));
-            let shell = spec.env.shell.as_deref().unwrap_or("/bin/sh");
-            let result = self.commands(shell, &phase.commands, &variables, self.failed.is_empty()).await;
-            let finally =
-                self.commands(shell, &phase.finally, &variables, self.failed.is_empty() && result.is_ok()).await;
+            let result = self.commands(&shell, &phase.commands, self.failed.is_empty()).await;
+            let finally = self.commands(&shell, &phase.finally, self.failed.is_empty() && result.is_ok()).await;
             let goes_on = match phase.on_failure.as_deref() {
                 Some("ABORT") => false,
                 Some("CONTINUE") => true,
                 _ => matches!(name, "BUILD" | "POST_BUILD"),
             };
-            if self.end(name, result.and(finally)).is_none() && !goes_on {
-                return self.failed;
-            }
+            self.end(name, result.and(finally)).or(goes_on.then_some(()))?;
         }
-        if !self.order.artifacts.is_empty() && !spec.artifacts.files.all().is_empty() {
-            let result = artifacts::upload(self.cloud, self.order, &spec.artifacts, &self.source()).await;
-            self.end(upload, result);
+        let result = self.upload(&shell, &spec.artifacts).await;
+        self.end(upload, result)
+    }
+
+    async fn upload(&self, shell: &Shell, wanted: &Artifacts) -> Result<(), String> {
+        if self.order.artifacts.is_empty() {
+            return Ok(());
         }
-        self.failed
+        if wanted.files.all().is_empty() {
+            (self.say)("Warning: nothing is uploaded, because the buildspec names no files as artifacts.");
+            return Ok(());
+        }
+        let selection = Selection {
+            base: self
+                .source()
+                .join(self.expanded(shell, std::slice::from_ref(&wanted.base_directory)).await?.concat()),
+            files: self.expanded(shell, wanted.files.all()).await?,
+            excluded: self.expanded(shell, wanted.exclude_paths.all()).await?,
+            is_flat: ["yes", "true"].contains(&&*wanted.discard_paths.to_lowercase()),
+        };
+        selection.upload(self.cloud, self.order).await
+    }
+
+    /// Lets the build's shell replace the variables in these texts.
+    async fn expanded(&self, shell: &Shell, texts: &[String]) -> Result<Vec<String>, String> {
+        let mut all = texts.to_vec();
+        for text in all.iter_mut().filter(|text| text.contains('$')) {
+            let output = self.process(shell, &format!("printf %s \"{text}\""), self.failed.is_empty()).output().await;
+            let output = output
+                .ok()
+                .filter(|output| output.status.success())
+                .ok_or(format!("The shell can't expand {text}."))?;
+            *text = String::from_utf8_lossy(&output.stdout).into_owned();
+        }
+        Ok(all)
     }
 
     fn source(&self) -> PathBuf {
@@ -101,7 +141,7 @@ impl<C: Cloud> Build<'_, C> {
     }
 
     /// Gets the source, the buildspec and the variables.
-    async fn prepare(&self) -> Result<(Buildspec, BTreeMap<String, String>), String> {
+    async fn prepare(&self) -> Result<(Buildspec, Shell), String> {
         let source = self.source();
         std::fs::create_dir_all(&source).map_err(|error| format!("{} can't be created: {error}", source.display()))?;
         if !self.order.source.is_empty() {
@@ -144,27 +184,32 @@ impl<C: Cloud> Build<'_, C> {
             let status = Command::new(DAEMON_STARTER).arg("true").stdin(Stdio::null()).status().await;
             status.ok().filter(|status| status.success()).ok_or("The image's Docker daemon didn't start.")?;
         }
-        Ok((spec, variables))
+        let program = env.shell.clone().unwrap_or_else(|| "/bin/sh".to_owned());
+        Ok((spec, Shell { program, variables }))
+    }
+
+    fn process(&self, shell: &Shell, command: &str, is_succeeding: bool) -> Command {
+        let mut process = Command::new(&shell.program);
+        process
+            .args(["-c", WRAPPER, &shell.program])
+            .arg(&self.folder)
+            .args([command, if is_succeeding { "1" } else { "0" }]);
+        if self.folder.join("variables").exists() {
+            // A variable that an earlier command has unset must stay unset.
+            process.env_clear().envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
+        } else {
+            process.env_remove(ORDER).envs(&shell.variables);
+        }
+        process.current_dir(&self.folder).stdin(Stdio::null());
+        process
     }
 
     /// Runs commands until one fails.
-    async fn commands(
-        &self,
-        shell: &str,
-        commands: &[String],
-        variables: &BTreeMap<String, String>,
-        is_succeeding: bool,
-    ) -> Result<(), String> {
+    async fn commands(&self, shell: &Shell, commands: &[String], is_succeeding: bool) -> Result<(), String> {
         for command in commands {
             (self.say)(&format!("Running command {command}"));
-            let mut process = Command::new(shell);
-            process
-                .args(["-c", WRAPPER, shell])
-                .arg(&self.folder)
-                .args([command.as_str(), if is_succeeding { "1" } else { "0" }]);
-            process.env_remove(ORDER).envs(variables).current_dir(self.source()).stdin(Stdio::null());
-            let status =
-                process.status().await.map_err(|error| format!("The shell {shell} can't be started: {error}"))?;
+            let status = self.process(shell, command, is_succeeding).status().await;
+            let status = status.map_err(|error| format!("The shell {} can't be started: {error}", shell.program))?;
             if !status.success() {
                 return Err(format!("Command did not exit successfully: {status}"));
             }

@@ -2,7 +2,6 @@
 
 use std::cell::RefCell;
 
-use drydock_model::builds::failed_phases;
 use drydock_model::zip;
 use serde_json::{Value, json};
 
@@ -35,15 +34,17 @@ async fn build(buildspec: &str) -> (Vec<&'static str>, String, BTreeMap<String, 
     let order =
         Order { source: "in/source.zip".to_owned(), artifacts: "out".to_owned(), variables, ..Order::default() };
     let say = |line: &str| *log.borrow_mut() += &format!("{line}\n");
-    let failed =
+    let report =
         Build { order: &order, cloud: &cloud, folder: folder.path().to_owned(), say: &say, failed: Vec::new() }
             .run()
             .await;
-    assert_eq!(failed_phases(exit_code(&failed).into()).as_ref(), Some(&failed));
+    assert_eq!(Report::of(report.exit_code().into()).as_ref(), Some(&report));
     let objects = cloud.0.take().into_iter();
     let artifacts = objects
         .filter_map(|(key, bytes)| Some((key.strip_prefix("out/")?.to_owned(), String::from_utf8(bytes).unwrap())));
-    (failed, log.take(), artifacts.collect())
+    let artifacts: BTreeMap<_, _> = artifacts.collect();
+    assert_eq!(report.is_cut_short, artifacts.is_empty(), "{}", log.borrow());
+    (report.failed, log.take(), artifacts)
 }
 
 #[tokio::test]
@@ -51,16 +52,17 @@ async fn commands_share_their_variables_and_their_folder() {
     let buildspec = r#"
 version: 0.2
 env:
-  variables: { GIVEN: loses, NUMBER: 1.10 }
+  variables: { GIVEN: loses, NUMBER: 1.10, GONE: here }
   parameter-store: { PARAMETER: /shop/url }
   secrets-manager: { SECRET: "arn:aws:secretsmanager:r:1:secret:db:VersionStage:AWSPREVIOUS" }
 phases:
   install:
     runtime-versions: { python: 3.13 }
-    commands: [cd app, TAG=v1, exit 0, true]
+    commands: [cd app, "trap true EXIT; TAG=v1", unset GONE, exit 0, true]
+    finally:
   build:
     commands:
-      - mkdir deep && echo "$GIVEN|$NUMBER|$PARAMETER|$SECRET|$TAG" >deep/a.txt
+      - mkdir deep && echo "$GIVEN|$NUMBER|$PARAMETER|$SECRET|$TAG$GONE" >deep/a.txt
       - echo skipped >deep/b.txt
 artifacts:
   base-directory: app
@@ -104,10 +106,29 @@ async fn a_wrong_buildspec_fails_with_its_reason() {
         ("version: 0.2\nphases:\n  build:\n    commands:\n      - echo a: b", "DOWNLOAD_SOURCE", "line 5"),
         (&format!("version: 0.2\ncache:\n  {}", bomb.replace('\n', "\n  ")), "DOWNLOAD_SOURCE", "is not valid"),
         ("version: 0.2\nenv: { secrets-manager: { A: 'db:absent' } }", "DOWNLOAD_SOURCE", "has no JSON key absent"),
-        ("version: 0.2\nartifacts: { files: [absent] }", "UPLOAD_ARTIFACTS", "No file matches"),
+        ("version: 0.2\nartifacts: { files: [absent] }", "UPLOAD_ARTIFACTS", "patterns: absent"),
     ] {
         let (failed, log, _) = build(buildspec).await;
         assert!(failed == [phase] && log.contains(reason), "{buildspec}: {log}");
     }
-    assert_eq!([1, 125, 127, 137, -1].map(failed_phases), [const { None }; 5]);
+    assert_eq!([1, 125, 127, 137, 255, -1].map(Report::of), [const { None }; 6]);
+}
+
+#[tokio::test]
+async fn the_patterns_of_artifacts_select_their_files() {
+    let commands = "[V=1, ln -s app link, touch top-1.jar ../outside]";
+    for (artifacts, expected) in [
+        ("files: ['*']", "buildspec.yml top-1.jar"),
+        ("files: [./top-$V.jar, app]", "app/main.c top-1.jar"),
+        ("files: ['.'], base-directory: $CODEBUILD_SRC_DIR/app", "main.c"),
+        ("files: ['link/**/*']", "link/main.c"),
+        ("files: ['**/*'], exclude-paths: [./app, '*.yml']", "top-1.jar"),
+        ("files: ['${CODEBUILD_SRC_DIR%/src}/outside', app/*], discard-paths: yes", "main.c outside"),
+    ] {
+        let buildspec = format!(
+            "version: 0.2\nenv:\nphases: {{ build: {{ commands: {commands} }} }}\nartifacts: {{ {artifacts} }}"
+        );
+        let (_, log, found) = build(&buildspec).await;
+        assert_eq!(found.into_keys().collect::<Vec<_>>().join(" "), expected, "{artifacts}: {log}");
+    }
 }

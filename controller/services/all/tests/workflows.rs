@@ -139,7 +139,9 @@ fn a_state_waits_for_its_build_and_stops_that_build_when_it_times_out() {
         let execution = start(&mut world, json!({ "A": state, "B": { "Type": "Succeed", "OutputPath": "$.Error" } }));
         settle(&mut world);
         match exit {
-            Some(code) => drop(script::step(&mut world, &format!("report t1 STOPPED host=b container=build exit={code}"))),
+            Some(code) => {
+                drop(script::step(&mut world, &format!("report t1 STOPPED host=b container=build exit={code}")))
+            }
             None => world.now += 60_000,
         }
         assert_eq!(output(&mut world, execution), expected);

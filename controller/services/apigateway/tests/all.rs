@@ -153,3 +153,26 @@ fn a_resource_policy_is_refused_because_nothing_would_enforce_it() {
     let refusal = Api::rest().ask("UpdateRestApi", json!({ "patchOperations": patches })).unwrap_err();
     assert!(refusal.contains("doesn't enforce the resource policies"), "{refusal}");
 }
+
+#[test]
+fn the_status_in_the_template_of_a_mock_selects_its_response() {
+    let mut api = Api::rest();
+    let root = api.done("GetRestApi", json!({}))["rootResourceId"].take();
+    (api.own["resourceId"], api.own["httpMethod"]) = (root, "PUT".into());
+    api.done("PutMethod", json!({ "authorizationType": "NONE" }));
+    api.done(
+        "PutIntegration",
+        json!({ "type": "MOCK", "requestTemplates": { "application/json": "{ statusCode: 418 }" } }),
+    );
+    for response in [json!({ "statusCode": "200" }), json!({ "statusCode": "418", "selectionPattern": "418" })] {
+        api.done("PutMethodResponse", json!({ "statusCode": response["statusCode"] }));
+        api.done("PutIntegrationResponse", response);
+    }
+    api.own = json!({ "restApiId": api.own["restApiId"] });
+    api.done("CreateDeployment", json!({ "stageName": "v1" }));
+    let routes = api.gateway().unwrap().stages.remove(0).routes;
+    assert!(
+        routes.iter().any(|route| matches!(&route.backend, Some(Backend::Mock(mock)) if mock.status == 418)),
+        "{routes:?}"
+    );
+}

@@ -48,7 +48,7 @@ impl Build {
     }
 
     /// The phases so far. A runner reports only its failures, and only at its end.
-    fn phases(&self, state: &State, has_artifacts: bool) -> Vec<Value> {
+    fn phases(&self, state: &State) -> Vec<Value> {
         let ended = |phase: &str, status: &str, message: &str| {
             let contexts =
                 Vec::from_iter((!message.is_empty()).then(|| json!({ "statusCode": status, "message": message })));
@@ -68,8 +68,7 @@ impl Build {
             all.push(ended(current, &self.status, &self.problem));
         }
         let last_failure = PHASES.iter().rposition(|phase| self.failed_phases.iter().any(|failed| failed == phase));
-        // After an early failure, the later phases may not have run.
-        let count = last_failure.filter(|at| *at < 3).map_or(PHASES.len() - usize::from(!has_artifacts), |at| at + 1);
+        let count = last_failure.filter(|_| self.is_cut_short).map_or(PHASES.len(), |at| at + 1);
         for phase in PHASES.iter().take(count).filter(|_| self.problem.is_empty()) {
             let has_failed = self.failed_phases.iter().any(|failed| failed == phase);
             all.push(if has_failed {
@@ -85,8 +84,9 @@ impl Build {
     /// AWS's Build.
     pub(crate) fn described(&self, state: &State, scope: &Scope) -> Members {
         let (settings, has_ended) = (self.settings(), !self.status.is_empty());
-        let artifacts = settings.order().artifacts;
-        let phases = self.phases(state, !artifacts.is_empty());
+        let has_none = self.is_cut_short || !self.problem.is_empty();
+        let (artifacts, phases) =
+            (if has_none { String::new() } else { settings.order().artifacts }, self.phases(state));
         let start = format!("arn:{}:s3:::", drydock_model::arn::partition(&scope.region));
         let mut all = set(settings.0);
         all.remove("logsConfig");

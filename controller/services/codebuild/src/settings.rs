@@ -65,6 +65,8 @@ impl Settings {
     /// The settings of a new build.
     pub(crate) fn new(project: &Members, given: &Members, arn: &str, number: u64) -> Result<Self, AwsError> {
         let (mut all, id) = (some(project, &COPIED), arn.rsplit('/').next().unwrap_or_default());
+        // The project's version belongs to the project's own source.
+        all.retain(|name, _| name != "sourceVersion" || !given.contains_key("sourceLocationOverride"));
         for (field, structure, name) in OVERRIDES {
             let place = if structure.is_empty() {
                 Some(&mut all)
@@ -128,6 +130,18 @@ impl Settings {
                     .any(|name| !items(&all[name]).is_empty()),
                 "Drydock's builds have no secondary sources, secondary artifacts or file systems. Copy such files in the buildspec.",
             ),
+            (
+                is_in_s3 && !matches!(&*text(&all["sourceVersion"]), "" | "null"),
+                "Drydock's S3 keeps one version of each object, so a build can't name a sourceVersion. Use another key instead.",
+            ),
+            (
+                !(5..=2_160).contains(&all["timeoutInMinutes"].as_u64().unwrap_or_default()),
+                "Invalid input: the timeout must be between 5 and 2160 minutes",
+            ),
+            (
+                order.variables.keys().any(|name| name.is_empty() || name.contains(['=', '\0'])),
+                "Invalid input: the name of a variable must not be empty or contain an equals sign",
+            ),
             (kind.contains("WINDOWS") || kind.contains("MAC"), "Drydock's builds run only in Linux containers."),
             (text(&all["environment"]["image"]).is_empty(), "The build needs an image."),
             (
@@ -180,7 +194,6 @@ impl Settings {
             ("CODEBUILD_BUILD_NUMBER", text(&all["buildNumber"])),
             ("CODEBUILD_LOG_PATH", text(&all["logs"]["streamName"])),
             ("CODEBUILD_SOURCE_VERSION", text(&all["sourceVersion"])),
-            ("CODEBUILD_RESOLVED_SOURCE_VERSION", text(&all["sourceVersion"])),
             ("CODEBUILD_START_TIME", started_at.to_string()),
         ];
         let variables = variables.into_iter().filter(|(_, value)| !value.is_empty());

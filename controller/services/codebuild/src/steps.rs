@@ -5,7 +5,7 @@ use std::sync::Arc;
 use drydock_kit::managed::{hosts, roomiest};
 use drydock_kit::table::write_by_name;
 use drydock_kit::{Apply, Call, Millis, Next, Outcome, Query, Scope, State, Timed};
-use drydock_model::builds::failed_phases;
+use drydock_model::builds::Report;
 use drydock_model::resources::Needs;
 use drydock_state::row::{InstanceRow, TaskRow};
 use drydock_state::{Answer, ClusterId, Fail, InstanceKey, TaskKey};
@@ -58,8 +58,11 @@ impl Build {
         let task = self.row(state);
         let container = task.and_then(|task| task.containers.first());
         let code = container.and_then(|container| container.exit_code);
-        match code.and_then(failed_phases) {
-            Some(phases) => self.failed_phases = phases.into_iter().map(str::to_owned).collect(),
+        match code.and_then(Report::of) {
+            Some(Report { failed, is_cut_short }) => {
+                (self.failed_phases, self.is_cut_short) =
+                    (failed.into_iter().map(str::to_owned).collect(), is_cut_short);
+            }
             None => {
                 let reason = container
                     .and_then(|container| container.reason.as_deref())

@@ -1,7 +1,7 @@
 //! Tests of projects and builds. The tests play the agent.
 #![allow(clippy::unwrap_used, clippy::needless_pass_by_value, reason = "tests")]
 
-use drydock_model::builds::{ORDER, Order, exit_code};
+use drydock_model::builds::{ORDER, Order, Report};
 use drydock_model::managed::CAPABILITY;
 use drydock_model::resources::Available;
 use drydock_world::{World, calls_of, script};
@@ -61,10 +61,21 @@ fn a_build_is_one_task_with_the_overrides_and_the_next_build_waits_for_room() {
     assert!(container.image().starts_with("public.ecr.aws/codebuild/amazonlinux-"), "{}", container.image());
     assert_eq!(outline(world, &second), "IN_PROGRESS QUEUED");
 
-    script::step(world, &format!("report t1 STOPPED host=a container=build exit={}", exit_code(&["BUILD"])));
+    script::step(
+        world,
+        &format!(
+            "report t1 STOPPED host=a container=build exit={}",
+            Report { failed: vec!["PRE_BUILD", "BUILD"], is_cut_short: true }.exit_code()
+        ),
+    );
     assert_eq!(
         [outline(world, &first), outline(world, &second)],
-        ["FAILED BUILD COMPLETED", "IN_PROGRESS PROVISIONING"]
+        ["FAILED PRE_BUILD BUILD COMPLETED", "IN_PROGRESS PROVISIONING"]
+    );
+    let aborted = done(world, "BatchGetBuilds", json!({ "ids": [first] }))["builds"][0].take();
+    assert!(
+        !aborted["phases"].to_string().contains("POST_BUILD") && aborted["artifacts"]["location"] == "",
+        "{aborted}"
     );
     script::step(world, "report t2 STOPPED host=a container=build exit=0");
     assert_eq!(outline(world, &second), "SUCCEEDED COMPLETED");
@@ -100,6 +111,8 @@ fn a_build_that_cannot_run_is_refused() {
         ("sourceTypeOverride", json!("NO_SOURCE"), "buildspec must be provided"),
         ("sourceLocationOverride", json!("in/folder/"), "must be a zip"),
         ("artifactsOverride", json!({ "type": "CODEPIPELINE" }), "ArtifactsOverride must be set"),
+        ("sourceVersion", json!("3"), "one version of each object"),
+        ("timeoutInMinutesOverride", json!(9_999), "between 5 and 2160"),
         ("buildspecOverride", "x".repeat(200_000).into(), "at most 100 KiB"),
     ] {
         let mut request = json!({ "projectName": "app" });

@@ -41,7 +41,7 @@ pub fn closed_since<'a>(
     keys.map(|(at, name)| (Millis::from_str_radix(at, 16).unwrap_or_default(), name))
 }
 
-/// The spans of a closed execution. A state that was never left counts as failed.
+/// The spans of a closed execution. A state has failed if it was never left, or if it was left through a catcher.
 #[must_use]
 pub fn spans(state: &State, scope: &Scope, name: &str) -> Vec<Span> {
     let found = state.document::<WorkflowExecution>(scope, name);
@@ -69,10 +69,13 @@ pub fn spans(state: &State, scope: &Scope, name: &str) -> Vec<Span> {
             let span = named(begin(&own, position(&own, inside), number).0, &name, SpanKind::Internal, event.logged_at);
             spans.insert(number, (span, std::mem::replace(&mut inside, number)));
         } else if event.r#type.ends_with("StateExited") {
+            let before = self::event(state, scope, &own, event.previous).r#type;
+            let was_caught = before.ends_with("Failed") || before.ends_with("TimedOut");
             // The previous event may be that of a failed state inside a branch.
             while let Some((span, parent)) = spans.get_mut(&inside).filter(|_| inside > 0) {
-                (span.end_micros, span.has_failed, inside) = (event.logged_at * 1_000, span.name != name, *parent);
-                if !span.has_failed {
+                (span.end_micros, span.has_failed, inside) =
+                    (event.logged_at * 1_000, was_caught || span.name != name, *parent);
+                if span.name == name {
                     break;
                 }
             }

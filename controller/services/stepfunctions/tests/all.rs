@@ -261,7 +261,7 @@ fn the_spans_of_an_execution_nest_like_its_states() {
     });
     let expected = [
         ("", "m", 2, false),
-        ("m", "A", 0, false),
+        ("m", "A", 0, true),
         ("A", "Quick", 0, false),
         ("A", "Broken", 0, true),
         ("m", "B", 2, false),

@@ -1,5 +1,7 @@
 //! The resources, methods and integrations of REST APIs, and the routes that a deployment makes of them.
 
+use std::collections::BTreeMap;
+
 use drydock_kit::proto::state::RecordedResource;
 use drydock_kit::resources::{self, entries, items};
 use drydock_kit::table::rows::{set, some, text};
@@ -270,8 +272,10 @@ fn compile(records: &Records<'_>, own: &Members) -> Result<GatewayRoute, AwsErro
                 NO_VELOCITY,
             )])?;
             let responses = parts(records, INTEGRATION_RESPONSE, own, OF_METHOD);
-            let default = responses.iter().find(|(_, response)| !has(response, "selectionPattern"));
-            default.map(|(_, response)| mock(response)).transpose()?.map(Backend::Mock)
+            mocked_response(own, responses.iter().map(|(_, response)| response))?
+                .map(mock)
+                .transpose()?
+                .map(Backend::Mock)
         }
         _ => {
             return Err(invalid(
@@ -280,6 +284,23 @@ fn compile(records: &Records<'_>, own: &Members) -> Result<GatewayRoute, AwsErro
         }
     };
     Ok(route)
+}
+
+/// The integration response that the status in a mock's request template selects, or else the default response.
+fn mocked_response<'a>(
+    integration: &Members,
+    responses: impl Iterator<Item = &'a Members>,
+) -> Result<Option<&'a Members>, AwsError> {
+    let template = field(integration, "requestTemplates")["application/json"].as_str().unwrap_or_default();
+    let after = template.split_once("statusCode").map_or("200", |(_, rest)| rest);
+    let status: String = after.chars().skip_while(|letter| !letter.is_ascii_digit()).take(3).collect();
+    let by_pattern: BTreeMap<&str, _> =
+        responses.map(|response| (text(response, "selectionPattern"), response)).collect();
+    refuse_any(&[(
+        !by_pattern.keys().all(|pattern| pattern.bytes().all(|byte| byte.is_ascii_digit())),
+        "Drydock selects the response of a mock only by a plain status. Use a selectionPattern such as 404.",
+    )])?;
+    Ok(by_pattern.get(&*status).or_else(|| by_pattern.get("")).copied())
 }
 
 /// The API's routes as they are now.
