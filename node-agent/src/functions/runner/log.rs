@@ -3,18 +3,14 @@
 use std::collections::VecDeque;
 use std::io::{self, PipeWriter};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
 use tokio::net::unix::pipe::Receiver;
-use tokio::sync::Notify;
 use tokio_util::task::AbortOnDropHandle;
 
 /// Bytes of an invocation's log that a client can ask for.
 const TAIL_BYTES: usize = 4_096;
 /// A pipe holds this much, so one read gets all that the runtime has written so far.
 const PIPE_BYTES: usize = 64 * 1_024;
-/// Output is collected for this long, or until it would fill a pipe. Each write wakes Docker and the agent, which would slow invocations down.
-const FLUSH_PAUSE: Duration = Duration::from_millis(20);
 
 /// Writes to the container's log.
 pub(super) type Output = fn(&[u8]);
@@ -22,40 +18,26 @@ pub(super) type Output = fn(&[u8]);
 pub(super) struct Log {
     shared: Arc<Shared>,
     writer: PipeWriter,
-    _tasks: [AbortOnDropHandle<()>; 2],
+    _copying: AbortOnDropHandle<()>,
 }
 
 struct Shared {
     pipe: Receiver,
     output: Output,
-    buffers: Mutex<Buffers>,
-    written: Notify,
-}
-
-#[derive(Default)]
-struct Buffers {
-    tail: VecDeque<u8>,
-    unflushed: Vec<u8>,
+    tail: Mutex<VecDeque<u8>>,
 }
 
 impl Shared {
-    fn lock(&self) -> MutexGuard<'_, Buffers> {
-        self.buffers.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, VecDeque<u8>> {
+        self.tail.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn write(&self, bytes: &[u8]) {
-        let Buffers { tail, unflushed } = &mut *self.lock();
+        let mut tail = self.lock();
+        (self.output)(bytes);
         tail.extend(bytes);
-        tail.drain(..tail.len().saturating_sub(TAIL_BYTES));
-        unflushed.extend_from_slice(bytes);
-        if unflushed.len() >= PIPE_BYTES {
-            (self.output)(&std::mem::take(unflushed));
-        }
-        self.written.notify_one();
-    }
-
-    fn flush(&self) {
-        (self.output)(&std::mem::take(&mut self.lock().unflushed));
+        let surplus = tail.len().saturating_sub(TAIL_BYTES);
+        tail.drain(..surplus);
     }
 
     /// Copies the output that is waiting in the pipe. Never blocks on the pipe.
@@ -70,8 +52,7 @@ impl Shared {
 impl Log {
     pub(super) fn open(output: Output) -> io::Result<Self> {
         let (reader, writer) = io::pipe()?;
-        let pipe = Receiver::from_owned_fd(reader.into())?;
-        let shared = Arc::new(Shared { pipe, output, buffers: Mutex::default(), written: Notify::new() });
+        let shared = Arc::new(Shared { pipe: Receiver::from_owned_fd(reader.into())?, output, tail: Mutex::default() });
         let own = Arc::clone(&shared);
         let copying = tokio::spawn(async move {
             while own.pipe.readable().await.is_ok() {
@@ -79,15 +60,7 @@ impl Log {
                 tokio::task::yield_now().await;
             }
         });
-        let own = Arc::clone(&shared);
-        let flushing = tokio::spawn(async move {
-            loop {
-                own.written.notified().await;
-                tokio::time::sleep(FLUSH_PAUSE).await;
-                own.flush();
-            }
-        });
-        Ok(Self { shared, writer, _tasks: [copying, flushing].map(AbortOnDropHandle::new) })
+        Ok(Self { shared, writer, _copying: AbortOnDropHandle::new(copying) })
     }
 
     /// Where a runtime's stdout or stderr goes.
@@ -98,7 +71,7 @@ impl Log {
     /// Starts the tail of a new invocation.
     pub(super) fn begin(&self) {
         self.end_output();
-        self.shared.lock().tail.clear();
+        self.shared.lock().clear();
     }
 
     /// Writes a line after all output so far.
@@ -109,20 +82,13 @@ impl Log {
 
     fn end_output(&self) {
         drop(self.shared.copy());
-        let is_in_line = self.shared.lock().tail.back().is_some_and(|last| *last != b'\n');
+        let is_in_line = self.shared.lock().back().is_some_and(|last| *last != b'\n');
         if is_in_line {
             self.shared.write(b"\n");
         }
     }
 
     pub(super) fn tail(&self) -> Vec<u8> {
-        self.shared.lock().tail.iter().copied().collect()
-    }
-}
-
-impl Drop for Log {
-    fn drop(&mut self) {
-        self.end_output();
-        self.shared.flush();
+        self.shared.lock().iter().copied().collect()
     }
 }
