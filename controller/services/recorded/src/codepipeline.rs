@@ -1,13 +1,15 @@
 //! CodePipeline: pipelines and their webhooks. No pipeline ever runs.
 
-use drydock_kit::table::rows::set;
+use drydock_kit::pages::{self, Token};
+use drydock_kit::table::rows::{set, typed};
 use drydock_kit::table::template::{number, text};
-use drydock_kit::table::{Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging};
-use drydock_kit::{AwsError, Protocol};
+use drydock_kit::table::{Answered, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging};
+use drydock_kit::{AwsError, Protocol, refused};
 use serde_json::{Value, json};
 
 pub(super) const PIPELINE: &str = "pipeline";
 const WEBHOOK: &str = "webhook";
+const PAGE_MAX: usize = 100;
 const A_PIPELINE: &str = r#"{ "pipeline": "{pipeline}", "tags": "{tags}" }"#;
 const NEVER_RUNS: Does = Does::Answer(|records, _| {
     Err(records.invalid(
@@ -53,7 +55,8 @@ pub(super) const TABLE: Table = Table {
             Does::Get,
             PIPELINE,
             r#"{ "pipeline": "{pipeline}", "metadata": { "pipelineArn": "{arn}", "created": "{created}", "updated": "{updated}" } }"#,
-        ),
+        )
+        .prepared(|records, given| check_version(records, given)),
         Operation::new(
             "ListPipelines",
             Does::List,
@@ -72,18 +75,7 @@ pub(super) const TABLE: Table = Table {
             given.insert("name".to_owned(), text(given, "webhook.name").into());
             rename(given, "webhook", "definition")
         }),
-        // This list has capital letters in the names of its pages, so it has only one page.
-        Operation::new(
-            "ListWebhooks",
-            Does::Answer(|records, _| {
-                let kind = records.kind(WEBHOOK);
-                Ok(set(
-                    json!({ "webhooks": records.all(kind).iter().map(|one| records.shown(kind, one)).collect::<Value>() }),
-                ))
-            }),
-            WEBHOOK,
-            "{}",
-        ),
+        Operation::new("ListWebhooks", Does::Answer(list_webhooks), WEBHOOK, "{}"),
         Operation::added("DeleteWebhook", Does::Forget, WEBHOOK, "{}"),
         Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "tags": "{tags}" }"#),
         Operation::added("TagResource", Does::Tag, "", "{}"),
@@ -122,4 +114,26 @@ fn next_version(records: &Records<'_>, given: &mut Members) -> Result<(), AwsErr
     }
     given.insert("pipeline".to_owned(), pipeline.into());
     Ok(())
+}
+
+/// Refuses a request for any version but the newest, which is the only version that Drydock keeps.
+fn check_version(records: &Records<'_>, given: &Members) -> Result<(), AwsError> {
+    let newest = number(&records.named(records.kind(PIPELINE), given)?.1.members, "pipeline.version");
+    if given.get("version").is_none_or(|version| *version == newest) {
+        return Ok(());
+    }
+    Err(refused(
+        "PipelineVersionNotFoundException",
+        format!("Drydock keeps only the newest version of a pipeline, which is {newest}."),
+    ))
+}
+
+/// Unlike the service's other lists, this list capitalises the fields of its pages.
+fn list_webhooks(records: &Records<'_>, given: &Members) -> Answered {
+    let kind = records.kind(WEBHOOK);
+    let size = pages::size(typed(given, "MaxResults"), PAGE_MAX).map_err(|error| records.invalid(error.message))?;
+    let all = records.all(kind).iter().map(|webhook| records.shown(kind, webhook)).collect::<Vec<_>>();
+    let token = Some(text(given, "NextToken"));
+    let (webhooks, next) = pages::page(all, Token::Plain, token, size, |webhook| text(webhook, "name").to_owned())?;
+    Ok(set(json!({ "webhooks": webhooks, "NextToken": next })))
 }
