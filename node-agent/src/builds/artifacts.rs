@@ -51,7 +51,7 @@ impl Selection {
     }
 
     /// The files, by their names among the artifacts. A pattern without wildcards may name a whole folder.
-    fn find(&self) -> Result<BTreeMap<String, PathBuf>, String> {
+    fn find(&self, say: &dyn Fn(&str)) -> Result<BTreeMap<String, PathBuf>, String> {
         let excluded = self.excluded.iter().map(|pattern| matcher(&self.relative(pattern.as_ref()), "(/.*)?"));
         let (excluded, mut found) = (excluded.collect::<Result<Vec<_>, _>>()?, BTreeMap::new());
         for pattern in self.files.iter().map(|pattern| self.relative(pattern.as_ref())) {
@@ -63,16 +63,18 @@ impl Selection {
                 let name = self.relative(&path);
                 if included.is_match(&name) && !excluded.iter().any(|pattern| pattern.is_match(&name)) {
                     let own = name.rsplit('/').next().filter(|_| self.is_flat).unwrap_or(name.trim_start_matches('/'));
-                    found.insert(own.to_owned(), path);
+                    if let Some(lost) = found.insert(own.to_owned(), path.clone()).filter(|lost| *lost != path) {
+                        say(&format!("The artifact {own} is {name}, which replaces {}.", self.relative(&lost)));
+                    }
                 }
             }
         }
         Ok(found)
     }
 
-    pub(super) async fn upload(&self, cloud: &impl Cloud, order: &Order) -> Result<(), String> {
+    pub(super) async fn upload(&self, cloud: &impl Cloud, order: &Order, say: &dyn Fn(&str)) -> Result<(), String> {
         let (mut files, mut total) = (Vec::new(), 0);
-        for (name, path) in self.find()? {
+        for (name, path) in self.find(say)? {
             let unreadable = |error: io::Error| format!("The artifact {} can't be read: {error}", path.display());
             let metadata = path.metadata().map_err(unreadable)?;
             total += metadata.len();

@@ -110,7 +110,7 @@ impl<C: Cloud> Build<'_, C> {
             excluded: self.expanded(shell, wanted.exclude_paths.all()).await?,
             is_flat: ["yes", "true"].contains(&&*wanted.discard_paths.to_lowercase()),
         };
-        selection.upload(self.cloud, self.order).await
+        selection.upload(self.cloud, self.order, self.say).await
     }
 
     /// Lets the build's shell replace the variables in these texts.

@@ -132,3 +132,12 @@ async fn the_patterns_of_artifacts_select_their_files() {
         assert_eq!(found.into_keys().collect::<Vec<_>>().join(" "), expected, "{artifacts}: {log}");
     }
 }
+
+#[tokio::test]
+async fn the_log_names_an_artifact_that_is_replaced() {
+    let buildspec = "version: 0.2\nphases: { build: { commands: [echo top >main.c] } }
+artifacts: { files: [app/main.c, main.c, '*.c'], discard-paths: yes }";
+    let (_, log, artifacts) = build(buildspec).await;
+    assert_eq!(json!(artifacts), json!({ "main.c": "top\n" }));
+    assert!(log.contains("which replaces app/main.c.") && log.matches("replaces").count() == 1, "{log}");
+}
