@@ -169,7 +169,11 @@ impl<'a> Waiter<'a> {
     }
 
     fn route(&self, state: &State, task: &TaskRow) -> Option<Route> {
-        if task.instance_key().and_then(|key| state.instance(key)).is_some_and(|host| pool::is_simulated(host)) {
+        if task
+            .instance_key()
+            .and_then(|key| state.instance(key))
+            .is_some_and(|host| drydock_kit::managed::is_simulated(host))
+        {
             return (task.is_running() && pool::is_connected(state, task)).then_some(Route::Simulated);
         }
         self.core.functions.agents.of(task, self.core.is_closed()).map(Route::Agent)

@@ -54,18 +54,13 @@ impl Build {
                 Vec::from_iter((!message.is_empty()).then(|| json!({ "statusCode": status, "message": message })));
             json!({ "phaseType": phase, "phaseStatus": status, "contexts": contexts })
         };
-        let current = match self.row(state) {
-            _ if self.task.is_empty() => "QUEUED",
-            Some(task) if task.times.started_at.is_none() => "PROVISIONING",
-            _ => "BUILD",
-        };
         let mut all = vec![ended("SUBMITTED", "SUCCEEDED", "")];
         if self.status.is_empty() {
-            all.push(json!({ "phaseType": current }));
+            all.push(json!({ "phaseType": self.current_phase(state) }));
             return all;
         }
         if !self.problem.is_empty() {
-            all.push(ended(current, &self.status, &self.problem));
+            all.extend(self.failed_phases.iter().map(|phase| ended(phase, &self.status, &self.problem)));
         }
         let last_failure = PHASES.iter().rposition(|phase| self.failed_phases.iter().any(|failed| failed == phase));
         let count = last_failure.filter(|_| self.is_cut_short).map_or(PHASES.len(), |at| at + 1);

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use drydock_kit::managed::{hosts, roomiest};
+use drydock_kit::managed::{hosts_for_code, roomiest};
 use drydock_kit::table::write_by_name;
 use drydock_kit::{Apply, Call, Millis, Next, Outcome, Query, Scope, State, Timed};
 use drydock_model::builds::Report;
 use drydock_model::resources::Needs;
-use drydock_state::row::{InstanceRow, TaskRow};
+use drydock_state::row::TaskRow;
 use drydock_state::{Answer, ClusterId, Fail, InstanceKey, TaskKey};
 use serde_json::json;
 
@@ -25,12 +25,10 @@ enum Step {
     NoteEnd,
 }
 
-/// The host for a build. Simulated hosts count only in a cluster without Docker, and privileges need a host that also grants them to tasks.
+/// The host for a build. Privileges need a host that also grants them to tasks.
 pub(crate) fn host(state: &State, scope: &Scope, settings: &Settings, needs: &Needs) -> Option<InstanceKey> {
-    let is_real = |host: &Arc<InstanceRow>| *host.info.runtime == *"docker";
-    let (has_docker, is_privileged) = (hosts(state).any(is_real), settings.order().is_privileged);
-    let suitable =
-        hosts(state).filter(|host| is_real(host) == has_docker && (!is_privileged || host.info.serves.ec2()));
+    let is_privileged = settings.order().is_privileged;
+    let suitable = hosts_for_code(state).filter(|host| !is_privileged || host.info.serves.ec2());
     roomiest(state, scope, suitable, needs, &settings.subnets(state, scope))
 }
 
@@ -54,6 +52,20 @@ impl Build {
         }
     }
 
+    /// The phase of a build that is in progress.
+    pub(crate) fn current_phase(&self, state: &State) -> &'static str {
+        match self.row(state) {
+            _ if self.task.is_empty() => "QUEUED",
+            Some(task) if task.times.started_at.is_none() => "PROVISIONING",
+            _ => "BUILD",
+        }
+    }
+
+    /// Notes an end that the runner hasn't reported. The phase is stored, because the build outlasts its task's row.
+    fn fail(&mut self, state: &State, problem: String) {
+        (self.failed_phases, self.problem) = (vec![self.current_phase(state).to_owned()], problem);
+    }
+
     fn note_end(&mut self, state: &State) {
         let task = self.row(state);
         let container = task.and_then(|task| task.containers.first());
@@ -68,7 +80,7 @@ impl Build {
                     .and_then(|container| container.reason.as_deref())
                     .or(task.map(|task| task.stopped_reason()));
                 let code = code.map(|code| format!(" (exit code {code})")).unwrap_or_default();
-                self.problem = format!("The build's task has stopped: {:.1000}{code}", reason.unwrap_or_default());
+                self.fail(state, format!("The build's task has stopped: {:.1000}{code}", reason.unwrap_or_default()));
             }
         }
         (if code == Some(0) { "SUCCEEDED" } else { "FAILED" }).clone_into(&mut self.status);
@@ -119,7 +131,8 @@ pub(crate) fn abort(apply: &mut Apply<'_>, id: &str, build: &mut Build, status: 
         // This fails only for a task that the state contradicts, and every replica then leaves the task alone.
         drop(apply.stop_managed(task, reason));
     }
-    (build.status, build.problem, build.ended_at) = (status.to_owned(), reason.to_owned(), apply.now);
+    build.fail(apply.state, reason.to_owned());
+    (build.status, build.ended_at) = (status.to_owned(), apply.now);
     store(apply, id, build);
 }
 

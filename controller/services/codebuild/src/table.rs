@@ -114,8 +114,7 @@ fn update(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let (mut changes, mut project) =
         changes::decide(*records, &Operation::added("", Does::Change, PROJECT, WHOLE), given)?;
     if let (Some(Change::Put(_, row)), Some(tags)) = (changes.first_mut(), given.get("tags")) {
-        let field = |tag: &Value, name: &str| drydock_kit::resources::text(&tag[name]);
-        row.tags = items(given, "tags").iter().map(|tag| (field(tag, "key"), field(tag, "value"))).collect();
+        row.tags = changes::take_tags(records, &mut given.clone())?;
         project.insert("tags".to_owned(), tags.clone());
     }
     Ok((changes, set(json!({ "project": project }))))

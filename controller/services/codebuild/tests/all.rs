@@ -103,6 +103,16 @@ fn a_stop_a_timeout_and_a_deletion_stop_the_task() {
 }
 
 #[test]
+fn a_stopped_build_keeps_its_last_phase_when_its_task_starts_late() {
+    let world = &mut world();
+    let id = start(world, json!({}));
+    done(world, "StopBuild", json!({ "id": id }));
+    script::step(world, "report t1 RUNNING host=a");
+    assert!(world.state.all_tasks().next().unwrap().times.started_at.is_some());
+    assert_eq!(outline(world, &id), "STOPPED PROVISIONING COMPLETED");
+}
+
+#[test]
 fn a_build_that_cannot_run_is_refused() {
     let world = &mut world();
     for (name, value, sentence) in [
@@ -120,6 +130,8 @@ fn a_build_that_cannot_run_is_refused() {
         let refusal = drydock_world::ask(world, "codebuild:StartBuild", &request).unwrap_err();
         assert!(refusal.contains(sentence), "{refusal}");
     }
+    let tags = json!({ "name": "app", "tags": [{ "key": "k".repeat(200), "value": "" }] });
+    drydock_world::refused(world, "codebuild:UpdateProject", tags, "InvalidInputException: The tag");
     let updated = done(world, "UpdateProject", json!({ "name": "app", "concurrentBuildLimit": 1, "tags": [] }));
     assert_eq!(done(world, "BatchGetProjects", json!({ "names": ["app"] }))["projects"][0], updated["project"]);
     start(world, json!({}));

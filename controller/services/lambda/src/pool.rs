@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use drydock_kit::managed::{hosts, is_near};
+use drydock_kit::managed::{hosts_for_code, is_near};
 use drydock_kit::{Apply, Call, Millis, Scope, State};
 use drydock_model::resources::Needs;
 use drydock_model::status::StopCode;
@@ -86,18 +86,11 @@ pub fn failure(task: &TaskRow) -> Option<String> {
     Some(format!("The environment's task {id:032x} didn't start: {reason}{detail}"))
 }
 
-/// Whether a host only pretends to run containers.
-#[must_use]
-pub fn is_simulated(host: &InstanceRow) -> bool {
-    *host.info.runtime != *"docker"
-}
-
-/// The hosts that could run a version if they had room. Simulated hosts count only in a cluster without Docker.
+/// The hosts that could run a version if they had room.
 fn suitable<'a>(state: &'a State, scope: &Scope, version: &LambdaVersion) -> Vec<&'a Arc<InstanceRow>> {
-    let (subnets, has_docker) =
-        (state.locate(scope, &version.subnets(state, scope)), hosts(state).any(|host| !is_simulated(host)));
+    let subnets = state.locate(scope, &version.subnets(state, scope));
     let is_large = |host: &InstanceRow| host.registered.memory_mib >= version.task_memory_mib();
-    let all = hosts(state).filter(|host| host.takes_tasks() && is_simulated(host) != has_docker && is_large(host));
+    let all = hosts_for_code(state).filter(|host| host.takes_tasks() && is_large(host));
     all.filter(|host| is_near(state, scope, host, &subnets)).collect()
 }
 

@@ -36,6 +36,18 @@ pub fn hosts(state: &State) -> impl Iterator<Item = &Arc<InstanceRow>> {
     })
 }
 
+/// Whether a host only pretends to run containers.
+#[must_use]
+pub fn is_simulated(host: &InstanceRow) -> bool {
+    *host.info.runtime != *"docker"
+}
+
+/// The hosts for users' code. Simulated hosts count only in a cluster without Docker.
+pub fn hosts_for_code(state: &State) -> impl Iterator<Item = &Arc<InstanceRow>> {
+    let has_docker = hosts(state).any(|host| !is_simulated(host));
+    hosts(state).filter(move |host| is_simulated(host) != has_docker)
+}
+
 /// Of the hosts that have room in the zone of one of these subnets, the one with the most free memory. Simulated hosts come last.
 pub fn roomiest<'a>(
     state: &State,
@@ -47,7 +59,7 @@ pub fn roomiest<'a>(
     let subnets = state.locate(scope, subnets);
     let fitting = hosts.filter(|host| host.takes_tasks() && host.remaining.fits(needs).is_ok());
     let near = fitting.filter(|host| is_near(state, scope, host, &subnets));
-    near.max_by_key(|host| (*host.info.runtime == *"docker", host.remaining.memory_mib)).map(|host| host.key)
+    near.max_by_key(|host| (!is_simulated(host), host.remaining.memory_mib)).map(|host| host.key)
 }
 
 /// The given subnets, or else those of the default VPC.

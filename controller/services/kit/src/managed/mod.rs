@@ -13,7 +13,7 @@ use drydock_proto::secretsmanager::DeleteSecretRequest;
 use drydock_state::command::SecretChange;
 use drydock_state::row::{InstanceRow, TaskRow};
 use drydock_state::{ClusterId, InstanceKey, TaskKey};
-pub use launch::{command, hosts, is_near, log_stream, roomiest, subnets_or_default};
+pub use launch::{command, hosts, hosts_for_code, is_near, is_simulated, log_stream, roomiest, subnets_or_default};
 
 pub use crate::proto::state::{Chore, ManagedServer as Server, Workload};
 use crate::proto::state::{ManagedId, ManagedRun};

@@ -110,7 +110,7 @@ impl Writing<'_, '_> {
             }
             _ => {}
         }
-        let tags = self.tags_of(&mut given)?;
+        let tags = take_tags(&self.records, &mut given)?;
         let fresh = self.fresh(kind, &given)?;
         let name = records.name(kind, &fresh)?;
         let known = records.get(&name).or_else(|| self.like(kind, &fresh));
@@ -242,42 +242,45 @@ impl Writing<'_, '_> {
     fn tag(&mut self, given: &Members) -> Result<Members, AwsError> {
         let (kind, name, mut record) = tagged(&self.records, self.operation, given)?;
         if matches!(self.operation.does, Does::Tag) {
-            record.tags.extend(self.tags_of(&mut given.clone())?);
-            self.check_tags(&record.tags)?;
+            record.tags.extend(take_tags(&self.records, &mut given.clone())?);
+            check_tags(&self.records, &record.tags)?;
         }
         // Some operations do both.
         let gone = given.get(self.records.service.tagging.keys).and_then(Value::as_array);
         gone.into_iter().flatten().filter_map(Value::as_str).for_each(|key| drop(record.tags.remove(key)));
         self.put(kind, name, &record)
     }
+}
 
-    /// Takes the tags out of a request.
-    fn tags_of(&self, given: &mut Members) -> Result<BTreeMap<String, String>, AwsError> {
-        let text = |value: Option<&Value>| value.and_then(Value::as_str).unwrap_or_default().to_owned();
-        let taken: Vec<Value> = TAGS.iter().filter_map(|name| given.remove(*name)).collect();
-        let mut tags = BTreeMap::new();
-        for value in taken {
-            match (value, self.records.service.tagging.pair) {
-                (Value::Array(list), Some((key, value))) => {
-                    tags.extend(list.iter().map(|tag| (text(tag.get(key)), text(tag.get(value)))));
-                }
-                (Value::Object(map), _) => tags.extend(map.iter().map(|(key, value)| (key.clone(), text(Some(value))))),
-                _ => {}
+/// Takes the tags out of a request.
+///
+/// # Errors
+/// A tag is not valid, or there are too many tags.
+pub fn take_tags(records: &Records<'_>, given: &mut Members) -> Result<BTreeMap<String, String>, AwsError> {
+    let text = |value: Option<&Value>| value.and_then(Value::as_str).unwrap_or_default().to_owned();
+    let taken: Vec<Value> = TAGS.iter().filter_map(|name| given.remove(*name)).collect();
+    let mut tags = BTreeMap::new();
+    for value in taken {
+        match (value, records.service.tagging.pair) {
+            (Value::Array(list), Some((key, value))) => {
+                tags.extend(list.iter().map(|tag| (text(tag.get(key)), text(tag.get(value)))));
             }
+            (Value::Object(map), _) => tags.extend(map.iter().map(|(key, value)| (key.clone(), text(Some(value))))),
+            _ => {}
         }
-        self.check_tags(&tags)?;
-        Ok(tags)
     }
+    check_tags(records, &tags)?;
+    Ok(tags)
+}
 
-    fn check_tags(&self, tags: &BTreeMap<String, String>) -> Result<(), AwsError> {
-        let is_wrong = |key, value| tags::problem(key, value).is_some_and(|problem| problem != Problem::Reserved);
-        if let Some((key, _)) = tags.iter().find(|(key, value)| is_wrong(key, value)) {
-            return Err(self.records.invalid(format!("The tag '{key}' is not valid.")));
-        }
-        let limit = ExceptionName::Own(self.records.service.limit);
-        let many = || AwsError::new(limit, format!("A resource can have at most {TAGS_MAX} tags."));
-        if tags.len() > TAGS_MAX { Err(many()) } else { Ok(()) }
+fn check_tags(records: &Records<'_>, tags: &BTreeMap<String, String>) -> Result<(), AwsError> {
+    let is_wrong = |key, value| tags::problem(key, value).is_some_and(|problem| problem != Problem::Reserved);
+    if let Some((key, _)) = tags.iter().find(|(key, value)| is_wrong(key, value)) {
+        return Err(records.invalid(format!("The tag '{key}' is not valid.")));
     }
+    let limit = ExceptionName::Own(records.service.limit);
+    let many = || AwsError::new(limit, format!("A resource can have at most {TAGS_MAX} tags."));
+    if tags.len() > TAGS_MAX { Err(many()) } else { Ok(()) }
 }
 
 /// Whether one is as it is asked for: in all that is given, as it would have been made.
