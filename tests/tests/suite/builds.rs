@@ -10,6 +10,8 @@ use drydock_tests::{engines, wait, workspace};
 use serde_json::{Value, json};
 
 use crate::stacks::{copy, terraform};
+use crate::task_roles::iam;
+use crate::trust_callers::Web;
 
 /// Makes the source of the second build, whose own buildspec writes the images for a deployment.
 const FIRST: &str = r#"version: 0.2
@@ -98,6 +100,59 @@ async fn a_build_runs_the_buildspec_of_its_source_and_its_images_are_deployed() 
         (&deployed["taskDefinition"]["containerDefinitions"][0]["image"], &deployed["tags"]),
         (&json!("shop:v7-2"), &definition["tags"])
     );
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_build_in_a_closed_cluster_has_only_the_permissions_of_its_role() -> Result<()> {
+    let Some(engine) = Engine::reach().inspect_err(|why| drydock_tests::skipped(&why.to_string())).ok() else {
+        return Ok(());
+    };
+    engine.need_image()?;
+    let options = Options { controllers: 1, docker_host: Some(engine.host()), ..Options::default() };
+    let mut cluster = engines::cluster(docker::IMAGE, options).await?;
+    cluster.close().await?;
+    let ann = Web::of(&cluster, &cluster.user("ann", "--role operator")?)?;
+    let body = |response: String| response.strip_suffix("\n200").map(str::to_owned).context(response);
+    let codebuild = |operation: &str, request: Value| -> Result<Value> {
+        Ok(body(ann.json("codebuild", &format!("CodeBuild_20161006.{operation}"), &request.to_string())?)?.parse()?)
+    };
+    let build = async || {
+        let id = codebuild("StartBuild", json!({ "projectName": "shop" }))?["build"]["id"].take();
+        let ended = wait::until("the build ends", SETTLE_MAX, async || {
+            let build = codebuild("BatchGetBuilds", json!({ "ids": [id] }))?["builds"][0].take();
+            ensure!(build["buildComplete"] == true, "{build}");
+            Ok(build)
+        });
+        ended.await.map(|(build, _)| build)
+    };
+    let trust = json!({ "Statement": { "Principal": "*", "Action": "sts:AssumeRole" } });
+    iam(&ann, &format!("Action=CreateRole&AssumeRolePolicyDocument={trust}"))?;
+    body(ann.signed("s3", "/builds", &["-XPUT"])?)?;
+    body(ann.json("ssm", "AmazonSSM.PutParameter", r#"{ "Name": "tag", "Value": "v7", "Type": "SecureString" }"#)?)?;
+    let buildspec = "version: 0.2\nenv: { parameter-store: { TAG: tag } }
+phases: { build: { commands: [echo $TAG >tag, touch 'a b+ü'] } }\nartifacts: { files: ['*'] }";
+    let project = json!({
+        "name": "shop", "serviceRole": "arn:aws:iam::000000000000:role/app", "source": { "type": "NO_SOURCE", "buildspec": buildspec },
+        "artifacts": { "type": "S3", "location": "builds" },
+        "environment": { "type": "LINUX_CONTAINER", "computeType": "BUILD_GENERAL1_SMALL", "image": docker::IMAGE },
+    });
+    codebuild("CreateProject", project)?;
+
+    assert_eq!(build().await?["buildStatus"], "FAILED");
+    wait::holds("the log names the missing permission", SETTLE_MAX, async || {
+        let events =
+            ann.json("logs", "Logs_20140328.FilterLogEvents", r#"{ "logGroupName": "/aws/codebuild/shop" }"#)?;
+        events.contains("ssm:GetParameter").then_some(()).context(events)
+    })
+    .await?;
+    let policy =
+        json!({ "Statement": { "Effect": "Allow", "Action": ["ssm:GetParameter", "s3:PutObject"], "Resource": "*" } });
+    iam(&ann, &format!("Action=PutRolePolicy&PolicyName=build&PolicyDocument={policy}"))?;
+    let allowed = build().await?;
+    assert_eq!(allowed["buildStatus"], "SUCCEEDED", "{allowed}");
+    assert_eq!(body(ann.signed("s3", "/builds/shop/tag", &[])?)?, "v7\n");
     cluster.finish().await
 }
 

@@ -12,7 +12,8 @@ use crate::{says, web};
 
 const EXPLAIN: [&str; 3] = ["service", "explain", "site"];
 
-fn iam(admin: &Web<'_>, form: &str) -> Result<()> {
+/// Calls IAM about the role `app`.
+pub(crate) fn iam(admin: &Web<'_>, form: &str) -> Result<()> {
     let response = admin.signed("iam", "/", &["-d", &format!("Version=2010-05-08&RoleName=app&{form}")])?;
     anyhow::ensure!(response.ends_with("200"), response);
     Ok(())
