@@ -140,9 +140,10 @@ fn a_refusal_for_want_of_a_leader_does_not_hide_that_another_was_silent() {
 #[test]
 fn a_frozen_controller_beside_dead_ones_is_waited_for_and_named() {
     let server = Server::start();
-    let (frozen, dead) = (Frozen::new(), Frozen::new());
-    let dead_address = dead.0.local_addr().unwrap();
-    drop(dead);
+    // A bound socket that doesn't listen refuses connections, and keeps other tests' servers off its port.
+    let (frozen, dead) = (Frozen::new(), tokio::net::TcpSocket::new_v4().unwrap());
+    dead.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+    let dead_address = dead.local_addr().unwrap();
     let endpoints = format!("{},{dead_address}", frozen.0.local_addr().unwrap());
     let ran = Ran::of(server.command(&["cluster", "list"]).env("DRYDOCK_ENDPOINT", endpoints).output().unwrap());
     assert_eq!(ran.code, 3, "{ran:?}");
