@@ -54,7 +54,7 @@ struct Build<'a, C> {
 /// The process wasn't started by an agent.
 pub async fn run() -> io::Result<u8> {
     let order =
-        serde_json::from_str(&std::env::var(ORDER).map_err(|_| io::Error::other("only an agent can start it"))?)?;
+        serde_json::from_str(&std::env::var(ORDER).map_err(|_| io::Error::other("only an agent can start a build"))?)?;
     // A log that can't be written must not fail the build.
     let say = |line: &str| drop(writeln!(io::stdout(), "[Container] {line}"));
     let build = Build {
@@ -159,7 +159,7 @@ impl<C: Cloud> Build<'_, C> {
             }
         };
         let spec = Buildspec::parse(
-            &text_file::decode(&bytes).map_err(|error| format!("The buildspec is no text: {error}"))?,
+            &text_file::decode(&bytes).map_err(|error| format!("The buildspec is not a text file: {error}"))?,
         )?;
         if !spec.ignored().is_empty() {
             (self.say)(&format!(

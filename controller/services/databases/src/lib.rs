@@ -34,5 +34,5 @@ pub static SERVICE: Service = Service {
 pub fn only_records(state: &State, package: &str) -> bool {
     SERVICE.tables.iter().any(|table| table.name == package)
         && (state.settings().managed_engines == Engines::Record
-            || managed::hosts(state).all(|host| *host.info.runtime != *"docker"))
+            || managed::hosts(state).all(|host| managed::is_simulated(host)))
 }

@@ -146,7 +146,7 @@ impl Workload {
     /// Whether the host only pretends to run containers.
     #[must_use]
     pub fn is_simulated(&self, state: &State) -> bool {
-        self.instance(state).is_some_and(|host| *host.info.runtime != *"docker")
+        self.instance(state).is_some_and(|host| is_simulated(host))
     }
 
     fn is_unhealthy(&self, state: &State) -> bool {
