@@ -25,7 +25,7 @@ pub use drydock_model::arn::Scope;
 pub use drydock_model::error::{AwsError, ExceptionName};
 pub use drydock_model::ids::hex;
 pub use drydock_protocols::Protocol;
-pub use drydock_state::command::{Call, SCHEMA_CALLS, SCHEMA_STRICTER};
+pub use drydock_state::command::{Call, SCHEMA_CALLS, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
 pub use drydock_state::query::{Query, Tagged, millis, timestamp};
 pub use drydock_state::services::{Integration, Reading};
 pub use drydock_state::timer::{Next, Refusal, Timed, Timer};
