@@ -148,6 +148,8 @@ async fn end_the_upgrade(release: &Release) -> Result<()> {
         let options = Options { controllers: 1, instances: 0, program: program.clone(), ..Options::default() };
         let mut cluster = Cluster::start(options).await?;
         replace(&mut cluster, 0, &drydock_tests::binary()).await?;
+        // A release with this program's schema leaves no upgrade to finish.
+        let has_older_schema = can_go_back(&cluster)?;
         cluster.command(&["cluster", "create", "old"])?.ok()?;
         cluster.command(&["cluster", "delete", "old"])?.ok()?;
         cluster.command(&["cluster", "delete", "old"])?;
@@ -155,7 +157,8 @@ async fn end_the_upgrade(release: &Release) -> Result<()> {
         let target = "AmazonEC2ContainerRegistry_V20150921.DescribeRepositories";
         ensure!(call_in(&cluster.controllers[0].aws_address, "us-east-1/ecr", target, &json!({}))?.status == 200);
         old.iter().try_for_each(|known| known(&cluster))?;
-        ensure!(cluster.command(&["service", "scale", "none", "1"])?.code != 0 && can_go_back(&cluster)?);
+        ensure!(cluster.command(&["service", "scale", "none", "1"])?.code != 0);
+        ensure!(can_go_back(&cluster)? == has_older_schema);
         what_is_new(&cluster)?;
         ensure!(!can_go_back(&cluster)?);
         cluster.finish().await?;
@@ -258,6 +261,11 @@ async fn write_one_of_each(cluster: &Cluster, ecs: &Ecs, release: &Release) -> R
         let mut fill = Command::new("python3");
         fill.arg(release.script(script)).args(["fill", &url]).env("AWS_EC2_METADATA_DISABLED", "true");
         Run::of(&mut fill)?.ok()?;
+    }
+    if release.folder.join("applications.json").exists() {
+        let mut fill = Command::new("python3");
+        fill.arg(release.script("applications.py")).args(["fill", &url, "us-west-2"]);
+        Run::of(fill.env("AWS_EC2_METADATA_DISABLED", "true"))?.ok()?;
     }
     let mut empties = web("empties", "nginx:1");
     empties["containerDefinitions"][0]["dockerLabels"] = json!({});
