@@ -222,6 +222,8 @@ pub struct Operation {
     pub then: Option<Then>,
     /// What it does in entries before [`SCHEMA_STRICTER`]; `None` if the operation didn't exist then.
     formerly: Option<Does>,
+    /// The schema that introduced this declaration, and the declaration for earlier entries. See [`Self::since`].
+    history: Option<(u32, Option<&'static Operation>)>,
     is_internal: bool,
 }
 
@@ -323,6 +325,7 @@ impl Operation {
             screen: |_, _| Ok(()),
             then: None,
             formerly: Some(does),
+            history: None,
             is_internal: false,
         }
     }
@@ -332,8 +335,19 @@ impl Operation {
         Self::new(name, does, kind, answer).formerly(None)
     }
 
+    /// Names the schema that introduced this declaration, with its `does`, `prepare` and `then`. Entries of earlier schemas get the
+    /// `earlier` declaration, or are refused without one. A write that is added or redeclared after [`SCHEMA_STRICTER`] needs this.
+    pub const fn since(self, schema: u32, earlier: Option<&'static Self>) -> Self {
+        Self { history: Some((schema, earlier)), ..self }
+    }
+
     /// The operation as a log entry of this schema has it; `None` if that schema doesn't have the operation.
     pub fn in_schema(&self, schema: u32) -> Option<Self> {
+        if let Some((first_schema, earlier)) = self.history
+            && schema < first_schema
+        {
+            return earlier?.in_schema(schema);
+        }
         if schema >= SCHEMA_STRICTER {
             return Some(*self);
         }
@@ -360,7 +374,7 @@ impl Operation {
         Self { then: Some(then), ..self }
     }
 
-    /// Sets what the operation did in released schemas.
+    /// Sets what the operation did before [`SCHEMA_STRICTER`].
     pub const fn formerly(self, formerly: Option<Does>) -> Self {
         Self { formerly, ..self }
     }
