@@ -4,7 +4,7 @@ set -euo pipefail
 shopt -s nullglob
 
 if [ "$(id -u)" = 0 ]; then
-    declare -A users=([postgres]=postgres [mariadbd]=mysql [redis-server]=redis [memcached]=memcache)
+    declare -A users=([postgres]=postgres [mariadbd]=mysql [mysqld]=mysql [redis-server]=redis [valkey-server]=valkey [memcached]=memcache)
     exec setpriv --reuid "${users[$1]}" --regid "$(id -g "${users[$1]}")" --clear-groups "$0" "$@"
 fi
 
@@ -20,7 +20,7 @@ if [ "$1" = postgres ] && [ ! -e "$PGDATA/PG_VERSION" ]; then
     pg_ctl start --options "${arguments[*]@Q}"
     run_hooks
     pg_ctl stop
-elif [ "$1" = mariadbd ]; then
+elif [ "$1" = mariadbd ] || [ "$1" = mysqld ]; then
     for argument; do
         case $argument in
         --datadir=*) data=${argument#*=} ;;
@@ -29,14 +29,20 @@ elif [ "$1" = mariadbd ]; then
     done
     if [ ! -d "$data/mysql" ]; then
         : "${MYSQL_ALLOW_EMPTY_PASSWORD:?}"
-        mariadb-install-db --auth-root-authentication-method=normal --skip-test-db "${@:2}"
+        if [ "$1" = mariadbd ]; then
+            mariadb-install-db --auth-root-authentication-method=normal --skip-test-db "${@:2}"
+            admin=(mariadb-admin --skip-ssl)
+        else
+            "$@" --initialize-insecure
+            admin=(mysqladmin)
+        fi
         "$@" --skip-networking &
-        until mariadb-admin "$socket" -uroot ping >/dev/null 2>&1; do
+        until "${admin[@]}" "$socket" -uroot ping >/dev/null 2>&1; do
             kill -0 $!
             sleep 0.1
         done
         run_hooks
-        mariadb-admin "$socket" -uroot shutdown
+        "${admin[@]}" "$socket" -uroot shutdown
         wait
     fi
 fi

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::cluster::{Cluster, Options};
 
 /// The engines that the image has.
-pub const ENGINES: [&str; 4] = ["postgres", "mariadb", "redis", "memcached"];
+pub const ENGINES: [&str; 5] = ["postgres", "mariadb", "redis", "valkey", "memcached"];
 
 /// The image's tag. Without the image, the caller is reported as skipped.
 #[must_use]
@@ -27,7 +27,8 @@ pub async fn cluster(image: &str, options: Options) -> Result<Cluster> {
     let mut cluster =
         Cluster::prepare(Options { instances: 1, runtime: "docker", capacity: (8_192, 16_384), agent, ..options })
             .await?;
-    let images: Value = ENGINES.into_iter().chain(["python3.13"]).map(|engine| (engine, image)).collect();
+    let mut images: Value = ENGINES.into_iter().chain(["python3.13"]).map(|engine| (engine, image)).collect();
+    images["mysql"] = json!(format!("{image}-mysql"));
     for controller in &cluster.controllers {
         controller.configure(&json!({ "settings": { "managed_engines": "run", "managed_images": images } }))?;
     }

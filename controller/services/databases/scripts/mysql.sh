@@ -2,16 +2,34 @@
 # shellcheck shell=sh
 socket=--socket=/volume/run/mysqld.sock
 if command -v mariadbd >/dev/null; then
-    server=mariadbd client=mariadb dumper=mariadb-dump
+    # Since 11.4, the clients verify the server's certificate even on the socket, where TLS protects nothing.
+    server=mariadbd client="mariadb --skip-ssl" dumper="mariadb-dump --skip-ssl"
 else
-    server=mysqld client=mysql dumper="mysqldump --set-gtid-purged=OFF"
+    # RDS keeps the older authentication plugin, which MySQL 8.4 turns off.
+    server="mysqld --loose-mysql-native-password=ON" client=mysql dumper="mysqldump --set-gtid-purged=OFF"
 fi
 
 serve() {
     open_volume mysql
+    for argument; do
+        shift
+        case $argument in
+        --loose-binlog_format=[Oo][Ff][Ff]) set -- "$@" --skip-log-bin ;;
+        --default-time-zone=SYSTEM | --default-time-zone=[+-]*) set -- "$@" "$argument" ;;
+        --default-time-zone=*/+00:00) set -- "$@" --default-time-zone=+00:00 ;;
+        # The server knows named zones only from tables that don't exist at its first start.
+        --default-time-zone=*) set_zone "${argument#*=}" ;;
+        *=/rdsdb*) omit "${argument#--loose-}" "the folder exists only on RDS" ;;
+        *) set -- "$@" "$argument" ;;
+        esac
+    done
     export MYSQL_ALLOW_EMPTY_PASSWORD=yes MYSQL_ROOT_HOST=localhost
     exec docker-entrypoint.sh $server "$@" --datadir=/volume/data --port="$PORT" $socket --skip-name-resolve \
         --ssl-cert=/tmp/tls.pem --ssl-key=/tmp/tls.pem
+}
+
+set_zone() {
+    if [ -f "/usr/share/zoneinfo/$1" ]; then export TZ="$1"; else omit "time_zone=$1" "the image lacks this zone"; fi
 }
 
 sql() { $client $socket -uroot --batch --skip-column-names --binary-mode; }

@@ -16,7 +16,9 @@ serve() {
 connect() { "$ENGINE-cli" -p "$PORT" ${TLS_PEM:+--tls --insecure} "$@"; }
 
 answers() {
-    [ "$(connect ping)" = PONG ] || return
+    reply=$(connect ping)
+    echo "$reply"
+    [ "$reply" = PONG ] || return
     $CLUSTER_MODE || return 0
     # shellcheck disable=SC2046
     case $(connect cluster info) in

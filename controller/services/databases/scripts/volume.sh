@@ -29,6 +29,9 @@ open_volume() {
     echo 'sh -c "$DRYDOCK_SCRIPT" drydock initialize' >/docker-entrypoint-initdb.d/0-drydock.sh
 }
 
+# omit SETTING REASON: reports a setting that RDS accepts, and that would keep this image's server from starting.
+omit() { printf 'Drydock: warning: the server runs without %s, because %s.\n' "$1" "$2" >&2; }
+
 snapshot() {
     dump_all >/target/partial.sql
     chmod 755 /target
