@@ -347,14 +347,21 @@ pub fn controller(flags: ControllerFlags) -> Result<(), Failure> {
 pub fn agent(flags: AgentFlags, options: &Options) -> Result<(), Failure> {
     let with_parent = flags.exit_with_parent;
     let config = agent_config(flags, options)?;
+    let volumes = config.data_dir.join("volumes");
     log_to_stderr();
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     let runtime = builder.worker_threads(AGENT_THREADS).enable_all().build();
     let runtime = runtime.map_err(Failure::system("can't start the runtime"))?;
     let ended = runtime.block_on(async { drydock_node_agent::run(config, stopped(with_parent)).await });
     runtime.shutdown_timeout(RUNTIME_END_MAX);
+    // The controllers may tell a refused agent to empty its data folder.
+    let with_warning = |error: &AgentError| match crate::commands::database::describe_files_in(&volumes) {
+        Some(warning) => format!("{error}\nKeep `volumes` if you empty the data folder: {warning}"),
+        None => error.to_string(),
+    };
     ended.map_err(|error| match error {
-        AgentError::Refused { .. } => Failure::ForGood(error.to_string()),
+        AgentError::Refused { .. } => Failure::ForGood(with_warning(&error)),
+        AgentError::Credentials(_) => Failure::Other(with_warning(&error)),
         _ => Failure::Other(error.to_string()),
     })
 }

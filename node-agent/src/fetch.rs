@@ -22,8 +22,8 @@ use tonic::metadata::MetadataValue;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
 
-use crate::session;
 use crate::store::Store;
+use crate::{dumps, session};
 
 /// The controllers must answer within this; then they are asked again.
 const ANSWER_MAX: Duration = Duration::from_secs(10);
@@ -61,6 +61,8 @@ pub(crate) struct Fetcher {
     s3_folder: Option<PathBuf>,
     /// Where it is written down which versions each task has; `None` where nothing is kept.
     folder: Option<PathBuf>,
+    /// The folder of managed tasks' volumes; `None` if the containers don't use this machine's files.
+    volumes: Option<PathBuf>,
     /// The tasks that were asked for, with all that was fetched in its place.
     filled: Mutex<BTreeMap<String, Arc<TaskSpec>>>,
     /// Since when tasks wait for the first value of a secret.
@@ -80,9 +82,15 @@ impl Fetcher {
         Self {
             s3_folder,
             folder: data.map(|data| data.join(FOLDER)),
+            volumes: None,
             filled: Mutex::default(),
             waiting: Mutex::default(),
         }
+    }
+
+    /// Also transfers the dumps of databases, to and from the volumes in this folder.
+    pub(crate) fn with_volumes(self, volumes: Option<PathBuf>) -> Self {
+        Self { volumes, ..self }
     }
 
     /// Gets all that a task needs, from the controller at an address.
@@ -90,6 +98,11 @@ impl Fetcher {
     /// # Errors
     /// [`FailureKind::Unavailable`]: the controllers can't be asked now. Else it can't be had, for the reason that is said.
     pub(crate) async fn fetch(&self, task: &TaskSpec, controller: Option<String>) -> Result<Outcome, RuntimeError> {
+        if let Some((volumes, transfer)) = self.volumes.as_deref().zip(task.dump_transfer()) {
+            let controller = controller.as_deref().ok_or_else(|| unavailable("no controller is connected"))?;
+            let store = Store::at(controller).await.map_err(|status| unavailable(status.message()))?;
+            Box::pin(dumps::transfer(&store, volumes, task.task_arn(), transfer)).await?;
+        }
         let mut values = self.objects(task, controller.as_deref()).await?;
         values.extend(self.values(task, controller).await?);
         let containers = task.containers.iter().map(|container| self.fill(container, &values));

@@ -21,6 +21,7 @@ pub mod builds;
 mod clock;
 pub mod config;
 mod disk;
+mod dumps;
 mod endpoint;
 pub mod error;
 mod exec;
@@ -250,7 +251,9 @@ async fn serve<R: ContainerRuntime>(
     let folder = data.as_ref().map(|data| data.path.as_path());
     let awslogs = Awslogs::open(folder, &config.logs, sent_to_aws, clock)?;
     let engine = Engine::new(settings, restored, clock.now());
-    let fetcher = Fetcher::new(config.s3_folder, folder);
+    let transfers_dumps = runtime.capabilities().iter().any(|name| name == drydock_model::managed::DUMPS_CAPABILITY);
+    let volumes = config.docker.volumes_folder.filter(|_| transfers_dumps);
+    let fetcher = Fetcher::new(config.s3_folder, folder).with_volumes(volumes);
     let disk = Disk::watch(folder);
     let made = Made { fixed, engine, runtime, clock, journal, data, identity, questions, awslogs, fetcher, disk };
     agent::run(made, shutdown).await

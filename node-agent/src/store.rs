@@ -4,8 +4,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use drydock_proto::agent::store_client::StoreClient;
-use drydock_proto::agent::{Blob, FindImageRequest, FindImageResponse, FindObjectRequest};
+use drydock_proto::agent::{
+    AppendDumpRequest, Blob, DescribeDumpRequest, DescribeDumpResponse, FindImageRequest, FindImageResponse,
+    FindObjectRequest,
+};
 use futures_util::{Stream, TryStreamExt as _, stream};
+use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 use tonic::transport::Channel;
 
@@ -15,6 +19,8 @@ use crate::session;
 const ANSWER_MAX: Duration = Duration::from_secs(10);
 /// Wait for the next bytes of a blob, which the controller may have to fetch from another one first.
 const BYTES_MAX: Duration = Duration::from_secs(5 * 60);
+/// Wait for a part of a dump to be sent and stored on a majority; then the part is sent again.
+const DUMP_PART_MAX: Duration = Duration::from_secs(15 * 60);
 
 /// One controller's.
 #[derive(Debug, Clone)]
@@ -49,6 +55,17 @@ impl Store {
             whole.extend(self.bytes(blob).try_collect::<Vec<_>>().await?.concat());
         }
         Ok(whole)
+    }
+
+    /// The stored parts of the dump that a task uploads or restores.
+    pub(crate) async fn dump(&self, task_arn: &str) -> Result<DescribeDumpResponse, Status> {
+        let request = DescribeDumpRequest { task_arn: task_arn.to_owned() };
+        Ok(within(ANSWER_MAX, self.0.clone().describe_dump(request)).await?.into_inner())
+    }
+
+    /// Stores the next part of a dump.
+    pub(crate) async fn append_dump(&self, messages: ReceiverStream<AppendDumpRequest>) -> Result<(), Status> {
+        within(DUMP_PART_MAX, self.0.clone().append_dump(messages)).await.map(drop)
     }
 
     /// The bytes of a blob, asked for once the first are wanted.

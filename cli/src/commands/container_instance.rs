@@ -65,7 +65,7 @@ pub enum Verb {
     Deregister {
         /// Id, id prefix or ARN.
         instance: String,
-        /// Deregisters the instance even if it runs tasks, which ends those tasks.
+        /// Deregisters the instance even if it runs tasks, which ends those tasks, or has the only copy of some data.
         #[arg(long)]
         force: bool,
     },
@@ -123,7 +123,15 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 container_instance: Some(ids::instance(context, &instance).await?),
                 force: Some(force),
             };
+            let stranded =
+                if force { super::database::data_only_on(context, request.container_instance()).await } else { None };
             let answer = context.client.ask(Kind::Idempotent, request).await?;
+            if let Some(data) = stranded {
+                context.screen.note(&format!(
+                    "warning: the instance had the only copy of this data: {data}. The files stay on the machine. For a \
+                     database, restore a snapshot or use `drydock database adopt`."
+                ));
+            }
             context.screen.answer_line(&answer, || format!("deregistered {instance}"))
         }
     }
@@ -144,7 +152,22 @@ async fn list(
         _ => Vec::new(),
     };
     let answer = ListContainerInstancesResponse { container_instance_arns: arns, next_token: None };
-    context.screen.answer(&answer, || table(&instances))
+    context.screen.answer(&answer, || table(&instances))?;
+    warn_of_remaining_data(context, &instances).await;
+    Ok(())
+}
+
+/// A drained instance looks free, because draining moves no data and RUNNING counts no database.
+async fn warn_of_remaining_data(context: &Context, instances: &[ContainerInstance]) {
+    for instance in instances.iter().filter(|instance| instance.status() == "DRAINING") {
+        let arn = instance.container_instance_arn();
+        if let Some(data) = super::database::data_only_on(context, arn).await {
+            let id = short_id(arn);
+            context
+                .screen
+                .note(&format!("warning: {id} has the only copy of this data, which draining doesn't move: {data}"));
+        }
+    }
 }
 
 async fn usage(context: &Context, filter: Option<String>) -> Result<(), Failure> {
@@ -196,6 +219,7 @@ async fn set(context: &Context, instances: &[String], status: ContainerInstanceS
         status: Some(status.into()),
     };
     let answer = context.client.ask(Kind::Idempotent, request).await?;
+    warn_of_remaining_data(context, &answer.container_instances).await;
     context.answer_beside(&answer, &answer.failures, || table(&answer.container_instances))
 }
 
@@ -209,7 +233,7 @@ pub fn table(instances: &[ContainerInstance]) -> Table {
     for instance in instances {
         table.row([
             short_id(instance.container_instance_arn.as_deref().unwrap_or_default()),
-            attribute(instance, "drydock.name"),
+            machine(instance),
             text(instance.status.as_deref()),
             match attribute(instance, TROUBLE).as_str() {
                 _ if !instance.agent_connected.unwrap_or_default() => "disconnected".to_owned(),
@@ -226,6 +250,15 @@ pub fn table(instances: &[ContainerInstance]) -> Table {
         ]);
     }
     table
+}
+
+/// The machine's name, and whether its containers are only simulated.
+fn machine(instance: &ContainerInstance) -> String {
+    let name = attribute(instance, "drydock.name");
+    // An instance that was registered through the API has no Docker version either, but it lacks an agent's attributes.
+    let has_agent = instance.attributes.iter().any(|attribute| attribute.name().starts_with("drydock."));
+    let lacks_docker = instance.version_info.as_ref().is_some_and(|info| info.docker_version.is_none());
+    if lacks_docker && has_agent { format!("{name} (simulated)").trim_start().to_owned() } else { name }
 }
 
 fn attribute(instance: &ContainerInstance, name: &str) -> String {

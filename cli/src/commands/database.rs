@@ -1,11 +1,12 @@
 //! `drydock database`: lists databases and caches, and runs their engines' own clients inside their tasks.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use drydock_kit::managed;
 use drydock_model::managed::CLUSTER;
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::{Context, exec, secret, tables};
@@ -45,6 +46,35 @@ pub enum Verb {
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
     },
+    /// Runs a lost or stopped database from files in an agent's `volumes` folder, or recovers a snapshot from such files.
+    Adopt {
+        /// The identifier of a database, or snapshot/IDENTIFIER.
+        name: String,
+        /// The container instance that now has the files: its id, a prefix of its id, or its machine's name.
+        #[arg(long)]
+        instance: String,
+        /// The name of the folder in `volumes` [default: the folder that the database had].
+        #[arg(long, value_name = "NAME")]
+        folder: Option<String>,
+    },
+}
+
+/// The response of ListDatabases.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Listing {
+    databases: Vec<Database>,
+    /// Absent before release 0.4.0.
+    #[serde(default)]
+    unreplicated_snapshots: Vec<Database>,
+}
+
+/// The response of AdoptVolume.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Adoption {
+    folder: String,
+    previous_folder: String,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -59,6 +89,7 @@ struct Database {
     host: String,
     task: String,
     problem: String,
+    warnings: Vec<String>,
     unhealthy: bool,
     needs_password: bool,
 }
@@ -69,8 +100,11 @@ struct Database {
 /// Those of the calls, or the client's own exit code.
 pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
     let (response, mut all) = fetch(context).await?;
-    if matches!(verb, Verb::Dump { .. } | Verb::Start { .. }) {
+    if matches!(verb, Verb::Dump { .. } | Verb::Start { .. } | Verb::Adopt { .. }) {
         all.retain(|one| one.kind.starts_with("DB"));
+    }
+    if !matches!(verb, Verb::List | Verb::Adopt { .. }) {
+        all.retain(|database| !database.is_snapshot());
     }
     match verb {
         Verb::List => list(context, &response, &all),
@@ -79,13 +113,44 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             find(context, all, &name)?.execute(context, if whole { "dump_all" } else { "dump" }, arguments).await
         }
         Verb::Start { name, file } => find(context, all, &name)?.start(context, file).await,
+        Verb::Adopt { name, instance, folder } => find(context, all, &name)?.adopt(context, &instance, folder).await,
     }
 }
 
 async fn fetch(context: &Context) -> Result<(Value, Vec<Database>), Failure> {
     let response = tables::call(&context.client, Kind::Read, "rds", "ListDatabases", &json!({})).await?;
-    let all = Vec::<Database>::deserialize(&response["databases"]).unwrap_or_default();
-    Ok((response, all))
+    let mut listing: Listing = parse(&response)?;
+    listing.databases.extend(listing.unreplicated_snapshots);
+    Ok((response, listing.databases))
+}
+
+fn parse<T: DeserializeOwned>(response: &Value) -> Result<T, Failure> {
+    T::deserialize(response).map_err(|error| Failure::Other(format!("the controller's response is malformed: {error}")))
+}
+
+/// Names the data that only this container instance has. The result is `None` if there is no such data, or if the controller can't
+/// tell, as those of earlier releases can't.
+pub async fn data_only_on(context: &Context, instance: &str) -> Option<String> {
+    let request = json!({ "instance": instance });
+    let response = tables::call(&context.client, Kind::Read, "rds", "ListLocalData", &request).await.ok()?;
+    let names: Vec<String> = parse(&response["data"]).ok()?;
+    (!names.is_empty()).then(|| names.join(", "))
+}
+
+/// A warning for whoever would remove an agent's `volumes` folder, unless that folder surely has no files of a database.
+#[must_use]
+pub fn describe_files_in(volumes: &Path) -> Option<String> {
+    let entries = match std::fs::read_dir(volumes) {
+        Ok(entries) => entries,
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return None,
+        Err(error) => return Some(format!("{} may have the files of databases: {error}", volumes.display())),
+    };
+    let names = entries.flatten().filter_map(|entry| entry.file_name().into_string().ok());
+    let databases: Vec<String> = names.filter(|name| name.starts_with("rds-")).collect();
+    if databases.is_empty() {
+        return None;
+    }
+    Some(format!("{} has {}, which `drydock database adopt` can use", volumes.display(), databases.join(", ")))
 }
 
 /// Warns about each database or cache that should answer but doesn't. Controllers of earlier releases can't be asked.
@@ -99,13 +164,15 @@ pub async fn warn(context: &Context) {
 fn list(context: &Context, response: &Value, all: &[Database]) -> Result<(), Failure> {
     context.screen.answer(response, || {
         let mut table = Table::new(&["NAME", "ENGINE", "STATUS", "HOST", "ENDPOINT"]);
-        for one in all {
+        for one in all.iter().filter(|database| !database.is_snapshot()) {
             table.row([&one.name, &one.engine, &one.status, &one.host, &one.endpoint].map(String::clone));
         }
         table
     })?;
-    for one in all.iter().filter(|one| !one.problem.is_empty()) {
-        context.screen.note(&format!("{}/{}: {}", one.engine, one.name, one.problem));
+    for database in all {
+        for note in [&database.problem].into_iter().chain(&database.warnings).filter(|note| !note.is_empty()) {
+            context.screen.note(&format!("{}/{}: {note}", database.engine, database.name));
+        }
     }
     Ok(())
 }
@@ -126,6 +193,23 @@ fn find(context: &Context, mut all: Vec<Database>, name: &str) -> Result<Databas
 }
 
 impl Database {
+    fn is_snapshot(&self) -> bool {
+        self.kind.ends_with("Snapshot")
+    }
+
+    async fn adopt(self, context: &Context, instance: &str, folder: Option<String>) -> Result<(), Failure> {
+        let request = json!({ "kind": self.kind, "name": self.name, "host": instance, "folder": folder });
+        let client = context.client.in_region(Some(&self.region))?;
+        let response = tables::call(&client, Kind::Once, "rds", "AdoptVolume", &request).await?;
+        let Adoption { folder, previous_folder } = parse(&response)?;
+        if folder != previous_folder {
+            context.screen.note(&format!("The previous folder volumes/{previous_folder} stays until you remove it."));
+        }
+        context.screen.answer_line(&response, || {
+            format!("{} now uses volumes/{folder} on {instance}; `drydock database list` shows any problem", self.name)
+        })
+    }
+
     async fn execute(self, context: &Context, command: &str, arguments: Vec<String>) -> Result<(), Failure> {
         let Self { name, status, problem, task, .. } = self;
         if self.engine == "memcached" {

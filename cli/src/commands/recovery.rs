@@ -120,11 +120,22 @@ pub async fn backup(context: &Context, path: &Path, include_blobs: bool) -> Resu
     } else {
         context.screen.answer_line(&header, || format!("{}: {text}", path.display()))?;
     }
+    note_omitted_data(context, &header);
     match missing {
         0 => Ok(()),
         _ => {
             Err(Failure::Partly(format!("the backup lacks {} that no reachable controller has", self::blobs(missing))))
         }
+    }
+}
+
+fn note_omitted_data(context: &Context, header: &BackupHeader) {
+    if !header.omitted.is_empty() {
+        context.screen.note(&format!(
+            "warning: the backup omits the data on the agents' machines: {}. It has a database only as of its replicated \
+             snapshots, and no files of EFS.",
+            header.omitted.join(", ")
+        ));
     }
 }
 
@@ -179,6 +190,7 @@ pub fn restore(context: &Context, arguments: &RestoreArguments) -> Result<(), Fa
     }
     let missing = backup.restore(data_dir, log_store.unwrap_or(LogStore::RaftEngine).into()).map_err(failed)?;
     note_missing_blobs(context, data_dir, missing);
+    note_omitted_data(context, &header);
     context.screen.answer_line(&header, || {
         let made = header.made_at.as_ref().map(ToString::to_string).unwrap_or_default();
         let key = match (&header.secrets_keys[..], secrets_key) {

@@ -12,6 +12,7 @@ use drydock_node_agent::leftovers::{self, Removed};
 use super::console::Console;
 use super::image::{HELLO, engine};
 use super::layout::DataDir;
+use crate::commands::database::describe_files_in;
 use crate::failure::Failure;
 
 /// Agents whose supervisor was killed end by themselves, with their tasks: they get this long.
@@ -52,6 +53,10 @@ pub async fn run(path: &Path, console: &Console) -> Result<(), Failure> {
         }
     }
     for folder in folders.iter().filter(|folder| is_set_aside(folder)) {
+        if let Some(warning) = describe_files_in(&folder.join("volumes")) {
+            console.line(&format!("kept the folder {}: {warning}", folder.display()));
+            continue;
+        }
         std::fs::remove_dir_all(folder).map_err(Failure::system(format!("can't remove {}", folder.display())))?;
         tell("folder", &folder.display().to_string());
     }

@@ -11,6 +11,17 @@ pub const CAPABILITY: &str = "drydock.capability.managed-tasks";
 /// The `startedBy` of a task that can run only on its present host. Clients can't use a colon in that field.
 pub const PINNED: &str = "drydock:pinned";
 
+/// The attribute of agents that can copy the dumps of databases to and from the controllers.
+pub const DUMPS_CAPABILITY: &str = "drydock.capability.dumps";
+/// A variable that names a volume. The agent uploads the volume's dump before the managed task starts.
+pub const UPLOAD_DUMP: &str = "DRYDOCK_UPLOAD_DUMP";
+/// A variable that names a volume. The agent downloads a dump into the volume before the managed task starts.
+pub const DOWNLOAD_DUMP: &str = "DRYDOCK_DOWNLOAD_DUMP";
+/// The bytes of one part of a dump. An interrupted transfer repeats at most one part.
+pub const DUMP_PART_BYTES: u64 = 64 * 1024 * 1024;
+/// The bytes of a dump. A larger dump stays on its machine, and its snapshot fails.
+pub const DUMP_BYTES_MAX: u64 = 2_048 * DUMP_PART_BYTES;
+
 /// Whether new databases and caches run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]

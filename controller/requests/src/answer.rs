@@ -97,6 +97,7 @@ pub fn command(state: &State, scope: &Scope, request: Request, seed: u128) -> Re
     if let Request::Call(_) = request {
         return Registry::of(state).command(request.method(), request.encode(), state.now());
     }
+    crate::stranding::check(state, scope, &request)?;
     drydock_reconcile::command_for(state, scope, command_of_ecs(request, state.schema())?, seed)
 }
 

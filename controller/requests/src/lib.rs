@@ -8,6 +8,7 @@
 pub mod answer;
 pub mod call;
 pub mod references;
+mod stranding;
 
 use std::any::Any;
 

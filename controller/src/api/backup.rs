@@ -100,5 +100,6 @@ fn header(core: &Core, version: &Version) -> BackupHeader {
         secrets_keys: keys.into_iter().collect(),
         controllers: members.by_id.keys().chain(&members.removed).copied().collect(),
         blobs: None,
+        omitted: drydock_kit::local_data::all(&version.state),
     }
 }

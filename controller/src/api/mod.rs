@@ -7,6 +7,7 @@ mod backup;
 pub(crate) mod context;
 pub(crate) mod control;
 pub(crate) mod directory;
+mod dumps;
 pub(crate) mod edges;
 pub(crate) mod errors;
 pub(crate) mod exec;

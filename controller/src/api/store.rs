@@ -8,13 +8,15 @@ use drydock_access::permissions::Permission;
 use drydock_model::registry;
 use drydock_proto::agent::store_server::Store;
 use drydock_proto::agent::{
-    Blob, BlobBytes, FindImageRequest, FindImageResponse, FindObjectRequest, FindObjectResponse,
+    AppendDumpRequest, Blob, BlobBytes, DescribeDumpRequest, DescribeDumpResponse, FindImageRequest, FindImageResponse,
+    FindObjectRequest, FindObjectResponse,
 };
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use serde_json::{Value, json};
-use tonic::{Request, Response, Status};
+use tonic::{Request, Response, Status, Streaming};
 
+use super::dumps;
 use super::errors::ApiError;
 use crate::access::guard;
 use crate::blobs::BlobError;
@@ -117,6 +119,22 @@ impl Store for StoreApi {
         let blobs = blobs(&object.map_err(status)?["Blobs"]);
         self.grant(agent, blobs.iter());
         Ok(Response::new(FindObjectResponse { blobs }))
+    }
+
+    async fn describe_dump(
+        &self,
+        request: Request<DescribeDumpRequest>,
+    ) -> Result<Response<DescribeDumpResponse>, Status> {
+        let task_arn = &request.get_ref().task_arn;
+        self.authorize(&request, agents::TRANSFER_DUMP, task_arn)?;
+        dumps::describe(&self.core, task_arn).await.map(Response::new)
+    }
+
+    async fn append_dump(&self, mut request: Request<Streaming<AppendDumpRequest>>) -> Result<Response<Blob>, Status> {
+        let header = dumps::next_message(request.get_mut()).await?;
+        let header = header.ok_or_else(|| Status::invalid_argument("the stream has no message"))?;
+        self.authorize(&request, agents::TRANSFER_DUMP, &header.task_arn)?;
+        Box::pin(dumps::append(&self.core, header, request.into_inner())).await.map(Response::new)
     }
 
     type ReadBlobStream = BoxStream<'static, Result<BlobBytes, Status>>;

@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use drydock_model::managed;
 use drydock_model::task_definition::WARNING;
 use drydock_proto::ecs::{ContainerDefinition, FirelensConfiguration};
 
@@ -37,7 +38,38 @@ pub fn is_configured_by_s3(router: &FirelensConfiguration) -> bool {
     router.options.get("config-file-type").is_some_and(|kind| kind == "s3")
 }
 
+/// The copy of a database's dump that precedes a managed task, with the name of the dump's volume.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DumpTransfer<'a> {
+    /// From the volume to the controllers.
+    Upload(&'a str),
+    /// From the controllers into the volume.
+    Download(&'a str),
+}
+
 impl TaskSpec {
+    /// The transfer that the task asks for. Only managed tasks count, because users can set any variable in their own tasks.
+    #[must_use]
+    pub fn dump_transfer(&self) -> Option<DumpTransfer<'_>> {
+        if self.assigned.cluster != managed::CLUSTER {
+            return None;
+        }
+        // The variables of functions and builds come from users too, but those tasks have no volumes.
+        let mut volumes = self.definition.volumes.iter().filter_map(|volume| volume.host.as_ref());
+        let folder = volumes.next_back()?.source_path();
+        let variables = self.containers.iter().flat_map(|container| &container.environment);
+        variables.filter(|variable| variable.value() == folder).find_map(|variable| match variable.name() {
+            managed::UPLOAD_DUMP => Some(DumpTransfer::Upload(folder)),
+            managed::DOWNLOAD_DUMP => Some(DumpTransfer::Download(folder)),
+            _ => None,
+        })
+    }
+
+    /// A dump can be as large as an image, so it gets the time of a pull.
+    fn fetch_timeout_ms(&self) -> Millis {
+        if self.dump_transfer().is_some() { limits::PULL_TIMEOUT_MS } else { limits::FETCH_TIMEOUT_MS }
+    }
+
     /// Whether one of its containers needs anything from elsewhere.
     #[must_use]
     pub fn needs_fetching(&self) -> bool {
@@ -46,6 +78,7 @@ impl TaskSpec {
                 || container.firelens_configuration.as_ref().is_some_and(is_configured_by_s3)
         };
         self.containers.iter().any(has_files)
+            || self.dump_transfer().is_some()
             || self.containers.iter().any(|container| value_from::wanted(container).next().is_some())
     }
 }
@@ -57,10 +90,10 @@ impl Fetch {
     }
 
     /// When it wants to be looked at.
-    pub(crate) fn deadline(self, stopping: bool) -> Option<Millis> {
+    pub(crate) fn deadline(self, spec: &TaskSpec, stopping: bool) -> Option<Millis> {
         match self {
             Self::Wanted { since: Some(_), retry_at, .. } if !stopping => Some(retry_at),
-            Self::Running { since, .. } => Some(since + limits::FETCH_TIMEOUT_MS),
+            Self::Running { since, .. } => Some(since + spec.fetch_timeout_ms()),
             _ => None,
         }
     }
@@ -99,7 +132,7 @@ impl Task {
             }
         }
         let Err(error) = result else { return };
-        if error.kind == FailureKind::Unavailable && now < since + limits::FETCH_TIMEOUT_MS {
+        if error.kind == FailureKind::Unavailable && now < since + self.spec.fetch_timeout_ms() {
             self.fetch =
                 Fetch::Wanted { since: Some(since), attempts, retry_at: now + limits::retry_wait_ms(attempts) };
         } else {
@@ -110,10 +143,10 @@ impl Task {
     /// Ends it where it ran out of time.
     pub(crate) fn expire_fetch(&mut self, ctx: &mut Ctx<'_>) {
         if let Fetch::Running { id, since, .. } = self.fetch
-            && since + limits::FETCH_TIMEOUT_MS <= ctx.now
+            && since + self.spec.fetch_timeout_ms() <= ctx.now
         {
             ctx.cancel(id);
-            let message = format!("{UNFETCHED}: timed out after {}", limits::span(limits::FETCH_TIMEOUT_MS));
+            let message = format!("{UNFETCHED}: timed out after {}", limits::span(self.spec.fetch_timeout_ms()));
             self.on_fetched(id, Err(RuntimeError { kind: FailureKind::Failed, message }), ctx.now);
         }
     }

@@ -37,7 +37,7 @@ pub mod value_from;
 mod view;
 
 pub use engine::{Engine, Output, Settings, Source};
-pub use fetch::{UNFETCHED, is_configured_by_s3};
+pub use fetch::{DumpTransfer, UNFETCHED, is_configured_by_s3};
 pub use host::Offer;
 pub use io::{
     Answer, Effect, EffectId, FailureKind, Input, JournalWrite, Listed, Observation, ObservedState, Outcome,

@@ -470,7 +470,7 @@ impl Task {
         let wait = self.wait_until.filter(|_| !self.stopping());
         let containers = self.containers.iter().flat_map(Container::deadlines);
         let admission = self.admission.deadline().filter(|_| self.network == Network::Up);
-        let fetch = self.fetch.deadline(self.stopping());
+        let fetch = self.fetch.deadline(&self.spec, self.stopping());
         let network = self.pause.deadlines().chain(network).chain(given_up).chain(self.forgetting_at());
         containers.chain(network).chain(waiting).chain(wait).chain(fetch).chain(admission).chain(self.targets_at())
     }

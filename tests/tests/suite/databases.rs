@@ -1,18 +1,22 @@
-//! Databases and caches on real processes. The gate's test has simulated tasks; the others run Debian's engines on Docker, and ask them
+//! Databases and caches on real processes. The gate's test has simulated tasks; the others run the real engines on Docker, and ask them
 //! from a task with their own clients.
 
 use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use drydock_cli::login::Login;
+use drydock_kit::proto::recorded::WriteResourceRequest;
 use drydock_tests::aws_clients::Stack;
 use drydock_tests::aws_port::{call_in, call_query};
+use drydock_tests::closed::Caller;
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::ecs_client::Ecs;
 use drydock_tests::engines::{self, listed};
 use drydock_tests::process::Run;
 use drydock_tests::stage::{self, Stage};
-use drydock_tests::{wait, workspace};
+use drydock_tests::{releases, wait, workspace};
+use prost::Message as _;
 use serde_json::{Value, json};
 
 use crate::stacks::{Up, copy, terraform};
@@ -65,6 +69,59 @@ async fn a_database_gets_a_task_and_a_name_and_its_password_stays_sealed() -> Re
     cluster.finish().await
 }
 
+async fn snapshot_is_available(cluster: &Cluster, name: &str) -> Result<()> {
+    let is_available = async || {
+        let response = call(cluster, &format!("DescribeDBSnapshots DBSnapshotIdentifier={name}"))?;
+        ensure!(response.contains("<Status>available<"), "{:?}", cluster.command(&["database", "list"])?);
+        Ok(())
+    };
+    wait::holds("the snapshot is available", WAIT, is_available).await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn retiring_a_machine_names_its_database_and_leaves_the_snapshot_usable() -> Result<()> {
+    let mut cluster = Cluster::start(Options { controllers: 1, instances: 1, ..Options::default() }).await?;
+    let instance = cluster.run("container-instance list --quiet")?.trim().to_owned();
+    create(&cluster, "postgres")?;
+    becomes(&cluster, "shop", "available").await?;
+    call(&cluster, "StopDBInstance DBInstanceIdentifier=shop DBSnapshotIdentifier=last")?;
+    snapshot_is_available(&cluster, "last").await?;
+    becomes(&cluster, "shop", "stopped").await?;
+    let backup = cluster.folder().join("backup").display().to_string();
+    for (arguments, succeeds) in [
+        (vec!["container-instance", "deregister", &instance], false),
+        (vec!["container-instance", "drain", &instance], true),
+        (vec!["container-instance", "list"], true),
+        (vec!["controller", "backup", &backup], true),
+        (vec!["container-instance", "deregister", &instance, "--force"], true),
+    ] {
+        let run = cluster.command(&arguments)?;
+        assert_eq!(run.code == 0, succeeds, "{run:?}");
+        assert!(run.stderr.contains("database instance shop (us-east-1)"), "{arguments:?}: {run:?}");
+    }
+    cluster.agents[0].take_process()?.ended(WAIT).await?;
+    cluster.add_agent()?.start()?;
+    call(&cluster, "RestoreDBInstanceFromDBSnapshot DBInstanceIdentifier=copy DBSnapshotIdentifier=last")?;
+    assert_eq!(becomes(&cluster, "copy", "available").await?["host"], "agent-2");
+    cluster.run("database adopt shop --instance agent-2")?;
+    becomes(&cluster, "shop", "available").await?;
+    cluster.finish().await
+}
+
+#[test]
+fn cleaning_up_keeps_the_databases_of_a_replaced_agent() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let database = folder.path().join("agent-1.lost-1/volumes/rds-db-shop-1");
+    let functions = folder.path().join("agent-2.lost-1/volumes/functions-1");
+    std::fs::create_dir_all(&database)?;
+    std::fs::create_dir_all(&functions)?;
+    let mut command = Command::new(drydock_tests::binary());
+    command.env_clear().env("DOCKER_HOST", "unix:///nonexistent").args(["up", "--clean", "--data-dir"]);
+    let output = Run::of(command.arg(folder.path()))?.ok()?;
+    assert!(output.contains("rds-db-shop-1") && database.exists() && !functions.exists(), "{output}");
+    Ok(())
+}
+
 /// A task with the engines' clients, by the id of its container.
 struct Client(String);
 
@@ -97,20 +154,40 @@ impl Client {
     }
 }
 
+/// Creates the database `shop` with a parameter group.
+fn create_with_parameters(cluster: &Cluster, engine: &str, parameters: &[(&str, &str)]) -> Result<String> {
+    let group = "DBParameterGroupName=tuned";
+    call(cluster, &format!("CreateDBParameterGroup {group} DBParameterGroupFamily={engine} Description=tuned"))?;
+    for (name, value) in parameters {
+        let field = "Parameters.Parameter.1.Parameter";
+        call(cluster, &format!("ModifyDBParameterGroup {group} {field}Name={name} {field}Value={value}"))?;
+    }
+    create(cluster, &format!("{engine} {group}"))
+}
+
+/// Parameters that RDS accepts, and that the images' servers refuse as they are.
+const MYSQL_PARAMETERS: &[(&str, &str)] =
+    &[("binlog_format", "OFF"), ("time_zone", "Asia/Tokyo"), ("tmpdir", "/rdsdbdata/tmp")];
+
 /// `script` runs a client with a host, a password and a statement.
-async fn keeps_its_data(engine: &str, script: &str) -> Result<()> {
+async fn keeps_its_data(engine: &str, script: &str, parameters: &[(&str, &str)]) -> Result<()> {
     let Some((mut cluster, client)) = Client::start().await? else { return Ok(()) };
-    create(&cluster, engine)?;
+    create_with_parameters(&cluster, engine, parameters)?;
     client.trust(&cluster)?;
     let shop = host(&cluster, "shop").await?;
     client.run(script, &[&shop, PASSWORD, "CREATE TABLE orders (item text); INSERT INTO orders VALUES ('book')"])?;
     let read = |host: &str, password: &str| client.run(script, &[host, password, "SELECT item FROM orders"]);
+    if parameters == MYSQL_PARAMETERS {
+        let statement = "SELECT @@log_bin + 0, TIMESTAMPDIFF(HOUR, UTC_TIMESTAMP(), NOW())";
+        assert_eq!(client.run(script, &[&shop, PASSWORD, statement])?, "0\t9");
+    }
     assert!(cluster.command(&["database", "dump", "shop"])?.ok()?.contains("book"));
 
     call(&cluster, "CreateDBSnapshot DBInstanceIdentifier=shop DBSnapshotIdentifier=before")?;
     call(&cluster, "ModifyDBInstance DBInstanceIdentifier=shop MasterUserPassword=another-password")?;
     let before = becomes(&cluster, "shop", "available").await?;
     assert!(read(&shop, PASSWORD).is_err());
+    snapshot_is_available(&cluster, "before").await?;
     call(&cluster, "RestoreDBInstanceFromDBSnapshot DBInstanceIdentifier=copy DBSnapshotIdentifier=before")?;
     assert_eq!(read(&host(&cluster, "copy").await?, PASSWORD)?, "book");
 
@@ -149,14 +226,105 @@ async fn keeps_its_data(engine: &str, script: &str) -> Result<()> {
 #[ignore = "full"]
 async fn postgres_keeps_its_data() -> Result<()> {
     let options = "user=app dbname=shop sslmode=verify-full sslrootcert=/ca.pem connect_timeout=20";
-    keeps_its_data("postgres", &format!(r#"PGPASSWORD=$2 psql -At "host=$1 {options}" -c "$3""#)).await
+    keeps_its_data("postgres", &format!(r#"PGPASSWORD=$2 psql -At "host=$1 {options}" -c "$3""#), &[]).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full"]
 async fn mariadb_keeps_its_data() -> Result<()> {
     let options = "-uapp --ssl-ca=/ca.pem --ssl-verify-server-cert --connect-timeout=20";
-    keeps_its_data("mariadb", &format!(r#"mariadb -N -h "$1" -p"$2" {options} -e "$3" shop"#)).await
+    keeps_its_data("mariadb", &format!(r#"mariadb -N -h "$1" -p"$2" {options} -e "$3" shop"#), MYSQL_PARAMETERS).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn mysql_keeps_its_data() -> Result<()> {
+    let Some(image) = engines::image() else { return Ok(()) };
+    if Run::of(Command::new("docker").args(["image", "inspect", &format!("{image}-mysql")]))?.code != 0 {
+        drydock_tests::skipped("the image of MySQL needs micromamba");
+        return Ok(());
+    }
+    let client =
+        "/opt/conda/bin/mysql --no-defaults -uapp --ssl-ca=/ca.pem --ssl-mode=VERIFY_IDENTITY --connect-timeout=20";
+    keeps_its_data("mysql", &format!(r#"{client} -N -h "$1" -p"$2" -e "$3" shop"#), MYSQL_PARAMETERS).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn postgres_starts_with_the_parameters_of_rds_and_obeys_them() -> Result<()> {
+    let Some((cluster, client)) = Client::start().await? else { return Ok(()) };
+    let parameters = [
+        ("shared_preload_libraries", "pg_cron,pg_stat_statements,%20pgaudit"),
+        ("session_preload_libraries", "pg_hint_plan"),
+        ("rds.force_ssl", "1"),
+        ("rds.logical_replication", "1"),
+        ("huge_pages", "on"),
+        ("lc_monetary", "de_DE.UTF-8"),
+        ("timezone", "asia/tokyo"),
+        ("default_transaction_read_only", "1"),
+    ];
+    create_with_parameters(&cluster, "postgres", &parameters)?;
+    let shop = host(&cluster, "shop").await?;
+    let script = r#"PGPASSWORD=$2 psql -qAt -v ON_ERROR_STOP=1 "host=$1 user=app dbname=shop sslmode=$3" <<<"$4""#;
+    let statements = "BEGIN READ WRITE; CREATE EXTENSION pg_stat_statements; GRANT rds_replication TO app; \
+                      SELECT count(*) > 0 FROM pg_stat_statements; SHOW wal_level; SHOW timezone";
+    assert_eq!(client.run(script, &[&shop, PASSWORD, "require", statements])?, "t\nlogical\nAsia/Tokyo");
+    let refusal = client.run(script, &[&shop, PASSWORD, "disable", "SELECT 1"]).unwrap_err();
+    assert!(format!("{refusal:#}").contains("no encryption"), "{refusal:#}");
+    crate::says(&cluster, &["database", "list"], &["without pg_hint_plan and pg_cron and pgaudit"]).await?;
+    cluster.finish().await
+}
+
+/// Calls a write of RDS in a closed cluster.
+async fn call_closed(cluster: &Cluster, operation: &str, request: &Value) -> Result<()> {
+    let controller = &cluster.controllers[0];
+    let caller = Caller::new(&controller.api_address, Login::read(&controller.data_dir)?)?;
+    let write =
+        WriteResourceRequest { service: "rds".into(), operation: operation.into(), request: request.to_string() };
+    caller.call(drydock_kit::table::WRITE, write.encode_to_vec()).await?;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn the_files_that_a_release_stranded_are_adopted_and_replicated_in_a_closed_cluster() -> Result<()> {
+    let release = releases::all()?.into_iter().find(|release| release.has_command("database"));
+    let Some((image, release)) = engines::image().zip(release) else { return Ok(()) };
+    let folder = tempfile::tempdir()?;
+    let options = Options { controllers: 1, program: release.unpack(folder.path())?, ..Options::default() };
+    let mut cluster = engines::cluster(&image, options).await?;
+    let sql = |cluster: &Cluster, name, text| cluster.command(&["database", "connect", name, "--", "-Atc", text])?.ok();
+    create(&cluster, "postgres")?;
+    becomes(&cluster, "shop", "available").await?;
+    sql(&cluster, "shop", "CREATE TABLE orders AS SELECT 'book' AS item")?;
+    call(&cluster, "StopDBInstance DBInstanceIdentifier=shop DBSnapshotIdentifier=last")?;
+    becomes(&cluster, "shop", "stopped").await?;
+    let instance = cluster.run("container-instance list --quiet")?;
+    cluster.run(&format!("container-instance deregister {} --force", instance.trim()))?;
+    cluster.agents[0].take_process()?.ended(WAIT).await?;
+
+    cluster.controllers[0].stop().await?;
+    cluster.controllers[0].program = drydock_tests::binary();
+    cluster.controllers[0].start()?;
+    let stranded = cluster.agents[0].data_dir.join("volumes");
+    let successor = cluster.add_agent()?;
+    std::fs::create_dir(&successor.data_dir)?;
+    std::fs::rename(stranded, successor.data_dir.join("volumes"))?;
+    successor.program = drydock_tests::binary();
+    successor.start()?;
+    cluster.ready().await?;
+    cluster.close().await?;
+    for name in ["shop", "snapshot/last"] {
+        cluster.run(&format!("database adopt {name} --instance agent-2"))?;
+    }
+    crate::says(&cluster, &["database", "list", "--output", "json"], &[r#""unreplicatedSnapshots": []"#]).await?;
+    let request = json!({ "DBInstanceIdentifier": "copy", "DBSnapshotIdentifier": "last" });
+    call_closed(&cluster, "RestoreDBInstanceFromDBSnapshot", &request).await?;
+    for name in ["shop", "copy"] {
+        becomes(&cluster, name, "available").await?;
+        assert_eq!(sql(&cluster, name, "SELECT item FROM orders")?.trim(), "book");
+    }
+    cluster.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -174,6 +342,8 @@ async fn caches_answer_with_tokens_in_cluster_mode_and_as_memcached() -> Result<
     assert_eq!(redis("-a 0123456789abcdef set a 1")?, "OK");
     assert!(redis("-a 0123456789abcdef mget a b")?.starts_with("CROSSSLOT"));
     assert_eq!(cluster.command(&["database", "connect", "pages", "--", "get", "a"])?.ok()?.trim(), "1");
+    call(&cluster, "CreateReplicationGroup ReplicationGroupId=carts ReplicationGroupDescription=x Engine=valkey")?;
+    assert_eq!(client.run(r#"valkey-cli -h "$1" set a 1"#, &[&host(&cluster, "carts").await?])?, "OK");
     let store = r#"exec 3<>"/dev/tcp/$1/11211"; printf 'set a 0 0 1\r\n1\r\n' >&3; head -1 <&3"#;
     assert_eq!(client.run(store, &[&host(&cluster, "parts").await?])?, "STORED");
     cluster.finish().await

@@ -22,6 +22,7 @@ mod connections;
 mod containers;
 mod credentials;
 mod dashboard;
+mod database_machines;
 mod databases;
 mod definitions;
 mod deployments;

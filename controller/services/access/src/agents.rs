@@ -1,5 +1,6 @@
 //! An agent's permissions: the secrets, files, images and zips that the live tasks on its instance name, and those tasks' protection.
 
+use drydock_kit::managed::archive;
 use drydock_kit::{Query, Scope, State};
 use drydock_model::arn::short_name;
 use drydock_model::lambda::Launch;
@@ -13,8 +14,10 @@ use crate::permissions::Permission;
 
 /// The action for an image of the cluster's registry. Its resource is the image's name.
 pub const PULL: &str = "drydock:FindImage";
-/// The action for a function's zip. Its resource is the blob's digest.
+/// The action for a function's zip, or for a part of a dump. Its resource is the blob's digest.
 pub const READ_BLOB: &str = "drydock:ReadBlob";
+/// The action for the dump that a managed task uploads or restores. Its resource is the task's ARN.
+pub const TRANSFER_DUMP: &str = "drydock:TransferDump";
 
 /// Whether the agent of an instance has a permission.
 #[must_use]
@@ -30,14 +33,18 @@ fn needs(state: &State, task: &TaskRow, action: &str, resource: &str) -> bool {
     };
     let mut containers = definition.document.container_definitions.iter();
     match action {
-        "ecs:GetTaskProtection" | "ecs:UpdateTaskProtection" => short_name(resource) == format!("{:032x}", task.key.id),
+        "ecs:GetTaskProtection" | "ecs:UpdateTaskProtection" | TRANSFER_DUMP => {
+            short_name(resource) == format!("{:032x}", task.key.id)
+        }
         "ssm:GetParameter" | "secretsmanager:GetSecretValue" => {
             containers.flat_map(references).any(|from| arn_of(state, scope, from) == [resource])
         }
         PULL => containers.any(|container| repository(container.image()) == repository(resource)),
         READ_BLOB => {
             let mut zips = containers.filter_map(|container| Launch::of(container)?.code);
-            *task.definition.family == *managed::CLUSTER && zips.any(|zip| zip.digest == resource)
+            let is_zip = *task.definition.family == *managed::CLUSTER && zips.any(|zip| zip.digest == resource);
+            let mut parts = archive::of_task(state, task).into_iter().flat_map(|(_, archive)| archive.parts);
+            is_zip || parts.any(|part| part.digest == resource)
         }
         "s3:GetObject" => {
             let overrides = task.launch.overrides.iter().flat_map(|all| &all.container_overrides);

@@ -6,6 +6,7 @@ mod elasticache;
 mod engines;
 mod overview;
 mod parameters;
+mod preloads;
 pub mod provision;
 mod rds;
 mod resource;
@@ -16,17 +17,19 @@ pub mod proto {
     include!(concat!(env!("OUT_DIR"), "/proto.rs"));
 }
 
-use drydock_kit::{SCHEMA_CALLS, Service, State, managed};
+use drydock_kit::{SCHEMA_KEPT_DATA, Service, State, managed};
 use drydock_model::managed::Engines;
 pub use engines::check_engine;
 
 /// RDS and ElastiCache.
 pub static SERVICE: Service = Service {
     tables: &[&rds::TABLE, &elasticache::TABLE],
+    internal: &[(rds::upkeep::WRITE, rds::upkeep::apply)],
+    timers: rds::upkeep::TIMERS,
     integration: Some(&overview::Databases),
     described: overview::DESCRIBED,
     resource_types: &[resource_types::TYPES],
-    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
+    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)
 };
 
 /// Whether a package is one of these services, in a cluster where no new database or cache would answer.

@@ -4,13 +4,13 @@ use drydock_kit::managed::Workload;
 use drydock_kit::table::rows::set;
 use drydock_kit::table::template::{number, text, texts};
 use drydock_kit::table::{Answered, Described, Members, Records};
-use drydock_kit::{Integration, Query, Scope, State};
+use drydock_kit::{Integration, Millis, Query, SCHEMA_KEPT_DATA, State};
 use drydock_state::query::catalog::{Entry, Reference};
 use drydock_state::query::component::{Category, Component, Condition};
 use serde_json::json;
 
-use crate::resource::{Resource, condition, is_on};
-use crate::{elasticache, rds};
+use crate::resource::{Resource, condition_at, is_on};
+use crate::{elasticache, preloads, rds};
 
 macro_rules! described {
     ($service:ident, $resource:ident) => {
@@ -43,14 +43,17 @@ fn host(resource: &Resource, records: &Records<'_>, row: &Members) -> String {
 }
 
 /// Warns about the settings of a running resource that are only stored, and that an application would miss.
-fn without_effect(id: &str, row: &Members) -> Entry {
+fn without_effect(id: &str, row: &Members, workload: &Workload) -> Entry {
+    let libraries = preloads::warning(workload);
     let settings = [
-        ("MultiAZ", "there is one copy of the data, on one machine, and no automatic backup"),
+        ("MultiAZ", "there is one server, on one machine, and no failover"),
         ("PubliclyAccessible", "the endpoint resolves only in tasks"),
         ("IAMDatabaseAuthenticationEnabled", "every login needs a password"),
         ("AutomaticFailoverEnabled", "there is one server, which is empty after a restart"),
     ];
-    let (fields, consequences): (Vec<_>, Vec<_>) = settings.into_iter().filter(|(field, _)| is_on(row, field)).unzip();
+    let chosen = settings.into_iter().filter(|(field, _)| is_on(row, field));
+    let preloaded = libraries.as_deref().map(|consequence| ("preloaded libraries", consequence));
+    let (fields, consequences): (Vec<_>, Vec<_>) = chosen.chain(preloaded).unzip();
     Entry::new(&format!("{id}'s choice of {}", fields.join(" and ")), consequences.join("; "), Vec::new())
 }
 
@@ -61,7 +64,7 @@ fn warning(resource: &Resource, records: &Records<'_>, row: &Members) -> Entry {
         None => String::new(),
         Some(workload) if workload.is_abandoned => format!(", because the image {} couldn't be pulled", workload.image),
         Some(workload) if workload.is_simulated(state) => ", because its task is simulated".to_owned(),
-        Some(_) => return without_effect(id, row),
+        Some(workload) => return without_effect(id, row, &workload),
     };
     let (host, arn) = (host(resource, records, row), text(row, records.kind(resource.kind).arn));
     let consequence =
@@ -72,25 +75,68 @@ fn warning(resource: &Resource, records: &Records<'_>, row: &Members) -> Entry {
 }
 
 /// Whether something keeps a server from accepting connections. An ordinary start or restart doesn't count.
-fn is_unhealthy(state: &State, workload: &Workload) -> bool {
+fn is_unhealthy(state: &State, workload: &Workload, now: Millis) -> bool {
     match workload.status(state) {
+        _ if workload.is_cut_off(state, now) => true,
+        // A restore keeps the check failing for as long as it loads data.
+        "creating" if workload.source.is_empty() && workload.failing_check(state).is_some() => true,
         "available" | "stopped" => false,
         "failed" => true,
         _ => workload.failures > 0 || workload.instance(state).is_none_or(|host| !host.agent_connected),
     }
 }
 
-/// ListDatabases: the databases and caches of all regions.
+/// ListDatabases: the databases and caches of all regions, and the snapshots that the controllers don't have.
 pub(crate) fn answer(asked: &Records<'_>, _: &Members) -> Answered {
-    let scopes = asked.state.scopes().filter(|scope| scope.account == asked.scope.account);
-    Ok(set(json!({ "databases": scopes.flat_map(|scope| each(asked.state, scope, listed)).collect::<Vec<_>>() })))
+    let mut databases = Vec::new();
+    let mut snapshots = Vec::new();
+    for scope in asked.state.scopes().filter(|scope| scope.account == asked.scope.account) {
+        let query = Query::at(asked.state, scope, asked.now);
+        databases.extend(each(&query, listed));
+        snapshots.extend(unreplicated_snapshots(&query));
+    }
+    Ok(set(json!({ "databases": databases, "unreplicatedSnapshots": snapshots })))
+}
+
+fn unreplicated_snapshots(query: &Query<'_>) -> Vec<Members> {
+    let mut found = Vec::new();
+    for resource in [&rds::SNAPSHOT, &rds::CLUSTER_SNAPSHOT] {
+        let prefix = format!("{}/", resource.prefix);
+        for (name, files) in query.state.documents_from::<Workload>(query.scope, &prefix, "") {
+            if files.is_archived() || files.is_abandoned || files.is_deleted {
+                continue;
+            }
+            let (status, problem) = condition_at(query.state, &files, query.now);
+            found.push(set(json!({
+                "name": name.strip_prefix(&prefix), "kind": resource.noun, "engine": "snapshot", "region": query.scope.region,
+                "status": status, "host": files.host_name(query.state), "volume": files.volume,
+                "problem": problem.as_deref().or_else(|| replication_obstacle(query.state, &files)),
+                "unhealthy": status == "failed" || files.failures > 0,
+            })));
+        }
+    }
+    found
+}
+
+/// Why the controllers can't keep the snapshots of a workload's host.
+fn replication_obstacle(state: &State, workload: &Workload) -> Option<&'static str> {
+    if !workload.has_local_data() || workload.can_archive(state) {
+        None
+    } else if state.schema() < SCHEMA_KEPT_DATA {
+        Some(
+            "Until `drydock controller finish-upgrade`, snapshots stay on their machine and there are no daily snapshots.",
+        )
+    } else {
+        Some("Snapshots stay on this machine, because its agent has an earlier release or uses a remote Docker engine.")
+    }
 }
 
 /// Describes each database and cache of a region.
-fn each<T>(state: &State, scope: &Scope, describe: fn(&Resource, &Records<'_>, &Members) -> T) -> Vec<T> {
+fn each<T>(query: &Query<'_>, describe: fn(&Resource, &Records<'_>, &Members) -> T) -> Vec<T> {
     let mut found = Vec::new();
     for resource in [&rds::INSTANCE, &rds::CLUSTER, &elasticache::CLUSTER, &elasticache::GROUP] {
-        let (records, rows) = (resource.records(state, scope), resource.all(state, scope));
+        let records = Records { now: query.now, ..resource.records(query.state, query.scope) };
+        let rows = resource.all(query.state, query.scope);
         found.extend(rows.filter(|row| !is_member(resource, row)).map(|row| describe(resource, &records, &row)));
     }
     found
@@ -101,20 +147,27 @@ fn listed(resource: &Resource, records: &Records<'_>, row: &Members) -> Members 
     let workload = resource.workload(state, scope, row);
     let running = workload.as_ref().filter(|workload| !workload.is_abandoned);
     let task = running.and_then(|workload| workload.task(state)).filter(|task| !task.is_stopped());
-    let problem = workload.as_ref().and_then(|workload| condition(state, workload).1);
+    let problem = workload.as_ref().and_then(|workload| condition_at(state, workload, records.now).1);
     let idle = rds::is_empty_cluster(row).then_some("An Aurora cluster runs only while it has an instance.");
     set(json!({
         "name": text(row, resource.id), "kind": resource.noun, "region": scope.region, "engine": text(row, "Engine"),
-        "status": running.map_or("recorded", |workload| condition(state, workload).0),
+        "status": running.map_or("recorded", |workload| condition_at(state, workload, records.now).0),
         "endpoint": format!("{}:{}", host(resource, records, row), number(row, "Port")),
         "address": task.and_then(|task| task.private_ipv4), "task": task.map(|task| task.key.to_string()),
         "host": running.and_then(|workload| workload.host_name(state)),
+        "hostId": running.and_then(|workload| workload.instance(state)).map(|host| host.key.to_string()),
         "volume": running.map(|workload| &workload.volume).filter(|volume| !volume.is_empty()),
         "image": workload.as_ref().map(|workload| &workload.image),
         "problem": problem.as_deref().or(idle),
-        "unhealthy": running.is_some_and(|workload| is_unhealthy(state, workload)),
+        "warnings": running.map(|workload| notes(state, workload)),
+        "unhealthy": running.is_some_and(|workload| is_unhealthy(state, workload, records.now)),
         "needsPassword": workload.is_none() && !row.contains_key("MasterUserSecret"),
     }))
+}
+
+fn notes(state: &State, workload: &Workload) -> Vec<String> {
+    let obstacle = replication_obstacle(state, workload).filter(|_| !workload.has_lost_volume(state));
+    preloads::warning(workload).into_iter().chain(obstacle.map(str::to_owned)).collect()
 }
 
 fn listens(row: &Members) -> Option<(u16, Vec<String>)> {
@@ -168,6 +221,6 @@ pub(crate) struct Databases;
 
 impl Integration for Databases {
     fn components(&self, query: &Query<'_>, category: Category) -> Vec<Component> {
-        if category == Category::Database { each(query.state, query.scope, component) } else { Vec::new() }
+        if category == Category::Database { each(query, component) } else { Vec::new() }
     }
 }

@@ -3,7 +3,7 @@
 use drydock_kit::table::rows::{set, some};
 use drydock_kit::table::template::{items, text};
 use drydock_kit::table::{Answered, Does, Members, Records};
-use drydock_kit::{Apply, AwsError, Scope, State, refused};
+use drydock_kit::{Apply, AwsError, SCHEMA_KEPT_DATA, Scope, State, refused};
 use serde_json::json;
 
 use crate::engines::Engine;
@@ -46,6 +46,9 @@ const STORED_ONLY: &[&str] = &[
     "rename-commands",
 ];
 
+/// The parameters of AWS's builds that `postgres.sh` translates, in entries since [`SCHEMA_KEPT_DATA`].
+const TRANSLATED: &[&str] = &["rds.force_ssl", "rds.logical_replication"];
+
 /// Whether a name means a group without parameters, which every account has.
 fn is_default(name: &str) -> bool {
     name.is_empty() || name.starts_with("default.")
@@ -80,6 +83,15 @@ pub(crate) fn arguments(engine: &Engine, values: &[(String, String)]) -> Vec<Str
         _ => vec![format!("--{name}"), value.clone()],
     };
     values.iter().filter(is_obeyed).flat_map(words).collect()
+}
+
+/// The arguments that pass AWS's own parameters to an engine's script.
+pub(crate) fn translated_arguments(state: &State, engine: &Engine, values: &[(String, String)]) -> Vec<String> {
+    if engine.name != "postgres" || state.schema() < SCHEMA_KEPT_DATA {
+        return Vec::new();
+    }
+    let translated = values.iter().filter(|(name, _)| TRANSLATED.contains(&name.as_str()));
+    translated.flat_map(|(name, value)| ["-c".to_owned(), format!("{name}={value}")]).collect()
 }
 
 fn named_in(given: &Members) -> Result<Vec<&Members>, AwsError> {

@@ -4,11 +4,14 @@ use drydock_kit::managed::{Server, Workload};
 use drydock_kit::table::rows::set;
 use drydock_kit::table::template::{items, number, text, texts};
 use drydock_kit::table::{self, Answered, By, Does, Members, Operation, Records, Table, WHOLE, reads};
-use drydock_kit::{Apply, AwsError, Scope, State, refused};
+use drydock_kit::{Apply, AwsError, Millis, Scope, State, refused};
 use drydock_model::ids;
 use serde_json::{Value, json};
 
 use crate::engines::{self, Engine};
+
+/// The exit code of a script whose volume has no data.
+pub(crate) const DATA_MISSING: i32 = 66;
 
 /// A kind of resources in a table.
 pub(crate) struct Resource {
@@ -123,12 +126,28 @@ pub(crate) fn condition<'a>(state: &State, workload: &'a Workload) -> (&'a str, 
             "incompatible-parameters",
             trouble.map(|text| text + " If a parameter is wrong, correct its group and then reboot."),
         ),
-        (status, 66) => {
+        (status, DATA_MISSING) => {
             let folder = if workload.source.is_empty() { &workload.volume } else { &workload.source };
             (status, Some(format!("Its data is missing from the agent's folder volumes/{folder}.")))
         }
         (status, _) => (status, trouble),
     }
+}
+
+/// Like [`condition`], with the outages that need the time or a task's report. Entries before `SCHEMA_KEPT_DATA` must not use this.
+pub(crate) fn condition_at<'a>(state: &State, workload: &'a Workload, now: Millis) -> (&'a str, Option<String>) {
+    let (status, trouble) = condition(state, workload);
+    if workload.is_cut_off(state, now) {
+        return ("failed", trouble);
+    }
+    let detail = if workload.has_lost_volume(state) && workload.has_local_data() {
+        format!(" If the folder volumes/{} still exists, use `drydock database adopt`.", workload.volume)
+    } else if let Some(output) = workload.failing_check(state) {
+        format!(" The {output}")
+    } else {
+        String::new()
+    };
+    (status, trouble.map(|text| text + &detail))
 }
 
 impl Resource {
@@ -144,6 +163,11 @@ impl Resource {
 
     pub(crate) fn records<'a>(&self, state: &'a State, scope: &'a Scope) -> Records<'a> {
         Records::new((self.table)(), state, scope)
+    }
+
+    /// The fields that name the resource with this identifier.
+    pub(crate) fn reference(&self, id: &str) -> Members {
+        set(json!({ self.id: id }))
     }
 
     /// The stored fields of the resource that `named` names.
@@ -184,6 +208,8 @@ impl Resource {
     pub(crate) fn with_volume(&self, apply: &mut Apply<'_>, named: &Members) -> Workload {
         let (table, id) = ((self.table)(), identifier(text(named, self.id)));
         let volume = format!("{}-{id:.63}-{:.12}", self.prefix.replace('/', "-"), apply.ids.hex32());
+        // The names of automated snapshots have a colon, at which Docker would split the path.
+        let volume = volume.replace(':', "-");
         Workload { volume, record: table.prefix(table.kind(self.kind)) + &id, ..Workload::default() }
     }
 

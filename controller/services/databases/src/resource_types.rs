@@ -176,6 +176,9 @@ impl Names {
             let keeps_data =
                 run.purpose == Purpose::Snapshot && (self.noun == CLUSTER.noun || !run.has("DBClusterIdentifier"));
             request["SkipFinalSnapshot"] = (!keeps_data).into();
+            if run.has("DeleteAutomatedBackups") {
+                request["DeleteAutomatedBackups"] = run.get("DeleteAutomatedBackups").clone();
+            }
             if keeps_data {
                 request["FinalDBSnapshotIdentifier"] =
                     format!("{}-snapshot-{}", run.name.to_ascii_lowercase(), run.started_at).into();

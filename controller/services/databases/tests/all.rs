@@ -1,17 +1,21 @@
 //! Tests of RDS, ElastiCache and their managed tasks, with a site that plays the leader and the agents.
 #![allow(clippy::unwrap_used, clippy::needless_pass_by_value, reason = "tests")]
 
+mod archives;
+mod backups;
 mod caches;
 mod rds;
+mod retirement;
 mod tasks;
 
 use std::sync::Arc;
 
 use drydock_databases::provision::{Keys, Order};
 use drydock_kit::AwsError;
-use drydock_kit::managed::Workload;
+use drydock_kit::managed::{Workload, archive};
 use drydock_kit::proto::recorded::WriteResourceRequest;
-use drydock_model::managed::{CAPABILITY, Engines};
+use drydock_model::capacity::Serves;
+use drydock_model::managed::{CAPABILITY, DUMPS_CAPABILITY, Engines};
 use drydock_model::resources::Available;
 use drydock_model::status::{ContainerStatus, HealthStatus, TaskStatus};
 use drydock_proto::ecs;
@@ -54,25 +58,59 @@ impl Site {
     /// Registers two hosts with Docker, or changes their memory.
     fn register_hosts(&mut self, memory_mib: u32) {
         for host in ["a", "b"] {
-            let attributes =
-                json!([{ "name": CAPABILITY }, { "name": "ecs.availability-zone", "value": "eu-west-1a" }]);
-            let outcome = self.0.apply(Command::RegisterInstance(Box::new(RegisterInstance {
-                cluster: "default".into(),
-                token: host.into(),
-                capacity: Available { cpu: 4_096, memory_mib, ..Available::default() },
-                attributes: serde_json::from_value(attributes).unwrap(),
-                ec2_instance_id: String::new(),
-                agent_version: String::new(),
-                docker_version: String::new(),
-                runtime: "docker".into(),
-                tags: Vec::new(),
-                serves: Default::default(),
-                capacity_provider: String::new(),
-            })));
-            if let Outcome::Instance(row) = outcome {
-                self.0.instances.insert(host.to_owned(), row.key);
-            }
+            self.register(host, memory_mib, "docker", Serves::default(), &[]);
         }
+    }
+
+    /// Gives both hosts an agent that transfers dumps.
+    fn upgrade_agents(&mut self) {
+        for host in ["a", "b"] {
+            self.register(host, 4_096, "docker", Serves::default(), &[DUMPS_CAPABILITY]);
+        }
+        self.0.run_timers();
+    }
+
+    fn register(&mut self, host: &str, memory_mib: u32, runtime: &str, serves: Serves, capabilities: &[&str]) {
+        let names = capabilities.iter().chain([&CAPABILITY]).map(|name| json!({ "name": name }));
+        let attributes = names.chain([json!({ "name": "ecs.availability-zone", "value": "eu-west-1a" })]).collect();
+        let outcome = self.0.apply(Command::RegisterInstance(Box::new(RegisterInstance {
+            cluster: "default".into(),
+            token: host.into(),
+            capacity: Available { cpu: 4_096, memory_mib, ..Available::default() },
+            attributes: serde_json::from_value(attributes).unwrap(),
+            ec2_instance_id: String::new(),
+            agent_version: String::new(),
+            docker_version: String::new(),
+            runtime: runtime.into(),
+            tags: Vec::new(),
+            serves,
+            capacity_provider: String::new(),
+        })));
+        if let Outcome::Instance(row) = outcome {
+            self.0.instances.insert(host.to_owned(), row.key);
+        }
+    }
+
+    /// The id of the host of `shop`.
+    fn host(&self) -> String {
+        self.workload("rds/db/shop").instance(&self.0.state).unwrap().key.to_string()
+    }
+
+    fn deregister(&mut self, host: &str, force: bool) -> Result<Value, String> {
+        self.ask("ecs:DeregisterContainerInstance", json!({ "containerInstance": host, "force": force }))
+    }
+
+    /// Each snapshot's identifier and status.
+    fn snapshots(&mut self) -> Vec<String> {
+        let response = self.ask("rds:DescribeDBSnapshots", json!({})).unwrap();
+        let describe = |row| format!("{} {}", text(row, "/DBSnapshotIdentifier"), text(row, "/Status"));
+        response["DBSnapshots"].as_array().unwrap().iter().map(describe).collect()
+    }
+
+    /// Uploads ten bytes of a dump, as the agent of a task would.
+    fn append(&mut self, task: &TaskRow, offset: u64, is_last: bool) -> Outcome {
+        let part = archive::Part { digest: format!("part-{offset}"), size: 10 };
+        self.0.apply(Command::Call(archive::append_call(task, offset, part, is_last)))
     }
 
     /// A site with the available database `shop`.
@@ -171,6 +209,10 @@ impl Site {
         while let Some(task) = self.live().into_iter().find(|task| !task.is_running()) {
             assert!(self.0.log.len() < 1_000, "the tasks never settle: {task:?}");
             let mut container = self.container(&task);
+            let host = self.0.state.instance(task.instance_key().unwrap()).unwrap();
+            if container.entry_point.last().unwrap() == "upload" && !drydock_kit::managed::is_simulated(host) {
+                assert_eq!(self.append(&task, 0, true), Outcome::Done);
+            }
             if container.name() == "chore" || task.is_told_to_stop() {
                 chores.extend(container.entry_point.pop().filter(|command| command != "serve"));
                 self.end(&task, 0, "");

@@ -86,7 +86,7 @@ fn parameters_wait_for_a_reboot_and_the_major_version_stays() {
     assert_eq!(site.described()["DBParameterGroups"][0]["ParameterApplyStatus"], "pending-reboot");
     site.shop("RebootDBInstance", json!({})).unwrap();
     site.settle();
-    assert_eq!(site.container(&site.live()[0]).command, ["-c", "work_mem=8192"]);
+    assert_eq!(site.container(&site.live()[0]).command, ["-c", "work_mem=8192", "-c", "rds.force_ssl=1"]);
     assert_refused(site.ask("rds:DeleteDBParameterGroup", group), "InvalidDBParameterGroupState");
     assert_refused(site.shop("ModifyDBInstance", json!({ "EngineVersion": "17.1" })), "major version");
 }
@@ -142,4 +142,16 @@ fn a_running_database_warns_about_settings_without_effect() {
     assert_eq!(warnings(&site), [""; 0]);
     site.shop("ModifyDBInstance", json!({ "MultiAZ": true, "PubliclyAccessible": true })).unwrap();
     assert_eq!(warnings(&site), ["shop's choice of MultiAZ and PubliclyAccessible"]);
+}
+
+#[test]
+fn libraries_that_the_official_image_lacks_get_a_warning() {
+    let mut site = Site::new(Engines::Auto);
+    let group = json!({ "DBParameterGroupName": "tuned" });
+    site.ask("rds:CreateDBParameterGroup", group.clone()).unwrap();
+    let parameter = json!({ "ParameterName": "shared_preload_libraries", "ParameterValue": "auto_explain, pg_cron," });
+    site.ask("rds:ModifyDBParameterGroup", with(group.clone(), json!({ "Parameters": [parameter] }))).unwrap();
+    site.create(group).unwrap();
+    let listed = site.ask("rds:ListDatabases", json!({})).unwrap();
+    assert!(text(&listed, "/databases/0/warnings/0").contains("without pg_cron unless"), "{listed}");
 }

@@ -26,7 +26,7 @@ fn a_successor_waits_for_its_predecessor_and_keeps_the_host_and_the_address() {
 fn a_database_whose_host_is_deregistered_fails_and_can_be_deleted() {
     let mut site = Site::with_shop(json!({}));
     let host = site.live()[0].instance_key().unwrap().to_string();
-    assert_refused(site.ask("ecs:DeregisterContainerInstance", json!({ "containerInstance": host })), "running tasks");
+    assert_refused(site.ask("ecs:DeregisterContainerInstance", json!({ "containerInstance": host })), "instance shop");
     site.ask("ecs:DeregisterContainerInstance", json!({ "containerInstance": host, "force": true })).unwrap();
     assert_eq!((site.live().len(), site.status()), (0, "failed".into()));
     site.shop("DeleteDBInstance", json!({ "SkipFinalSnapshot": true })).unwrap();
@@ -129,4 +129,29 @@ fn a_crash_makes_a_database_unhealthy_but_a_reboot_does_not() {
     assert!(is_unhealthy(&site));
     site.settle();
     assert!(!is_unhealthy(&site));
+}
+
+#[test]
+fn a_failing_readiness_check_shows_its_output() {
+    let mut site = Site::new(Engines::Auto);
+    site.create(json!({})).unwrap();
+    let task = site.live().remove(0);
+    let reason = "health check exited with 1: no issuer certificate".to_owned();
+    let container = ContainerReport { reason, ..site.container_report(&task, ContainerStatus::Running) };
+    let report = site.0.report(task.key, TaskStatus::Running);
+    site.report(TaskReport { health: HealthStatus::Unhealthy, containers: vec![container], ..report });
+    assert!(text(&site.described(), "/StatusInfos/0/Message").ends_with("no issuer certificate"));
+    assert_eq!(site.ask("rds:ListDatabases", json!({})).unwrap()["databases"][0]["unhealthy"], true);
+}
+
+#[test]
+fn a_database_that_an_earlier_script_never_started_gets_the_current_script() {
+    let mut site = Site::new(Engines::Auto);
+    let provision = json!({ "image": "mariadb:11.8", "script": "false", "secrets": {} });
+    let request = json!({ "DBInstanceIdentifier": "shop", "Engine": "mariadb", "MasterUsername": "app", "DrydockProvision": provision });
+    done(&mut site.0, "rds:CreateDBInstance", request);
+    site.0.run_timers();
+    site.settle();
+    let variables = site.container(&site.live()[0]).environment;
+    assert!(variables.iter().any(|variable| variable.value().contains("--skip-ssl")));
 }

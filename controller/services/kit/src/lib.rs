@@ -5,6 +5,7 @@
 
 pub mod functions;
 pub mod gateways;
+pub mod local_data;
 pub mod managed;
 pub mod outbox;
 pub mod pages;

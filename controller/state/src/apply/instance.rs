@@ -13,9 +13,10 @@ use drydock_model::tags;
 use drydock_proto::ecs;
 
 use super::lifecycle::Why;
+use super::lookup::hex_id;
 use super::run_task::failure;
 use super::{Answer, Apply};
-use crate::command::{RegisterInstance, SCHEMA_CALLS, SCHEMA_CORRECTED};
+use crate::command::{RegisterInstance, SCHEMA_CALLS, SCHEMA_CORRECTED, SCHEMA_KEPT_DATA};
 use crate::key::{ClusterId, InstanceKey, Key};
 use crate::outcome::{Halt, Outcome};
 use crate::row::{API_RUNTIME, InstanceInfo, InstanceRow};
@@ -241,7 +242,8 @@ impl Apply<'_> {
         requests::deregister_container_instance(request)?;
         let cluster = self.active_cluster(request.cluster.as_deref())?;
         let named = request.container_instance();
-        let row = self.find_instance(&cluster, named).ok_or_else(|| requests::none_to_deregister(named))?;
+        let row = self.find_instance(&cluster, named).or_else(|| self.find_fargate_host(cluster.id, named));
+        let row = row.ok_or_else(|| requests::none_to_deregister(named))?;
         let row = self.registered(row.key).map_err(|_| requests::none_to_deregister(named))?;
         let tasks: Vec<_> = self.state.live_tasks_on(row.key).cloned().collect();
         if !tasks.is_empty() && !request.force() {
@@ -258,6 +260,12 @@ impl Apply<'_> {
         Ok(Outcome::Instance(self.dismiss(row)?))
     }
 
+    /// A host that serves only Fargate can be deregistered by its id. Otherwise the tasks whose data it has would wait for it forever.
+    fn find_fargate_host(&self, cluster: ClusterId, id: &str) -> Option<Arc<InstanceRow>> {
+        let key = InstanceKey { cluster, id: hex_id(id)? };
+        self.state.instance(key).filter(|_| self.schema >= SCHEMA_KEPT_DATA).cloned()
+    }
+
     /// An instance that runs nothing is no longer one: its agent hears of it and leaves.
     fn dismiss(&mut self, mut row: InstanceRow) -> Result<Arc<InstanceRow>, Halt> {
         if self.schema >= SCHEMA_CALLS {
@@ -272,7 +280,7 @@ impl Apply<'_> {
         self.put_changed_instance(row)
     }
 
-    /// The hosts of a deleted cluster that serve Fargate alone go with it: no request could name them. One that runs tasks of
+    /// The hosts of a deleted cluster that serve Fargate alone go with it: no request lists them. One that runs tasks of
     /// other clusters is DRAINING until these are gone.
     pub(super) fn dismiss_hosts(&mut self, cluster: ClusterId) -> Result<(), Halt> {
         let there = self.state.instances(cluster).filter(|row| row.status != InstanceStatus::Inactive);

@@ -420,7 +420,12 @@ impl ContainerRuntime for DockerRuntime {
     }
 
     fn capabilities(&self) -> Vec<String> {
-        self.capabilities.clone()
+        let mut capabilities = self.capabilities.clone();
+        // The agent itself reads and writes the dumps, so it must see the containers' files.
+        if self.settings.volumes_folder.is_some() && self.is_local() {
+            capabilities.push(drydock_model::managed::DUMPS_CAPABILITY.to_owned());
+        }
+        capabilities
     }
 
     fn session(&self, controller: &str, welcome: &Welcome) {

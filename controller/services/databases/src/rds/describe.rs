@@ -1,5 +1,6 @@
 //! RDS's resources as clients see them, with the statuses of their workloads.
 
+use drydock_kit::SCHEMA_KEPT_DATA;
 use drydock_kit::managed::Workload;
 use drydock_kit::table::rows::set;
 use drydock_kit::table::template::text;
@@ -8,7 +9,7 @@ use serde_json::json;
 
 use super::server::is_empty_cluster;
 use super::{CLUSTER, CLUSTER_SNAPSHOT, INSTANCE, OF_CLUSTER, OF_INSTANCE, SNAPSHOT};
-use crate::resource::{Resource, condition, identifier};
+use crate::resource::{Resource, condition, condition_at, identifier};
 
 pub(super) fn instances(records: &Records<'_>, given: &Members) -> Answered {
     let mut given = given.clone();
@@ -56,7 +57,11 @@ pub(super) fn cluster_snapshots(records: &Records<'_>, given: &Members) -> Answe
 }
 
 fn show_status(resource: &Resource, records: &Records<'_>, row: &mut Members, workload: &Workload) {
-    let (status, trouble) = condition(records.state, workload);
+    let (status, trouble) = if records.state.schema() >= SCHEMA_KEPT_DATA {
+        condition_at(records.state, workload, records.now)
+    } else {
+        condition(records.state, workload)
+    };
     row.insert(resource.status.to_owned(), json!(status));
     if let Some(message) = trouble {
         let info = json!({ "StatusType": "drydock", "Normal": false, "Status": status, "Message": message });

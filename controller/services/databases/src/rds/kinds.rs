@@ -119,7 +119,7 @@ pub(super) const KINDS: &[Kind] = &[
         exists: ("DBSnapshotAlreadyExistsFault", "DBSnapshot already exists."),
         shown_tags: "TagList",
         acts: true,
-        promises: "a dump on the database's own machine",
+        promises: "a dump that the controllers replicate",
         ..Kind::PLAIN
     },
     Kind {
@@ -138,7 +138,7 @@ pub(super) const KINDS: &[Kind] = &[
         exists: ("DBClusterSnapshotAlreadyExistsFault", "DBClusterSnapshot already exists."),
         shown_tags: "TagList",
         acts: true,
-        promises: "a dump on the database's own machine",
+        promises: "a dump that the controllers replicate",
         ..Kind::PLAIN
     },
     Kind {

@@ -173,7 +173,7 @@ impl Owner {
         Ok(row)
     }
 
-    fn set_status(&self, apply: &mut Apply<'_>, row: &Members, status: &str) -> Answered {
+    pub(super) fn set_status(&self, apply: &mut Apply<'_>, row: &Members, status: &str) -> Answered {
         let row = self.resource.edit(apply, row, json!({ self.resource.status: status }))?;
         self.refresh(apply, &row, false)?;
         Ok(self.resource.response(apply, row))
@@ -207,6 +207,7 @@ impl Owner {
         };
         let own = [PASSWORD, TLS].map(|variable| secret_name(&self.resource.workload_name(&row), variable));
         workload.secrets = own.into_iter().chain([text(&row, SECRET_ARN).to_owned()]).collect();
+        self.retain_backups(apply, &row, &workload, given)?;
         workload.delete();
         self.resource.store(apply, &row, &workload);
         Ok(self.resource.response(apply, row))

@@ -1,5 +1,7 @@
 //! RDS: its operations, and the names by which instances and clusters differ.
 
+mod adoption;
+mod backups;
 pub(crate) mod credentials;
 mod describe;
 mod kinds;
@@ -7,9 +9,10 @@ mod lifecycle;
 mod offers;
 mod server;
 mod snapshots;
+pub(crate) mod upkeep;
 
-use drydock_kit::Protocol;
 use drydock_kit::table::{By, Does, Endpoint, Operation, Pages, Table, Tagging};
+use drydock_kit::{Protocol, SCHEMA_KEPT_DATA};
 pub(crate) use server::is_empty_cluster;
 
 use crate::resource::{Resource, atomic};
@@ -17,6 +20,8 @@ use crate::{overview, parameters};
 
 /// The operations of `drydock database`, which AWS doesn't have.
 const OVERVIEW: &str = "ListDatabases";
+const LOCAL_DATA: &str = "ListLocalData";
+const ADOPT: &str = "AdoptVolume";
 const RUN_INSTANCE: &str = "RunDBInstance";
 const RUN_CLUSTER: &str = "RunDBCluster";
 
@@ -41,7 +46,7 @@ pub(crate) const CLUSTER: Resource = Resource {
     wrong_state: "InvalidDBClusterStateFault",
     show: describe::show_cluster,
 };
-const SNAPSHOT: Resource = Resource {
+pub(crate) const SNAPSHOT: Resource = Resource {
     table: || &TABLE,
     kind: "database snapshot",
     id: "DBSnapshotIdentifier",
@@ -51,7 +56,7 @@ const SNAPSHOT: Resource = Resource {
     wrong_state: "InvalidDBSnapshotStateFault",
     show: describe::show_snapshot,
 };
-const CLUSTER_SNAPSHOT: Resource = Resource {
+pub(crate) const CLUSTER_SNAPSHOT: Resource = Resource {
     table: || &TABLE,
     kind: "database cluster snapshot",
     id: "DBClusterSnapshotIdentifier",
@@ -80,6 +85,10 @@ struct Owner {
     database: &'static str,
     /// The field in which a restore names its snapshot.
     source: &'static str,
+    /// The field that tells a database from an earlier one of the same name.
+    resource_id: &'static str,
+    /// The field with the time of the creation.
+    created_at: &'static str,
     is_cluster: bool,
 }
 
@@ -89,6 +98,8 @@ const OF_INSTANCE: Owner = Owner {
     parameters: PARAMETERS,
     database: "DBName",
     source: SNAPSHOT.id,
+    resource_id: "DbiResourceId",
+    created_at: "InstanceCreateTime",
     is_cluster: false,
 };
 const OF_CLUSTER: Owner = Owner {
@@ -97,6 +108,8 @@ const OF_CLUSTER: Owner = Owner {
     parameters: CLUSTER_PARAMETERS,
     database: "DatabaseName",
     source: "SnapshotIdentifier",
+    resource_id: "DbClusterResourceId",
+    created_at: "ClusterCreateTime",
     is_cluster: true,
 };
 
@@ -114,10 +127,12 @@ pub(crate) const TABLE: Table = Table {
         Operation::new("CreateDBInstance", atomic!(Owner::create, OF_INSTANCE), INSTANCE.kind, ONE_INSTANCE)
             .formerly(Some(Does::Create))
             .forgets(FORGOTTEN)
+            .screened(backups::check_settings)
             .prepared(kinds::lower_window),
         Operation::new("ModifyDBInstance", atomic!(Owner::modify, OF_INSTANCE), INSTANCE.kind, ONE_INSTANCE)
             .formerly(Some(Does::Change))
             .forgets(FORGOTTEN)
+            .screened(backups::check_settings)
             .prepared(kinds::lower_window),
         Operation::new("DeleteDBInstance", atomic!(Owner::delete, OF_INSTANCE), INSTANCE.kind, ONE_INSTANCE)
             .formerly(Some(Does::Delete)),
@@ -127,9 +142,11 @@ pub(crate) const TABLE: Table = Table {
         Operation::added("StartDBInstance", atomic!(Owner::start, OF_INSTANCE), INSTANCE.kind, ""),
         Operation::added("CreateDBCluster", atomic!(Owner::create, OF_CLUSTER), CLUSTER.kind, "")
             .forgets(FORGOTTEN)
+            .screened(backups::check_settings)
             .prepared(kinds::lower_window),
         Operation::added("ModifyDBCluster", atomic!(Owner::modify, OF_CLUSTER), CLUSTER.kind, "")
             .forgets(FORGOTTEN)
+            .screened(backups::check_settings)
             .prepared(kinds::lower_window),
         Operation::added("DeleteDBCluster", atomic!(Owner::delete, OF_CLUSTER), CLUSTER.kind, ""),
         Operation::added("RebootDBCluster", atomic!(Owner::reboot, OF_CLUSTER), CLUSTER.kind, ""),
@@ -239,6 +256,8 @@ pub(crate) const TABLE: Table = Table {
         Operation::new("AddTagsToResource", Does::Tag, "", "{}"),
         Operation::new("RemoveTagsFromResource", Does::Untag, "", "{}"),
         Operation::new(OVERVIEW, Does::Answer(overview::answer), INSTANCE.kind, "").internal(),
+        Operation::new(LOCAL_DATA, Does::Answer(adoption::list_local_data), INSTANCE.kind, "").internal(),
+        Operation::new(ADOPT, atomic!(adoption::adopt), INSTANCE.kind, "").since(SCHEMA_KEPT_DATA, None).internal(),
         Operation::added(RUN_INSTANCE, atomic!(Owner::run, OF_INSTANCE), INSTANCE.kind, "")
             .forgets(FORGOTTEN)
             .internal(),

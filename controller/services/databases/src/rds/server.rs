@@ -71,7 +71,10 @@ impl Owner {
         if let Some(writer) = items(row, MEMBERS).next() {
             values.extend(parameters::values(&PARAMETERS, state, scope, &INSTANCE.get(state, scope, writer)?)?);
         }
-        Ok(Engine::named(text(row, "Engine")).map(|engine| parameters::arguments(engine, &values)).unwrap_or_default())
+        let Some(engine) = Engine::named(text(row, "Engine")) else { return Ok(Vec::new()) };
+        let mut arguments = parameters::arguments(engine, &values);
+        arguments.extend(parameters::translated_arguments(state, engine, &values));
+        Ok(arguments)
     }
 
     /// Stores a workload as its row describes it. A server that has run keeps its parameters until it is rebooted or stopped.

@@ -1,6 +1,6 @@
-//! Snapshots: dumps in volumes of their own on the database's host, and the databases that are restored from them.
+//! Snapshots: dumps that are made on the database's host and then archived by the controllers, and the databases that are restored from them.
 
-use drydock_kit::managed::{Chore, Workload};
+use drydock_kit::managed::Chore;
 use drydock_kit::table::rows::{set, some};
 use drydock_kit::table::template::text;
 use drydock_kit::table::{Answered, Does, Members};
@@ -8,11 +8,12 @@ use drydock_kit::{Apply, Scope, State, refused};
 use serde_json::json;
 
 use super::Owner;
+use super::backups::AUTOMATED;
 use super::credentials::{SECRET_ARN, change_password};
 use crate::provision::{Provision, engine_of};
 use crate::resource::{check_identifier, conflict};
 
-/// Snapshots of instances in a region, and likewise of clusters, as on AWS.
+/// Manual snapshots of instances in a region, and likewise of clusters, as on AWS.
 const SNAPSHOTS_MAX: usize = 100;
 /// The fields that a snapshot takes from its database, and gives to a restored database.
 const COPIED: &[&str] = &[
@@ -38,17 +39,29 @@ impl Owner {
         Ok(self.snapshot.response(apply, snapshot))
     }
 
-    /// Stores a snapshot's row, and gives the database the chore that fills the snapshot.
-    pub(super) fn take_snapshot(&self, apply: &mut Apply<'_>, row: &Members, mut given: Members) -> Answered {
+    /// Takes a manual snapshot.
+    pub(super) fn take_snapshot(&self, apply: &mut Apply<'_>, row: &Members, given: Members) -> Answered {
         let (id, records) =
             (text(&given, self.snapshot.id).to_lowercase(), self.snapshot.records(apply.state, apply.scope));
         check_identifier(self.snapshot.id, &id, 255)?;
-        if records.count(records.kind(self.snapshot.kind)) >= SNAPSHOTS_MAX {
+        let automated = self.automated_snapshots(apply.state, apply.scope, "").count();
+        if records.count(records.kind(self.snapshot.kind)) - automated >= SNAPSHOTS_MAX {
             return Err(refused(
                 "SnapshotQuotaExceededFault",
                 format!("A region can have at most {SNAPSHOTS_MAX} snapshots."),
             ));
         }
+        self.begin_snapshot(apply, row, &id, given)
+    }
+
+    /// Stores a snapshot's row, and gives the database the chore that fills the snapshot.
+    pub(super) fn begin_snapshot(
+        &self,
+        apply: &mut Apply<'_>,
+        row: &Members,
+        id: &str,
+        mut given: Members,
+    ) -> Answered {
         given.extend(some(row, &[COPIED, &[self.resource.id, "DbiResourceId", "AvailabilityZone"]].concat()));
         given.extend(set(json!({ self.snapshot.id: id, "Encrypted": row.get("StorageEncrypted") })));
         let snapshot = self.snapshot.write(apply, Does::Create, given)?;
@@ -63,16 +76,22 @@ impl Owner {
 
     pub(super) fn delete_snapshot(&self, apply: &mut Apply<'_>, given: &Members) -> Answered {
         let row = self.snapshot.get(apply.state, apply.scope, given)?;
+        if text(&row, "SnapshotType") == AUTOMATED && self.database_of(apply.state, apply.scope, &row).is_some() {
+            return Err(refused(self.snapshot.wrong_state, "Only manual snapshots may be deleted."));
+        }
+        self.remove_snapshot(apply, row)
+    }
+
+    pub(super) fn remove_snapshot(&self, apply: &mut Apply<'_>, row: Members) -> Answered {
         self.snapshot.expect(apply, &row, |status| status != "creating")?;
         if let Some(mut files) = self.snapshot.workload(apply.state, apply.scope, &row) {
-            let databases: Vec<Workload> = apply.state.documents(apply.scope, self.resource.prefix);
-            if databases.iter().any(|database| !files.is_deleted && database.source == files.volume) {
+            if !files.is_deleted && files.is_being_read(apply.state, apply.scope) {
                 return Err(refused(self.snapshot.wrong_state, "A database is being restored from the snapshot."));
             }
             files.delete();
             self.snapshot.store(apply, &row, &files);
         } else {
-            self.snapshot.write(apply, Does::Delete, given.clone())?;
+            self.snapshot.write(apply, Does::Delete, some(&row, &[self.snapshot.id]))?;
         }
         Ok(self.snapshot.response(apply, row))
     }
@@ -85,7 +104,11 @@ impl Owner {
     pub(super) fn restore(&self, apply: &mut Apply<'_>, given: &Members) -> Answered {
         let (provision, given) = Provision::split(given);
         let snapshot = self.source_of(apply.state, apply.scope, &given)?;
-        self.snapshot.expect(apply, &snapshot, |status| status == "available")?;
+        // A snapshot whose upload has failed may be the last copy of its database.
+        let files = self.snapshot.workload(apply.state, apply.scope, &snapshot);
+        let is_on_host =
+            files.as_ref().is_some_and(|files| files.is_local_dump() && !files.has_lost_volume(apply.state));
+        self.snapshot.expect(apply, &snapshot, |status| status == "available" || (status == "failed" && is_on_host))?;
         let mut fields = some(&snapshot, COPIED);
         fields.extend(given.into_iter().filter(|(name, _)| name != self.source && name != self.database));
         let major = |row| engine_of(row).map(|found| found.map(|(engine, major)| (engine.name, major)));
@@ -93,14 +116,12 @@ impl Owner {
             return Err(conflict("A snapshot can be restored only with its own engine and major version."));
         }
         let row = self.insert(apply, fields, &provision)?;
-        if let Some(files) =
-            self.snapshot.workload(apply.state, apply.scope, &snapshot).filter(|files| !files.is_abandoned)
-        {
+        if let Some(files) = files.filter(|files| !files.is_abandoned) {
             if provision.image.is_empty() {
                 return Err(refused(self.snapshot.wrong_state, "The snapshot has just changed. Try again."));
             }
-            let workload = self.new_workload(apply, &row, &provision)?;
-            let mut workload = Workload { image: files.image, host: files.host, source: files.volume, ..workload };
+            let mut workload = self.new_workload(apply, &row, &provision)?;
+            workload.restore_from(files);
             if !text(&row, SECRET_ARN).is_empty() {
                 change_password(&mut workload);
             }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use drydock_model::managed::CAPABILITY;
+use drydock_model::managed::{CAPABILITY, DOWNLOAD_DUMP, UPLOAD_DUMP};
 use drydock_model::resources::Needs;
 use drydock_model::status::InstanceStatus;
 use drydock_proto::ecs;
@@ -12,12 +12,16 @@ use drydock_state::row::InstanceRow;
 use drydock_state::{InstanceKey, ManagedTask};
 
 use super::{Server, Workload};
-use crate::{Scope, State};
+use crate::{SCHEMA_KEPT_DATA, Scope, State};
 
 /// The CPU units that a server reserves. It may use more.
 const RESERVED_CPU: u16 = 256;
 /// The seconds that a server has to shut down cleanly.
 const STOP_TIMEOUT_S: i32 = 60;
+/// The seconds during which a server's failed readiness checks don't count. Recovering data can take long, whereas a new server has no
+/// status to lose, and its user needs the check's output early.
+const START_PERIOD_S: i32 = 300;
+const FIRST_START_PERIOD_S: i32 = 30;
 /// Only containers can remove files that belong to the engine's user.
 const REMOVE_VOLUME: &str = r#"rm -rf "/volumes/${1:?}""#;
 
@@ -96,7 +100,8 @@ impl Workload {
         let server = self.server.as_ref()?;
         let needs =
             Needs { cpu: RESERVED_CPU.into(), memory_mib: server.reserved_mib, interfaces: 1, ..Needs::default() };
-        roomiest(state, scope, hosts(state), &needs, &server.subnets)
+        let candidates = hosts(state).filter(|host| self.archive.as_ref().is_none_or(|archive| archive.suits(host)));
+        roomiest(state, scope, candidates, &needs, &server.subnets)
     }
 
     /// Whether one of the server's subnets is in the zone of the host that has the volume.
@@ -106,15 +111,19 @@ impl Workload {
         pinned.is_none_or(|(host, server)| is_near(state, scope, host, &state.locate(scope, &server.subnets)))
     }
 
-    pub(super) fn server_task(&self, name: &str, host: InstanceKey) -> ManagedTask {
-        let server = self.server.clone().unwrap_or_default();
+    pub(super) fn server_task(&self, name: &str, host: InstanceKey, schema: u32) -> ManagedTask {
+        let mut server = self.server.clone().unwrap_or_default();
+        if self.archive.is_some() {
+            server.environment.insert(DOWNLOAD_DUMP.to_owned(), self.source.clone());
+        }
+        let is_new = schema >= SCHEMA_KEPT_DATA && !self.is_initialized && self.source.is_empty();
         // The script blocks until the server is ready, and paces later checks itself.
         let health_check = ecs::HealthCheck {
             command: [vec!["CMD".to_owned()], command("ready")].concat(),
             interval: Some(1),
             timeout: Some(60),
             retries: Some(2),
-            start_period: Some(300),
+            start_period: Some(if is_new { FIRST_START_PERIOD_S } else { START_PERIOD_S }),
         };
         let container = ecs::ContainerDefinition {
             name: Some(server.name.clone()),
@@ -143,9 +152,17 @@ impl Workload {
         ManagedTask { network, address: self.address.parse().ok(), ..task }
     }
 
+    /// A task that does nothing itself: the agent uploads the volume's dump before the task starts.
+    pub(super) fn upload_task(&self, name: &str, host: InstanceKey) -> ManagedTask {
+        let environment = [(UPLOAD_DUMP.to_owned(), self.volume.clone())].into();
+        let mut container = self.container("true", "upload", &Server { environment, ..Server::default() });
+        container.docker_labels = chore_labels();
+        self.task_of(name, host, container, &[("volume", &self.volume)])
+    }
+
     /// The task of the first chore. Without a chore, the task that removes the volume.
     pub(super) fn chore_task(&self, name: &str, host: InstanceKey, state: &State, scope: &Scope) -> ManagedTask {
-        let docker_labels = BTreeMap::from([("drydock.sim/run-for-ms".to_owned(), "100".to_owned())]);
+        let docker_labels = chore_labels();
         let Some(chore) = self.chores.first() else {
             let container = self.container(REMOVE_VOLUME, &self.volume, &Server::default());
             return self.task_of(
@@ -202,6 +219,11 @@ impl Workload {
         let is_pinned = !self.volume.is_empty();
         ManagedTask { owner: name.to_owned(), definition, network: None, host, is_pinned, address: None }
     }
+}
+
+/// Makes a chore end on a simulated host.
+fn chore_labels() -> BTreeMap<String, String> {
+    BTreeMap::from([("drydock.sim/run-for-ms".to_owned(), "100".to_owned())])
 }
 
 /// Whether a host is in the zone of one of these subnets, as [`State::locate`] gives them.

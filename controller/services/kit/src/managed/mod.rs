@@ -3,6 +3,7 @@
 //!
 //! Every task runs the workload's script. The server gets the argument `serve`, and its health check gets `ready`.
 
+pub mod archive;
 mod launch;
 mod steps;
 
@@ -17,16 +18,19 @@ pub use launch::{command, hosts, hosts_for_code, is_near, is_simulated, log_stre
 
 pub use crate::proto::state::{Chore, ManagedServer as Server, Workload};
 use crate::proto::state::{ManagedId, ManagedRun};
-use crate::{Apply, ClockShift, Document, DocumentKind, SCHEMA_STRICTER, Service, State, Timer};
+use crate::{
+    Apply, ClockShift, Document, DocumentKind, Millis, SCHEMA_KEPT_DATA, SCHEMA_STRICTER, Service, State, Timer,
+};
 
 /// After this many failed tasks in a row, a workload's status is `failed`. The server is still retried.
 const FAILURES_MAX: u32 = 3;
 
 pub(crate) static SERVICE: Service = Service {
-    internal: &[(steps::STEP, steps::take)],
+    internal: &[(steps::STEP, steps::take), (archive::APPEND, archive::append)],
+    integration: Some(&archive::Archives),
     kinds: &[DocumentKind::of::<Workload>()],
     timers: &[Timer::of::<Workload>()],
-    ..Service::new(&[], &[], |_| SCHEMA_STRICTER)
+    ..Service::new(&[], &[], |path| if path == archive::APPEND { SCHEMA_KEPT_DATA } else { SCHEMA_STRICTER })
 };
 
 impl Document for Workload {
@@ -84,6 +88,41 @@ impl Workload {
         (self.is_deleted, self.failures, self.retry_at) = (true, 0, 0);
     }
 
+    /// Continues with the files in a folder of another host. The workload fails if the folder has no data.
+    pub fn adopt(&mut self, host: InstanceKey, folder: String) {
+        self.host = Some(ManagedId::new(host.cluster, host.id));
+        self.volume = folder;
+        self.is_initialized = true;
+        self.archive = None;
+        self.source.clear();
+        // The host may be in another zone, and therefore in another subnet.
+        self.address.clear();
+        self.note_success();
+        self.restart("starting");
+    }
+
+    /// Whether the volume holds data that is still wanted, and that exists nowhere else.
+    #[must_use]
+    pub fn has_local_data(&self) -> bool {
+        // A deleted database still owes its final snapshot while it has a chore.
+        let is_wanted = !self.is_deleted || !self.chores.is_empty();
+        self.is_pinned() && self.is_initialized && is_wanted && !self.is_archived()
+    }
+
+    /// Whether a server should run on a host that has been silent for so long that its other tasks count as lost.
+    #[must_use]
+    pub fn is_cut_off(&self, state: &State, now: Millis) -> bool {
+        let lost_at = self.instance(state).and_then(|host| host.lost_at);
+        self.is_pinned() && self.wants_server() && !self.is_deleted && lost_at.is_some_and(|at| at <= now)
+    }
+
+    /// The output of the server's readiness check, if that check fails.
+    #[must_use]
+    pub fn failing_check<'a>(&self, state: &'a State) -> Option<&'a str> {
+        let task = self.task(state).filter(|_| self.is_unhealthy(state))?;
+        task.containers.first()?.reason.as_deref()
+    }
+
     /// The server's current task.
     #[must_use]
     pub fn task<'a>(&self, state: &'a State) -> Option<&'a Arc<TaskRow>> {
@@ -110,12 +149,14 @@ impl Workload {
         match self.chores.first() {
             _ if self.is_deleted => "deleting",
             _ if self.is_abandoned && self.is_stopped => "stopped",
-            _ if self.is_abandoned => "available",
+            _ if self.is_abandoned || self.is_archived() => "available",
             _ if self.has_lost_volume(state) => "failed",
             None if self.is_stopped && self.server_run.is_some() => "stopping",
             None if self.is_stopped => "stopped",
+            // A dump that was available before it could be archived stays available, even if its upload fails.
+            _ if self.is_local_dump() && !self.awaits_archive => "available",
             _ if self.has_failed(state) => "failed",
-            _ if !self.is_initialized => "creating",
+            _ if !self.is_initialized || self.awaits_archive => "creating",
             Some(chore) => &chore.status,
             None if self.server.is_none() || self.is_ready(state) => "available",
             None if self.activity.is_empty() => "rebooting",
@@ -127,7 +168,9 @@ impl Workload {
     #[must_use]
     pub fn trouble(&self, state: &State) -> Option<String> {
         let host = self.instance(state).filter(|_| !self.is_abandoned);
-        if self.has_lost_volume(state) {
+        if self.is_archived() && !self.is_deleted {
+            None
+        } else if self.has_lost_volume(state) {
             Some("The container instance that had the data was deregistered.".to_owned())
         } else if host.is_some_and(|host| !host.agent_connected) {
             Some(format!("Its host {} is disconnected.", self.host_name(state)?))
@@ -161,7 +204,9 @@ impl Workload {
         !self.volume.is_empty() && self.host.is_some()
     }
 
-    fn has_lost_volume(&self, state: &State) -> bool {
+    /// Whether the host of the volume was deregistered.
+    #[must_use]
+    pub fn has_lost_volume(&self, state: &State) -> bool {
         self.is_pinned() && self.instance(state).is_none()
     }
 

@@ -6,6 +6,7 @@ use drydock_model::status::StopCode;
 use drydock_state::row::TaskRow;
 use drydock_state::{Answer, Fail, InstanceKey, ManagedTask, TaskKey};
 
+use super::archive::Archive;
 use super::{Chore, FAILURES_MAX, Workload, remove_secret};
 use crate::proto::state::{ManagedId, ManagedRun, RecordedResource};
 use crate::{Apply, Call, Millis, Next, Outcome, Query, Scope, State, Timed};
@@ -29,6 +30,8 @@ enum Step {
     StopChore(TaskKey),
     NoteChoreEnd,
     GiveUpChore,
+    StartUpload(InstanceKey),
+    ForgetVolume,
     Remove,
 }
 
@@ -40,7 +43,7 @@ impl Timed for Workload {
         let is_changing = |run: &ManagedRun| !run.was_ready || run.is_dismissed;
         if self.server_run.iter().chain(&self.chore_run).any(is_changing) {
             Next::At(query.now + BUSY_POLL_MS)
-        } else if self.wants_server() || self.is_deleted {
+        } else if self.wants_server() || self.is_deleted || self.is_local_dump() || self.has_spare_volume() {
             Next::At(query.now + IDLE_POLL_MS)
         } else {
             Next::Idle
@@ -54,7 +57,7 @@ pub(super) fn take(apply: &mut Apply<'_>, request: &[u8]) -> Answer {
     match workload.due(apply.state, apply.scope, apply.now) {
         None => {}
         Some(Step::StartServer(host)) => {
-            workload.server_run = Some(workload.start(apply, workload.server_task(name, host))?);
+            workload.server_run = Some(workload.start(apply, workload.server_task(name, host, apply.schema))?);
             workload.host = Some(ManagedId::new(host.cluster, host.id));
             let address = workload.task(apply.state).and_then(|task| task.private_ipv4);
             workload.address = address.map(|address| address.to_string()).unwrap_or_default();
@@ -72,6 +75,12 @@ pub(super) fn take(apply: &mut Apply<'_>, request: &[u8]) -> Answer {
         Some(Step::StopChore(task)) => apply.stop_managed(task, "The chore didn't finish in time")?,
         Some(Step::NoteChoreEnd) => workload.note_chore_end(apply),
         Some(Step::GiveUpChore) => workload.end_chore(apply, false),
+        Some(Step::StartUpload(host)) => {
+            let run = workload.start(apply, workload.upload_task(name, host))?;
+            workload.chore_run = Some(ManagedRun { is_upload: true, ..run });
+            workload.archive.get_or_insert_default();
+        }
+        Some(Step::ForgetVolume) => workload.volume.clear(),
         Some(Step::Remove) => {
             workload.secrets.iter().for_each(|secret| remove_secret(apply, secret));
             apply.remove_document::<RecordedResource>(apply.scope, &workload.record);
@@ -113,10 +122,20 @@ impl Workload {
             Some((run, _)) if !run.was_ready => Some(Step::NoteReady),
             Some(_) => self.chores.first().and_then(|_| host()).map(Step::StartChore),
             None if self.wants_server() => host().map(Step::StartServer),
+            None if self.is_local_dump() && self.can_archive(state) => host().map(Step::StartUpload),
+            None if self.has_spare_volume() && (is_hopeless || has_failed) => Some(Step::ForgetVolume),
+            None if self.has_spare_volume() => {
+                host().filter(|_| !self.is_being_read(state, scope)).map(Step::StartChore)
+            }
             None if !self.is_deleted => None,
             None if is_hopeless || has_failed || !self.is_pinned() => Some(Step::Remove),
             None => host().map(Step::StartChore),
         }
+    }
+
+    /// Whether the host still has its own copy of an archived dump.
+    fn has_spare_volume(&self) -> bool {
+        self.is_archived() && self.is_pinned()
     }
 
     fn start(&self, apply: &mut Apply<'_>, task: ManagedTask) -> Result<ManagedRun, Fail> {
@@ -139,11 +158,12 @@ impl Workload {
         self.server_run.get_or_insert_default().was_ready = true;
         self.is_initialized = true;
         self.source.clear();
+        self.archive = None;
         self.activity.clear();
         self.note_success();
     }
 
-    fn note_success(&mut self) {
+    pub(super) fn note_success(&mut self) {
         (self.failures, self.retry_at, self.exit_code) = (0, 0, 0);
         self.problem.clear();
     }
@@ -187,14 +207,30 @@ impl Workload {
     }
 
     fn note_chore_end(&mut self, apply: &mut Apply<'_>) {
-        let Some(task) = self.chore_run.take().and_then(|run| run.row(apply.state).cloned()) else { return };
+        let Some(run) = self.chore_run.take() else { return };
+        let Some(task) = run.row(apply.state).cloned() else { return };
         if task.containers.first().and_then(|container| container.exit_code) != Some(0) {
             self.note_failure(&task, apply);
+        } else if run.is_upload {
+            self.note_upload_end(&task, apply);
         } else if self.chores.is_empty() {
             self.volume.clear();
         } else {
             self.note_success();
             self.end_chore(apply, true);
+        }
+    }
+
+    fn note_upload_end(&mut self, task: &TaskRow, apply: &Apply<'_>) {
+        if self.is_archived() {
+            return;
+        }
+        if self.is_simulated(apply.state) {
+            self.archive = Some(Archive { parts: Vec::new(), is_complete: true, is_simulated: true });
+            self.note_success();
+        } else {
+            // An agent that has returned to an earlier release runs the task without uploading anything.
+            self.note_failure(task, apply);
         }
     }
 
@@ -207,6 +243,7 @@ impl Workload {
         let Some(mut target) = apply.state.document::<Self>(apply.scope, &name) else { return };
         (target.host, target.image) = (self.host.clone(), self.image.clone());
         (target.is_initialized, target.is_abandoned) = (has_succeeded, self.is_abandoned);
+        target.awaits_archive = has_succeeded && self.can_archive(apply.state);
         if !has_succeeded {
             (target.failures, target.problem) = (FAILURES_MAX, self.trouble(apply.state).unwrap_or_default());
             // Data isn't deleted if the copy that was asked for couldn't be made.
