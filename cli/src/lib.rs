@@ -92,6 +92,10 @@ fn screen(options: &Options) -> Screen {
 }
 
 async fn ask(options: &Options, command: Command) -> Result<(), Failure> {
+    use commands::controller::Verb::{Recover, Restore};
+    if !matches!(command, Command::Controller { verb: Some(Restore(_) | Recover { .. }), .. }) {
+        login::await_first_start(options.endpoint.as_deref()).await?;
+    }
     let context = Context {
         client: Client::of(options)?,
         screen: screen(options),

@@ -2,6 +2,7 @@
 
 use std::io::{self, Error, Read as _};
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use drydock_model::text_file;
 use drydock_proto::control::CreateUserResponse;
@@ -16,6 +17,10 @@ pub const VARIABLE: &str = "DRYDOCK_CREDENTIALS";
 pub const DATA_ROOT: &str = "/var/lib/drydock";
 /// The rest of a file with credentials or a token is ignored.
 const FILE_BYTES_MAX: u64 = 64 * 1_024;
+/// How long a command waits for the first certificate of this machine's controller. Then the command fails.
+const FIRST_START_MAX: Duration = Duration::from_secs(30);
+/// How often it looks for that certificate.
+const FIRST_START_CHECK_EVERY: Duration = Duration::from_millis(100);
 
 /// The default is a client without credentials, which uses no TLS.
 #[derive(Debug, Clone, Default)]
@@ -48,13 +53,43 @@ pub fn file_text(user: &CreateUserResponse) -> String {
     )
 }
 
+fn named_path() -> Option<PathBuf> {
+    std::env::var_os(VARIABLE).filter(|path| !path.is_empty()).map(PathBuf::from)
+}
+
+fn default_folder() -> PathBuf {
+    Path::new(DATA_ROOT).join("controller")
+}
+
+/// Waits until a new, restored or recovered controller of a closed cluster has saved its certificate and its address.
+///
+/// # Errors
+/// The controller doesn't do so in time.
+pub(crate) async fn await_first_start(endpoints: Option<&str>) -> Result<(), Failure> {
+    // Explicit endpoints may be those of another cluster.
+    let folder = named_path().or_else(|| endpoints.is_none().then(default_folder));
+    let Some(folder) = folder.filter(|folder| folder.is_dir()) else { return Ok(()) };
+    let deadline = Instant::now() + FIRST_START_MAX;
+    let is_pending = |login: Login| login.tls.is_required() && login.controllers.iter().all(String::is_empty);
+    while Login::read(&folder).is_ok_and(is_pending) {
+        if Instant::now() >= deadline {
+            return Err(Failure::Unavailable(format!(
+                "the controller in {} has no certificate yet: start it with its key for secrets, and check its log",
+                folder.display()
+            )));
+        }
+        tokio::time::sleep(FIRST_START_CHECK_EVERY).await;
+    }
+    Ok(())
+}
+
 impl Login {
     /// The credentials that the environment names. Otherwise those of this machine's controller, unless `endpoints` are another cluster's.
     ///
     /// # Errors
     /// The named credentials can't be read.
     pub fn find(endpoints: Option<&str>) -> Result<Self, Failure> {
-        if let Some(path) = std::env::var_os(VARIABLE).filter(|path| !path.is_empty()).map(PathBuf::from) {
+        if let Some(path) = named_path() {
             let own = path.join(CREDENTIALS_FILE);
             let found = if path.is_dir() { read_text(&own).map(drop) } else { Ok(()) };
             return found.and_then(|()| Self::read(&path)).map_err(|error| {
@@ -66,7 +101,7 @@ impl Login {
                 given.split(',').any(|one| own.controllers.contains(&crate::client::bare(one.trim())))
             })
         };
-        Ok(Self::read(&Path::new(DATA_ROOT).join("controller")).ok().filter(is_meant).unwrap_or_default())
+        Ok(Self::read(&default_folder()).ok().filter(is_meant).unwrap_or_default())
     }
 
     /// The credentials in a member's data folder, once the member has a certificate.

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
+use drydock_access::Trust;
 use drydock_consensus::log_store::identity_of;
 use drydock_consensus::offline::{self, Founder};
 use drydock_consensus::snapshot::Walk;
@@ -17,6 +18,7 @@ use drydock_consensus::{
 };
 use drydock_proto::control::BackupHeader;
 use drydock_state::{Millis, ScopeId, State};
+use drydock_tls::{CREDENTIALS_FILE, Credentials};
 use prost::Message as _;
 
 use crate::blobs::folder::Folder;
@@ -61,6 +63,9 @@ pub enum RecoveryError {
     /// The blobs don't fit on the disk, or the disk failed.
     #[error("the backup's objects and image layers can't be written: {0}")]
     Blobs(String),
+    /// The file with the controller's credentials can't be replaced.
+    #[error("the controller's credentials can't be prepared: {0}")]
+    Credentials(std::io::Error),
     /// The operating system gives no randomness.
     #[error(transparent)]
     Randomness(#[from] NoRandomness),
@@ -121,9 +126,10 @@ impl Remains {
     /// # Errors
     /// The disk's error.
     pub fn recover(self) -> Result<PathBuf, RecoveryError> {
-        let Self(remains, _) = self;
+        let Self(remains, folder) = self;
         let gone = everybody(&remains.membership, remains.identity.raft_id);
         let founder = founder(remains.identity.fingerprint, (remains.index, remains.term), gone)?;
+        reset_credentials(&remains.state_machine.0, &folder).map_err(RecoveryError::Credentials)?;
         Ok(remains.recover(&founder)?)
     }
 }
@@ -182,6 +188,7 @@ impl<R: Read> Backup<R> {
         blobs::backup::unpack(&mut self.chunks, folder)?;
         let missing = missing_blobs(&state, folder);
         let founder = founder(fingerprint, (self.header.index, self.header.term), self.header.controllers)?;
+        reset_credentials(&state, folder).map_err(RecoveryError::Credentials)?;
         let made = offline::found(folder, store_of(log_store), &founder, Replay(state).snapshot().as_mut());
         made.map(|()| missing).map_err(|error| in_use(folder, error))
     }
@@ -212,6 +219,21 @@ pub(crate) fn clear_unused(folder: &Path, by: RaftId) -> Result<bool, Fatal> {
         return Ok(false);
     }
     remains.clear().map(|()| true)
+}
+
+/// Marks the folder of a closed cluster as awaiting a certificate, which the new controller signs at its start. Commands on this machine
+/// then wait for that certificate, instead of assuming an open cluster or presenting a removed controller's certificate.
+fn reset_credentials(state: &State, folder: &Path) -> std::io::Result<()> {
+    if !Trust::of(state).required {
+        return Ok(());
+    }
+    let file = folder.join(CREDENTIALS_FILE);
+    if file.exists() {
+        std::fs::remove_file(file)?;
+    }
+    let credentials = Credentials::default();
+    credentials.open(folder)?;
+    credentials.require()
 }
 
 fn missing_blobs(state: &State, folder: &Path) -> usize {
