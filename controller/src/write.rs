@@ -8,7 +8,7 @@ use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_requests::{Request, Response, answer, references};
 use drydock_services::ALL;
-use drydock_state::command::{SCHEMA_CALLS, SCHEMA_STRICTER};
+use drydock_state::command::{SCHEMA, SCHEMA_CALLS, SCHEMA_STRICTER};
 use drydock_state::query::Query;
 use drydock_state::services::Services as _;
 use drydock_state::{CREATION_RACE_MS, Command, Outcome, State};
@@ -67,6 +67,12 @@ impl Core {
                 }
                 Some(Where::There(leader)) => match self.forward(leader, &request, caller).await {
                     Err(refused @ ApiError::Unavailable(_)) => refused,
+                    // All tables share one rpc, so only its response shows that an older leader lacks the operation.
+                    Err(error)
+                        if error.exception() == "UnknownOperationException" && self.links.is_before(leader, SCHEMA) =>
+                    {
+                        ApiError::Unavailable(UPGRADE_FIRST.to_owned())
+                    }
                     done => return self.seen_here(done?).await,
                 },
             };
