@@ -81,7 +81,7 @@ async fn what_isn_t_as_announced_changes_nothing() -> Result<()> {
 }
 
 /// Sends a signed request. The answer must have this status, and this part in its head or its body. Returns both as one text.
-async fn expect(member: &Member, request: (&str, &[&str], &str), status: u16, part: &str) -> Result<String> {
+pub(crate) async fn expect(member: &Member, request: (&str, &[&str], &str), status: u16, part: &str) -> Result<String> {
     let answer = s3(member, request.0, request.1, request.2.as_bytes()).await?;
     let said = format!("{}\n{}", answer.head, String::from_utf8_lossy(&answer.body));
     ensure!(answer.status == status && said.contains(part), "{request:?}: {said}");

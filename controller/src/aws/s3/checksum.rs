@@ -1,9 +1,13 @@
 //! S3's checksums, in Base64 as it writes them: of bytes, and of an object from the checksums of its parts. Pure.
 
+use std::hash::Hasher as _;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use crc::{CRC_64_NVME, Crc};
-use sha2::{Digest as _, Sha256};
+use md5::Md5;
+use sha2::{Digest as _, Sha256, Sha512};
+use twox_hash::{XxHash3_64, XxHash3_128, XxHash64};
 
 static CRC64: Crc<u64> = Crc::<u64>::new(&CRC_64_NVME);
 
@@ -14,6 +18,11 @@ pub(super) enum Sum {
     Crc64(crc::Digest<'static, u64>),
     Sha1(sha1_smol::Sha1),
     Sha256(Sha256),
+    Sha512(Sha512),
+    Md5(Md5),
+    XxHash64(XxHash64),
+    XxHash3(Box<XxHash3_64>),
+    XxHash128(Box<XxHash3_128>),
 }
 
 impl Sum {
@@ -25,6 +34,11 @@ impl Sum {
             "crc64nvme" => Self::Crc64(CRC64.digest()),
             "sha1" => Self::Sha1(sha1_smol::Sha1::new()),
             "sha256" => Self::Sha256(Sha256::new()),
+            "sha512" => Self::Sha512(Sha512::new()),
+            "md5" => Self::Md5(Md5::new()),
+            "xxhash64" => Self::XxHash64(XxHash64::with_seed(0)),
+            "xxhash3" => Self::XxHash3(Box::default()),
+            "xxhash128" => Self::XxHash128(Box::default()),
             _ => return None,
         })
     }
@@ -36,6 +50,11 @@ impl Sum {
             Self::Crc64(sum) => sum.update(bytes),
             Self::Sha1(sum) => sum.update(bytes),
             Self::Sha256(sum) => sum.update(bytes),
+            Self::Sha512(sum) => sum.update(bytes),
+            Self::Md5(sum) => sum.update(bytes),
+            Self::XxHash64(sum) => sum.write(bytes),
+            Self::XxHash3(sum) => sum.write(bytes),
+            Self::XxHash128(sum) => sum.write(bytes),
         }
     }
 
@@ -47,6 +66,11 @@ impl Sum {
             Self::Crc64(sum) => STANDARD.encode(sum.finalize().to_be_bytes()),
             Self::Sha1(sum) => STANDARD.encode(sum.digest().bytes()),
             Self::Sha256(sum) => STANDARD.encode(sum.finalize()),
+            Self::Sha512(sum) => STANDARD.encode(sum.finalize()),
+            Self::Md5(sum) => STANDARD.encode(sum.finalize()),
+            Self::XxHash64(sum) => STANDARD.encode(sum.finish().to_be_bytes()),
+            Self::XxHash3(sum) => STANDARD.encode(sum.finish().to_be_bytes()),
+            Self::XxHash128(sum) => STANDARD.encode(sum.finish_128().to_be_bytes()),
         }
     }
 }

@@ -90,7 +90,7 @@ impl Payload {
         for name in
             names.filter_map(|name| name.strip_prefix(CHECKSUM)).filter(|name| !["algorithm", "type"].contains(name))
         {
-            let unknown = || refused("NotImplemented", "Checksums are CRC32, CRC32C, CRC64NVME, SHA1 or SHA256 here.");
+            let unknown = || refused("NotImplemented", format!("The checksum algorithm {name:.32} is unknown."));
             let said = header(headers, &format!("{CHECKSUM}{name}")).map(str::to_owned);
             sums.insert(name.to_owned(), (Sum::called(name).ok_or_else(unknown)?, said));
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use drydock_kit::table::rows::{set, text, typed};
 use drydock_kit::table::template::{at, seconds};
 use drydock_kit::table::{Answered, Change, Decided, Members, Records, Row};
-use drydock_kit::{AwsError, Millis, refused};
+use drydock_kit::{AwsError, Millis, SCHEMA_KEPT_DATA, refused};
 use drydock_model::ids;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -91,7 +91,7 @@ fn end(records: &Records<'_>, row: &str) -> Vec<Change> {
 
 impl ChecksumMethod {
     /// The method that a request for a new upload names, if any.
-    fn of(given: &Members) -> Result<Option<Self>, AwsError> {
+    fn of(given: &Members, schema: u32) -> Result<Option<Self>, AwsError> {
         let (algorithm, asked) = (text(given, "ChecksumAlgorithm").to_ascii_uppercase(), text(given, "ChecksumType"));
         // The first is the default.
         let kinds: &[&str] = match algorithm.as_str() {
@@ -103,6 +103,7 @@ impl ChecksumMethod {
             "CRC32" | "CRC32C" => &["COMPOSITE", "FULL_OBJECT"],
             "CRC64NVME" => &["FULL_OBJECT"],
             "SHA1" | "SHA256" => &["COMPOSITE"],
+            "SHA512" | "MD5" | "XXHASH64" | "XXHASH3" | "XXHASH128" if schema >= SCHEMA_KEPT_DATA => &["COMPOSITE"],
             _ => return Err(unsupported("This checksum algorithm")),
         };
         let Some(kind) = kinds.iter().find(|kind| asked.is_empty() || **kind == asked) else {
@@ -114,7 +115,7 @@ impl ChecksumMethod {
 }
 
 pub(super) fn create(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
-    begin(records, given, ChecksumMethod::of(given)?)
+    begin(records, given, ChecksumMethod::of(given, records.state.schema())?)
 }
 
 /// What entries of schema 5 do: they ignore the checksum algorithm.
