@@ -7,7 +7,7 @@ use std::task::{Context, Poll, Waker};
 
 use bytes::Bytes;
 use drydock_routing::limits::ANSWER_HEADERS_BYTES_MAX;
-use drydock_tls::Stream;
+use drydock_tls::{Hearing, Stream};
 use futures_util::FutureExt as _;
 use http::{Method, Request, Response};
 use hyper::body::{Body as _, Frame, Incoming};
@@ -37,7 +37,7 @@ pub(crate) struct Wire {
 #[derive(Debug)]
 struct Driven {
     /// `None` once it has been taken apart or dropped.
-    connection: Option<Connection<TokioIo<Edited>, Upward>>,
+    connection: Option<Connection<TokioIo<Hearing<Edited>>, Upward>>,
     has_ended: bool,
 }
 
@@ -53,7 +53,7 @@ impl Driven {
             builder.max_headers(lines);
         }
         // HTTP/1 has no handshake to wait for.
-        let (sender, connection) = builder.handshake(TokioIo::new(stream)).now_or_never()?.ok()?;
+        let (sender, connection) = builder.handshake(TokioIo::new(Hearing::new(stream))).now_or_never()?.ok()?;
         Some((sender, Self { connection: Some(connection), has_ended: false }))
     }
 
@@ -88,7 +88,7 @@ impl Driven {
     /// Takes the stream away from hyper, with the bytes that hyper has read but not used.
     fn take(&mut self) -> Option<(Bytes, Edited)> {
         let parts = self.connection.take()?.into_parts();
-        Some((parts.read_buf, parts.io.into_inner()))
+        Some((parts.read_buf, parts.io.into_inner().into_inner()))
     }
 }
 

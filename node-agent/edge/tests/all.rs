@@ -3,6 +3,7 @@
 
 mod controllers;
 mod crowd;
+mod early_responses;
 mod encrypted;
 mod failover;
 mod forwarding;

@@ -16,7 +16,7 @@ use crate::world::server::{Reply, Target};
 const DOWN: &str = "127.0.0.1:1";
 
 #[derive(Clone)]
-struct Table {
+pub(crate) struct Table {
     offer: Arc<Mutex<Offer>>,
     refused: Arc<Mutex<usize>>,
 }
@@ -35,7 +35,7 @@ impl Endpoint for Table {
     }
 }
 
-async fn proxy(protocol: Protocol, targets: &[SocketAddr]) -> Result<(SocketAddr, Table)> {
+pub(crate) async fn proxy(protocol: Protocol, targets: &[SocketAddr]) -> Result<(SocketAddr, Table)> {
     let mut targets: Vec<SocketAddrV4> = targets.iter().map(|at| at.to_string().parse().unwrap()).collect();
     targets.sort();
     let offer = Offer { protocol, idle_timeout: Duration::ZERO, request_timeout: Duration::ZERO, targets };

@@ -1,11 +1,15 @@
 //! Mutual TLS between controllers, agents, edges and the `drydock` command. A client knows its cluster by the digest of the root
 //! certificate, and a server by the role in the server's certificate, so addresses can change freely.
 //!
+//! The HTTP servers and proxies of all members also share [`EarlyResponses`] and [`Hearing`].
+//!
 //! This crate touches sockets and one file in the member's data folder. It decides nothing about permissions.
 
 mod connections;
 mod credentials;
+mod early_responses;
 mod enrolment;
+mod hearing;
 mod names;
 mod secrets;
 mod stream;
@@ -13,7 +17,9 @@ mod verifier;
 
 pub use connections::{accept_https, starts_with_tls};
 pub use credentials::{CREDENTIALS_FILE, Credentials, PROCESS, https_config, make_private, write_private};
+pub use early_responses::{EarlyResponses, Lingering, RequestBody, Unanswered};
 pub use enrolment::{Enrolment, verified_key};
+pub use hearing::Hearing;
 pub use names::{Name, Role};
 pub use secrets::{TASK_TOKEN_PREFIX, Token, derive, digest, random_word, root_digest};
 pub use stream::Stream;

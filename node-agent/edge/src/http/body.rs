@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
+use drydock_tls::RequestBody;
 use hyper::body::{Body, Frame, Incoming, SizeHint};
 
 use super::Busy;
@@ -27,13 +28,13 @@ pub(crate) enum Cut {
 #[derive(Debug)]
 pub(crate) struct Upward {
     /// Without a stream, the body is `kept`.
-    pub(crate) inner: Option<Incoming>,
+    pub(crate) inner: Option<RequestBody>,
     pub(crate) kept: Bytes,
     pub(crate) watch: Arc<Watch>,
 }
 
 impl Upward {
-    pub(crate) fn new(inner: Option<Incoming>, watch: &Arc<Watch>) -> Self {
+    pub(crate) fn new(inner: Option<RequestBody>, watch: &Arc<Watch>) -> Self {
         Self { inner, kept: Bytes::new(), watch: Arc::clone(watch) }
     }
 }

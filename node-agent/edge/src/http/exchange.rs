@@ -11,6 +11,7 @@ use drydock_routing::headers::{self, Passage, TRACE_ID};
 use drydock_routing::limits::{ANSWER_HEADERS_BYTES_MAX, URI_BYTES_MAX};
 use drydock_routing::listener::{Chosen, Listener, Outcome};
 use drydock_routing::{Chance, Refusal, Speaks};
+use drydock_tls::{EarlyResponses, RequestBody};
 use http::header::{CONNECTION, CONTENT_LENGTH, CONTENT_TYPE, COOKIE, HOST, TE, TRANSFER_ENCODING, USER_AGENT};
 use http::request::Parts;
 use http::uri::{Authority, PathAndQuery, Scheme};
@@ -32,6 +33,7 @@ use crate::patience::Patience;
 
 /// Answers a request. Whatever goes wrong has an answer, too.
 pub(crate) async fn answer(client: Arc<Client>, request: Request<Incoming>) -> Result<Response<Downward>, Infallible> {
+    let (request, unanswered) = EarlyResponses::begin(request);
     let mut busy = Busy::begin(&client);
     let Note { flaw, raw_path } = client.notes.next();
     let flaw = if busy.has_room(request.headers()) { flaw } else { Some(Flaw::Refused(503, Class::Compliant)) };
@@ -45,13 +47,14 @@ pub(crate) async fn answer(client: Arc<Client>, request: Request<Incoming>) -> R
     } else if is_last && answer.status() != StatusCode::SWITCHING_PROTOCOLS {
         answer.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
     }
+    client.early_responses.finish(unanswered, &mut answer).await;
     answer.body_mut().busy = Some(busy);
     Ok(answer)
 }
 
 async fn respond(
     client: &Arc<Client>,
-    mut request: Request<Incoming>,
+    mut request: Request<RequestBody>,
     flaw: Option<Flaw>,
     raw_path: Option<RawPath>,
 ) -> Response<Downward> {
@@ -94,7 +97,7 @@ pub(super) fn seen<'a, B>(client: &Client, request: &'a Request<B>) -> drydock_r
 pub(super) async fn balance(
     client: &Arc<Client>,
     listener: &Arc<Listener<Link>>,
-    request: Request<Incoming>,
+    request: Request<RequestBody>,
     mut record: Option<Record>,
     closes: bool,
 ) -> Response<Downward> {
@@ -148,7 +151,7 @@ pub(super) async fn balance(
 /// Whether a request goes on, by what it is and by how its head was sent.
 fn judge(
     listener: &Listener<Link>,
-    request: &Request<Incoming>,
+    request: &Request<RequestBody>,
     raw_path: Option<&[u8]>,
     flaw: Option<Flaw>,
     record: &mut Option<Record>,
@@ -183,7 +186,7 @@ fn judge(
     }
 }
 
-fn check(request: &Request<Incoming>) -> Result<(), Refusal> {
+fn check(request: &Request<RequestBody>) -> Result<(), Refusal> {
     let names_nobody = request.uri().authority().is_none() && !request.headers().contains_key(HOST);
     if names_nobody && request.version() == http::Version::HTTP_11 {
         return Err(Refusal::and_close(400));
@@ -233,7 +236,7 @@ async fn forward<'r>(
     client: &'r Arc<Client>,
     listener: &Listener<Link>,
     mut chosen: Chosen<'r, Link>,
-    mut request: Request<Incoming>,
+    mut request: Request<RequestBody>,
     mut record: Option<Record>,
     closes: bool,
 ) -> Response<Downward> {
@@ -326,7 +329,7 @@ async fn deliver<'r>(
     }
 }
 
-fn count(listener: &Listener<Link>, chosen: &Chosen<'_, Link>, client: &Client, request: &Request<Incoming>) {
+fn count(listener: &Listener<Link>, chosen: &Chosen<'_, Link>, client: &Client, request: &Request<RequestBody>) {
     let figures = &chosen.group.kept.figures;
     listener.balancer.figures.requests.count();
     figures.requests.count();
@@ -402,7 +405,7 @@ pub(crate) fn set_version(head: &mut Parts, way: Way, takes_trailers: bool) -> R
 }
 
 /// With these methods, hyper sends a body of unknown length only if the head asks for chunks. Says whether it does now.
-pub(crate) fn announce_unusual_body(head: &mut Parts, body: &Incoming) -> bool {
+pub(crate) fn announce_unusual_body(head: &mut Parts, body: &RequestBody) -> bool {
     let is_unusual = !body.is_end_stream()
         && matches!(head.method, Method::GET | Method::HEAD | Method::CONNECT)
         && !head.headers.contains_key(CONTENT_LENGTH);

@@ -10,9 +10,10 @@ use drydock_proto::edge::edge_control_client::EdgeControlClient;
 use drydock_routing::gateway::{Problem, balancer_event, request_id, response_of};
 use drydock_routing::headers::TRACE_ID;
 use drydock_routing::{Group, Listener, Refusal};
+use drydock_tls::RequestBody;
 use http::header::CONNECTION;
 use http::{HeaderValue, Request, Response};
-use hyper::body::{Body, Incoming};
+use hyper::body::Body;
 
 use super::body::Downward;
 use super::exchange::{add_forwarding_headers, seen};
@@ -46,7 +47,7 @@ pub(super) async fn read_body(
 pub(super) async fn read_request(
     client: &Client,
     listener: &Listener<Link>,
-    request: Request<Incoming>,
+    request: Request<RequestBody>,
     max: usize,
 ) -> Result<(Request<Vec<u8>>, Share), Problem> {
     let ((mut head, body), mut share) = (request.into_parts(), Share::new(Arc::clone(&client.edge.event_bytes)));
@@ -88,7 +89,7 @@ pub(super) async fn respond(
     client: &Client,
     listener: &Listener<Link>,
     group: &Group<Link>,
-    request: Request<Incoming>,
+    request: Request<RequestBody>,
     mut record: Option<Record>,
     closes: bool,
 ) -> Response<Downward> {

@@ -9,9 +9,10 @@ use drydock_proto::edge::gateway_route::Backend;
 use drydock_proto::edge::{GatewayFunction, GatewayLink, InvokeFunctionRequest};
 use drydock_routing::Listener;
 use drydock_routing::gateway::{Call, Gateway, Problem, Usage, request_id, response_of};
+use drydock_tls::RequestBody;
 use http::header::{CONNECTION, ORIGIN};
 use http::{HeaderValue, Request, Response};
-use hyper::body::{Body as _, Incoming};
+use hyper::body::Body as _;
 
 use super::body::Downward;
 use super::exchange::{balance, seen};
@@ -37,7 +38,7 @@ pub(super) async fn respond(
     client: &Arc<Client>,
     listener: &Listener<Link>,
     gateway: &Gateway,
-    request: Request<Incoming>,
+    request: Request<RequestBody>,
     mut record: Option<Record>,
     closes: bool,
 ) -> Response<Downward> {
@@ -67,7 +68,7 @@ async fn serve(
     client: &Arc<Client>,
     listener: &Listener<Link>,
     call: &Call<'_>,
-    request: Request<Incoming>,
+    request: Request<RequestBody>,
     record: &mut Option<Record>,
     closes: bool,
 ) -> Result<Reply, Problem> {
@@ -107,7 +108,7 @@ async fn of_function(
     listener: &Listener<Link>,
     call: &Call<'_>,
     function: &GatewayFunction,
-    request: Request<Incoming>,
+    request: Request<RequestBody>,
 ) -> Result<Reply, Problem> {
     let (request, _share) = read_request(client, listener, request, EVENT_BYTES_MAX).await?;
     let (payload, format) = call.event(&seen(client, &request), request.body(), function.is_first_format);
@@ -125,7 +126,7 @@ async fn of_listener(
     client: &Arc<Client>,
     call: &Call<'_>,
     link: &GatewayLink,
-    mut request: Request<Incoming>,
+    mut request: Request<RequestBody>,
     record: &mut Option<Record>,
     closes: bool,
 ) -> Result<Reply, Problem> {

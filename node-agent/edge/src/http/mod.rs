@@ -17,6 +17,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use drydock_routing::headers;
+use drydock_tls::EarlyResponses;
 use hyper::server::conn::{http1, http2};
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
@@ -60,6 +61,7 @@ pub(crate) struct Client {
     pub(crate) encrypted: Option<Encrypted>,
     /// Of its heads of HTTP/1, as they were sent.
     notes: Arc<Notes>,
+    early_responses: Arc<EarlyResponses>,
     /// Requests under way.
     pub(crate) busy: AtomicU32,
     /// It is counted until the last who knows it is gone, such as a WebSocket.
@@ -141,6 +143,8 @@ async fn hold<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     let watch = Watch::new();
     let notes = Arc::<Notes>::default();
     let heads = (!is_http2).then(|| Heads::new(Arc::clone(&notes), Arc::clone(&admitted.edge.head_bytes)));
+    let early_responses = Arc::<EarlyResponses>::default();
+    let stream = early_responses.socket(stream);
     let metered = Metered { inner: stream, watch: Arc::clone(&watch), is_blocked: false, heads };
     let client = Client {
         edge: Arc::clone(&admitted.edge),
@@ -151,6 +155,7 @@ async fn hold<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         is_http2,
         encrypted,
         notes,
+        early_responses,
         busy: AtomicU32::new(0),
         _admitted: admitted,
     };

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use drydock_routing::group::UnderWay;
 use drydock_routing::headers;
+use drydock_tls::RequestBody;
 use http::header::{CONNECTION, UPGRADE};
 use http::{HeaderMap, HeaderValue, Request, Response};
 use hyper::body::Incoming;
@@ -29,7 +30,7 @@ pub(crate) struct Wish {
 
 impl Wish {
     /// That of a request. HTTP/2 isn't spoken this way.
-    pub(crate) fn of(request: &mut Request<Incoming>) -> Option<Self> {
+    pub(crate) fn of(request: &mut Request<RequestBody>) -> Option<Self> {
         let protocol = request.headers().get(UPGRADE).filter(|protocol| *protocol != "h2c").cloned()?;
         let is_meant = headers::list(request.headers(), CONNECTION).any(|word| word.eq_ignore_ascii_case(b"upgrade"));
         is_meant.then(|| Self { protocol, client: hyper::upgrade::on(request) })

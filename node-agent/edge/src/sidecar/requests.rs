@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use bytes::{Bytes, BytesMut};
 use drydock_routing::group::Version;
 use drydock_routing::headers;
+use drydock_tls::{EarlyResponses, RequestBody};
 use futures_util::future::BoxFuture;
 use http::header::{CONTENT_TYPE, HOST, SERVER, TE};
 use http::request::Parts;
@@ -42,7 +43,11 @@ const MALFORMED: Refusal = (StatusCode::BAD_REQUEST, "Bad Request");
 /// Serves a connection on which the client speaks HTTP/1 or HTTP/2.
 pub(super) async fn serve(proxy: Arc<Proxy>, client: TcpStream, version: Version, idle: Duration) {
     let way = Way { version, is_encrypted: false, resends: true, connect_max: CONNECT_MAX };
+    let early_responses = Arc::<EarlyResponses>::default();
+    let client = early_responses.socket(client);
     let service = service_fn(move |request| {
+        let (request, unanswered) = EarlyResponses::begin(request);
+        let early_responses = Arc::clone(&early_responses);
         let proxy = Arc::clone(&proxy);
         async move {
             let (figures, began) = (&proxy.figures.requests, Instant::now());
@@ -50,6 +55,7 @@ pub(super) async fn serve(proxy: Arc<Proxy>, client: TcpStream, version: Version
             let mut response = forward(&proxy, way, request).await.unwrap_or_else(refuse);
             figures.answered(response.status(), u64::try_from(began.elapsed().as_micros()).unwrap_or(u64::MAX));
             response.headers_mut().insert(SERVER, HeaderValue::from_static("envoy"));
+            early_responses.finish(unanswered, &mut response).await;
             Ok::<_, Infallible>(response)
         }
     });
@@ -67,7 +73,7 @@ fn refuse((status, text): Refusal) -> Response<Timed> {
     response
 }
 
-async fn forward(proxy: &Proxy, way: Way, mut request: Request<Incoming>) -> Result<Response<Timed>, Refusal> {
+async fn forward(proxy: &Proxy, way: Way, mut request: Request<RequestBody>) -> Result<Response<Timed>, Refusal> {
     let (offer, began) = (proxy.endpoint.offer().ok_or(NO_TARGET)?, Instant::now());
     let idle = or_never(offer.idle_timeout);
     let wish = Wish::of(&mut request).filter(|_| way.version == Version::Http1);
@@ -122,11 +128,11 @@ enum Content {
     /// All of it, which can be sent any number of times.
     Kept(Bytes),
     /// A stream, which the first task to be connected takes.
-    Streamed(Option<Incoming>),
+    Streamed(Option<RequestBody>),
 }
 
 impl Content {
-    async fn of(mut body: Incoming) -> Result<Self, Refusal> {
+    async fn of(mut body: RequestBody) -> Result<Self, Refusal> {
         if body.size_hint().exact().is_none_or(|bytes| bytes > KEPT_BYTES_MAX) {
             return Ok(Self::Streamed(Some(body)));
         }
