@@ -111,6 +111,7 @@ impl Core {
             never = Box::pin(self.collect_metrics()) => never,
             never = Box::pin(self.share_function_usage()) => never,
             never = Box::pin(self.traces.export()) => never,
+            never = Box::pin(self.keep_lease()) => never,
             never = self.disk.watch() => never,
         }
     }

@@ -356,8 +356,6 @@ pub const AWS_CONNECTIONS_MAX: usize = 10_000;
 pub const AWS_REFUSALS_MAX: usize = 1_024;
 /// Wait for a refused client to send its headers, and then to take the answer; then the connection is closed.
 pub const AWS_REFUSED_MAX: Duration = Duration::from_secs(5);
-/// Bytes that are read and forgotten of a refused client, so that it can read the answer: a whole request of the largest kind.
-pub const AWS_REFUSED_READ_MAX: usize = API_MESSAGE_BYTES_MAX + AWS_HEAD_BYTES_MAX;
 /// Bytes of a request's headers on the AWS wire. More is refused with HTTP 431.
 pub const AWS_HEAD_BYTES_MAX: usize = 64 * 1024;
 /// Wait for the headers of a request on the AWS wire, from the begin of the connection or from the answer before: then the
@@ -447,6 +445,10 @@ pub const WAITING_SAMPLES_MAX: usize = 400_000;
 pub const TIMER_LOG_CALLS_MAX: usize = 16;
 /// How often a controller checks its own certificate, and whether the callers of open connections still have access.
 pub const ACCESS_CHECK_EVERY: Duration = Duration::from_secs(1);
+/// How long a controller decides about access after a majority has confirmed its state. Then callers get `UNAVAILABLE`.
+pub const ACCESS_LEASE: Duration = Duration::from_secs(10);
+/// How long a request waits for such a confirmation. Then it fails with `UNAVAILABLE`.
+pub const ACCESS_LEASE_WAIT_MAX: Duration = Duration::from_secs(2);
 /// Members' certificates are valid from this long before they are signed, for machines whose clocks are behind.
 pub const CERTIFICATE_BACKDATING: Duration = Duration::from_secs(86_400);
 /// Missing permissions that a controller records at one time. Others are recorded at a later request.

@@ -2,6 +2,8 @@
 
 use std::convert::Infallible;
 
+use drydock_consensus::Role;
+use drydock_leader::keys::Keys;
 use drydock_proto::raft::IdentifyResponse;
 use drydock_state::Millis;
 use futures_util::future::join_all;
@@ -9,6 +11,7 @@ use futures_util::future::join_all;
 use crate::clock::apart;
 use crate::clock_watch::{self, ClockWatch};
 use crate::core::Core;
+use crate::disk;
 use crate::key_watch::KeyWatch;
 use crate::limits::{ONE_MACHINE_PEERS_LOOK, PEERS_LOOK};
 
@@ -28,6 +31,7 @@ pub(crate) async fn watch(core: &Core) -> Infallible {
         let told = core.ask_voters().await;
         let all = keys.look(core, &told).await;
         clocks.look(core, &told, all);
+        hand_over_if_full(core, &told, all);
         let is_calm = core.one_machine && told.len() + 1 == core.directory.now().voters();
         // The sender lives as long as the core.
         tokio::select! {
@@ -37,10 +41,33 @@ pub(crate) async fn watch(core: &Core) -> Infallible {
     }
 }
 
+/// A controller exits when its disk has no room left, and the exit of a leader costs an election and the writes in progress.
+fn hand_over_if_full(core: &Core, reports: &[PeerReport], keys: &Keys) {
+    if !core.disk.is_full() || core.leaderships.now().role != Role::Leader {
+        return;
+    }
+    let agreed_time = clock_watch::agreed_by(core, reports);
+    let voters = core.directory.now().voters();
+    // A successor with a wrong key or clock might hand leadership back.
+    let is_healthy = |report: &&PeerReport| {
+        let offset = report.clock_ms.zip(agreed_time).map(|(clock, agreed)| apart(clock, agreed));
+        !report.answer.disk_full
+            && keys.trouble(report.answer.id, voters).is_none()
+            && offset.and_then(clock_watch::trouble).is_none()
+    };
+    if let Some(successor) = reports.iter().find(is_healthy) {
+        tracing::warn!(to = successor.answer.id, "leadership is handed over to a controller whose disk has room");
+        core.handle.transfer(Some(successor.answer.id), drop);
+    }
+}
+
 impl Core {
-    /// What is wrong with a voter's key or clock, if it would hand leadership on at once for that.
+    /// What is wrong with a voter's disk, key or clock, if it would hand leadership on at once for that.
     pub(crate) async fn against_leading(&self, id: u64) -> Option<String> {
         let told = self.ask_voters().await;
+        if !self.disk.is_full() && told.iter().any(|told| told.answer.id == id && told.answer.disk_full) {
+            return Some(disk::FULL.to_owned());
+        }
         let keys = self.keys_of_all(&told);
         let better = keys.better(id, told.iter().map(|told| told.answer.id).chain([self.me]));
         let key = better.and(keys.trouble(id, self.directory.now().voters())).map(str::to_owned);
@@ -48,7 +75,8 @@ impl Core {
         key.or_else(|| clock_watch::trouble(apart(clock?, clock_watch::agreed_by(self, &told)?)))
     }
 
-    async fn ask_voters(&self) -> Vec<PeerReport> {
+    /// The reports of the other voters that answer now.
+    pub(crate) async fn ask_voters(&self) -> Vec<PeerReport> {
         let members = self.directory.now();
         let others = members.by_id.values().filter(|member| member.votes && member.id != self.me);
         self.ask_all(others.map(|member| member.id)).await

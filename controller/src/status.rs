@@ -108,7 +108,16 @@ impl Core {
         let channel = self.links.channel(peer)?;
         let mut client = client(channel);
         let asked = tokio::time::timeout(STATUS_PEER_MAX, client.identify(IdentifyRequest::default()));
-        asked.await.ok()?.ok().map(tonic::Response::into_inner)
+        let response = asked.await.ok()?.map(tonic::Response::into_inner);
+        // A controller that was absent while the cluster was closed by force never gets those entries.
+        let reveals_authority = match &response {
+            Ok(identity) => identity.has_certificate,
+            Err(status) => status.code() == tonic::Code::Unauthenticated,
+        };
+        if reveals_authority {
+            self.note_authority();
+        }
+        response.ok()
     }
 }
 

@@ -69,6 +69,14 @@ impl Connection {
         Ok(Self { stream, buffer: Vec::new() })
     }
 
+    /// Sends bytes without reading a response.
+    ///
+    /// # Errors
+    /// The connection ends before all bytes are sent.
+    pub async fn send(&mut self, bytes: &[u8]) -> Result<()> {
+        self.stream.write_all(bytes).await.context("send")
+    }
+
     /// Sends a request and reads its whole answer, which must have a `Content-Length`.
     ///
     /// # Errors

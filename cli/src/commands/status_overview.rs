@@ -21,7 +21,11 @@ const NAME_MIN: usize = 8;
 /// Those of the calls.
 pub async fn show(context: &Context, control_plane: &StatusResponse, regions: &[String]) -> Result<(), Failure> {
     let (room, colour) = (context.screen.room(), context.screen.has_colour());
-    let mut all = clusters(context, &control_plane.region, regions).await?;
+    let mut all = match clusters(context, &control_plane.region, regions).await {
+        Ok(all) => all,
+        // The controllers' states usually show why the clusters can't be read.
+        Err(failure) => return print(&of_controllers(control_plane, room, colour)).and(Err(failure)),
+    };
     let named = name_of(&context.cluster);
     if named != DEFAULT_CLUSTER && all.iter().any(|(place, _)| place.cluster == named) {
         all.retain(|(place, _)| place.cluster == named);

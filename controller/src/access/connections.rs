@@ -31,6 +31,8 @@ pub(crate) struct Remote {
     login: Mutex<Option<Login>>,
     /// A request was admitted for the certificate.
     pub(super) was_member: std::sync::OnceLock<()>,
+    /// A request was admitted under the lease, so the connection ends with the lease.
+    pub(super) used_lease: std::sync::OnceLock<()>,
 }
 
 impl Remote {
@@ -125,11 +127,15 @@ async fn open(core: Arc<Core>, socket: io::Result<TcpStream>) -> Option<io::Resu
         keys: Mutex::default(),
         login: Mutex::default(),
         was_member: Default::default(),
+        used_lease: Default::default(),
     });
     let (watched, own) = (Arc::clone(&remote), Arc::clone(&core));
     let revocation = async move {
         core.access.enabled.cancelled().await;
         while !watched.is_revoked(&core) {
+            if watched.used_lease.get().is_some() && core.await_lease().await.is_err() {
+                break;
+            }
             tokio::time::sleep(ACCESS_CHECK_EVERY).await;
         }
         // The request that caused the revocation may still be waiting for its response.

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
-use std::future::{Ready, ready};
+use std::future::ready;
 use std::sync::{Arc, LazyLock};
 use std::task::{Context, Poll};
 
@@ -11,11 +11,12 @@ use drydock_access::MemberRow;
 use drydock_access::permissions::Permission;
 use drydock_access::roles::Audience;
 use drydock_tls::{Name, Role};
-use futures_util::future::Either;
+use futures_util::future::{BoxFuture, Either};
+use http::request::Parts;
 use http::{HeaderMap, Request, Response};
 use tonic::Status;
 use tonic::body::Body;
-use tower::Service;
+use tower::{Service, ServiceExt as _};
 
 use super::connections::Remote;
 use crate::api::errors::ApiError;
@@ -27,10 +28,12 @@ const NO_CREDENTIALS: &str = "this cluster requires credentials: users set DRYDO
 const WRONG_KEY: &str = "the access key is unknown, was deleted, or has another secret";
 const UNENCRYPTED_KEY: &str = "access keys are accepted only over TLS";
 const REVOKED: &str = "this member was removed from the cluster";
+const PEER_MESSAGES: &str = "/drydock.raft.v1.Peer/Messages";
+const PEER_IDENTIFY: &str = "/drydock.raft.v1.Peer/Identify";
 /// Through these rpcs, a former member learns that it was removed.
 const FAREWELLS: [(Role, &str); 3] = [
-    (Role::Controller, "/drydock.raft.v1.Peer/Messages"),
-    (Role::Controller, "/drydock.raft.v1.Peer/Identify"),
+    (Role::Controller, PEER_MESSAGES),
+    (Role::Controller, PEER_IDENTIFY),
     (Role::Agent, "/drydock.agent.v1.AgentControl/Session"),
 ];
 
@@ -64,11 +67,13 @@ pub(crate) struct Guard<S> {
 
 impl<S, Q> Service<Request<Q>> for Guard<S>
 where
-    S: Service<Request<Q>, Response = Response<Body>, Error = Infallible>,
+    S: Service<Request<Q>, Response = Response<Body>, Error = Infallible> + Clone + Send + 'static,
+    S::Future: Send,
+    Q: Send + 'static,
 {
     type Response = Response<Body>;
     type Error = Infallible;
-    type Future = Either<S::Future, Ready<Result<Response<Body>, Infallible>>>;
+    type Future = Either<S::Future, BoxFuture<'static, Result<Response<Body>, Infallible>>>;
 
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
         self.services.poll_ready(context)
@@ -76,17 +81,86 @@ where
 
     fn call(&mut self, request: Request<Q>) -> Self::Future {
         let (mut head, body) = request.into_parts();
-        match admit(&self.core, self.is_peer_port, &mut head) {
+        let Some(remote) = head.extensions.get::<Arc<Remote>>().cloned() else {
+            return Either::Right(Box::pin(ready(Ok(Status::internal("the connection is unknown").into_http()))));
+        };
+        let Some(caller) = self.caller_without_waiting(&remote, &head) else {
+            return Either::Right(Box::pin(self.clone().call_after_waiting(remote, head, body)));
+        };
+        match admit(&self.core, self.is_peer_port, &remote, caller, &mut head) {
             Ok(()) => Either::Left(self.services.call(Request::from_parts(head, body))),
-            Err(status) => Either::Right(ready(Ok(status.into_http()))),
+            Err(status) => Either::Right(Box::pin(ready(Ok(status.into_http())))),
         }
     }
 }
 
-fn admit(core: &Arc<Core>, is_peer_port: bool, head: &mut http::request::Parts) -> Result<(), Status> {
-    let remote: Arc<Remote> =
-        head.extensions.get().cloned().ok_or_else(|| Status::internal("the connection is unknown"))?;
-    let (mut caller, path) = (identify(core, &remote, &head.headers), head.uri.path());
+impl<S> Guard<S> {
+    /// The exceptions are the requests that restore a majority, or show why there is none.
+    fn needs_lease(&self, remote: &Remote, path: &str) -> bool {
+        let core = &self.core;
+        let controller = remote.member.as_ref().filter(|name| name.role == Role::Controller);
+        if self.is_peer_port {
+            // A new leader may have to serve a snapshot before it can commit, even to a peer that has no certificate yet.
+            let leads = || core.leaderships.now().leader == Some(core.me);
+            return !(controller.is_some() || [PEER_MESSAGES, PEER_IDENTIFY].contains(&path) || leads());
+        }
+        // Whoever has this controller's own key can read its data folder anyway.
+        let may_diagnose = |name: &Name| name.id.parse() == Ok(core.me) || path == "/drydock.control.v1.Control/Status";
+        !(controller.is_some_and(may_diagnose) || path.starts_with("/grpc.health.v1.Health/"))
+    }
+
+    fn caller_without_waiting(&self, remote: &Remote, head: &Parts) -> Option<Caller> {
+        if !self.needs_lease(remote, head.uri.path()) {
+            return Some(identify(&self.core, remote, &head.headers));
+        }
+        if !self.core.has_lease() {
+            return None;
+        }
+        identify_under_lease(&self.core, self.is_peer_port, remote, head).ok()
+    }
+
+    async fn call_after_waiting<Q>(
+        self,
+        remote: Arc<Remote>,
+        mut head: Parts,
+        body: Q,
+    ) -> Result<Response<Body>, Infallible>
+    where
+        S: Service<Request<Q>, Response = Response<Body>, Error = Infallible>,
+    {
+        let Self { core, is_peer_port, services } = self;
+        let caller = match core.authenticate(|| identify_under_lease(&core, is_peer_port, &remote, &head)).await {
+            Ok(identified) => identified.unwrap_or_else(|stranger| *stranger),
+            Err(error) => return Ok(Status::from(error).into_http()),
+        };
+        match admit(&core, is_peer_port, &remote, caller, &mut head) {
+            Ok(()) => services.oneshot(Request::from_parts(head, body)).await,
+            Err(status) => Ok(status.into_http()),
+        }
+    }
+}
+
+/// The error is a caller without valid credentials.
+fn identify_under_lease(core: &Core, is_peer_port: bool, remote: &Remote, head: &Parts) -> Result<Caller, Box<Caller>> {
+    let caller = identify(core, remote, &head.headers);
+    if matches!(caller.rights, Rights::Nothing(_)) {
+        return Err(Box::new(caller));
+    }
+    // A peer's connection also carries raft's messages, so it must outlast the lease.
+    if !is_peer_port {
+        remote.used_lease.get_or_init(|| ());
+    }
+    Ok(caller)
+}
+
+fn admit(
+    core: &Arc<Core>,
+    is_peer_port: bool,
+    remote: &Remote,
+    mut caller: Caller,
+    head: &mut Parts,
+) -> Result<(), Status> {
+    let path = head.uri.path();
     let (service, method) = path.trim_start_matches('/').split_once('/').unwrap_or_default();
     let audience = if AWS_SERVICES.contains(service) { Audience::ByRequest } else { Audience::of(service, method) };
     let permission = || Permission::on(&format!("drydock:{method:.64}"), "*");
@@ -102,7 +176,7 @@ fn admit(core: &Arc<Core>, is_peer_port: bool, head: &mut http::request::Parts) 
         (Rights::Nothing(_), _)
             if remote.member.as_ref().is_some_and(|name| FAREWELLS.contains(&(name.role, path))) => {}
         (Rights::Nothing(why), _) => {
-            // A replica that is still being replayed doesn't know all keys.
+            // An open cluster has no keys, which is the more helpful error.
             core.trust()?;
             core.refuse(&caller, &permission(), why);
             return Err(Status::unauthenticated(*why));

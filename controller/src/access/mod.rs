@@ -3,7 +3,9 @@
 
 mod authorization;
 pub(crate) mod connections;
+pub(crate) mod grant;
 pub(crate) mod guard;
+mod lease;
 mod login;
 pub(crate) mod own_certificate;
 pub(crate) mod task_roles;
@@ -41,6 +43,7 @@ pub(crate) struct Access {
     seed: OnceLock<[u8; SEED_BYTES]>,
     /// Cancelled once the cluster has an authority. Until then, connections aren't watched.
     enabled: CancellationToken,
+    lease: lease::Lease,
     /// This controller has a certificate, and uses it for its links to the others.
     pub(crate) is_encrypted: AtomicBool,
     denial_writes: Semaphore,
@@ -57,6 +60,7 @@ impl Access {
         Self {
             seed: OnceLock::new(),
             enabled: CancellationToken::new(),
+            lease: lease::Lease::default(),
             is_encrypted: AtomicBool::new(false),
             denial_writes: Semaphore::new(DENIAL_WRITES_MAX),
             is_reachable: config.reachable_address().is_some(),

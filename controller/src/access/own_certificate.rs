@@ -84,7 +84,7 @@ pub(crate) async fn keep(core: &Arc<Core>, config: &Config) -> Infallible {
     let (was_plain, mut checks) = (PROCESS.name().is_none() && !core.is_closed(), 0);
     loop {
         if let Ok(trust) = core.trust() {
-            core.access.enabled.cancel();
+            core.note_authority();
             let facts = Some((trust.required, trust.lifetime_seconds(), core.directory.now().api_addresses()));
             if PROCESS.is_due() || facts != issued_for {
                 match renew(core, config) {

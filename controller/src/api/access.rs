@@ -14,7 +14,7 @@ use drydock_proto::control::{
     ListTokensResponse, ListUsersRequest, ListUsersResponse, LookupEventsRequest, LookupEventsResponse,
     RevokeMemberRequest, UpdateTrustRequest, User,
 };
-use drydock_state::command::SCHEMA;
+use drydock_state::command::SCHEMA_STRICTER;
 use drydock_tls::{Name, Role, Token, digest, random_word, root_digest};
 use futures_util::future::join_all;
 use sha2::{Digest as _, Sha256};
@@ -62,7 +62,7 @@ impl AccessApi {
         self.core
             .authorize(&mut caller, &Permission::on(&format!("drydock:{action}"), resource))
             .map_err(ApiError::from)?;
-        if self.core.can_go_back() {
+        if self.core.next_schema() < SCHEMA_STRICTER {
             return Err(Status::failed_precondition(
                 "upgrade all controllers, and run `drydock controller finish-upgrade` first",
             ));
@@ -147,7 +147,7 @@ impl AccessApi {
             &core.stamp(version.state.epoch()),
             &caller,
             &drydock_access::command(change.clone()),
-            SCHEMA,
+            version.state.schema(),
         );
         let removal = core
             .directory

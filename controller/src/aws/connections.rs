@@ -14,15 +14,16 @@ use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse as _, Response};
-use drydock_tls::{PROCESS, Stream, accept_https, starts_with_tls};
+use drydock_tls::{EarlyResponses, PROCESS, Stream, accept_https, starts_with_tls};
 use futures_util::FutureExt as _;
 use hyper::server::conn::http1;
+use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
-use hyper_util::service::TowerToHyperService;
 use rustls::ServerConfig;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
+use tower::ServiceExt as _;
 
 use super::failure::Failure;
 use super::held::PortCounters;
@@ -151,19 +152,27 @@ async fn connection(
     };
     let Some(Ok(stream)) = stop.run_until_cancelled(opening).await else { return };
     let (socket, privacy) = (stream.socket().socket(), Encrypted(matches!(stream, Stream::Tls(_))));
-    let io = TokioIo::new(stream);
+    let early_responses = Arc::<EarlyResponses>::default();
+    let io = TokioIo::new(early_responses.socket(stream));
     let mut http = http1::Builder::new();
     // The wait for headers begins when the previous answer went out: it ends idle connections, too.
     http.timer(TokioTimer::new()).header_read_timeout(bounds.head).max_buf_size(AWS_HEAD_BYTES_MAX);
     // A client that has said all may close its side, and still gets its answer.
     http.half_close(true);
-    let router = tower::ServiceExt::map_request(router, move |mut request: Request<hyper::body::Incoming>| {
+    let service = service_fn(move |request| {
+        let (mut request, unanswered) = EarlyResponses::begin(request);
         request.extensions_mut().insert(client);
         request.extensions_mut().insert(privacy);
         request.extensions_mut().insert(socket.clone());
-        request
+        let handler = router.clone().oneshot(request.map(axum::body::Body::new));
+        let early_responses = Arc::clone(&early_responses);
+        async move {
+            let mut response = handler.await?;
+            early_responses.finish(unanswered, &mut response).await;
+            Ok::<_, Infallible>(response)
+        }
     });
-    let mut serving = pin!(http.serve_connection(io, TowerToHyperService::new(router)).with_upgrades());
+    let mut serving = pin!(http.serve_connection(io, service).with_upgrades());
     let ended = tokio::select! {
         ended = serving.as_mut() => ended,
         () = stop.cancelled() => {

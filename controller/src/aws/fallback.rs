@@ -16,7 +16,7 @@ use super::failure::{Failure, with_id};
 use super::other_cloud::OtherCloud;
 use super::passage::{Interrupted, Upload};
 use super::signature::Payload;
-use super::{Port, address, body_of, forget, request_id, services};
+use super::{Port, address, body_of, request_id, services};
 use crate::config::{AwsPort, ConfigError};
 use crate::metrics::{Face, UNKNOWN};
 
@@ -101,10 +101,7 @@ pub(super) async fn answer(port: &Port, service: &str, request: Request) -> Resp
     let form = Form::of(request.uri(), request.headers(), service);
     let (counted, answered) = match port.fallbacks.cloud(if service.is_empty() { "s3" } else { service }) {
         Some(cloud) => (HANDED_ON, hand_on(port, cloud, request).await),
-        None => {
-            forget(request.into_body()).await;
-            (UNKNOWN, Err(Failure::no_such_service(service)))
-        }
+        None => (UNKNOWN, Err(Failure::no_such_service(service))),
     };
     let exception = answered.as_ref().err().map(Failure::exception);
     port.core.metrics.requests.answered(Face::Aws, counted, exception, begun.elapsed());
@@ -120,13 +117,14 @@ pub(super) async fn answer(port: &Port, service: &str, request: Request) -> Resp
 /// Where signatures are required, it has to have one: of its head alone where that says what the body is.
 async fn hand_on(port: &Port, cloud: &OtherCloud, request: Request) -> Result<Response, Failure> {
     let (parts, body) = request.into_parts();
+    port.core.await_lease().await?;
     if !port.gate.wants_signatures(&port.core) {
         return cloud.answer(parts, Upload::of(body, None)).await;
     }
     let digest = parts.headers.get(DIGEST).and_then(|digest| digest.to_str().ok());
     let upload = if let Some(digest) = digest {
         let upload = Upload::of(body, Some(digest));
-        port.gate.let_by(&port.core, &parts, Payload::Declared(digest))?;
+        port.gate.let_by(&port.core, &parts, Payload::Declared(digest)).await?;
         if upload.is_missing() {
             return Err(Interrupted::NotAsSigned.into());
         }
@@ -134,7 +132,7 @@ async fn hand_on(port: &Port, cloud: &OtherCloud, request: Request) -> Result<Re
     } else {
         let mut share = port.core.held.share();
         let whole = body_of(body, &port.core, &mut share).await?;
-        port.gate.let_by(&port.core, &parts, Payload::Whole(&whole))?;
+        port.gate.let_by(&port.core, &parts, Payload::Whole(&whole)).await?;
         Upload::of(Body::from(port.core.held.answer(whole)), None)
     };
     cloud.answer(parts, upload).await

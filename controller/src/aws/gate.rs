@@ -76,21 +76,20 @@ impl Gate {
     /// The sender of a request, in the region of the request's credential scope.
     ///
     /// # Errors
-    /// The signature isn't valid, or the credential scope is malformed.
-    pub(super) fn caller(
+    /// The signature isn't valid, the credential scope is malformed, or this controller has no lease.
+    pub(super) async fn caller(
         &self,
         core: &Core,
         head: &Parts,
         payload: Payload<'_>,
         service: &str,
-    ) -> Result<Caller, Refused> {
+    ) -> Result<Caller, Failure> {
         let (Parts { method, uri, headers, .. }, client) = (head, head.extensions.get().copied());
-        let caller = self
-            .identify(core, &Received { method: method.as_str(), uri, headers, payload }, service)
-            .inspect_err(|_| {
-                let stranger = Caller::named(core.scope.clone(), "anonymous".to_owned()).at(client);
-                core.refuse(&stranger, &Permission::on(&format!("{service}:*"), "*"), "");
-            })?;
+        let request = Received { method: method.as_str(), uri, headers, payload };
+        let caller = core.authenticate(|| self.identify(core, &request, service)).await?.inspect_err(|_| {
+            let stranger = Caller::named(core.scope.clone(), "anonymous".to_owned()).at(client);
+            core.refuse(&stranger, &Permission::on(&format!("{service}:*"), "*"), "");
+        })?;
         Ok(Caller { invocation: Invocation::of(headers), ..caller.within(scope::of(headers, &core.scope)?).at(client) })
     }
 
@@ -135,9 +134,9 @@ impl Gate {
     ///
     /// # Errors
     /// The signature isn't valid, or the user has a lesser role.
-    pub(super) fn let_by(&self, core: &Arc<Core>, head: &Parts, payload: Payload<'_>) -> Result<(), Failure> {
+    pub(super) async fn let_by(&self, core: &Arc<Core>, head: &Parts, payload: Payload<'_>) -> Result<(), Failure> {
         let service = scope::signed_for(&head.uri, &head.headers).unwrap_or_default();
-        let mut caller = self.caller(core, head, payload, &service)?;
+        let mut caller = self.caller(core, head, payload, &service).await?;
         if matches!(caller.rights, Rights::User(_)) {
             core.authorize(&mut caller, &Permission::on("fallback:*", &service))?;
         }

@@ -12,7 +12,6 @@ mod failure;
 pub(crate) mod fallback;
 pub(crate) mod gate;
 mod health;
-mod hearing;
 mod held;
 pub(crate) mod keys;
 mod logins;
@@ -51,7 +50,7 @@ use destination::Destination;
 use drydock_protocols::{Answer, Protocol, Sent};
 use failure::{Failure, with_id, with_protocol};
 use fallback::Fallbacks;
-use futures_util::{FutureExt as _, StreamExt as _};
+use futures_util::StreamExt as _;
 use gate::Gate;
 pub(crate) use held::PortCounters;
 use held::Share;
@@ -60,6 +59,7 @@ use tokio::net::TcpListener;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use crate::access::grant::Grant;
 use crate::api::context::Freshness;
 use crate::api::errors::ApiError;
 use crate::caller::Caller;
@@ -131,7 +131,7 @@ async fn before_routes(State(port): State<Arc<Port>>, mut request: Request, next
     }
     // Health and figures are nobody else's either, and a page may open a WebSocket anywhere.
     if let Err(refusal) = browsers::check(&port.core.public_names, request.uri(), request.headers()) {
-        return Box::pin(refuse_page(&port.core, request, refusal.into())).await;
+        return refuse_page(&port.core, refusal.into());
     }
     match port.core.standstill.check_client(&port.core.clock, request.extensions().get().copied()) {
         Ok(()) => fallback::first(&port, request, next).await,
@@ -145,8 +145,7 @@ async fn answer_stale(port: &Port, request: Request, next: Next, refusal: ApiErr
     let mut response = if request.method().is_safe() {
         fallback::first(port, request, next).await
     } else {
-        let (head, body) = request.into_parts();
-        forget(body).await;
+        let (head, _) = request.into_parts();
         let (failure, id) = (Failure::from(refusal), request_id(&port.core));
         // A client can retry only if it can parse the refusal.
         let address = Address::of(&head.method, &head.uri, &head.headers);
@@ -157,35 +156,26 @@ async fn answer_stale(port: &Port, request: Request, next: Next, refusal: ApiErr
     response
 }
 
-async fn refuse_page(core: &Core, request: Request, refusal: Failure) -> Response {
-    forget(request.into_body()).await;
+fn refuse_page(core: &Core, refusal: Failure) -> Response {
     let mut refused = refusal.into_response();
     // Who came with a browser shall read why: it shows no AWS JSON.
     refused.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
     with_id(refused, &request_id(core))
 }
 
-/// Reads what a refused client still sends, within bounds: who can't get rid of it would never see why.
-async fn forget(body: Body) {
-    let read = async {
-        let (mut length, mut parts) = (0, body.into_data_stream());
-        while let Some(Ok(part)) = parts.next().await {
-            length += part.len();
-            if length > AWS_BODY_READ_MAX {
-                break;
-            }
-        }
-    };
-    // Whoever is late gets his answer all the same.
-    let _ = tokio::time::timeout(AWS_BODY_MAX, read).await;
-}
-
 /// This controller's figures. Any member or none may be asked: what is broken is just what one wants to see.
 async fn figures(State(core): State<Arc<Core>>, head: Parts) -> Response {
     let user = || crate::access::guard::bearer(&head.headers).and_then(|(id, secret)| core.log_in(id, secret));
-    if core.is_closed() && !(connections::is_private(&head) && user().is_some()) {
-        let text = "Use HTTPS, and send a user's key as `Authorization: Bearer ID:SECRET`.\n";
-        return (StatusCode::UNAUTHORIZED, [(header::WWW_AUTHENTICATE, "Bearer")], text).into_response();
+    let check = || {
+        let is_admitted = !core.is_closed() || (connections::is_private(&head) && user().is_some());
+        is_admitted.then_some(()).ok_or("Use HTTPS, and send a user's key as `Authorization: Bearer ID:SECRET`.\n")
+    };
+    match core.authenticate(check).await {
+        Ok(Ok(())) => {}
+        Ok(Err(text)) => {
+            return (StatusCode::UNAUTHORIZED, [(header::WWW_AUTHENTICATE, "Bearer")], text).into_response();
+        }
+        Err(error) => return Failure::from(error).into_response(),
     }
     match metrics::text(&core) {
         Ok(text) => (StatusCode::OK, [("content-type", metrics::CONTENT_TYPE)], text).into_response(),
@@ -236,7 +226,7 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     let parameters = address.parameters(&head.uri, plain.as_deref().unwrap_or(&bytes));
     let (service, operation) = address.open(&parameters)?;
     let Parts { uri, headers, .. } = head;
-    let mut caller = gate.caller(core, head, Payload::Whole(&bytes), service.signing)?;
+    let mut caller = gate.caller(core, head, Payload::Whole(&bytes), service.signing).await?;
     // The buckets that AWS publishes are ECS's.
     if service.is_ecs() {
         gate.admit(&operation.name, &caller)?;
@@ -338,7 +328,7 @@ async fn call(
         true => {
             // The standstill may have begun while its body was on the way.
             core.standstill.check_client(&core.clock, head.extensions.get().copied())?;
-            let hangup = port.stop.run_until_cancelled(stalling::Socket::hangup(head.extensions.get())).map(drop);
+            let hangup = async { Box::pin(end_of_poll(port, head, caller)).await };
             core.write_for_client(request, caller, streams::header(&head.headers, "host"), Some(id), hangup).await
         }
         false => {
@@ -351,6 +341,16 @@ async fn call(
     health::leave_out_words(&mut response);
     session::follow_encryption(&mut response, head);
     response.to_json().map_err(|error| Failure::internal(error.to_string()))
+}
+
+/// Completes when a long poll must return early.
+async fn end_of_poll(port: &Port, head: &Parts, caller: &Caller) {
+    let grant = Grant::of(&port.core, caller);
+    tokio::select! {
+        () = port.stop.cancelled() => {}
+        () = stalling::Socket::hangup(head.extensions.get()) => {}
+        () = grant.ended(&port.core) => {}
+    }
 }
 
 fn request_id(core: &Core) -> String {

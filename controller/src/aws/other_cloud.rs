@@ -9,6 +9,7 @@ use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Uri, Version, header};
 use axum::response::Response;
+use drydock_tls::Hearing;
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
@@ -16,7 +17,6 @@ use tokio::sync::Semaphore;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::failure::Failure;
-use super::hearing::Hearing;
 use super::passage::{Download, Interrupted, Upload};
 use super::stalling::Stalling;
 use crate::config::{ConfigError, check_fallback};

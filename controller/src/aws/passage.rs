@@ -10,10 +10,8 @@ use bytes::Bytes;
 use ctutils::CtEq as _;
 use hyper::body::{Body as HttpBody, Frame, SizeHint};
 use sha2::{Digest as _, Sha256};
-use tokio::runtime::Handle;
 use tokio::time::Sleep;
 
-use super::forget;
 use crate::limits::{AWS_BODY_MAX, FALLBACK_ANSWER_MAX, FALLBACK_BODY_BYTES_MAX};
 
 /// Why a body didn't get through.
@@ -53,7 +51,7 @@ impl Prompt {
     }
 }
 
-/// What a client sends. Of one that nobody wants any more the rest is read, within bounds: the client would never see why.
+/// What a client sends.
 #[derive(Debug)]
 pub(super) struct Upload {
     parts: Prompt,
@@ -145,17 +143,6 @@ impl HttpBody for Upload {
 
     fn size_hint(&self) -> SizeHint {
         self.parts.body.size_hint()
-    }
-}
-
-impl Drop for Upload {
-    fn drop(&mut self) {
-        if !self.has_ended
-            && !self.parts.body.is_end_stream()
-            && let Ok(runtime) = Handle::try_current()
-        {
-            runtime.spawn(forget(std::mem::take(&mut self.parts.body)));
-        }
     }
 }
 

@@ -1,5 +1,5 @@
-//! The answer to a connection that is one too many: HTTP 503 as AWS's clients know it and try again. Reads a bounded part of
-//! what comes, for a bounded time, and keeps none of it.
+//! The answer to a connection that is one too many: HTTP 503 as AWS's clients know it and try again. Reads
+//! what comes for a bounded time, and keeps none of it.
 
 use std::io;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use drydock_protocols::Protocol;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-use crate::limits::{AWS_HEAD_BYTES_MAX, AWS_REFUSED_READ_MAX};
+use crate::limits::AWS_HEAD_BYTES_MAX;
 
 /// Bytes that are read at a time.
 const PART: usize = 4 * 1024;
@@ -19,7 +19,7 @@ const END: &[u8] = b"\r\n\r\n";
 pub(super) async fn tell(mut stream: TcpStream, patience: Duration) {
     // Some clients take an answer that comes before their request for a fault. One who sends nothing gets it nevertheless.
     let asked = tokio::time::timeout(patience, read_head(&mut stream)).await;
-    let left = asked.ok().and_then(Result::ok).unwrap_or(AWS_REFUSED_READ_MAX);
+    let left = asked.ok().and_then(Result::ok).unwrap_or(usize::MAX);
     let rest = async {
         stream.write_all(answer().as_bytes()).await?;
         stream.shutdown().await?;
@@ -32,7 +32,7 @@ pub(super) async fn tell(mut stream: TcpStream, patience: Duration) {
     }
 }
 
-/// Reads up to the end of the headers, or [`AWS_HEAD_BYTES_MAX`]. Gives how many bytes the client still has to send: a bound
+/// Reads up to the end of the headers, or [`AWS_HEAD_BYTES_MAX`]. Gives how many bytes the client still has to send: the maximum
 /// where it doesn't say.
 async fn read_head(stream: &mut TcpStream) -> io::Result<usize> {
     let (mut part, mut head) = ([0; PART], Vec::with_capacity(PART));
@@ -45,10 +45,10 @@ async fn read_head(stream: &mut TcpStream) -> io::Result<usize> {
         let end = head.get(from..).and_then(|new| new.windows(END.len()).position(|found| found == END));
         if let Some(end) = end {
             let body = head.len() - from - end - END.len();
-            return Ok(body_length(&head).map_or(AWS_REFUSED_READ_MAX, |length| length.saturating_sub(body)));
+            return Ok(body_length(&head).map_or(usize::MAX, |length| length.saturating_sub(body)));
         }
     }
-    Ok(AWS_REFUSED_READ_MAX)
+    Ok(usize::MAX)
 }
 
 fn body_length(head: &[u8]) -> Option<usize> {
@@ -63,11 +63,11 @@ fn body_length(head: &[u8]) -> Option<usize> {
     }
 }
 
-/// Reads what the client still sends, up to a bound: a socket that is closed with bytes unread resets the connection, and the
+/// Reads what the client still sends: a socket that is closed with bytes unread resets the connection, and the
 /// answer is lost with that.
 async fn forget(stream: &mut TcpStream, left: usize) -> io::Result<()> {
     let (mut part, mut length) = ([0; PART], 0);
-    while length < left.min(AWS_REFUSED_READ_MAX) {
+    while length < left {
         match stream.read(&mut part).await? {
             0 => break,
             count => length += count,

@@ -28,9 +28,9 @@ pub(super) fn routes() -> Router<Port> {
         .route("/moto-api/reset", post(reset))
 }
 
-/// Whether this controller can answer: it is a member, and some controller leads.
+/// Whether this controller can answer: it is a member, some controller leads, and it can check credentials.
 async fn health(State(core): State<Arc<Core>>) -> Response {
-    let leads = core.takes_part().is_ok() && core.leaderships.now().leader.is_some();
+    let leads = core.takes_part().is_ok() && core.leaderships.now().leader.is_some() && core.has_lease();
     let (status, word) =
         if leads { (StatusCode::OK, "available") } else { (StatusCode::SERVICE_UNAVAILABLE, "unavailable") };
     let load = json!({
@@ -55,7 +55,7 @@ async fn reset_all(port: &Port, head: &Parts, body: Body) -> Result<(), Failure>
     port.gate.allows_reset()?;
     let mut share = port.core.held.share();
     let bytes = body_of(body, &port.core, &mut share).await?;
-    let mut caller = port.gate.caller(&port.core, head, Payload::Whole(&bytes), services::ecs().signing)?;
+    let mut caller = port.gate.caller(&port.core, head, Payload::Whole(&bytes), services::ecs().signing).await?;
     port.core.authorize(&mut caller, &Permission::on("drydock:Reset", "*"))?;
     port.core.record(&caller, None);
     Ok(port.core.reset().await?)

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use drydock_access::permissions::Permission;
-use drydock_kit::refused;
 use drydock_lambda::invalid;
 use drydock_lambda::proto::lambda::{
     CreateFunctionRequest, FunctionConfiguration, GetFunctionResponse, ListFunctionsResponse,
@@ -32,10 +31,7 @@ const PYTHON_RESPONSE: (&str, &str) = ("cfnresponse.py", include_str!("cfnrespon
 const NODE_RESPONSE: (&str, &str) = ("node_modules/cfn-response.js", include_str!("cfn-response.js"));
 
 pub(super) fn unstored(error: &BlobError) -> ApiError {
-    match error {
-        BlobError::Full => refused("CodeStorageExceededException", error.to_string()).into(),
-        _ => ApiError::Unavailable(error.to_string()),
-    }
+    ApiError::Unavailable(error.to_string())
 }
 
 fn with_code(request: &mut Request) -> Option<&mut (dyn WithCode + Send)> {

@@ -1,5 +1,5 @@
 //! An agent whose disk is full: what runs there goes on, new tasks go elsewhere, and come back once there is room. Its data folder is a
-//! small file system of its own; where the test may mount none, it says so and passes.
+//! small file system of its own; where the test may mount none, it says so and passes. The same for a controller.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -10,6 +10,7 @@ use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::ecs_client::{Ecs, SETTLE_MAX};
 use drydock_tests::wait;
 
+use crate::buckets::expect;
 use crate::{identities, says, web};
 
 /// Of the agent's file system.
@@ -89,5 +90,30 @@ async fn no_new_tasks_come_to_a_full_disk_and_those_there_go_on() -> Result<()> 
     let again = places(&ecs.run("web:1", 4).await?);
     assert!(again.contains(there.container_instance_arn()), "new tasks don't come again: {again:?}");
     ensure!(cluster.agents[0].process()?.is_running(), "{}", cluster.agents[0].said());
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_controller_with_a_full_disk_stops_leading_and_lets_clients_retry_their_uploads() -> Result<()> {
+    let mut cluster = Cluster::prepare(Options { instances: 0, ..Options::default() }).await?;
+    let Some(disk) = Mounted::at(&cluster.controllers[0].data_dir, 150)? else {
+        drydock_tests::skipped("a small file system needs the right to mount one");
+        return Ok(());
+    };
+    cluster.begin().await?;
+    let name = cluster.controllers[0].name.clone();
+    wait::until("it leads", SETTLE_MAX, async || cluster.run(&format!("controller transfer {name}"))).await?;
+    std::fs::write(disk.0.join("filled"), vec![1; 100 * 1_024 * 1_024])?;
+    wait::holds("another controller leads", SETTLE_MAX, async || {
+        ensure!(cluster.leader().await? != 0);
+        Ok(())
+    })
+    .await?;
+    says(&cluster, &["controller", "transfer", &name], &["has a full disk"]).await?;
+    expect(&cluster.controllers[0], ("PUT /shop", &[], ""), 200, "").await?;
+    let refusal = expect(&cluster.controllers[0], ("PUT /shop/a", &[], "a"), 503, "InsufficientStorage").await?;
+    assert!(refusal.contains("connection: close"), "{refusal}");
+    expect(&cluster.controllers[1], ("PUT /shop/a", &[], "a"), 200, "").await?;
     cluster.finish().await
 }

@@ -135,3 +135,13 @@ async fn an_instance_has_the_name_of_its_machine() -> Result<()> {
     ensure!(described.contains(&format!("\"{}\"", host.trim())), "{described}");
     cluster.finish().await
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn status_marks_a_machine_that_simulates_its_containers() -> Result<()> {
+    let agent = serde_json::json!({ "name": null });
+    let cluster = Cluster::start(Options { controllers: 1, instances: 1, agent, ..Options::default() }).await?;
+    let status = cluster.run("status --wide")?;
+    assert!(status.contains("(simulated)"), "{status}");
+    cluster.finish().await
+}

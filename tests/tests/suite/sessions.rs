@@ -275,3 +275,25 @@ async fn aws_ecs_execute_command_gives_a_shell() -> Result<()> {
     }
     cluster.finish().await
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_session_ends_when_its_caller_loses_access() -> Result<()> {
+    if !is_installed("curl") {
+        drydock_tests::skipped("it needs curl");
+        return Ok(());
+    }
+    let mut cluster = Cluster::start(Options { controllers: 1, instances: 1, ..Options::default() }).await?;
+    cluster.close().await?;
+    let ecs = Ecs { apis: cluster.apis()? };
+    ecs.register(&crate::web("one", "web:1")).await?;
+    let request = json!({ "task": task(&ecs, "one", true).await?, "command": "sh", "interactive": true });
+    let web = crate::trust_callers::Web::of(&cluster, &cluster.user("ann", "--role operator")?)?;
+    let response = web.json("ecs", "AmazonEC2ContainerServiceV20141113.ExecuteCommand", &request.to_string())?;
+    let response: Value = serde_json::from_str(&response.lines().next().context("a body")?.replace("wss://", "ws://"))?;
+    let mut shell = Client::open(&response["session"])?;
+    shell.until("it is ready", |seen| seen.is_ready.then_some(())).await?;
+    cluster.run("user delete ann")?;
+    wait::until("the session ends", SETTLE_MAX, async || shell.say(BYTES, b"\r").err().context("it is open")).await?;
+    cluster.finish().await
+}

@@ -11,7 +11,8 @@ use drydock_dashboard::{Address, Page, Refusal, Screen};
 use super::super::connections::{is_encrypted, is_private};
 use super::super::streams::{self, parameter};
 use super::super::{Port, body_of, logins};
-use super::{shown, with_headers};
+use super::{shown, undecided, with_headers};
+use crate::api::errors::ApiError;
 use crate::caller::Caller;
 use crate::limits::{ACCESS_CHECK_EVERY, DASHBOARD_LOGIN_MS};
 
@@ -19,7 +20,11 @@ const PURPOSE: &str = "dashboard";
 const COOKIE: &str = "drydock-login=";
 
 /// The user who has logged in, or the root user if the port is open.
-pub(super) fn visitor(port: &Port, head: &Parts) -> Option<Caller> {
+pub(super) async fn visitor(port: &Port, head: &Parts) -> Result<Option<Caller>, ApiError> {
+    Ok(port.core.authenticate(|| identify(port, head).ok_or(())).await?.ok())
+}
+
+fn identify(port: &Port, head: &Parts) -> Option<Caller> {
     let mut cookies = streams::header(&head.headers, "cookie").unwrap_or_default().split(';');
     let caller = match port.gate.wants_signatures(&port.core) {
         true => cookies.find_map(|cookie| logins::holder(port, PURPOSE, cookie.trim().strip_prefix(COOKIE)?))?,
@@ -30,7 +35,7 @@ pub(super) fn visitor(port: &Port, head: &Parts) -> Option<Caller> {
 
 /// Completes when the visitor of an open page has lost access.
 pub(super) async fn ended(port: Port, head: Parts) {
-    while visitor(&port, &head).is_some() {
+    while matches!(visitor(&port, &head).await, Ok(Some(_))) {
         tokio::time::sleep(ACCESS_CHECK_EVERY).await;
     }
 }
@@ -63,7 +68,11 @@ pub(in super::super) async fn log_in(State(port): State<Port>, head: Parts, body
         .unwrap_or_else(|| Address::of(Screen::Now));
     let (client, permission) = (head.extensions.get().copied(), Permission::on("signin:ConsoleLogin", "*"));
     let pass = logins::pass(PURPOSE, &id, &secret, core.clock.wall_ms() + DASHBOARD_LOGIN_MS);
-    let Some((user, pass)) = core.log_in(&id, &secret).filter(|_| is_private(&head)).zip(pass) else {
+    let user = match core.authenticate(|| core.log_in(&id, &secret).ok_or(())).await {
+        Ok(user) => user.ok(),
+        Err(error) => return undecided(&port, &address, &error),
+    };
+    let Some((user, pass)) = user.filter(|_| is_private(&head)).zip(pass) else {
         core.refuse(&Caller::named(core.scope.clone(), "anonymous".to_owned()).at(client), &permission, "");
         return with_headers(shown(&port, &Page::login(&address, true), false));
     };

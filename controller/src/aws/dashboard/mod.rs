@@ -21,7 +21,7 @@ pub(super) use login::log_in;
 use viewer::Viewer;
 
 use super::destination::Destination;
-use super::{Port, body_of, forget};
+use super::{Port, body_of};
 use crate::api::errors::ApiError;
 use crate::caller::Caller;
 
@@ -88,15 +88,23 @@ pub(super) async fn answer(port: &Port, asked: DashboardRequest, request: Reques
         DashboardRequest::Page(screen) | DashboardRequest::Changes(screen) | DashboardRequest::Button(screen) => screen,
     };
     let (head, body) = request.into_parts();
-    let refusal = match (login::visitor(port, &head), Address::parse(screen, head.uri.query().unwrap_or_default())) {
+    let visitor = match login::visitor(port, &head).await {
+        Ok(visitor) => visitor,
+        Err(error) => return undecided(port, &Address::of(screen), &error),
+    };
+    let refusal = match (visitor, Address::parse(screen, head.uri.query().unwrap_or_default())) {
         (Some(caller), Ok(address)) => {
             return with_headers(of_page(port, asked, address, caller, Request::from_parts(head, body)).await);
         }
         (Some(_), Err(refusal)) => shown(port, &Page::refused(&Address::of(screen), &refusal, false), false),
         (None, address) => login::invitation(port, &head, &address.unwrap_or_else(|_| Address::of(screen))),
     };
-    forget(body).await;
     with_headers(refusal)
+}
+
+/// The page of a controller that can't check a login now.
+fn undecided(port: &Port, address: &Address, error: &ApiError) -> Response {
+    with_headers(shown(port, &Page::refused(address, &refusal(error), false), false))
 }
 
 fn with_headers(mut response: Response) -> Response {

@@ -31,7 +31,7 @@ const DIGEST: &str = "docker-content-digest";
 /// What the registry answers.
 pub(super) async fn answer(port: &Port, request: Request) -> Response {
     let ((head, body), begun) = (request.into_parts(), Instant::now());
-    // As an upload, of which the rest is read where it is refused.
+    // As an upload, which bounds the wait for each part.
     let answered = carry_out(port, &head, Body::new(Upload::of(body, None))).await;
     let code = answered.as_ref().err().map(Refusal::code);
     port.core.metrics.requests.answered(Face::Aws, COUNTED, code, begun.elapsed());
@@ -42,7 +42,8 @@ pub(super) async fn answer(port: &Port, request: Request) -> Response {
 
 async fn carry_out(port: &Port, head: &Parts, body: Body) -> Result<Response, Refusal> {
     let (core, method) = (&port.core, head.method.as_str());
-    let caller = login::caller(port, &head.headers)?.at(head.extensions.get().copied());
+    let caller = core.authenticate(|| login::caller(port, &head.headers)).await??;
+    let caller = caller.at(head.extensions.get().copied());
     let path = head.uri.path().trim_start_matches("/v2").trim_start_matches('/');
     if path.is_empty() && matches!(method, "GET" | "HEAD") {
         return Ok(axum::Json(json!({})).into_response());

@@ -66,7 +66,6 @@ impl From<BlobError> for Refusal {
         let (status, code) = match error {
             BlobError::TooLarge => (StatusCode::PAYLOAD_TOO_LARGE, "SIZE_INVALID"),
             BlobError::Other(_) => (StatusCode::BAD_REQUEST, "DIGEST_INVALID"),
-            BlobError::Full => (StatusCode::FORBIDDEN, "DENIED"),
             _ => (StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE"),
         };
         Self::new(status, code, error.to_string())

@@ -77,7 +77,7 @@ async fn carry_out(
     upload: Upload,
 ) -> Result<Response, Failure> {
     let core = &port.core;
-    let mut caller = Caller { scope: core.scope.clone(), ..caller(port, head, &upload)? };
+    let mut caller = Caller { scope: core.scope.clone(), ..caller(port, head, upload.is_missing()).await? };
     let mut share = core.held.share();
     let body = body_of(Body::new(upload), core, &mut share).await?;
     let mut members = members(&MODEL, operation, head, head.uri.path(), &body)?;

@@ -32,6 +32,8 @@ use crate::metrics::{Face, UNKNOWN};
 pub(super) use route::{is_form, is_link};
 
 const S3: &str = "s3";
+/// The exception of a controller whose disk is full.
+const NO_ROOM: &str = "InsufficientStorage";
 /// Where a request says what of its body is signed.
 const SIGNED: &str = "x-amz-content-sha256";
 /// What S3 calls the elements that its model has under other names. Some clients look.
@@ -57,7 +59,7 @@ impl From<BlobError> for Failure {
     fn from(error: BlobError) -> Self {
         match error {
             BlobError::TooLarge => refused("EntityTooLarge", error.to_string()),
-            BlobError::Full => refused("InsufficientStorage", error.to_string()),
+            BlobError::Full => Self::from(ApiError::Unavailable(error.to_string())).with_fault(NO_ROOM),
             _ => ApiError::Unavailable(error.to_string()).into(),
         }
     }
@@ -97,9 +99,10 @@ pub(super) async fn answer(port: &Port, request: Request) -> Response {
     let counted = found.and_then(|(service, operation)| service.name_of(operation)).unwrap_or(UNKNOWN);
     let exception = answered.as_ref().err().map(Failure::exception);
     port.core.metrics.requests.answered(Face::Aws, counted, exception, begun.elapsed());
+    let is_full = exception == Some(NO_ROOM);
     let mut response = answered.unwrap_or_else(|failure| failure.with_fault("InternalError").told_by_s3(&id));
-    // An empty body gets no 100 Continue, and botocore then misreads the next response on the connection.
-    if head.headers.contains_key(header::EXPECT) && streams::header(&head.headers, "content-length") == Some("0") {
+    // On a new connection, the retry may reach a controller that has room.
+    if is_full {
         response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
     }
     if found.is_some_and(|(service, operation)| service.only_remembers(operation)) {
@@ -112,10 +115,10 @@ pub(super) async fn answer(port: &Port, request: Request) -> Response {
 }
 
 /// Who sent a request, if it is let in.
-fn caller(port: &Port, head: &Parts, upload: &Upload) -> Result<Caller, Failure> {
+async fn caller(port: &Port, head: &Parts, is_body_missing: bool) -> Result<Caller, Failure> {
     let payload = Payload::Declared(streams::header(&head.headers, SIGNED).unwrap_or("UNSIGNED-PAYLOAD"));
-    let caller = port.gate.caller(&port.core, head, payload, S3)?;
-    if upload.is_missing() {
+    let caller = port.gate.caller(&port.core, head, payload, S3).await?;
+    if is_body_missing {
         return Err(Interrupted::NotAsSigned.into());
     }
     Ok(caller)
@@ -142,7 +145,7 @@ async fn carry_out(
     path: &str,
     upload: Upload,
 ) -> Result<Response, Failure> {
-    let (core, caller) = (&port.core, caller(port, head, &upload)?);
+    let (core, caller) = (&port.core, caller(port, head, upload.is_missing()).await?);
     let mut share = core.held.share();
     let (body, upload) = match operation {
         "PutObject" | "UploadPart" => (Vec::new(), Some(upload)),

@@ -33,6 +33,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_websockets::{Limits, Message, ServerBuilder, WebSocketStream};
 
+use crate::access::grant::Grant;
 use crate::api::errors::ApiError;
 use crate::api::exec;
 use crate::caller::Caller;
@@ -154,7 +155,19 @@ impl Keys {
 impl OpenSession {
     /// Until its end. Errors are for our log: the client has been told what matters to it.
     async fn hold(mut self) -> Result<(), String> {
-        let target = self.target().await?;
+        let (target, grant) = self.target().await?;
+        let core = Arc::clone(&self.core);
+        let lost_access = || Err("the caller has lost access".to_owned());
+        if !grant.holds(&core).await {
+            return lost_access();
+        }
+        tokio::select! {
+            ended = self.run(target) => ended,
+            () = grant.ended(&core) => lost_access(),
+        }
+    }
+
+    async fn run(&mut self, target: ExecTarget) -> Result<(), String> {
         let begin = self.channel.begin(self.stamp());
         self.send(begin).await?;
         while self.heard().await? != ClientMessage::Ready {}
@@ -176,7 +189,7 @@ impl OpenSession {
     }
 
     /// What the session is for, if the client has its token.
-    async fn target(&mut self) -> Result<ExecTarget, String> {
+    async fn target(&mut self) -> Result<(ExecTarget, Grant), String> {
         // The plugin pings at the same time, and either may be first.
         let first = timeout(EXEC_START_MAX, Self::next(&mut self.socket, &mut self.inbox)).await;
         let first = first.map_err(|_| "no first message")??;
@@ -346,7 +359,7 @@ impl Core {
         let [Ok(id), Ok(token)] = random else {
             return Err(ApiError::Unavailable("the operating system gives no randomness".to_owned()));
         };
-        let session = self.tickets.issue(target, url, [id, token], self.clock.wall_ms());
+        let session = self.tickets.issue(target, Grant::of(self, caller), url, [id, token], self.clock.wall_ms());
         let session =
             session.ok_or_else(|| ApiError::Overloaded("too many sessions wait for their clients".to_owned()))?;
         Ok(ExecuteCommandResponse {
