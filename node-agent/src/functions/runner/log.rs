@@ -80,7 +80,8 @@ impl Log {
         self.shared.write(format!("{text}\n").as_bytes());
     }
 
-    fn end_output(&self) {
+    /// Writes all output so far, and ends its last line.
+    pub(super) fn end_output(&self) {
         drop(self.shared.copy());
         let is_in_line = self.shared.lock().back().is_some_and(|last| *last != b'\n');
         if is_in_line {

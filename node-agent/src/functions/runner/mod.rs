@@ -2,6 +2,7 @@
 //! there is none, and writes Lambda's lines to the log. AWS's own emulator doesn't survive concurrent invocations, and isn't in every image.
 
 mod api;
+mod extensions;
 mod log;
 mod runtime;
 mod segments;
@@ -61,8 +62,8 @@ pub async fn run(command: Vec<OsString>, shutdown: impl Future<Output = ()>) -> 
     loop {
         let (mut stream, call) = tokio::select! {
             biased;
-            () = &mut shutdown => return Ok(()),
-            () = tokio::time::sleep(Duration::from_secs(IDLE_SECONDS_MAX.into())) => return Ok(()),
+            () = &mut shutdown => break,
+            () = tokio::time::sleep(Duration::from_secs(IDLE_SECONDS_MAX.into())) => break,
             next = next_call(connection.take()) => next,
         };
         if stream.write_u8(0).await.is_ok() {
@@ -70,6 +71,11 @@ pub async fn run(command: Vec<OsString>, shutdown: impl Future<Output = ()>) -> 
             connection = frames::write(&mut stream, &result).await.ok().map(|()| stream);
         }
     }
+    if let Some(runtime) = runner.runtime.take() {
+        runtime.shut_down().await;
+        runner.log.end_output();
+    }
+    Ok(())
 }
 
 /// Waits for an invocation, and connects again whenever the agent restarts.
@@ -162,7 +168,11 @@ impl Runner {
         let (mut runtime, started) = (ready?, Instant::now());
         let ended = runtime.invoke(call, timeout).await;
         (report.duration, report.memory_mib) = (started.elapsed(), runtime.peak_memory_mib());
-        self.runtime = ended.is_ok().then_some(runtime);
+        if ended.is_ok() {
+            self.runtime = Some(runtime);
+        } else {
+            runtime.shut_down().await;
+        }
         ended
     }
 
@@ -180,7 +190,7 @@ mod tests {
 
     /// A runtime whose event says how it behaves. Its responses have the id of its process.
     const RUNTIME: &str = r#"
-import http.client, json, os, socket, sys, time
+import http.client, json, os, signal, socket, sys, time
 def post(path, body):
     api.request("POST", "/2018-06-01/runtime" + path, body)
     response = api.getresponse()
@@ -190,6 +200,16 @@ api = http.client.HTTPConnection(os.environ["AWS_LAMBDA_RUNTIME_API"])
 if sys.argv[1] == "broken":
     post("/init/error", '{"errorType": "Runtime.ImportModuleError"}')
     sys.exit(1)
+def extension(method, path, body, headers):
+    api.request(method, "/2020-01-01/extension" + path, body, headers)
+    response = api.getresponse()
+    return response.status, response.headers["Lambda-Extension-Identifier"], json.load(response)
+signal.signal(signal.SIGTERM, lambda *_: os.write(1, b"got SIGTERM"))
+if sys.argv[1] == "extended":
+    bodies = ["{", '{"events": ["SHUTDOWN"]}', "{}", '{"events": ["INVOKE"]}']
+    registered = [extension("POST", "/register", body, {"Lambda-Extension-Name": "a"}) for body in bodies]
+    assert [status for status, _, _ in registered] == [403, 403, 200, 200]
+    assert extension("GET", "/event/next", None, {})[0] == 403
 while True:
     api.request("GET", "/2018-06-01/runtime/invocation/next")
     response = api.getresponse()
@@ -202,6 +222,13 @@ while True:
     if event == "crash": sys.exit(3)
     if event == "quit": sys.exit(0)
     if event == "raise": post(path + "/error", '{"errorType": "KeyError"}')
+    elif event == "extension":
+        headers = {"Lambda-Extension-Identifier": registered[3][1]}
+        post(path + "/response", json.dumps(extension("GET", "/event/next", None, headers)[2]))
+    elif event.startswith("cut"):
+        trailers = f"Lambda-Runtime-Function-Error-Type: Cut\r\nLambda-Runtime-Function-Error-Body: {event[3:]}\r\n"
+        api.request("POST", f"/2018-06-01/runtime{path}/response", f"1\r\n7\r\n0\r\n{trailers}\r\n", {"Transfer-Encoding": "chunked"})
+        api.getresponse().read()
     elif event == "flood": post(path + "/response", "x" * 6291557)
     else:
         left = int(response.headers["Lambda-Runtime-Deadline-Ms"]) - time.time() * 1000
@@ -257,6 +284,9 @@ while True:
         let too_large = "Response payload size exceeded maximum allowed payload size (6291556 bytes).";
         for (event, kind, message, restarts) in [
             ("raise", "KeyError", None, false),
+            ("cut", "Cut", Some("The function failed while it sent its response."), false),
+            // The trailer has {"errorType":"EOF"} in base64.
+            ("cut eyJlcnJvclR5cGUiOiJFT0YifQ==", "EOF", None, false),
             ("flood", "Function.ResponseSizeTooLarge", Some(too_large), false),
             ("crash", "Runtime.ExitError", Some("RequestId: ID Error: Runtime exited with error: exit status 3"), true),
             ("quit", "Runtime.ExitError", Some("RequestId: ID Error: Runtime exited without providing a reason"), true),
@@ -277,6 +307,21 @@ while True:
         }
         assert!(invoke(&mut runner, "leave").await.0);
         assert!(invoke(&mut runner, "hello").await.0, "a runtime that exits between invocations fails neither");
+    }
+
+    #[tokio::test]
+    async fn an_internal_extension_gets_invocations_and_its_runtime_gets_sigterm() {
+        for mode in ["extended", "plain"] {
+            let Some(mut runner) = runner(mode, 600) else { return };
+            assert!(invoke(&mut runner, "hello").await.0);
+            if mode == "extended" {
+                let (_, event, _) = invoke(&mut runner, "extension").await;
+                assert!(event["eventType"] == "INVOKE" && event["requestId"] == "ID", "{event}");
+            }
+            runner.launch.timeout_seconds = 1;
+            let (_, _, log) = invoke(&mut runner, "hang").await;
+            assert_eq!(log.contains("got SIGTERM"), mode == "extended", "{log}");
+        }
     }
 
     #[tokio::test]

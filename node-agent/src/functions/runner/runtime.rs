@@ -22,6 +22,7 @@ use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::api::{self, Request, Requests, Responder};
+use super::extensions::Extensions;
 use super::log::Log;
 
 /// Variables that the runtime doesn't get. With ECS's variables, libraries would take the function for a task.
@@ -31,6 +32,8 @@ const HIDDEN: [&str; 5] =
 const ENDPOINT: &str = "169.254.170.2";
 /// After this wait for the role's keys, the runtime starts without them. SDKs then ask the agent themselves.
 const KEYS_WAIT_MAX: Duration = Duration::from_secs(2);
+/// As on AWS, a runtime with an internal extension has this long after SIGTERM, and is then killed.
+const SHUTDOWN_MAX: Duration = Duration::from_millis(500);
 
 /// Why a runtime is of no further use.
 pub(super) enum Failure {
@@ -57,6 +60,7 @@ pub(super) struct Runtime {
     requests: Requests,
     /// The runtime's open request for the next event.
     waiting: Option<Responder>,
+    extensions: Extensions,
     _api: AbortOnDropHandle<()>,
 }
 
@@ -116,11 +120,12 @@ impl Starter {
             command
                 .env("AWS_EXECUTION_ENV", &self.execution_environment)
                 .env("AWS_LAMBDA_RUNTIME_API", self.listener.local_addr()?.to_string());
-            let (requests, api) = api::serve(&self.listener)?;
+            let extensions = Extensions::default();
+            let (requests, api) = api::serve(&self.listener, &extensions)?;
             let child =
                 command.stdin(Stdio::null()).stdout(log.writer()?).stderr(log.writer()?).process_group(0).spawn()?;
             let group = child.id().and_then(|id| Pid::from_raw(id.try_into().ok()?));
-            Ok(Runtime { child, group, requests, waiting: None, _api: api })
+            Ok(Runtime { child, group, requests, waiting: None, extensions, _api: api })
         };
         spawn().map_err(|error| {
             Failure::Broken("Runtime.InvalidEntrypoint", format!("{} can't be started: {error}", program[0].display()))
@@ -141,14 +146,11 @@ fn exited(status: io::Result<ExitStatus>) -> Failure {
     Failure::Broken("Runtime.ExitError", format!("Runtime exited {why}"))
 }
 
-fn event(call: &FunctionCall, deadline: SystemTime) -> Response {
+fn event(call: &FunctionCall, deadline_ms: u128) -> Response {
     let headers = [
         ("content-type", "application/json"),
         ("lambda-runtime-aws-request-id", &call.request_id),
-        (
-            "lambda-runtime-deadline-ms",
-            &deadline.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis().to_string(),
-        ),
+        ("lambda-runtime-deadline-ms", &deadline_ms.to_string()),
         ("lambda-runtime-invoked-function-arn", &call.function_arn),
         ("lambda-runtime-trace-id", &call.trace_id),
         ("lambda-runtime-client-context", &call.client_context),
@@ -207,9 +209,11 @@ impl Runtime {
         seconds: u32,
     ) -> Result<(FunctionOutcome, Vec<u8>), Failure> {
         let (start, deadline) = (Instant::now(), SystemTime::now() + Duration::from_secs(seconds.into()));
+        let deadline_ms = deadline.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
+        self.extensions.announce(call, deadline_ms);
         loop {
             if let Some(waiting) = self.waiting.take() {
-                drop(waiting.send(event(call, deadline)));
+                drop(waiting.send(event(call, deadline_ms)));
             }
             let (outcome, payload, responder) = match self.request(start, seconds).await? {
                 (Request::Response { id, payload }, responder) if id == call.request_id => {
@@ -233,6 +237,15 @@ impl Runtime {
             };
             return Ok(take(payload, responder)
                 .map_or_else(|error| (FunctionOutcome::Failed, error), |payload| (outcome, payload)));
+        }
+    }
+
+    /// Ends the runtime. Lambda sends SIGTERM first only if an extension has registered.
+    pub(super) async fn shut_down(mut self) {
+        if let Some(group) = self.group.filter(|_| !self.extensions.is_empty())
+            && kill_process_group(group, Signal::TERM).is_ok()
+        {
+            drop(tokio::time::timeout(SHUTDOWN_MAX, self.child.wait()).await);
         }
     }
 
