@@ -278,13 +278,15 @@ pub(crate) fn sysctls(definition: &ContainerDefinition, own_network: bool) -> Ha
 /// No start period where none is given (rule 2.1).
 fn health(check: &HealthCheck) -> HealthConfig {
     let nanos = |seconds: i32| Some(i64::from(seconds) * NANOS_A_SECOND);
+    let interval = nanos(check.interval.unwrap_or(HEALTH_INTERVAL));
     HealthConfig {
         test: Some(check.command.clone()),
-        interval: nanos(check.interval.unwrap_or(HEALTH_INTERVAL)),
+        interval,
         timeout: nanos(check.timeout.unwrap_or(HEALTH_TIMEOUT)),
         retries: Some(i64::from(check.retries.unwrap_or(HEALTH_RETRIES))),
         start_period: check.start_period.and_then(nanos),
-        ..Default::default()
+        // Since version 25, Docker would otherwise check every five seconds during the start period.
+        start_interval: check.start_period.and(interval),
     }
 }
 
@@ -435,6 +437,12 @@ mod tests {
                 json!({"systemControls": [{"namespace": "net.a", "value": "1"}, {"namespace": "kernel.b", "value": "2"}]}),
                 "/HostConfig/Sysctls",
                 json!({"kernel.b": "2"}),
+            ),
+            (
+                "bridge",
+                json!({"healthCheck": {"command": ["CMD", "true"], "startPeriod": 60}}),
+                "/Healthcheck/StartInterval",
+                json!(30_000_000_000_i64),
             ),
             (
                 "bridge",

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bollard::Docker;
 use bollard::auth::DockerCredentials;
-use bollard::models::{CreateImageInfo, SystemInfo};
+use bollard::models::{CreateImageInfo, Identity, SystemInfo};
 use bollard::query_parameters::CreateImageOptionsBuilder;
 use drydock_engine::limits::Millis;
 use drydock_engine::{ContainerSpec, FailureKind, RuntimeError, repository};
@@ -120,7 +120,11 @@ fn will_do(runtime: &DockerRuntime, image: &str, local: &Local) -> bool {
         PullBehavior::Once => runtime.cache.has(image),
         PullBehavior::Always => false,
         // What was only built here has no registry: one of that name would be somebody else's. A digest means one image for ever.
-        PullBehavior::Default => !local.is_published || image.contains('@'),
+        PullBehavior::Default => {
+            // containerd's store may not say where an image came from, so a registry that the name spells out is asked.
+            let may_be_published = local.is_published || (runtime.gives_digests && host(image).is_some());
+            !may_be_published || image.contains('@')
+        }
     }
 }
 
@@ -136,7 +140,8 @@ async fn find(runtime: &DockerRuntime, image: &str) -> Result<Option<Local>, Run
             let digests = seen.repo_digests.unwrap_or_default();
             let known_digest = digest_in(image, &digests);
             // containerd's store gives a digest to what was only built here, too: there what was pulled here counts.
-            let is_published = !digests.is_empty() && (!runtime.gives_digests || runtime.cache.has(image));
+            let was_pulled = runtime.cache.has(image) || seen.identity.is_some_and(|origin| names_pull(&origin, image));
+            let is_published = !digests.is_empty() && (!runtime.gives_digests || was_pulled);
             let digest = if is_published { known_digest.clone() } else { String::new() };
             Ok(Some(Local { id: seen.id.unwrap_or_default(), digest, known_digest, is_published }))
         }
@@ -145,6 +150,12 @@ async fn find(runtime: &DockerRuntime, image: &str) -> Result<Option<Local>, Run
             other => Err(other),
         },
     }
+}
+
+/// Whether Docker has recorded a pull from this name's repository, as it does since API 1.53.
+fn names_pull(origin: &Identity, image: &str) -> bool {
+    let mut sources = origin.pull.iter().flatten().filter_map(|pull| pull.repository.as_deref());
+    sources.any(|source| familiar(source) == familiar(repository(image)))
 }
 
 /// Of an image's `name@digest`s, the digest of this name.
@@ -433,6 +444,15 @@ mod tests {
             assert_eq!(digest_in(image, &known), expected, "{image}");
         }
         assert_eq!(digest_in("nginx", &[]), "", "one that was imported has no digest that a registry knows");
+    }
+
+    #[test]
+    fn dockers_record_of_a_pull_counts_only_for_that_repository() {
+        let pull = bollard::models::PullIdentity { repository: Some("docker.io/library/nginx".to_owned()) };
+        let origin = super::Identity { pull: Some(vec![pull]), ..Default::default() };
+        assert!(super::names_pull(&origin, "nginx:1"));
+        assert!(!super::names_pull(&origin, "retagged:1"));
+        assert!(!super::names_pull(&super::Identity::default(), "nginx:1"));
     }
 
     #[test]
