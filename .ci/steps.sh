@@ -44,8 +44,13 @@ await() {
 await_first_test() { read -r _ <&9; }
 
 # Passes cargo's output on, and records the time of each test program, the output of failed tests and the sum of the results.
+# A second call adds to these records.
 record_tests() {
     awk -v scratch="$scratch" '
+        BEGIN {
+            if ((getline <(scratch "/sum")) > 0) { passed = $1; failed = $3; skipped = $5 }
+            close(scratch "/sum")
+        }
         { print; fflush() }
         /^ +Running / {
             if (!programs++) { print "" >(scratch "/first-test"); close(scratch "/first-test") }
@@ -53,13 +58,13 @@ record_tests() {
             sub(/-[0-9a-f]+\)$/, "", program)
             sub(/.*\//, "", program)
         }
-        /skips what it can.t do here/ { print >(scratch "/incomplete") }
+        /skips what it can.t do here/ { print >>(scratch "/incomplete") }
         /^---- .* stdout ----$/ { lines_left = 25 }
         /^failures:$/ { lines_left = 0 }
-        lines_left && NF { lines_left--; print substr($0, 1, 400) >(scratch "/failures") }
+        lines_left && NF { lines_left--; print substr($0, 1, 400) >>(scratch "/failures") }
         /^test result: / {
             passed += $4; failed += $6; skipped += $8
-            printf "%6.0f s  %s\n", $NF, program >(scratch "/programs")
+            printf "%6.0f s  %s\n", $NF, program >>(scratch "/programs")
         }
         END { printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped >(scratch "/sum") }'
 }

@@ -15,6 +15,8 @@ prometheus=target/prometheus
 debian_root=target/debian-root
 # The image with the engines of databases and caches.
 engines_image=drydock-engines:test
+# The newest Docker engine that Debian has. Its packages are only unpacked, and it uses the machine's runc.
+current_docker=target/current-docker
 
 # need_package PROGRAM PACKAGE [OPTION]: installs the Debian package unless the program is there.
 need_package() {
@@ -82,6 +84,28 @@ install_engines() {
     tests/engines/make-image target/engines-root $engines_image
 }
 
+install_current_docker() {
+    [ "$(id -u)" = 0 ] && docker info >/dev/null 2>&1 || return 0
+    # Package lists of its own keep Debian unstable out of the machine's installations.
+    local lists=$scratch/unstable mirror files package
+    local apt=(apt-get -qq -o "Dir::Etc::SourceList=$lists/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::State::Lists=$lists/lists"
+        -o "Dir::Cache=$lists")
+    # shellcheck disable=SC2016
+    mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' "Release: $(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" | sed -n 1p)
+    mkdir -p "$lists/lists/partial"
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror unstable main" >"$lists/sources.list"
+    "${apt[@]}" update
+    files=$("${apt[@]}" download --print-uris docker.io containerd | cut -d ' ' -f 2)
+    ! is_installed "$current_docker" "$files" || return 0
+    (cd "$lists" && "${apt[@]}" download docker.io containerd)
+    rm -rf --one-file-system "$current_docker"
+    for package in "$lists"/*.deb; do dpkg --extract "$package" "$current_docker"; done
+    # A newer build may need a newer C library than the machine has.
+    "$current_docker/usr/sbin/dockerd" --version
+    "$current_docker/usr/bin/containerd" --version
+    echo "$files" >"$current_docker/complete"
+}
+
 install_opentofu() {
     ! is_installed "$opentofu" "${opentofu_packages[@]}" || return 0
     rm -rf --one-file-system "$opentofu"
@@ -106,7 +130,7 @@ install_packages() {
 # Tries each installation, even after another one has failed.
 install_clients() {
     local installs=(install_plugin_tools) install status=0
-    if $full; then installs+=(install_packages install_deploy_tools install_debian_root install_engines install_opentofu install_prometheus); fi
+    if $full; then installs+=(install_packages install_deploy_tools install_debian_root install_engines install_current_docker install_opentofu install_prometheus); fi
     mkdir -p target
     for install in "${installs[@]}"; do
         "$install" &

@@ -538,7 +538,7 @@ async fn namespaces_are_the_task_s_or_the_host_s() {
         let has_interface = one[3..].contains(&"eth0");
         assert_eq!(
             has_interface,
-            name != "b" && (name != "d" || std::fs::exists("/sys/class/net/eth0").unwrap()),
+            name != "b" && (name != "d" || std::fs::read_to_string("/proc/net/dev").unwrap().contains(" eth0:")),
             "{one:?}"
         );
         tasks.push(task);
