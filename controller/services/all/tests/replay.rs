@@ -1,28 +1,98 @@
-//! A log that release 0.2.0 (`1292517`) wrote, with every write of every service, replays with the digests of its own checkpoints.
-//! `replay/record.py` recorded it.
+//! Logs that released programs wrote, with every write of every service, replay with the digests of their own checkpoints.
+//! `replay/record.py` recorded them. If a test here fails, a change to `apply` lacks its schema gate: never record a log again for that.
 
+use std::collections::BTreeSet;
 use std::io::Read as _;
 
-use drydock_state::{Outcome, State};
+use drydock_kit::proto::recorded::WriteResourceRequest;
+use drydock_kit::{Handler, SCHEMA_STRICTER, table};
+use drydock_services::ALL;
+use drydock_state::services::Services as _;
+use drydock_state::{Command, Outcome, State, codec};
+use prost::Message as _;
 
-#[test]
-fn a_log_of_the_second_release_replays_with_the_same_digests() {
+/// The writes of schema 6 that have no successful entry of their own in the logs, each with the reason.
+const UNRECORDED: &[(&str, &str)] = &[
+    ("/drydock.ec2.v1.Ec2/DisassociateAddress", "it is always refused"),
+    ("cloudformation:CloseCustomRequest", "its timer waits for hours"),
+    ("events:Activate", "only data of release 0.2.0 needs it"),
+    ("events:AnnounceEvent", "it runs inside the entries of builds and executions"),
+    ("sqs:DiscardPart", "only a leader that dies in the middle of a large request leaves parts behind"),
+];
+
+/// Replays a log, and returns the names of the commands that succeeded.
+fn replay(name: &str) -> BTreeSet<String> {
+    let file = std::fs::File::open(format!("{}/tests/replay/{name}.log.gz", env!("CARGO_MANIFEST_DIR"))).unwrap();
     let mut log = Vec::new();
-    flate2::read::GzDecoder::new(&include_bytes!("replay/1292517.log.gz")[..]).read_to_end(&mut log).unwrap();
-    let (mut state, mut checked, mut rest) = (State::default().with_services(&drydock_services::ALL), 0, &log[..]);
+    flate2::read::GzDecoder::new(file).read_to_end(&mut log).unwrap();
+    let mut state = State::default().with_services(&ALL);
+    let mut succeeded = BTreeSet::new();
+    let mut last_checked = 0;
+    let mut rest = &log[..];
     // Each entry is its index, its term, the length of its payload, and the payload.
     while let Some((head, tail)) = rest.split_first_chunk::<20>() {
         let number = |bytes: &[u8]| bytes.iter().rev().fold(0, |number, byte| number << 8 | u64::from(*byte));
-        let (index, term, length) = (number(&head[..8]), number(&head[8..16]), number(&head[16..]));
+        let index = number(&head[..8]);
+        let term = number(&head[8..16]);
         let payload;
-        (payload, rest) = tail.split_at(usize::try_from(length).unwrap());
+        (payload, rest) = tail.split_at(usize::try_from(number(&head[16..])).unwrap());
         if payload.is_empty() {
             state.skip(index, term).unwrap();
-        } else if state.apply_bytes(index, term, payload).unwrap().outcome == Outcome::Checked(true) {
-            checked += 1;
-            // The indices that were updated entry by entry equal those that are derived from a snapshot.
-            assert!(State::import(state.export()).unwrap().with_services(&drydock_services::ALL) == state, "{index}");
+            continue;
+        }
+        match state.apply_bytes(index, term, payload).unwrap_or_else(|halt| panic!("{name}: {halt}")).outcome {
+            Outcome::Checked(was_compared) => {
+                assert!(was_compared, "{name}: {index}");
+                last_checked = index;
+                // The indices that were updated entry by entry equal those that are derived from a snapshot.
+                assert!(State::import(state.export()).unwrap().with_services(&ALL) == state, "{name}: {index}");
+            }
+            Outcome::Refused(_) | Outcome::Stale | Outcome::Superseded => {}
+            _ => succeeded.extend(name_of(&codec::decode(index, payload).unwrap().command)),
         }
     }
-    assert_eq!(checked, 6);
+    assert_eq!(last_checked, state.applied_index(), "{name} must end with a checkpoint");
+    succeeded
+}
+
+fn name_of(command: &Command) -> Option<String> {
+    match command {
+        Command::ForDocument(call) => name_of(call.command.as_ref().ok()?),
+        Command::Call(call) if call.operation == table::WRITE => {
+            let request = WriteResourceRequest::decode(&call.request[..]).unwrap();
+            Some(format!("{}:{}", request.service, request.operation))
+        }
+        Command::Call(call) => Some(call.operation.clone()),
+        command => Some(command.name().to_owned()),
+    }
+}
+
+/// The writes that the services have in a schema.
+fn writes_in(schema: u32) -> BTreeSet<String> {
+    let rpcs = ALL.rpcs().filter(|rpc| matches!(rpc.handler, Handler::Write(_))).map(|rpc| rpc.path);
+    let internal = ALL.services().flat_map(|service| service.internal).map(|(path, _)| *path);
+    let paths = rpcs.chain(internal).filter(|path| *path != table::WRITE && ALL.since(path) <= schema);
+    let mut writes: BTreeSet<String> = paths.map(str::to_owned).collect();
+    for table in ALL.tables() {
+        let operations = table.operations.iter().filter_map(|operation| operation.in_schema(schema));
+        let table_writes = operations.filter(|operation| operation.does.is_write());
+        writes.extend(table_writes.map(|operation| format!("{}:{}", table.name, operation.name)));
+    }
+    writes
+}
+
+#[test]
+fn a_log_of_the_second_release_replays_with_the_same_digests() {
+    replay("1292517");
+}
+
+#[test]
+fn logs_of_the_third_release_replay_with_the_same_digests_and_have_every_write() {
+    let logs = ["dccfcb3-calls", "dccfcb3-stacks", "dccfcb3-applications"];
+    let succeeded: BTreeSet<String> = logs.into_iter().flat_map(replay).collect();
+    assert!(succeeded.contains("SetClock") && succeeded.contains("Reset"));
+    let writes = writes_in(SCHEMA_STRICTER);
+    let missing: Vec<&str> = writes.difference(&succeeded).map(String::as_str).collect();
+    let excused: Vec<&str> = UNRECORDED.iter().map(|(name, _)| *name).collect();
+    assert_eq!(missing, excused, "of {} writes; a new write must name a later schema", writes.len());
 }

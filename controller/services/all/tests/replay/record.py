@@ -1,21 +1,22 @@
 #!/usr/bin/env python3
-"""Records the raft log that a released program writes for the calls in calls.txt, whose head explains its lines.
+"""Records the raft log that a released program writes for a file of calls. The head of calls.txt explains its lines.
 
-    python3 record.py PROGRAM 1292517.log.gz
+    python3 record.py PROGRAM stacks.txt dccfcb3-stacks.log.gz
 
-It needs boto3 and openssl, and runs `PROGRAM up` with simulated containers in a temporary folder for a few minutes.
+It needs boto3, openssl and faketime, and runs `PROGRAM up` with simulated containers in a temporary folder for a few minutes.
 Ids and times differ from run to run. If a call goes wrong, it writes nothing.
 
 The output is gzip of, for each entry from index 1 on: index (u64), term (u64) and length (u32), all little-endian, then
 the bytes that `State::apply_bytes` gets. Length 0 is an entry of raft's own, for `State::skip`.
 """
-import functools, gzip, hashlib, http.client, http.server, json, os, re, signal, socket, string, struct
-import subprocess, sys, tempfile, threading, time, zlib
+import functools, gzip, hashlib, http.client, http.server, io, json, os, re, signal, socket, string, struct
+import subprocess, sys, tempfile, threading, time, zipfile, zlib
 from pathlib import Path
 from typing import Any, Callable, Iterator
 
 import boto3, botocore, botocore.config, botocore.exceptions, jmespath
 
+REPOSITORY = Path(__file__).resolve().parents[5]
 REGION = "us-east-1"
 DIGEST_EVERY = 256  # CHECKPOINT_EVERY of the state
 CHECKPOINT_FIELD = 96  # of Envelope, in command.proto
@@ -69,6 +70,26 @@ def checkpoints(log: list[Entry]) -> list[int]:
     return [dict(fields(command[CHECKPOINT_FIELD]))[1] for command in commands if CHECKPOINT_FIELD in command]
 
 
+def free_port() -> int:
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        return int(free.getsockname()[1])
+
+
+def remove_account_from_host(request: Any, **_: object) -> None:
+    """S3 Control's client puts the account before the endpoint's address, whatever its configuration says."""
+    request.url = re.sub(r"//\d{12}\.", "//", request.url)
+
+
+def expand(value: dict[str, Any]) -> object:
+    """Replaces the objects that stand for JSON text or for a function's code."""
+    if "zip" in value:
+        code = io.BytesIO()
+        with zipfile.ZipFile(code, "w") as archive:
+            archive.writestr(zipfile.ZipInfo("app.py"), value["zip"])
+        return code.getvalue()
+    return json.dumps(value["json"]) if "json" in value else value
+
+
 def wait(what: str, holds: Callable[[], object]) -> None:
     deadline = time.monotonic() + 180
     while not holds():
@@ -92,14 +113,44 @@ class Stub(http.server.BaseHTTPRequestHandler):
 class Recorder:
     """Makes the calls."""
 
-    def __init__(self, folder: Path, port: int, names: dict[str, str]) -> None:
-        self.folder, self.port, self.names = folder, port, names
+    def __init__(self, program: str, folder: Path, names: dict[str, str]) -> None:
+        self.program = program
+        self.folder = folder
+        self.names = names
+        self.port = free_port()
+        self.api_port = free_port()
+        self.up: subprocess.Popen[bytes] | None = None
+
+    def start(self, days_ahead: int, more_options: list[str]) -> None:
+        environment = dict(os.environ)
+        if days_ahead:
+            # The faketime program itself wouldn't pass signals on.
+            library = subprocess.check_output(["faketime", "-m", "-f", "+0", "printenv", "LD_PRELOAD"], text=True)
+            environment |= {"LD_PRELOAD": library.strip(), "FAKETIME": f"+{days_ahead}d", "DONT_FAKE_MONOTONIC": "1"}
+        options = ("--runtime simulated --controllers 1 --instance-cpu 4096 --instance-memory 8192 --fast "
+                   f"--end-drains-early --region {REGION} --api-port={self.api_port} --aws-port={self.port}").split()
+        options += more_options
+        self.up = subprocess.Popen([self.program, "up", *options, f"--data-dir={self.folder}/data"], env=environment)
+        wait("the program", self.is_up)
+
+    def stop(self) -> None:
+        if self.up:
+            self.up.send_signal(signal.SIGINT)
+            self.up.wait()
+
+    def command(self, arguments: list[str]) -> None:
+        line = [self.program, f"--endpoint=127.0.0.1:{self.api_port}", *arguments]
+        result = subprocess.run(line, cwd=REPOSITORY, input="not a secret", capture_output=True, text=True)
+        assert result.returncode == 0, result.stderr
+        self.names["output"] = result.stdout
 
     @functools.cache
     def client(self, service: str) -> Any:
         config = botocore.config.Config(inject_host_prefix=False, proxies={}, s3={"addressing_style": "path"})
-        return boto3.client(service, REGION, endpoint_url=f"http://127.0.0.1:{self.port}", config=config,
-                            aws_access_key_id="any", aws_secret_access_key="any")
+        client = boto3.client(service, REGION, endpoint_url=f"http://127.0.0.1:{self.port}", config=config,
+                              aws_access_key_id="any", aws_secret_access_key="any")
+        client.meta.events.register("before-sign.s3-control", remove_account_from_host)
+        return client
 
     def call(self, service: str, operation: str, parameters: dict[str, Any]) -> Any:
         if service == "stub":
@@ -107,7 +158,8 @@ class Recorder:
         if service == "http":
             body = parameters.get("body", "").encode()
             digest = "sha256:" + hashlib.sha256(body).hexdigest()
-            connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=30)
+            address = parameters.get("address", f"127.0.0.1:{self.port}")
+            connection = http.client.HTTPConnection(address, timeout=30)
             headers = {"content-type": parameters.get("type", "application/octet-stream")}
             connection.request(operation, parameters["path"].replace("DIGEST", digest), body, headers)
             answer = connection.getresponse()
@@ -135,10 +187,22 @@ class Recorder:
         if line.startswith("let "):
             _, name, self.names[name] = line.split(" ", 2)
             return None
+        if line.startswith("cut "):
+            _, name, pattern = line.split(" ", 2)
+            found = re.search(pattern, self.names[name])
+            assert found, self.names[name]
+            self.names[name] = found[1]
+            return None
+        if line.startswith("drydock "):
+            return self.command(line.split()[1:])
+        if line.startswith("restart "):
+            self.stop()
+            _, days_ahead, *options = line.split()
+            return self.start(int(days_ahead), options)
         parts = LINE.fullmatch(line)
         assert parts, line
         mode, service, operation, text, after = parts.groups()
-        parameters = json.loads(text, object_hook=lambda one: json.dumps(one["json"]) if "json" in one else one)
+        parameters = json.loads(text, object_hook=expand)
         if mode == "until ":
             return wait(line, lambda: jmespath.search(after, self.call(service, operation, parameters)))
         try:
@@ -155,30 +219,26 @@ class Recorder:
         return None
 
 
-def main(program: str, output: str, folder: Path) -> None:
+def main(program: str, calls: str, output: str, folder: Path) -> None:
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
     subprocess.run("openssl req -x509 -newkey rsa:2048 -nodes -days 3650 -subj /CN=imported.example.com -keyout key "
                    "-out certificate".split(), cwd=folder, check=True, capture_output=True)
     names = {name: json.dumps((folder / name).read_text())[1:-1] for name in ("key", "certificate")}
     stub = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Stub)
     threading.Thread(target=stub.serve_forever, daemon=True).start()
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        port = free.getsockname()[1]
-    recorder = Recorder(folder, port, names | {"stub": str(stub.server_port), "now": str(time.time_ns() // 10**6)})
-    options = ("--runtime simulated --controllers 1 --instances 1 --instance-cpu 4096 --instance-memory 8192 --fast "
-               f"--end-drains-early --region {REGION}").split()
-    up = subprocess.Popen([program, "up", *options, "--api-port=0", f"--aws-port={port}", f"--data-dir={folder}/data"])
+    names |= {"stub": str(stub.server_port), "now": str(time.time_ns() // 10**6), "large": "x" * 600_000}
+    names["listener_port"] = str(free_port())
+    recorder = Recorder(os.path.abspath(program), folder, names)
     try:
-        wait("the program", recorder.is_up)
-        for number, line in enumerate(Path(__file__).with_name("calls.txt").read_text().splitlines(), 1):
+        recorder.start(0, ["--instances=1"])
+        for number, line in enumerate(Path(calls).read_text().splitlines(), 1):
             try:
                 if line and not line.startswith("#"):
                     recorder.run(line)
             except (AssertionError, botocore.exceptions.ClientError) as error:
-                sys.exit(f"calls.txt:{number}: {error}")
+                sys.exit(f"{calls}:{number}: {error}")
     finally:
-        up.send_signal(signal.SIGINT)
-        up.wait()
+        recorder.stop()
     log = entries(folder)
     # What the agents say as they stop follows the last checkpoint, so nothing would check it.
     while CHECKPOINT_FIELD not in dict(fields(log[-1][2])):
@@ -189,7 +249,7 @@ def main(program: str, output: str, folder: Path) -> None:
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 3:
+    if len(sys.argv) != 4:
         sys.exit(__doc__)
     with tempfile.TemporaryDirectory() as temporary:
-        main(sys.argv[1], sys.argv[2], Path(temporary))
+        main(sys.argv[1], sys.argv[2], sys.argv[3], Path(temporary))
