@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use drydock_kit::table::write_by_name;
-use drydock_kit::{Apply, ClockShift, Document, Keys, Millis, Scope, State};
+use drydock_kit::{Apply, ClockShift, Document, Keys, Millis, SCHEMA_KEPT_DATA, Scope, State};
 use prost::Message as _;
 use serde_json::{Value, json};
 
@@ -45,7 +45,27 @@ impl Document for WorkflowEvent {
     const KIND: &'static str = "states:event";
 
     fn shift_times(&mut self, shift: &ClockShift) {
-        shift.due(&mut self.logged_at);
+        // An event doesn't know whether its execution has ended, so later entries leave it to `shift_histories`.
+        if shift.schema < SCHEMA_KEPT_DATA {
+            shift.due(&mut self.logged_at);
+        }
+    }
+}
+
+/// Moves the history of each running execution along with its start, from which its timeout counts. A closed execution keeps its dates.
+pub(crate) fn shift_histories(apply: &mut Apply<'_>, shift: &ClockShift) {
+    if shift.schema < SCHEMA_KEPT_DATA {
+        return;
+    }
+    let before = apply.state.clone();
+    for scope in before.scopes() {
+        let executions = before.documents_from::<WorkflowExecution>(scope, "", "");
+        for (_, execution) in executions.filter(|(_, execution)| execution.status.is_empty()) {
+            for (name, mut event) in before.documents_from::<WorkflowEvent>(scope, &format!("{}/", execution.id), "") {
+                shift.due(&mut event.logged_at);
+                apply.put_document(scope, name, &event);
+            }
+        }
     }
 }
 

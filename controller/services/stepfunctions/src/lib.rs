@@ -21,7 +21,7 @@ pub mod proto {
 
 pub use calls::waiting_task;
 use drydock_kit::{
-    Apply, AwsError, DocumentKind, Integration, Query, SCHEMA_STRICTER, Service, Timer, apply_message, hex,
+    Apply, AwsError, ClockShift, DocumentKind, Integration, Query, SCHEMA_STRICTER, Service, Timer, apply_message, hex,
 };
 use drydock_state::event::Event;
 use drydock_state::query::component::{Category, Component, Flow};
@@ -64,6 +64,10 @@ struct Workflows;
 impl Integration for Workflows {
     fn components(&self, query: &Query<'_>, category: Category) -> Vec<Component> {
         if category == Category::Workflow { overview::components(query) } else { Vec::new() }
+    }
+
+    fn clock_set(&self, apply: &mut Apply<'_>, shift: &ClockShift) {
+        journal::shift_histories(apply, shift);
     }
 
     fn flows(&self, query: &Query<'_>, arn: &str) -> Option<Vec<Flow>> {

@@ -268,3 +268,22 @@ fn the_spans_of_an_execution_nest_like_its_states() {
     ];
     assert_eq!(outline.collect::<Vec<_>>(), expected);
 }
+
+#[test]
+fn after_downtime_a_history_lies_between_the_start_and_the_end_of_its_execution() {
+    let (mut world, execution) = start(json!({ "A": { "Type": "Wait", "Seconds": 5, "End": true } }), json!({}));
+    let sleep = |world: &mut World| {
+        let later = world.now + 500 * 86_400_000;
+        world.apply(drydock_state::Command::SetClock(later));
+        world.now = later;
+    };
+    world.run_timers();
+    sleep(&mut world);
+    assert_eq!(finish(&mut world, &execution).1, 5);
+    sleep(&mut world);
+    let described = done(&mut world, "DescribeExecution", execution.clone());
+    let history = done(&mut world, "GetExecutionHistory", execution);
+    let events = history["events"].as_array().unwrap();
+    assert_eq!(events[0]["timestamp"], described["startDate"]);
+    assert_eq!(events.last().unwrap()["timestamp"], described["stopDate"]);
+}

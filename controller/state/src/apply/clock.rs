@@ -17,6 +17,8 @@ use crate::row::{
 
 /// A change of the cluster's clock, which moves the times that are stored.
 pub struct ClockShift {
+    /// The schema of the entry that sets the clock.
+    pub schema: u32,
     from: Millis,
     to: Millis,
     /// A time of the row in hand is another one now.
@@ -220,7 +222,7 @@ macro_rules! step_all {
 impl Apply<'_> {
     /// Sets the state's time, also back.
     pub(super) fn set_clock(&mut self, to: Millis) -> Outcome {
-        let step = &ClockShift { from: self.now, to, moved: Cell::default() };
+        let step = &ClockShift { schema: self.schema, from: self.now, to, moved: Cell::default() };
         let old = self.state.clone();
         let state = &mut *self.state;
         step_all! { old, step,
