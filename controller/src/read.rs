@@ -2,12 +2,15 @@
 
 use std::sync::Arc;
 
+use drydock_access::masks;
+use drydock_kit::proto::recorded;
+use drydock_model::error::AwsError;
 use drydock_requests::{Request, Response, answer, references};
 use drydock_state::command::SCHEMA_CALLS;
 
 use crate::api::context::Freshness;
 use crate::api::errors::ApiError;
-use crate::caller::Caller;
+use crate::caller::{Caller, Rights};
 use crate::core::Core;
 use crate::limits::{CATCH_UP_WAIT_MAX, MIN_INDEX_WAIT_MAX};
 use crate::view::Version;
@@ -77,7 +80,7 @@ impl Core {
             }
             request => {
                 let response = answer::read(state, scope, self.clock.now_ms(), request, self.aws_url.as_deref())?;
-                self.completed(state, scope, request, response)?
+                masked(self.completed(state, scope, request, response)?, request, caller)?
             }
         };
         Ok(Answer { response, index: version.index })
@@ -95,6 +98,19 @@ impl Core {
         }
         Ok(version)
     }
+}
+
+/// Hides the credentials that the caller may not see in a table's response.
+fn masked(mut response: Response, request: &Request, caller: &Caller) -> Result<Response, AwsError> {
+    let user = if let Rights::User(user) = &caller.rights { Some(&**user) } else { None };
+    if let Some(answer) = response.message_mut::<recorded::Answer>()
+        && masks::is_masked(request.name(), user)
+    {
+        let mut fields = serde_json::from_str(&answer.json).map_err(|error| AwsError::client(error.to_string()))?;
+        masks::mask(&mut fields);
+        answer.json = fields.to_string();
+    }
+    Ok(response)
 }
 
 /// Whether an answer says that something isn't there.

@@ -4,11 +4,12 @@
 mod artifacts;
 mod aws;
 mod buildspec;
+mod log;
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeMap;
-use std::io::{self, Write as _};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
@@ -17,8 +18,11 @@ use aws::Cloud;
 use buildspec::{Artifacts, Buildspec};
 use drydock_model::builds::{ORDER, Order, PHASES, Report};
 use drydock_model::text_file;
+use log::Log;
 use tokio::process::Command;
 
+/// The variable in which the agent passes a warning for the build's log.
+pub(crate) const WARNING: &str = "DRYDOCK_BUILD_WARNING";
 /// The script by which CodeBuild's images start their Docker daemon, before it runs its arguments.
 const DAEMON_STARTER: &str = "/usr/local/bin/dockerd-entrypoint.sh";
 /// As on AWS, each command has its own shell, which takes over the variables and the folder of the previous command. `exit` therefore ends
@@ -44,7 +48,7 @@ struct Build<'a, C> {
     cloud: &'a C,
     /// It holds the source, and the shells' state.
     folder: PathBuf,
-    say: &'a dyn Fn(&str),
+    log: &'a Log,
     failed: Vec<&'static str>,
 }
 
@@ -55,16 +59,20 @@ struct Build<'a, C> {
 pub async fn run() -> io::Result<u8> {
     let order =
         serde_json::from_str(&std::env::var(ORDER).map_err(|_| io::Error::other("only an agent can start a build"))?)?;
-    // A log that can't be written must not fail the build.
-    let say = |line: &str| drop(writeln!(io::stdout(), "[Container] {line}"));
+    let log = Log::open(io::stdout())?;
+    if let Ok(warning) = std::env::var(WARNING) {
+        log.say(&format!("Warning: {warning}"));
+    }
     let build = Build {
         order: &order,
         cloud: &aws::Endpoint,
         folder: "/codebuild/output".into(),
-        say: &say,
+        log: &log,
         failed: Vec::new(),
     };
-    Ok(build.run().await.exit_code())
+    let report = build.run().await;
+    log.close();
+    Ok(report.exit_code())
 }
 
 impl<C: Cloud> Build<'_, C> {
@@ -80,7 +88,7 @@ impl<C: Cloud> Build<'_, C> {
         let (spec, shell) = self.end(download, prepared)?;
         for name in phases {
             let Some(Some(phase)) = spec.phases.get(&name.to_lowercase()) else { continue };
-            (self.say)(&format!("Entering phase {name}"));
+            self.log.say(&format!("Entering phase {name}"));
             let result = self.commands(&shell, &phase.commands, self.failed.is_empty()).await;
             let finally = self.commands(&shell, &phase.finally, self.failed.is_empty() && result.is_ok()).await;
             let goes_on = match phase.on_failure.as_deref() {
@@ -99,7 +107,7 @@ impl<C: Cloud> Build<'_, C> {
             return Ok(());
         }
         if wanted.files.all().is_empty() {
-            (self.say)("Warning: nothing is uploaded, because the buildspec names no files as artifacts.");
+            self.log.say("Warning: nothing is uploaded, because the buildspec names no files as artifacts.");
             return Ok(());
         }
         let selection = Selection {
@@ -110,7 +118,7 @@ impl<C: Cloud> Build<'_, C> {
             excluded: self.expanded(shell, wanted.exclude_paths.all()).await?,
             is_flat: ["yes", "true"].contains(&&*wanted.discard_paths.to_lowercase()),
         };
-        selection.upload(self.cloud, self.order, self.say).await
+        selection.upload(self.cloud, self.order, &|line| self.log.say(line)).await
     }
 
     /// Lets the build's shell replace the variables in these texts.
@@ -133,10 +141,11 @@ impl<C: Cloud> Build<'_, C> {
 
     fn end<T>(&mut self, phase: &'static str, result: Result<T, String>) -> Option<T> {
         if let Err(why) = &result {
-            (self.say)(why);
+            self.log.say(why);
             self.failed.push(phase);
         }
-        (self.say)(&format!("Phase complete: {phase} State: {}", if result.is_ok() { "SUCCEEDED" } else { "FAILED" }));
+        self.log
+            .say(&format!("Phase complete: {phase} State: {}", if result.is_ok() { "SUCCEEDED" } else { "FAILED" }));
         result.ok()
     }
 
@@ -162,7 +171,7 @@ impl<C: Cloud> Build<'_, C> {
             &text_file::decode(&bytes).map_err(|error| format!("The buildspec is not a text file: {error}"))?,
         )?;
         if !spec.ignored().is_empty() {
-            (self.say)(&format!(
+            self.log.say(&format!(
                 "Warning: Drydock ignores these settings of the buildspec: {}.",
                 spec.ignored().join(", ")
             ));
@@ -178,7 +187,11 @@ impl<C: Cloud> Build<'_, C> {
         let mut variables = BTreeMap::from([("CODEBUILD_SRC_DIR".to_owned(), source.display().to_string())]);
         for (name, (kind, value)) in own.chain(given).collect::<BTreeMap<_, _>>() {
             let value = self.cloud.resolve(kind, value).await;
-            variables.insert(name.clone(), value.map_err(|why| format!("The variable {name} can't be read: {why}"))?);
+            let value = value.map_err(|why| format!("The variable {name} can't be read: {why}"))?;
+            if matches!(kind, "PARAMETER_STORE" | "SECRETS_MANAGER") {
+                self.log.hide(&value);
+            }
+            variables.insert(name.clone(), value);
         }
         if self.order.is_privileged && Path::new(DAEMON_STARTER).exists() {
             let status = Command::new(DAEMON_STARTER).arg("true").stdin(Stdio::null()).status().await;
@@ -207,8 +220,8 @@ impl<C: Cloud> Build<'_, C> {
     /// Runs commands until one fails.
     async fn commands(&self, shell: &Shell, commands: &[String], is_succeeding: bool) -> Result<(), String> {
         for command in commands {
-            (self.say)(&format!("Running command {command}"));
-            let status = self.process(shell, command, is_succeeding).status().await;
+            self.log.say(&format!("Running command {command}"));
+            let status = self.log.run(&mut self.process(shell, command, is_succeeding)).await;
             let status = status.map_err(|error| format!("The shell {} can't be started: {error}", shell.program))?;
             if !status.success() {
                 return Err(format!("Command did not exit successfully: {status}"));

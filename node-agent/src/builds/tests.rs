@@ -27,24 +27,28 @@ impl Cloud for Memory {
 
 /// The failed phases, the log, and the artifacts as texts.
 async fn build(buildspec: &str) -> (Vec<&'static str>, String, BTreeMap<String, String>) {
-    let (folder, cloud, log) = (tempfile::tempdir().unwrap(), Memory::default(), RefCell::new(String::new()));
+    let folder = tempfile::tempdir().unwrap();
+    let cloud = Memory::default();
     let files = [("buildspec.yml", 0o100_644, buildspec.as_bytes()), ("app/main.c", 0o100_644, b"main")];
     cloud.put_object("in/source.zip", &zip::write(&files).unwrap()).await.unwrap();
     let variables = [("GIVEN".to_owned(), ("PLAINTEXT".to_owned(), "a 'b' $c".to_owned()))].into();
     let order =
         Order { source: "in/source.zip".to_owned(), artifacts: "out".to_owned(), variables, ..Order::default() };
-    let say = |line: &str| *log.borrow_mut() += &format!("{line}\n");
+    let log_file = folder.path().join("log");
+    let log = Log::open(std::fs::File::create(&log_file).unwrap()).unwrap();
     let report =
-        Build { order: &order, cloud: &cloud, folder: folder.path().to_owned(), say: &say, failed: Vec::new() }
+        Build { order: &order, cloud: &cloud, folder: folder.path().to_owned(), log: &log, failed: Vec::new() }
             .run()
             .await;
+    log.close();
+    let log = std::fs::read_to_string(log_file).unwrap();
     assert_eq!(Report::of(report.exit_code().into()).as_ref(), Some(&report));
     let objects = cloud.0.take().into_iter();
     let artifacts = objects
         .filter_map(|(key, bytes)| Some((key.strip_prefix("out/")?.to_owned(), String::from_utf8(bytes).unwrap())));
     let artifacts: BTreeMap<_, _> = artifacts.collect();
-    assert_eq!(report.is_cut_short, artifacts.is_empty(), "{}", log.borrow());
-    (report.failed, log.take(), artifacts)
+    assert_eq!(report.is_cut_short, artifacts.is_empty(), "{log}");
+    (report.failed, log, artifacts)
 }
 
 #[tokio::test]
@@ -140,4 +144,26 @@ artifacts: { files: [app/main.c, main.c, '*.c'], discard-paths: yes }";
     let (_, log, artifacts) = build(buildspec).await;
     assert_eq!(json!(artifacts), json!({ "main.c": "top\n" }));
     assert!(log.contains("which replaces app/main.c.") && log.matches("replaces").count() == 1, "{log}");
+}
+
+#[tokio::test]
+async fn the_log_masks_parameters_and_secrets() {
+    // The last command leaves a process behind that holds the log open until the folder is gone.
+    let buildspec = r#"
+version: 0.2
+env:
+  variables: { PLAIN: visible }
+  parameter-store: { PARAMETER: "correct  horse" }
+  secrets-manager: { SECRET: "db:SecretId" }
+phases:
+  build:
+    commands:
+      - echo $PLAIN $PARAMETER "$PARAMETER" | tee kept
+      - echo "error $SECRET" >/dev/stderr
+      - while [ -e kept ]; do sleep 1; done &
+artifacts: { files: kept }
+"#;
+    let (_, log, artifacts) = build(buildspec).await;
+    assert!(log.contains("tee kept\nvisible *** ***\n") && log.contains("\nerror ***\n"), "{log}");
+    assert_eq!(artifacts["kept"], "visible correct horse correct  horse\n");
 }

@@ -76,10 +76,10 @@ async fn a_build_runs_the_buildspec_of_its_source_and_its_images_are_deployed() 
     let failed =
         second["phases"].as_array().context("no phases")?.iter().filter(|phase| phase["phaseStatus"] == "FAILED");
     assert_eq!(failed.map(|phase| &phase["phaseType"]).collect::<Vec<_>>(), ["BUILD"], "{second}");
-    wait::holds("the log has the command's output", SETTLE_MAX, async || {
+    wait::holds("the log has the output with its parameter masked", SETTLE_MAX, async || {
         let stream = json!({ "logGroupName": "/aws/codebuild/shop", "logStreamName": second["logs"]["streamName"] });
         let events = call("logs", "Logs_20140328.GetLogEvents", stream)?.to_string();
-        events.contains("checking v7").then_some(()).context(events)
+        events.contains("checking ***").then_some(()).context(events)
     })
     .await?;
 

@@ -3,6 +3,7 @@
 
 pub mod agents;
 pub mod denials;
+pub mod masks;
 pub mod members;
 pub mod permissions;
 pub mod roles;

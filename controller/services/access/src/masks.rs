@@ -1,0 +1,57 @@
+//! Hides the credentials that are part of resources' configuration, in the responses of reads.
+//!
+//! Operators get the values that AWS would return, because Terraform replaces a resource whose fields differ from its configuration.
+
+use drydock_proto::control::User;
+use serde_json::Value;
+
+use crate::roles::Role;
+
+const MASK: &str = "****";
+/// The reads in which AWS hides credentials from every caller.
+const ALWAYS_MASKED: [(&str, &str); 3] =
+    [("codepipeline", "GetPipeline"), ("sns", "ListSubscriptions"), ("sns", "ListSubscriptionsByTopic")];
+/// A pipeline's token for GitHub, and the headers by which CloudFront proves itself to an origin.
+const SECRET_FIELDS: [&str; 2] = ["OAuthToken", "HeaderValue"];
+
+/// Whether the response to a read, by its package and name, is masked. `user` is `None` for all other kinds of callers.
+#[must_use]
+pub fn is_masked(operation: (&str, &str), user: Option<&User>) -> bool {
+    ALWAYS_MASKED.contains(&operation) || user.is_some_and(|user| Role::parse(&user.role) < Some(Role::Operator))
+}
+
+/// Replaces the credentials anywhere in a response.
+pub fn mask(response: &mut Value) {
+    match response {
+        Value::String(text) => {
+            if let Some(url) = without_credentials(text) {
+                *text = url;
+            }
+        }
+        Value::Array(items) => items.iter_mut().for_each(mask),
+        Value::Object(fields) => {
+            // In the `auth` of a build's source, the resource of any other type is an ARN.
+            let is_oauth = fields.get("type").is_some_and(|kind| kind == "OAUTH");
+            for (name, value) in fields {
+                if SECRET_FIELDS.contains(&name.as_str()) || (is_oauth && name == "resource") {
+                    *value = MASK.into();
+                } else {
+                    mask(value);
+                }
+            }
+        }
+        _ => {}
+    }
+}
+
+/// `None` unless the text is a URL with credentials.
+fn without_credentials(text: &str) -> Option<String> {
+    let (scheme, rest) = text.split_once("://").filter(|(scheme, _)| matches!(*scheme, "http" | "https"))?;
+    let authority = rest.split('/').next()?;
+    let (credentials, address) = rest.split_at(authority.rfind('@')?);
+    Some(match credentials.split_once(':') {
+        Some((user, _)) => format!("{scheme}://{user}:{MASK}{address}"),
+        // Git hosts take a token in place of the user's name.
+        None => format!("{scheme}://{MASK}{address}"),
+    })
+}

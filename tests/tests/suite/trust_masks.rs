@@ -1,0 +1,68 @@
+//! Readers don't see the credentials that are part of resources' configuration.
+
+use anyhow::Result;
+use drydock_cli::login::Login;
+use drydock_kit::proto::recorded::{Answer, ReadResourceRequest};
+use drydock_tests::closed::Caller;
+use drydock_tests::cluster::{Cluster, Options};
+use prost::Message as _;
+use serde_json::{Value, json};
+
+const SECRET: &str = "correct-horse";
+
+async fn call(caller: &Caller, service: &str, operation: &str, request: &Value) -> Result<Value> {
+    let rpc = if operation.contains("Get") || operation.starts_with("List") { "Read" } else { "Write" };
+    // The requests of both rpcs have the same fields.
+    let message =
+        ReadResourceRequest { service: service.into(), operation: operation.into(), request: request.to_string() };
+    let response =
+        caller.call(&format!("/drydock.recorded.v1.Recorded/{rpc}Resource"), message.encode_to_vec()).await?;
+    Ok(Answer::decode(&response[..])?.json.parse()?)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn readers_see_no_credentials_and_operators_see_what_terraform_compares() -> Result<()> {
+    let mut cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
+    cluster.close().await?;
+    let user = |role: &str| {
+        Caller::new(&cluster.controllers[0].api_address, Login::read(&cluster.user(role, &format!("--role {role}"))?)?)
+    };
+    let operator = user("operator")?;
+    let reader = user("reader")?;
+    let subscriber = std::net::TcpListener::bind("127.0.0.1:0")?;
+    let url = format!("http://shop:{SECRET}@{}/sales", subscriber.local_addr()?);
+    let topic = call(&operator, "sns", "CreateTopic", &json!({ "Name": "sales" })).await?;
+    let request =
+        json!({ "TopicArn": topic["TopicArn"], "Protocol": "http", "Endpoint": url, "ReturnSubscriptionArn": true });
+    let subscription = call(&operator, "sns", "Subscribe", &request).await?;
+    let stages =
+        json!([{ "name": "Source", "actions": [{ "name": "Get", "configuration": { "OAuthToken": SECRET } }] }]);
+    call(&operator, "codepipeline", "CreatePipeline", &json!({ "pipeline": { "name": "shop", "stages": stages } }))
+        .await?;
+    let source = json!({
+        "type": "GITHUB", "location": format!("https://{SECRET}@git.example/shop"), "auth": { "type": "OAUTH", "resource": SECRET },
+    });
+    call(&operator, "codebuild", "CreateProject", &json!({ "name": "shop", "source": source })).await?;
+    let headers = json!({ "Quantity": 1, "Items": [{ "HeaderName": "X-Verify", "HeaderValue": SECRET }] });
+    let origins =
+        json!({ "Quantity": 1, "Items": [{ "Id": "shop", "DomainName": "shop.example", "CustomHeaders": headers }] });
+    let behavior = json!({ "TargetOriginId": "shop", "ViewerProtocolPolicy": "allow-all" });
+    let config = json!({ "CallerReference": "shop", "Origins": origins, "DefaultCacheBehavior": behavior });
+    call(&operator, "cloudfront", "CreateDistribution", &json!({ "DistributionConfig": config })).await?;
+
+    for (service, operation, request, is_shown_to_operators) in [
+        ("sns", "GetSubscriptionAttributes", subscription, true),
+        ("sns", "ListSubscriptions", json!({}), false),
+        ("sns", "ListSubscriptionsByTopic", topic, false),
+        ("codepipeline", "GetPipeline", json!({ "name": "shop" }), false),
+        ("codebuild", "BatchGetProjects", json!({ "names": ["shop"] }), true),
+        ("cloudfront", "ListDistributions", json!({}), true),
+    ] {
+        let masked = call(&reader, service, operation, &request).await?.to_string();
+        let shown = call(&operator, service, operation, &request).await?.to_string();
+        assert!(masked.contains("****"), "{operation}: {masked}");
+        assert_eq!(masked, shown.replace(SECRET, "****"), "{operation}");
+        assert_eq!(shown.contains(SECRET), is_shown_to_operators, "{operation}");
+    }
+    cluster.finish().await
+}
