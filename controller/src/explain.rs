@@ -10,15 +10,13 @@ use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_model::ids::deployment_id;
 use drydock_model::requests;
-use drydock_model::status::DesiredStatus;
 use drydock_proto::control::{self, TaskWaitKind, WaitKind};
 use drydock_proto::ecs::LaunchType;
-use drydock_proto::elasticloadbalancingv2::TargetHealthStateEnum;
 use drydock_reconcile::place::Unplaced;
 use drydock_reconcile::{Cause, Decider, Dependency, Ending, Leaver, Shortage, TaskFailure, TaskWait, Wait};
 use drydock_state::query::{Arns, Query, Survey, health, rollout_state, timestamp};
 use drydock_state::row::{ClusterRow, DeploymentRow, ServiceRow};
-use drydock_state::{InstanceKey, Millis, ServiceKey, State};
+use drydock_state::{InstanceKey, Millis, State};
 
 use crate::access::task_roles;
 use crate::cloudwatch::CloudWatch;
@@ -87,7 +85,8 @@ impl<'a> Explainer<'a> {
             waits: found.waits.iter().map(|wait| waits.of_service(wait)).collect(),
             dependencies: found.dependencies.iter().map(|of| dependency(of, arns)).collect(),
             last_failure: found.failure.as_ref().and_then(|failure| self.failure(failure)),
-            unwell_targets: unwell_targets(self.state, row.key),
+            unwell_targets: survey.unwell_targets(row),
+            split_file_systems: survey.split_file_systems(row),
             recorded_dependencies: survey.recorded_dependencies(row),
             missing_rules: survey.missing_rules(row),
             auto_scaling: self.auto_scaling(&arns.service(&row.name)),
@@ -413,25 +412,4 @@ fn ending(of: &Ending) -> control::Ending {
         Decider::TerminationNotice => control::Decider::TerminationNotice,
     });
     told
-}
-
-/// The targets of a service's tasks that are to run, of which a health check has found something wrong.
-fn unwell_targets(state: &State, service: ServiceKey) -> Vec<control::UnwellTargets> {
-    let staying = state.live_tasks_of(service).filter(|task| task.desired_status == DesiredStatus::Running);
-    let mut counts: BTreeMap<(&str, &str, &str), u32> = BTreeMap::new();
-    for target in staying.flat_map(|task| task.targets.iter()) {
-        let health = match target.health.state() {
-            TargetHealthStateEnum::Unhealthy => "unhealthy",
-            TargetHealthStateEnum::Unused => "unused",
-            _ => continue,
-        };
-        *counts.entry((&target.group, health, target.health.description())).or_default() += 1;
-    }
-    let told = |((group, state, description), tasks): ((&str, &str, &str), u32)| control::UnwellTargets {
-        tasks,
-        target_group_arn: group.to_owned(),
-        state: state.to_owned(),
-        description: description.to_owned(),
-    };
-    counts.into_iter().map(told).collect()
 }

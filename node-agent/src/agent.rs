@@ -22,6 +22,7 @@ use tokio::time::Instant;
 
 use crate::clock::Clock;
 use crate::disk::{Disk, is_for_want_of_room};
+use crate::efs_folder::EfsFolder;
 use crate::endpoint::{Known, Question};
 use crate::error::AgentError;
 use crate::exec::Execs;
@@ -58,6 +59,7 @@ pub(crate) struct Fixed {
     pub(crate) serves: Serves,
     /// Empty where the instance is of none.
     pub(crate) capacity_provider: String,
+    pub(crate) efs_folder: Option<EfsFolder>,
     pub(crate) stop_tasks_on_exit: bool,
 }
 
@@ -347,8 +349,16 @@ impl<R: ContainerRuntime> Agent<R> {
     async fn on_session(&mut self, event: SessionEvent) -> Result<(), AgentError> {
         match event {
             SessionEvent::WantHello(to) => {
-                // Not taken: the dialler has given up on this one.
-                let _ = to.send(self.hello()?);
+                let mut hello = self.hello()?;
+                let efs_folder = self.fixed.efs_folder.clone();
+                // A network file system that hangs must not hold up the tasks.
+                tokio::spawn(async move {
+                    if let Some(folder) = efs_folder {
+                        hello.attributes.extend(folder.attributes().await);
+                    }
+                    // Not taken: the dialler has given up on this one.
+                    let _ = to.send(hello);
+                });
                 Ok(())
             }
             SessionEvent::Opened { to, held, welcome, address } => {

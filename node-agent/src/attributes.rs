@@ -85,7 +85,7 @@ pub(crate) fn address_towards(other: Ipv4Addr) -> Option<Ipv4Addr> {
     if let SocketAddr::V4(own) = socket.local_addr().ok()? { Some(*own.ip()) } else { None }
 }
 
-fn attribute(name: &str, value: Option<&str>) -> Attribute {
+pub(crate) fn attribute(name: &str, value: Option<&str>) -> Attribute {
     Attribute { name: Some(name.to_owned()), value: value.map(str::to_owned), ..Default::default() }
 }
 

@@ -22,6 +22,7 @@ mod clock;
 pub mod config;
 mod disk;
 mod dumps;
+mod efs_folder;
 mod endpoint;
 pub mod error;
 mod exec;
@@ -245,6 +246,7 @@ async fn serve<R: ContainerRuntime>(
             ServesChoice::Both => Serves::Unspecified,
         },
         capacity_provider: config.capacity_provider.unwrap_or_default(),
+        efs_folder: config.docker.efs_folder.clone().map(efs_folder::EfsFolder::new),
         stop_tasks_on_exit: config.stop_tasks_on_exit,
     };
     let sent_to_aws = runtime.name() == "docker" && config.docker.awslogs == AwslogsChoice::Docker;

@@ -60,7 +60,9 @@ pub(super) async fn of_cluster(
     });
     let surveyed: Vec<(&str, &SurveyedService)> = surveyed.collect();
     let shown: Vec<&str> = shown.iter().map(Service::service_name).collect();
-    let hidden = surveyed.iter().filter(|(name, service)| !service.steady && !shown.contains(name));
+    let hidden = surveyed
+        .iter()
+        .filter(|(name, service)| (!service.steady || service.lacks_healthy_target) && !shown.contains(name));
     let mut found: Vec<(&str, String)> = Vec::new();
     for name in shown.iter().copied().chain(hidden.map(|(name, _)| *name).take(SERVICES_SHOWN_MAX)) {
         // It may have been deleted since it was listed.
@@ -78,5 +80,14 @@ pub(super) async fn of_cluster(
         service: name.to_owned(),
         message: format!("{name} {why}."),
     };
-    found.into_iter().map(problem).collect()
+    // Standalone tasks mount file systems too, so a split belongs to no service.
+    let splits = survey.split_file_systems.iter();
+    let splits =
+        splits.filter(|split| split.region == place.region && split.cluster == place.cluster).map(|split| Problem {
+            region: place.region.clone(),
+            cluster: place.cluster.clone(),
+            service: String::new(),
+            message: warnings::split(split) + ".",
+        });
+    found.into_iter().map(problem).chain(splits).collect()
 }

@@ -28,9 +28,13 @@ impl Status {
         let service = answer.service.as_ref().filter(|service| service.status() == "ACTIVE");
         match (service, trouble::of(answer)) {
             (None, _) => Self::new(Condition::Idle, "deleted"),
+            _ if answer.unwell_targets.iter().any(|targets| targets.is_outage) => {
+                Self::new(Condition::Failing, "failing")
+            }
             (_, Some(_)) if answer.steady && given_up(answer).is_some() => Self::new(Condition::Warning, "rolled back"),
             (_, Some(_)) => Self::new(Condition::Failing, "failing"),
             _ if !answer.missing_rules.is_empty() => Self::new(Condition::Failing, "blocked"),
+            _ if !answer.split_file_systems.is_empty() => Self::new(Condition::Failing, "split data"),
             _ if !answer.recorded_dependencies.is_empty() => Self::new(Condition::Warning, "warning"),
             _ if is_deploying(answer) => Self::new(Condition::Changing, "deploying"),
             (Some(service), _) => Self::without_trouble(answer.steady, service.desired_count() == 0),

@@ -15,6 +15,12 @@ pub const STRATEGIES_MAX: usize = 5;
 
 /// The attribute by which an agent says why its machine can take no more tasks for now. What runs there runs on.
 pub const TROUBLE: &str = "drydock.trouble";
+/// The attribute with the id of an agent's folder for EFS. Agents that share the folder have the same id.
+pub const EFS_FOLDER: &str = "drydock.efs-folder";
+/// Followed by a file system's id, this names an attribute whose value is the id of a folder that has the file system's data.
+pub const EFS_DATA: &str = "drydock.efs/";
+/// The attribute of an agent that couldn't list all file systems in its folder.
+pub const EFS_PARTIAL: &str = "drydock.efs-partial";
 /// Its value where there is no room for more.
 pub const DISK_FULL: &str = "its disk is full";
 

@@ -133,7 +133,7 @@ impl Target<'_> {
         }
         for (provider, ask) in providers.iter().zip(&asks) {
             if let Some(tasks) = missing.get(provider) {
-                placements.extend(self.failures(view, &fleet, ask, *tasks)?.into_iter().map(Placement::Failed));
+                placements.extend(self.failures(view, &mut fleet, ask, *tasks)?.into_iter().map(Placement::Failed));
             }
         }
         Ok(placements)
@@ -195,9 +195,16 @@ impl Target<'_> {
 
     /// One for each instance, those that came closest first, at most [`FAILURES_MAX`]; on Fargate, which shows no
     /// instances, one for each task; at least one.
-    fn failures(&self, view: &State, fleet: &Fleet<'_>, ask: &Ask<'_>, tasks: usize) -> Result<Vec<Failure>, AwsError> {
+    fn failures(
+        &self,
+        view: &State,
+        fleet: &mut Fleet<'_>,
+        ask: &Ask<'_>,
+        tasks: usize,
+    ) -> Result<Vec<Failure>, AwsError> {
         if ask.pool().is_fargate() {
-            let failure = Failure { reason: Some(NO_FARGATE_CAPACITY.to_owned()), ..Failure::default() };
+            let detail = fleet.explain(ask).fault.map(|fault| fault.text().to_owned());
+            let failure = Failure { reason: Some(NO_FARGATE_CAPACITY.to_owned()), detail, ..Failure::default() };
             return Ok(vec![failure; tasks]);
         }
         let failures = self.refusals(view, fleet, ask);

@@ -25,6 +25,7 @@ pub mod codec;
 pub mod command;
 mod document;
 pub mod event;
+pub mod file_systems;
 mod filing;
 pub mod fleet;
 pub mod hosts;

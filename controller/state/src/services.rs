@@ -68,6 +68,11 @@ pub trait Integration: Sync {
         None
     }
 
+    /// Whether any region has an EFS file system with this id.
+    fn has_file_system(&self, state: &State, id: &str) -> Option<bool> {
+        None
+    }
+
     /// The root directory of an EFS access point, and how to create that directory.
     fn root_of_access_point(&self, state: &State, scope: &Scope, id: &str) -> Option<(String, Option<RootCreation>)> {
         None

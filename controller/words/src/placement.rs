@@ -11,7 +11,7 @@ const DISTINCT: &str = "DistinctInstance placement constraint unsatisfied";
 /// Why no instance takes a task.
 #[must_use]
 pub fn placement_lines(placement: &Placement) -> Vec<String> {
-    if !placement.error.is_empty() {
+    if !placement.error.is_empty() && placement.instances == 0 {
         return vec![placement.error.clone()];
     }
     if placement.instances == 0 {
@@ -22,7 +22,8 @@ pub fn placement_lines(placement: &Placement) -> Vec<String> {
         .filtered
         .iter()
         .map(|by| format!("{} of {all} ruled out by {} ({}).", by.instances, by.reason, meaning(&by.reason)));
-    let mut lines: Vec<String> = removed.collect();
+    let cause = (!placement.error.is_empty()).then(|| sentence(&placement.error));
+    let mut lines: Vec<String> = cause.into_iter().chain(removed).collect();
     lines.extend(placement.closest.as_ref().map(closest_line));
     lines
 }
@@ -41,7 +42,7 @@ fn closest_line(closest: &Closest) -> String {
     let lacks = match closest.reason.as_str() {
         _ if !lacks.is_empty() => lacks.join("; "),
         "AGENT_VERSION" => "upgrade its agent".to_owned(),
-        DISTINCT => meaning(DISTINCT).to_owned(),
+        reason @ (DISTINCT | "EFS") => meaning(reason).to_owned(),
         reason => reason.to_owned(),
     };
     sentence(&format!("The closest is {}: {lacks}", short_id(&closest.container_instance_arn)))
@@ -58,7 +59,8 @@ fn meaning(reason: &str) -> &'static str {
         "RESOURCE:DISK" => "the disk is full",
         "AGENT" => "the agent isn't connected",
         "AGENT_VERSION" => "the agent is too old for load balancers",
-        "LOCATION" => "in another zone than the task's subnets",
+        "LOCATION" => "in another zone than the task's subnets or load balancer",
+        "EFS" => "it doesn't have the file system's data",
         "ATTRIBUTE" => "an attribute is missing",
         DISTINCT => "it has a task of the group already",
         _ => "it doesn't meet a constraint",

@@ -33,8 +33,11 @@ pub fn service_text(answer: &ExplainServiceResponse, log: &[LogLine]) -> String 
         lines.push(format!("The leader {} now.", about.join(" and ")));
     }
     let warnings = warnings::lines(answer);
-    if answer.steady {
-        let rest = if warnings.is_empty() { ": there is nothing to do" } else { ", but may not work" };
+    if let Some(targets) = answer.unwell_targets.iter().find(|targets| targets.is_outage) {
+        lines.push(format!("The service has no healthy target in target group {}.", group_name(targets)));
+    } else if answer.steady {
+        let is_well = warnings.is_empty() && answer.unwell_targets.is_empty();
+        let rest = if is_well { ": there is nothing to do" } else { ", but may not work" };
         lines.push(format!("The service is in steady state{rest}."));
     }
     let waits = wait_lines(answer);

@@ -29,12 +29,19 @@ pub fn of(answer: &ExplainServiceResponse) -> Option<String> {
     let ill = waited_for(answer).filter(|other| other.health_status() == HealthStatus::Unhealthy);
     let unplaced = answer.waits.iter().find_map(|wait| Some((wait.tasks(), wait.placement.as_ref()?)));
     let unhealthy = answer.unwell_targets.iter().find(|targets| targets.state == "unhealthy");
+    let unused = answer.unwell_targets.iter().find(|targets| targets.state == "unused");
+    let outage = answer.unwell_targets.iter().find(|targets| targets.is_outage);
     let (what, why) = if let Some((count, placement)) = unplaced {
         (format!("can't place {}", tasks(count)), placement_lines(placement).into_iter().next()?)
     } else if let Some(ill) = ill {
         ("can't start its tasks".to_owned(), dependency_lines(ill, None, now).into_iter().nth(1)?)
     } else if let Some(failure) = failure {
         (failing(answer, service).to_owned(), cause(failure)?)
+    } else if let Some(targets) = outage {
+        (format!("has no healthy target in target group {}", group_name(targets)), targets.description.clone())
+    } else if let Some(targets) = unused {
+        let what = format!("has {} that target group {} doesn't use", tasks(targets.tasks), group_name(targets));
+        (what, targets.description.clone())
     } else if let Some(targets) = unhealthy {
         // Within the grace period no task has been stopped yet.
         let what =

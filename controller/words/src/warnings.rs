@@ -2,6 +2,7 @@
 
 use drydock_proto::control::{
     ExplainServiceResponse, MissingPermission, MissingRule, NamedGroup, RecordedDependency, RecordedSummary,
+    SplitFileSystem,
 };
 
 /// All warnings about a service. Each follows the service's name, and has no full stop.
@@ -17,7 +18,19 @@ pub fn of_explained(answer: &ExplainServiceResponse) -> Vec<String> {
     let name = answer.service.as_ref().map_or("", |service| service.service_name());
     let mut all = of(name, &answer.missing_rules, &answer.recorded_dependencies);
     all.extend(answer.missing_permissions.iter().map(unauthorized));
+    all.extend(answer.split_file_systems.iter().map(|file_system| format!("may miss files: {}", split(file_system))));
     all
+}
+
+/// Names a file system whose data differs between machines. The text has no full stop.
+#[must_use]
+pub fn split(file_system: &SplitFileSystem) -> String {
+    format!(
+        "EFS file system {} is split between {}, which don't share their docker.efs_folder. Move its files into one \
+         folder, and restart these agents",
+        file_system.file_system_id,
+        file_system.places.join(" and ")
+    )
 }
 
 /// A permission that a task role lacks. The text follows the name of a service or a task.

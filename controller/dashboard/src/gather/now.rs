@@ -48,6 +48,7 @@ fn filtered(sight: &PageContext<'_>, address: &Address) -> Result<Now, Refusal> 
     );
     let mut services = sight.services(&clusters);
     let survey = Survey::new(state, sight.scope);
+    failing.extend(services.iter().filter(|(_, row)| survey.lacks_healthy_target(row)).map(|(_, row)| row.key));
     let warned = services.iter().filter(|(_, row)| survey.has_warnings(row)).map(|(_, row)| row.key).collect();
     let concerns = Concerns { failing, warned };
     let (explained, unexplained) = sight.explained(&services, &concerns);

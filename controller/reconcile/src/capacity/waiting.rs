@@ -42,9 +42,12 @@ pub(crate) fn ask<'a>(view: &'a State, task: &'a TaskRow) -> Ask<'a> {
         task.key.cluster,
         launch.network_configuration.as_ref(),
     );
-    match task.service.and_then(|owner| view.service(owner.service)) {
-        Some(service) => ask.of_service(service),
-        None => ask.placed(&launch.placement_constraints, &launch.placement_strategy),
+    let Some(service) = task.service.and_then(|owner| view.service(owner.service)) else {
+        return ask.placed(&launch.placement_constraints, &launch.placement_strategy);
+    };
+    match task.service.and_then(|owner| view.revision(owner.service.revision(owner.revision))) {
+        Some(revision) => ask.of_service(service).near_load_balancers(view, revision),
+        None => ask.of_service(service),
     }
 }
 

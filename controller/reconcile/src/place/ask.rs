@@ -8,11 +8,14 @@ use drydock_model::query::Expression;
 use drydock_model::rebalancing::ZONE;
 use drydock_model::resources::Needs;
 use drydock_proto::ecs::{self, LaunchType, NetworkConfiguration};
+use drydock_state::balancing::groups::preferred_zones;
 use drydock_state::capacity::placement_group;
+use drydock_state::file_systems::FileSystem;
 use drydock_state::hosts::moved;
 use drydock_state::row::{DefinitionRow, InstanceRow, RevisionRow, ServiceRow};
 use drydock_state::{ClusterId, DefinitionKey, InstanceSubjects, State};
 
+use super::fleet::Fleet;
 use super::is_in_host_mode;
 use super::pool::Pool;
 
@@ -42,6 +45,8 @@ pub(crate) struct Ask<'f> {
     pub(super) subnet_zones: Option<BTreeSet<Arc<str>>>,
     /// Instances of tasks of its group that go once it and its like are there, one for each task.
     pub(super) leavers: Vec<u128>,
+    /// The EFS file systems that it mounts.
+    pub(super) file_systems: Vec<FileSystem>,
 }
 
 /// An expression that an instance must meet.
@@ -121,6 +126,11 @@ impl<'f> Ask<'f> {
             zone: None,
             subnet_zones: None,
             leavers: Vec::new(),
+            file_systems: row
+                .into_iter()
+                .flat_map(DefinitionRow::file_system_ids)
+                .map(|id| view.file_system(id))
+                .collect(),
         }
     }
 
@@ -190,6 +200,18 @@ impl<'f> Ask<'f> {
         self.placed(&service.document.placement_constraints, &service.document.placement_strategy)
     }
 
+    /// Keeps the task in the zones of its load balancers, if an instance there could run it. Otherwise the task goes elsewhere and
+    /// fails with the same event as on AWS.
+    pub(crate) fn near_load_balancers(self, view: &State, revision: &RevisionRow) -> Self {
+        let Some(zones) = preferred_zones(view, revision) else { return self };
+        let cluster = revision.key.service.cluster;
+        let hosts = view.hosting(cluster, revision.launch.launch_type);
+        let possible = Fleet::new(view, hosts).zones(&self);
+        let is_served = |zone: &&Arc<str>| zones.contains(&moved(zone, view.region_of(hosts), view.region_of(cluster)));
+        let served: BTreeSet<Arc<str>> = possible.iter().filter(is_served).cloned().collect();
+        if served.is_empty() || served == possible { self } else { Self { subnet_zones: Some(served), ..self } }
+    }
+
     /// The same in this zone alone.
     pub(crate) fn in_zone(mut self, zone: &Arc<str>) -> Self {
         self.zone = Some(Arc::clone(zone));
@@ -214,7 +236,7 @@ impl<'f> Ask<'f> {
 
     /// Whether it has no constraint: then no placement can make another instance fit.
     pub(super) fn is_unconstrained(&self) -> bool {
-        !self.distinct && self.member_of.is_empty() && self.zone.is_none()
+        !self.distinct && self.member_of.is_empty() && self.zone.is_none() && self.file_systems.is_empty()
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use drydock_model::resources::Lacking;
+use drydock_state::file_systems::OUT_OF_REACH;
 use drydock_state::quotas::NO_VCPUS;
 
 use super::pool::Pool;
@@ -13,6 +14,8 @@ use super::pool::Pool;
 pub enum Refusal {
     /// It doesn't belong to the pool that is asked.
     Pool,
+    /// It doesn't have the data of an EFS file system that the task mounts.
+    FileSystem,
     /// Its agent isn't connected.
     Agent,
     /// Its disk takes no more.
@@ -35,6 +38,7 @@ impl Refusal {
     pub const fn reason(self) -> &'static str {
         match self {
             Self::Pool => "NO ACTIVE INSTANCES",
+            Self::FileSystem => OUT_OF_REACH,
             Self::Agent => "AGENT",
             Self::Disk => "RESOURCE:DISK",
             Self::Location => "LOCATION",
@@ -50,6 +54,7 @@ impl Refusal {
     pub const fn explanation(self) -> &'static str {
         match self {
             Self::Pool => "encountered error \"NO ACTIVE INSTANCES\".",
+            Self::FileSystem => "doesn't have the data of an EFS file system.",
             Self::Agent => "encountered error \"AGENT\".",
             Self::Disk => "has insufficient disk space available.",
             Self::Location => "encountered error \"LOCATION\".",
@@ -68,6 +73,8 @@ pub enum Fault {
     Configuration(Arc<str>),
     /// Fargate gives the account no more vCPUs.
     Quota,
+    /// The data of an EFS file system rules instances out. The text says where the data is.
+    Data(Arc<str>),
 }
 
 impl Fault {
@@ -75,7 +82,7 @@ impl Fault {
     #[must_use]
     pub fn text(&self) -> &str {
         match self {
-            Self::Configuration(error) => error,
+            Self::Configuration(error) | Self::Data(error) => error,
             Self::Quota => NO_VCPUS,
         }
     }

@@ -30,6 +30,8 @@ pub(crate) struct Fleet<'a> {
     taken: BTreeMap<u128, Taken>,
     /// What the step has placed, in order: instance and group.
     pub(super) placed: Vec<(u128, Arc<str>)>,
+    /// The folders that the step has chosen for new file systems, by the ids of the file systems.
+    pub(super) new_data: BTreeMap<Arc<str>, Arc<str>>,
     /// Instances that the step drains.
     closed: BTreeSet<u128>,
     /// The cluster's DAEMON services, once somebody has asked for them.
@@ -66,6 +68,7 @@ impl<'a> Fleet<'a> {
             indexed: 0,
             taken: BTreeMap::new(),
             placed: Vec::new(),
+            new_data: BTreeMap::new(),
             closed: BTreeSet::new(),
             daemons: None,
             blocked: BTreeMap::new(),
@@ -94,6 +97,7 @@ impl<'a> Fleet<'a> {
         if !ask.needs.tcp.is_empty() || !ask.needs.udp.is_empty() {
             taken.ports.push((ask.needs.clone(), ask.host));
         }
+        self.settle_file_systems(ask, row);
         self.placed.push((instance, Arc::clone(&ask.group)));
         Ok(())
     }
@@ -161,6 +165,9 @@ impl<'a> Fleet<'a> {
         if !ask.pool.has(row) || !ask.is_in_zone(row) || !open {
             return Some(Refusal::Pool);
         }
+        if self.file_system_out_of_reach(ask, row).is_some() {
+            return Some(Refusal::FileSystem);
+        }
         if !row.agent_connected {
             return Some(Refusal::Agent);
         }
@@ -198,6 +205,7 @@ impl<'a> Fleet<'a> {
         let row = self.row(instance)?;
         match refusal {
             Refusal::Pool | Refusal::Agent | Refusal::DistinctInstance => None,
+            Refusal::FileSystem => self.file_system_out_of_reach(ask, row).map(|id| self.view.whereabouts(id)),
             Refusal::Disk => row.attribute(TROUBLE).map(ToString::to_string),
             Refusal::Location => row.availability_zone().map(|zone| format!("the container instance is in {zone}")),
             Refusal::Attribute => row.missing_in_words(&ask.requires?.document.requires_attributes),
@@ -207,7 +215,7 @@ impl<'a> Fleet<'a> {
     }
 
     /// Why no instance takes the task. O(n), once a step for asks without constraints.
-    pub(super) fn explain(&mut self, ask: &Ask<'_>) -> Unplaced {
+    pub(crate) fn explain(&mut self, ask: &Ask<'_>) -> Unplaced {
         let key = || {
             let requires = ask.requires.map(|definition| definition.key.clone());
             (ask.pool.clone(), requires, ask.needs.clone(), ask.host, ask.subnet_zones.clone())
@@ -225,6 +233,9 @@ impl<'a> Fleet<'a> {
         let mut closest: Option<(Refusal, Room, u128)> = None;
         for (id, refusal) in self.refusals(ask).into_iter().filter(|(_, refusal)| *refusal != Refusal::Pool) {
             *unplaced.removed.entry(refusal).or_default() += 1;
+            if unplaced.fault.is_none() {
+                unplaced.fault = self.data_fault(ask, id);
+            }
             closest = closest.max(Some((refusal, self.room(id), id)));
             unplaced.full += u32::from(self.is_full(ask, id, refusal));
         }

@@ -8,6 +8,7 @@
 mod ask;
 mod daemons;
 mod explain;
+mod file_systems;
 mod fleet;
 mod machine;
 mod placer;

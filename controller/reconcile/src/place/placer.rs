@@ -166,6 +166,7 @@ impl<'f> Placer<'f> {
     fn still_takes(&self, fleet: &Fleet<'_>, id: u128) -> bool {
         let packs = |strategy: &Strategy| matches!(strategy, Strategy::BinpackCpu | Strategy::BinpackMemory);
         let by_room = self.ask.strategies.iter().any(packs) || !self.ask.member_of.is_empty();
+        let by_room = by_room || !self.ask.file_systems.is_empty();
         let (needs, host) = (self.ask.needs, self.ask.host);
         !by_room && fleet.row(id).is_some_and(|row| fleet.left_for(needs, host, row).fits(needs).is_ok())
     }
@@ -349,8 +350,8 @@ impl<'f> Placer<'f> {
     fn narrow_by_least(&mut self, fleet: &Fleet<'_>, strategy: usize, order: Order, narrow: &mut Narrow) -> Option<()> {
         let (mut least, mut classes) = (u32::MAX, Vec::new());
         for at in &narrow.classes {
-            // What the first strategy asks is the same each time.
-            let known = self.least[*at].filter(|_| strategy == 0);
+            // What the first strategy asks is the same each time, unless a task has settled where a file system is.
+            let known = self.least[*at].filter(|_| strategy == 0 && self.ask.file_systems.is_empty());
             let amount = known.unwrap_or_else(|| {
                 let room = self.find(fleet, *at, narrow, order).and_then(|id| self.fit.room(id));
                 room.map(|room| if order == Order::Cpu { room.cpu } else { room.memory_mib })
@@ -515,13 +516,14 @@ pub(super) fn suits(ask: &Ask<'_>, fleet: &Fleet<'_>, example: &InstanceRow) -> 
             None => certain = false,
         }
     }
-    Some(certain)
+    Some(certain && ask.file_systems.is_empty())
 }
 
 /// Whether one instance does.
 pub(super) fn meets(ask: &Ask<'_>, fleet: &Fleet<'_>, row: &InstanceRow) -> bool {
     let required = ask.requires.map_or(&[][..], |definition| &definition.document.requires_attributes);
-    ask.is_in_zone(row) && ask.is_in_reach(row) && row.has_attributes(required) && fleet.constraint(ask, row).is_none()
+    let is_near = ask.is_in_zone(row) && ask.is_in_reach(row) && fleet.file_system_out_of_reach(ask, row).is_none();
+    is_near && row.has_attributes(required) && fleet.constraint(ask, row).is_none()
 }
 
 fn value_of(row: Option<&InstanceRow>, name: &str) -> Value {

@@ -259,14 +259,15 @@ fn seat(desk: &mut Desk<'_>, case: &mut Case<'_>) -> (Moves, Vec<Change>) {
                 starts.push(create(case.service, deployment, revision, Some(start.instance), None));
             }
             Err(refusal) => {
-                unplaced.push(Unplaced::on(start.instance, refusal));
+                let fault = desk.fleet(cluster, LaunchType::Ec2).data_fault(&ask, start.instance);
+                unplaced.push(Unplaced { fault, ..Unplaced::on(start.instance, refusal) });
             }
         }
     }
     if targets_left == 0 {
         daemon::spare(&case.roster.slots, &mut moves);
     }
-    if starts.is_empty() && unplaced.iter().any(|why| why.fault.is_none()) {
+    if starts.is_empty() && unplaced.iter().any(|why| why.closest.is_some()) {
         daemon::relieve(case.shape, seats, &case.roster.slots, &mut moves);
     }
     case.note_unplaced(&unplaced);

@@ -106,6 +106,7 @@ pub(super) fn ask_of<'a>(
     Ask::new(view, &revision.definition, &revision.launch.needs, pool, &service.group)
         .in_cluster(view, service.key.cluster, revision.launch.network_configuration.as_ref())
         .of_service(service)
+        .near_load_balancers(view, revision)
 }
 
 /// Without an instance the task waits for one of its capacity provider.

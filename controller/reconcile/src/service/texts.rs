@@ -190,7 +190,9 @@ fn name_tasks(mut text: String, tasks: &[TaskKey]) -> String {
 pub(crate) fn unplaced(why: &Unplaced) -> String {
     match why.fault.as_deref() {
         Some(Fault::Configuration(error)) => return format!("failed to launch a task with (error {error})."),
-        Some(fault @ Fault::Quota) => return format!("was unable to place a task. Reason: {}.", fault.text()),
+        Some(fault @ (Fault::Quota | Fault::Data(_))) => {
+            return format!("was unable to place a task. Reason: {}.", fault.text());
+        }
         None => {}
     }
     if why.pool.is_fargate() {

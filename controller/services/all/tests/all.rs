@@ -1,10 +1,12 @@
 //! All tests of this crate, as one program.
 #![allow(clippy::unwrap_used, clippy::needless_pass_by_value, reason = "tests")]
 
+mod agents;
 mod callers;
 #[path = "../../../../proto/tests/dice.rs"]
 #[allow(clippy::disallowed_types, reason = "prost-reflect takes a HashMap")]
 mod dice;
+mod file_systems;
 mod messages;
 mod registries;
 mod replay;
@@ -13,6 +15,7 @@ mod stricter;
 mod survey;
 mod tables;
 mod together;
+mod unused_targets;
 mod workflows;
 
 fn world() -> drydock_world::World {

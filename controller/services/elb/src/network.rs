@@ -163,7 +163,10 @@ fn put(apply: &mut Apply<'_>, load_balancer: &LoadBalancer) {
     apply.put_document(apply.scope, load_balancer.load_balancer_arn(), load_balancer);
 }
 
-pub(super) fn set_subnets(apply: &mut Apply<'_>, request: &SetSubnetsInput) -> Result<SetSubnetsOutput, AwsError> {
+pub(super) fn set_subnets(
+    apply: &mut Apply<'_>,
+    request: &SetSubnetsInput,
+) -> Result<SetSubnetsOutput, drydock_state::Fail> {
     let mut found = load_balancer(apply.state, apply.scope, request.load_balancer_arn())?;
     check_address_type(request.ip_address_type())?;
     check_source_nat(request.enable_prefix_for_ipv6_source_nat())?;
@@ -171,6 +174,7 @@ pub(super) fn set_subnets(apply: &mut Apply<'_>, request: &SetSubnetsInput) -> R
     remember(apply, &located);
     found.availability_zones = availability_zones(apply.state, apply.scope, &located, &request.subnet_mappings);
     put(apply, &found);
+    apply.zones_changed(found.load_balancer_arn())?;
     Ok(SetSubnetsOutput {
         availability_zones: found.availability_zones,
         ip_address_type: found.ip_address_type,

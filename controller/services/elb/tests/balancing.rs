@@ -323,8 +323,8 @@ fn a_task_in_a_zone_without_the_load_balancer_is_unhealthy() {
         let task = start(&mut world, "web");
         tell(&mut world, task, &group, Health::Healthy, "");
         let reason = "(reason Target is in an Availability Zone that is not enabled for the load balancer).";
-        assert_eq!(events(&world, "web").iter().any(|event| event.ends_with(reason)), is_described);
-        assert_eq!(world.state.task(task).unwrap().targets[0].is_unhealthy(), is_described);
+        assert!(events(&world, "web").iter().any(|event| event.ends_with(reason)));
+        assert!(world.state.task(task).unwrap().targets[0].is_unhealthy());
     }
 }
 

@@ -128,6 +128,11 @@ pub(crate) fn root_of_access_point(state: &State, scope: &Scope, id: &str) -> Op
     Some((text(&found, "RootDirectory.Path").to_owned(), creation))
 }
 
+pub(crate) fn has_file_system(state: &State, scope: &Scope, id: &str) -> bool {
+    let records = Records::new(&TABLE, state, scope);
+    records.get(&(records.prefix(records.kind(FILE_SYSTEM)) + id)).is_some()
+}
+
 /// What an ARN ends with.
 fn last(name: &str) -> String {
     name.rsplit('/').next().unwrap_or_default().to_owned()

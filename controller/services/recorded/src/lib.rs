@@ -43,6 +43,10 @@ pub static SERVICE: Service = Service {
 struct Recorded;
 
 impl Integration for Recorded {
+    fn has_file_system(&self, state: &State, id: &str) -> Option<bool> {
+        Some(state.scopes().any(|scope| efs::has_file_system(state, scope, id)))
+    }
+
     fn root_of_access_point(&self, state: &State, scope: &Scope, id: &str) -> Option<(String, Option<RootCreation>)> {
         efs::root_of_access_point(state, scope, id)
     }

@@ -18,7 +18,7 @@ use super::{Answer, Apply};
 use crate::balancing;
 use crate::balancing::groups::{load_balancer_of, misplaced, target_group};
 use crate::balancing::shares::is_there;
-use crate::command::{SCHEMA_CALLS, SCHEMA_STRICTER};
+use crate::command::{SCHEMA_CALLS, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
 use crate::key::{Millis, ServiceKey, TaskKey};
 use crate::outcome::{Halt, Outcome};
 use crate::plan::PutServiceEvent;
@@ -128,7 +128,7 @@ impl Apply<'_> {
         }
         let mut unwell = Vec::new();
         let fold = |told: &TargetRow| {
-            let health = misplaced(self.state, row, &told.group).unwrap_or_else(|| told.health.clone());
+            let health = misplaced(self.state, row, &told.group, self.schema).unwrap_or_else(|| told.health.clone());
             let told = TargetRow { health, ..told.clone() };
             let is_same = |known: &&TargetRow| {
                 (&known.group, &known.container, known.port) == (&told.group, &told.container, told.port)
@@ -150,6 +150,27 @@ impl Apply<'_> {
             let message =
                 format!("({who}) (port {port}) is unhealthy in (target-group {group}) due to (reason {reason}).");
             self.say(&PutServiceEvent { service: owner.service, message, task_set: None })?;
+        }
+        Ok(())
+    }
+
+    /// Marks the tasks as unhealthy whose zones a load balancer has left. Their checks still pass, so their agents report nothing.
+    ///
+    /// # Errors
+    /// The state contradicts itself.
+    pub fn zones_changed(&mut self, load_balancer: &str) -> Result<(), Halt> {
+        if self.schema < SCHEMA_KEPT_DATA {
+            return Ok(());
+        }
+        for group in balancing::associations::groups_of(self.state, self.scope, load_balancer) {
+            let tasks: Vec<Arc<TaskRow>> = balancing::members_of(self.state, group.into()).cloned().collect();
+            for task in tasks {
+                let mut row = (*task).clone();
+                self.fold_targets(&mut row, &task.targets)?;
+                if row.targets != task.targets {
+                    self.put_changed_task(row)?;
+                }
+            }
         }
         Ok(())
     }

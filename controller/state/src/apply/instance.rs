@@ -130,7 +130,7 @@ impl Apply<'_> {
         };
         let row = match known {
             Some(row) => InstanceRow {
-                info: whole(info_again(register, &row.info)),
+                info: whole(self.with_known_data(&row, info_again(register, &row.info))),
                 registered: register.capacity.clone(),
                 remaining: self.remaining_after(&row, &register.capacity)?,
                 tags: if register.tags.is_empty() { row.tags.clone() } else { register.tags.as_slice().into() },
@@ -271,6 +271,7 @@ impl Apply<'_> {
         if self.schema >= SCHEMA_CALLS {
             self.state.keep_subnet_of(&row);
         }
+        self.hand_over_data(&mut row);
         row.status = InstanceStatus::Inactive;
         row.agent_connected = false;
         row.disconnected_at = row.disconnected_at.or(Some(self.now));

@@ -154,6 +154,7 @@ impl Apply<'_> {
         let gpus = taken.map_err(|lacking| self.contradiction(format!("no room for a checked task: {lacking}")))?;
         instance.version += 1;
         instance.changed_at = self.index;
+        self.settle_file_systems(&row.definition, &mut instance);
         row.instance = Some(instance.key.id);
         row.availability_zone = self.state.zone_for(row.key.cluster, &instance);
         row.gpus = (!gpus.is_empty()).then(|| Arc::new(gpus.into_vec()));

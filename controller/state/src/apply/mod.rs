@@ -11,6 +11,7 @@ mod cluster;
 mod definition;
 mod deployment;
 mod external_service;
+mod file_systems;
 mod functions;
 mod instance;
 mod lifecycle;

@@ -12,7 +12,7 @@ use super::{Answer, Apply, Fail};
 use crate::capacity::WAITING_MAX;
 use crate::command::SCHEMA_ACCOUNTS;
 use crate::event::SERVICE_ACTIONS;
-use crate::key::{ClusterId, Key, ServiceKey, TaskKey};
+use crate::key::{ClusterId, DefinitionKey, Key, ServiceKey, TaskKey};
 use crate::outcome::{Halt, Outcome};
 use crate::plan::{
     BindTask, Change, CreateTask, DropReason, Dropped, EmitServiceAction, MarkTaskLost, PLAN_CHANGES_MAX, Plan,
@@ -143,7 +143,7 @@ impl Apply<'_> {
             _ => with_tag_options(&service, &revision.launch),
         };
         let definition = self.state.definition(&revision.definition).cloned().ok_or(DropReason::Missing)?;
-        self.check_place(create.service.cluster, create.instance, &revision.launch)?;
+        self.check_place(create.service.cluster, create.instance, &revision.definition, &revision.launch)?;
         if service.is_daemon() && self.state.live_tasks_of(service.key).any(|task| task.instance == create.instance) {
             return Err(DropReason::Done.into());
         }
@@ -163,7 +163,13 @@ impl Apply<'_> {
     }
 
     /// Checks that a task may go to an instance, or may wait for one.
-    fn check_place(&self, cluster: ClusterId, instance: Option<u128>, launch: &TaskLaunch) -> Made {
+    fn check_place(
+        &self,
+        cluster: ClusterId,
+        instance: Option<u128>,
+        definition: &DefinitionKey,
+        launch: &TaskLaunch,
+    ) -> Made {
         let fits = match instance {
             Some(id) => {
                 let row = self.state.host(cluster, launch.launch_type, id).ok_or(DropReason::Missing)?;
@@ -171,6 +177,7 @@ impl Apply<'_> {
                     && row.serves(launch.launch_type)
                     && row.remaining.fits(&launch.needs).is_ok()
                     && self.is_in_reach(cluster, row, launch)
+                    && self.file_system_out_of_reach(definition, row).is_none()
             }
             None => self.state.waiting_count(cluster) < WAITING_MAX,
         };
@@ -182,7 +189,7 @@ impl Apply<'_> {
         if !row.is_waiting() {
             return Err(DropReason::Done.into());
         }
-        self.check_place(bind.task.cluster, Some(bind.instance), &row.launch)?;
+        self.check_place(bind.task.cluster, Some(bind.instance), &row.definition, &row.launch)?;
         self.bind((*row).clone(), bind.instance)?;
         Ok(())
     }

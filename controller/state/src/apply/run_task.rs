@@ -20,6 +20,7 @@ use super::lookup::INACTIVE_DEFINITION;
 use super::{Answer, Apply};
 use crate::capacity::{Capacity, WAITING_MAX};
 use crate::command::{Placement, RunTask, SCHEMA_ACCOUNTS, SCHEMA_CALLS, SCHEMA_CORRECTED};
+use crate::file_systems::OUT_OF_REACH;
 use crate::key::{ClusterId, TaskKey, TokenKey, TokenKind};
 use crate::machines::is_in_host_mode;
 use crate::outcome::{Halt, Outcome};
@@ -192,6 +193,7 @@ impl Apply<'_> {
             let row = self.state.host(cluster, launch.launch.launch_type, *id);
             let row = row.filter(|row| row.takes_tasks() && row.serves(launch.launch.launch_type));
             let row = row.filter(|row| self.is_in_reach(cluster, row, &launch.launch));
+            let row = row.filter(|row| self.file_system_out_of_reach(&launch.definition.key, row).is_none());
             let doubled = doubled(*id, left.contains_key(id));
             let fits =
                 row.is_some_and(|row| left.entry(*id).or_insert_with(|| row.remaining.clone()).take(needs).is_ok());
@@ -279,7 +281,12 @@ impl Apply<'_> {
             let row = self.find_instance(&launch.cluster, text);
             let in_reach = row.as_ref().is_none_or(|row| self.is_in_reach(launch.cluster.id, row, &launch.launch));
             let left = row.as_ref().map(|row| self.left_on(row, &launch));
-            match startable(row.as_deref(), &launch, in_reach, left.as_deref()) {
+            let distant = row.as_ref().and_then(|row| self.file_system_out_of_reach(&launch.definition.key, row));
+            let verdict = match distant {
+                Some(id) => Err((OUT_OF_REACH, Some(self.state.whereabouts(id)))),
+                None => startable(row.as_deref(), &launch, in_reach, left.as_deref()),
+            };
+            match verdict {
                 Ok(id) => tasks.push(self.launch_on(&launch, Some(id), None)?),
                 Err((reason, detail)) => {
                     failures.push(ecs::Failure { detail, ..failure(self.instance_by_id(text), reason) });

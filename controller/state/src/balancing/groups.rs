@@ -1,5 +1,9 @@
 //! What services of ECS need of target groups: whether one is there and somebody leads to it, and what agents are told of it.
 
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use drydock_model::arn::Scope;
 use drydock_proto::agent::TargetCheck;
 use drydock_proto::elasticloadbalancingv2::{
@@ -10,7 +14,8 @@ use drydock_proto::json::WireEnum as _;
 
 use super::health::{OTHER_ZONE, is_in_zone};
 use crate::apply::Apply;
-use crate::row::{AttachmentRow, TaskRow};
+use crate::command::SCHEMA_KEPT_DATA;
+use crate::row::{AttachmentRow, RevisionRow, TaskRow};
 use crate::tables::State;
 
 /// A target group of this region and account.
@@ -28,24 +33,52 @@ pub fn load_balancer_of(state: &State, scope: &Scope, group: &TargetGroup) -> Op
     state.document(scope, group.load_balancer_arns.first()?)
 }
 
-/// What ECS makes of a task in a zone that its target group's load balancer isn't in: it is unhealthy, whatever its checks say. `None`
-/// also where the zones of their subnets were settled here, and not by whoever names them: that is no reason to replace it.
-pub fn misplaced(state: &State, row: &TaskRow, group: &str) -> Option<TargetHealth> {
+/// What ECS makes of a task in a zone that its target group's load balancer isn't in: it is unhealthy, whatever its checks say.
+pub(crate) fn misplaced(state: &State, row: &TaskRow, group: &str, schema: u32) -> Option<TargetHealth> {
     let scope = state.scope(state.cluster(row.key.cluster)?.scope)?;
-    let subnet = row.attachments.iter().find_map(AttachmentRow::subnet)?;
     let owner = load_balancer_of(state, scope, &target_group(state, scope, group)?)?;
     if is_in_zone(&owner, row.availability_zone.as_deref()?) {
         return None;
     }
-    let known = state.known_subnets(scope);
-    let has_own_zone =
-        |id: &str| state.names().subnets.contains_key(id) || known.iter().any(|one| one.is_default && *one.id == *id);
-    let mut subnets = owner.availability_zones.iter().map(|zone| zone.subnet_id()).chain([subnet]);
-    subnets.all(has_own_zone).then(|| TargetHealth {
+    let subnet = row.attachments.iter().find_map(AttachmentRow::subnet);
+    let counts = schema >= SCHEMA_KEPT_DATA || has_chosen_zones(state, scope, &owner, [subnet?]);
+    counts.then(|| TargetHealth {
         state: Some(TargetHealthStateEnum::Unhealthy.into()),
         reason: Some(TargetHealthReasonEnum::TargetNotInUse.into()),
         description: Some(OTHER_ZONE.to_owned()),
     })
+}
+
+/// Whether the user has chosen the zones of a load balancer and of these subnets. Drydock chooses the zone of an unknown subnet.
+fn has_chosen_zones<'a>(
+    state: &State,
+    scope: &Scope,
+    load_balancer: &'a LoadBalancer,
+    subnets: impl IntoIterator<Item = &'a str>,
+) -> bool {
+    let known = OnceCell::new();
+    let is_default = |id: &str| {
+        known.get_or_init(|| state.known_subnets(scope)).iter().any(|subnet| subnet.is_default && *subnet.id == *id)
+    };
+    let mut subnets = load_balancer.availability_zones.iter().map(|zone| zone.subnet_id()).chain(subnets);
+    subnets.all(|id| state.names().subnets.contains_key(id) || is_default(id))
+}
+
+/// The zones in which all load balancers of a revision reach its tasks. `None` if placement needn't prefer any zones: a mismatch between
+/// subnets whose zones the user has chosen would fail on AWS, and so it must fail here.
+#[must_use]
+pub fn preferred_zones(state: &State, revision: &RevisionRow) -> Option<BTreeSet<Arc<str>>> {
+    let scope = state.scope(state.cluster(revision.key.service.cluster)?.scope)?;
+    let network = revision.launch.network_configuration.as_ref();
+    let subnets = network.and_then(|network| network.awsvpc_configuration.as_ref()).map(|vpc| &vpc.subnets);
+    let groups = revision.document.load_balancers.iter();
+    groups
+        .filter_map(|entry| load_balancer_of(state, scope, &target_group(state, scope, entry.target_group_arn())?))
+        .filter(|owner| {
+            !subnets.is_some_and(|ids| has_chosen_zones(state, scope, owner, ids.iter().map(String::as_str)))
+        })
+        .map(|owner| owner.availability_zones.iter().map(|zone| Arc::from(zone.zone_name())).collect())
+        .reduce(|common: BTreeSet<Arc<str>>, zones| &common & &zones)
 }
 
 /// The health check of a target group's targets. `None` while no load balancer leads to it: they aren't checked then.

@@ -143,11 +143,16 @@ pub(crate) fn targets(state: &State, row: &TaskRow) -> Vec<agent::Target> {
     balancers(state, row).map(target).collect()
 }
 
+/// The rows of the tasks that are registered in a target group.
+pub(crate) fn members_of(state: &State, arn: Arc<str>) -> impl Iterator<Item = &Arc<TaskRow>> {
+    let keys = state.index.targets.range((Arc::clone(&arn), FIRST)..).take_while(move |(group, _)| *group == arn);
+    keys.filter_map(|(_, key)| state.task(*key)).filter(|row| row.last_status <= TaskStatus::Deactivating)
+}
+
 /// The tasks in a target group.
 pub fn tasks_in(state: &State, group: &TargetGroup, load_balancer: Option<&LoadBalancer>) -> Vec<GroupTarget> {
     let arn: Arc<str> = group.target_group_arn().into();
-    let keys = state.index.targets.range((Arc::clone(&arn), FIRST)..).take_while(|(group, _)| *group == arn);
-    let rows = keys.filter_map(|(_, key)| state.task(*key)).filter(|row| row.last_status <= TaskStatus::Deactivating);
+    let rows = members_of(state, Arc::clone(&arn));
     let targets = rows.flat_map(|row| row.targets.iter().map(move |target| (row, target)));
     targets
         .filter(|(_, target)| target.group == arn)

@@ -159,6 +159,12 @@ impl Fleet {
         self.distinct.get(attribute).is_some_and(|values| *values > SHARED_VALUES_MAX)
     }
 
+    /// The distinct names and values of the instances' attributes, in order, beginning at a name.
+    pub(crate) fn values_from<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a (Arc<str>, Arc<str>)> + use<'a> {
+        let first: (Arc<str>, Arc<str>) = (name.into(), "".into());
+        self.values.range(first..).map(|(attribute, _)| attribute)
+    }
+
     /// Whether instances of a class may differ in their agent's version.
     #[must_use]
     pub fn versions_are_personal(&self) -> bool {

@@ -1,19 +1,22 @@
 //! Reads across all regions of an account: where a name is, and what keeps a service from working although its tasks run. That is a
-//! resource that is only recorded ([`dependencies`]), or a security group that lacks a rule ([`rules`]).
+//! resource that is only recorded ([`dependencies`]), a security group that lacks a rule ([`rules`]), or the lack of a
+//! healthy target ([`targets`]).
 
 mod dependencies;
 mod mentions;
 mod rules;
+mod targets;
 mod topology;
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
 use drydock_model::status::{ClusterStatus, ServiceStatus};
 use drydock_proto::control::{
-    LocateRequest, LocateResponse, Location, MissingRule, SurveyRequest, SurveyResponse, SurveyedService,
+    LocateRequest, LocateResponse, Location, MissingRule, SplitFileSystem, SurveyRequest, SurveyResponse,
+    SurveyedService,
 };
 pub use topology::{Node, Topology};
 
@@ -108,26 +111,45 @@ impl<'a> Survey<'a> {
         for row in self.services() {
             let (recorded_dependencies, missing_rules) = (self.recorded_dependencies(row), self.missing_rules(row));
             let steady = row.progress.steady;
-            let list = match recorded_dependencies.is_empty() && missing_rules.is_empty() {
+            let lacks_healthy_target = self.lacks_healthy_target(row);
+            let list = match recorded_dependencies.is_empty() && missing_rules.is_empty() && !lacks_healthy_target {
                 false => &mut warned,
                 true if steady => continue,
                 true => &mut unsteady,
             };
             if list.len() < SURVEYED_MAX {
                 let location = Some(self.location(row));
-                list.push(SurveyedService { location, steady, recorded_dependencies, missing_rules });
+                list.push(SurveyedService {
+                    location,
+                    steady,
+                    recorded_dependencies,
+                    missing_rules,
+                    lacks_healthy_target,
+                });
             }
         }
         SurveyResponse {
             services: warned.into_iter().chain(unsteady).take(SURVEYED_MAX).collect(),
             recorded_resources: catalog::listed(self.state, &self.home.account, request.all_recorded),
+            split_file_systems: self.state.split_file_systems(),
         }
     }
 
-    /// Whether a service has a recorded dependency or a missing rule.
+    /// The file systems that a service mounts, and whose data differs between machines.
+    #[must_use]
+    pub fn split_file_systems(&self, service: &ServiceRow) -> Vec<SplitFileSystem> {
+        let revisions = self.revisions(service);
+        let definitions = revisions.iter().filter_map(|revision| self.state.definition(&revision.definition));
+        let ids: BTreeSet<&str> = definitions.flat_map(|row| row.file_system_ids()).collect();
+        ids.into_iter().filter_map(|id| self.state.split_of(id)).collect()
+    }
+
+    /// Whether a service has a recorded dependency, a missing rule or a split file system.
     #[must_use]
     pub fn has_warnings(&self, service: &ServiceRow) -> bool {
-        !self.recorded_dependencies(service).is_empty() || !self.missing_rules(service).is_empty()
+        !self.recorded_dependencies(service).is_empty()
+            || !self.missing_rules(service).is_empty()
+            || !self.split_file_systems(service).is_empty()
     }
 
     fn catalog(&self) -> &Catalog {
