@@ -319,6 +319,16 @@ pub enum Command {
     /// The first process in the container of a build.
     #[command(hide = true)]
     BuildRunner,
+    /// The process in the container that moves an earlier release's files into an agent's volume.
+    #[command(hide = true)]
+    AdoptFolders {
+        /// The folder of Docker's machine.
+        outside: PathBuf,
+        /// The folder in the volume.
+        root: PathBuf,
+        /// The subfolders to move.
+        names: Vec<String>,
+    },
 }
 
 impl Command {

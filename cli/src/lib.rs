@@ -75,6 +75,10 @@ pub fn run(cli: Cli) -> Result<(), Failure> {
             let ended = drydock_node_agent::functions::runner::run(command, processes::stop_signal()).await;
             ended.map_err(Failure::system("the function's runner can't run"))
         }),
+        Command::AdoptFolders { outside, root, names } => {
+            let moved = drydock_node_agent::runtime::docker::adoption::run(&outside, &root, &names);
+            moved.map_err(Failure::system("the folders can't be moved"))
+        }
         Command::BuildRunner => processes::on_one_thread(async {
             let code =
                 drydock_node_agent::builds::run().await.map_err(Failure::system("the build's runner can't run"))?;

@@ -12,6 +12,7 @@ use tokio::sync::Mutex;
 
 use crate::attributes::attribute;
 use crate::identity::random_hex;
+use crate::runtime::docker::adoption;
 
 const MARKER_DIRECTORY: &str = ".drydock";
 const MARKER_FILE: &str = "id";
@@ -60,7 +61,8 @@ fn list(folder: &Path) -> io::Result<Vec<Attribute>> {
     directories.sort();
     let newest_first = directories.into_iter().rev().map(|(_, name)| name);
     // A container can make a directory that the agent may not read.
-    let mut filled = newest_first.filter(|name| has_data(folder.join(name)).unwrap_or(true));
+    let mut filled = newest_first
+        .filter(|name| adoption::is_unfinished(folder, name) || has_data(folder.join(name)).unwrap_or(true));
     let mut attributes = vec![attribute(EFS_FOLDER, Some(&id))];
     for name in filled.by_ref().take(FILE_SYSTEMS_MAX) {
         attributes.push(attribute(&format!("{EFS_DATA}{name}"), Some(&id)));

@@ -1,6 +1,7 @@
 //! Requests to the kernel's network stack in the calling thread's namespace. The numbers are those of `linux/netlink.h`.
 
 use std::io;
+use std::net::{Ipv4Addr, UdpSocket};
 
 use rustix::net::netlink::SocketAddrNetlink;
 use rustix::net::sockopt::{set_socket_send_buffer_size, set_socket_send_buffer_size_force};
@@ -42,6 +43,16 @@ pub(crate) fn message(kind: u16, flags: u16, sequence: u32, body: &[u8]) -> Vec<
     let length = u32::try_from(16 + body.len()).unwrap_or(u32::MAX).to_ne_bytes();
     [&length[..], &kind.to_ne_bytes(), &(REQUEST | flags).to_ne_bytes(), &sequence.to_ne_bytes(), &[0; 4], body]
         .concat()
+}
+
+/// The index of a network device.
+pub(crate) fn index_of(name: &str) -> io::Result<u32> {
+    Ok(rustix::net::netdevice::name_to_index(UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?, name)?)
+}
+
+/// Sends one request about devices, addresses or routes.
+pub(crate) fn request(kind: u16, flags: u16, body: &Bytes) -> io::Result<()> {
+    send(None, &message(kind, flags | ACKNOWLEDGE, 1, &body.0), 1)
 }
 
 /// Sends requests, of which the one with the sequence `last` must ask for an acknowledgement. Routing is the protocol `None`.

@@ -22,7 +22,7 @@ use super::protocol::{self, Attachment, Filter, Machine, Process, Request};
 use super::service_connect::{self, Membership};
 use crate::config::Config;
 use crate::endpoint::pid_of_owner;
-use crate::runtime::docker::{LABEL_ADDRESS, LABEL_GROUPS, LABEL_TASK, LABEL_VPC};
+use crate::runtime::docker::{LABEL_ADDRESS, LABEL_GROUPS, LABEL_TASK, LABEL_VPC, vpc};
 
 /// A new helper must answer within this time, and is asked this often until then.
 const START_MAX: Duration = Duration::from_secs(10);
@@ -276,6 +276,7 @@ fn attachment(seen: &ContainerInspectResponse) -> Option<Attachment> {
         region: label(LABEL_TASK).split(':').nth(3)?.to_owned(),
         vpc_id: label(LABEL_VPC).to_owned(),
         address: label(LABEL_ADDRESS).parse().ok(),
+        moved_gateway: vpc::moved_gateway(seen),
         groups: label(LABEL_GROUPS).split(',').map(str::to_owned).collect(),
         has_own_servers: seen.host_config.as_ref()?.dns.as_ref().is_some_and(|servers| !servers.is_empty()),
     })

@@ -6,12 +6,13 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use bollard::Docker;
-use bollard::models::{ContainerCreateBody, ContainerInspectResponse, HostConfig, Mount, MountType};
+use bollard::models::{ContainerCreateBody, HostConfig, Mount, MountType};
 use bollard::query_parameters::{
     CreateContainerOptionsBuilder, ListContainersOptionsBuilder, RemoveContainerOptionsBuilder,
 };
 
 use crate::identity::random_hex;
+use crate::runtime::docker::own_container::OwnContainer;
 use crate::runtime::docker::{connection, pause};
 
 /// The identity of the instance that a helper works for.
@@ -25,8 +26,8 @@ const FOLDER: &str = "/helper";
 /// Starts a helper in place of the instance's earlier one.
 pub(super) async fn start(docker: &Docker, instance: &str, program: &Path, folder: &Path) -> io::Result<()> {
     remove(docker, instance).await?;
-    let mut body = match own_container(docker).await {
-        Some(own) => beside(own, program, folder),
+    let mut body = match OwnContainer::find(docker).await.map_err(io::Error::other)? {
+        Some(agent) => beside(&agent, program, folder),
         None => on_machine(docker, program, folder).await?,
     };
     body.labels = Some(HashMap::from([(LABEL_HELPER.to_owned(), instance.to_owned())]));
@@ -60,32 +61,13 @@ pub(super) async fn remove(docker: &Docker, instance: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// The container of this engine in which the agent runs. The path of the file that Docker mounts as /etc/hostname has its id.
-async fn own_container(docker: &Docker) -> Option<ContainerInspectResponse> {
-    let mounts = std::fs::read_to_string("/proc/self/mountinfo").ok()?;
-    let line = mounts.lines().find(|line| line.split(' ').nth(4) == Some("/etc/hostname"))?;
-    let id = line.split('/').find(|part| part.len() == 64 && part.bytes().all(|byte| byte.is_ascii_hexdigit()))?;
-    connection::inspect(docker, id, None).await.ok()
+fn command(program: &Path, folder: &Path) -> Vec<String> {
+    vec![program.display().to_string(), "network-helper".to_owned(), folder.display().to_string()]
 }
 
-fn command(program: &Path, folder: &Path) -> Option<Vec<String>> {
-    Some(vec![program.display().to_string(), "network-helper".to_owned(), folder.display().to_string()])
-}
-
-fn beside(own: ContainerInspectResponse, program: &Path, folder: &Path) -> ContainerCreateBody {
-    let id = own.id.unwrap_or_default();
-    let is_on_host = own.host_config.and_then(|host| host.network_mode).as_deref() == Some("host");
-    let host = HostConfig {
-        network_mode: Some(if is_on_host { "host".to_owned() } else { format!("container:{id}") }),
-        volumes_from: Some(vec![id]),
-        ..Default::default()
-    };
-    ContainerCreateBody {
-        image: own.image,
-        entrypoint: command(program, folder),
-        host_config: Some(host),
-        ..Default::default()
-    }
+fn beside(agent: &OwnContainer, program: &Path, folder: &Path) -> ContainerCreateBody {
+    let network = if agent.has_host_network { "host".to_owned() } else { format!("container:{}", agent.id) };
+    agent.sibling(command(program, folder), HostConfig { network_mode: Some(network), ..Default::default() })
 }
 
 async fn on_machine(docker: &Docker, program: &Path, folder: &Path) -> io::Result<ContainerCreateBody> {
@@ -102,7 +84,7 @@ async fn on_machine(docker: &Docker, program: &Path, folder: &Path) -> io::Resul
     let folders: Vec<String> = libraries.iter().filter_map(|path| Some(path.parent()?.display().to_string())).collect();
     Ok(ContainerCreateBody {
         image: Some(pause::ensure(docker).await.map_err(io::Error::other)?),
-        entrypoint: command(PROGRAM.as_ref(), FOLDER.as_ref()),
+        entrypoint: Some(command(PROGRAM.as_ref(), FOLDER.as_ref())),
         env: Some(vec![format!("LD_LIBRARY_PATH={}", folders.join(":"))]),
         host_config: Some(HostConfig {
             network_mode: Some("host".to_owned()),

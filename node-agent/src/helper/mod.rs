@@ -17,6 +17,7 @@ mod relay;
 mod server;
 pub(crate) mod service_connect;
 mod task_network;
+mod task_routes;
 mod traffic;
 mod vxlan;
 
@@ -25,6 +26,7 @@ pub use container::shared_libraries;
 pub(crate) use protocol::socket_in;
 pub(crate) use protocol::{Filter, Process};
 pub use server::run;
+pub(crate) use task_network::name_servers;
 
 /// The part of the agent's data folder that the helper sees. It has the helper's socket and a copy of the agent's credentials.
 pub(crate) const FOLDER: &str = "helper";

@@ -54,6 +54,8 @@ pub(super) struct Attachment {
     pub(super) region: String,
     pub(super) vpc_id: String,
     pub(super) address: Option<Ipv4Addr>,
+    /// The machine's address in the task's VPC, if that VPC overlaps the machine's routes.
+    pub(super) moved_gateway: Option<Ipv4Addr>,
     pub(super) groups: Vec<String>,
     /// The task definition has `dnsServers`, whose queries are left alone.
     pub(super) has_own_servers: bool,

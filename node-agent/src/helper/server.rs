@@ -22,6 +22,7 @@ use super::overlay::Overlay;
 use super::protocol::{self, Attachment, Machine, Process, Request};
 use super::relay::Listeners;
 use super::task_network::TaskNetwork;
+use super::task_routes::TaskRoute;
 use super::traffic::Counted;
 use crate::endpoint::namespace::listen;
 
@@ -156,10 +157,14 @@ async fn attach(attachment: Attachment, shared: &Arc<Shared>, in_use: InUse) -> 
     if served.get(&container).is_some_and(|(known, _)| *known == pid) {
         return Ok(());
     }
-    let serving = TaskNetwork::open(attachment, Arc::clone(shared)).await?;
+    let serving = TaskNetwork::open(attachment.clone(), Arc::clone(shared)).await?;
+    let route = TaskRoute::add(&attachment).await?;
     let (own, ended) = (Arc::clone(shared), process);
     let serving = tokio::spawn(async move {
         serving.await;
+        if let Some(route) = route {
+            route.remove();
+        }
         own.filters.lock().await.forget(&ended);
         drop(in_use);
     });

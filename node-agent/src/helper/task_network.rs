@@ -53,7 +53,7 @@ impl TaskNetwork {
         attachment: Attachment,
         shared: Arc<Shared>,
     ) -> io::Result<impl Future<Output = ()> + Send> {
-        let Attachment { process, region, vpc_id, address, groups, has_own_servers, service_connect } = attachment;
+        let Attachment { process, region, vpc_id, address, groups, has_own_servers, service_connect, .. } = attachment;
         let pid = i32::try_from(process.pid).ok().and_then(Pid::from_raw).ok_or(io::ErrorKind::InvalidInput)?;
         // The descriptor becomes readable when the process ends. Tokio's type for pipes can wait for that without unsafe code.
         let ended = Receiver::from_owned_fd_unchecked(pidfd_open(pid, PidfdFlags::NONBLOCK)?)?;
@@ -61,6 +61,8 @@ impl TaskNetwork {
         let root = if has_own_servers { String::new() } else { format!("/proc/{}/root", process.pid) };
         let upstreams = name_servers(&format!("{root}/etc/resolv.conf"));
         let of_vpc = address.map(|address| Ipv4Addr::from_bits(Cidr::around(address, 32).vpc().first().to_bits() + 2));
+        // On EC2, the machine's own name server may have that address, and Docker forwards the helper's queries to it.
+        let of_vpc = of_vpc.filter(|server| !name_servers("/etc/resolv.conf").contains(server));
         let servers: Vec<Ipv4Addr> = upstreams.iter().copied().filter(|_| !has_own_servers).chain(of_vpc).collect();
         let relayed: Vec<Cidr> = RELAYED.into_iter().chain(service_connect.as_ref().map(|_| NAMES)).collect();
         let (udp, tcp) = within(&process.container, process.pid, move || bind(&servers, &relayed)).await?;
@@ -142,7 +144,7 @@ fn listen(address: (Ipv4Addr, u16)) -> io::Result<std::net::TcpListener> {
 }
 
 /// The IPv4 name servers of a resolv.conf. A container controls the file, so reading it is bounded and never waits.
-fn name_servers(path: &str) -> Vec<Ipv4Addr> {
+pub(crate) fn name_servers(path: &str) -> Vec<Ipv4Addr> {
     let mut text = String::new();
     let nonblocking = rustix::fs::OFlags::NONBLOCK.bits().cast_signed();
     let file = OpenOptions::new().read(true).custom_flags(nonblocking).open(path);

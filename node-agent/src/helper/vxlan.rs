@@ -9,7 +9,7 @@ use std::net::Ipv4Addr;
 use drydock_model::cidr::{Cidr, mac_address};
 use rustix::io::Errno;
 
-use crate::netlink::{self, ACKNOWLEDGE, Bytes, CREATE, REPLACE};
+use crate::netlink::{Bytes, CREATE, REPLACE, index_of, request};
 
 /// The UDP port on every machine. VXLAN's usual port, 4789, is left to Docker's own overlay networks.
 const PORT: u16 = 7_705;
@@ -36,14 +36,6 @@ pub(super) struct Device(u32);
 pub(super) fn name(vpc: Cidr) -> String {
     let [a, b, ..] = vpc.first().octets();
     format!("drydock-{a}-{b}")
-}
-
-fn index_of(name: &str) -> io::Result<u32> {
-    Ok(rustix::net::netdevice::name_to_index(std::net::UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?, name)?)
-}
-
-fn request(kind: u16, flags: u16, body: &Bytes) -> io::Result<()> {
-    netlink::send(None, &netlink::message(kind, flags | ACKNOWLEDGE, 1, &body.0), 1)
 }
 
 /// Another agent's helper on this machine may have been faster.

@@ -1,6 +1,7 @@
 //! Images from a registry, with a real engine: who may pull, when is pulled again, what a deployment stays with, and what is
 //! cleaned up. The registry is the test's own.
 
+use std::process::Command;
 use std::sync::Arc;
 
 use anyhow::{Result, ensure};
@@ -12,6 +13,7 @@ use drydock_proto::ecs;
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::docker::Engine;
 use drydock_tests::ecs_client::Ecs;
+use drydock_tests::process::Run;
 use drydock_tests::registry::Registry;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -96,6 +98,35 @@ async fn the_pull_behaviour_says_when_a_tag_is_looked_up() -> Result<()> {
     Ok(())
 }
 
+/// With containerd's image store, an image that somebody else has pulled looks like an image that was built on the machine.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_tag_that_moved_after_docker_pull_is_pulled_again() -> Result<()> {
+    let Some(engine) = engine()? else { return Ok(()) };
+    let registry = Registry::start(None)?;
+    let docker = |arguments: &[&str]| Run::of(Command::new("docker").args(arguments))?.ok();
+    let pulled = format!("{}/app:latest", registry.address);
+    let unpublished = format!("{}/local:latest", registry.address);
+    registry.push("app", "latest", "old")?;
+    docker(&["pull", &pulled])?;
+    docker(&["tag", &pulled, &unpublished])?;
+    let moved = registry.push("app", "latest", "new")?;
+
+    let options = Options { controllers: 1, instances: 1, runtime: "docker", ..Options::default() };
+    let cluster = Cluster::start(options).await?;
+    let ecs = Ecs { apis: cluster.apis()? };
+    ecs.register(&definition("app", &[running("app", &pulled), running("local", &unpublished)])).await?;
+    let arn = ecs.run("app", 1).await?.remove(0).task_arn().to_owned();
+    let task = ecs.reaches(&arn, "RUNNING").await?;
+    for (container, (version, digest)) in task.containers.iter().zip([("app new", moved.as_str()), ("app old", "")]) {
+        assert_eq!(docker(&["exec", container.runtime_id(), "cat", "/version"])?, version);
+        assert_eq!(container.image_digest(), digest);
+    }
+    cluster.finish().await?;
+    clean_up(&engine, &[arn])?;
+    remove(&engine, &[&registry])
+}
+
 fn definition(family: &str, containers: &[Value]) -> Value {
     json!({ "family": family, "networkMode": "host", "containerDefinitions": containers })
 }
@@ -168,7 +199,7 @@ async fn logs_in(cluster: &Cluster, ecs: &Ecs, registry: &Registry) -> Result<Ve
     assert_eq!(wrong.stop_code(), ecs::TaskStopCode::TaskFailedToStart);
     let reason = wrong.containers[0].reason();
     assert!(reason.starts_with("CannotPullContainerError: Error response from daemon: "), "{reason}");
-    assert!(reason.contains("unauthorized") || reason.contains("no basic auth"), "{reason}");
+    assert!(reason.to_lowercase().contains("unauthorized") || reason.contains("no basic auth"), "{reason}");
     Ok(tasks)
 }
 

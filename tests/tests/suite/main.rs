@@ -45,6 +45,7 @@ mod hooks;
 mod images;
 mod instances;
 mod keys;
+mod laptops;
 mod lifecycle;
 mod listeners;
 mod logs;

@@ -213,6 +213,8 @@ fn in_front(script: &str) -> String {
 async fn survives_a_deployment_and_kills(by_service_connect: bool) -> Result<()> {
     let _stage = Stage::share(true).await?;
     let Some(shop) = Shop::start(by_service_connect).await? else { return Ok(()) };
+    // On one machine, a VPN overlaps the VPC.
+    shop.run(AGENTS[1], "ip route add 10.64.0.0/10 via 10.0.0.9")?;
     shop.service("store", STORE, Some(AGENTS[1])).await?;
     shop.service("api", API, None).await?;
     shop.service("front", FRONT, Some(AGENTS[0])).await?;

@@ -58,11 +58,15 @@ pub(crate) async fn set_up(
 
 fn socket(folder: &Path) -> Result<PathBuf, RuntimeError> {
     let socket = folder.join("s/fluent.sock");
+    check_length(&socket).map(|()| socket)
+}
+
+pub(super) fn check_length(socket: &Path) -> Result<(), RuntimeError> {
     if socket.as_os_str().len() > SOCKET_BYTES_MAX {
         let text = format!("the agent's folder has too long a path for FireLens' socket: {}", socket.display());
         return Err(initialization(text));
     }
-    Ok(socket)
+    Ok(())
 }
 
 /// Docker's fluentd driver, which waits for the router and not the container for it. The tag is ECS's.

@@ -27,6 +27,11 @@ fn environment<'a>(
     Ok(Some((environments(runtime)?, launch)))
 }
 
+pub(super) fn is_build(spec: &ContainerSpec) -> bool {
+    spec.task.assigned.cluster == managed::CLUSTER
+        && spec.definition().environment.iter().any(|pair| pair.name() == ORDER)
+}
+
 fn environments(runtime: &DockerRuntime) -> Result<&Environments, RuntimeError> {
     runtime
         .functions
@@ -51,9 +56,7 @@ pub(super) async fn set_up(
     spec: &ContainerSpec,
     body: &mut ContainerCreateBody,
 ) -> Result<(), RuntimeError> {
-    if spec.task.assigned.cluster == managed::CLUSTER
-        && spec.definition().environment.iter().any(|pair| pair.name() == ORDER)
-    {
+    if is_build(spec) {
         let prepared = environments(runtime)?.prepare(None).await?;
         body.entrypoint = Some(prepared.command(&["build-runner"]));
         mount(body, prepared.mounts());

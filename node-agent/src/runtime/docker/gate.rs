@@ -11,6 +11,7 @@ use bollard::Docker;
 use bollard::models::EventMessage;
 use bollard::query_parameters::{EventsOptionsBuilder, ListContainersOptionsBuilder};
 use drydock_engine::{RuntimeError, TaskSpec};
+use drydock_model::cidr::Cidr;
 use drydock_model::security_group::DEFAULT_GROUP;
 use drydock_proto::agent::{Ingress, IngressRule};
 use futures_util::{Stream, StreamExt as _};
@@ -131,11 +132,16 @@ impl Gate {
         docker: &Docker,
         task: &TaskSpec,
         (container, pid): (&str, i64),
+        moved_gateway: Option<Ipv4Addr>,
     ) -> Result<(), RuntimeError> {
-        let Some(ingress) = task.assigned.ingress.clone() else {
+        let Some(mut ingress) = task.assigned.ingress.clone() else {
             self.forget(task.task_arn());
             return Ok(());
         };
+        if let Some(gateway) = moved_gateway {
+            include_gateway(&mut ingress.rules, gateway);
+            ingress.egress.iter_mut().for_each(|egress| include_gateway(&mut egress.rules, gateway));
+        }
         let outgoing = ingress.egress.iter().flat_map(|egress| &egress.rules);
         if ingress.rules.iter().chain(outgoing).any(|rule| !rule.referenced_group_id.is_empty()) {
             self.watch(docker).await?;
@@ -238,6 +244,16 @@ impl Gate {
             _ => drop(known.members.remove(&id)),
         }
     }
+}
+
+/// Rules know the machine and its load balancers by the VPC's first address. This applies them to the address that the machine really has.
+fn include_gateway(rules: &mut Vec<IngressRule>, gateway: Ipv4Addr) {
+    let machine = Cidr::around(gateway, 32);
+    let is_for_machine =
+        |rule: &&IngressRule| rule.cidr_ipv4.parse::<Cidr>().is_ok_and(|range| range.contains(machine.vpc().router()));
+    let for_gateway = |rule: &IngressRule| IngressRule { cidr_ipv4: machine.to_string(), ..rule.clone() };
+    let added: Vec<IngressRule> = rules.iter().filter(is_for_machine).map(for_gateway).collect();
+    rules.extend(added);
 }
 
 /// Follows Docker's events about pause containers for as long as the gate is there.

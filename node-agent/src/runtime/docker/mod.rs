@@ -21,6 +21,9 @@
 //! - `awslogs` writes to Docker's json-file, from which the agent takes it (`crate::logs`); `awsfirelens` to the task's log
 //!   router (`firelens.rs`).
 
+pub mod adoption;
+mod binds;
+mod build_image;
 pub(crate) mod cache;
 pub(crate) mod cgroup;
 pub(crate) mod connection;
@@ -41,15 +44,18 @@ mod linux;
 mod log_driver;
 mod login;
 mod logs;
+mod named;
 mod network;
 mod observe;
 mod open_files;
+pub(crate) mod own_container;
 mod own_registry;
 pub(crate) mod pause;
 mod ports;
 mod processes;
 mod public;
 mod router;
+pub(crate) mod routes;
 mod target;
 mod usage;
 mod variables;
@@ -59,14 +65,12 @@ pub(crate) mod vpc;
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use bollard::Docker;
-use bollard::models::ContainerCreateBody;
 use bollard::query_parameters::{
-    CreateContainerOptionsBuilder, ListContainersOptionsBuilder, RemoveContainerOptionsBuilder,
-    StopContainerOptionsBuilder,
+    ListContainersOptionsBuilder, RemoveContainerOptionsBuilder, StopContainerOptionsBuilder,
 };
 use drydock_engine::limits::Millis;
 use drydock_engine::{
@@ -158,6 +162,9 @@ pub struct DockerRuntime {
     functions: Option<Arc<Environments>>,
     /// The agent's own, with its whole path; `None` where it has none.
     pub(crate) folder: Option<PathBuf>,
+    /// The container of this engine in which the agent runs.
+    container: Option<Arc<own_container::OwnContainer>>,
+    has_selinux: bool,
     /// Networks that are known to be there.
     pub(crate) vpcs: Arc<vpc::Known>,
     lanes: Arc<lanes::Lanes>,
@@ -181,7 +188,7 @@ pub(crate) struct Made {
 }
 
 impl DockerRuntime {
-    /// Connects and asks for Docker's version.
+    /// Connects and asks for Docker's version. In a container, it also [adopts](adoption) the files that are outside the volume.
     ///
     /// # Errors
     /// Docker can't be reached, with where it was looked for.
@@ -198,7 +205,8 @@ impl DockerRuntime {
         if cgroups == Cgroups::Nowhere {
             tracing::info!("tasks have no cgroups: each container may use the whole size of its task");
         }
-        Ok(Self {
+        let container = own_container::OwnContainer::find(&docker).await.map_err(|cause| error(&cause))?;
+        let runtime = Self {
             docker,
             lanes: Arc::new(lanes::Lanes::new(settings.parallel_networks)),
             settings,
@@ -217,13 +225,17 @@ impl DockerRuntime {
             helper: None,
             functions: None,
             folder: None,
+            container: container.map(Arc::new),
+            has_selinux: binds::has_selinux(&info),
             vpcs: Arc::default(),
             gate: Arc::default(),
             public: Arc::default(),
             wanted_ports: Arc::default(),
             credentials: CredentialsConfig::default(),
             ec2_instance_id: None,
-        })
+        };
+        Box::pin(adoption::at_start(&runtime)).await;
+        Ok(runtime)
     }
 
     /// Keeps in the agent's data folder what it must know of its images and what containers are to find on this machine, and
@@ -326,18 +338,6 @@ impl DockerRuntime {
         }
     }
 
-    /// The container of that name, if it is this task's and this instance's.
-    async fn existing(&self, name: &str, task_arn: &str) -> Result<String, RuntimeError> {
-        let seen = connection::inspect(&self.docker, name, None).await.map_err(|error| self::error(&error))?;
-        let labels = seen.config.and_then(|config| config.labels).unwrap_or_default();
-        let ours = labels.get(LABEL_INSTANCE) == Some(&self.instance)
-            && labels.get(LABEL_TASK).map(String::as_str) == Some(task_arn);
-        match seen.id {
-            Some(id) if ours => Ok(id),
-            _ => Err(failed(format!("the container name {name} is taken"))),
-        }
-    }
-
     /// Starts a container. One that Docker has lost (it was killed while it started it) can't be any more: it is removed, and
     /// counts as not found, so that another is made.
     pub(crate) async fn start_known(&self, runtime_id: &str) -> Result<(), RuntimeError> {
@@ -362,42 +362,6 @@ impl DockerRuntime {
             processes::end_unknown(runtime_id).await;
         }
         Ok(())
-    }
-
-    /// Creates a container, or finds the one that an earlier try made.
-    pub(crate) async fn create_named(
-        &self,
-        name: &str,
-        task_arn: &str,
-        mut body: ContainerCreateBody,
-    ) -> Result<Made, RuntimeError> {
-        body.labels.get_or_insert_default().insert(LABEL_FOLDER.to_owned(), self.place.clone());
-        let options = Some(CreateContainerOptionsBuilder::default().name(name).build());
-        let host = body.host_config.get_or_insert_default();
-        host.storage_opt.take_if(|_| self.boundless.load(Ordering::Relaxed));
-        let bound = host.storage_opt.is_some().then(|| body.clone());
-        let mut created = self.docker.create_container(options.clone(), body).await;
-        if let (
-            Err(bollard::errors::Error::DockerResponseServerError { status_code: 400 | 500.., message }),
-            Some(mut body),
-        ) = (&created, bound)
-        {
-            // Each storage driver that can't bound a disk says so in its own words. What else is wrong shows again.
-            body.host_config.get_or_insert_default().storage_opt = None;
-            let boundless = self.docker.create_container(options, body).await;
-            let is_for_good = ["storage-opt", "quota"].iter().any(|text| message.contains(text));
-            if boundless.is_ok() && is_for_good && !self.boundless.swap(true, Ordering::Relaxed) {
-                tracing::info!(message, "no container's disk is bounded");
-            }
-            created = boundless;
-        }
-        match created {
-            Ok(created) => Ok(Made { id: created.id, is_new: true }),
-            Err(error) if connection::is_name_taken(&error) => {
-                self.existing(name, task_arn).await.map(|id| Made { id, is_new: false })
-            }
-            Err(error) => Err(self::error(&error)),
-        }
     }
 
     /// Whether a container of a task was made by an agent of the first release, which this one has replaced since.
@@ -445,10 +409,11 @@ impl ContainerRuntime for DockerRuntime {
 
     async fn pull(&self, spec: &ContainerSpec) -> Result<String, RuntimeError> {
         function::download(self, spec).await?;
-        image::get(self, spec).await
+        image::get(self, &build_image::resolve(self, spec).await?).await
     }
 
     async fn create(&self, spec: &ContainerSpec) -> Result<Observation, RuntimeError> {
+        let spec = &build_image::resolve(self, spec).await?;
         let mut body = create::body(spec, &self.settings, &self.instance)?;
         body.image = Some(own_registry::name(self, spec).await?);
         for other in create::named_by(spec) {

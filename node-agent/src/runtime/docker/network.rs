@@ -29,7 +29,7 @@ pub(crate) async fn provide(runtime: &DockerRuntime, task: &Arc<TaskSpec>) -> Re
     let image = pause::ensure(&runtime.docker).await?;
     let address = given_address(task);
     let network = match &address {
-        Some(address) => vpc::ensure(runtime, address.subnet).await?,
+        Some(address) => vpc::ensure(runtime, address).await?,
         None => DEFAULT_NETWORK.to_owned(),
     };
     if let Some(helper) = runtime.helper.clone().filter(|_| address.is_some()) {
@@ -47,6 +47,7 @@ pub(crate) async fn provide(runtime: &DockerRuntime, task: &Arc<TaskSpec>) -> Re
     guard(runtime, task, &seen, !made.is_new).await?;
     runtime.follow(&seen).await;
     if let Some(address) = address {
+        vpc::check_route(&seen, &address)?;
         return Ok(ProvidedNetwork { pause, ..given_network(task, &address, public::of(&seen)) });
     }
     let networks = seen.network_settings.and_then(|settings| settings.networks).unwrap_or_default();
@@ -127,7 +128,7 @@ async fn guard(
         return Err(failed("the task's pause container doesn't run"));
     };
     if task.assigned.ingress.is_some() {
-        return runtime.gate.guard(&runtime.docker, task, (id, pid)).await;
+        return runtime.gate.guard(&runtime.docker, task, (id, pid), vpc::moved_gateway(seen)).await;
     }
     if may_be_closed && let Err(error) = runtime.gate.open(task.task_arn(), (id, pid)).await {
         // Whoever can't open a filter couldn't close one.

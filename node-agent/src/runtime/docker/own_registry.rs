@@ -68,7 +68,7 @@ fn loaded_as(image: &str, digest: &str) -> String {
     format!("{}:{}", repository(image), digest.replace(':', "-"))
 }
 
-async fn is_here(runtime: &DockerRuntime, name: &str) -> Result<Option<String>, RuntimeError> {
+pub(super) async fn is_here(runtime: &DockerRuntime, name: &str) -> Result<Option<String>, RuntimeError> {
     match runtime.docker.inspect_image(name).await.map_err(|cause| error(&cause)) {
         Ok(seen) => Ok(seen.id),
         Err(RuntimeError { kind: FailureKind::NotFound, .. }) => Ok(None),

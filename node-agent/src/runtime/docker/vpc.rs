@@ -1,19 +1,24 @@
 //! The Docker network that carries a VPC: one for the whole range, since Docker lets nothing from one of its networks into
 //! another, and subnets of a VPC reach each other. All agents of an engine share it, those of other control planes too;
 //! whoever needs it first makes it, and the last that leaves takes it away.
+//!
+//! Usually Docker routes the whole range to the network's bridge, which has the VPC's first address. If a local network or a VPN overlaps
+//! the range, the bridge gets another address, and the network helper routes only the tasks' addresses to it.
 
 use std::collections::{BTreeSet, HashMap};
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use bollard::Docker;
-use bollard::models::{Ipam, IpamConfig, NetworkCreateRequest};
+use bollard::models::{ContainerInspectResponse, Ipam, IpamConfig, NetworkCreateRequest};
 use bollard::query_parameters::{InspectNetworkOptions, ListNetworksOptionsBuilder};
-use drydock_engine::{FailureKind, RuntimeError};
+use drydock_engine::{Address, FailureKind, RuntimeError};
 use drydock_model::cidr::Cidr;
 use tokio::sync::Mutex;
 
+use super::routes::{self, Overlap, Route, overlapping_bridge};
 use super::{DockerRuntime, error, failed};
+use crate::netlink::index_of;
 
 /// The range of a network that agents made, by which these networks are found.
 pub const LABEL_VPC_CIDR: &str = "drydock.vpc-cidr";
@@ -22,18 +27,15 @@ pub const LABEL_VPC_CIDR: &str = "drydock.vpc-cidr";
 const RETRIES: u32 = 100;
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
-/// Where Linux tells its IPv4 routes.
-const ROUTES: &str = "/proc/net/route";
-
 /// Ranges whose networks are known to be there.
 pub(crate) type Known = Mutex<BTreeSet<Cidr>>;
 
-/// The name of the network that a subnet's tasks are in; it is made where there is none.
-pub(crate) async fn ensure(runtime: &DockerRuntime, subnet: Cidr) -> Result<String, RuntimeError> {
+/// The name of the network for a task's address; it is made where there is none.
+pub(crate) async fn ensure(runtime: &DockerRuntime, address: &Address) -> Result<String, RuntimeError> {
     if let Some(own) = &runtime.settings.awsvpc_network {
         return Ok(own.clone());
     }
-    let range = subnet.vpc();
+    let range = address.subnet.vpc();
     let name = name(range);
     // Held while one is made: the others of this agent wait for it instead of making it, too.
     let mut known = runtime.vpcs.lock().await;
@@ -41,7 +43,36 @@ pub(crate) async fn ensure(runtime: &DockerRuntime, subnet: Cidr) -> Result<Stri
         find_or_make(runtime, range, &name).await?;
         known.insert(range);
     }
+    let task = address.private_ipv4;
+    if index_of(&overlapping_bridge(range)).is_ok()
+        && let Some(user) = Overlap::with(range).user_of(task)
+    {
+        return Err(failed(format!(
+            "the task's address {task} is in use on this machine, by {user}: run the task in another subnet than {}",
+            address.subnet
+        )));
+    }
     Ok(name)
+}
+
+/// The machine's address in a pause container's VPC, if that VPC overlaps the machine's routes.
+pub(crate) fn moved_gateway(seen: &ContainerInspectResponse) -> Option<Ipv4Addr> {
+    seen.network_settings.as_ref()?.networks.as_ref()?.iter().find_map(|(network, endpoint)| {
+        let gateway: Ipv4Addr = endpoint.gateway.as_deref()?.parse().ok()?;
+        let range = Cidr::around(gateway, 32).vpc();
+        (*network == name(range) && gateway != range.router()).then_some(gateway)
+    })
+}
+
+/// Fails if a task needs a route from the network helper, and has none.
+pub(super) fn check_route(seen: &ContainerInspectResponse, address: &Address) -> Result<(), RuntimeError> {
+    if moved_gateway(seen).is_none() || is_routed(Cidr::around(address.private_ipv4, 32)) {
+        return Ok(());
+    }
+    Err(conflict(
+        address.subnet.vpc(),
+        "a route, and the network helper can't add the task's route (see the agent's log)",
+    ))
 }
 
 /// It was there, and isn't any more: another agent left, or somebody removed it.
@@ -63,11 +94,20 @@ async fn is_there(runtime: &DockerRuntime, name: &str) -> Result<bool, RuntimeEr
 
 /// While another agent creates or removes the network, Docker doesn't show the network, but its range and its route are taken.
 async fn find_or_make(runtime: &DockerRuntime, range: Cidr, name: &str) -> Result<(), RuntimeError> {
-    let is_lasting =
-        |route: &Route| route.range.overlaps(range) && (route.range != range || !route.device.starts_with("br-"));
-    let mut retries = if routes().iter().any(is_lasting) { 0 } else { RETRIES };
+    let mut retries = RETRIES;
     while !is_there(runtime, name).await? {
-        match make(runtime, range, name).await {
+        let overlap = Overlap::with(range);
+        let is_docker = |route: &Route| route.range == range && route.device.starts_with("br-");
+        let in_use = |route: &Route| conflict(range, &format!("a route, {} on {}", route.range, route.device));
+        let made = match overlap.routes.first() {
+            None => make(runtime, range, name, None).await,
+            Some(route) if overlap.routes.iter().any(is_docker) => Err(in_use(route)),
+            Some(route) => {
+                let gateway = overlap.gateway().filter(|_| runtime.helper.is_some()).ok_or_else(|| in_use(route))?;
+                make(runtime, range, name, Some(gateway)).await
+            }
+        };
+        match made {
             Err(error) if error.kind == FailureKind::Failed && retries > 0 => retries -= 1,
             result => return result,
         }
@@ -76,16 +116,24 @@ async fn find_or_make(runtime: &DockerRuntime, range: Cidr, name: &str) -> Resul
     Ok(())
 }
 
-async fn make(runtime: &DockerRuntime, range: Cidr, name: &str) -> Result<(), RuntimeError> {
-    if let Some(taken) = routes().into_iter().find(|route| route.range.overlaps(range)) {
-        return Err(conflict(range, &format!("a route of this machine, {} by {}", taken.range, taken.device)));
-    }
+async fn make(
+    runtime: &DockerRuntime,
+    range: Cidr,
+    name: &str,
+    moved_gateway: Option<Ipv4Addr>,
+) -> Result<(), RuntimeError> {
+    let gateway = moved_gateway.unwrap_or(range.router());
     let config =
-        IpamConfig { subnet: Some(range.to_string()), gateway: Some(range.router().to_string()), ..Default::default() };
+        IpamConfig { subnet: Some(range.to_string()), gateway: Some(gateway.to_string()), ..Default::default() };
+    let without_route = HashMap::from([
+        ("com.docker.network.bridge.name".to_owned(), overlapping_bridge(range)),
+        ("com.docker.network.bridge.inhibit_ipv4".to_owned(), "true".to_owned()),
+    ]);
     let request = NetworkCreateRequest {
         name: name.to_owned(),
         driver: Some("bridge".to_owned()),
         ipam: Some(Ipam { config: Some(vec![config]), ..Default::default() }),
+        options: moved_gateway.map(|_| without_route),
         labels: Some(HashMap::from([(LABEL_VPC_CIDR.to_owned(), range.to_string())])),
         ..Default::default()
     };
@@ -120,58 +168,24 @@ pub(crate) async fn leave(docker: &Docker) -> Vec<String> {
     left
 }
 
-/// Where a machine sends packets.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct Route {
-    /// To these addresses.
-    range: Cidr,
-    /// By this device.
-    device: String,
-}
-
-/// The routes of this machine, but for those to everywhere else. None where it isn't a Linux that tells them.
-fn routes() -> Vec<Route> {
-    read_routes(&std::fs::read_to_string(ROUTES).unwrap_or_default())
-}
-
-/// Whether this machine has a route to a range.
+/// Whether this machine has a route to exactly this range.
 pub(crate) fn is_routed(range: Cidr) -> bool {
-    device_of(range).is_some()
+    routes::all().iter().any(|route| route.range == range)
 }
 
-/// The device of this machine's route to a range. For a VPC, that is the bridge of its Docker network.
+/// The bridge of a VPC's Docker network.
 pub(crate) fn device_of(range: Cidr) -> Option<String> {
-    routes().into_iter().find(|route| route.range == range).map(|route| route.device)
+    let bridge = overlapping_bridge(range);
+    if index_of(&bridge).is_ok() {
+        return Some(bridge);
+    }
+    routes::all().into_iter().find(|route| route.range == range).map(|route| route.device)
 }
 
 /// Whether this machine sends by this router what it has no other route for.
 pub(crate) fn is_default_router(router: &str) -> bool {
-    let own = read_default_router(&std::fs::read_to_string(ROUTES).unwrap_or_default());
-    own.is_some_and(|own| router.parse() == Ok(own))
-}
-
-/// The third column of the line without a destination.
-fn read_default_router(text: &str) -> Option<Ipv4Addr> {
-    text.lines().skip(1).find_map(|line| {
-        let columns: Vec<&str> = line.split_whitespace().collect();
-        (number(columns.get(7)?)? == 0).then_some(number(columns.get(2)?)?.into())
-    })
-}
-
-/// Numbers are hexadecimal, in the machine's byte order.
-fn number(text: &str) -> Option<u32> {
-    u32::from_str_radix(text, 16).ok().map(|bits| u32::from_be_bytes(bits.to_ne_bytes()))
-}
-
-/// Lines of device, destination, and mask in the eighth column.
-fn read_routes(text: &str) -> Vec<Route> {
-    let route = |line: &str| {
-        let columns: Vec<&str> = line.split_whitespace().collect();
-        let (first, mask) = (number(columns.get(1)?)?, number(columns.get(7)?)?);
-        let prefix = u8::try_from(mask.leading_ones()).ok().filter(|prefix| *prefix > 0)?;
-        Some(Route { range: Cidr::around(first.into(), prefix), device: (*columns.first()?).to_owned() })
-    };
-    text.lines().skip(1).filter_map(route).collect()
+    let default = routes::all().into_iter().find(|route| route.range.prefix() == 0);
+    default.and_then(|route| route.router).is_some_and(|address| router.parse() == Ok(address))
 }
 
 /// The first of the ranges that nothing on this machine uses: no route, and no network of Docker's but those that agents
@@ -189,26 +203,9 @@ pub async fn free_range(docker: &Docker, candidates: &[Cidr]) -> Result<Option<C
     let theirs = networks.iter().filter(|network| own(network).is_none());
     let theirs = theirs.filter_map(|network| network.ipam.as_ref()?.config.as_ref());
     let theirs = theirs.flatten().filter_map(|config| config.subnet.as_deref()?.parse().ok());
-    let taken: Vec<Cidr> = theirs.chain(routes().into_iter().map(|route| route.range)).collect();
-    let is_free = |range: &&Cidr| ours.contains(range) || !taken.iter().any(|taken| taken.overlaps(**range));
-    Ok(candidates.iter().find(is_free).copied())
-}
-
-#[cfg(test)]
-#[allow(clippy::unwrap_used, reason = "tests")]
-mod tests {
-    use super::{name, read_default_router, read_routes};
-
-    #[test]
-    fn routes_are_read_but_for_the_default_one() {
-        let text = "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT\n\
-                    eth0\t00000000\t010200C0\t0003\t0\t0\t0\t00000000\t0\t0\t0\n\
-                    docker0\t000011AC\t00000000\t0001\t0\t0\t0\t0000FFFF\t0\t0\t0\n\
-                    eth0\t000200C0\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0\n\nodd\n";
-        let found: Vec<String> =
-            read_routes(text).into_iter().map(|route| format!("{} {}", route.device, route.range)).collect();
-        assert_eq!(found, ["docker0 172.17.0.0/16", "eth0 192.0.2.0/24"]);
-        assert_eq!(read_default_router(text), Some([192, 0, 2, 1].into()));
-        assert_eq!(name("172.31.0.0/16".parse().unwrap()), "drydock-vpc-172.31.0.0-16");
-    }
+    let taken: Vec<Cidr> = theirs.collect();
+    let routes = routes::all();
+    let is_taken =
+        |range: Cidr| taken.iter().any(|taken| taken.overlaps(range)) || routes.iter().any(|route| route.claims(range));
+    Ok(candidates.iter().copied().find(|range| ours.contains(range) || !is_taken(*range)))
 }

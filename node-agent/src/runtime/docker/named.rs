@@ -1,0 +1,60 @@
+//! Sends the finished request for a task's container to Docker. The container's name makes a repeated request harmless.
+
+use std::sync::atomic::Ordering;
+
+use bollard::models::ContainerCreateBody;
+use bollard::query_parameters::CreateContainerOptionsBuilder;
+use drydock_engine::RuntimeError;
+
+use super::{DockerRuntime, LABEL_FOLDER, LABEL_INSTANCE, LABEL_TASK, Made, binds, connection, error, failed};
+
+impl DockerRuntime {
+    /// Creates a container, or finds the one that an earlier try made.
+    pub(crate) async fn create_named(
+        &self,
+        name: &str,
+        task_arn: &str,
+        mut body: ContainerCreateBody,
+    ) -> Result<Made, RuntimeError> {
+        body.labels.get_or_insert_default().insert(LABEL_FOLDER.to_owned(), self.place.clone());
+        let options = Some(CreateContainerOptionsBuilder::default().name(name).build());
+        let host = body.host_config.get_or_insert_default();
+        let _postponed = binds::translate(self, host).await?;
+        host.storage_opt.take_if(|_| self.boundless.load(Ordering::Relaxed));
+        let bound = host.storage_opt.is_some().then(|| body.clone());
+        let mut created = self.docker.create_container(options.clone(), body).await;
+        if let (
+            Err(bollard::errors::Error::DockerResponseServerError { status_code: 400 | 500.., message }),
+            Some(mut body),
+        ) = (&created, bound)
+        {
+            // Each storage driver that can't bound a disk says so in its own words. What else is wrong shows again.
+            body.host_config.get_or_insert_default().storage_opt = None;
+            let boundless = self.docker.create_container(options, body).await;
+            let is_for_good = ["storage-opt", "quota"].iter().any(|text| message.contains(text));
+            if boundless.is_ok() && is_for_good && !self.boundless.swap(true, Ordering::Relaxed) {
+                tracing::info!(message, "no container's disk is bounded");
+            }
+            created = boundless;
+        }
+        match created {
+            Ok(created) => Ok(Made { id: created.id, is_new: true }),
+            Err(error) if connection::is_name_taken(&error) => {
+                self.existing(name, task_arn).await.map(|id| Made { id, is_new: false })
+            }
+            Err(error) => Err(self::error(&error)),
+        }
+    }
+
+    /// The container of that name, if it is this task's and this instance's.
+    async fn existing(&self, name: &str, task_arn: &str) -> Result<String, RuntimeError> {
+        let seen = connection::inspect(&self.docker, name, None).await.map_err(|error| self::error(&error))?;
+        let labels = seen.config.and_then(|config| config.labels).unwrap_or_default();
+        let ours = labels.get(LABEL_INSTANCE) == Some(&self.instance)
+            && labels.get(LABEL_TASK).map(String::as_str) == Some(task_arn);
+        match seen.id {
+            Some(id) if ours => Ok(id),
+            _ => Err(failed(format!("the container name {name} is taken"))),
+        }
+    }
+}
