@@ -15,7 +15,8 @@ const NAMES_MAX: usize = 50;
 #[must_use]
 pub fn only_on(state: &State, instances: &[InstanceKey]) -> Vec<String> {
     let is_there = |workload: &Workload| workload.instance(state).is_some_and(|host| instances.contains(&host.key));
-    let names = volumes(state, is_there);
+    let mut names = volumes(state, is_there);
+    names.extend(state.file_systems_only_among(instances).iter().map(|id| format!("file system {id}")));
     abridged(names)
 }
 
