@@ -15,6 +15,7 @@ use drydock_tests::docker::Engine;
 use drydock_tests::ecs_client::Ecs;
 use drydock_tests::process::Run;
 use drydock_tests::registry::Registry;
+use drydock_tests::stage::Stage;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -34,6 +35,8 @@ fn container(image: &str) -> Result<ContainerSpec> {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full"]
 async fn logins_arrive_whatever_is_in_them() -> Result<()> {
+    // The images of all tests share a layer, which must not be removed while another test pulls it.
+    let _stage = Stage::share(true).await?;
     let Some(engine) = engine()? else { return Ok(()) };
     let folder = TempDir::new()?;
     let logins = folder.path().join("config.json");
@@ -67,6 +70,7 @@ async fn logins_arrive_whatever_is_in_them() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full"]
 async fn the_pull_behaviour_says_when_a_tag_is_looked_up() -> Result<()> {
+    let _stage = Stage::share(true).await?;
     let Some(engine) = engine()? else { return Ok(()) };
     let registry = Registry::start(None)?;
     let now = u64::try_from(std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH)?.as_millis())?;

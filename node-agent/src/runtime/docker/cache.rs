@@ -154,7 +154,7 @@ pub(crate) async fn sweep(runtime: &DockerRuntime, now: Millis) -> Result<Vec<St
         if removed.len() == PER_CYCLE_MAX {
             break;
         }
-        let seen = match docker.inspect_image(&id).await {
+        let seen = match connection::inspect_image(docker, &id).await {
             Ok(_) if wanted.contains(&id) => {
                 runtime.cache.is_wanted(&id, now);
                 continue;

@@ -2,7 +2,7 @@
 //! an answer, and where the two engines use other words for the same.
 
 use bollard::errors::Error;
-use bollard::models::{ContainerInspectResponse, ContainerSummary, SystemInfo};
+use bollard::models::{ContainerInspectResponse, ContainerSummary, ImageInspect, SystemInfo};
 use bollard::query_parameters::{InspectContainerOptions, ListContainersOptions};
 use bollard::{BollardRequest, ClientVersion, Docker};
 use hyper::Uri;
@@ -94,6 +94,22 @@ pub(crate) async fn inspect(
     read(docker.inspect_container(id, options).await).map(named)
 }
 
+/// What the engine says of an image.
+///
+/// # Errors
+/// The engine's.
+pub(crate) async fn inspect_image(docker: &Docker, name: &str) -> Result<ImageInspect, Error> {
+    read_image(docker.inspect_image(name).await)
+}
+
+/// containerd's store can report an image whose `RootFS` has no type, which bollard refuses. The agent doesn't need that field.
+fn read_image(answer: Result<ImageInspect, Error>) -> Result<ImageInspect, Error> {
+    let Err(Error::JsonDataError { contents, .. }) = &answer else { return answer };
+    let Ok(Value::Object(mut fields)) = serde_json::from_str(contents) else { return answer };
+    fields.remove("RootFS");
+    serde_json::from_value(fields.into()).or(answer)
+}
+
 /// The containers that the engine lists.
 ///
 /// # Errors
@@ -140,6 +156,15 @@ mod tests {
     use serde::de::DeserializeOwned;
 
     use super::{named, prepare, read};
+
+    #[test]
+    fn an_image_without_a_root_file_system_is_read() {
+        let contents = r#"{"Id": "sha256:1", "RootFS": {}}"#.to_owned();
+        let message = serde_json::from_str::<super::ImageInspect>(&contents).unwrap_err().to_string();
+        assert!(message.contains("missing field `Type`"), "{message}");
+        let image = super::read_image(Err(Error::JsonDataError { message, contents, column: 0 })).unwrap();
+        assert_eq!(image.id.as_deref(), Some("sha256:1"));
+    }
 
     #[test]
     fn requests_name_the_version_and_logins_are_url_safe() {

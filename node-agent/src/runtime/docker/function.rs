@@ -9,7 +9,7 @@ use drydock_model::builds::ORDER;
 use drydock_model::lambda::Launch;
 use drydock_model::managed;
 
-use super::{DockerRuntime, LABEL_TASK, error, failed};
+use super::{DockerRuntime, LABEL_TASK, connection, error, failed};
 use crate::functions::{Environments, SOCKET_FOLDER};
 
 /// Marks an environment. Its value names the folders that the container mounts.
@@ -67,7 +67,7 @@ pub(super) async fn set_up(
     let socket = environments.listen(spec.task.task_id(), &prepared.names());
     let socket = socket.map_err(|cause| failed(format!("the function's socket can't be opened: {cause}")))?;
     if launch.code.is_none() {
-        let image = runtime.docker.inspect_image(body.image.as_deref().unwrap_or_default()).await;
+        let image = connection::inspect_image(&runtime.docker, body.image.as_deref().unwrap_or_default()).await;
         let own = image.map_err(|cause| error(&cause))?.config.unwrap_or_default();
         let parts = [body.entrypoint.take().or(own.entrypoint), body.cmd.take().or(own.cmd)];
         body.cmd = Some(parts.into_iter().flatten().flatten().collect());

@@ -15,7 +15,7 @@ use drydock_proto::ecs::{CpuArchitecture, OsFamily};
 use futures_util::{Stream, StreamExt as _};
 use tokio::time::Instant;
 
-use super::{DockerRuntime, ecr, error, failed, initialization, login, own_registry};
+use super::{DockerRuntime, connection, ecr, error, failed, initialization, login, own_registry};
 use crate::config::PullBehavior;
 
 /// A pull that says nothing for so long is broken off (`ECS_IMAGE_PULL_INACTIVITY_TIMEOUT`).
@@ -135,13 +135,13 @@ pub(super) fn are_in_containerd(engine: &SystemInfo) -> bool {
 }
 
 async fn find(runtime: &DockerRuntime, image: &str) -> Result<Option<Local>, RuntimeError> {
-    match runtime.docker.inspect_image(image).await {
+    match connection::inspect_image(&runtime.docker, image).await {
         Ok(seen) => {
             let digests = seen.repo_digests.unwrap_or_default();
             let known_digest = digest_in(image, &digests);
             // containerd's store gives a digest to what was only built here, too: there what was pulled here counts.
             let was_pulled = runtime.cache.has(image) || seen.identity.is_some_and(|origin| names_pull(&origin, image));
-            let is_published = !digests.is_empty() && (!runtime.gives_digests || was_pulled);
+            let is_published = !digests.is_empty() && (!runtime.gives_digests || was_pulled || image.contains('@'));
             let digest = if is_published { known_digest.clone() } else { String::new() };
             Ok(Some(Local { id: seen.id.unwrap_or_default(), digest, known_digest, is_published }))
         }
@@ -272,10 +272,12 @@ impl std::fmt::Display for Progress {
 
 /// A registry's refusal stays one; anything else may pass.
 fn classify(error: RuntimeError) -> RuntimeError {
-    const FINAL: [&str; 8] = [
+    const FINAL: [&str; 9] = [
         "not found",
         "manifest unknown",
         "denied",
+        // containerd asks with HEAD, whose response has only a status.
+        "403 forbidden",
         "unauthorized",
         "no basic auth",
         "invalid reference",
@@ -460,6 +462,7 @@ mod tests {
         for (message, expected) in [
             ("manifest unknown: manifest unknown", FailureKind::Failed),
             ("pull access denied for x, repository does not exist", FailureKind::Failed),
+            ("unexpected status from HEAD request to https://r.example/v2: 403 Forbidden", FailureKind::Failed),
             ("received unexpected HTTP status: 503 Service Unavailable", FailureKind::Transient),
         ] {
             let error = RuntimeError { kind: FailureKind::Failed, message: message.into() };

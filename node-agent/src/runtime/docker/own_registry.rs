@@ -17,7 +17,7 @@ use serde_json::json;
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
-use super::{DockerRuntime, error, failed, image};
+use super::{DockerRuntime, connection, error, failed, image};
 use crate::config::PullBehavior;
 use crate::store::Store;
 
@@ -69,7 +69,7 @@ fn loaded_as(image: &str, digest: &str) -> String {
 }
 
 pub(super) async fn is_here(runtime: &DockerRuntime, name: &str) -> Result<Option<String>, RuntimeError> {
-    match runtime.docker.inspect_image(name).await.map_err(|cause| error(&cause)) {
+    match connection::inspect_image(&runtime.docker, name).await.map_err(|cause| error(&cause)) {
         Ok(seen) => Ok(seen.id),
         Err(RuntimeError { kind: FailureKind::NotFound, .. }) => Ok(None),
         Err(other) => Err(other),

@@ -6,7 +6,7 @@ use drydock_engine::ContainerSpec;
 use drydock_proto::ecs::ContainerDefinition;
 use drydock_tls::{PROCESS, TASK_TOKEN_PREFIX};
 
-use super::DockerRuntime;
+use super::{DockerRuntime, connection};
 
 /// One of them is enough for neither to be told.
 const REGION: [&str; 2] = ["AWS_REGION", "AWS_DEFAULT_REGION"];
@@ -47,7 +47,7 @@ pub(super) async fn tell_defaults(runtime: &DockerRuntime, spec: &ContainerSpec,
             is_default: port.is_default() && runtime.credentials.file.is_none(),
         })
     });
-    let image = runtime.docker.inspect_image(body.image.as_deref().unwrap_or_default()).await.ok();
+    let image = connection::inspect_image(&runtime.docker, body.image.as_deref().unwrap_or_default()).await.ok();
     let of_image = image.and_then(|image| image.config?.env).unwrap_or_default();
     let set = body.env.iter().flatten().chain(&of_image);
     let names: Vec<&str> = set.map(|one| one.split_once('=').map_or(one.as_str(), |(name, _)| name)).collect();
