@@ -140,7 +140,7 @@ fn note_omitted_data(context: &Context, header: &BackupHeader) {
 }
 
 fn blobs(count: u64) -> String {
-    format!("{count} {} (contents of objects, or image layers)", if count == 1 { "blob" } else { "blobs" })
+    format!("{count} {} (objects, image layers or snapshots)", if count == 1 { "blob" } else { "blobs" })
 }
 
 /// A sentence about the blobs that a data folder lacks, if it lacks any.

@@ -136,7 +136,7 @@ pub(crate) async fn check_removal(core: &Core, leaving: &MemberInfo) -> Result<(
         at_risk => Err(ApiError::Refused {
             code: Code::FailedPrecondition,
             message: format!(
-                "without {}, {at_risk} of the blobs (contents of objects, or image layers) would have too few copies. The other \
+                "without {}, {at_risk} of the blobs (objects, image layers or snapshots) would have too few copies. The other \
                  controllers are copying them: try again when `drydock status` reports none as missing",
                 leaving.name
             ),

@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
+use bytes::{Bytes, BytesMut};
 use drydock_kit::hex;
 use drydock_storage::blobs::{BLOB_BYTES_MAX, Blob};
 use rustix::io::Errno;
@@ -124,6 +125,7 @@ impl Folder {
             sums,
             hash: (range.start == 0 && range.end >= size).then(Default::default),
             left: Some(range.start.min(size)..range.end.min(size)),
+            buffer: BytesMut::new(),
         })
     }
 
@@ -199,13 +201,17 @@ pub(super) struct Reader {
     hash: Option<(Sha256, Summing)>,
     /// `None` after the last part, or after an error.
     left: Option<Range<u64>>,
+    /// Reused once the previous part is dropped. The allocator is slow to reclaim what another thread frees, so fresh buffers
+    /// would cost about 25 MiB for each thread that reads.
+    buffer: BytesMut,
 }
 
 impl Reader {
-    fn part(&mut self, left: Range<u64>) -> Result<Vec<u8>, BlobError> {
+    fn part(&mut self, left: Range<u64>) -> Result<Bytes, BlobError> {
         let begin = left.start - left.start % BLOB_PART_BYTES as u64;
         let within = |end: u64| usize::try_from(end.saturating_sub(begin)).unwrap_or(usize::MAX).min(BLOB_PART_BYTES);
-        let mut part = vec![0; within(self.size)];
+        self.buffer.resize(within(self.size), 0);
+        let mut part = self.buffer.split();
         if let Err(error) = self.file.read_exact_at(&mut part, begin) {
             let is_damage =
                 error.kind() == io::ErrorKind::UnexpectedEof || Errno::from_io_error(&error) == Some(Errno::IO);
@@ -228,8 +234,8 @@ impl Reader {
             }
         }
         part.truncate(within(left.end));
-        part.drain(..within(left.start).min(part.len()));
-        Ok(part)
+        let skipped = within(left.start).min(part.len());
+        Ok(part.freeze().slice(skipped..))
     }
 
     fn damaged(&self) -> BlobError {
@@ -241,7 +247,7 @@ impl Reader {
 }
 
 impl Iterator for Reader {
-    type Item = Result<Vec<u8>, BlobError>;
+    type Item = Result<Bytes, BlobError>;
 
     fn next(&mut self) -> Option<Self::Item> {
         let left = self.left.take()?;

@@ -114,9 +114,8 @@ impl Blobs {
     /// A range of a blob that is here. The file is opened when the first part is wanted.
     fn parts(&self, digest: &str, range: Range<u64>) -> impl Stream<Item = Result<Bytes, BlobError>> + Send + use<> {
         let (folder, digest) = (Arc::clone(&self.folder), digest.to_owned());
-        let next = |mut reader: folder::Reader| {
-            blocking(move || Ok(reader.next().transpose()?.map(|part| (Bytes::from(part), reader))))
-        };
+        let next =
+            |mut reader: folder::Reader| blocking(move || Ok(reader.next().transpose()?.map(|part| (part, reader))));
         let opened = stream::once(blocking(move || folder.read(&digest, range)));
         opened.map_ok(move |reader| stream::try_unfold(reader, next)).try_flatten()
     }
@@ -199,7 +198,7 @@ impl Core {
 /// What is wrong with a controller's blobs, as the ends of sentences that begin with its name.
 pub(crate) fn troubles(missing: u64, has_no_room: bool) -> impl Iterator<Item = String> {
     let noun = if missing == 1 { "blob" } else { "blobs" };
-    let missing = (missing > 0).then(|| format!("is missing {missing} {noun} (contents of objects, or image layers)"));
+    let missing = (missing > 0).then(|| format!("is missing {missing} {noun} (objects, image layers or snapshots)"));
     let mib = BLOB_ROOM_BYTES_MIN / (1_024 * 1_024);
     let full =
         has_no_room.then(|| format!("has less than {mib} MiB of disk space, and stores no more objects or layers"));

@@ -112,7 +112,7 @@ async fn nothing_acknowledged_is_lost(objects: usize, layers: u8) -> Result<()> 
 
     let backup = cluster.folder().join("backup").display().to_string();
     let said = cluster.command(&["controller", "backup", &backup])?.ok()?;
-    assert!(said.contains("blobs (contents of objects, or image layers)"), "{said}");
+    assert!(said.contains("blobs (objects, image layers or snapshots)"), "{said}");
     for member in &mut cluster.controllers {
         assert_eq!(member.data_dir.metadata()?.permissions().mode() & 0o777, 0o700);
         member.kill()?;
