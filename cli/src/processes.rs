@@ -23,6 +23,7 @@ use tracing_subscriber::EnvFilter;
 
 use crate::arguments::Options;
 use crate::aws_flags::AwsFlags;
+use crate::commands::database::with_files_to_keep;
 use crate::commands::flags;
 use crate::failure::Failure;
 use crate::load::{Shape, load};
@@ -354,14 +355,9 @@ pub fn agent(flags: AgentFlags, options: &Options) -> Result<(), Failure> {
     let runtime = runtime.map_err(Failure::system("can't start the runtime"))?;
     let ended = runtime.block_on(async { drydock_node_agent::run(config, stopped(with_parent)).await });
     runtime.shutdown_timeout(RUNTIME_END_MAX);
-    // The controllers may tell a refused agent to empty its data folder.
-    let with_warning = |error: &AgentError| match crate::commands::database::describe_files_in(&volumes) {
-        Some(warning) => format!("{error}\nKeep `volumes` if you empty the data folder: {warning}"),
-        None => error.to_string(),
-    };
     ended.map_err(|error| match error {
-        AgentError::Refused { .. } => Failure::ForGood(with_warning(&error)),
-        AgentError::Credentials(_) => Failure::Other(with_warning(&error)),
+        AgentError::Refused { .. } => Failure::ForGood(with_files_to_keep(&error, &volumes)),
+        AgentError::Credentials(_) => Failure::Other(with_files_to_keep(&error, &volumes)),
         _ => Failure::Other(error.to_string()),
     })
 }

@@ -153,6 +153,15 @@ pub fn describe_files_in(volumes: &Path) -> Option<String> {
     Some(format!("{} has {}, which `drydock database adopt` can use", volumes.display(), databases.join(", ")))
 }
 
+/// The message of a refused agent, which the controllers may have told to empty its data folder.
+#[must_use]
+pub fn with_files_to_keep(refusal: &impl std::fmt::Display, volumes: &Path) -> String {
+    match describe_files_in(volumes) {
+        Some(warning) => format!("{refusal} (keep `volumes` if you empty the data folder: {warning})"),
+        None => refusal.to_string(),
+    }
+}
+
 /// Warns about each database or cache that should answer but doesn't. Controllers of earlier releases can't be asked.
 pub async fn warn(context: &Context) {
     let (_, all) = fetch(context).await.unwrap_or_default();
@@ -184,6 +193,9 @@ fn find(context: &Context, mut all: Vec<Database>, name: &str) -> Result<Databas
         let choices: Vec<_> =
             all.iter().map(|one| format!("{}/{} --region {}", one.engine, one.name, one.region)).collect();
         return Err(Failure::Usage(format!("the name {name} is ambiguous; write one of: {}", choices.join(", "))));
+    }
+    if let Some(snapshot) = name.strip_prefix("snapshot/").filter(|_| all.is_empty()) {
+        return Err(Failure::Other(format!("the snapshot {snapshot} is already replicated, or doesn't exist")));
     }
     all.pop().ok_or_else(|| {
         Failure::Other(format!(

@@ -177,7 +177,13 @@ async fn keeps_its_data(engine: &str, script: &str, parameters: &[(&str, &str)])
     let shop = host(&cluster, "shop").await?;
     client.run(script, &[&shop, PASSWORD, "CREATE TABLE orders (item text); INSERT INTO orders VALUES ('book')"])?;
     let read = |host: &str, password: &str| client.run(script, &[host, password, "SELECT item FROM orders"]);
-    if parameters == MYSQL_PARAMETERS {
+    if engine == "postgres" {
+        // A plain restore of the dump wouldn't find the inner function.
+        let constraint = "CREATE FUNCTION inner_check(text) RETURNS bool LANGUAGE sql AS 'SELECT true'; \
+                          CREATE FUNCTION outer_check(text) RETURNS bool LANGUAGE sql AS 'SELECT inner_check($1)'; \
+                          ALTER TABLE orders ADD CHECK (outer_check(item))";
+        client.run(script, &[&shop, PASSWORD, constraint])?;
+    } else {
         let statement = "SELECT @@log_bin + 0, TIMESTAMPDIFF(HOUR, UTC_TIMESTAMP(), NOW())";
         assert_eq!(client.run(script, &[&shop, PASSWORD, statement])?, "0\t9");
     }

@@ -69,10 +69,16 @@ sql() {
         psql -Xq -v ON_ERROR_STOP=1 -h /volume/run -U rdsadmin -d postgres -v user="$MASTER_USER" -v database="$DATABASE"
 }
 
+# The dump empties the search path, which breaks constraints and indices whose functions use unqualified names. Rows stay untouched.
+read_dump() {
+    LC_ALL=C sed -e '1,/^\\connect/{/^CREATE ROLE rdsadmin;$/d;}' -e '/^COPY .* FROM stdin;$/,/^\\\.$/b' \
+        -e "s/^\(SELECT pg_catalog.set_config('search_path', \)''/\1'public'/" /source/dump.sql
+}
+
 initialize() {
     if [ -d /source ]; then
         # The pipe would hide a failure of sed, so psql gets an invalid statement instead.
-        { sed '1,/^\\connect/{/^CREATE ROLE rdsadmin;$/d;}' /source/dump.sql || echo 'the dump is unreadable;'; } | sql >/dev/null
+        { read_dump || echo 'the dump is unreadable;'; } | sql >/dev/null
     else
         sql <<'SQL'
 SET log_statement = none;

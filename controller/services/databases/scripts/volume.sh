@@ -6,16 +6,14 @@ marker=/volume/data/drydock-initialized
 
 # open_volume USER: prepares the volume for an engine that runs as this user.
 open_volume() {
+    if [ ! -e $marker ] && { $DRYDOCK_INITIALIZED || { [ -d /source ] && [ ! -e /source/dump.sql ]; }; }; then
+        echo "The volume has lost its data. Drydock doesn't replace it with an empty database." >&2
+        exit 66
+    fi
     # A task that was only declared stopped may still run. Only MySQL's image may lack flock, and InnoDB has a lock of its own.
     exec 9>/volume/lock
     if command -v flock >/dev/null; then flock 9; fi
-    if [ ! -e $marker ]; then
-        if $DRYDOCK_INITIALIZED || { [ -d /source ] && [ ! -e /source/dump.sql ]; }; then
-            echo "The volume has lost its data. Drydock doesn't replace it with an empty database." >&2
-            exit 66
-        fi
-        rm -rf /volume/data
-    fi
+    [ -e $marker ] || rm -rf /volume/data
     # The engine gets the ids of the agent's user, who can then copy and remove the files.
     owner=$(stat -c %u:%g /volume)
     [ "${owner%:*}" = 0 ] || sed -i "s/^$1:x:[0-9]*:[0-9]*:/$1:x:$owner:/" /etc/passwd

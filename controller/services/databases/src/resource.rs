@@ -142,6 +142,8 @@ pub(crate) fn condition_at<'a>(state: &State, workload: &'a Workload, now: Milli
     }
     let detail = if workload.has_lost_volume(state) && workload.has_local_data() {
         format!(" If the folder volumes/{} still exists, use `drydock database adopt`.", workload.volume)
+    } else if workload.has_failed_adoption() {
+        " Copy the whole folder, and run `drydock database adopt` again.".to_owned()
     } else if let Some(output) = workload.failing_check(state) {
         format!(" The {output}")
     } else {

@@ -107,3 +107,36 @@ fn invalid_periods_and_windows_are_refused() {
         assert_refused(site.shop("ModifyDBInstance", json!({ "PreferredBackupWindow": window })), "backup window");
     }
 }
+
+#[test]
+fn the_snapshots_of_a_broken_database_outlive_it() {
+    let site = &mut site(json!({}));
+    days_at(site, 2, 6);
+    site.end(&site.live()[0], 66, "the data is missing");
+    site.shop("DeleteDBInstance", json!({ "SkipFinalSnapshot": true })).unwrap();
+    assert_eq!(days_at(site, 9, 6), [2]);
+}
+
+#[test]
+fn snapshots_stay_until_the_final_snapshot_is_replicated() {
+    let site = &mut site(json!({}));
+    days_at(site, 2, 6);
+    site.register_hosts(4_096);
+    site.shop("DeleteDBInstance", json!({ "FinalDBSnapshotIdentifier": "last" })).unwrap();
+    site.settle();
+    assert_eq!(site.snapshots().len(), 2);
+    site.upgrade_agents();
+    site.settle();
+    assert_eq!(site.snapshots(), ["last available"]);
+}
+
+#[test]
+fn a_reboot_interrupts_a_dump_which_is_then_repeated() {
+    let site = &mut site(json!({}));
+    set_time(site, 2, 6);
+    site.shop("RebootDBInstance", json!({})).unwrap();
+    let dump = site.live().remove(1);
+    assert!(dump.is_told_to_stop());
+    site.end(&dump, 137, "");
+    assert_eq!(site.settle()[..2], ["snapshot", "upload"]);
+}

@@ -94,3 +94,22 @@ fn a_stopped_database_adopts_only_a_folder_that_nobody_owns() {
     assert_eq!(site.workload("rds/db/shop").volume, "rds-db-forgotten-1");
     assert_eq!(site.status(), "available");
 }
+
+#[test]
+fn an_adoption_without_files_waits_and_keeps_the_former_host_protected() {
+    let mut site = Site::with_shop(json!({}));
+    let former = site.host();
+    let other = ["a", "b"].map(|name| site.0.instance(name).to_string()).into_iter().find(|id| *id != former);
+    site.shop("StopDBInstance", json!({})).unwrap();
+    site.settle();
+    for exit_code in [66, 1] {
+        adopt(&mut site, json!({ "host": other })).unwrap();
+        site.end(&site.live()[0], exit_code, "");
+        assert!(site.live().is_empty());
+        assert!(text(&site.described(), "/StatusInfos/0/Message").contains("adopt` again"));
+        assert_refused(site.deregister(&former, false), "instance shop");
+    }
+    adopt(&mut site, json!({ "host": other })).unwrap();
+    site.settle();
+    site.deregister(&former, false).unwrap();
+}

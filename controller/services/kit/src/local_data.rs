@@ -1,5 +1,6 @@
 //! Names the applications' data that only agents' machines have, for the commands that would strand or omit that data.
 
+use drydock_model::status::InstanceStatus;
 use drydock_state::InstanceKey;
 
 use crate::managed::Workload;
@@ -14,7 +15,9 @@ const NAMES_MAX: usize = 50;
 /// The data that would be out of reach without these instances.
 #[must_use]
 pub fn only_on(state: &State, instances: &[InstanceKey]) -> Vec<String> {
-    let is_there = |workload: &Workload| workload.instance(state).is_some_and(|host| instances.contains(&host.key));
+    let is_registered =
+        |key: &&InstanceKey| state.instance(**key).is_some_and(|row| row.status != InstanceStatus::Inactive);
+    let is_there = |workload: &Workload| instances.iter().filter(is_registered).any(|key| workload.is_on(*key));
     let mut names = volumes(state, is_there);
     names.extend(state.file_systems_only_among(instances).iter().map(|id| format!("file system {id}")));
     abridged(names)

@@ -95,7 +95,7 @@ fn adopter(apply: &Apply<'_>, resource: &Resource, row: &Members) -> Result<Work
         "deleting" => Err(refusal("is being deleted")),
         _ if workload.is_archived() => Err(refusal("is already stored by the controllers")),
         _ if workload.chore_run.is_some() => Err(refusal("is busy; try again")),
-        status if status == "stopped" || has_no_data => Ok(workload),
+        status if status == "stopped" || has_no_data || workload.has_failed_adoption() => Ok(workload),
         _ => Err(refusal("may still be running. Stop it first, or deregister its instance if the machine is lost")),
     }
 }

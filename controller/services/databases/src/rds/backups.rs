@@ -129,7 +129,13 @@ impl Owner {
             _ => {}
         }
         let Some(database) = self.database_of(state, scope, snapshot) else {
-            return age / DAY_MS >= number(snapshot, RETAINED_DAYS);
+            // While the final snapshot is only on its host, this one may be the only replicated copy.
+            let awaits_upload = |other: Members| {
+                other.get(self.resource.id) == snapshot.get(self.resource.id)
+                    && files_of(&other).is_some_and(|other| other.is_local_dump())
+            };
+            let is_needed = || files.is_archived() && self.snapshot.all(state, scope).any(awaits_upload);
+            return age / DAY_MS >= number(snapshot, RETAINED_DAYS) && !is_needed();
         };
         // The newest copy stays however old it is: its database may have been lost in the meantime.
         let replaces_it = |other: &Members| {
@@ -150,9 +156,10 @@ impl Owner {
         workload: &Workload,
         request: &Members,
     ) -> Result<(), AwsError> {
-        let is_lost = workload.has_lost_volume(apply.state) || workload.is_cut_off(apply.state, apply.now);
+        let is_connected = workload.instance(apply.state).is_some_and(|host| host.agent_connected);
+        let is_lost = !is_connected || workload.failures > 0 || workload.status(apply.state) == "failed";
         let days = match request.get("DeleteAutomatedBackups").and_then(Value::as_bool) {
-            // Users delete a lost database in order to restore it under the same name, so its snapshots never expire.
+            // Users delete a lost or broken database in order to restore it under the same name, so its snapshots never expire.
             None | Some(false) if is_lost => u64::from(u32::MAX),
             Some(false) => number(database, RETENTION),
             None | Some(true) => 0,

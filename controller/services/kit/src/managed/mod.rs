@@ -90,6 +90,7 @@ impl Workload {
 
     /// Continues with the files in a folder of another host. The workload fails if the folder has no data.
     pub fn adopt(&mut self, host: InstanceKey, folder: String) {
+        self.previous_host = self.previous_host.take().or(self.host.take());
         self.host = Some(ManagedId::new(host.cluster, host.id));
         self.volume = folder;
         self.is_initialized = true;
@@ -107,6 +108,19 @@ impl Workload {
         // A deleted database still owes its final snapshot while it has a chore.
         let is_wanted = !self.is_deleted || !self.chores.is_empty();
         self.is_pinned() && self.is_initialized && is_wanted && !self.is_archived()
+    }
+
+    /// Whether an instance has the volume, or had it before an adoption that hasn't succeeded yet.
+    #[must_use]
+    pub fn is_on(&self, instance: InstanceKey) -> bool {
+        let id = Some(ManagedId::new(instance.cluster, instance.id));
+        self.host == id || self.previous_host == id
+    }
+
+    /// Whether the server didn't start from adopted files, and waits for the user.
+    #[must_use]
+    pub const fn has_failed_adoption(&self) -> bool {
+        self.previous_host.is_some() && self.server.is_some() && self.failures >= FAILURES_MAX && self.exit_code != 0
     }
 
     /// Whether a server should run on a host that has been silent for so long that its other tasks count as lost.

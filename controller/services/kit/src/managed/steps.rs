@@ -9,7 +9,7 @@ use drydock_state::{Answer, Fail, InstanceKey, ManagedTask, TaskKey};
 use super::archive::Archive;
 use super::{Chore, FAILURES_MAX, Workload, remove_secret};
 use crate::proto::state::{ManagedId, ManagedRun, RecordedResource};
-use crate::{Apply, Call, Millis, Next, Outcome, Query, Scope, State, Timed};
+use crate::{Apply, Call, Millis, Next, Outcome, Query, SCHEMA_KEPT_DATA, Scope, State, Timed};
 
 /// The log's name for a step. The request is the workload's name.
 pub(super) const STEP: &str = "/drydock.managed/Step";
@@ -97,8 +97,11 @@ impl Workload {
         let live = |run: &ManagedRun| run.row(state).filter(|task| !task.is_stopped());
         if let Some(run) = &self.chore_run {
             let Some(task) = live(run) else { return Some(Step::NoteChoreEnd) };
-            let is_late = now > task.times.created_at + CHORE_MAX_MS && !task.is_told_to_stop();
-            return is_late.then_some(Step::StopChore(task.key));
+            let is_late = now > task.times.created_at + CHORE_MAX_MS;
+            // A dump may wait for a lock that only the restart releases. It is repeated afterwards.
+            let is_dump = self.chores.first().is_some_and(|chore| !chore.target.is_empty());
+            let delays_restart = is_dump && run.revision != self.revision && state.schema() >= SCHEMA_KEPT_DATA;
+            return ((is_late || delays_restart) && !task.is_told_to_stop()).then_some(Step::StopChore(task.key));
         }
         let is_hopeless = self.is_abandoned || self.has_lost_volume(state);
         let has_failed = self.has_failed(state);
@@ -121,6 +124,7 @@ impl Workload {
             Some(_) if !self.is_ready(state) => None,
             Some((run, _)) if !run.was_ready => Some(Step::NoteReady),
             Some(_) => self.chores.first().and_then(|_| host()).map(Step::StartChore),
+            None if self.has_failed_adoption() && !self.is_deleted => None,
             None if self.wants_server() => host().map(Step::StartServer),
             None if self.is_local_dump() && self.can_archive(state) => host().map(Step::StartUpload),
             None if self.has_spare_volume() && (is_hopeless || has_failed) => Some(Step::ForgetVolume),
@@ -159,6 +163,7 @@ impl Workload {
         self.is_initialized = true;
         self.source.clear();
         self.archive = None;
+        self.previous_host = None;
         self.activity.clear();
         self.note_success();
     }
@@ -179,6 +184,10 @@ impl Workload {
             return;
         }
         self.note_failure(task, apply);
+        if self.previous_host.is_some() && self.exit_code != 0 {
+            // The user may be about to copy the files, and a retry would start the server on half of them.
+            self.failures = FAILURES_MAX;
+        }
         if !self.is_initialized && self.source.is_empty() && self.problem.contains("CannotPullContainerError") {
             // The volume has no data yet, so any host will do.
             self.host = None;
