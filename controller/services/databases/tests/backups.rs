@@ -140,3 +140,43 @@ fn a_reboot_interrupts_a_dump_which_is_then_repeated() {
     site.end(&dump, 137, "");
     assert_eq!(site.settle()[..2], ["snapshot", "upload"]);
 }
+
+#[test]
+fn a_database_without_a_usable_window_gets_the_default_window() {
+    let site = &mut site(json!({ "PreferredBackupWindow": "" }));
+    days_at(site, 2, 6);
+    assert_eq!(site.snapshots(), ["rds:shop-2040-01-02-05-00 available"]);
+}
+
+#[test]
+fn the_timers_of_an_idle_database_wait_between_their_polls() {
+    let site = site(json!({}));
+    let state = &site.0.state;
+    let scope = scope();
+    let query = drydock_kit::Query::at(state, &scope, site.0.now);
+    let keys = state.timed_documents();
+    assert_eq!(keys.len(), 2);
+    for key in keys {
+        let timer = state.timers().into_iter().find(|timer| timer.is_for(&key)).unwrap();
+        let next = (timer.next)(state.document_row(&key).unwrap(), &query);
+        assert!(matches!(next, drydock_kit::Next::At(at) if (query.now + 1_000..query.now + 60_000).contains(&at)));
+    }
+}
+
+#[test]
+fn a_replicated_snapshot_is_not_replaced_by_one_that_only_its_host_has() {
+    let site = &mut site(json!({}));
+    days_at(site, 2, 6);
+    site.register_hosts(4_096);
+    assert_eq!(days_at(site, 3, 7), [2, 3]);
+    assert_eq!(days_at(site, 4, 8), [2, 4]);
+}
+
+#[test]
+fn an_unfinished_snapshot_expires_only_after_it_has_finished() {
+    let site = &mut site(json!({}));
+    set_time(site, 2, 6);
+    site.shop("ModifyDBInstance", json!({ "BackupRetentionPeriod": 0 })).unwrap();
+    assert_eq!(site.0.run_timers(), 0);
+    assert!(days_at(site, 2, 7).is_empty());
+}

@@ -113,3 +113,15 @@ fn an_adoption_without_files_waits_and_keeps_the_former_host_protected() {
     site.settle();
     site.deregister(&former, false).unwrap();
 }
+
+#[test]
+fn a_snapshot_is_not_adopted_during_or_after_its_upload() {
+    let mut site = Site::with_shop(json!({}));
+    site.shop("CreateDBSnapshot", json!({ "DBSnapshotIdentifier": "last" })).unwrap();
+    site.settle();
+    site.upgrade_agents();
+    let request = json!({ "kind": "DBSnapshot", "name": "last" });
+    assert_refused(adopt(&mut site, request.clone()), "is busy");
+    site.settle();
+    assert_refused(adopt(&mut site, request), "already stored");
+}
