@@ -37,7 +37,9 @@ fn call(cluster: &Cluster, form: &str) -> Result<String> {
 
 fn create(cluster: &Cluster, engine: &str) -> Result<String> {
     let fields = "DBInstanceClass=db.t4g.micro DBName=shop MasterUsername=app MasterUserPassword=PASSWORD";
-    call(cluster, &format!("CreateDBInstance DBInstanceIdentifier=shop Engine={engine} {fields}"))
+    // A test that runs at five in the morning would otherwise meet a daily snapshot.
+    let backups = "BackupRetentionPeriod=0";
+    call(cluster, &format!("CreateDBInstance DBInstanceIdentifier=shop Engine={engine} {fields} {backups}"))
 }
 
 async fn becomes(cluster: &Cluster, name: &str, status: &str) -> Result<Value> {
