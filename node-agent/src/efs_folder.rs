@@ -25,19 +25,25 @@ const DIRECTORIES_MAX: usize = 64;
 /// The wait for the folder, which delays a new session. After that, the report is partial and empty.
 const LISTING_TIME_MAX: Duration = Duration::from_secs(3);
 
-/// The folder `docker.efs_folder`. Its lock keeps a file system that hangs from taking another thread for each session.
+/// The folder `docker.efs_folder`.
 #[derive(Debug, Clone)]
-pub(crate) struct EfsFolder(Arc<Mutex<PathBuf>>);
+pub(crate) enum EfsFolder {
+    /// The lock keeps a file system that hangs from taking another thread for each session.
+    Seen(Arc<Mutex<PathBuf>>),
+    /// Only the engine sees the files. A marker would be in another folder, which may not last.
+    Unseen,
+}
 
 impl EfsFolder {
     pub(crate) fn new(path: PathBuf) -> Self {
-        Self(Arc::new(Mutex::new(path)))
+        Self::Seen(Arc::new(Mutex::new(path)))
     }
 
     /// The attributes that describe the folder now.
     pub(crate) async fn attributes(self) -> Vec<Attribute> {
+        let Self::Seen(folder) = self else { return vec![attribute(EFS_PARTIAL, None)] };
         let listing = async {
-            let path = self.0.lock_owned().await;
+            let path = folder.lock_owned().await;
             tokio::task::spawn_blocking(move || list(&path)).await.map_err(io::Error::other)?
         };
         let result = tokio::time::timeout(LISTING_TIME_MAX, listing).await.unwrap_or_else(|late| Err(late.into()));

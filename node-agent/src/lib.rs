@@ -246,7 +246,10 @@ async fn serve<R: ContainerRuntime>(
             ServesChoice::Both => Serves::Unspecified,
         },
         capacity_provider: config.capacity_provider.unwrap_or_default(),
-        efs_folder: config.docker.efs_folder.clone().map(efs_folder::EfsFolder::new),
+        efs_folder: config.docker.efs_folder.clone().map(|path| match runtime.sees_files_in(&path) {
+            true => efs_folder::EfsFolder::new(path),
+            false => efs_folder::EfsFolder::Unseen,
+        }),
         stop_tasks_on_exit: config.stop_tasks_on_exit,
     };
     let sent_to_aws = runtime.name() == "docker" && config.docker.awslogs == AwslogsChoice::Docker;

@@ -25,10 +25,12 @@ impl Release {
     }
 
     /// Whether the release's command line has this command, such as `trust`.
-    #[must_use]
-    pub fn has_command(&self, command: &str) -> bool {
-        let commands = std::fs::read_to_string(self.folder.join("commands.txt"));
-        commands.is_ok_and(|text| text.lines().any(|line| line.split(' ').next() == Some(command)))
+    ///
+    /// # Errors
+    /// The release's list of commands can't be read.
+    pub fn has_command(&self, command: &str) -> Result<bool> {
+        let commands = std::fs::read_to_string(self.folder.join("commands.txt"))?;
+        Ok(commands.lines().any(|line| line.split(' ').next() == Some(command)))
     }
 
     /// Unpacks the release's program into `folder`, and returns its path.

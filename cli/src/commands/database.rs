@@ -128,12 +128,20 @@ fn parse<T: DeserializeOwned>(response: &Value) -> Result<T, Failure> {
     T::deserialize(response).map_err(|error| Failure::Other(format!("the controller's response is malformed: {error}")))
 }
 
-/// Names the data that only this container instance has. The result is `None` if there is no such data, or if the controller can't
-/// tell, as those of earlier releases can't.
+/// Names the data that only this container instance has, if any. A failed lookup prints a warning, but doesn't stop the command,
+/// because controllers of earlier releases can't answer it.
 pub async fn data_only_on(context: &Context, instance: &str) -> Option<String> {
     let request = json!({ "instance": instance });
-    let response = tables::call(&context.client, Kind::Read, "rds", "ListLocalData", &request).await.ok()?;
-    let names: Vec<String> = parse(&response["data"]).ok()?;
+    let response = tables::call(&context.client, Kind::Read, "rds", "ListLocalData", &request).await;
+    let names: Vec<String> = match response.and_then(|response| parse(&response["data"])) {
+        Ok(names) => names,
+        Err(failure) => {
+            context.screen.note(&format!(
+                "warning: couldn't check whether the instance has the only copy of any data: {failure}"
+            ));
+            return None;
+        }
+    };
     (!names.is_empty()).then(|| names.join(", "))
 }
 

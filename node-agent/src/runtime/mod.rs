@@ -91,6 +91,11 @@ pub trait ContainerRuntime: Send + Sync + 'static {
     /// Names of the capability attributes that are true of it (rule 2.4).
     fn capabilities(&self) -> Vec<String>;
 
+    /// False if the agent is known not to see the files that containers write into one of its folders.
+    fn sees_files_in(&self, _folder: &std::path::Path) -> bool {
+        true
+    }
+
     /// The agent has a session with the controller at `host:port`, which has the cluster's own images. The welcome says where containers
     /// find AWS.
     fn session(&self, _controller: &str, _welcome: &drydock_proto::agent::Welcome) {}

@@ -21,8 +21,8 @@ const WAIT_MAX: Duration = Duration::from_secs(600);
 const FILL: &str =
     "CREATE TABLE orders AS SELECT id, repeat(md5(id::text), 32) AS item FROM generate_series(1, 200000) id";
 const CHECKSUM: &str = "SELECT count(*), sum(hashtext(id || item)) FROM orders";
-/// Half of the dump. The allocator's caches and huge pages add up to about half of that, whatever the dump's size.
-const GROWTH_KIB_MAX: u64 = 100 * 1_024;
+/// A quarter of the dump. The allocator's caches and huge pages add up to about half of that, whatever the dump's size.
+const GROWTH_KIB_MAX: u64 = 50 * 1_024;
 
 struct Site {
     machines: Machines,

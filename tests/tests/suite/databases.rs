@@ -296,7 +296,7 @@ async fn call_closed(cluster: &Cluster, operation: &str, request: &Value) -> Res
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full"]
 async fn the_files_that_a_release_stranded_are_adopted_and_replicated_in_a_closed_cluster() -> Result<()> {
-    let release = releases::all()?.into_iter().find(|release| release.has_command("database"));
+    let release = releases::all()?.into_iter().find(|release| release.has_command("database").unwrap());
     let Some((image, release)) = engines::image().zip(release) else { return Ok(()) };
     let folder = tempfile::tempdir()?;
     let options = Options { controllers: 1, program: release.unpack(folder.path())?, ..Options::default() };

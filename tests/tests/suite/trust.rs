@@ -275,7 +275,7 @@ async fn a_cluster_of_an_earlier_release_is_closed_without_downtime() -> Result<
             Cluster::start(Options { instances: 1, program: release.unpack(folder.path())?, ..Options::default() })
                 .await?;
         for at in 0..3 {
-            if !release.has_command("trust") {
+            if !release.has_command("trust")? {
                 assert_ne!(cluster.command(&["trust", "enable"])?.code, 0);
             }
             cluster.controllers[at].stop().await?;
@@ -285,7 +285,7 @@ async fn a_cluster_of_an_earlier_release_is_closed_without_downtime() -> Result<
         }
         wait::holds("the upgrade ends", READY_MAX, async || cluster.run("controller finish-upgrade").map(drop)).await?;
         cluster.run("trust enable")?;
-        if !release.has_command("trust") {
+        if !release.has_command("trust")? {
             assert!(cluster.command(&["trust", "require"])?.stderr.contains("The agent of container instance"));
         }
         cluster.agents[0].stop().await?;

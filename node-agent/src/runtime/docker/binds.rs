@@ -14,6 +14,10 @@ struct Translation<'a> {
     container: Option<&'a OwnContainer>,
     /// The agent's folders.
     folders: &'a [PathBuf],
+    /// Those that only keep the tasks' own files, so that they work even if the agent can't see them.
+    storage: &'a [PathBuf],
+    /// The part of the storage that the agent fills itself.
+    functions: Option<PathBuf>,
     /// The folders whose files are still at the untranslated path.
     postponed: &'a [PathBuf],
     has_selinux: bool,
@@ -24,17 +28,36 @@ pub(super) fn has_selinux(engine: &SystemInfo) -> bool {
     engine.security_options.iter().flatten().any(|option| option.split(',').any(|part| part == "name=selinux"))
 }
 
+/// Whether the agent runs in a container that doesn't mount this folder. The path then means a folder of the engine's machine.
+pub(super) fn is_unmounted(runtime: &DockerRuntime, folder: &Path) -> bool {
+    let Some(container) = &runtime.container else { return false };
+    std::path::absolute(folder).is_ok_and(|folder| container.outside(&folder).is_none())
+}
+
+pub(super) fn warn_of_unmounted_storage(runtime: &DockerRuntime) {
+    for folder in adoption::roots(runtime).into_iter().filter(|folder| is_unmounted(runtime, folder)) {
+        tracing::warn!(
+            folder = %folder.display(),
+            "the agent's container doesn't mount this folder, so tasks use that path on Docker's machine. Mount it at the same path \
+             to replicate snapshots, share EFS between machines, and run functions and builds"
+        );
+    }
+}
+
 /// Translates every path in the request. The caller must keep the result until the container exists.
 pub(super) async fn translate(runtime: &DockerRuntime, host: &mut HostConfig) -> Result<Postponed, RuntimeError> {
     let binds = host.binds.iter().flatten().filter_map(|bind| bind.split(':').next());
     let mounts = host.mounts.iter().flatten().filter_map(|mount| mount.source.as_deref());
     let sources: Vec<PathBuf> = binds.chain(mounts).map(PathBuf::from).collect();
     let postponed = Box::pin(adoption::settle(runtime, &sources)).await?;
-    let mut folders = adoption::roots(runtime);
+    let storage = adoption::roots(runtime);
+    let mut folders = storage.clone();
     folders.extend(runtime.folder.clone());
     let translation = Translation {
         container: runtime.container.as_deref(),
         folders: &folders,
+        storage: &storage,
+        functions: runtime.functions_folder().and_then(|folder| std::path::absolute(folder).ok()),
         postponed: &postponed.folders,
         has_selinux: runtime.has_selinux,
     };
@@ -72,13 +95,14 @@ impl Translation<'_> {
     fn path(&self, path: &str) -> Result<String, RuntimeError> {
         let is_translated = is_within(path, self.folders) && !is_within(path, self.postponed);
         let Some(container) = self.container.filter(|_| is_translated) else { return Ok(path.to_owned()) };
-        let outside = container.outside(Path::new(path)).ok_or_else(|| {
-            initialization(format!(
+        match container.outside(Path::new(path)) {
+            Some(outside) => Ok(outside.display().to_string()),
+            None if is_within(path, self.storage) && !is_within(path, self.functions.as_slice()) => Ok(path.to_owned()),
+            None => Err(initialization(format!(
                 "Docker can't mount {path}, because it is in no volume of the agent's container. Start that container with a \
                  volume for the folder (docker run -v)"
-            ))
-        })?;
-        Ok(outside.display().to_string())
+            ))),
+        }
     }
 }
 
@@ -109,6 +133,8 @@ mod tests {
         let translation = Translation {
             container: Some(&container),
             folders: &["/agent".into(), "/unmounted".into()],
+            storage: &["/unmounted".into()],
+            functions: Some("/unmounted/functions".into()),
             postponed: &["/agent/busy".into()],
             has_selinux,
         };
@@ -132,10 +158,11 @@ mod tests {
             ("/agent/efs2", "/volumes/data/efs2"),
             ("/agent/busy/a", "/agent/busy/a"),
             ("/project/a", "/project/a"),
+            ("/unmounted/db", "/unmounted/db"),
         ] {
             assert_eq!(translated(request(inside), false).unwrap(), request(outside));
         }
-        for path in ["/unmounted/db", "/agent/memory/db"] {
+        for path in ["/unmounted/functions/code", "/agent/memory/db"] {
             let error = translated(request(path), false).unwrap_err();
             assert!(error.message.contains(&format!("{path}, because it is in no volume")), "{error}");
         }

@@ -234,6 +234,7 @@ impl DockerRuntime {
             credentials: CredentialsConfig::default(),
             ec2_instance_id: None,
         };
+        binds::warn_of_unmounted_storage(&runtime);
         Box::pin(adoption::at_start(&runtime)).await;
         Ok(runtime)
     }
@@ -273,11 +274,12 @@ impl DockerRuntime {
     /// Runs Lambda functions, if Docker can mount this machine's folders. Agents may share the folder for volumes.
     #[must_use]
     pub(crate) fn with_functions(self) -> Self {
-        let volumes = self.settings.volumes_folder.as_ref().filter(|_| self.is_local());
-        Self {
-            functions: volumes.map(|all| Environments::new(all.join(format!("functions-{:.12}", self.instance)))),
-            ..self
-        }
+        Self { functions: self.functions_folder().map(Environments::new), ..self }
+    }
+
+    fn functions_folder(&self) -> Option<PathBuf> {
+        let volumes = self.settings.volumes_folder.as_ref().filter(|_| self.is_local())?;
+        Some(volumes.join(format!("functions-{:.12}", self.instance)))
     }
 
     /// The same for what needs no endpoint, and must not keep one's sockets open.
@@ -386,10 +388,14 @@ impl ContainerRuntime for DockerRuntime {
     fn capabilities(&self) -> Vec<String> {
         let mut capabilities = self.capabilities.clone();
         // The agent itself reads and writes the dumps, so it must see the containers' files.
-        if self.settings.volumes_folder.is_some() && self.is_local() {
+        if self.is_local() && self.settings.volumes_folder.as_deref().is_some_and(|folder| self.sees_files_in(folder)) {
             capabilities.push(drydock_model::managed::DUMPS_CAPABILITY.to_owned());
         }
         capabilities
+    }
+
+    fn sees_files_in(&self, folder: &Path) -> bool {
+        !binds::is_unmounted(self, folder)
     }
 
     fn session(&self, controller: &str, welcome: &Welcome) {

@@ -61,6 +61,21 @@ impl Laptop {
         self.until("docker logs drydock 2>&1 | grep 'Ctrl-C stops'").await.map(drop)
     }
 
+    /// Starts a controller outside any container, and writes an agent's configuration into the volume.
+    async fn prepare_for_agent(&self, efs_folder: &str) -> Result<()> {
+        let program = drydock_tests::binary();
+        let up =
+            format!("'{}' up --controllers 1 --instances 0 --runtime simulated --data-dir /srv/up", program.display());
+        self.run(&format!("{{ {up} >/run/up.log 2>&1 & }}"))?;
+        self.until("grep 'Ctrl-C stops' /run/up.log").await?;
+        let config = json!({
+            "data_dir": "agent", "runtime": "docker", "controllers": ["127.0.0.1:7700"], "cpu": 2_048, "memory_mib": 4_096,
+            "docker": { "efs_folder": efs_folder },
+        });
+        self.run(&format!("docker volume create data && echo '{config}' >{VOLUME}/agent.json"))?;
+        Ok(())
+    }
+
     fn stop_container(&self) -> Result<()> {
         self.run("docker stop -t 90 drydock && docker rm drydock").map(drop)
     }
@@ -204,14 +219,7 @@ async fn a_file_system_is_moved_only_when_no_task_uses_it() -> Result<()> {
     let Some(laptop) = Laptop::with_image().await? else { return Ok(()) };
     let folder = tempfile::tempdir_in(stage::scratch())?;
     let program = drydock_tests::binary();
-    let up = format!("'{}' up --controllers 1 --instances 0 --runtime simulated --data-dir /srv/up", program.display());
-    laptop.run(&format!("{{ {up} >/run/up.log 2>&1 & }}"))?;
-    laptop.until("grep 'Ctrl-C stops' /run/up.log").await?;
-    let config = json!({
-        "data_dir": "agent", "runtime": "docker", "controllers": ["127.0.0.1:7700"], "cpu": 2_048, "memory_mib": 4_096,
-        "docker": { "efs_folder": "efs" },
-    });
-    laptop.run(&format!("docker volume create data && echo '{config}' >{VOLUME}/agent.json"))?;
+    laptop.prepare_for_agent("efs").await?;
     let start_agent = |program: &Path| laptop.start_container(program, "--network host", "agent --config agent.json");
 
     start_agent(&release.unpack(folder.path())?)?;
@@ -232,5 +240,23 @@ async fn a_file_system_is_moved_only_when_no_task_uses_it() -> Result<()> {
     assert_eq!(laptop.run(&format!("cat {VOLUME}/efs/*/app/note; ls {DATA}/efs"))?, "1\n2\n3\n");
     laptop.stop(&third).await?;
     laptop.stop_container()?;
+    laptop.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_folder_that_only_the_engines_machine_has_outlasts_the_agents_container() -> Result<()> {
+    let Some(laptop) = Laptop::with_image().await? else { return Ok(()) };
+    laptop.prepare_for_agent("/srv/efs").await?;
+    let efs = laptop.access_point()?;
+    for round in 1..=2 {
+        laptop.start_container(&drydock_tests::binary(), "--network host", "agent --config agent.json")?;
+        laptop.until("docker logs drydock 2>&1 | grep 'mount this folder.*/srv/efs'").await?;
+        let task = laptop.task("subnet-a", "sg-a", Some(&efs)).await?;
+        laptop.inside(&task, &format!("echo {round} >>/files/note"))?;
+        laptop.stop(&task).await?;
+        laptop.stop_container()?;
+    }
+    assert_eq!(laptop.run("cat /srv/efs/*/app/note")?, "1\n2\n");
     laptop.finish().await
 }
