@@ -9,12 +9,12 @@ use drydock_model::browsers::PublicNames;
 use http::Uri;
 use serde::{Deserialize, Serialize};
 
-use crate::aws::keys::Keys;
-pub use crate::aws::keys::KeysError;
-use crate::clock::Clocks;
+pub use crate::access::vault::{VaultError, make_secrets_key};
 use crate::limits::{MEMBERS_INITIAL_MAX, NAME_BYTES_MAX};
-pub use crate::traces::config::{TraceSettings, collector_url};
-pub use crate::vault::{VaultError, make_secrets_key};
+use crate::ports::aws::keys::Keys;
+pub use crate::ports::aws::keys::KeysError;
+use crate::replica::clock::Clocks;
+pub use crate::services::traces::config::{TraceSettings, collector_url};
 
 /// Everything that a controller is told at its start.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -157,7 +157,7 @@ impl AwsPort {
     /// # Errors
     /// An address or the name of a service can't be used.
     pub fn check(&self) -> Result<(), ConfigError> {
-        crate::aws::fallback::Fallbacks::check(self)?;
+        crate::ports::aws::fallback::Fallbacks::check(self)?;
         self.other_clouds().try_for_each(|url| self.check_other_cloud(url))
     }
 

@@ -12,40 +12,40 @@ use drydock_state::Outcome;
 use tokio::sync::oneshot;
 
 use crate::access::Access;
-use crate::api::errors::ApiError;
-use crate::audit::Audit;
-use crate::aws::PortCounters;
-use crate::aws::registry::Uploads;
-use crate::aws::session::tickets::Tickets;
+use crate::access::audit::Audit;
+use crate::access::vault::Vault;
 use crate::blobs::Blobs;
-use crate::certificates::Certificates;
-use crate::clock::Clock;
-use crate::cloudwatch::CloudWatch;
 use crate::config::BootstrapSettings;
-use crate::disk::Disk;
-use crate::edges::Edges;
-use crate::events::EventRing;
-use crate::execs::Execs;
-use crate::functions::Functions;
-use crate::identity::Seeds;
-use crate::invocations::Invocations;
+use crate::control::edges::Edges;
+use crate::control::execs::Execs;
 use crate::leader::Leader;
-use crate::leadership::Leaderships;
 use crate::limits::{LEADER_WAIT_MAX, READ_INDEX_WAIT_MAX};
-use crate::machine::DirtyFeed;
-use crate::members::Directory;
-use crate::messaging::Messaging;
+use crate::membership::identity::Seeds;
+use crate::membership::leadership::Leaderships;
+use crate::membership::members::Directory;
+use crate::membership::peer_watch;
+use crate::membership::peers::Links;
 use crate::metrics::Metrics;
-use crate::peer_watch;
-use crate::peers::Links;
-use crate::propose::Admission;
-use crate::standstill::Standstill;
-use crate::traces::Traces;
-use crate::vault::Vault;
-use crate::view::{Version, View};
+use crate::ports::aws::PortCounters;
+use crate::ports::aws::registry::Uploads;
+use crate::ports::aws::session::tickets::Tickets;
+use crate::replica::clock::Clock;
+use crate::replica::disk::Disk;
+use crate::replica::events::EventRing;
+use crate::replica::machine::DirtyFeed;
+use crate::replica::view::{Version, View};
+use crate::requests::errors::ApiError;
+use crate::requests::invocations::Invocations;
+use crate::requests::propose::Admission;
+use crate::requests::standstill::Standstill;
+use crate::services::{Host, Services};
+use futures_util::future::join_all;
+use std::sync::Weak;
 
 /// One running controller.
 pub(crate) struct Core {
+    /// See [`Self::arc`].
+    pub(crate) this: Weak<Self>,
     pub(crate) me: RaftId,
     /// See [`crate::Config::one_machine`].
     pub(crate) one_machine: bool,
@@ -88,29 +88,40 @@ pub(crate) struct Core {
     pub(crate) access: Access,
     pub(crate) audit: Arc<Audit>,
     pub(crate) metrics: Metrics,
-    pub(crate) cloudwatch: CloudWatch,
+    pub(crate) services: Services,
     pub(crate) execs: Execs,
-    pub(crate) messaging: Messaging,
-    pub(crate) functions: Functions,
-    pub(crate) traces: Traces,
     pub(crate) edges: Edges,
-    pub(crate) certificates: Certificates,
     pub(crate) tickets: Tickets,
     /// The leader's scope, while this controller leads.
     pub(crate) leader: ArcSwapOption<Leader>,
 }
 
 impl Core {
+    /// Another reference to this controller, for a task of its own.
+    #[allow(clippy::expect_used, reason = "a controller exists only inside its Arc")]
+    pub(crate) fn arc(&self) -> Arc<Self> {
+        self.this.upgrade().expect("the controller is borrowed, so it is alive")
+    }
+
+    /// This controller as services see it.
+    pub(crate) fn host(&self) -> &dyn Host {
+        self
+    }
+
+    async fn run_services(&self) -> Infallible {
+        let loops =
+            self.services.all().map(|hooks| self.metrics.incidents.keep_running(hooks.packages(), || hooks.run(self)));
+        join_all(loops).await;
+        std::future::pending().await
+    }
+
     /// What it looks at all the time beside its work; never ends.
     pub(crate) async fn watch(&self) -> Infallible {
         tokio::select! {
             never = self.standstill.watch(&self.clock) => never,
             never = peer_watch::watch(self) => never,
-            never = crate::clock_watch::follow_state(self) => never,
-            never = self.watch_queues() => never,
-            never = Box::pin(self.collect_metrics()) => never,
-            never = Box::pin(self.share_function_usage()) => never,
-            never = Box::pin(self.traces.export()) => never,
+            never = crate::membership::clock_watch::follow_state(self) => never,
+            never = self.run_services() => never,
             never = Box::pin(self.keep_lease()) => never,
             never = self.disk.watch() => never,
         }

@@ -339,8 +339,6 @@ pub const POLLER_PAUSE: Duration = Duration::from_secs(1);
 pub const MAPPINGS_PAUSE: Duration = Duration::from_millis(20);
 /// A controller shares the usage of functions at most this often.
 pub const FUNCTION_USAGE_PAUSE: Duration = Duration::from_millis(500);
-/// Bytes of an invocation's trace header. A longer header is replaced.
-pub const FUNCTION_TRACE_BYTES_MAX: usize = 256;
 /// Bytes of the events of all invocations that run or wait on one controller. Further invocations are throttled.
 pub const FUNCTION_EVENT_BYTES_MAX: usize = 256 * 1024 * 1024;
 
@@ -441,6 +439,16 @@ pub const SHARE_DELIVERY_MAX: Duration = Duration::from_secs(10);
 pub const SHARED_SAMPLES_MAX: usize = 2_000;
 /// Samples that wait on the leader to be shared. Further samples are dropped.
 pub const WAITING_SAMPLES_MAX: usize = 400_000;
+/// The wait before a result is proposed again that couldn't be written.
+pub const WRITE_AGAIN_AFTER: Duration = Duration::from_secs(1);
+/// The pause before the leader looks for CodeDeploy's hooks in a changed state.
+pub const HOOKS_PAUSE: Duration = Duration::from_millis(100);
+/// The wait before a loop that has panicked starts again.
+pub const PANIC_PAUSE: Duration = Duration::from_secs(2);
+/// The problems of one kind that a controller names, and those of all kinds in `status`. The others are left out.
+pub const PROBLEMS_OF_A_KIND_MAX: usize = 20;
+/// See [`PROBLEMS_OF_A_KIND_MAX`].
+pub const PROBLEMS_MAX: usize = 100;
 /// Log events of rules that are on their way to agents at one time. Others wait.
 pub const TIMER_LOG_CALLS_MAX: usize = 16;
 /// How often a controller checks its own certificate, and whether the callers of open connections still have access.

@@ -68,7 +68,7 @@ pub(crate) fn remember(history: &mut History, agreed: Agreed) {
 }
 
 /// Simulations use no other service, so editing one never rebuilds the simulator.
-pub(crate) static SERVICES: Registry = Registry(&[
+pub(crate) static SERVICES: Registry = Registry::new(&[
     &drydock_elb::SERVICE,
     &drydock_discovery::SERVICE,
     &drydock_messaging::SERVICE,

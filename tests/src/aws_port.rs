@@ -59,6 +59,14 @@ pub fn get(address: &str, path: &str) -> Result<Answer> {
     send(address, &format!("GET {path} HTTP/1.1\r\n"), "")
 }
 
+/// Asks for a page as a browser does.
+///
+/// # Errors
+/// No answer.
+pub fn page(address: &str, path: &str) -> Result<Answer> {
+    send(address, &format!("GET {path} HTTP/1.1\r\nAccept: text/html\r\n"), "")
+}
+
 /// The head of an operation of ECS.
 fn head_of(operation: &str) -> String {
     format!(

@@ -26,6 +26,7 @@ pub mod registry;
 pub mod releases;
 pub mod scaling;
 pub mod stage;
+pub mod tables;
 pub mod tasks;
 pub mod wait;
 pub mod wire;

@@ -60,11 +60,22 @@ pub async fn run(context: &Context) -> Result<(), Failure> {
         Ok(()) => edges(context).await,
         unwell => unwell,
     };
+    let service_problems = control_plane.service_problems.clone();
     let has_leader = control_plane.leader_id != 0;
     let shown = show_all(context, control_plane, &regions).await;
     if shown.is_ok() && has_leader {
         super::database::warn(context).await;
     }
+    let mut faults = Vec::new();
+    for problem in service_problems {
+        // An error of the control plane takes the last line, so the faults are printed as warnings then.
+        if problem.is_fault && well.is_ok() {
+            faults.push(problem.message);
+        } else {
+            context.screen.note(&format!("warning: {}", problem.message));
+        }
+    }
+    let well = if faults.is_empty() { well } else { Err(Failure::Partly(faults.join(" "))) };
     match shown {
         // Who reads only the beginning looks at the exit code all the same.
         Ok(()) | Err(Failure::OutputClosed) if well.is_err() => well,

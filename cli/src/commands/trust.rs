@@ -27,9 +27,12 @@ pub enum Verb {
     /// Changes the settings of access.
     #[command(arg_required_else_help = true)]
     Configure {
-        /// The response to a task's request that its role doesn't allow: ignore it, name it in `explain`, or also refuse it.
-        #[arg(long, value_name = "MODE", value_parser = ["off", "report", "enforce"], required_unless_present = "certificate_lifetime")]
+        /// The response to a call of a task or of automation that its role doesn't allow: ignore it, report it, or also refuse it.
+        #[arg(long, value_name = "MODE", value_parser = ["off", "report", "enforce"], required_unless_present_any = ["certificate_lifetime", "earlier_automation"])]
         task_roles: Option<String>,
+        /// Whether that mode includes the stacks, schedules, rules and state machines of an earlier release, or only reports their calls.
+        #[arg(long, value_name = "CHOICE", value_parser = ["report", "include"])]
+        earlier_automation: Option<String>,
         /// The lifetime of members' certificates, from their next renewal on. A new cluster has 90d.
         #[arg(long, value_name = "DURATION", value_parser = flags::seconds)]
         certificate_lifetime: Option<u64>,
@@ -63,11 +66,17 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         }
         Verb::Enable => (mode("enabled", false), "Trust is enabled. `drydock trust status` shows the next step."),
         Verb::Require { force } => (mode("required", force), "The cluster is closed."),
-        Verb::Configure { task_roles, certificate_lifetime } => {
+        Verb::Configure { task_roles, earlier_automation, certificate_lifetime } => {
+            let includes_earlier_automation = earlier_automation.map(|choice| choice == "include");
             let (task_roles, certificate_lifetime_seconds) =
                 (task_roles.unwrap_or_default(), certificate_lifetime.unwrap_or_default());
             (
-                UpdateTrustRequest { task_roles, certificate_lifetime_seconds, ..Default::default() },
+                UpdateTrustRequest {
+                    task_roles,
+                    certificate_lifetime_seconds,
+                    includes_earlier_automation,
+                    ..Default::default()
+                },
                 "The settings are changed.",
             )
         }
@@ -94,6 +103,9 @@ async fn status(context: &Context) -> Result<(), Failure> {
     })?;
     trust.obstacles.iter().try_for_each(|obstacle| screen.line(&format!("- {obstacle}")))?;
     screen.line(&format!("Task roles: {}", trust.task_roles))?;
+    if trust.includes_earlier_automation {
+        screen.line("That mode includes the automation of earlier releases.")?;
+    }
     let mut table = Table::new(&["ID", "ROLE", "NAME", "EXPIRES"]);
     for member in trust.members {
         table.row([member.id, member.role, member.name, expiry(member.expires_at.as_ref())]);

@@ -34,6 +34,7 @@ mod pace;
 mod proposal;
 pub mod reconciler;
 pub mod reports;
+mod rotation;
 pub mod session;
 mod standstill;
 pub mod timers;

@@ -74,3 +74,5 @@ pub const TIMER_PAUSE_MS: u64 = 20;
 pub const TIMER_RETRY_MS: u64 = 200;
 /// The longest such wait.
 pub const TIMER_RETRY_MAX_MS: u64 = 60_000;
+/// A document whose timer has panicked is asked again when it changes, or after this time, because the cause may lie elsewhere.
+pub const TIMER_PARKED_MS: u64 = 300_000;

@@ -1,16 +1,27 @@
 //! The timers of documents (`drydock_state::timer`): asks each document what is due when the document has changed, and again at the time
 //! that it named. The schedule isn't replicated: a new leader asks every timed document once.
+//!
+//! The kinds of documents take turns, and so do the owners within a kind. A busy workflow therefore delays a schedule by one step,
+//! however much work it has waiting. A document whose timer panics is parked, and the others continue.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::any::Any;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
 use drydock_state::command::SCHEMA_STRICTER;
+use drydock_state::containment::catch;
+use drydock_state::key::ScopeId;
+use drydock_state::memo::Memo;
 use drydock_state::query::Query;
-use drydock_state::timer::{ForDocument, Next, Refusal};
+use drydock_state::timer::{Actor, ForDocument, Next, Refusal, Timer};
 use drydock_state::{Command, DocumentKey, Documents, Millis, State};
 
-use crate::limits::{TIMER_RETRY_MAX_MS, TIMER_RETRY_MS, TIMERS_PER_TURN};
+use crate::limits::{TIMER_PARKED_MS, TIMER_RETRY_MAX_MS, TIMER_RETRY_MS, TIMERS_PER_TURN};
+use crate::rotation::{Queue as _, Rotation};
+
+/// See [`drydock_state::timer::Timed::owner`].
+type Owner = (ScopeId, Option<String>);
 
 /// When each document is asked next.
 #[derive(Debug, Default)]
@@ -19,6 +30,11 @@ pub struct Timers {
     seen: Option<(Documents, Millis)>,
     queue: BTreeSet<(Millis, DocumentKey)>,
     queued: BTreeMap<DocumentKey, Millis>,
+    /// The documents whose time has come, by kind and owner.
+    ready: Rotation<&'static str, Rotation<Owner, VecDeque<DocumentKey>>>,
+    ready_keys: BTreeSet<DocumentKey>,
+    parked: BTreeSet<DocumentKey>,
+    memo: Memo,
     /// The latest call of each document that has been due ever since.
     attempts: BTreeMap<DocumentKey, Attempt>,
 }
@@ -35,7 +51,7 @@ struct Attempt {
 #[derive(Debug)]
 pub enum Turn {
     /// Propose a document's call, wait for the result, and ask again.
-    Call(Due),
+    Call(Box<Due>),
     /// Ask again, but let others run first.
     Again,
     /// Ask again at this time of the state, or when the state has changed.
@@ -49,6 +65,8 @@ pub struct Due {
     pub scope: Arc<Scope>,
     /// A [`Next::Call`] or a [`Next::Write`].
     pub action: Next,
+    /// For whom the call is made.
+    pub actor: Option<Actor>,
     /// The document that asks.
     pub key: DocumentKey,
     version: u64,
@@ -76,44 +94,96 @@ impl Due {
 
 impl Timers {
     /// Asks the documents that have changed or whose time has come, until one has a call. For `metrics`, see [`Query::metrics`].
-    pub fn next(&mut self, state: &State, now: Millis, metrics: Option<&dyn std::any::Any>) -> Turn {
-        let (timers, now) = (state.timers(), now.max(state.now()));
+    pub fn next(&mut self, state: &State, now: Millis, metrics: Option<&dyn Any>) -> Turn {
+        let timers = state.timers();
+        let now = now.max(state.now());
         self.note_changes(state, now);
+        self.line_up(state, &timers, now);
         for _ in 0..TIMERS_PER_TURN {
-            let first = self.queue.first().cloned();
-            let Some((_, key)) = first.clone().filter(|(at, _)| *at <= now) else {
-                return Turn::Until(first.map(|(at, _)| at));
-            };
-            self.schedule(&key, None);
-            let attempt = self.attempts.remove(&key);
-            let timer = timers.iter().find(|timer| timer.is_for(&key));
-            let Some(((timer, row), scope)) = timer.zip(state.document_row(&key)).zip(state.scope(key.scope)) else {
+            let Some(key) = self.ready.pop() else { return Turn::Until(self.queue.first().map(|(at, _)| *at)) };
+            // The document may have been parked while it waited.
+            if !self.ready_keys.remove(&key) {
                 continue;
-            };
-            let action = match (timer.next)(row, &Query { metrics, ..Query::at(state, scope, now) }) {
-                Next::Idle => continue,
-                Next::At(at) => {
-                    self.schedule(&key, Some(at.max(now + 1)));
-                    continue;
-                }
-                action => action,
-            };
-            let version = row.version();
-            let wait = match attempt.filter(|attempt| attempt.version == version) {
-                // The call changed nothing, or never reached the log.
-                Some(attempt) if now < attempt.at + attempt.wait => {
-                    self.schedule(&key, Some(attempt.at + attempt.wait));
-                    self.attempts.insert(key, attempt);
-                    continue;
-                }
-                Some(attempt) => (attempt.wait * 2).min(TIMER_RETRY_MAX_MS),
-                None => TIMER_RETRY_MS,
-            };
-            self.attempts.insert(key.clone(), Attempt { version, at: now, wait });
-            self.schedule(&key, Some(now));
-            return Turn::Call(Due { scope: Arc::clone(scope), action, key, version });
+            }
+            self.parked.remove(&key);
+            match catch(|| self.ask(state, &timers, &key, now, metrics)) {
+                Ok(Some(due)) => return Turn::Call(Box::new(due)),
+                Ok(None) => {}
+                Err(_) => self.park(&key, now),
+            }
         }
         Turn::Again
+    }
+
+    /// Sets a document aside whose timer or call has panicked.
+    pub fn park(&mut self, key: &DocumentKey, now: Millis) {
+        self.ready_keys.remove(key);
+        self.parked.insert(key.clone());
+        self.schedule(key, Some(now + TIMER_PARKED_MS));
+    }
+
+    /// The documents that are set aside.
+    #[must_use]
+    pub const fn parked(&self) -> &BTreeSet<DocumentKey> {
+        &self.parked
+    }
+
+    /// Moves the documents whose time has come to their owners' lines.
+    fn line_up(&mut self, state: &State, timers: &[&Timer], now: Millis) {
+        while let Some((_, key)) = self.queue.first().filter(|(at, _)| *at <= now).cloned() {
+            self.schedule(&key, None);
+            let timer = timers.iter().find(|timer| timer.is_for(&key));
+            let Some((timer, row)) = timer.zip(state.document_row(&key)) else {
+                self.attempts.remove(&key);
+                self.parked.remove(&key);
+                continue;
+            };
+            if self.ready_keys.insert(key.clone()) {
+                match catch(|| (timer.owner)(row)) {
+                    Ok(owner) => self.ready.group(timer.kind).group((key.scope, owner)).push_back(key),
+                    Err(_) => self.park(&key, now),
+                }
+            }
+        }
+    }
+
+    /// Asks one document, and schedules its next turn.
+    fn ask(
+        &mut self,
+        state: &State,
+        timers: &[&Timer],
+        key: &DocumentKey,
+        now: Millis,
+        metrics: Option<&dyn Any>,
+    ) -> Option<Due> {
+        let attempt = self.attempts.remove(key);
+        let timer = timers.iter().find(|timer| timer.is_for(key))?;
+        let row = state.document_row(key)?;
+        let scope = state.scope(key.scope)?;
+        let query = Query { metrics, memo: Some(&self.memo), ..Query::at(state, scope, now) };
+        let action = match (timer.next)(row, &query) {
+            Next::Idle => return None,
+            Next::At(at) => {
+                self.schedule(key, Some(at.max(now + 1)));
+                return None;
+            }
+            action => action,
+        };
+        let version = row.version();
+        let wait = match attempt.filter(|attempt| attempt.version == version) {
+            // The call changed nothing, or never reached the log.
+            Some(attempt) if now < attempt.at + attempt.wait => {
+                self.schedule(key, Some(attempt.at + attempt.wait));
+                self.attempts.insert(key.clone(), attempt);
+                return None;
+            }
+            Some(attempt) => (attempt.wait * 2).min(TIMER_RETRY_MAX_MS),
+            None => TIMER_RETRY_MS,
+        };
+        let actor = (timer.actor)(row, &query);
+        self.attempts.insert(key.clone(), Attempt { version, at: now, wait });
+        self.schedule(key, Some(now));
+        Some(Due { scope: Arc::clone(scope), action, actor, key: key.clone(), version })
     }
 
     /// Makes the documents due that have changed since the previous turn.

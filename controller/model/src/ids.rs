@@ -43,15 +43,18 @@ pub fn hex(bytes: &[u8]) -> String {
 pub fn uuid(seed: u128, ordinal: u32) -> String {
     let versioned = (hash(seed, ordinal) & !(0xf << 76)) | (0x4 << 76);
     let bits = (versioned & !(0x3 << 62)) | (0x2 << 62);
-    let hex = format!("{bits:032x}");
-    let mut out = String::with_capacity(36);
-    for (at, digit) in hex.char_indices() {
-        if matches!(at, 8 | 12 | 16 | 20) {
-            out.push('-');
-        }
-        out.push(digit);
+    hyphenated(bits)
+}
+
+/// Any 128 bits in the form of a UUID.
+#[must_use]
+pub fn hyphenated(bits: u128) -> String {
+    let mut text = String::with_capacity(36);
+    for (at, byte) in bits.to_be_bytes().into_iter().enumerate() {
+        text.extend(matches!(at, 4 | 6 | 8 | 10).then_some('-'));
+        text.extend([byte >> 4, byte & 15].into_iter().filter_map(|digit| char::from_digit(digit.into(), 16)));
     }
-    out
+    text
 }
 
 /// A number of 19 or 20 digits: what follows `ecs-svc/` in a deployment's id, and the id of a service revision.

@@ -34,6 +34,13 @@ pub fn span_id(text: &str) -> Option<u64> {
     number(text, 16)?.try_into().ok()
 }
 
+/// Whether a client's `X-Amzn-Trace-Id` is fit to be stored and passed on.
+#[must_use]
+pub fn is_header(header: &str) -> bool {
+    const BYTES_MAX: usize = 256;
+    header.len() <= BYTES_MAX && header.contains("Root=") && header.bytes().all(|byte| byte.is_ascii_graphic())
+}
+
 impl Context {
     /// A new trace. X-Ray's ids start with the time.
     #[must_use]

@@ -32,6 +32,37 @@ impl Model<'_> {
         self.structure(self.request(operation).unwrap_or_default(), document, "")
     }
 
+    /// Removes the values of a response that have another type than in the model, and returns their paths. Releases that didn't check
+    /// every request have stored such values, and one of them must not break a whole list.
+    pub fn remove_misfits(&self, operation: &str, response: &mut Value) -> Vec<String> {
+        let mut removed = Vec::new();
+        if let Some(name) = self.answer(operation) {
+            self.keeps(&Type::Structure(name), response, operation, &mut removed);
+        }
+        removed
+    }
+
+    fn keeps(&self, of: &Type<'_>, value: &mut Value, at: &str, removed: &mut Vec<String>) -> bool {
+        match (of, value) {
+            (_, Value::Null) => {}
+            (Type::Structure(name), Value::Object(fields)) => fields.retain(|field, value| {
+                let member = self.members(name).iter().find(|member| member.name == field);
+                member.is_none_or(|member| self.keeps(&member.of, value, &format!("{at}.{field}"), removed))
+            }),
+            (Type::List { of, .. }, Value::Array(items)) => items.retain_mut(|item| self.keeps(of, item, at, removed)),
+            (Type::Map { of, .. }, Value::Object(entries)) => {
+                entries.retain(|_, entry| self.keeps(of, entry, at, removed))
+            }
+            (of, value) => {
+                if self.value(of, value.clone(), at).is_err() {
+                    removed.push(at.to_owned());
+                    return false;
+                }
+            }
+        }
+        true
+    }
+
     fn structure(&self, name: &str, value: Value, at: &str) -> Result<Value, Misfit> {
         let Value::Object(mut given) = value else { return Err(unlike(&value, "a structure", at)) };
         let mut found = Map::new();

@@ -95,7 +95,7 @@ fn unexpected(request: &Request) -> AwsError {
 /// AWS's exception; or it is no such write.
 pub fn command(state: &State, scope: &Scope, request: Request, seed: u128) -> Result<Command, AwsError> {
     if let Request::Call(_) = request {
-        return Registry::of(state).command(request.method(), request.encode(), state.now());
+        return Registry::of(state).command(&Query::new(state, scope), request.method(), request.encode());
     }
     crate::stranding::check(state, scope, &request)?;
     drydock_reconcile::command_for(state, scope, command_of_ecs(request, state.schema())?, seed)

@@ -7,6 +7,7 @@
 
 pub mod answer;
 pub mod call;
+pub mod entrance;
 pub mod references;
 mod stranding;
 
@@ -254,7 +255,8 @@ impl Request {
         Some(request.as_blank().merge(body).map(|()| request))
     }
 
-    /// The request of any operation, by the service's package and AWS's name of the operation.
+    /// The request of any operation, by the service's package and AWS's name of the operation. It is for requests that a controller
+    /// composes or completes; all others pass the [`entrance`].
     ///
     /// # Errors
     /// There is no such operation, or the JSON isn't its request.
@@ -277,6 +279,13 @@ impl Request {
         }
         let method = self.method();
         (method.split('.').nth(1).unwrap_or_default(), method.rsplit('/').next().unwrap_or_default())
+    }
+
+    /// Like [`Self::operation`], but with the name of a table's operation instead of its rpc's.
+    #[must_use]
+    pub fn label(&self) -> std::borrow::Cow<'static, str> {
+        self.of_table()
+            .map_or_else(|| self.operation().into(), |[package, operation, _]| format!("{package}:{operation}").into())
     }
 
     /// The request as AWS's JSON.

@@ -1,7 +1,7 @@
 //! Decides whether a known caller may make a request, on every port alike, and prepares the request's entry in the audit trail.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, LazyLock};
+use std::sync::LazyLock;
 
 use drydock_access::permissions::{self, Permission};
 use drydock_access::roles::{self, is_among};
@@ -10,10 +10,10 @@ use drydock_model::error::AwsError;
 use drydock_proto::control::Origin;
 use drydock_requests::Request;
 
-use super::task_roles;
-use crate::caller::{Caller, Rights};
+use super::{automation, task_roles};
 use crate::core::Core;
 use crate::limits::AUDIT_TEXT_CHARS_MAX;
+use crate::requests::caller::{Caller, Rights};
 
 /// Like CloudTrail, the audit trail leaves out the traffic of applications.
 const DATA_EVENTS: &str = "dynamodb:DeleteItem dynamodb:PutItem ecr:UploadLayerPart events:PutEvents lambda:InvokeFunction \
@@ -35,7 +35,7 @@ fn describe(origin: &mut Origin, permission: &Permission) {
 
 impl Core {
     /// Like [`Self::authorize`], for one of AWS's operations.
-    pub(crate) fn authorize_request(self: &Arc<Self>, caller: &mut Caller, request: &Request) -> Result<(), AwsError> {
+    pub(crate) fn authorize_request(&self, caller: &mut Caller, request: &Request) -> Result<(), AwsError> {
         let (package, operation) = request.name();
         let signing = SIGNING.get(package).copied().unwrap_or(package);
         let action = permissions::action(signing, operation);
@@ -48,19 +48,29 @@ impl Core {
             Err(error) if caller.rights != Rights::All => return Err(AwsError::client(error.to_string())),
             fields => fields.unwrap_or_default(),
         };
-        let permission = Permission::of(&self.view.now().state, &caller.scope, signing, operation, &fields);
-        self.authorize(caller, &permission)
+        let state = &self.view.now().state;
+        self.authorize(caller, &Permission::of(state, &caller.scope, signing, operation, &fields))?;
+        // A user's role has no policies, and includes the passing of any role in the operations that it allows.
+        if request.is_write() && matches!(caller.rights, Rights::Task(_) | Rights::Automation(_)) {
+            for permission in Permission::to_pass_roles(state, &caller.scope, signing, operation, &fields) {
+                // The trail has both the missing permission and the request that it has stopped.
+                self.authorize(&mut caller.clone(), &permission)
+                    .inspect_err(|error| self.record(caller, Some(error.name.as_str())))?;
+            }
+        }
+        Ok(())
     }
 
     /// Checks a permission, and notes it in the caller for the writes that follow.
     ///
     /// # Errors
     /// `AccessDeniedException`.
-    pub(crate) fn authorize(self: &Arc<Self>, caller: &mut Caller, permission: &Permission) -> Result<(), AwsError> {
+    pub(crate) fn authorize(&self, caller: &mut Caller, permission: &Permission) -> Result<(), AwsError> {
         let objection = match &caller.rights {
             Rights::All => None,
             Rights::User(user) => roles::objection(user, permission),
             Rights::Task(task) => task_roles::objection(self, *task, permission),
+            Rights::Automation(actor) => automation::objection(self, actor, permission),
             Rights::Agent(_, row) => match row.instance_key() {
                 Some(instance) if agents::allows(&self.view.now().state, instance, permission) => None,
                 // An agent that enrolled while its session was opening is tied to its instance at its next session.

@@ -15,9 +15,9 @@ use tokio::net::TcpStream;
 use tonic::transport::server::{Connected, TcpConnectInfo};
 
 use super::login::Login;
-use crate::caller::Caller;
 use crate::core::Core;
 use crate::limits::{ACCESS_CHECK_EVERY, GATHERED_WRITES_MIN};
+use crate::requests::caller::Caller;
 
 /// The other end of a connection.
 #[derive(Debug)]

@@ -2,9 +2,9 @@
 
 use drydock_access::{members, users};
 
-use crate::caller::{Caller, Rights};
 use crate::core::Core;
 use crate::limits::ACCESS_CHECK_EVERY;
+use crate::requests::caller::{Caller, Rights};
 
 /// The grounds on which a caller was admitted.
 #[derive(Debug, Clone, PartialEq)]
@@ -41,7 +41,7 @@ impl Grant {
     pub(crate) async fn ended(&self, core: &Core) {
         core.access.enabled.cancelled().await;
         while self.holds(core).await {
-            crate::rounds::pause(ACCESS_CHECK_EVERY).await;
+            crate::replica::rounds::pause(ACCESS_CHECK_EVERY).await;
         }
     }
 }

@@ -19,9 +19,9 @@ use tonic::body::Body;
 use tower::{Service, ServiceExt as _};
 
 use super::connections::Remote;
-use crate::api::errors::ApiError;
-use crate::caller::{Caller, Rights};
 use crate::core::Core;
+use crate::requests::caller::{Caller, Rights};
+use crate::requests::errors::ApiError;
 
 const NO_CREDENTIALS: &str = "this cluster requires credentials: users set DRYDOCK_CREDENTIALS to the file from `drydock user create`, and \
                               machines join with a token from `drydock token create`";

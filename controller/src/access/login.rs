@@ -4,8 +4,8 @@
 use ctutils::CtEq as _;
 use drydock_access::users;
 
-use crate::caller::{Caller, Rights};
-use crate::view::Version;
+use crate::replica::view::Version;
+use crate::requests::caller::{Caller, Rights};
 
 /// An access key whose secret was verified.
 pub(super) struct Login {
@@ -46,7 +46,7 @@ mod tests {
     use drydock_proto::control::User;
 
     use super::{Caller, Login, Version};
-    use crate::machine::empty_state;
+    use crate::replica::machine::empty_state;
 
     #[test]
     fn a_login_is_repeated_only_for_the_same_key_of_an_existing_user() {

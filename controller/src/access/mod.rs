@@ -1,14 +1,19 @@
 //! The impure half of access control; `drydock_access` has the rules. This file holds the members' certificate authority, which is
 //! separate from the authority of load balancers, because users can get certificates for any name from that one.
 
+pub(crate) mod audit;
+pub(crate) mod authority;
 mod authorization;
+pub(crate) mod automation;
 pub(crate) mod connections;
 pub(crate) mod grant;
 pub(crate) mod guard;
+pub(crate) mod key_watch;
 mod lease;
 mod login;
 pub(crate) mod own_certificate;
 pub(crate) mod task_roles;
+pub(crate) mod vault;
 
 use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
@@ -26,13 +31,13 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tonic::Code;
 
-use crate::api::errors::ApiError;
-use crate::caller::Caller;
-use crate::certificates::authority::{Authority, CertificateContents, SEED_BYTES};
+use crate::access::authority::{Authority, CertificateContents, SEED_BYTES};
 use crate::config::Config;
 use crate::core::Core;
 use crate::limits::{CERTIFICATE_BACKDATING, DENIAL_WRITES_MAX, OWN_WRITE_WAIT_MAX};
-use crate::peers::hex;
+use crate::membership::peers::hex;
+use crate::requests::caller::Caller;
+use crate::requests::errors::ApiError;
 
 /// The place for which the seed is sealed.
 const PLACE: &str = "members authority";

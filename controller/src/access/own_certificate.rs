@@ -12,11 +12,11 @@ use drydock_proto::ecs::CreateClusterRequest;
 use drydock_tls::{Enrolment, Name, PROCESS, Role, write_private};
 
 use super::internal;
-use crate::api::errors::ApiError;
-use crate::caller::Caller;
 use crate::config::{Config, make_secrets_key};
 use crate::core::Core;
 use crate::limits::{ACCESS_CHECK_EVERY, LEADER_RETRY};
+use crate::requests::caller::Caller;
+use crate::requests::errors::ApiError;
 
 /// The key for secrets in the data folder, unless the configuration names a file.
 const SECRETS_KEY: &str = "secrets.key";
@@ -102,7 +102,7 @@ pub(crate) async fn keep(core: &Arc<Core>, config: &Config) -> Infallible {
                 std::sync::atomic::Ordering::Relaxed,
             );
         }
-        crate::rounds::pause(ACCESS_CHECK_EVERY).await;
+        crate::replica::rounds::pause(ACCESS_CHECK_EVERY).await;
     }
 }
 

@@ -5,14 +5,18 @@ use std::sync::Arc;
 use drydock_access::permissions::Permission;
 use drydock_access::{Change, Denial, Trust, agents, denials, members};
 use drydock_iam::RolePolicies;
-use drydock_model::arn::{Scope, partition, short_name};
+use drydock_model::arn::{Scope, short_name};
 use drydock_proto::control::MissingPermission;
 use drydock_state::command::SCHEMA_STRICTER;
 use drydock_state::{DefinitionKey, State, TaskKey};
 
-use crate::caller::{Caller, Rights};
 use crate::core::Core;
 use crate::limits::{AUDIT_TEXT_CHARS_MAX, MISSING_PERMISSIONS_SHOWN_MAX};
+use crate::requests::caller::{Caller, Rights};
+use serde_json::Value;
+
+/// A permission that is still being missed is recorded again after this time.
+const DENIAL_RENEWAL_MS: u64 = 3_600_000;
 
 /// The caller for a task's credentials. `None` if there is no such task, or if roles have no effect.
 pub(crate) fn caller(core: &Core, scope: Scope, task_arn: &str) -> Option<Caller> {
@@ -20,9 +24,7 @@ pub(crate) fn caller(core: &Core, scope: Scope, task_arn: &str) -> Option<Caller
     let task = agents::task_of(state, task_arn)
         .filter(|_| core.is_closed() || Trust::of(state).task_role_mode(state) != "off")?;
     let role = Some(short_name(denials::task_role(state, task))).filter(|role| !role.is_empty()).unwrap_or("none");
-    let principal =
-        format!("arn:{}:sts::{}:assumed-role/{role}/{:032x}", partition(&scope.region), scope.account, task.key.id);
-    Some(Caller { rights: Rights::Task(task.key), ..Caller::named(scope, principal) })
+    Some(Caller { rights: Rights::Task(task.key), ..Caller::of_role(scope, role, &format!("{:032x}", task.key.id)) })
 }
 
 /// The secret access key of a task, until the task stops or its instance is deregistered.
@@ -34,25 +36,46 @@ pub(crate) fn secret(core: &Core, task_arn: &str) -> Option<String> {
 }
 
 /// Why a task's request is refused. `None` if its role allows the request, or if the lack is only reported.
-pub(super) fn objection(core: &Arc<Core>, task: TaskKey, permission: &Permission) -> Option<String> {
-    let (state, action) = (&core.view.now().state, &permission.action);
+pub(super) fn objection(core: &Core, task: TaskKey, permission: &Permission) -> Option<String> {
+    let state = &core.view.now().state;
     let Some(task) = state.task(task) else { return Some("the task no longer exists".to_owned()) };
-    let (role, is_enforced) = (denials::task_role(state, task), denials::is_enforced(state, action));
+    let role = denials::task_role(state, task);
+    objection_to_role(core, role, denials::subject(state, &task.definition, role), permission)
+}
+
+/// Like [`objection`], for any user of a role. A missing permission is recorded under `subject`.
+pub(super) fn objection_to_role(core: &Core, role: &str, subject: String, permission: &Permission) -> Option<String> {
+    let state = &core.view.now().state;
+    let action = &permission.action_in_policies();
+    let is_enforced = denials::is_enforced(state, action);
     if action == "sts:GetCallerIdentity" || (!is_enforced && Trust::of(state).task_role_mode(state) == "off") {
         return None;
     }
     let policies = RolePolicies::of(state, &core.scope, role);
-    let (resource, why) =
-        permission.resources.iter().find_map(|resource| Some((resource, policies.objection(action, resource)?)))?;
-    let subject = denials::subject(state, &task.definition, role);
-    let is_known = denials::find(state, &subject, action)
-        .is_some_and(|known| policies.objection(action, &known.resource).is_some());
-    // A task's request must not end an upgrade.
+    let mut context = permission.context();
+    let (resource, why) = permission
+        .resources
+        .iter()
+        .find_map(|resource| Some((resource, policies.objection(action, resource, &context)?)))?;
+    let is_known = denials::find(state, &subject, action).is_some_and(|known| {
+        known.at + DENIAL_RENEWAL_MS > core.clock.now_ms()
+            && policies.objection(action, &known.resource, &known.context).is_some()
+    });
+    // Such a request must not end an upgrade.
     if !is_known && core.next_schema() >= SCHEMA_STRICTER {
         let resource = resource.chars().filter(|letter| !letter.is_control()).take(AUDIT_TEXT_CHARS_MAX).collect();
-        tokio::spawn(remember(Arc::clone(core), Denial { subject, action: action.clone(), resource, at: 0 }));
+        context.retain(|_, value| value.len() <= AUDIT_TEXT_CHARS_MAX);
+        tokio::spawn(remember(core.arc(), Denial { subject, action: action.clone(), resource, at: 0, context }));
     }
     is_enforced.then_some(why)
+}
+
+/// Whether the policy of a queue, a topic or a function lets the rule with this ARN deliver to it.
+pub(super) fn admits_rule(policy: &Value, rule: &str, action: &str, resource: &str) -> bool {
+    let account = rule.split(':').nth(4).unwrap_or_default();
+    let keys = [("aws:sourcearn", rule), ("aws:sourceaccount", account)];
+    let context = keys.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
+    RolePolicies::for_service(policy, "events.amazonaws.com").objection(action, resource, &context).is_none()
 }
 
 /// A failure is dropped, because the task's next request tries again.
@@ -64,13 +87,17 @@ async fn remember(core: Arc<Core>, denial: Denial) {
 
 /// The permissions that tasks with this definition and role have needed, and that the role still lacks.
 pub(crate) fn missing(state: &State, scope: &Scope, definition: &DefinitionKey, role: &str) -> Vec<MissingPermission> {
-    let recorded = denials::list(state, &denials::subject(state, definition, role));
+    still_missing(state, scope, role, denials::list(state, &denials::subject(state, definition, role)))
+}
+
+pub(super) fn still_missing(state: &State, scope: &Scope, role: &str, recorded: Vec<Denial>) -> Vec<MissingPermission> {
     if recorded.is_empty() {
         return Vec::new();
     }
     let (policies, is_off) = (RolePolicies::of(state, scope, role), Trust::of(state).task_role_mode(state) == "off");
-    let still_missing = recorded.into_iter().filter_map(|Denial { action, resource, .. }| {
-        let (reason, enforced) = (policies.objection(&action, &resource)?, denials::is_enforced(state, &action));
+    let still_missing = recorded.into_iter().filter_map(|Denial { action, resource, context, .. }| {
+        let (reason, enforced) =
+            (policies.objection(&action, &resource, &context)?, denials::is_enforced(state, &action));
         (enforced || !is_off).then(|| MissingPermission {
             action,
             resource,

@@ -16,17 +16,17 @@ use tokio::time::{Instant, timeout_at};
 use tonic::Code;
 
 use super::{blocking, peers};
-use crate::api::errors::ApiError;
 use crate::core::Core;
 use crate::limits::{BLOB_AUDIT_MAX, BLOB_AUDIT_PAUSE_MIN, BLOB_FETCHES_MAX, BLOBS_LATE};
-use crate::members::{MemberInfo, Members};
-use crate::peers::hex;
+use crate::membership::members::{MemberInfo, Members};
+use crate::membership::peers::hex;
+use crate::requests::errors::ApiError;
 
 /// The blobs that this controller lacks, once it has applied an entry of the log. `None` if it doesn't get that far in time.
 pub(super) async fn missing_here(core: &Core, min_index: u64) -> Option<BTreeSet<String>> {
     let version = core.view.at_least(min_index, BLOB_AUDIT_MAX).await?;
     let missing =
-        core.blobs.in_folder(move |folder| Ok(&drydock_storage::blobs::digests(&version.state) - &folder.digests()));
+        core.blobs.in_folder(move |folder| Ok(&drydock_kit::blobs::digests(&version.state) - &folder.digests()));
     let missing = missing.await.ok()?;
     if !missing.is_empty() {
         core.blobs.folder.needs_repair.notify_one();
@@ -75,7 +75,7 @@ struct Audit {
 impl Audit {
     async fn begin(core: &Core) -> Result<Self, ApiError> {
         let (members, version) = (core.directory.now(), core.read_strong().await?);
-        let referenced = blocking(move || Ok(drydock_storage::blobs::digests(&version.state))).await;
+        let referenced = blocking(move || Ok(drydock_kit::blobs::digests(&version.state))).await;
         Ok(Self { members, referenced: referenced.map_err(|error| ApiError::Unavailable(error.to_string()))? })
     }
 

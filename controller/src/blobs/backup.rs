@@ -14,7 +14,7 @@ use tokio::sync::OwnedRwLockReadGuard;
 use super::BlobError;
 use super::folder::{Folder, Incoming};
 use crate::core::Core;
-use crate::recovery::RecoveryError;
+use crate::membership::recovery::RecoveryError;
 
 /// While it is held, this controller removes no blob.
 pub(crate) type Hold = OwnedRwLockReadGuard<()>;

@@ -12,8 +12,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use bytes::{Bytes, BytesMut};
+use drydock_kit::blobs::{BLOB_BYTES_MAX, Blob};
 use drydock_kit::hex;
-use drydock_storage::blobs::{BLOB_BYTES_MAX, Blob};
 use rustix::io::Errno;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::Notify;

@@ -20,7 +20,7 @@ use std::sync::{Arc, Mutex, Weak};
 
 use bytes::Bytes;
 use drydock_consensus::RaftId;
-use drydock_storage::blobs::{BLOB_BYTES_MAX, Blob};
+use drydock_kit::blobs::{BLOB_BYTES_MAX, Blob};
 use folder::{Folder, Incoming};
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use tokio::sync::RwLock;

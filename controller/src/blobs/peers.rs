@@ -18,11 +18,11 @@ use tonic::{Code, Request, Response, Status, Streaming};
 use super::folder::Incoming;
 use super::{BlobError, Kept, audit, blocking};
 use crate::core::Core;
-use crate::forward::Forwarded;
 use crate::limits::{BLOB_DIGESTS_PER_MESSAGE, BLOB_KEEP_MAX, BLOB_PART_MAX, BLOB_TRIES_MAX, PEER_REDIAL_MAX};
-use crate::members::Members;
-use crate::peers::hex;
-use crate::peers::link::endpoint;
+use crate::membership::members::Members;
+use crate::membership::peers::hex;
+use crate::membership::peers::link::endpoint;
+use crate::requests::forward::Forwarded;
 
 /// The bytes of a blob, or of a range of it.
 pub(super) type Parts = BoxStream<'static, Result<Bytes, BlobError>>;

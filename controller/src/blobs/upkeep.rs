@@ -15,7 +15,7 @@ use crate::core::Core;
 use crate::limits::{
     BLOB_AUDIT_PAUSE_MIN, BLOB_FETCHES_MAX, BLOB_GRACE, BLOB_SCRUB_PAUSE, BLOB_SCRUB_REST, BLOBS_LATE, BLOBS_LOOK,
 };
-use crate::view::Version;
+use crate::replica::view::Version;
 
 /// Never ends.
 pub(crate) async fn run(core: &Arc<Core>) -> Infallible {
@@ -49,7 +49,7 @@ async fn look(
 ) -> Result<(), BlobError> {
     let before = Arc::clone(referenced);
     let found = core.blobs.in_folder(move |folder| {
-        let (here, referenced) = (folder.digests(), drydock_storage::blobs::digests(&version.state));
+        let (here, referenced) = (folder.digests(), drydock_kit::blobs::digests(&version.state));
         // The grace period counts from the last reference, so that reads and backups that are under way still find the blob.
         before.difference(&referenced).try_for_each(|digest| folder.renew(digest))?;
         let missing = &referenced - &here;
@@ -98,7 +98,7 @@ async fn sweep(core: &Core, garbage: BTreeSet<String>) -> Result<(), BlobError> 
     let Ok(newest) = core.read_strong().await else { return Ok(()) };
     let Ok(no_backup) = Arc::clone(&core.blobs.garbage).try_write_owned() else { return Ok(()) };
     let swept = core.blobs.in_folder(move |folder| {
-        let (_no_backup, referenced) = (no_backup, drydock_storage::blobs::digests(&newest.state));
+        let (_no_backup, referenced) = (no_backup, drydock_kit::blobs::digests(&newest.state));
         Ok(garbage.difference(&referenced).try_for_each(|digest| folder.remove_if_older(digest, BLOB_GRACE))?)
     });
     swept.await

@@ -8,9 +8,9 @@ use drydock_proto::control::Edge;
 use drydock_state::{State, balancing};
 use tokio::time::Instant;
 
-use crate::api::edges;
 use crate::core::Core;
 use crate::limits::{DRAINS_IDLE_LOOK, DRAINS_LOOK, DRAINS_MAX, EDGE_MISSED};
+use crate::ports::grpc::edges;
 
 /// Who ends them, for the record of the log.
 const CALLER: &str = "edge";

@@ -4,15 +4,9 @@
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
 
-use axum::body::{Body, to_bytes};
-use drydock_lambda::proto::lambda::InvocationRequest;
 use drydock_leader::{Fate, Proposal};
-use drydock_model::arn::Scope;
-use drydock_model::error::AwsError;
-use drydock_model::functions::{Function, check_address, function};
-use drydock_model::requests::deployment_configuration::HOOK_DETAILS_BYTES_MAX;
+use drydock_model::functions::function;
 use drydock_state::key::Key;
 use drydock_state::plan::{Plan, SetDeployment};
 use drydock_state::row::{DeploymentRow, HookFunction, HookRow, HookStatus};
@@ -23,17 +17,12 @@ use serde_json::{Map, Value};
 use super::Leader;
 use crate::core::Core;
 use crate::limits::READ_INDEX_WAIT_MAX;
-use crate::parameters;
-use crate::propose::Stamp;
+use crate::limits::WRITE_AGAIN_AFTER;
+use crate::requests::propose::Stamp;
+use crate::services::lambda::lifecycle::call;
 
-/// How long a Lambda function may run.
-const ANSWER_WAIT_MAX: Duration = Duration::from_mins(15);
-/// What a function may answer: its details, and room for the rest.
-const ANSWER_BYTES_MAX: usize = HOOK_DETAILS_BYTES_MAX + 4_096;
 /// After so many seconds a function that answers IN_PROGRESS is asked again, unless it says otherwise.
 const CALL_BACK_DELAY: u32 = 30;
-/// After so long an answer that couldn't be written is written again.
-pub(super) const WRITE_AGAIN_AFTER: Duration = Duration::from_secs(1);
 
 /// The hooks whose functions are being asked.
 #[derive(Debug, Default)]
@@ -157,48 +146,4 @@ async fn ask(core: &Core, state: &State, key: DeploymentKey, hook: &HookRow) -> 
     tracing::info!(target, stage = %event["lifecycleStage"], "a lifecycle hook asks its function");
     let answer = call(core, scope, target, function(target), event.to_string()).await?;
     serde_json::from_slice(&answer).map_err(|error| format!("answered with no hookStatus: {error}"))
-}
-
-/// Sends an event to a hook's function, or to the HTTP address that stands for the function. An error completes a sentence that starts
-/// with the target.
-pub(super) async fn call(
-    core: &Core,
-    scope: &Scope,
-    target: &str,
-    place: Result<Function<'_>, AwsError>,
-    event: String,
-) -> Result<Vec<u8>, String> {
-    let address = match place.map_err(|error| error.message)? {
-        Function::At(address) => address.to_owned(),
-        Function::Parameter(name) => {
-            let opened =
-                core.view.now().state.parameter(scope, &name).map(|row| parameters::open(&core.vault, scope, row));
-            let Some(opened) = opened else { return invoke(core, scope, target, event).await };
-            let address = opened.map_err(|error| error.message)?;
-            check_address(&address).map_err(|why| format!("has no address in the parameter {name}: {why}"))?;
-            address
-        }
-    };
-    let answer = tokio::time::timeout(ANSWER_WAIT_MAX, post(&address, event)).await;
-    answer.unwrap_or_else(|_| Err("didn't answer within 15 minutes".to_owned()))
-}
-
-async fn invoke(core: &Core, scope: &Scope, target: &str, event: String) -> Result<Vec<u8>, String> {
-    let request =
-        InvocationRequest { function_name: Some(target.to_owned()), payload: Some(event.into()), ..Default::default() };
-    let response = core.invoke(request, scope).await.map_err(|error| format!("can't be invoked: {error}"))?;
-    match response.payload.unwrap_or_default() {
-        error if response.function_error.is_some() => Err(format!("failed: {:.512}", String::from_utf8_lossy(&error))),
-        answer if answer.len() > ANSWER_BYTES_MAX => Err(format!("answered with more than {ANSWER_BYTES_MAX} bytes")),
-        answer => Ok(answer),
-    }
-}
-
-async fn post(address: &str, event: String) -> Result<Vec<u8>, String> {
-    let (answer, _connection) = super::http::post(address, &[("content-type", "application/json")], event).await?;
-    if !answer.status().is_success() {
-        return Err(format!("answered with status {}", answer.status().as_u16()));
-    }
-    let body = to_bytes(Body::new(answer.into_body()), ANSWER_BYTES_MAX).await;
-    Ok(body.map_err(|error| format!("answered with more than {ANSWER_BYTES_MAX} bytes, or broke off: {error}"))?.into())
 }

@@ -11,9 +11,9 @@ use drydock_state::InstanceKey;
 use tokio::sync::oneshot;
 
 use super::sessions::registry::Sessions;
-use crate::api::errors::ApiError;
-use crate::identity;
 use crate::limits::{LOG_ANSWER_MAX, LOG_QUERIES_MAX};
+use crate::membership::identity;
+use crate::requests::errors::ApiError;
 
 /// The questions that wait for their answer; clones share them.
 #[derive(Debug, Clone, Default)]

@@ -1,15 +1,11 @@
 //! What only the leader does, as one object: it is made when this controller leads and everything before its election is
 //! applied, owns all tasks of the leader, and ends and awaits them all when it goes (ARCHITECTURE §4).
 
-mod deployment_functions;
 mod drains;
 mod functions;
-pub(crate) mod http;
 pub(crate) mod log_queries;
 pub(crate) mod logs;
-mod outbox;
 mod parts;
-mod pollers;
 pub(crate) mod reports;
 mod samplers;
 pub(crate) mod sessions;
@@ -19,7 +15,6 @@ mod usages;
 use std::sync::Arc;
 use std::time::Duration;
 
-use deployment_functions::OpenQuestions;
 use drydock_consensus::Role;
 use drydock_leader::checkpoints::Checkpoints;
 use drydock_leader::opening::{Given, Opening, Quotas};
@@ -39,11 +34,15 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use usages::Meters;
 
-use crate::api::errors::ApiError;
 use crate::core::Core;
-use crate::leadership::Leadership;
-use crate::machine::Dirty;
-use crate::propose::{Proposed, Stamp};
+use crate::limits::PANIC_PAUSE;
+use crate::membership::leadership::Leadership;
+use crate::replica::machine::Dirty;
+use crate::requests::errors::ApiError;
+use crate::requests::propose::{Proposed, Stamp};
+use futures_util::FutureExt as _;
+use futures_util::future::join_all;
+use std::panic::AssertUnwindSafe;
 
 /// What the leader's parts share, for as long as it leads one term.
 #[derive(Debug)]
@@ -61,7 +60,8 @@ pub(crate) struct Leader {
     pub(crate) usages: Meters,
     pub(crate) samplers: Samplers,
     functions: Functions,
-    asked: OpenQuestions,
+    /// Cancelled when a task of the scope has panicked.
+    broken: CancellationToken,
     /// Moments are counted from here.
     since: Instant,
 }
@@ -94,13 +94,14 @@ impl Leader {
         fate_of(core.propose(stamp, proposal.caller, proposal.command).await)
     }
 
-    /// Runs a task that is dropped at its next await when the scope ends.
+    /// Runs a task that is dropped at its next await when the scope ends. If it panics, the leader steps down.
     pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         let cancel = self.cancel.clone();
+        let broken = self.broken.clone();
         self.tasks.spawn(async move {
             tokio::select! {
                 () = cancel.cancelled() => {}
-                () = task => {}
+                result = AssertUnwindSafe(task).catch_unwind() => if result.is_err() { broken.cancel() },
             }
         });
     }
@@ -133,7 +134,7 @@ impl Scope {
             usages: Meters::default(),
             samplers: Samplers::default(),
             functions: Functions::default(),
-            asked: OpenQuestions::default(),
+            broken: CancellationToken::new(),
             since: Instant::now(),
         });
         tracing::info!(term, "this controller leads");
@@ -161,9 +162,7 @@ impl Scope {
         begin(core, &leader, Checkpoints::new(leader.now()));
         leader.spawn(with_this_release(Arc::clone(core), Arc::clone(&leader), given));
         leader.spawn(timers::run(Arc::clone(core), term));
-        leader.spawn(pollers::run(Arc::clone(core)));
-        leader.spawn(crate::traces::follow_executions(Arc::clone(core)));
-        leader.spawn(outbox::run(Arc::clone(core), term));
+        leader.spawn(lead_services(Arc::clone(core)));
         leader.spawn(crate::blobs::audit::promote_learners(Arc::clone(core)));
         functions::ask_open(core, &leader, &version.state);
         core.leader.store(Some(Arc::clone(&leader)));
@@ -176,8 +175,20 @@ impl Scope {
         self.leader.logs.close();
         self.leader.tasks.close();
         self.leader.tasks.wait().await;
+        core.metrics.incidents.set_parked(&Default::default());
         tracing::info!(term = self.leader.term, "this controller no longer leads");
     }
+}
+
+/// A service's loop starts again by itself after a panic, because the next leader would meet the same panic and ECS would have none.
+async fn lead_services(core: Arc<Core>) {
+    let host = core.host();
+    join_all(
+        core.services
+            .all()
+            .map(|hooks| core.metrics.incidents.keep_running(hooks.packages(), move || hooks.lead(host))),
+    )
+    .await;
 }
 
 /// What has to wait for the end of an upgrade: the settings that the release before doesn't have, and what they turn on.
@@ -225,14 +236,26 @@ pub(crate) async fn follow(core: Arc<Core>, stop: CancellationToken) {
             }
             scope = leads.map(|term| Scope::begin(&core, term));
         }
+        let broken = scope.as_ref().map_or_else(CancellationToken::new, |scope| scope.leader.broken.clone());
         tokio::select! {
             () = stop.cancelled() => break,
+            () = broken.cancelled() => step_down(&core, scope.take()).await,
             changed = leaderships.changed() => if changed.is_err() { break },
         }
     }
     if let Some(scope) = scope {
         scope.end(&core).await;
     }
+}
+
+/// Gives up a scope that has lost one of its tasks. A controller without a successor begins a new scope after the pause.
+async fn step_down(core: &Core, scope: Option<Scope>) {
+    core.metrics.incidents.note_panic("the leader's work");
+    if let Some(scope) = scope {
+        scope.end(core).await;
+    }
+    core.handle.transfer(None, drop);
+    tokio::time::sleep(PANIC_PAUSE).await;
 }
 
 fn term_led(now: Leadership) -> Option<u64> {

@@ -13,11 +13,11 @@ use drydock_proto::agent::controller_message::Message;
 use drydock_state::command::SCHEMA_ACCOUNTS;
 use drydock_state::{Command, Millis};
 
-use super::{Leader, deployment_functions, functions};
-use crate::clock_watch;
+use super::{Leader, functions};
 use crate::core::Core;
 use crate::limits::ONE_MACHINE_LIVENESS_MS;
-use crate::machine::Dirty;
+use crate::membership::clock_watch;
+use crate::replica::machine::Dirty;
 
 /// A part with all that it needs of the shell.
 pub(super) trait Part {
@@ -173,7 +173,6 @@ impl Part for PartContext<Reconciling> {
             self.leader.sessions.wake(key);
         }
         functions::ask_changed(&self.core, &self.leader, sight.state, &changed.keys);
-        deployment_functions::ask_new(&self.core, &self.leader, sight.state);
         self.part.reconciler.mark(changed.keys);
         self.part.reconciler.set_clock(self.to_set());
         self.part.reconciler.set_schema(self.core.wanted_schema());

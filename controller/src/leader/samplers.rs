@@ -1,10 +1,9 @@
-//! Asks agents for the samples of their containers, and collects the responses for [`crate::cloudwatch`].
+//! Asks agents for the samples of their containers, and collects the responses for [`crate::services::cloudwatch`].
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use drydock_automation::metrics::SAMPLE_SECONDS;
 use drydock_proto::agent::controller_message::Message;
 use drydock_proto::agent::{ContainerSample, SampleContainers};
 use drydock_state::InstanceKey;
@@ -41,10 +40,10 @@ impl Samplers {
         }
     }
 
-    /// Sampling costs Docker time, so agents follow the pace of `--fast` only if an alarm may need that pace.
-    pub(crate) fn ask(&self, sessions: &Sessions, has_alarms: bool) {
+    /// Asks, unless the agents were asked within `pause`.
+    pub(crate) fn ask(&self, sessions: &Sessions, pause: Duration) {
         let mut inner = self.lock();
-        if has_alarms || inner.asked.is_none_or(|asked| asked.elapsed() > Duration::from_secs(SAMPLE_SECONDS - 2)) {
+        if inner.asked.is_none_or(|asked| asked.elapsed() >= pause) {
             inner.asked = Some(Instant::now());
             for key in inner.agents.keys() {
                 sessions.tell(*key, Message::SampleContainers(SampleContainers {}));

@@ -1,67 +1,69 @@
 //! Runs the timers of documents: a call that is due takes the same path as a client's write, and enters the log with its document.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
-use drydock_kit::functions::{FunctionReply, Invocation};
-use drydock_lambda::proto::lambda::InvocationRequest;
+use drydock_access::permissions::Permission;
 use drydock_leader::limits::TIMER_PAUSE_MS;
 use drydock_leader::timers::{Due, Timers, Turn};
-use drydock_model::error::AwsError;
-use drydock_requests::Request;
+use drydock_requests::entrance;
 use drydock_services::ALL;
+use drydock_state::containment::internal_failure;
 use drydock_state::timer::{Next, Refusal};
-use drydock_state::{Command, DocumentKey};
+use drydock_state::{Command, DocumentKey, Outcome};
+use futures_util::FutureExt as _;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
-use crate::api::errors::ApiError;
-use crate::caller::Caller;
 use crate::core::Core;
-use crate::limits::{TIMER_INVOCATIONS_MAX, TIMER_INVOCATIONS_PER_FUNCTION_MAX, TIMER_LOG_CALLS_MAX};
-use crate::propose::Stamp;
+use crate::limits::TIMER_INVOCATIONS_MAX;
+use crate::requests::caller::Caller;
+use crate::requests::errors::ApiError;
+use crate::requests::write::unexpected;
+use crate::services::Lane;
+
+/// The leader or the entry has panicked during a call.
+struct Panicked;
 
 /// The calls that can take long, and therefore run beside the other timers.
 struct SlowCalls {
-    running: JoinSet<DocumentKey>,
+    running: JoinSet<(DocumentKey, Result<(), Panicked>)>,
     documents: BTreeSet<DocumentKey>,
-    /// The slots for each function, and for log events under an empty name.
+    /// The slots of each lane.
     slots: BTreeMap<String, Arc<Semaphore>>,
     all_slots: Arc<Semaphore>,
 }
 
-/// The name of the slots that a slow call needs, and their number. `None` for any other call.
-fn slots_of(due: &Due) -> Option<(String, usize)> {
+fn lane_of(core: &Core, due: &Due) -> Option<Lane> {
     let Next::Call { service, operation, request } = &due.action else { return None };
-    match Invocation::of(service, operation, request) {
-        Some(call) if !call.is_event => Some((call.function, TIMER_INVOCATIONS_PER_FUNCTION_MAX)),
-        // Log events go to an agent, which may be slow.
-        _ => (operation == "PutLogEvents").then(|| (String::new(), TIMER_LOG_CALLS_MAX)),
-    }
+    core.services.of_package(service).lane(operation, request)
 }
 
 impl SlowCalls {
-    fn forget_finished(&mut self) {
-        while let Some(Ok(key)) = self.running.try_join_next() {
+    /// Returns the documents whose calls have panicked.
+    fn forget_finished(&mut self) -> Vec<DocumentKey> {
+        let mut panicked = Vec::new();
+        while let Some(Ok((key, result))) = self.running.try_join_next() {
             self.documents.remove(&key);
             self.slots.retain(|_, slots| Arc::strong_count(slots) > 1);
+            panicked.extend(result.is_err().then_some(key));
         }
+        panicked
     }
 
-    fn start(&mut self, core: &Arc<Core>, term: u64, due: Due, (name, count): (String, usize)) {
+    fn start(&mut self, core: Arc<Core>, term: u64, due: Box<Due>, lane: Lane) {
         if !self.documents.insert(due.key.clone()) {
             return;
         }
-        let own = Arc::clone(self.slots.entry(name).or_insert_with(|| Arc::new(Semaphore::new(count))));
-        let (core, all) = (Arc::clone(core), Arc::clone(&self.all_slots));
+        let own_slots = Arc::clone(self.slots.entry(lane.name).or_insert_with(|| Arc::new(Semaphore::new(lane.width))));
+        let all_slots = Arc::clone(&self.all_slots);
         self.running.spawn(async move {
-            let _slots = (own.acquire().await, all.acquire().await);
-            if due.is_current(&core.view.now().state) {
-                drop(Box::pin(call(&core, term, &due)).await);
-            }
-            due.key
+            let _slots = (own_slots.acquire().await, all_slots.acquire().await);
+            let is_current = due.is_current(&core.view.now().state);
+            let result = if is_current { attempt(&core, term, &due).await } else { Ok(()) };
+            (due.key, result)
         });
     }
 }
@@ -72,18 +74,15 @@ pub(super) async fn run(core: Arc<Core>, term: u64) {
     let all_slots = Arc::new(Semaphore::new(TIMER_INVOCATIONS_MAX));
     let mut slow = SlowCalls { running: JoinSet::new(), documents: BTreeSet::new(), slots: BTreeMap::new(), all_slots };
     loop {
-        slow.forget_finished();
         applied.mark_unchanged();
         let now = core.clock.now_ms();
-        let turn = timers.next(&core.view.now().state, now, Some(&*core.cloudwatch.read()));
+        slow.forget_finished().iter().for_each(|key| timers.park(key, now));
+        let turn = timers.next(&core.view.now().state, now, Some(&*core.services.cloudwatch.read()));
+        core.metrics.incidents.set_parked(timers.parked());
         match turn {
-            Turn::Call(due) => match slots_of(&due) {
-                Some(slots) => slow.start(&core, term, due, slots),
-                None => {
-                    if let Err(error) = call(&core, term, &due).await {
-                        tracing::debug!(%error, "a timer's call will be repeated");
-                    }
-                }
+            Turn::Call(due) => match lane_of(&core, &due) {
+                Some(lane) => slow.start(Arc::clone(&core), term, due, lane),
+                None => attempt(&core, term, &due).await.unwrap_or_else(|Panicked| timers.park(&due.key, now)),
             },
             Turn::Again => tokio::task::yield_now().await,
             Turn::Until(at) => {
@@ -99,9 +98,24 @@ pub(super) async fn run(core: Arc<Core>, term: u64) {
     }
 }
 
-async fn call(core: &Arc<Core>, term: u64, due: &Due) -> Result<(), ApiError> {
-    let (caller, mut stamp) = (Caller::root((*due.scope).clone()), core.stamp(term));
-    let command: Result<Command, Refusal> = match decide(core, due, &caller, &stamp).await {
+async fn attempt(core: &Core, term: u64, due: &Due) -> Result<(), Panicked> {
+    match AssertUnwindSafe(Box::pin(call(core, term, due))).catch_unwind().await.map_err(|_| Panicked)? {
+        Ok(Some(Outcome::Refused(error))) if error == internal_failure() => return Err(Panicked),
+        Ok(_) => {}
+        Err(error) => tracing::debug!(%error, "a timer's call will be repeated"),
+    }
+    Ok(())
+}
+
+/// Returns the outcome of the entry, if the log's schema can carry one.
+async fn call(core: &Core, term: u64, due: &Due) -> Result<Option<Outcome>, ApiError> {
+    let scope = (*due.scope).clone();
+    let mut caller = match &due.actor {
+        Some(actor) => Caller::acting_for(scope, actor.clone()),
+        None => Caller::root(scope),
+    };
+    let mut stamp = core.stamp(term);
+    let command: Result<Command, Refusal> = match decide(core, due, &mut caller, stamp.seed).await {
         Ok(command) => Ok(command),
         Err(ApiError::Aws(error)) => Err(error.into()),
         Err(error) => return Err(error),
@@ -112,8 +126,8 @@ async fn call(core: &Arc<Core>, term: u64, due: &Due) -> Result<(), ApiError> {
     // A function may have run for minutes.
     stamp.now_ms = core.stamp(term).now_ms;
     let propose = async |command| {
-        let Some(command) = due.command(&core.view.now().state, command) else { return Ok(()) };
-        core.propose_for(stamp.clone(), caller.clone(), command).await.map(drop)
+        let Some(command) = due.command(&core.view.now().state, command) else { return Ok(None) };
+        core.propose_for(stamp.clone(), caller.clone(), command).await.map(|proposed| Some(proposed.outcome))
     };
     match propose(command).await {
         // The request is too large for an entry.
@@ -122,56 +136,28 @@ async fn call(core: &Arc<Core>, term: u64, due: &Due) -> Result<(), ApiError> {
     }
 }
 
-/// Runs a function, and returns the command that carries its reply.
-async fn invoke(core: &Core, call: Invocation, caller: &Caller) -> Result<Command, ApiError> {
-    let request = InvocationRequest {
-        function_name: Some(call.function),
-        payload: Some(call.payload.into()),
-        request_id: Some(call.request_id),
-        trace_header: Some(call.trace_header),
-        ..InvocationRequest::default()
-    };
-    let response = core.invoke(request, &caller.scope).await.map_err(|error| match error {
-        ApiError::Aws(error) => error,
-        other => drydock_kit::refused("ServiceException", other.to_string()),
-    })?;
-    let reply = FunctionReply {
-        is_error: response.function_error.is_some(),
-        payload: response.payload.unwrap_or_default(),
-        version: response.executed_version.unwrap_or_default(),
-    };
-    Ok(Command::Call(reply.into_call()))
-}
-
-async fn decide(core: &Arc<Core>, due: &Due, caller: &Caller, stamp: &Stamp) -> Result<Command, ApiError> {
-    let request = match &due.action {
-        Next::Write(call) => return Ok(Command::Call(call.clone())),
-        Next::Call { service, operation, request } => {
-            let request = core.resolved(&due.key.kind, &caller.scope, service, request)?;
-            let request = match Invocation::of(service, operation, &request) {
-                Some(call) if call.is_event => Cow::Owned(call.as_event()),
-                Some(call) => return Box::pin(invoke(core, call, caller)).await,
-                None => request,
-            };
-            Some(Request::by_name(&ALL, service, operation, &request)?)
-        }
-        Next::Idle | Next::At(_) => None,
-    };
-    let mut request = request
-        .filter(Request::is_write)
-        .ok_or_else(|| AwsError::client("A timer can only call a write operation."))?;
-    crate::write::check(&request, &caller.scope)?;
-    if let Request::Logs(request) = &request
-        && let Some(result) = core.log_events(request, caller).await
-    {
-        return match result {
-            // The entry has nothing to do but tell the document.
-            Ok(_) => Ok(Command::Reap(Vec::new())),
-            Err(error @ ApiError::Aws(_)) => Err(error),
-            Err(error) => Err(drydock_kit::refused("ServiceUnavailableException", error.to_string()).into()),
-        };
+async fn decide(core: &Core, due: &Due, caller: &mut Caller, seed: u128) -> Result<Command, ApiError> {
+    let actor = due.actor.as_ref();
+    if let Some((action, resource)) = actor.and_then(|actor| actor.permission.as_ref()) {
+        core.authorize(caller, &Permission::on(action, resource))?;
     }
-    core.store_code(&mut request, caller).await?;
-    let request = core.prepared(&request, caller, stamp.term).await?;
-    core.decide(&request, caller, stamp.seed).await
+    let (package, operation, fields) = match &due.action {
+        Next::Write(call) => return Ok(Command::Call(call.clone())),
+        Next::Call { service, operation, request } => (service, operation, request),
+        Next::Idle | Next::At(_) => return Err(unexpected("a timer without a call")),
+    };
+    let own_package = due.key.kind.split(':').next().unwrap_or_default();
+    let resolved = core.services.of_package(own_package).resolve_call(core, due, caller)?;
+    let mut request = entrance::read_call(&ALL, actor, package, operation, resolved.as_ref().unwrap_or(fields))?;
+    if actor.is_some() {
+        // A refusal is recorded at once, so the entry that reports it must not name the action again.
+        core.authorize_request(caller, &request).inspect_err(|_| caller.origin.action.clear())?;
+    }
+    core.check_write(&request, &caller.scope)?;
+    let hooks = core.services.of(&request);
+    if let Some(command) = hooks.serve_timer(core, &mut request, caller).await? {
+        return Ok(command);
+    }
+    let prepared = hooks.prepare(core, &request, caller).await?;
+    core.decide(prepared.as_ref().unwrap_or(&request), caller, seed).await
 }

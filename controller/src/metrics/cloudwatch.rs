@@ -16,7 +16,7 @@ const SHOWN_MAX: usize = 5_000;
 type Gauges = Family<Vec<(String, String)>, Gauge<f64, AtomicU64>>;
 
 pub(super) fn show(core: &Core, page: &mut Page) {
-    let (metrics, version, families) = (core.cloudwatch.read(), core.view.now(), <[Gauges; 3]>::default());
+    let (metrics, version, families) = (core.services.cloudwatch.read(), core.view.now(), <[Gauges; 3]>::default());
     let (bytes, dropped) = metrics.size();
     page.gauges("drydock_cloudwatch_kept", "Bytes of CloudWatch's datapoints", Some(Unit::Bytes), one(count(bytes)));
     page.counters(

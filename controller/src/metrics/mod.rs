@@ -5,6 +5,7 @@
 //! the other figures, each with the help text that it has here.
 
 mod cloudwatch;
+pub(crate) mod incidents;
 mod insights;
 mod page;
 mod process;
@@ -21,8 +22,8 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Unit;
 
-use crate::clock::{Clock, Clocks};
 use crate::core::Core;
+use crate::replica::clock::{Clock, Clocks};
 use page::Page;
 use requests::Requests;
 pub(crate) use requests::{Face, UNKNOWN};
@@ -47,6 +48,7 @@ pub(crate) struct Metrics {
     pub(crate) agents: Agents,
     pub(crate) events: Events,
     pub(crate) service_connect: Arc<service_connect::ServiceConnect>,
+    pub(crate) incidents: Arc<incidents::Incidents>,
 }
 
 /// Of consensus.
@@ -153,6 +155,7 @@ impl Metrics {
             },
             agents: Agents::default(),
             service_connect: Arc::default(),
+            incidents: Arc::default(),
             events: Events { began_at: Clock::new(Clocks::default()).wall_ms(), ..Events::default() },
         }
     }
@@ -241,8 +244,12 @@ pub(crate) fn text(core: &Core) -> Result<String, std::fmt::Error> {
     core.metrics.show(&mut page);
     cloudwatch::show(core, &mut page);
     for (end, help, count) in [
-        ("sent", "Spans that the collector has taken", &core.traces.sent),
-        ("dropped", "Spans that were dropped because the collector is absent, slow or failing", &core.traces.dropped),
+        ("sent", "Spans that the collector has taken", &core.services.traces.sent),
+        (
+            "dropped",
+            "Spans that were dropped because the collector is absent, slow or failing",
+            &core.services.traces.dropped,
+        ),
     ] {
         page.counters(
             &format!("drydock_spans_{end}"),
@@ -250,6 +257,12 @@ pub(crate) fn text(core: &Core) -> Result<String, std::fmt::Error> {
             page::one(count.load(std::sync::atomic::Ordering::Relaxed)),
         );
     }
+    let incidents = &core.metrics.incidents;
+    page.counters("drydock_panics", "Panics that this controller has contained", page::one(incidents.panics()));
+    let problems = core.service_problems(incidents.problems(&core.view.now().state));
+    let counts = ["limit", "loop", "panic", "parked", "permission", "undecodable"]
+        .map(|kind| (vec![("kind", kind)], problems.iter().filter(|problem| problem.kind == kind).count() as u64));
+    page.gauges("drydock_service_problems", "Problems of services that this controller knows of", None, counts);
     process::show(&mut page);
     let mut text = String::new();
     text::encode(&mut text, &page.registry())?;

@@ -14,8 +14,8 @@ use prometheus_client::registry::Unit;
 
 use super::insights;
 use super::page::{Page, one};
+use crate::control::status::VERSION;
 use crate::core::Core;
-use crate::status::VERSION;
 
 /// Adds them to the page.
 pub(super) fn show(core: &Core, page: &mut Page) {

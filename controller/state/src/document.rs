@@ -6,6 +6,7 @@ use drydock_model::arn::Scope;
 
 use crate::KindName;
 use crate::apply::{Apply, ClockShift};
+use crate::containment::catch;
 use crate::key::DocumentKey;
 use crate::row::DocumentRow;
 use crate::table::Table;
@@ -32,8 +33,9 @@ pub struct DocumentKind {
     /// The [`Document::KIND`].
     pub name: &'static str,
     /// Returns the encoded document with its times moved.
-    pub(crate) shifted: fn(&DocumentRow, &ClockShift) -> Vec<u8>,
+    pub(crate) shifted: fn(&DocumentRow, &ClockShift) -> Option<Vec<u8>>,
     keys: fn(&DocumentRow) -> Vec<String>,
+    is_decodable: fn(&DocumentRow) -> bool,
 }
 
 impl DocumentKind {
@@ -43,17 +45,18 @@ impl DocumentKind {
         Self {
             name: D::KIND,
             shifted: |row, shift| {
-                let mut document = read::<D>(row);
+                let mut document = read::<D>(row)?;
                 document.shift_times(shift);
-                document.encode_to_vec()
+                Some(document.encode_to_vec())
             },
             keys: keys_of::<D>,
+            is_decodable: |row| read::<D>(row).is_some(),
         }
     }
 }
 
 fn keys_of<D: Document>(row: &DocumentRow) -> Vec<String> {
-    D::KEYS.map(|keys| keys(&read(row))).unwrap_or_default()
+    D::KEYS.and_then(|keys| Some(keys(&read(row)?))).unwrap_or_default()
 }
 
 /// An entry of the index of secondary keys: the document's key with the secondary key in place of the name, and the name.
@@ -75,13 +78,13 @@ impl Documents {
 impl State {
     /// A document by its name.
     pub fn document<D: Document>(&self, scope: &Scope, name: &str) -> Option<D> {
-        self.documents.get(&self.document_key::<D>(scope, name)?).map(|row| read(row))
+        self.documents.get(&self.document_key::<D>(scope, name)?).and_then(|row| read(row))
     }
 
     /// All documents of a kind whose names start with `prefix`, ordered by name.
     pub fn documents<D: Document>(&self, scope: &Scope, prefix: &str) -> Vec<D> {
         let Some(first) = self.document_key::<D>(scope, prefix) else { return Vec::new() };
-        self.rows_from(first).map(|row| read(row)).collect()
+        self.rows_from(first).filter_map(|row| read(row)).collect()
     }
 
     /// Those of a kind whose names begin with `prefix` and go on with `first` or what comes after it, each with its name. None is
@@ -98,13 +101,13 @@ impl State {
                 row.key.scope == first.scope && row.key.kind == first.kind && row.key.name.starts_with(&prefix)
             })
         });
-        rows.into_iter().flatten().map(|row| (&*row.key.name, read(row)))
+        rows.into_iter().flatten().filter_map(|row| Some((&*row.key.name, read(row)?)))
     }
 
     /// The names that start with `prefix`, of the documents that satisfy a condition.
     pub fn names_of<D: Document>(&self, scope: &Scope, prefix: &str, is_so: impl Fn(&D) -> bool) -> Vec<Arc<str>> {
         let Some(first) = self.document_key::<D>(scope, prefix) else { return Vec::new() };
-        let rows = self.rows_from(first).filter(|row| is_so(&read(row)));
+        let rows = self.rows_from(first).filter(|row| read(row).is_some_and(|document| is_so(&document)));
         rows.map(|row| Arc::clone(&row.key.name)).collect()
     }
 
@@ -128,7 +131,7 @@ impl State {
         let found = self.index.document_keys.range((key.clone(), Arc::from(""))..).take_while(|(at, _)| *at == key);
         let rows =
             found.filter_map(|(_, name)| self.documents.get(&DocumentKey { name: Arc::clone(name), ..key.clone() }));
-        rows.map(|row| (&*row.key.name, read(row))).collect()
+        rows.filter_map(|row| Some((&*row.key.name, read(row)?))).collect()
     }
 
     /// Walks the secondary keys that start with `prefix` in their order, from `prefix` followed by `first`. Yields the rest of each key
@@ -184,13 +187,24 @@ impl State {
             .collect()
     }
 
-    /// Derives the index of secondary keys from all documents.
+    /// Names a document for people.
+    #[must_use]
+    pub fn describe_document(&self, key: &DocumentKey) -> String {
+        let region = self.scope(key.scope).map_or("no region", |scope| &scope.region);
+        format!("the document {} \"{:.200}\" in {region}", &*key.kind, key.name.replace(char::is_control, "/"))
+    }
+
+    /// Derives the index of secondary keys from all documents, and notes those that can't be decoded.
     pub(crate) fn index_documents(&mut self, kinds: &[&DocumentKind]) {
-        let entries = self.documents.iter().flat_map(|row| {
-            let kind = kinds.iter().find(|kind| *kind.name == *row.key.kind);
-            kind.into_iter().flat_map(|kind| (kind.keys)(row)).map(|key| indexed(&row.key, key))
-        });
-        self.index.document_keys = entries.collect();
+        self.index.document_keys.clear();
+        self.index.undecodable.clear();
+        for row in self.documents.iter() {
+            let Some(kind) = kinds.iter().find(|kind| *kind.name == *row.key.kind) else { continue };
+            match catch(|| (kind.is_decodable)(row).then(|| (kind.keys)(row))) {
+                Ok(Some(keys)) => self.index.document_keys.extend(keys.into_iter().map(|key| indexed(&row.key, key))),
+                Ok(None) | Err(_) => drop(self.index.undecodable.insert(row.key.clone())),
+            }
+        }
     }
 
     /// Replaces or removes a document, and updates its secondary keys.
@@ -200,7 +214,8 @@ impl State {
             Some(row) => self.documents.put(Arc::clone(row)),
             None => self.documents.remove(key),
         };
-        for secondary in old.iter().flat_map(|row| (kind.keys)(row)) {
+        let was_indexed = self.index.undecodable.remove(key).is_none();
+        for secondary in old.iter().filter(|_| was_indexed).flat_map(|row| (kind.keys)(row)) {
             self.index.document_keys.remove(&indexed(key, secondary));
         }
         self.index
@@ -220,9 +235,9 @@ impl State {
     }
 }
 
-/// Only messages of its kind are ever put there.
-pub(crate) fn read<D: Document>(row: &DocumentRow) -> D {
-    D::decode(&*row.body).unwrap_or_default()
+/// A document that can't be decoded counts as absent, so that it breaks no list and can be replaced. `status` names it.
+pub(crate) fn read<D: Document>(row: &DocumentRow) -> Option<D> {
+    D::decode(&*row.body).ok()
 }
 
 impl Apply<'_> {

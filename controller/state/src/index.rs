@@ -54,6 +54,8 @@ impl<K: Ord + Clone + std::fmt::Debug> Groups<K> {
 pub(crate) struct Indices {
     /// Documents by their secondary keys: the scope, the kind and the secondary key, then the name.
     pub(crate) document_keys: OrdSet<(DocumentKey, Arc<str>)>,
+    /// The documents of a snapshot that aren't messages of their kind.
+    pub(crate) undecodable: OrdSet<DocumentKey>,
     pub(crate) scope_ids: OrdMap<Arc<Scope>, ScopeId>,
     pub(crate) cluster_names: OrdMap<(ScopeId, Arc<str>), ClusterId>,
     /// Clusters whose figures somebody wants to see.

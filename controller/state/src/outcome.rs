@@ -26,6 +26,10 @@ pub struct Applied {
     pub dirty: BTreeSet<Key>,
     /// What all attempts of the client's call have in common; 0 where the entry doesn't say.
     pub invocation: u64,
+    /// The work of services that has panicked and was undone, in words.
+    pub panics: Vec<String>,
+    /// The exception that a document got for its call. The entry itself isn't refused then.
+    pub refused_call: Option<String>,
 }
 
 /// The answer to a command. Rows are as of this entry; the query module renders them.
@@ -133,6 +137,14 @@ pub enum Halt {
         leaders: u64,
         /// The checkpoint's entry.
         entry: u64,
+    },
+    /// A service has panicked, and the state is half changed. [`crate::containment::Batch`] recovers from this.
+    #[error("a panic has interrupted {subject} at index {index}")]
+    Panic {
+        /// Of the entry.
+        index: u64,
+        /// The work, in words.
+        subject: String,
     },
     /// The state contradicts itself: a defect of ours.
     #[error("the state contradicts itself at index {index}: {what}")]

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_proto::agent::RootCreation;
+use drydock_proto::control::ServiceProblem;
 
 use crate::apply::{Answer, Apply, ClockShift};
 use crate::command::Call;
@@ -21,7 +22,7 @@ use crate::registries::Registry;
 use crate::row::Sealed;
 use crate::service_connect::Namespace;
 use crate::tables::State;
-use crate::timer::Timer;
+use crate::timer::{Actor, Timer};
 
 /// A list of services. Every replica of a cluster must have the same list.
 pub trait Services: Any + Sync {
@@ -29,6 +30,8 @@ pub trait Services: Any + Sync {
     fn write(&self, apply: &mut Apply<'_>, call: &Call) -> Option<Answer>;
     /// Answers a read, by the path of its rpc, with the encoded response. Returns `None` if no service has the operation.
     fn read(&self, query: &Query<'_>, path: &str, request: &[u8]) -> Option<Result<Vec<u8>, AwsError>>;
+    /// A write's name for people, such as `sqs:SendMessage`.
+    fn label(&self, call: &Call) -> String;
     /// The first schema of the log that has a write.
     fn since(&self, path: &str) -> u32;
     /// The kinds of documents that the services store.
@@ -47,6 +50,11 @@ pub trait Services: Any + Sync {
 pub trait Integration: Sync {
     /// Whether IAM's operations created the role with this ARN.
     fn is_role(&self, state: &State, arn: &str) -> Option<bool> {
+        None
+    }
+
+    /// The ARN of the role with this name.
+    fn role_arn(&self, state: &State, scope: &Scope, name: &str) -> Option<String> {
         None
     }
 
@@ -149,6 +157,17 @@ pub trait Integration: Sync {
     /// Describes a region's resources of one category. Every service is asked.
     fn components(&self, query: &Query<'_>, category: Category) -> Vec<Component> {
         Vec::new()
+    }
+
+    /// The loops and the exhausted limits of a region. Every service is asked for each `status`, so the cost must not follow the number
+    /// of resources.
+    fn problems(&self, query: &Query<'_>) -> Vec<ServiceProblem> {
+        Vec::new()
+    }
+
+    /// Whether automation is refused this action if its role doesn't allow it. Writes depend on the answer.
+    fn enforces(&self, state: &State, actor: &Actor, action: &str) -> Option<bool> {
+        None
     }
 
     /// The latest executions of the state machine with this ARN, as graphs.
@@ -267,9 +286,12 @@ impl Apply<'_> {
         if call.operation == crate::balancing::DRAINED {
             return self.end_drains(&call.request);
         }
-        self.state.other_services().and_then(|services| services.write(self, call)).unwrap_or_else(|| {
-            Err(self.contradiction(format!("a call of {}, which this build doesn't know", call.operation)).into())
-        })
+        let unknown = |apply: &Self| {
+            Err(apply.contradiction(format!("a call of {}, which this build doesn't know", call.operation)).into())
+        };
+        let Some(services) = self.state.other_services() else { return unknown(self) };
+        let subject = |_: &State| format!("a call of {}", services.label(call));
+        self.contained(subject, |apply| services.write(apply, call).unwrap_or_else(|| unknown(apply)))
     }
 
     /// Adds a role to the names that task definitions may use, or removes it.

@@ -187,7 +187,7 @@ const TABLE: &[Row] = &[
             "drydock-requests",
             "drydock-resolver",
             "drydock-routing",
-            SERVICE,
+            "drydock-services",
         ],
         // Files alone of all that is outside: a crowd's snapshots don't fit into memory.
         others: Some(&["http", "prost", "serde", "serde_json", "tempfile"]),
@@ -204,8 +204,15 @@ const TABLE: &[Row] = &[
     Row { krate: "drydock-features", ours: &["drydock-tests", "drydock-proto-build"], others: None, never: &[] },
 ];
 
-const FOR_TESTS: [&str; 6] =
-    ["drydock-reconcile", "drydock-resolver", "drydock-world", "drydock-kit", "drydock-leader", SERVICE];
+const FOR_TESTS: [&str; 7] = [
+    "drydock-reconcile",
+    "drydock-requests",
+    "drydock-resolver",
+    "drydock-world",
+    "drydock-kit",
+    "drydock-leader",
+    SERVICE,
+];
 
 struct Workspace {
     /// Crate → (dependency, is it for tests alone), both by name, direct and not for build scripts.
@@ -335,4 +342,33 @@ fn the_controller_and_the_agent_meet_only_in_proto_model_and_tls() {
     let agent = allowed("drydock-node-agent");
     let both: Vec<_> = controller.intersection(&agent).copied().collect();
     assert_eq!(both, ["drydock-model", "drydock-proto", "drydock-tls"]);
+}
+
+#[test]
+fn the_shell_keeps_each_service_in_its_own_folder() {
+    let names = |folder: &str| -> Vec<String> {
+        let entries = std::fs::read_dir(workspace::root().join(folder)).unwrap();
+        entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect()
+    };
+    assert!(names("controller/src").len() <= 20);
+    let mut aws_services = names("controller/services");
+    aws_services.retain(|name| !["access", "all", "kit", "world"].contains(&name.as_str()));
+    let mut importers = Vec::new();
+    for file in workspace::files(&[".rs"]).unwrap() {
+        let Some(path) = file.path.strip_prefix("controller/src/") else { continue };
+        if path.starts_with("services/") || path.starts_with("replica/") {
+            for module in ["crate::core", "crate::leader::", "crate::ports"] {
+                assert!(!file.text.contains(module), "{path} must not use {module}");
+            }
+        }
+        if !path.starts_with("services/")
+            && aws_services.iter().any(|name| file.text.contains(&format!("drydock_{name}::")))
+        {
+            importers.push(path.to_owned());
+        }
+    }
+    assert!(
+        (1..=12).contains(&importers.len()),
+        "these files import an AWS service outside `services`: {importers:#?}"
+    );
 }

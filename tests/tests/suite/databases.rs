@@ -5,18 +5,14 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use drydock_cli::login::Login;
-use drydock_kit::proto::recorded::WriteResourceRequest;
 use drydock_tests::aws_clients::Stack;
 use drydock_tests::aws_port::{call_in, call_query};
-use drydock_tests::closed::Caller;
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::ecs_client::Ecs;
 use drydock_tests::engines::{self, listed};
 use drydock_tests::process::Run;
 use drydock_tests::stage::{self, Stage};
 use drydock_tests::{releases, wait, workspace};
-use prost::Message as _;
 use serde_json::{Value, json};
 
 use crate::stacks::{Up, copy, terraform};
@@ -283,16 +279,6 @@ async fn postgres_starts_with_the_parameters_of_rds_and_obeys_them() -> Result<(
     cluster.finish().await
 }
 
-/// Calls a write of RDS in a closed cluster.
-async fn call_closed(cluster: &Cluster, operation: &str, request: &Value) -> Result<()> {
-    let controller = &cluster.controllers[0];
-    let caller = Caller::new(&controller.api_address, Login::read(&controller.data_dir)?)?;
-    let write =
-        WriteResourceRequest { service: "rds".into(), operation: operation.into(), request: request.to_string() };
-    caller.call(drydock_kit::table::WRITE, write.encode_to_vec()).await?;
-    Ok(())
-}
-
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full"]
 async fn the_files_that_a_release_stranded_are_adopted_and_replicated_in_a_closed_cluster() -> Result<()> {
@@ -327,7 +313,7 @@ async fn the_files_that_a_release_stranded_are_adopted_and_replicated_in_a_close
     }
     crate::says(&cluster, &["database", "list", "--output", "json"], &[r#""unreplicatedSnapshots": []"#]).await?;
     let request = json!({ "DBInstanceIdentifier": "copy", "DBSnapshotIdentifier": "last" });
-    call_closed(&cluster, "RestoreDBInstanceFromDBSnapshot", &request).await?;
+    cluster.call_table("rds:RestoreDBInstanceFromDBSnapshot", request).await?;
     for name in ["shop", "copy"] {
         becomes(&cluster, name, "available").await?;
         assert_eq!(sql(&cluster, name, "SELECT item FROM orders")?.trim(), "book");

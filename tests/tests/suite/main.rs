@@ -6,6 +6,7 @@ mod auto_scaling;
 mod automation;
 mod aws;
 mod blobs;
+mod boundary;
 mod breaker;
 mod browsers;
 mod buckets;

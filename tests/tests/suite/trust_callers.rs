@@ -135,7 +135,7 @@ impl<'a> Web<'a> {
     }
 
     pub(crate) fn json(&self, service: &str, target: &str, body: &str) -> Result<String> {
-        let kind = format!("Content-Type: application/x-amz-json-1.{}", u8::from(service != "sqs"));
+        let kind = format!("Content-Type: application/x-amz-json-1.{}", u8::from(!matches!(service, "sqs" | "states")));
         self.signed(service, "/", &["-H", &kind, "-H", &format!("X-Amz-Target: {target}"), "-d", body])
     }
 

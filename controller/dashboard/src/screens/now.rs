@@ -172,12 +172,21 @@ impl Now {
         let problems = self.problems(beside);
         let deploying: Vec<_> =
             self.explained.iter().filter(|answer| trouble::is_deploying(answer) && !has_failure(answer)).collect();
-        let title = if problems.is_empty() {
+        let of_services = &beside.status.service_problems;
+        let title = if problems.is_empty() && of_services.is_empty() {
             all_is_well(address)
         } else {
-            times(count(problems.len() + self.failing.len().saturating_sub(RESOURCES_MAX)), "problem")
+            times(
+                count(problems.len() + of_services.len() + self.failing.len().saturating_sub(RESOURCES_MAX)),
+                "problem",
+            )
         };
-        let tone = problems.first().map_or("good", |worst| worst.status.class());
+        let tone = match (of_services.first(), problems.first()) {
+            (Some(worst), _) if worst.is_fault => "bad",
+            (_, Some(worst)) => worst.status.class(),
+            (Some(_), None) => "warning",
+            (None, None) => "good",
+        };
         let fields = html! {
             (parts::text_field("Name", &address.text))
             @if self.clusters.len() > 1 || !address.cluster.is_empty() {
@@ -191,6 +200,11 @@ impl Now {
                 (parts::filter(Screen::Now, &[], &fields))
             }
             @if !problems.is_empty() { section #problems aria-label="Problems" { @for one in &problems { (one.render(beside)) } } }
+            @if !of_services.is_empty() {
+                section #service-problems aria-label="Problems of automation and services" {
+                    @for problem in of_services { div .card { p { (problem.message) } } }
+                }
+            }
             (more(self.failing.len(), RESOURCES_MAX, "failing resources"))
             @for application in &self.applications { (application) }
             (more(self.all_applications, self.applications.len(), "maps. Use the filter to find them"))

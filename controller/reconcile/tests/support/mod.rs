@@ -73,7 +73,7 @@ pub struct Report {
     pub stop_code: Option<StopCode>,
 }
 
-static SERVICES: drydock_kit::Registry = drydock_kit::Registry(&[&drydock_elb::SERVICE]);
+static SERVICES: drydock_kit::Registry = drydock_kit::Registry::new(&[&drydock_elb::SERVICE]);
 
 impl World {
     /// Cluster `default`, task definition `app` with one revision of 256 CPU units and 512 MiB.

@@ -1,7 +1,7 @@
 //! The requests of tasks that their roles didn't allow. There is one record for each task definition family, role and action, so a busy
-//! task causes one write.
+//! task causes one write. Stacks, schedules, rules and state machines have such records too.
 
-use drydock_kit::{Apply, Document, State};
+use drydock_kit::{Actor, Apply, Document, SCHEMA_KEPT_DATA, State};
 use drydock_state::DefinitionKey;
 use drydock_state::row::TaskRow;
 
@@ -11,7 +11,8 @@ use crate::{Denial, GLOBAL, Trust};
 /// When there are more records, the oldest is dropped.
 const DENIALS_MAX: usize = 2_000;
 /// The only actions that a closed cluster lets a task use without permission. Other actions would give any task, and so any agent, the
-/// secrets, logs and images of all tasks.
+/// secrets, logs and images of all tasks. Rules deliver within their entry unless the action is enforced, so a change for
+/// `events:PutEvents`, `lambda:InvokeFunction`, `sns:Publish` or `sqs:SendMessage` needs a schema.
 const TOLERATED: &str = "cloudwatch:Get* cloudwatch:ListMetrics cloudwatch:PutMetricData dynamodb:DeleteItem dynamodb:GetItem \
     dynamodb:PutItem events:PutEvents servicediscovery:Discover* sns:Publish sqs:ChangeMessageVisibility sqs:DeleteMessage sqs:GetQueue* \
     sqs:ReceiveMessage sqs:SendMessage xray:GetSampling* xray:PutTelemetryRecords xray:PutTraceSegments";
@@ -46,6 +47,49 @@ pub fn subject(state: &State, definition: &DefinitionKey, role: &str) -> String 
     format!("{} {} {role} ", state.scope(definition.scope).map_or("", |scope| &scope.region), definition.family)
 }
 
+/// A stack, a schedule, a rule or a state machine, with the role that limits its calls.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Automation<'a> {
+    /// Its ARN.
+    pub source: &'a str,
+    /// The role's ARN or name.
+    pub role: &'a str,
+    /// An earlier release stored it, which checked no permissions.
+    pub is_earlier: bool,
+}
+
+impl<'a> Automation<'a> {
+    /// The start of the subjects of all automation.
+    pub const SUBJECTS: &'static str = "automation:";
+
+    /// `None` if no role limits the actor.
+    #[must_use]
+    pub fn of(actor: &'a Actor) -> Option<Self> {
+        Some(Self { source: &actor.source, role: actor.limiting_role()?, is_earlier: actor.creator.is_empty() })
+    }
+
+    /// The [`Denial::subject`].
+    #[must_use]
+    pub fn subject(&self) -> String {
+        let origin = if self.is_earlier { "earlier" } else { "current" };
+        format!("{}{origin} {} {:.2048} ", Self::SUBJECTS, self.source, self.role)
+    }
+
+    /// The reverse of [`Self::subject`].
+    #[must_use]
+    pub fn parse(subject: &'a str) -> Option<Self> {
+        let (origin, rest) = subject.strip_prefix(Self::SUBJECTS)?.split_once(' ')?;
+        let (source, role) = rest.strip_suffix(' ')?.split_once(' ')?;
+        Some(Self { source, role, is_earlier: origin == "earlier" })
+    }
+
+    /// Whether it keeps running in every mode, because no administrator has opted in yet.
+    #[must_use]
+    pub fn is_exempt(&self, state: &State) -> bool {
+        self.is_earlier && !Trust::of(state).includes_earlier_automation()
+    }
+}
+
 /// The records of a subject. The role may have been corrected since.
 #[must_use]
 pub fn list(state: &State, subject: &str) -> Vec<Denial> {
@@ -59,11 +103,11 @@ pub fn find(state: &State, subject: &str, action: &str) -> Option<Denial> {
 }
 
 pub(crate) fn record(apply: &mut Apply<'_>, denial: &Denial) {
-    apply.put_document(
-        &GLOBAL,
-        &[&*denial.subject, &denial.action].concat(),
-        &Denial { at: apply.now, ..denial.clone() },
-    );
+    let mut stored = Denial { at: apply.now, ..denial.clone() };
+    if apply.schema < SCHEMA_KEPT_DATA {
+        stored.context.clear();
+    }
+    apply.put_document(&GLOBAL, &[&*denial.subject, &denial.action].concat(), &stored);
     if apply.state.count_documents::<Denial>(&GLOBAL, "") > DENIALS_MAX {
         let oldest = apply.state.documents_from::<Denial>(&GLOBAL, "", "").min_by_key(|(_, denial)| denial.at);
         let name = oldest.map(|(name, _)| name.to_owned()).unwrap_or_default();

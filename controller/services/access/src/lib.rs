@@ -5,6 +5,7 @@ pub mod agents;
 pub mod denials;
 pub mod masks;
 pub mod members;
+mod passed_roles;
 pub mod permissions;
 pub mod roles;
 pub mod tokens;
@@ -18,8 +19,8 @@ pub mod proto {
 use std::sync::LazyLock;
 
 use drydock_kit::{
-    Apply, AwsError, Call, Document, DocumentKind, ExceptionName, Integration, SCHEMA_STRICTER, Scope, Service, State,
-    apply_message,
+    Actor, Apply, AwsError, Call, Document, DocumentKind, ExceptionName, Integration, SCHEMA_KEPT_DATA,
+    SCHEMA_STRICTER, Scope, Service, State, apply_message,
 };
 use drydock_state::Command;
 use drydock_state::row::Sealed;
@@ -55,6 +56,10 @@ pub static SERVICE: Service = Service {
 struct Access;
 
 impl Integration for Access {
+    fn enforces(&self, state: &State, actor: &Actor, action: &str) -> Option<bool> {
+        Some(denials::is_enforced(state, action) && !denials::Automation::of(actor)?.is_exempt(state))
+    }
+
     fn sealed(&self, state: &State) -> Vec<Sealed> {
         Some(Trust::of(state)).filter(Trust::is_enabled).map(|trust| Sealed::new(trust.seed)).into_iter().collect()
     }
@@ -146,6 +151,9 @@ fn update(apply: &mut Apply<'_>, given: &Trust) -> Result<(), AwsError> {
             "The mode of task roles must be off, report or enforce.",
         )?;
         trust.task_roles.clone_from(&given.task_roles);
+    }
+    if apply.schema >= SCHEMA_KEPT_DATA && given.includes_earlier_automation.is_some() {
+        trust.includes_earlier_automation = given.includes_earlier_automation;
     }
     if given.certificate_lifetime_seconds != 0 {
         ensure(

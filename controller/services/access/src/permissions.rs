@@ -1,8 +1,12 @@
 //! The IAM action and the resources that a request needs. A request must be allowed on every resource that it names.
 
-use drydock_kit::{Scope, State};
+use std::collections::BTreeMap;
+
+use drydock_kit::{Query, Scope, State};
 use drydock_model::arn::{partition, short_name};
 use serde_json::Value;
+
+use crate::passed_roles;
 
 /// An action on resources.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -13,6 +17,8 @@ pub struct Permission {
     pub resources: Vec<String>,
     /// The ARN of the ECS cluster in which the action takes place.
     pub cluster: Option<String>,
+    /// For `iam:PassRole`, the service that gets the role.
+    passed_to: Option<String>,
 }
 
 /// IAM's action for an operation of the service with this name in signatures.
@@ -34,19 +40,89 @@ pub fn action(signing: &str, operation: &str) -> String {
         ("s3", "ListParts") => "ListMultipartUploadParts",
         _ => operation,
     };
-    let service = match signing {
+    [namespace(signing), ":", name].concat()
+}
+
+/// The methods of API Gateway's operations, by their first word. All others use POST.
+const HTTP_METHODS: [(&str, &str); 5] =
+    [("Get", "GET"), ("Put", "PUT"), ("Update", "PATCH"), ("Delete", "DELETE"), ("Untag", "DELETE")];
+
+/// Deleting one of these settings needs the permission to put it.
+fn action_for_bucket(operation: &str) -> Option<String> {
+    let verbs = [("Get", "Get"), ("Put", "Put"), ("Delete", "Put")];
+    let (verb, setting) = verbs.into_iter().find_map(|(prefix, verb)| Some((verb, operation.strip_prefix(prefix)?)))?;
+    let noun = match setting {
+        "PublicAccessBlock" => "BucketPublicAccessBlock",
+        "BucketAccelerateConfiguration" => "AccelerateConfiguration",
+        "BucketEncryption" => "EncryptionConfiguration",
+        "BucketLifecycle" | "BucketLifecycleConfiguration" => "LifecycleConfiguration",
+        "BucketNotificationConfiguration" => "BucketNotification",
+        "BucketReplication" => "ReplicationConfiguration",
+        "ObjectLockConfiguration" => "BucketObjectLockConfiguration",
+        "BucketCors" | "BucketOwnershipControls" | "BucketTagging" => setting,
+        _ => return None,
+    };
+    Some([verb, noun].concat())
+}
+
+/// A service's name in actions and ARNs.
+fn namespace(signing: &str) -> &str {
+    match signing {
         "monitoring" => "cloudwatch",
         "tagging" => "tag",
         other => other,
-    };
-    [service, ":", name].concat()
+    }
 }
 
 impl Permission {
     /// An action on one resource, or on `*`.
     #[must_use]
     pub fn on(action: &str, resource: &str) -> Self {
-        Self { action: action.to_owned(), resources: vec![resource.to_owned()], cluster: None }
+        Self { action: action.to_owned(), resources: vec![resource.to_owned()], cluster: None, passed_to: None }
+    }
+
+    /// The `iam:PassRole` for each role that a write hands to a service.
+    #[must_use]
+    pub fn to_pass_roles(state: &State, scope: &Scope, signing: &str, operation: &str, request: &Value) -> Vec<Self> {
+        let roles = passed_roles::of(state, scope, signing, operation, request).into_iter();
+        roles.map(|role| Self { passed_to: Some(role.service), ..Self::on("iam:PassRole", &role.arn) }).collect()
+    }
+
+    /// The action as policies name it. It differs for the settings of buckets, and for API Gateway, whose actions are HTTP methods.
+    #[must_use]
+    pub fn action_in_policies(&self) -> String {
+        let (service, operation) = self.action.split_once(':').unwrap_or_default();
+        let renamed = match service {
+            "s3" => action_for_bucket(operation),
+            "apigateway" => {
+                let method = HTTP_METHODS.iter().find(|(verb, _)| operation.starts_with(verb));
+                Some(method.map_or("POST", |(_, method)| method).to_owned())
+            }
+            _ => None,
+        };
+        renamed.map_or_else(|| self.action.clone(), |name| format!("{service}:{name}"))
+    }
+
+    /// The condition keys that policies can test, by their names in lower case.
+    #[must_use]
+    pub fn context(&self) -> BTreeMap<String, String> {
+        // The field `cluster` doesn't decide where these actions take place.
+        let has_cluster = [
+            "TaskDefinition",
+            "Cluster",
+            "AccountSetting",
+            "CapacityProvider",
+            "ServiceDeployments",
+            "ServiceRevisions",
+            "ByNamespace",
+        ]
+        .iter()
+        .all(|noun| !self.action.contains(noun));
+        let keys = [
+            ("ecs:cluster", self.cluster.as_ref().filter(|_| has_cluster)),
+            ("iam:passedtoservice", self.passed_to.as_ref()),
+        ];
+        keys.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?.clone()))).collect()
     }
 
     /// The permission for a request, which is given as AWS's JSON.
@@ -63,6 +139,7 @@ impl Permission {
             action: action(signing, operation),
             resources,
             cluster: is_in_cluster.then(|| reader.arn("cluster/", reader.cluster())),
+            passed_to: None,
         }
     }
 }
@@ -77,6 +154,10 @@ struct Reader<'a> {
 
 fn items(value: &Value) -> &[Value] {
     value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice)
+}
+
+fn last_segment(name: &str) -> &str {
+    name.rsplit('/').next().unwrap_or(name)
 }
 
 impl Reader<'_> {
@@ -96,7 +177,7 @@ impl Reader<'_> {
             .strip_prefix("arn:")
             .and_then(|rest| rest.splitn(5, ':').nth(4))
             .map_or((kind, name), |path| ("", path));
-        ["arn:", partition(region), ":", self.signing, ":", region, ":", account, ":", kind, name].concat()
+        ["arn:", partition(region), ":", namespace(self.signing), ":", region, ":", account, ":", kind, name].concat()
     }
 
     fn arns(&self, kind: &str, fields: &[&str]) -> Vec<String> {
@@ -126,6 +207,8 @@ impl Reader<'_> {
             }
             ("sns", _) => self.arns("", &["TopicArn", "TargetArn", "SubscriptionArn", "ResourceArn", "Name"]),
             ("lambda", _) => self.texts(&["FunctionName", "Resource"]).map(|name| self.function(name)).collect(),
+            ("states", "CreateStateMachine") => self.arns("stateMachine:", &["name"]),
+            ("states", "CreateActivity") => self.arns("activity:", &["name"]),
             ("states", _) => self.arns("", &["stateMachineArn", "executionArn", "activityArn", "resourceArn"]),
             ("codebuild", _) => {
                 let named = self.texts(&["projectName", "name", "names", "id", "ids"]);
@@ -153,10 +236,67 @@ impl Reader<'_> {
                 let buses = items(&self.request["Entries"])
                     .iter()
                     .map(|entry| entry["EventBusName"].as_str().unwrap_or("default"));
-                buses.map(|bus| self.arn("event-bus/", bus)).collect()
+                buses.map(|bus| self.arn("event-bus/", last_segment(bus))).collect()
             }
+            ("events", _) => self.of_events(),
+            ("scheduler", _) => self.of_scheduler(),
+            ("iam", _) => self.of_iam(),
+            ("rds", _) => self.of_kinds(&[
+                ("db:", "DBInstanceIdentifier"),
+                ("cluster:", "DBClusterIdentifier"),
+                ("snapshot:", "DBSnapshotIdentifier"),
+                ("cluster-snapshot:", "DBClusterSnapshotIdentifier"),
+                ("", "ResourceName"),
+            ]),
+            ("monitoring", _) => self.arns("alarm:", &["AlarmName", "AlarmNames", "ResourceARN"]),
             _ => Vec::new(),
         }
+    }
+
+    fn of_kinds(&self, fields: &[(&str, &str)]) -> Vec<String> {
+        fields.iter().flat_map(|(kind, field)| self.arns(kind, &[field])).collect()
+    }
+
+    fn of_events(&self) -> Vec<String> {
+        let kind = match self.texts(&["EventBusName"]).next().map(last_segment) {
+            _ if self.operation.ends_with("EventBus") => "event-bus/".to_owned(),
+            None | Some("default") => "rule/".to_owned(),
+            Some(bus) => format!("rule/{bus}/"),
+        };
+        // EventBridge's table finds a resource by the last segment of its name.
+        let named = self.texts(&["Name", "Rule"]).map(|name| self.arn(&kind, last_segment(name)));
+        named.chain(self.arns("", &["ResourceARN"])).collect()
+    }
+
+    fn of_scheduler(&self) -> Vec<String> {
+        let kind = match self.texts(&["GroupName"]).next() {
+            _ if self.operation.ends_with("Group") => "schedule-group/".to_owned(),
+            group => format!("schedule/{}/", group.unwrap_or("default")),
+        };
+        self.arns(&kind, &["Name", "ResourceArn"])
+    }
+
+    /// A request that names several resources acts on the first of these kinds.
+    fn of_iam(&self) -> Vec<String> {
+        let field = |name: &str| self.request[name].as_str();
+        let path = field("Path").unwrap_or("/");
+        let arn = |kind: &str, name: &str| {
+            format!("arn:{}:iam::{}:{kind}{path}{name}", partition(&self.scope.region), self.scope.account)
+        };
+        // An existing role's ARN has a path that the request doesn't repeat.
+        let role = |name| {
+            self.state
+                .ask(|service| service.role_arn(self.state, self.scope, name))
+                .unwrap_or_else(|| arn("role", name))
+        };
+        let candidates = [
+            field("InstanceProfileName").map(|name| arn("instance-profile", name)),
+            field("RoleName").map(role),
+            field("UserName").map(|name| arn("user", name)),
+            field("PolicyArn").map(str::to_owned),
+            field("PolicyName").map(|name| arn("policy", name)),
+        ];
+        candidates.into_iter().flatten().take(1).collect()
     }
 
     /// Without the version or label after the name.
@@ -203,7 +343,12 @@ impl Reader<'_> {
             "TagResource" | "UntagResource" | "ListTagsForResource" => self.arns("", &["resourceArn"]),
             "StopServiceDeployment" | "ContinueServiceDeployment" => self.arns("", &["serviceDeploymentArn"]),
             "RunTask" | "StartTask" | "RegisterTaskDefinition" | "DeregisterTaskDefinition" => {
-                let with_revision = |arn: String| if arn.matches(':').count() == 5 { arn + ":*" } else { arn };
+                let latest = || {
+                    passed_roles::task_definition(&Query::new(self.state, self.scope), self.request)?
+                        .task_definition_arn
+                };
+                let with_revision =
+                    |arn: String| if arn.matches(':').count() == 5 { latest().unwrap_or(arn + ":*") } else { arn };
                 self.arns("task-definition/", &["taskDefinition", "family"]).into_iter().map(with_revision).collect()
             }
             name if name.starts_with("List") => Vec::new(),

@@ -3,7 +3,7 @@
 use drydock_kit::Registry;
 
 /// Every service that a controller has.
-pub static ALL: Registry = Registry(&[
+pub static ALL: Registry = Registry::new(&[
     &drydock_iam::SERVICE,
     &drydock_ec2::SERVICE,
     &drydock_elb::SERVICE,

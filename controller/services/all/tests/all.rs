@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::needless_pass_by_value, reason = "tests")]
 
 mod agents;
+mod boundary;
 mod callers;
 #[path = "../../../../proto/tests/dice.rs"]
 #[allow(clippy::disallowed_types, reason = "prost-reflect takes a HashMap")]

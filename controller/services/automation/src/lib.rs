@@ -23,13 +23,15 @@ pub mod proto {
 }
 
 use drydock_kit::{
-    Apply, Call, DocumentKind, Integration, Next, Query, Reading, SCHEMA_STRICTER, Scope, Service, State, Timer,
-    apply_message,
+    Apply, Call, DocumentKind, Integration, Next, Query, Reading, SCHEMA_STRICTER, Scope, Service, ServiceProblem,
+    State, Timer, apply_message,
 };
 use drydock_state::Event;
 use drydock_state::query::component::{Category, Component};
 use drydock_state::services::Alarm;
-use proto::state::{AlarmWatch, Ancestry, HistoryItem, Invocation, InvocationBacklog, Scaler, Timetable, Trigger};
+use proto::state::{
+    AlarmWatch, Ancestry, HistoryItem, Invocation, InvocationBacklog, Scaler, Timetable, Trigger, UncheckedDelivery,
+};
 pub use scaling::{explain, scaling_times, wake_request};
 
 /// The four services.
@@ -50,8 +52,15 @@ pub static SERVICE: Service = Service {
         DocumentKind::of::<Invocation>(),
         DocumentKind::of::<InvocationBacklog>(),
         DocumentKind::of::<Ancestry>(),
+        DocumentKind::of::<UncheckedDelivery>(),
     ],
-    timers: &[Timer::of::<AlarmWatch>(), Timer::of::<Scaler>(), Timer::of::<Timetable>(), Timer::of::<Invocation>()],
+    timers: &[
+        Timer::of::<AlarmWatch>(),
+        Timer::of::<Scaler>(),
+        Timer::of::<Timetable>(),
+        Timer::of::<Invocation>(),
+        Timer::of::<UncheckedDelivery>(),
+    ],
     integration: Some(&Automation),
     described: activation::DESCRIBED,
     resource_types: &[resource_types::TYPES],
@@ -63,6 +72,10 @@ struct Automation;
 impl Integration for Automation {
     fn components(&self, query: &Query<'_>, category: Category) -> Vec<Component> {
         if category == Category::Schedule { overview::components(query) } else { Vec::new() }
+    }
+
+    fn problems(&self, query: &Query<'_>) -> Vec<ServiceProblem> {
+        events::problems(query)
     }
 
     fn alarm(&self, state: &State, scope: &Scope, name: &str) -> Option<Alarm> {

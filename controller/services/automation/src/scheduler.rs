@@ -57,6 +57,7 @@ pub(crate) static TABLE: Table = Table {
             }"#,
             changed: r#"{ "LastModificationDate": "{now}" }"#,
             completed: in_its_group,
+            makes_calls: true,
             missing: ("ResourceNotFoundException", "Schedule {key} does not exist."),
             exists: ("ConflictException", "Schedule {Name} already exists."),
             acts: true,
@@ -148,7 +149,8 @@ fn timetable(schedule: &impl resource::Fields, now: Millis) -> Timetable {
     Timetable { expression, time_zone, starts_at, ends_at, origin: starts_at.unwrap_or(now), next_from: now, window_ms }
 }
 
-fn screen(given: &Members, now: Millis) -> Result<(), AwsError> {
+fn screen(query: &drydock_kit::Query<'_>, given: &Members) -> Result<(), AwsError> {
+    let now = query.now;
     let times = timetable(given, now);
     let Timetable { expression, time_zone, .. } = &times;
     let problem = match Expression::parse(expression, time_zone) {
@@ -254,10 +256,11 @@ pub(crate) fn fire(apply: &mut Apply<'_>, firing: &TimetableFiring) {
     let detail = input.as_ref().and_then(|input| serde_json::from_str(input).ok()).unwrap_or(json!({}));
     let event = events::envelope(apply, source, kind, &[arn], detail, firing.due);
     events::update_trigger(apply, &firing.name, |trigger| trigger.firings += 1);
+    let creator = drydock_kit::table::creator(apply.state, apply.scope, &firing.name);
     // Deleting a schedule drops its waiting invocations, so the last invocation comes afterwards.
     if firing.is_last && schedule["ActionAfterCompletion"] == "DELETE" {
         delete(apply, &schedule);
     }
     let cause = Cause { trigger: &firing.name, arn, ancestry: &Ancestry::default(), at: firing.due };
-    events::invoke(apply, cause, target, Ok(input.unwrap_or_else(|| render(event.clone()))), &event);
+    events::invoke(apply, cause, target, creator, Ok(input.unwrap_or_else(|| render(event.clone()))), &event);
 }

@@ -4,12 +4,13 @@ use drydock_kit::Query;
 use drydock_kit::resources::{Stop, entries, is_missing, items, text};
 use drydock_kit::table::rows::set;
 use drydock_kit::table::template::seconds;
+use drydock_model::wildcard;
 use serde_json::{Value, json};
 
 use crate::deferred::{self, REFERENCE};
 use crate::engine::values::Values;
+use crate::json;
 use crate::proto::state::{Stack, StackDrift};
-use crate::{json, policy};
 
 /// A longer list is compared item by item, in its order.
 const UNORDERED_ITEMS_MAX: usize = 200;
@@ -54,7 +55,8 @@ pub(crate) fn detect(query: &Query<'_>, stack: &Stack, home_region: &str, wanted
 fn is_same(expected: &Value, actual: &Value, path: &str) -> bool {
     let (one, other) = (text(expected), text(actual));
     let is_arn_of = |arn: &str, name: &str| {
-        arn.starts_with("arn:") && (arn.ends_with(&format!("/{name}")) || policy::matches(&format!("*/{name}:*"), arn))
+        arn.starts_with("arn:")
+            && (arn.ends_with(&format!("/{name}")) || wildcard::matches(&format!("*/{name}:*"), arn))
     };
     one == other
         || one.contains(REFERENCE)

@@ -2,6 +2,7 @@
 //! request into a plan, and a stack's timer works out each round of the operation. Replicas only store the results, so they agree across
 //! releases. Each call of a step is a timed document of its own, and therefore happens exactly once.
 
+mod actors;
 mod api;
 mod changes;
 mod deferred;
@@ -20,6 +21,7 @@ pub mod proto {
     include!(concat!(env!("OUT_DIR"), "/proto.rs"));
 }
 
+pub use actors::actor;
 pub use deferred::{Keys, resolve};
 use drydock_kit::{AwsError, DocumentKind, SCHEMA_STRICTER, Service, Timer, apply_message, refused};
 pub use prepare::{FILES, FROM_FILE, Leader, WantedFile, prepare, wanted_file};

@@ -2,6 +2,7 @@
 
 use drydock_kit::AwsError;
 use drydock_kit::resources::{entries, items, text};
+use drydock_model::wildcard::matches;
 use serde_json::Value;
 
 use crate::{invalid, json};
@@ -19,14 +20,6 @@ pub(crate) fn check(body: &str) -> Result<(), AwsError> {
         return Ok(());
     }
     Err(invalid("Error validating stack policy: Invalid stack policy"))
-}
-
-/// `*` stands for any text.
-pub(crate) fn matches(pattern: &str, text: &str) -> bool {
-    let Some((first, rest)) = pattern.split_once('*') else { return pattern == text };
-    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
-    let inner = text.strip_prefix(first).and_then(|text| text.strip_suffix(last));
-    inner.and_then(|inner| middle.split('*').try_fold(inner, |text, part| Some(text.split_once(part)?.1))).is_some()
 }
 
 /// Why a policy forbids `Modify`, `Replace` or `Delete` on a resource. A stack without statements allows everything.

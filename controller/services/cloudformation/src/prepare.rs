@@ -8,6 +8,7 @@ use drydock_kit::table::Members;
 use drydock_kit::table::rows::set;
 use drydock_kit::{AwsError, Query, Registry, refused};
 use drydock_model::arn::partition;
+use drydock_model::wildcard;
 use prost::Message as _;
 use serde_json::{Value, json};
 
@@ -169,7 +170,8 @@ fn check_permissions(template: &Template<'_>, request: &Value, is_direct: bool) 
     }
     let allowed = items(&request["ResourceTypes"]);
     let mut kinds = entries(&template.root["Resources"]).map(|(_, resource)| text(&resource["Type"]));
-    match kinds.find(|kind| !allowed.is_empty() && !allowed.iter().any(|pattern| policy::matches(&text(pattern), kind)))
+    match kinds
+        .find(|kind| !allowed.is_empty() && !allowed.iter().any(|pattern| wildcard::matches(&text(pattern), kind)))
     {
         Some(kind) => Err(invalid(format!("Resource type {kind} is not allowed by parameter ResourceTypes."))),
         None => Ok(()),

@@ -130,6 +130,7 @@ pub(crate) fn start(apply: &mut Apply<'_>, given: &Members) -> Answered {
         number,
         settings: sorted.to_string(),
         idempotency_token: token,
+        lineage: apply.lineage().marks().to_vec(),
         started_at: apply.now,
         ..Build::default()
     };

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use drydock_kit::managed::{hosts_for_code, roomiest};
-use drydock_kit::table::write_by_name;
 use drydock_kit::{Apply, Call, Millis, Next, Outcome, Query, Scope, State, Timed};
 use drydock_model::builds::Report;
 use drydock_model::resources::Needs;
@@ -146,6 +145,5 @@ pub(crate) fn store(apply: &mut Apply<'_>, id: &str, build: &Build) {
         "project-name": build.project, "version": "1",
     });
     let event = json!({ "Source": "aws.codebuild", "DetailType": "CodeBuild Build State Change", "Resource": shown["arn"], "Detail": detail });
-    // Only a registry without EventBridge refuses this write.
-    drop(write_by_name(apply, "events", "AnnounceEvent", &event.to_string()));
+    drydock_kit::announce(apply, &event, &build.lineage);
 }

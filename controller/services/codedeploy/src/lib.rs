@@ -58,7 +58,7 @@ pub static SERVICE: Service = Service {
     }],
     operations: &[OPERATIONS],
     internal: &[(STEP, take_step)],
-    prepared: &[(codedeploy::CreateDeploymentInput::PATH, |request| convert(request, appspec::prepare))],
+    prepared: &[(codedeploy::CreateDeploymentInput::PATH, |_, request| convert(request, appspec::prepare))],
     kinds: &[
         DocumentKind::of::<state::CodeDeployApplication>(),
         DocumentKind::of::<codedeploy::DeploymentConfigInfo>(),

@@ -1,8 +1,11 @@
-//! Decides a request by a role's policies. Conditions and policy variables aren't evaluated: such a statement denies, but never allows.
+//! Decides a request by a role's policies. A statement with a policy variable, or with a condition that can't be decided
+//! ([`crate::conditions`]), denies but never allows.
 
 use drydock_kit::{Scope, State};
-use serde_json::Value;
+use drydock_model::wildcard::matches;
+use serde_json::{Value, json};
 
+use crate::conditions::{self, Context};
 use crate::documents::{statements, texts};
 use crate::proto::iam::{AttachedPolicy, GetRolePolicyResponse, Policy, PolicyVersion, Role};
 use crate::role_policies::of;
@@ -24,8 +27,7 @@ impl RolePolicies {
     pub fn of(state: &State, scope: &Scope, role: &str) -> Self {
         let (scope, name) = (everywhere(scope), role.rsplit('/').next().unwrap_or_default());
         if !state.document::<Role>(&scope, name).is_some_and(|found| role == name || found.arn() == role) {
-            let absence =
-                if role.is_empty() { "the task has no task role" } else { "the task role doesn't exist in IAM" };
+            let absence = if role.is_empty() { "the task has no task role" } else { "the role doesn't exist in IAM" };
             return Self { absence: Some(absence), ..Self::default() };
         }
         let parse = |text: &str| serde_json::from_str(text).unwrap_or_default();
@@ -46,11 +48,25 @@ impl RolePolicies {
         policies
     }
 
+    /// The statements of a resource's own policy that are about a service, such as `events.amazonaws.com`.
+    #[must_use]
+    pub fn for_service(policy: &Value, service: &str) -> Self {
+        let is_about_service = |statement: &&Value| {
+            let principal = &statement["Principal"];
+            // A Deny for everybody usually demands TLS or a certain network, and AWS's own services meet both.
+            let is_for_all = (principal == "*" || principal["AWS"] == "*")
+                && (statement["Effect"] == "Allow" || statement.get("Condition").is_none());
+            is_for_all || texts(principal.get("Service")).contains(&service)
+        };
+        let own: Vec<&Value> = statements(policy).into_iter().flatten().filter(is_about_service).collect();
+        Self { documents: vec![json!({ "Statement": own })], ..Self::default() }
+    }
+
     /// Why the role may not use an action on a resource, as a clause that follows "because". `None` if the role may.
     ///
     /// The resource `*` is unknown: only a statement for all resources allows it, and any statement for the action denies it.
     #[must_use]
-    pub fn objection(&self, action: &str, resource: &str) -> Option<String> {
+    pub fn objection(&self, action: &str, resource: &str, context: &Context) -> Option<String> {
         if let Some(absence) = self.absence {
             return Some(absence.to_owned());
         }
@@ -61,7 +77,10 @@ impl RolePolicies {
             }
             let is_about = selects(statement, ["Resource", "NotResource"], |pattern| matches(pattern, resource));
             let has_variable = |field| texts(statement.get(field)).iter().any(|pattern| pattern.contains("${"));
-            let is_conditional = statement["Condition"].as_object().is_some_and(|all| !all.is_empty());
+            let is_conditional = match conditions::holds(&statement["Condition"], context) {
+                Some(false) => continue,
+                verdict => verdict.is_none(),
+            };
             let is_uncertain =
                 has_variable("NotResource") || (resource == "*" && statement.get("NotResource").is_some());
             let may_apply = is_about || is_uncertain || has_variable("Resource");
@@ -77,7 +96,9 @@ impl RolePolicies {
         }
         let note = match &self.unknown[..] {
             _ if is_allowed => return None,
-            _ if has_conditional => " (Drydock ignores an Allow with a condition or a variable)".to_owned(),
+            _ if has_conditional => {
+                " (Drydock ignores an Allow with a condition that it can't decide, or with a variable)".to_owned()
+            }
             [] => String::new(),
             names => format!(" (Drydock doesn't have the statements of {})", names.join(", ")),
         };
@@ -89,26 +110,5 @@ fn selects(statement: &Value, [field, negated]: [&str; 2], fits: impl Fn(&str) -
     match statement.get(negated) {
         Some(patterns) => !texts(Some(patterns)).into_iter().any(fits),
         None => texts(statement.get(field)).into_iter().any(fits),
-    }
-}
-
-/// `*` stands for any text, and `?` for one character.
-fn matches(pattern: &str, text: &str) -> bool {
-    let (mut pattern, mut text, mut last_star) = (pattern.chars(), text.chars(), None);
-    loop {
-        let wanted = pattern.next();
-        if wanted == Some('*') {
-            last_star = Some((pattern.clone(), text.clone()));
-            continue;
-        }
-        match (wanted, text.next(), &mut last_star) {
-            (wanted, None, _) => return wanted.is_none(),
-            (Some(wanted), Some(letter), _) if wanted == '?' || wanted == letter => {}
-            (_, _, None) => return false,
-            (_, _, Some((after_star, rest))) => {
-                rest.next();
-                (pattern, text) = (after_star.clone(), rest.clone());
-            }
-        }
     }
 }

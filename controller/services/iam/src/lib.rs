@@ -1,5 +1,6 @@
 //! IAM: roles with their policies, and instance profiles. The policies of task roles decide the requests of tasks.
 
+mod conditions;
 mod documents;
 mod evaluation;
 mod instance_profiles;
@@ -55,6 +56,10 @@ pub static SERVICE: Service = Service {
 struct Iam;
 
 impl Integration for Iam {
+    fn role_arn(&self, state: &State, scope: &Scope, name: &str) -> Option<String> {
+        state.document::<iam::Role>(&everywhere(scope), name)?.arn
+    }
+
     fn is_role(&self, state: &State, arn: &str) -> Option<bool> {
         Some(is_role(state, arn))
     }

@@ -54,7 +54,7 @@ const POLICIES: [(&str, &str); 7] = [
 ];
 
 /// The main actions of other policies that task roles often have. These are evaluated, but are too incomplete to be read.
-const ABRIDGED: [(&str, &str); 21] = [
+const ABRIDGED: [(&str, &str); 24] = [
     ("/AdministratorAccess", "*"),
     ("/AmazonDynamoDBFullAccess", "dynamodb:*"),
     ("/AmazonECS_FullAccess", "ecs:*"),
@@ -68,6 +68,8 @@ const ABRIDGED: [(&str, &str); 21] = [
     ("/AmazonSSMReadOnlyAccess", "ssm:Describe* ssm:Get* ssm:List*"),
     ("/AWSCloudMapDiscoverInstanceAccess", "servicediscovery:DiscoverInstances*"),
     ("/AWSCloudMapFullAccess", "servicediscovery:*"),
+    ("/AWSCloudFormationFullAccess", "cloudformation:*"),
+    ("/AWSStepFunctionsFullAccess", "states:*"),
     ("/AWSLambda_FullAccess", "lambda:*"),
     ("/service-role/AWSLambdaBasicExecutionRole", "logs:CreateLogGroup logs:CreateLogStream logs:PutLogEvents"),
     ("/service-role/AWSLambdaRole", "lambda:InvokeFunction"),
@@ -78,7 +80,18 @@ const ABRIDGED: [(&str, &str); 21] = [
     ("/service-role/AWSLambdaVPCAccessExecutionRole", "logs:CreateLogGroup logs:CreateLogStream logs:PutLogEvents"),
     ("/CloudWatchFullAccess", "cloudwatch:* logs:* sns:*"),
     ("/CloudWatchLogsFullAccess", "logs:*"),
+    ("/IAMFullAccess", "iam:*"),
     ("/SecretsManagerReadWrite", "secretsmanager:*"),
+];
+
+/// The services to which a policy lets its holder pass any role.
+const PASSES_ROLES: [(&str, &str); 6] = [
+    ("/service-role/AmazonEC2ContainerServiceEventsRole", "ecs-tasks"),
+    ("/AmazonECS_FullAccess", "ecs-tasks"),
+    ("/AmazonEventBridgeFullAccess", "events"),
+    ("/AmazonEventBridgeFullAccess", "scheduler"),
+    ("/AWSCodeDeployRoleForECS", "ecs-tasks"),
+    ("/AWSLambda_FullAccess", "lambda"),
 ];
 
 fn allowing(actions: &str) -> Value {
@@ -89,7 +102,19 @@ fn allowing(actions: &str) -> Value {
 /// The document of one of AWS's policies, as far as Drydock knows it.
 pub(super) fn document(arn: &str) -> Option<Value> {
     let (_, path) = arn.split_once(":iam::aws:policy")?;
-    POLICIES.iter().chain(&ABRIDGED).find(|(known, _)| *known == path).map(|(_, actions)| allowing(actions))
+    if path == "/PowerUserAccess" {
+        let statement =
+            json!({ "Effect": "Allow", "NotAction": ["account:*", "iam:*", "organizations:*"], "Resource": "*" });
+        return Some(json!({ "Statement": statement }));
+    }
+    let (_, actions) = POLICIES.iter().chain(&ABRIDGED).find(|(known, _)| *known == path)?;
+    let mut document = allowing(actions);
+    for (_, service) in PASSES_ROLES.iter().filter(|(known, _)| *known == path) {
+        let condition = json!({ "StringEquals": { "iam:PassedToService": format!("{service}.amazonaws.com") } });
+        let statement = json!({ "Effect": "Allow", "Action": "iam:PassRole", "Resource": "*", "Condition": condition });
+        document["Statement"].as_array_mut()?.push(statement);
+    }
+    Some(document)
 }
 
 pub(super) fn is_aws_s(arn: &str) -> bool {

@@ -14,7 +14,11 @@ fn with_role() -> World {
 
 fn decision(world: &World, resource: &str) -> String {
     RolePolicies::of(&world.state, &scope(), "app")
-        .objection("s3:GetObject", resource)
+        .objection(
+            "s3:GetObject",
+            resource,
+            &[("ecs:cluster".into(), "arn:aws:ecs:eu-west-1:1:cluster/shop".into())].into(),
+        )
         .unwrap_or_else(|| "allowed".to_owned())
 }
 

@@ -63,12 +63,12 @@ impl Invocation {
         Next::call("lambda", "Invoke", request)
     }
 
-    /// The request for Invoke that stores the event.
+    /// The request for Invoke, in AWS's JSON.
     #[must_use]
-    pub fn as_event(&self) -> Value {
+    pub fn request(&self) -> Value {
         json!({
-            "FunctionName": self.function, "InvocationType": "Event", "Payload": STANDARD.encode(&self.payload),
-            "TraceHeader": self.trace_header,
+            "FunctionName": self.function, "InvocationType": if self.is_event { "Event" } else { "RequestResponse" },
+            "Payload": STANDARD.encode(&self.payload), "RequestId": self.request_id, "TraceHeader": self.trace_header,
         })
     }
 }

@@ -3,6 +3,7 @@
 //! Services are pure, like the state: a write gets the entry that is being applied, and checks everything before it changes anything.
 //! A read gets a version of the state.
 
+pub mod blobs;
 pub mod functions;
 pub mod gateways;
 pub mod local_data;
@@ -25,15 +26,20 @@ pub mod proto {
 pub use drydock_model::arn::Scope;
 pub use drydock_model::error::{AwsError, ExceptionName};
 pub use drydock_model::ids::hex;
-pub use drydock_protocols::Protocol;
+pub use drydock_model::lineage::Lineage;
+pub use drydock_proto::control::ServiceProblem;
+pub use drydock_protocols::{Misfit, Model, Protocol};
 pub use drydock_state::command::{Call, SCHEMA_CALLS, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
 pub use drydock_state::query::{Query, Tagged, millis, timestamp};
 pub use drydock_state::services::{Integration, Reading};
-pub use drydock_state::timer::{Next, Refusal, Timed, Timer};
+pub use drydock_state::timer::{Actor, Next, Refusal, Timed, Timer};
 pub use drydock_state::{Apply, ClockShift, Document, DocumentKind, Keys, Millis, Outcome, State};
 pub use registry::Registry;
 pub use rpc::{DynMessage, Handler, Rpc, apply_message, convert};
 pub use service::{Api, Bounds, Service};
+
+/// For how long `status` names a loop or an exhausted limit after it has last occurred.
+pub const PROBLEM_SHOWN_MS: Millis = 3_600_000;
 
 /// A refusal, by the name that the exception has in AWS's model of the service.
 pub fn refused(exception: &'static str, message: impl Into<String>) -> AwsError {
@@ -44,4 +50,18 @@ pub fn refused(exception: &'static str, message: impl Into<String>) -> AwsError 
 #[must_use]
 pub fn time_text(at: Millis, zone: &str) -> String {
     format!("{}.{:03}{zone}", timestamp(at - at % 1_000).to_string().trim_end_matches('Z'), at % 1_000)
+}
+
+/// A timer's write that changes nothing. The document only learns whether its [`Actor::permission`] was granted.
+#[must_use]
+pub fn ask_permission() -> Next {
+    Next::Write(functions::FunctionReply::default().into_call())
+}
+
+/// Publishes a service's event on the default bus. `lineage` has the marks of the rules that have led to the event's resource.
+pub fn announce(apply: &mut Apply<'_>, event: &serde_json::Value, lineage: &[String]) {
+    apply.caused_by(Some(Lineage::of(lineage)), |apply| {
+        // Only a registry without EventBridge refuses this write.
+        drop(table::write_by_name(apply, "events", "AnnounceEvent", &event.to_string()));
+    });
 }

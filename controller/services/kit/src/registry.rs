@@ -1,11 +1,16 @@
 //! A list of services, and everything that is looked up in it.
 
 use std::any::Any;
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
+use drydock_protocols::Model;
 use drydock_state::query::catalog::{Entry, Selection};
 use drydock_state::services::Services;
 use drydock_state::{Answer, Command};
+use prost::Message as _;
 
+use crate::proto::recorded::WriteResourceRequest;
 use crate::table::{self, Table};
 use crate::{
     Api, Apply, AwsError, Call, DocumentKind, Handler, Integration, Outcome, Query, Rpc, SCHEMA_CALLS, SCHEMA_STRICTER,
@@ -20,13 +25,34 @@ static SHARED: Service = Service {
 };
 
 /// A list of services. The services of this crate, such as the outbox and managed tasks, are always part of the list.
-pub struct Registry(pub &'static [&'static Service]);
+pub struct Registry(pub &'static [&'static Service], OnceLock<BTreeMap<&'static str, Wire>>);
+
+/// A `wire.txt`, which is parsed when it is first needed.
+struct Wire {
+    text: &'static str,
+    model: OnceLock<Option<Model<'static>>>,
+}
+
+static EMPTY: Registry = Registry::new(&[]);
 
 impl Registry {
+    /// A list with these services.
+    #[must_use]
+    pub const fn new(services: &'static [&'static Service]) -> Self {
+        Self(services, OnceLock::new())
+    }
+
+    /// AWS's model of a package, if the package has a valid `wire.txt`.
+    pub fn model(&self, package: &str) -> Option<&Model<'static>> {
+        let unparsed = |(package, text)| (package, Wire { text, model: OnceLock::new() });
+        let wire = self.1.get_or_init(|| self.wires().map(unparsed).collect()).get(package)?;
+        wire.model.get_or_init(|| Model::read(wire.text).ok()).as_ref()
+    }
+
     /// The registry that is attached to a state, or an empty one.
     #[must_use]
     pub fn of(state: &State) -> &'static Self {
-        state.other_services().and_then(|services| (services as &dyn Any).downcast_ref()).unwrap_or(&Self(&[]))
+        state.other_services().and_then(|services| (services as &dyn Any).downcast_ref()).unwrap_or(&EMPTY)
     }
 
     /// The services.
@@ -75,10 +101,10 @@ impl Registry {
     ///
     /// # Errors
     /// AWS's exception if the service can't prepare the request for the log.
-    pub fn command(&self, path: &str, request: Vec<u8>, now: crate::Millis) -> Result<Command, AwsError> {
+    pub fn command(&self, query: &Query<'_>, path: &str, request: Vec<u8>) -> Result<Command, AwsError> {
         let request = match self.services().flat_map(|service| service.prepared).find(|(known, _)| *known == path) {
-            Some((_, prepare)) => prepare(&request)?,
-            None if path == table::WRITE => crate::convert(&request, |request| table::prepare(self, request, now))?,
+            Some((_, prepare)) => prepare(query, &request)?,
+            None if path == table::WRITE => crate::convert(&request, |request| table::prepare(self, query, request))?,
             None => request,
         };
         Ok(Command::Call(Call { operation: path.to_owned(), request }))
@@ -97,6 +123,15 @@ impl Services for Registry {
     fn read(&self, query: &Query<'_>, path: &str, request: &[u8]) -> Option<Result<Vec<u8>, AwsError>> {
         let Handler::Read(read) = self.rpc(path)?.handler else { return None };
         Some(read(query, request))
+    }
+
+    fn label(&self, call: &Call) -> String {
+        if call.operation == table::WRITE
+            && let Ok(write) = WriteResourceRequest::decode(&*call.request)
+        {
+            return format!("{}:{}", write.service, write.operation);
+        }
+        self.rpc(&call.operation).map_or(&*call.operation, |rpc| rpc.label).to_owned()
     }
 
     fn since(&self, path: &str) -> u32 {

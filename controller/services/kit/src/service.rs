@@ -8,8 +8,8 @@ use crate::{Apply, AwsError, DocumentKind, ExceptionName, Integration, Protocol,
 
 /// A write that no client can make: the name that it has in the log, and its function, which takes the encoded request.
 type Internal = (&'static str, fn(&mut Apply<'_>, &[u8]) -> Answer);
-/// A write's name in the log, and a function that rewrites its encoded request.
-type Prepare = (&'static str, fn(&[u8]) -> Result<Vec<u8>, AwsError>);
+/// A write's name in the log, and a function that refuses or rewrites its encoded request.
+type Prepare = (&'static str, fn(&Query<'_>, &[u8]) -> Result<Vec<u8>, AwsError>);
 
 /// Everything that Drydock needs to know about a crate's services.
 pub struct Service {
@@ -21,7 +21,8 @@ pub struct Service {
     pub tables: &'static [&'static Table],
     /// Writes that only controllers make.
     pub internal: &'static [Internal],
-    /// Writes that the leader rewrites before they enter the log, so that no replica depends on a parser's version.
+    /// Writes with generated types that the leader refuses or rewrites before they enter the log. No replica depends on this step, so a
+    /// new refusal needs no schema here. Tables have [`crate::table::Operation::screen`].
     pub prepared: &'static [Prepare],
     /// The first schema of the log that has a write, by the write's path. Older controllers never get an entry that they don't know.
     pub since: fn(&str) -> u32,

@@ -2,7 +2,7 @@
 
 use drydock_kit::functions::{FunctionReply, Invocation, PAYLOAD_BYTES_MAX};
 use drydock_kit::{
-    Apply, AwsError, ClockShift, Document, Millis, Next, Outcome, Query, Refusal, Scope, State, Timed, refused,
+    Apply, AwsError, ClockShift, Document, Lineage, Millis, Next, Outcome, Query, Refusal, Scope, State, Timed, refused,
 };
 
 use crate::names::Name;
@@ -96,6 +96,7 @@ impl LambdaEvent {
         if self.request_id.is_empty() {
             self.request_id = apply.ids.uuid();
         }
+        self.trace_header = apply.lineage().added_to(&self.trace_header);
         (self.function_arn, self.received_at, self.due_at) = (name.arn(), apply.now, apply.now);
         for key in [name.function, ""] {
             update_backlog(apply, key, |sum| (sum.events, sum.bytes) = (sum.events + 1, sum.bytes + self.bytes()));
@@ -120,6 +121,10 @@ impl Timed for LambdaEvent {
         }
         let Self { function_arn: function, payload, request_id, trace_header, .. } = self.clone();
         Invocation { function, payload, request_id, trace_header, is_event: false }.next()
+    }
+
+    fn lineage(&self, _: &Query<'_>) -> Option<Lineage> {
+        Lineage::in_header(&self.trace_header)
     }
 
     fn complete(mut self, key: &str, apply: &mut Apply<'_>, result: Result<&Outcome, &Refusal>) {

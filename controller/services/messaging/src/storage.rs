@@ -6,9 +6,9 @@ use drydock_kit::{Apply, ClockShift, Document, Keys, Millis, Scope, State};
 use crate::proto::state::{MessageStore, MessageSweeper, MessageToken};
 
 /// Messages in a cluster, and also tokens. Beyond that, sends are refused.
-const MESSAGES_MAX: u64 = 1_000_000;
+pub(crate) const MESSAGES_MAX: u64 = 1_000_000;
 /// Bytes of all payloads, with the same effect.
-const BYTES_MAX: u64 = 256 * 1_024 * 1_024;
+pub(crate) const BYTES_MAX: u64 = 256 * 1_024 * 1_024;
 /// Why a send is refused at these limits.
 pub(crate) const FULL: &str = "The cluster's queues are full: they can hold 1,000,000 messages and 256 MiB, and remember \
                                1,000,000 deduplication ids for five minutes.";
@@ -67,15 +67,23 @@ pub(crate) fn steady(state: &State, scope: &Scope, now: Millis) -> Millis {
     (now.max(state.now()) + ORIGIN).saturating_sub(read(state, scope).clock_origin)
 }
 
-/// Whether the cluster can store this many more messages and bytes.
-pub(crate) fn has_room(state: &State, mut messages: u64, mut bytes: u64) -> bool {
-    let mut tokens = messages;
+/// The messages, bytes and tokens of all regions.
+pub(crate) fn totals(state: &State) -> MessageStore {
+    let mut totals = MessageStore::default();
     for store in state.scopes().map(|scope| read(state, scope)) {
-        messages += store.messages;
-        bytes += store.bytes;
-        tokens += store.tokens;
+        totals.messages += store.messages;
+        totals.bytes += store.bytes;
+        totals.tokens += store.tokens;
     }
-    messages <= MESSAGES_MAX && bytes <= BYTES_MAX && tokens <= MESSAGES_MAX
+    totals
+}
+
+/// Whether the cluster can store this many more messages and bytes.
+pub(crate) fn has_room(state: &State, messages: u64, bytes: u64) -> bool {
+    let stored = totals(state);
+    stored.messages + messages <= MESSAGES_MAX
+        && stored.bytes + bytes <= BYTES_MAX
+        && stored.tokens + messages <= MESSAGES_MAX
 }
 
 /// A token that hasn't expired at the steady time `now`.

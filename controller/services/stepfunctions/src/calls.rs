@@ -4,9 +4,10 @@ use drydock_kit::functions::FunctionReply;
 use drydock_kit::pattern::millionths;
 use drydock_kit::resources::{decode_response, items, text};
 use drydock_kit::table::rows::{self, set};
-use drydock_kit::table::{Answered, Members, Records, read_by_name};
+use drydock_kit::table::{Answered, Members, Records, creator, read_by_name};
 use drydock_kit::{
-    Apply, AwsError, Call, Document, Keys, Millis, Next, Outcome, Query, Refusal, Scope, State, Timed, refused,
+    Actor, Apply, AwsError, Call, Document, Keys, Lineage, Millis, Next, Outcome, Query, Refusal, Scope, State, Timed,
+    refused,
 };
 use drydock_state::Answer;
 use drydock_state::event::{Event, EventKind};
@@ -16,8 +17,8 @@ use serde_json::{Value, json};
 use crate::journal::{Journal, commit, resolve};
 use crate::proto::state::{WorkflowCall, WorkflowExecution, WorkflowResult};
 use crate::resource::{Action, Resource, Wait};
-use crate::table::{ACTIVITY, TABLE};
-use crate::{Failure, VALUE_BYTES_MAX, executions, last_part};
+use crate::table::{ACTIVITY, MACHINE, TABLE};
+use crate::{Failure, VALUE_BYTES_MAX, budget, executions, last_part};
 
 const TASK_FAILED: &str = "States.TaskFailed";
 /// The log's name for the write that ends the wait for a build. The request is the call's name.
@@ -106,6 +107,22 @@ impl Timed for WorkflowCall {
         }
     }
 
+    fn owner<'a>(&'a self, _: &'a str) -> &'a str {
+        budget::machine_of(&self.execution)
+    }
+
+    /// A call that outlasts its execution only stops the work that the execution has started.
+    fn actor(&self, query: &Query<'_>) -> Option<Actor> {
+        let execution = query.state.document::<WorkflowExecution>(query.scope, &self.execution)?;
+        let machine = TABLE.prefix(TABLE.kind(MACHINE)) + &execution.machine_arn;
+        let creator = creator(query.state, query.scope, &machine);
+        Some(Actor { source: execution.machine_arn, role: execution.role_arn, creator, ..Actor::default() })
+    }
+
+    fn lineage(&self, _: &Query<'_>) -> Option<Lineage> {
+        Lineage::in_header(&self.trace_header)
+    }
+
     fn complete(self, name: &str, apply: &mut Apply<'_>, result: Result<&Outcome, &Refusal>) {
         let (Ok(resource), false) = (Resource::parse(&self.resource), self.is_cancelled) else {
             return apply.remove_document::<Self>(apply.scope, name);
@@ -190,7 +207,7 @@ impl WorkflowCall {
     }
 
     /// The execution, and the position of the frame that waits for this call.
-    fn owner<'a>(&self, state: &'a State, scope: &'a Scope, now: u64) -> Option<(Journal<'a>, usize)> {
+    fn waiter<'a>(&self, state: &'a State, scope: &'a Scope, now: u64) -> Option<(Journal<'a>, usize)> {
         let own = state.document::<WorkflowExecution>(scope, &self.execution).filter(|_| !self.is_cancelled)?;
         let at = own.frames.iter().position(|frame| frame.call == self.number)?;
         Some((Journal::new(state, scope, now, &self.execution, own), at))
@@ -199,7 +216,7 @@ impl WorkflowCall {
     /// Ends the call, and gives its frame the output or the failure.
     fn settle(&self, name: &str, apply: &mut Apply<'_>, scope: &Scope, result: Result<String, Failure>) {
         apply.remove_document::<Self>(scope, name);
-        let Some((mut journal, at)) = self.owner(apply.state, scope, apply.now) else { return };
+        let Some((mut journal, at)) = self.waiter(apply.state, scope, apply.now) else { return };
         journal.own.frames[at].result = Some(match result {
             Ok(output) if output.len() > VALUE_BYTES_MAX => journal.failed(&Failure::too_large()),
             Ok(output) => WorkflowResult { text: journal.keep(&output), ..WorkflowResult::default() },
@@ -211,7 +228,7 @@ impl WorkflowCall {
 
     /// Restarts the wait for a heartbeat. `worker` names a worker that has just taken the task.
     fn beat(&self, apply: &mut Apply<'_>, worker: Option<&str>) {
-        let Some((mut journal, at)) = self.owner(apply.state, apply.scope, apply.now) else { return };
+        let Some((mut journal, at)) = self.waiter(apply.state, apply.scope, apply.now) else { return };
         if let Some(worker) = worker {
             let (worker, previous) = (journal.keep(&format!("{worker:.80}")), journal.own.frames[at].last_event);
             journal.own.frames[at].last_event = journal.log("ActivityStarted", previous, &[("workerName", &worker)]);

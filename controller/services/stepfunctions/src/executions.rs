@@ -4,11 +4,12 @@ use drydock_kit::proto::state::RecordedResource;
 use drydock_kit::table::rows::{set, some, text};
 use drydock_kit::table::template::{number, seconds};
 use drydock_kit::table::{Answered, Changed, Members, Records};
-use drydock_kit::{Apply, AwsError, Millis, Scope, State, refused};
+use drydock_kit::{Apply, AwsError, Lineage, Millis, Scope, State, refused};
 use drydock_model::traces::Context;
 use serde_json::{Value, json};
 
-use crate::journal::{self, Journal, REGION_BYTES_MAX, commit, resolve};
+use crate::budget::REGION_BYTES_MAX;
+use crate::journal::{self, Journal, commit, resolve};
 use crate::proto::state::{WorkflowEvent, WorkflowExecution};
 use crate::table::{MACHINE, TABLE, check_name};
 use crate::{Failure, VALUE_BYTES_MAX, digest, last_part};
@@ -64,14 +65,17 @@ pub(crate) fn start(apply: &mut Apply<'_>, given: &Members) -> Answered {
         None => {}
     }
     let totals = journal::usage(apply.state, apply.scope);
-    if totals.running >= RUNNING_MAX || totals.bytes > 2 * REGION_BYTES_MAX {
+    if totals.running >= RUNNING_MAX || totals.bytes > REGION_BYTES_MAX {
         return Err(refused(
             "ExecutionLimitExceeded",
             "A region can have 10,000 running executions in Drydock, with 256 MiB of history.",
         ));
     }
     let (machine_arn, role_arn) = (machine_arn.to_owned(), text(&machine, "roleArn").to_owned());
+    let lineage =
+        apply.caused_by(Lineage::in_header(text(given, "traceHeader")), |apply| apply.lineage().marks().to_vec());
     let own = WorkflowExecution {
+        lineage,
         arn: arn.clone(),
         machine_arn,
         role_arn,
@@ -197,13 +201,14 @@ pub(crate) fn event(state: &State, scope: &Scope, own: &WorkflowExecution, numbe
 pub(crate) fn history(&Records { state, scope, .. }: &Records<'_>, given: &Members) -> Answered {
     let (own, is_reversed) = (find(state, scope, given)?.1, given.get("reverseOrder") == Some(&Value::Bool(true)));
     let has_data = given.get("includeExecutionData") != Some(&Value::Bool(false));
+    let stored = own.dropped_events + 1..=own.events;
     let mut next = match text(given, "nextToken") {
         "" if is_reversed => own.events,
-        "" => 1,
+        "" => *stored.start(),
         token => token.parse().map_err(|_| refused("InvalidToken", "Invalid Token: 'Invalid token'"))?,
     };
     let (mut events, mut bytes) = (Vec::new(), 0);
-    while (1..=own.events).contains(&next) && events.len() < page_size(given) && bytes < PAGE_BYTES_MAX {
+    while stored.contains(&next) && events.len() < page_size(given) && bytes < PAGE_BYTES_MAX {
         let WorkflowEvent { r#type: kind, logged_at, previous, details } = event(state, scope, &own, next);
         let wanted = details.into_iter().filter(|(name, _)| has_data || !matches!(&**name, "input" | "output"));
         let field = |(name, handle): (String, String)| {
@@ -223,5 +228,5 @@ pub(crate) fn history(&Records { state, scope, .. }: &Records<'_>, given: &Membe
         })));
         next = if is_reversed { next - 1 } else { next + 1 };
     }
-    Ok(set(json!({ "events": events, "nextToken": (1..=own.events).contains(&next).then(|| next.to_string()) })))
+    Ok(set(json!({ "events": events, "nextToken": stored.contains(&next).then(|| next.to_string()) })))
 }

@@ -1,9 +1,11 @@
 //! Advances an execution. Only the leader runs this code, and the log carries the result, so replicas never evaluate a path.
 
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
+use std::sync::Arc;
 
 use drydock_kit::resources::{entries, items, text};
-use drydock_kit::{Call, Millis, Next, Query, Timed, time_text};
+use drydock_kit::{Call, Lineage, Millis, Next, Query, Timed, time_text};
+use drydock_state::memo::Memo;
 use prost::Message as _;
 use serde_json::{Value, json};
 
@@ -14,17 +16,14 @@ use crate::proto::state::{
     WorkflowCall, WorkflowExecution, WorkflowFrame as Frame, WorkflowPhase as Phase, WorkflowResult,
 };
 use crate::resource::{Action, Resource, Wait};
-use crate::{Failure, TIMEOUT, VALUE_BYTES_MAX, calls, choices, digest, last_part, time_of, traces};
+use crate::{Failure, TIMEOUT, VALUE_BYTES_MAX, budget, calls, choices, digest, last_part, time_of, traces};
 
 /// The log's name for the write that stores a step.
 pub(crate) const STEP: &str = "/drydock.stepfunctions/Step";
 /// A step ends after this many moves, or once it has this many bytes. The last move can add a value, the variables and a cause.
 const MOVES_MAX: usize = 200;
 const STEP_BYTES_MAX: usize = 48 * 1_024;
-/// An execution fails with more events, bytes of history, frames or bytes of variables.
-const EVENTS_MAX: u64 = 25_000;
-const HISTORY_BYTES_MAX: u64 = 64 << 20;
-const FRAMES_MAX: usize = 400;
+/// An execution fails with more bytes of variables.
 const VARIABLES_BYTES_MAX: usize = 32 * 1_024;
 /// Iterations of a Map state at a time.
 const CONCURRENCY_MAX: u64 = 40;
@@ -55,15 +54,23 @@ impl Timed for WorkflowExecution {
         if query.now < due_at && !self.frames.is_empty() {
             return Next::At(due_at);
         }
-        let mut run = Run { definition: &Definition::of(&root), journal };
+        let own_memo = Memo::default();
+        let memo = query.memo.unwrap_or(&own_memo);
+        let mut run = Run { definition: &Definition::of(&root), journal, memo, parsed_bytes: Cell::new(0) };
         if query.now >= deadline {
             run.journal
                 .close("TimedOut", WorkflowResult { has_failed: true, error: TIMEOUT.to_owned(), text: String::new() });
+        } else if let Some(cause) = budget::regional_excess(query.state, query.scope, self) {
+            run.fail(cause);
         } else if self.frames.is_empty() {
             run.spawn(&root, self.input.clone(), &Frame { variables: "{}".to_owned(), ..Frame::default() });
         }
         run.advance();
         Next::Write(Call { operation: STEP.to_owned(), request: run.journal.finish().encode_to_vec() })
+    }
+
+    fn owner<'a>(&'a self, name: &'a str) -> &'a str {
+        budget::machine_of(name)
     }
 }
 
@@ -130,11 +137,19 @@ type Move = Result<Moved, Failure>;
 struct Run<'a> {
     definition: &'a Definition<'a>,
     journal: Journal<'a>,
+    memo: &'a Memo,
+    parsed_bytes: Cell<usize>,
+}
+
+/// What a Map state or a Parallel state gives to its children.
+struct Fork {
+    input: Value,
+    /// Empty for a Parallel state.
+    items: Vec<Value>,
 }
 
 impl<'a> Run<'a> {
     fn advance(&mut self) {
-        let (input_bytes, mut parsed_bytes) = (self.journal.text(&self.journal.own.input).len(), 0);
         for _ in 0..MOVES_MAX {
             let Journal { own, now, step, .. } = &mut self.journal;
             let Some(at) =
@@ -142,17 +157,14 @@ impl<'a> Run<'a> {
             else {
                 return;
             };
-            if own.events >= EVENTS_MAX - 1 || own.bytes > HISTORY_BYTES_MAX || own.frames.len() > FRAMES_MAX {
-                let cause = "The execution has reached 25,000 events, 64 MiB of history, or 400 branches and iterations at a time.";
-                let result = self.journal.failed(&Failure::runtime(cause));
-                return self.journal.close("Failed", result);
+            if let Some(cause) = budget::own_excess(own) {
+                return self.fail(cause);
             }
-            if step.encoded_len() > STEP_BYTES_MAX || parsed_bytes > PARSED_BYTES_MAX {
+            if step.encoded_len() > STEP_BYTES_MAX || self.parsed_bytes.get() > PARSED_BYTES_MAX {
                 return;
             }
             // The frame goes to the back, so that a busy loop doesn't starve the other branches.
             let mut frame = own.frames.remove(at);
-            parsed_bytes += input_bytes + self.journal.text(&frame.input).len();
             match self.make_move(&mut frame).or_else(|failure| self.recover(&mut frame, &failure)) {
                 Ok(Moved::Stays) => self.journal.own.frames.push(frame),
                 Ok(Moved::Ended(text)) => self.end(&frame, WorkflowResult { text, ..WorkflowResult::default() }),
@@ -162,6 +174,38 @@ impl<'a> Run<'a> {
                 }
             }
         }
+    }
+
+    fn fail(&mut self, cause: &str) {
+        let result = self.journal.failed(&Failure::runtime(cause));
+        self.journal.close("Failed", result);
+    }
+
+    /// The value of a handle, and the size of its text.
+    fn parse(&self, handle: &str) -> Result<(Value, usize), Failure> {
+        let bytes = self.journal.text(handle).len();
+        self.parsed_bytes.set(self.parsed_bytes.get() + bytes);
+        Ok((self.journal.value(handle)?, bytes))
+    }
+
+    /// A value that many moves read. A handle is the text itself or its digest, so it can be the key.
+    fn shared(&self, handle: &str) -> Result<Arc<Value>, Failure> {
+        self.memo.get(handle, || self.parse(handle))
+    }
+
+    /// Selecting the items again for each iteration would make a Map state's cost quadratic.
+    fn fork(&self, frame: &Frame, environment: &Environment) -> Result<Arc<Fork>, Failure> {
+        let state = self.state(frame);
+        let key = format!(
+            "fork {} {} {} {} {}",
+            self.journal.own.id, frame.state, frame.entered_at, frame.input, frame.variables
+        );
+        self.memo.get(&key, || {
+            let (raw_input, bytes) = self.parse(&frame.input)?;
+            let input = environment.select(state.body.get("InputPath"), raw_input)?;
+            let items = if state.kind == "Map" { map_items(environment, state.body, &input)? } else { Vec::new() };
+            Ok((Fork { input, items }, bytes + environment.copied_bytes.get()))
+        })
     }
 
     fn state(&self, frame: &Frame) -> &'a State<'a> {
@@ -197,7 +241,7 @@ impl<'a> Run<'a> {
         let own = &self.journal.own;
         let context = json!({
             "Execution": {
-                "Id": own.arn, "Name": last_part(&own.arn), "Input": self.journal.value(&own.input)?, "RoleArn": own.role_arn,
+                "Id": own.arn, "Name": last_part(&own.arn), "Input": null, "RoleArn": own.role_arn,
                 "StartTime": time_text(own.started_at, "Z"), "RedriveCount": 0,
             },
             "State": { "Name": self.state(frame).name, "EnteredTime": time_text(frame.entered_at, "Z"), "RetryCount": frame.retries.iter().sum::<u32>() },
@@ -207,7 +251,9 @@ impl<'a> Run<'a> {
             u128::from_str_radix(&digest(&format!("{} {} {}", own.id, frame.id, own.events)), 16).unwrap_or_default();
         Ok(Environment {
             context,
-            variables: self.journal.value(&frame.variables)?,
+            execution_input: self.shared(&own.input)?,
+            whole_context: OnceCell::new(),
+            variables: self.shared(&frame.variables)?,
             seed: Cell::new(seed),
             copied_bytes: Cell::new(0),
         })
@@ -221,42 +267,44 @@ impl<'a> Run<'a> {
             (frame.entered_at, frame.entry_event) = (self.journal.now, frame.last_event);
             frame.set_phase(Phase::Ready);
         }
-        let environment = self.environment(frame)?;
-        let input = environment.select(state.body.get("InputPath"), self.journal.value(&frame.input)?)?;
-        match frame.phase() {
-            Phase::Unspecified | Phase::Ready => self.begin(frame, environment, input),
-            Phase::Sleeping => self.leave(frame, &environment, state.body, input),
+        let mut environment = self.environment(frame)?;
+        let input = || environment.select(state.body.get("InputPath"), self.parse(&frame.input)?.0);
+        let moved = match frame.phase() {
+            Phase::Unspecified | Phase::Ready => input().and_then(|input| self.begin(frame, &mut environment, input)),
+            Phase::Sleeping => input().and_then(|input| self.leave(frame, &environment, state.body, input)),
             Phase::Calling => {
                 let result = self.take_result(frame)?;
                 self.leave(frame, &environment, state.body, result)
             }
-            Phase::Forked => self.tend(frame, environment, &input),
-        }
+            Phase::Forked => self.tend(frame, &mut environment),
+        };
+        self.parsed_bytes.set(self.parsed_bytes.get() + environment.copied_bytes.get());
+        moved
     }
 
     /// Starts an attempt.
-    fn begin(&mut self, frame: &mut Frame, environment: Environment, input: Value) -> Move {
+    fn begin(&mut self, frame: &mut Frame, environment: &mut Environment, input: Value) -> Move {
         let state = self.state(frame);
         let (body, given) = (state.body, |name: &str| environment.field_or_path(state.body, name, &input));
         match state.kind {
             "Task" => self.call(frame, environment, &input),
             "Pass" => {
                 let filled = body.get("Parameters").map(|template| environment.fill(template, &input)).transpose()?;
-                self.leave(frame, &environment, body, body.get("Result").cloned().or(filled).unwrap_or(input))
+                self.leave(frame, environment, body, body.get("Result").cloned().or(filled).unwrap_or(input))
             }
             "Choice" => {
                 for rule in items(&body["Choices"]) {
-                    if choices::holds(&environment, rule, &input)? {
-                        return self.leave(frame, &environment, rule, input);
+                    if choices::holds(environment, rule, &input)? {
+                        return self.leave(frame, environment, rule, input);
                     }
                 }
                 body.get("Default").ok_or_else(|| {
                     Failure::new("States.NoChoiceMatched", "No choice matched, and the state has no Default.")
                 })?;
-                self.leave(frame, &environment, body, input)
+                self.leave(frame, environment, body, input)
             }
             "Wait" => {
-                let after = duration_ms(&environment, state, "Seconds", &input)?.map(|ms| self.journal.now + ms);
+                let after = duration_ms(environment, state, "Seconds", &input)?.map(|ms| self.journal.now + ms);
                 let at = time_of(&given("Timestamp")?).map(|ms| Millis::try_from(ms).unwrap_or(0));
                 frame.due_at = after
                     .or(at)
@@ -265,13 +313,13 @@ impl<'a> Run<'a> {
                 Ok(Moved::Stays)
             }
             "Fail" => Err(Failure::new(&text(&given("Error")?), text(&given("Cause")?))),
-            "Succeed" => self.leave(frame, &environment, body, input),
+            "Succeed" => self.leave(frame, environment, body, input),
             _ => {
                 let (count, concurrency) = match state.kind {
                     "Map" => {
                         let limit = given("MaxConcurrency")?.as_u64().filter(|limit| *limit > 0);
                         (
-                            map_items(&environment, body, &input)?.len(),
+                            map_items(environment, body, &input)?.len(),
                             limit.unwrap_or(CONCURRENCY_MAX).min(CONCURRENCY_MAX),
                         )
                     }
@@ -290,20 +338,20 @@ impl<'a> Run<'a> {
         Resource::parse(self.state(frame).body["Resource"].as_str().unwrap_or_default()).map_err(Failure::runtime)
     }
 
-    fn call(&mut self, frame: &mut Frame, mut environment: Environment, input: &Value) -> Move {
+    fn call(&mut self, frame: &mut Frame, environment: &mut Environment, input: &Value) -> Move {
         let (state, resource, number, now) =
             (self.state(frame), self.resource(frame)?, self.number(), self.journal.now);
         let own = &self.journal.own;
         let token = format!("{}.{number}.{}", own.id, digest(&format!("{} {number}", own.secret)));
         if resource.wait == Wait::Token {
-            environment.context["Task"] = json!({ "Token": token });
+            environment.provide("Task", json!({ "Token": token }));
         }
         let parameters = state
             .body
             .get("Parameters")
             .map_or_else(|| Ok(input.clone()), |template| environment.fill(template, input))?;
-        frame.timeout_ms = duration_ms(&environment, state, "TimeoutSeconds", input)?.unwrap_or(SECONDS_MAX * 1_000);
-        frame.heartbeat_ms = duration_ms(&environment, state, "HeartbeatSeconds", input)?.unwrap_or(0);
+        frame.timeout_ms = duration_ms(environment, state, "TimeoutSeconds", input)?.unwrap_or(SECONDS_MAX * 1_000);
+        frame.heartbeat_ms = duration_ms(environment, state, "HeartbeatSeconds", input)?.unwrap_or(0);
         // An activity's timeouts begin when a worker takes its task.
         let is_activity = resource.action == Action::Activity;
         if is_activity && calls::check_activity(self.journal.state, self.journal.scope, resource.arn).is_err() {
@@ -322,13 +370,14 @@ impl<'a> Run<'a> {
             self.log(frame, &format!("{prefix}Started"), &integration(&resource));
         }
         let (execution, resource) = (self.journal.step.name.clone(), resource.arn.to_owned());
+        let position = traces::position(&self.journal.own, frame.entry_event);
         self.journal.step.calls.push(WorkflowCall {
             execution,
             number,
             resource,
             parameters,
             token,
-            trace_header: traces::position(&self.journal.own, frame.entry_event).to_string(),
+            trace_header: Lineage::of(&self.journal.own.lineage).added_to(&position.to_string()),
             ..WorkflowCall::default()
         });
         frame.call = number;
@@ -357,7 +406,7 @@ impl<'a> Run<'a> {
     }
 
     /// Starts the next child of a Parallel state or a Map state, or ends the attempt.
-    fn tend(&mut self, frame: &mut Frame, mut environment: Environment, input: &Value) -> Move {
+    fn tend(&mut self, frame: &mut Frame, environment: &mut Environment) -> Move {
         let state = self.state(frame);
         if let Some(result) = frame.result.take() {
             return Err(Failure::new(&result.error, self.journal.text(&result.text)));
@@ -374,19 +423,20 @@ impl<'a> Run<'a> {
                 }?);
             }
             self.log(frame, &format!("{}StateSucceeded", state.kind), &[]);
-            return self.leave(frame, &environment, state.body, results.into());
+            return self.leave(frame, environment, state.body, results.into());
         }
-        let (index, mut own_input) = (usize::try_from(frame.started).unwrap_or_default(), input.clone());
-        if state.kind == "Map" {
-            own_input = map_items(&environment, state.body, input)?.into_iter().nth(index).unwrap_or_default();
-            environment.context["Map"] = json!({ "Item": { "Index": index, "Value": own_input } });
+        let index = usize::try_from(frame.started).unwrap_or_default();
+        let fork = self.fork(frame, environment)?;
+        let item = fork.items.get(index);
+        if let Some(item) = item {
+            environment.provide("Map", json!({ "Item": { "Index": index, "Value": item } }));
             let name = self.journal.keep(state.name);
             self.log(frame, "MapIterationStarted", &[("name", &name), ("index", &index.to_string())]);
         }
-        if let Some(template) = state.body.get("ItemSelector").or_else(|| state.body.get("Parameters")) {
-            own_input = environment.fill(template, input)?;
-        }
-        let handle = self.journal.keep_value(&own_input)?;
+        let handle = match state.body.get("ItemSelector").or_else(|| state.body.get("Parameters")) {
+            Some(template) => self.journal.keep_value(&environment.fill(template, &fork.input)?)?,
+            None => self.journal.keep_value(item.unwrap_or(&fork.input))?,
+        };
         self.spawn(&state.branches()[index % state.branches().len()], handle, frame);
         frame.started += 1;
         Ok(Moved::Stays)
@@ -507,7 +557,7 @@ fn map_items(environment: &Environment, body: &Value, input: &Value) -> Result<V
 /// All variables as JSON, if `exit` assigns any.
 fn assigned(environment: &Environment, exit: &Value, result: &Value) -> Result<Option<String>, Failure> {
     let Some(template) = exit.get("Assign") else { return Ok(None) };
-    let (new, mut all) = (environment.fill(template, result)?, environment.variables.clone());
+    let (new, mut all) = (environment.fill(template, result)?, Value::clone(&environment.variables));
     entries(&new).for_each(|(name, value)| all[name] = value.clone());
     Some(all.to_string()).filter(|text| text.len() <= VARIABLES_BYTES_MAX).map(Some).ok_or_else(Failure::too_large)
 }

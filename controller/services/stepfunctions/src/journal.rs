@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use drydock_kit::table::write_by_name;
 use drydock_kit::{Apply, ClockShift, Document, Keys, Millis, SCHEMA_KEPT_DATA, Scope, State};
 use prost::Message as _;
 use serde_json::{Value, json};
@@ -10,15 +9,12 @@ use serde_json::{Value, json};
 use crate::proto::state::{
     WorkflowEvent, WorkflowExecution, WorkflowResult, WorkflowStep, WorkflowUsage, WorkflowValue,
 };
-use crate::{Failure, VALUE_BYTES_MAX, calls, digest, executions};
+use crate::{Failure, VALUE_BYTES_MAX, budget, calls, digest, executions};
 
 /// A handle has a text of up to this length itself.
 const INLINE_BYTES_MAX: usize = 96;
 /// The size that a value or an event has in addition to its content.
 const OVERHEAD_BYTES: usize = 128;
-/// Closed executions of a state machine, and the bytes of a region's executions. Beyond that, the oldest closed executions are dropped.
-const CLOSED_MAX: usize = 1_000;
-pub(crate) const REGION_BYTES_MAX: u64 = 128 << 20;
 
 impl Document for WorkflowExecution {
     const KIND: &'static str = "states:execution";
@@ -27,7 +23,12 @@ impl Document for WorkflowExecution {
         let closed = [format!("closed {at:016x}"), format!("closed:{machine} {at:016x}")];
         let newest_first = format!("{machine} {:016x}{}", !own.started_at, own.id);
         let by_status = format!("{}{newest_first}", if own.status.is_empty() { "RUNNING" } else { &own.status });
-        closed.into_iter().filter(|_| !own.status.is_empty()).chain([by_status, newest_first]).collect()
+        closed
+            .into_iter()
+            .filter(|_| !own.status.is_empty())
+            .chain([by_status, newest_first])
+            .chain(budget::keys(own))
+            .collect()
     });
 
     fn shift_times(&mut self, shift: &ClockShift) {
@@ -198,7 +199,10 @@ pub(crate) fn commit(apply: &mut Apply<'_>, scope: &Scope, step: &WorkflowStep) 
     }
     if !own.status.is_empty() {
         calls::execution_ended(apply, scope, own);
-        prune(apply, scope, &own.machine_arn);
+        budget::limit_closed(apply, scope, &own.machine_arn);
+    }
+    if !own.status.is_empty() || apply.schema >= SCHEMA_KEPT_DATA {
+        budget::make_room(apply, scope);
     }
 }
 
@@ -208,24 +212,30 @@ fn announce(apply: &mut Apply<'_>, scope: &Scope, own: &WorkflowExecution) {
     detail.retain(|_, value| value.as_str().is_none_or(|text| text.len() < VALUE_BYTES_MAX / 4));
     detail.sort_keys();
     let event = json!({ "Source": "aws.states", "DetailType": "Step Functions Execution Status Change", "Resource": own.arn, "Detail": detail });
-    // Only a registry without EventBridge refuses this write.
-    drop(write_by_name(apply, "events", "AnnounceEvent", &event.to_string()));
+    drydock_kit::announce(apply, &event, &own.lineage);
 }
 
-/// Drops the oldest closed executions while a state machine or the region has too many.
-pub(crate) fn prune(apply: &mut Apply<'_>, scope: &Scope, machine_arn: &str) {
-    loop {
-        let keys = |prefix: &str| {
-            apply.state.keys_from::<WorkflowExecution>(scope, prefix, "").map(|(_, name)| name.to_owned()).next()
-        };
-        let of_machine = format!("closed:{machine_arn} ");
-        let has_too_many = apply.state.keys_from::<WorkflowExecution>(scope, &of_machine, "").nth(CLOSED_MAX).is_some();
-        let oldest = keys(&of_machine)
-            .filter(|_| has_too_many)
-            .or_else(|| keys("closed ").filter(|_| usage(apply.state, scope).bytes > REGION_BYTES_MAX));
-        let Some(name) = oldest else { return };
-        remove(apply, scope, &name);
+/// Removes a closed execution's history, except for the last event and the values that DescribeExecution shows.
+pub(crate) fn drop_history(apply: &mut Apply<'_>, scope: &Scope, name: &str, execution: WorkflowExecution) {
+    let id = &execution.id;
+    let last_event = executions::event(apply.state, scope, &execution, execution.events);
+    let handles = last_event.details.values().chain([&execution.definition, &execution.input]);
+    let kept: Vec<String> = handles.filter_map(|handle| Some(format!("{id}/{}", handle.strip_prefix('#')?))).collect();
+    let mut bytes = (last_event.encoded_len() + OVERHEAD_BYTES) as u64;
+    for value in apply.state.names_of::<WorkflowValue>(scope, id, |_| true) {
+        if !kept.iter().any(|name| **name == *value) {
+            apply.remove_document::<WorkflowValue>(scope, &value);
+        } else if let Some(stored) = apply.state.document::<WorkflowValue>(scope, &value) {
+            bytes += (stored.text.len() + OVERHEAD_BYTES) as u64;
+        }
     }
+    for number in 1..execution.events {
+        apply.remove_document::<WorkflowEvent>(scope, &format!("{id}/{number:08}"));
+    }
+    let mut totals = usage(apply.state, scope);
+    totals.bytes = (totals.bytes + bytes).saturating_sub(execution.bytes);
+    apply.put_document(scope, "", &totals);
+    apply.put_document(scope, name, &WorkflowExecution { bytes, dropped_events: execution.events - 1, ..execution });
 }
 
 /// Removes a closed execution with its history.

@@ -1,6 +1,7 @@
 //! Step Functions. A table holds state machines and activities. An execution is a document whose timer lets the leader interpret the
 //! definition, and each attempt of a Task state is a document whose timer makes the call.
 
+mod budget;
 mod calls;
 mod choices;
 mod definition;
@@ -21,7 +22,8 @@ pub mod proto {
 
 pub use calls::waiting_task;
 use drydock_kit::{
-    Apply, AwsError, ClockShift, DocumentKind, Integration, Query, SCHEMA_STRICTER, Service, Timer, apply_message, hex,
+    Apply, AwsError, ClockShift, DocumentKind, Integration, Query, SCHEMA_STRICTER, Service, ServiceProblem, Timer,
+    apply_message, hex,
 };
 use drydock_state::event::Event;
 use drydock_state::query::component::{Category, Component, Flow};
@@ -64,6 +66,10 @@ struct Workflows;
 impl Integration for Workflows {
     fn components(&self, query: &Query<'_>, category: Category) -> Vec<Component> {
         if category == Category::Workflow { overview::components(query) } else { Vec::new() }
+    }
+
+    fn problems(&self, query: &Query<'_>) -> Vec<ServiceProblem> {
+        budget::problems(query)
     }
 
     fn clock_set(&self, apply: &mut Apply<'_>, shift: &ClockShift) {

@@ -1,7 +1,8 @@
 //! Paths and payload templates. As on AWS, a path that names one place gives the value there, and any other path gives a list.
 
 use std::borrow::Cow;
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
+use std::sync::Arc;
 
 use serde_json::{Map, Value};
 use serde_json_path::JsonPath;
@@ -85,8 +86,12 @@ impl<'a> Path<'a> {
 
 /// Everything that the paths of a state can read beside their input.
 pub(crate) struct Environment {
+    /// Without the execution's input, which would have to be copied for each move.
     pub(crate) context: Value,
-    pub(crate) variables: Value,
+    pub(crate) execution_input: Arc<Value>,
+    /// With that input, for the rare paths that select more than one of its fields.
+    pub(crate) whole_context: OnceCell<Value>,
+    pub(crate) variables: Arc<Value>,
     /// The source of random numbers, which changes with each number.
     pub(crate) seed: Cell<u128>,
     pub(crate) copied_bytes: Cell<usize>,
@@ -103,6 +108,20 @@ impl Environment {
         if self.copied_bytes.get() > WORK_BYTES_MAX { Err(Failure::too_large()) } else { Ok(()) }
     }
 
+    /// Adds a field to the context.
+    pub(crate) fn provide(&mut self, name: &str, value: Value) {
+        self.context[name] = value;
+        self.whole_context.take();
+    }
+
+    fn whole_context(&self) -> &Value {
+        self.whole_context.get_or_init(|| {
+            let mut context = self.context.clone();
+            context["Execution"]["Input"] = Value::clone(&self.execution_input);
+            context
+        })
+    }
+
     fn copy(&self, value: &Value) -> Result<Value, Failure> {
         self.charge(value.to_string().len()).map(|()| value.clone())
     }
@@ -110,12 +129,16 @@ impl Environment {
     /// `None` if the input has nothing at this path.
     pub(crate) fn find<'v>(&'v self, text: &str, input: &'v Value) -> Result<Option<Cow<'v, Value>>, Failure> {
         let path = Path::parse(text).map_err(Failure::runtime)?;
-        let root = match path.root {
-            "" => Some(input),
-            "$" => Some(&self.context),
-            name => self.variables.get(name),
+        let (root, segments) = match (path.root, &path.segments[..]) {
+            ("", all) => (Some(input), all),
+            ("$", [Segment::Field("Execution"), Segment::Field("Input"), rest @ ..]) => {
+                (Some(&*self.execution_input), rest)
+            }
+            ("$", all @ ([] | [Segment::Field("Execution")])) => (Some(self.whole_context()), all),
+            ("$", all) => (Some(&self.context), all),
+            (name, all) => (self.variables.get(name), all),
         };
-        let found = path.segments.iter().fold(root, |place, segment| match segment {
+        let found = segments.iter().fold(root, |place, segment| match segment {
             Segment::Field(name) => place?.get(name),
             Segment::Index(index) => {
                 let (all, distance) = (place?.as_array()?, usize::try_from(index.unsigned_abs()).ok()?);

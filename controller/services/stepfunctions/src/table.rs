@@ -3,7 +3,7 @@
 use drydock_kit::resources::{ResourceType, Run, Step, Stop, camel, entries, text};
 use drydock_kit::table::rows::{self, set};
 use drydock_kit::table::{Answered, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging, WHOLE};
-use drydock_kit::{AwsError, Millis, Protocol, refused};
+use drydock_kit::{AwsError, Protocol, refused};
 use serde_json::{Value, json};
 
 use crate::{VALUE_BYTES_MAX, calls, definition, executions};
@@ -28,6 +28,7 @@ pub(crate) static TABLE: Table = Table {
             changed: r#"{ "updateDate": "{now}" }"#,
             needs: &["definition", "roleArn"],
             arn: "stateMachineArn",
+            makes_calls: true,
             missing: ("StateMachineDoesNotExist", "State Machine Does Not Exist: '{key}'"),
             exists: ("StateMachineAlreadyExists", "State Machine Already Exists: '{stateMachineArn}'"),
             acts: true,
@@ -111,7 +112,7 @@ fn add_arn(records: &Records<'_>, given: &mut Members, noun: &str) -> Result<(),
     Ok(())
 }
 
-fn screen(given: &Members, _: Millis) -> Result<(), AwsError> {
+fn screen(_: &drydock_kit::Query<'_>, given: &Members) -> Result<(), AwsError> {
     if given.get("publish") == Some(&Value::Bool(true)) {
         return Err(refused(INVALID, "Drydock has no versions of state machines. Start the state machine itself."));
     }

@@ -61,7 +61,7 @@ pub fn spans(state: &State, scope: &Scope, name: &str) -> Vec<Span> {
     root.attributes.insert("aws.step_functions.execution.arn".to_owned(), json!(own.arn).to_string());
     // Each span with its parent, by its entry event; and for each event, the state that is open after that event.
     let (mut spans, mut open) = (BTreeMap::from([(0, (root, 0))]), vec![0]);
-    for number in 1..=own.events {
+    for number in own.dropped_events + 1..=own.events {
         let event = event(state, scope, &own, number);
         let name = event.details.get("name").map(|name| resolve(state, scope, &own.id, name)).unwrap_or_default();
         let mut inside = usize::try_from(event.previous).ok().and_then(|at| open.get(at).copied()).unwrap_or_default();

@@ -1,12 +1,10 @@
 //! What controllers ask the state about images and objects, whose bytes they keep outside of it: which bytes are still wanted, and what
 //! an image's name means. Changes nothing.
 
-use std::collections::BTreeSet;
-
+pub use drydock_kit::blobs::{BLOB_BYTES_MAX, Blob};
 use drydock_kit::table::{Records, Row};
-use drydock_kit::{Scope, State};
+use drydock_kit::{Integration, Scope, State};
 use drydock_model::registry;
-use serde::{Deserialize, Serialize};
 
 use crate::ecr::images::{Address, Layer};
 use crate::{ecr, s3};
@@ -27,32 +25,23 @@ pub const UNTAG_BUCKET: &str = "UntagResource";
 
 /// Bytes of a manifest.
 pub const MANIFEST_BYTES_MAX: usize = 128 * 1_024;
-/// Bytes of an object, and of a layer.
-pub const BLOB_BYTES_MAX: u64 = 5 * 1_024 * 1_024 * 1_024;
-
-/// Bytes that the controllers keep.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Blob {
-    /// `sha256:` and 64 digits.
-    pub digest: String,
-    /// How many.
-    pub size: u64,
-}
 
 fn of_ecr<'a>(state: &'a State, scope: &'a Scope) -> Records<'a> {
     Records::new(&ecr::TABLE, state, scope)
 }
 
-/// The digests of all bytes that something is made of.
-#[must_use]
-pub fn digests(state: &State) -> BTreeSet<String> {
-    let mut all: BTreeSet<String> = state.integrations().into_iter().flat_map(|service| service.blobs(state)).collect();
-    for scope in state.scopes() {
-        let records = of_ecr(state, scope);
-        all.extend(Layer::under(&records, "").map(|(_, layer)| layer.blob.digest));
-        all.extend(s3::blobs(&records).map(|blob| blob.digest));
+pub(crate) struct Stored;
+
+impl Integration for Stored {
+    fn blobs(&self, state: &State) -> Vec<String> {
+        let mut all = Vec::new();
+        for scope in state.scopes() {
+            let records = of_ecr(state, scope);
+            all.extend(Layer::under(&records, "").map(|(_, layer)| layer.blob.digest));
+            all.extend(s3::blobs(&records).map(|blob| blob.digest));
+        }
+        all
     }
-    all
 }
 
 /// Whether the registry was given out, or pushed to, under a host and port. `own`: the controllers' region.

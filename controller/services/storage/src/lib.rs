@@ -18,6 +18,7 @@ use drydock_kit::{SCHEMA_CALLS, Service};
 pub static SERVICE: Service = Service {
     tables: &[&ecr::TABLE, &dynamodb::TABLE, &s3::TABLE],
     timers: &[ecr::images::EXPIRY],
+    integration: Some(&blobs::Stored),
     resource_types: &[resource_types::TYPES],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };

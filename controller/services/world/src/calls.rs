@@ -4,7 +4,7 @@ use drydock_kit::functions::Invocation;
 use drydock_kit::{AwsError, Next, Registry};
 use drydock_leader::timers::{Due, Timers, Turn};
 use drydock_proto::Operation;
-use drydock_requests::{Request, answer, references};
+use drydock_requests::{Request, answer, entrance, references};
 use drydock_state::{Command, Outcome};
 use prost::Message as _;
 use serde_json::Value;
@@ -82,11 +82,8 @@ impl World {
             Next::Write(call) => Ok(Command::Call(call.clone())),
             Next::Call { service, operation, request } => match Invocation::of(service, operation, request) {
                 Some(call) if !call.is_event => (self.function)(&call).map(|reply| Command::Call(reply.into_call())),
-                event => {
-                    let request = event.map_or_else(|| request.clone(), |event| event.as_event());
-                    Request::by_name(Registry::of(&self.state), service, operation, &request)
-                        .and_then(|request| self.command(request))
-                }
+                _ => entrance::read_call(Registry::of(&self.state), due.actor.as_ref(), service, operation, request)
+                    .and_then(|request| self.command(request)),
             },
             other => panic!("{other:?} is no call"),
         };

@@ -84,7 +84,7 @@ impl Default for World {
 impl World {
     /// A world with these services beside ECS.
     pub fn with(services: &[&'static Service]) -> Self {
-        let registry = Box::leak(Box::new(Registry(services.to_vec().leak())));
+        let registry = Box::leak(Box::new(Registry::new(services.to_vec().leak())));
         Self { state: State::default().with_services(registry), ..Self::default() }
     }
 

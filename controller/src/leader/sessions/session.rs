@@ -15,11 +15,11 @@ use tokio::sync::watch;
 use tonic::{Status, Streaming};
 
 use super::registry::{Down, Registered};
-use crate::caller::{Caller, Rights};
 use crate::core::Core;
 use crate::leader::{Leader, fate_of};
 use crate::limits::SESSION_STALL_MAX;
-use crate::view::Version;
+use crate::replica::view::Version;
+use crate::requests::caller::{Caller, Rights};
 
 const OTHER_INSTANCE: &str = "its certificate belongs to another container instance";
 

@@ -25,7 +25,7 @@ use crate::plan::PutServiceEvent;
 use crate::row::{TargetRow, TaskRow, list};
 
 /// Targets that came and went with one entry of the log, by service: it is said once how many.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Registrations {
     registered: BTreeMap<(ServiceKey, Arc<str>), u32>,
     deregistered: BTreeMap<(ServiceKey, Arc<str>), u32>,

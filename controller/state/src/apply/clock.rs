@@ -221,7 +221,7 @@ macro_rules! step_all {
 
 impl Apply<'_> {
     /// Sets the state's time, also back.
-    pub(super) fn set_clock(&mut self, to: Millis) -> Outcome {
+    pub(super) fn set_clock(&mut self, to: Millis) -> super::Answer {
         let step = &ClockShift { schema: self.schema, from: self.now, to, moved: Cell::default() };
         let old = self.state.clone();
         let state = &mut *self.state;
@@ -249,13 +249,15 @@ impl Apply<'_> {
         for row in old.documents.iter() {
             let Some(kind) = kinds.iter().find(|kind| *kind.name == *row.key.kind) else { continue };
             step.moved.set(false);
-            let body = (kind.shifted)(row, step);
-            if step.moved.get() {
+            // A document that can't be decoded or shifted keeps its bytes.
+            if let Ok(Some(body)) = crate::containment::catch(|| (kind.shifted)(row, step))
+                && step.moved.get()
+            {
                 state.store_document(&row.key, Some(body), kind);
             }
         }
         state.counters.last_now = to;
-        old.integrations().into_iter().for_each(|service| service.clock_set(self, step));
-        Outcome::Done
+        self.announce("a new time", |service, apply| service.clock_set(apply, step))?;
+        Ok(Outcome::Done)
     }
 }

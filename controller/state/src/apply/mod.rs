@@ -8,6 +8,7 @@ mod balancing;
 mod capacity_provider;
 mod clock;
 mod cluster;
+mod contained;
 mod definition;
 mod deployment;
 mod external_service;
@@ -48,6 +49,7 @@ pub use deployment::DEPLOYMENTS_KEPT_MAX;
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_model::ids::Ids;
+use drydock_model::lineage::Lineage;
 use drydock_model::rules::Rules;
 use drydock_proto::ecs::LaunchType;
 pub use log::{LOG_GROUPS_MAX, LOG_STREAMS_MAX};
@@ -60,7 +62,8 @@ pub use task_set::TASK_SETS_MAX;
 
 use self::balancing::Registrations;
 use crate::codec;
-use crate::command::{Command, Envelope, SCHEMA_ACCOUNTS, SCHEMA_STRICTER};
+use crate::command::{Command, Envelope, SCHEMA_ACCOUNTS, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
+use crate::containment::OnPanic;
 use crate::event::{Event, EventKind};
 use crate::key::{ClusterId, Key, Millis, ScopeId};
 use crate::outcome::{Applied, Halt, Outcome};
@@ -113,6 +116,12 @@ pub struct Apply<'a> {
     pub caller: &'a str,
     /// Counts the calls that this entry has fanned out to, so that a service can bound them.
     pub fan_out: usize,
+    /// See [`Self::lineage`].
+    lineage: Lineage,
+    on_panic: OnPanic,
+    pub(crate) panics: Vec<String>,
+    /// See [`Applied::refused_call`].
+    pub(crate) refused_call: Option<String>,
     pub(crate) texts: Texts,
     events: Vec<Event>,
     dirty: BTreeSet<Key>,
@@ -135,6 +144,16 @@ impl State {
     /// # Errors
     /// [`Halt`] where going on would make this replica differ from the others: it must stop, with the error as evidence.
     pub fn apply(&mut self, index: u64, term: u64, envelope: &Envelope) -> Result<Applied, Halt> {
+        self.apply_entry(index, term, envelope, OnPanic::Halt)
+    }
+
+    pub(crate) fn apply_entry(
+        &mut self,
+        index: u64,
+        term: u64,
+        envelope: &Envelope,
+        on_panic: OnPanic,
+    ) -> Result<Applied, Halt> {
         self.skip(index, term)?;
         if envelope.schema >= SCHEMA_ACCOUNTS {
             self.counters.schema = self.counters.schema.max(envelope.schema);
@@ -145,6 +164,8 @@ impl State {
                 events: Vec::new(),
                 dirty: BTreeSet::new(),
                 invocation: 0,
+                panics: Vec::new(),
+                refused_call: None,
             });
         }
         let now = self.counters.last_now.max(envelope.now_ms);
@@ -158,6 +179,10 @@ impl State {
             scope: &envelope.scope,
             caller: &envelope.caller,
             fan_out: 0,
+            lineage: Lineage::default(),
+            on_panic,
+            panics: Vec::new(),
+            refused_call: None,
             texts: Texts::default(),
             events: Vec::new(),
             dirty: BTreeSet::new(),
@@ -166,13 +191,14 @@ impl State {
         let outcome = match apply.command(&envelope.command) {
             Ok(outcome) => {
                 apply.say_registrations()?;
-                apply.announce_events();
+                apply.announce_events()?;
                 outcome
             }
             Err(Fail::Refused(error)) => Outcome::Refused(error),
             Err(Fail::Halt(halt)) => return Err(halt),
         };
-        Ok(Applied { outcome, events: apply.events, dirty: apply.dirty, invocation: 0 })
+        let Apply { events, dirty, panics, refused_call, .. } = apply;
+        Ok(Applied { outcome, events, dirty, invocation: 0, panics, refused_call })
     }
 
     /// Notes that the log has got to `index` with an entry that isn't a command (raft's own).
@@ -254,7 +280,7 @@ impl Apply<'_> {
             Command::Secret(change) => self.change_secret(change),
             Command::Call(call) => self.call(call),
             Command::ForDocument(call) => self.for_document(call),
-            Command::SetClock(to) => Ok(self.set_clock(*to)),
+            Command::SetClock(to) => self.set_clock(*to),
             Command::NewEpoch => Ok(self.new_epoch()),
         }
     }
@@ -303,6 +329,10 @@ impl Apply<'_> {
             scope,
             caller: self.caller,
             fan_out: self.fan_out,
+            lineage: self.lineage.clone(),
+            on_panic: self.on_panic,
+            panics: Vec::new(),
+            refused_call: None,
             texts: std::mem::take(&mut self.texts),
             events: std::mem::take(&mut self.events),
             dirty: std::mem::take(&mut self.dirty),
@@ -310,10 +340,40 @@ impl Apply<'_> {
         };
         let done = act(&mut inner);
         self.fan_out = inner.fan_out;
+        self.panics.append(&mut inner.panics);
         let Apply { ids, texts, events, dirty, registrations, .. } = inner;
         (self.ids, self.texts, self.events, self.dirty, self.registrations) =
             (ids, texts, events, dirty, registrations);
         done
+    }
+
+    /// The chain of rules that has led to the current work. It is empty before [`SCHEMA_KEPT_DATA`], so storing it needs no gate.
+    #[must_use]
+    pub const fn lineage(&self) -> &Lineage {
+        &self.lineage
+    }
+
+    /// Does a part of an entry as the consequence of a chain of rules. With `None`, the current chain stays.
+    pub fn caused_by<T>(&mut self, lineage: Option<Lineage>, act: impl FnOnce(&mut Self) -> T) -> T {
+        let Some(lineage) = lineage else { return act(self) };
+        let outer = std::mem::take(&mut self.lineage);
+        self.set_lineage(lineage);
+        let result = act(self);
+        self.lineage = outer;
+        result
+    }
+
+    pub(crate) fn set_lineage(&mut self, lineage: Lineage) {
+        if self.schema >= SCHEMA_KEPT_DATA {
+            self.lineage = lineage;
+        }
+    }
+
+    /// The principal to store for automation that this entry sets up ([`crate::timer::Actor::creator`]). It is empty before
+    /// [`SCHEMA_KEPT_DATA`].
+    #[must_use]
+    pub fn creator(&self) -> String {
+        if self.schema >= SCHEMA_KEPT_DATA { self.caller.to_owned() } else { String::new() }
     }
 
     /// Tells the reconcilers to look at a row.

@@ -111,11 +111,12 @@ impl Apply<'_> {
     }
 
     /// Hands the entry's events to the services.
-    pub(super) fn announce_events(&mut self) {
+    pub(super) fn announce_events(&mut self) -> Result<(), crate::Halt> {
         if self.schema >= SCHEMA_STRICTER && !self.events.is_empty() {
             let events = std::mem::take(&mut self.events);
-            self.state.integrations().into_iter().for_each(|service| service.events_emitted(self, &events));
+            self.announce("ECS's events", |service, apply| service.events_emitted(apply, &events))?;
             self.events = events;
         }
+        Ok(())
     }
 }

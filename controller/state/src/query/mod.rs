@@ -71,19 +71,21 @@ pub struct Query<'a> {
     pub now: Millis,
     /// This controller's store of CloudWatch's metrics, which isn't replicated. Only timers and explanations have it.
     pub metrics: Option<&'a dyn std::any::Any>,
+    /// Only timers have it.
+    pub memo: Option<&'a crate::memo::Memo>,
 }
 
 impl<'a> Query<'a> {
     /// Reads `state` for a caller in this region and account.
     #[must_use]
     pub const fn new(state: &'a State, scope: &'a Scope) -> Self {
-        Self { state, scope, now: state.now(), metrics: None }
+        Self { state, scope, now: state.now(), metrics: None, memo: None }
     }
 
     /// Like [`Self::new`], at a time that may be later than the last entry.
     #[must_use]
     pub fn at(state: &'a State, scope: &'a Scope, now: Millis) -> Self {
-        Self { state, scope, now: now.max(state.now()), metrics: None }
+        Self { state, scope, now: now.max(state.now()), metrics: None, memo: None }
     }
 
     fn scope_id(&self) -> Option<ScopeId> {

@@ -5,15 +5,15 @@ use std::sync::Arc;
 use drydock_kit::pattern::{Pattern, PatternSet};
 use drydock_kit::proto::state::RecordedResource;
 use drydock_kit::table::rows::set;
-use drydock_kit::table::{Answered, Members};
-use drydock_kit::{Apply, Document, Millis, refused};
+use drydock_kit::table::{Answered, Members, creator};
+use drydock_kit::{Apply, Document, Lineage, Millis, refused};
 use drydock_proto::json::{TimeFormat, with_times};
 use drydock_state::{Event, EventKind};
 use serde_json::{Value, json};
 
 use super::invocation::{self, Cause};
 use super::rules::{BUSES, bus_in};
-use super::{DEFAULT_BUS, RULES, input, targets_of};
+use super::{DEFAULT_BUS, RULES, input, loops, targets_of};
 use crate::proto::state::{Ancestry, TimetableFiring, Trigger};
 use crate::resource::{self, Fields as _, ISO, format_time};
 
@@ -22,13 +22,8 @@ pub(super) const ANNOUNCE: &str = "AnnounceEvent";
 /// Entries of PutEvents, and their bytes together. More are refused.
 const ENTRIES_MAX: usize = 10;
 const BYTES_MAX: usize = 256 * 1_024;
-/// Rules that may lead to each other in a chain. The next rule is skipped.
-const DEPTH_MAX: usize = 16;
-/// A rule may trigger itself this many times at once, and gains one more time each minute. Beyond that, the rule is skipped.
-const SELF_TRIGGERS_MAX: Millis = 10;
 /// Matches of rules and invocations of targets in one entry. As many further matches count as failures, and the rest are dropped.
 const FAN_OUT_MAX: usize = 5_000;
-const MINUTE_MS: Millis = 60_000;
 
 impl Document for Ancestry {
     const KIND: &'static str = "events:ancestry";
@@ -72,7 +67,7 @@ pub(crate) fn envelope(
 /// Publishes an event of one of Drydock's services on the default bus.
 pub(crate) fn announce(apply: &mut Apply<'_>, source: &str, kind: &str, resources: &[&str], detail: &Value) {
     let event = envelope(apply, source, kind, resources, detail.clone(), apply.now);
-    publish(apply, DEFAULT_BUS, &event, &Ancestry::default());
+    publish(apply, DEFAULT_BUS, &event, &Ancestry::current(apply));
 }
 
 /// Like [`announce`], for a service in another crate.
@@ -121,6 +116,13 @@ pub(crate) fn publish_from_ecs(apply: &mut Apply<'_>, events: &[Event]) {
 fn ancestry_of_task(apply: &mut Apply<'_>, event: &Event) -> Option<Ancestry> {
     let EventKind::Task { task, .. } = &event.kind else { return None };
     let id = task.service.is_none().then(|| task.key.to_string())?;
+    // A task that a workflow has just started continues the workflow's chain.
+    if task.times.created_at == apply.now
+        && !apply.lineage().marks().is_empty()
+        && apply.state.document::<Ancestry>(apply.scope, &id).is_none()
+    {
+        apply.put_document(apply.scope, &id, &Ancestry::current(apply));
+    }
     let ancestry = apply.state.document(apply.scope, &id)?;
     if task.is_stopped() {
         apply.remove_document::<Ancestry>(apply.scope, &id);
@@ -140,24 +142,16 @@ pub(crate) fn fire_rule(apply: &mut Apply<'_>, firing: &TimetableFiring) {
 
 /// Invokes the targets of a rule, unless the rule is in a loop.
 fn trigger(apply: &mut Apply<'_>, cause: Cause<'_>, event: &Value) {
-    let (now, is_own_cause) = (apply.now, cause.ancestry.triggers.iter().any(|name| name == cause.trigger));
-    let mut is_allowed = cause.ancestry.triggers.len() < DEPTH_MAX;
-    invocation::update_trigger(apply, cause.trigger, |trigger| {
-        trigger.firings += 1;
-        let full_at = trigger.allowance_full_at.max(now) + MINUTE_MS;
-        is_allowed &= !is_own_cause || full_at <= now + SELF_TRIGGERS_MAX * MINUTE_MS;
-        if is_own_cause && is_allowed {
-            trigger.allowance_full_at = full_at;
-        }
-    });
+    let is_allowed = loops::admit(apply, cause, event);
     let (prefix, scope) = (targets_of(cause.trigger), apply.scope);
-    for (_, target) in apply.cached(&prefix, |state| resource::load_all(state, scope, &prefix)).iter() {
+    for (name, target) in apply.cached(&prefix, |state| resource::load_all(state, scope, &prefix)).iter() {
         let input = match is_allowed {
-            true => input::for_target(target, event, cause.arn, now),
+            true => input::for_target(target, event, cause.arn, apply.now),
             false => Err("The rule was skipped, because it keeps triggering itself.".to_owned()),
         };
         apply.fan_out += 1;
-        invocation::invoke(apply, cause, target, input, event);
+        let creator = creator(apply.state, scope, name);
+        invocation::invoke(apply, cause, target, creator, input, event);
     }
 }
 
@@ -202,7 +196,8 @@ fn put_event(apply: &mut Apply<'_>, entry: &Value) -> Result<Value, (&'static st
     );
     // As on AWS, an event for a bus that doesn't exist is accepted and dropped.
     if exists(apply, &bus) {
-        publish(apply, &bus, &event, &Ancestry::default());
+        let lineage = Lineage::in_header(entry.text("TraceHeader"));
+        apply.caused_by(lineage, |apply| publish(apply, &bus, &event, &Ancestry::current(apply)));
     }
     Ok(event["id"].clone())
 }

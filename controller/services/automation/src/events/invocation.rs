@@ -1,11 +1,12 @@
-//! Invocations of targets, with their retries and failures. Queues, topics, buses and functions get an event within its entry. Any other
-//! call needs the leader, so it waits as a document whose timer makes the call.
+//! Invocations of targets, with their retries and failures. Queues, topics, buses and functions get an event within its entry, unless
+//! their permission is enforced. Any other call needs the leader, so it waits as a document whose timer makes the call.
 
 use drydock_kit::proto::state::RecordedResource;
 use drydock_kit::table::rows::set;
 use drydock_kit::table::{self, Answered};
 use drydock_kit::{
-    Apply, ClockShift, Document, Millis, Next, Outcome, Query, Reading, Refusal, Registry, Timed, functions, refused,
+    Actor, Apply, ClockShift, Document, Keys, Lineage, Millis, Next, Outcome, Query, Reading, Refusal, Registry,
+    SCHEMA_KEPT_DATA, Scope, Timed, ask_permission, functions, refused,
 };
 use serde_json::{Value, json};
 
@@ -24,6 +25,8 @@ const SKIP_TAG: &str = "drydock:skip-if-running";
 const FAILED: &str = "Drydock Invocation Failed";
 /// Marks, in an ancestry, that the event was forwarded from another bus.
 const FORWARDED: &str = "forwarded";
+/// The operation of an invocation that waits for permission to forward its event. No universal target can have this name.
+const FORWARD: &str = "forward";
 
 /// Why a target is invoked.
 #[derive(Clone, Copy)]
@@ -44,9 +47,13 @@ impl Cause<'_> {
 
 impl Document for Trigger {
     const KIND: &'static str = "events:trigger";
+    const KEYS: Option<Keys<Self>> = Some(super::loops::keys);
 
     fn shift_times(&mut self, shift: &ClockShift) {
         shift.due(&mut self.allowance_full_at);
+        for at in [&mut self.looped_at, &mut self.throttled_at].into_iter().filter(|at| **at > 0) {
+            shift.past(at);
+        }
     }
 }
 
@@ -103,6 +110,7 @@ pub(crate) fn invoke(
     apply: &mut Apply<'_>,
     cause: Cause<'_>,
     target: &Value,
+    creator: String,
     input: Result<String, String>,
     event: &Value,
 ) {
@@ -124,13 +132,18 @@ pub(crate) fn invoke(
         }),
         dead_letter_arn,
         dead_letter,
+        role: if apply.schema >= SCHEMA_KEPT_DATA { target.text("RoleArn").to_owned() } else { String::new() },
+        creator,
         ..Invocation::default()
     };
     let begun = match input {
         Ok(_) if invocation.expires_at < apply.now => {
             Err(refusal("SKIPPED", "The due time was missed by more than the maximum event age."))
         }
-        Ok(input) => invocation.begin(apply, cause, target, &input, event),
+        Ok(input) => {
+            let lineage = invocation.ancestry.as_ref().map(Ancestry::lineage);
+            apply.caused_by(lineage, |apply| invocation.begin(apply, cause, target, &input, event))
+        }
         Err(why) => Err(refusal("SKIPPED", why)),
     };
     match begun {
@@ -153,8 +166,10 @@ impl Invocation {
         let unsupported =
             || refusal("NO_RESOURCE", "Drydock can't invoke a target of this kind, or in another region or account.");
         let kind = Kind::of(target.text("Arn"), apply.scope).ok_or_else(unsupported)?;
+        let is_immediate = kind.immediate_action().is_some_and(|action| self.clear_delivery(apply, action));
         let (service, operation, request) = match &kind {
-            Kind::Bus(bus) => return self.forward(apply, bus, event).map(|()| true),
+            Kind::Bus(bus) if is_immediate => return self.forward(apply, bus, event).map(|()| true),
+            Kind::Bus(_) => ("events", FORWARD, event.clone()),
             Kind::Queue(name) => {
                 let group = targets::with_paths(&target["SqsParameters"]["MessageGroupId"], event);
                 (
@@ -194,6 +209,7 @@ impl Invocation {
             }
         };
         let result = match kind {
+            _ if !is_immediate => Ok(false),
             Kind::Queue(_) | Kind::Topic => send(apply, service, operation, &request).map(|_| true),
             Kind::Function => functions::send_event(apply, &self.target_arn, input).map(|()| true),
             _ => Ok(false),
@@ -222,10 +238,27 @@ impl Invocation {
         prost::Message::encoded_len(self) as u64
     }
 
+    /// A delivery that only waits for permission is quickly done, so a burst of them may exceed [`PENDING_MAX`]. It leaves room for its
+    /// dead letters, and both leave room for other rules.
+    fn has_room(&self, scope: &Scope, pending: u64, backlog_bytes: u64) -> bool {
+        let is_delivery = Kind::of(&self.target_arn, scope).is_some_and(|kind| kind.immediate_action().is_some());
+        if self.is_dead_letter {
+            backlog_bytes <= BACKLOG_BYTES_MAX * 7 / 8
+        } else if is_delivery && self.retries == 0 {
+            backlog_bytes <= BACKLOG_BYTES_MAX / 2
+        } else {
+            pending < PENDING_MAX && backlog_bytes <= BACKLOG_BYTES_MAX
+        }
+    }
+
     fn enqueue(self, apply: &mut Apply<'_>) {
         let pending = apply.state.document::<Trigger>(apply.scope, &self.trigger).map_or(0, |trigger| trigger.pending);
         let bytes = apply.state.document::<InvocationBacklog>(apply.scope, "").unwrap_or_default().bytes + self.bytes();
-        if pending >= PENDING_MAX || bytes > BACKLOG_BYTES_MAX {
+        if !self.has_room(apply.scope, pending, bytes) {
+            if apply.schema >= SCHEMA_KEPT_DATA {
+                let now = apply.now;
+                update_trigger(apply, &self.trigger, |trigger| trigger.throttled_at = now);
+            }
             return self.fail(apply, &refusal("THROTTLING", "Too many invocations are waiting."), None);
         }
         apply.put_document(apply.scope, "", &InvocationBacklog { bytes });
@@ -272,8 +305,42 @@ impl Invocation {
         }
     }
 
+    fn send_dead_letter(&self, apply: &mut Apply<'_>, request: Value) {
+        let letter = Self {
+            trigger: self.trigger.clone(),
+            source_arn: self.source_arn.clone(),
+            target_arn: self.dead_letter_arn.clone(),
+            service: "sqs".to_owned(),
+            operation: "SendMessage".to_owned(),
+            // As on AWS, only a schedule uses its role for dead letters.
+            role: if self.trigger.starts_with(RULES) { String::new() } else { self.role.clone() },
+            creator: self.creator.clone(),
+            is_dead_letter: true,
+            ..Self::default()
+        };
+        if letter.clear_delivery(apply, "sqs:SendMessage") {
+            // Nothing more can be done if the dead-letter queue is gone too.
+            drop(send(apply, "sqs", "SendMessage", &request));
+        } else {
+            Self { request: render(request), ..letter }.enqueue(apply);
+        }
+    }
+
+    /// Forwards the event for which the leader has given permission.
+    fn forward_stored(&self, apply: &mut Apply<'_>) -> Result<(), Refusal> {
+        let event = serde_json::from_str(&self.request)
+            .map_err(|_| refusal("INVALID_JSON", "The event is nested too deeply."))?;
+        match Kind::of(&self.target_arn, apply.scope) {
+            Some(Kind::Bus(bus)) => self.forward(apply, bus, &event),
+            _ => Err(refusal("NO_RESOURCE", "The target isn't an event bus.")),
+        }
+    }
+
     /// Counts the failure, sends the dead letter, and publishes an event, unless such an event has caused the invocation.
     fn fail(self, apply: &mut Apply<'_>, why: &Refusal, exhausted: Option<&str>) {
+        if self.is_dead_letter {
+            return;
+        }
         self.note_problem(apply, why);
         update_trigger(apply, &self.trigger, |trigger| trigger.failures += 1);
         if let Some(Kind::Queue(queue)) = Kind::of(&self.dead_letter_arn, apply.scope) {
@@ -287,10 +354,9 @@ impl Invocation {
                 given.map(|(name, text)| (name, json!({ "DataType": "String", "StringValue": text }))).collect();
             let request =
                 json!({ "QueueName": queue, "MessageBody": self.dead_letter, "MessageAttributes": attributes });
-            // Nothing more can be done if the dead-letter queue is gone too.
-            drop(send(apply, "sqs", "SendMessage", &request));
+            self.send_dead_letter(apply, request);
         }
-        if self.ancestry.iter().flat_map(|ancestry| &ancestry.triggers).all(|name| name != FAILED) {
+        if self.ancestry.as_ref().is_none_or(|ancestry| !ancestry.has(FAILED, 1)) {
             let detail = json!({ "targetArn": self.target_arn, "errorCode": why.exception, "errorMessage": why.message, "retryAttempts": self.retries });
             let event = bus::envelope(apply, "drydock", FAILED, &[&self.source_arn], detail, apply.now);
             bus::publish(apply, DEFAULT_BUS, &event, &Ancestry { triggers: vec![FAILED.to_owned()] });
@@ -326,7 +392,28 @@ impl Timed for Invocation {
             return Next::At(self.next_at);
         }
         let operation = if self.lacks_stream { "CreateLogStream" } else { &self.operation };
-        Next::call(&self.service, operation, serde_json::from_str(&self.request).unwrap_or_default())
+        if operation == FORWARD {
+            return ask_permission();
+        }
+        let mut request: Value = serde_json::from_str(&self.request).unwrap_or_default();
+        // The stored request names the queue as SQS's table does, and not as AWS's model does.
+        if let Some(Kind::Queue(queue)) = Kind::of(&self.target_arn, query.scope) {
+            request["QueueUrl"] = queue.into();
+        }
+        Next::call(&self.service, operation, request)
+    }
+
+    fn owner<'a>(&'a self, _: &'a str) -> &'a str {
+        &self.trigger
+    }
+
+    fn actor(&self, query: &Query<'_>) -> Option<Actor> {
+        let permission = (self.operation == FORWARD).then(|| ("events:PutEvents".to_owned(), self.target_arn.clone()));
+        Some(Actor { permission, ..self.current_actor(query) })
+    }
+
+    fn lineage(&self, _: &Query<'_>) -> Option<Lineage> {
+        self.ancestry.as_ref().map(Ancestry::lineage)
     }
 
     fn complete(mut self, name: &str, apply: &mut Apply<'_>, result: Result<&Outcome, &Refusal>) {
@@ -334,6 +421,11 @@ impl Timed for Invocation {
         match result {
             // If the stream couldn't be created, PutLogEvents says why.
             _ if self.lacks_stream => Self { lacks_stream: false, ..self }.enqueue(apply),
+            _ if self.is_dead_letter => {}
+            Ok(_) if self.operation == FORWARD => match self.forward_stored(apply) {
+                Ok(()) => self.succeed(apply),
+                Err(why) => self.fail(apply, &why, None),
+            },
             Ok(Outcome::Tasks(tasks, failures)) => {
                 let ancestry = self.ancestry.clone().unwrap_or_default();
                 tasks.iter().for_each(|task| apply.put_document(apply.scope, &task.key.to_string(), &ancestry));

@@ -3,6 +3,8 @@
 mod bus;
 mod input;
 mod invocation;
+mod loops;
+mod permissions;
 mod rules;
 mod targets;
 
@@ -10,6 +12,7 @@ pub(crate) use bus::{announce, envelope, fire_rule, publish_from_ecs};
 use drydock_kit::table::{By, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging, WHOLE};
 use drydock_kit::{AwsError, Protocol};
 pub(crate) use invocation::{Cause, invoke, keep_trigger, measure, update_trigger};
+pub(crate) use loops::problems;
 pub(crate) use rules::{RULES, follow, is_name, targets_of};
 use serde_json::{Value, json};
 pub(crate) use targets::{Kind as TargetKind, check as check_target};
@@ -48,6 +51,7 @@ pub(crate) static TABLE: Table = Table {
             canonical: |_, name| last(name),
             defaults: r#"{ "EventBusName": "default" }"#,
             of: Some(RULE),
+            makes_calls: true,
             holds: Some(("ValidationException", "Rule can't be deleted since it has targets.")),
             acts: true,
             promises: "tasks, queues, topics, functions, state machines, log groups and buses are invoked; any other target is only stored",
@@ -78,8 +82,9 @@ pub(crate) static TABLE: Table = Table {
         Operation::added(bus::ANNOUNCE, Does::Apply(bus::announce_for_service), BUS, "{}").internal(),
         Operation::new("TestEventPattern", Does::Answer(rules::test_pattern), RULE, "{}"),
         Operation::new("ListRuleNamesByTarget", Does::Answer(rules::names_by_target), RULE, "{}"),
-        Operation::new(overview::LIST, Does::Answer(overview::list), RULE, "{}").internal(),
-        Operation::added(activation::ACTIVATE, Does::Apply(activation::activate), RULE, "{}").internal(),
+        Operation::new(overview::LIST, Does::Answer(overview::list), RULE, "{}").for_grpc(&[("skip", Value::is_u64)]),
+        Operation::added(activation::ACTIVATE, Does::Apply(activation::activate), RULE, "{}")
+            .for_grpc(&[("resources", Value::is_array)]),
         Operation::new("PutRule", Does::Put, RULE, r#"{ "RuleArn": "{Arn}" }"#)
             .screened(rules::screen_rule)
             .prepared(rules::check_rule)

@@ -3,7 +3,7 @@
 use drydock_kit::pattern::Pattern;
 use drydock_kit::table::rows::set;
 use drydock_kit::table::{Answered, Changed, Members, Record, Records, reads};
-use drydock_kit::{Apply, AwsError, Millis, refused};
+use drydock_kit::{Apply, AwsError, refused};
 use serde_json::{Value, json};
 
 use super::{BUS, DEFAULT_BUS, RULE, last, targets};
@@ -45,7 +45,7 @@ fn pattern(text: &str) -> Result<Pattern, AwsError> {
     parsed.map_err(|why| refused("InvalidEventPatternException", format!("Event pattern is not valid. Reason: {why}")))
 }
 
-pub(super) fn screen_rule(given: &Members, _: Millis) -> Result<(), AwsError> {
+pub(super) fn screen_rule(_: &drydock_kit::Query<'_>, given: &Members) -> Result<(), AwsError> {
     let text = given.text("ScheduleExpression");
     let is_valid = match Expression::parse(text, "") {
         Some(Expression::Rate(_)) => text.starts_with("rate(1 ") != text.ends_with("s)"),

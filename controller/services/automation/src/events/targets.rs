@@ -22,6 +22,17 @@ pub(crate) enum Kind<'a> {
 }
 
 impl<'a> Kind<'a> {
+    /// The IAM action of a target that can get an event within the event's entry.
+    pub(super) const fn immediate_action(&self) -> Option<&'static str> {
+        match self {
+            Self::Queue(_) => Some("sqs:SendMessage"),
+            Self::Topic => Some("sns:Publish"),
+            Self::Bus(_) => Some("events:PutEvents"),
+            Self::Function => Some("lambda:InvokeFunction"),
+            Self::Task | Self::LogGroup(_) | Self::StateMachine | Self::Any(..) => None,
+        }
+    }
+
     /// Returns `None` for a target of another kind, region or account.
     pub(crate) fn of(arn: &'a str, scope: &Scope) -> Option<Self> {
         let arn = Arn::parse(arn)?;

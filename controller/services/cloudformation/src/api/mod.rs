@@ -8,17 +8,23 @@ mod writes;
 use drydock_kit::pages::{self, Token};
 use drydock_kit::resources::text;
 use drydock_kit::table::rows::set;
-use drydock_kit::table::{Answered, Does, Endpoint, Kind, Members, Operation, Pages, Table, Tagging};
+use drydock_kit::table::{Answered, Does, Endpoint, Extra, Kind, Members, Operation, Pages, Table, Tagging};
 use drydock_kit::{AwsError, Protocol, Scope, State, refused};
 use serde_json::{Value, json};
 
 use crate::proto::state::{Stack, StackChangeSet};
 use crate::store::REVIEW;
 use crate::types::custom;
-use crate::{deferred, invalid, json};
+use crate::{FILES, FROM_FILE, deferred, invalid, json};
 
 /// Items of a page.
 const PAGE_MAX: usize = 100;
+/// The fields with which the command line sends local templates, and with which a stack addresses its nested stacks.
+const EXTRAS: &[Extra] = &[
+    (FROM_FILE, Value::is_boolean),
+    (FILES, |files| files.as_object().is_some_and(|files| files.values().all(Value::is_string))),
+    ("ParentId", Value::is_string),
+];
 
 pub(crate) const TABLE: Table = Table {
     name: "cloudformation",
@@ -26,9 +32,9 @@ pub(crate) const TABLE: Table = Table {
     endpoint: Endpoint::new(&[Protocol::Query], "cloudformation", ""),
     kinds: &[Kind { name: "stack", acts: true, promises: "see [CloudFormation](cloudformation.md)", ..Kind::PLAIN }],
     operations: &[
-        Operation::added("CreateStack", Does::Apply(writes::create), "", ""),
-        Operation::added("UpdateStack", Does::Apply(writes::update), "", ""),
-        Operation::added("DeleteStack", Does::Apply(writes::delete), "", ""),
+        Operation::added("CreateStack", Does::Apply(writes::create), "", "").extended(EXTRAS),
+        Operation::added("UpdateStack", Does::Apply(writes::update), "", "").extended(EXTRAS),
+        Operation::added("DeleteStack", Does::Apply(writes::delete), "", "").extended(EXTRAS),
         Operation::added("CancelUpdateStack", Does::Apply(writes::cancel), "", ""),
         Operation::added("RollbackStack", Does::Apply(writes::roll_back), "", ""),
         Operation::added("ContinueUpdateRollback", Does::Apply(writes::continue_rollback), "", ""),
@@ -44,11 +50,11 @@ pub(crate) const TABLE: Table = Table {
         Operation::new("ListStackResources", Does::Answer(reads::list_resources), "", ""),
         Operation::new("GetStackPolicy", Does::Answer(reads::policy), "", ""),
         Operation::new("GetTemplate", Does::Answer(reads::template), "", ""),
-        Operation::new("GetTemplateSummary", Does::Answer(reads::summary), "", ""),
-        Operation::new("ValidateTemplate", Does::Answer(reads::summary), "", ""),
+        Operation::new("GetTemplateSummary", Does::Answer(reads::summary), "", "").extended(EXTRAS),
+        Operation::new("ValidateTemplate", Does::Answer(reads::summary), "", "").extended(EXTRAS),
         Operation::new("ListExports", Does::Answer(reads::exports), "", ""),
         Operation::new("ListImports", Does::Answer(reads::imports), "", ""),
-        Operation::added("CreateChangeSet", Does::Apply(change_sets::create), "", ""),
+        Operation::added("CreateChangeSet", Does::Apply(change_sets::create), "", "").extended(EXTRAS),
         Operation::added("ExecuteChangeSet", Does::Apply(change_sets::execute), "", ""),
         Operation::added("DeleteChangeSet", Does::Apply(change_sets::delete), "", ""),
         Operation::new("DescribeChangeSet", Does::Answer(change_sets::describe), "", ""),
@@ -57,8 +63,8 @@ pub(crate) const TABLE: Table = Table {
         Operation::added("DetectStackResourceDrift", Does::Apply(writes::detect_drift), "", ""),
         Operation::new("DescribeStackDriftDetectionStatus", Does::Answer(reads::detection), "", ""),
         Operation::new("DescribeStackResourceDrifts", Does::Answer(reads::drifts), "", ""),
-        Operation::added("CreateStackSet", Does::Apply(sets::create), "", ""),
-        Operation::added("UpdateStackSet", Does::Apply(sets::update), "", ""),
+        Operation::added("CreateStackSet", Does::Apply(sets::create), "", "").extended(EXTRAS),
+        Operation::added("UpdateStackSet", Does::Apply(sets::update), "", "").extended(EXTRAS),
         Operation::added("DeleteStackSet", Does::Apply(sets::delete), "", ""),
         Operation::added("CreateStackInstances", Does::Apply(sets::create_instances), "", ""),
         Operation::added("UpdateStackInstances", Does::Apply(sets::update_instances), "", ""),

@@ -50,6 +50,10 @@ impl Timed for StackInstance {
         Next::call(PACKAGE, operation, rows::set(request).into())
     }
 
+    fn actor(&self, query: &Query<'_>) -> Option<drydock_kit::Actor> {
+        Some(crate::actor(query, &self.stack_name, None, &self.creator))
+    }
+
     fn complete(self, name: &str, apply: &mut Apply<'_>, result: Result<&Outcome, &Refusal>) {
         let failure = result
             .err()
@@ -165,6 +169,7 @@ impl StackSet {
                     request,
                     overrides,
                     is_deleted,
+                    creator: apply.creator(),
                     failure: String::new(),
                     ..known
                 },

@@ -84,6 +84,7 @@ fn start(apply: &mut Apply<'_>, mut stack: Stack, status: &str, options: Members
     all.extend(options.into_iter().chain([("PreviousStatus".to_owned(), stack.status.as_str().into())]));
     (stack.options, stack.operation_id, stack.started_at) =
         (Value::Object(all).to_string(), apply.ids.uuid(), apply.now);
+    stack.creator = apply.creator();
     let (event, response) = (stack.enter(status, "User Initiated"), ids(&stack));
     stack.store(apply, &[event]);
     response

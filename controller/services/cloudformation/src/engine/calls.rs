@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use drydock_kit::resources::{decode_response, entries};
-use drydock_kit::{Apply, Millis, Next, Outcome, Query, Refusal, Registry, Scope, Timed};
-use drydock_protocols::Model;
+use drydock_kit::{Actor, Apply, Millis, Next, Outcome, Query, Refusal, Registry, Scope, Timed};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
@@ -56,10 +55,9 @@ pub(super) fn new(
     request: &Value,
 ) -> Result<(StackCall, Vec<String>), String> {
     let (registry, (package, name)) = (Registry::of(query.state), operation.split_once(':').unwrap_or_default());
-    // A table relies on the AWS port to hold its requests to AWS's model.
+    // The entrance checks the call. The stack reads it by the model too, to tell the user which properties have no effect.
     let has_table = package != PACKAGE && registry.table(package).is_some_and(|table| table.operation(name).is_some());
-    let wire =
-        registry.wires().find(|(known, _)| has_table && *known == package).and_then(|(_, wire)| Model::read(wire).ok());
+    let wire = registry.model(package).filter(|_| has_table);
     let held = wire.map(|model| model.held(name, request.to_string().as_bytes())).transpose();
     let held = held
         .map_err(|misfit| format!("The request for {operation} is invalid at {}: {misfit}", misfit.path))?
@@ -91,10 +89,27 @@ pub(super) fn reason(Refusal { exception, message }: &Refusal) -> String {
     format!("Resource handler returned message: \"{message}{source}\" (HandlerErrorCode: {code})")
 }
 
+impl StackCall {
+    /// A call for S3 is stored in the controllers' own region.
+    fn scope_of_stack(&self, own: &Scope) -> Scope {
+        Scope { region: self.stack_id.split(':').nth(3).unwrap_or_default().to_owned(), account: own.account.clone() }
+    }
+}
+
 impl Timed for StackCall {
     fn next(&self, _: &str, _: &Query<'_>) -> Next {
         let (service, operation) = self.operation.split_once(':').unwrap_or_default();
         Next::call(service, operation, json(&self.request))
+    }
+
+    fn actor(&self, query: &Query<'_>) -> Option<Actor> {
+        if self.operation.split_once(':') == Some((PACKAGE, crate::types::custom::OPEN)) {
+            return None;
+        }
+        let scope = self.scope_of_stack(query.scope);
+        // A stack outlasts its calls, because it waits for their results.
+        let stack = Stack::find(query.state, &scope, &self.stack_id)?;
+        Some(crate::actor(&Query::new(query.state, &scope), &stack.id, None, &stack.creator))
     }
 
     fn complete(self, name: &str, apply: &mut Apply<'_>, outcome: Result<&Outcome, &Refusal>) {
@@ -110,10 +125,7 @@ impl Timed for StackCall {
             Err(refusal) => (result.exception, result.message) = (refusal.exception.clone(), refusal.message.clone()),
         }
         apply.remove_document::<Self>(apply.scope, name);
-        let scope = Scope {
-            region: self.stack_id.split(':').nth(3).unwrap_or_default().to_owned(),
-            account: apply.scope.account.clone(),
-        };
+        let scope = self.scope_of_stack(apply.scope);
         if let Some(stack) = Stack::find(apply.state, &scope, &self.stack_id) {
             apply.put_document(&scope, name, &result);
             apply.put_document(&scope, stack.key(), &Stack { calls: stack.calls.saturating_sub(1), ..stack.clone() });

@@ -9,8 +9,7 @@ use drydock_kit::{Apply, AwsError, State, local_data, refused};
 use drydock_model::arn::short_name;
 use drydock_state::InstanceKey;
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::credentials::{SECRET_ARN, change_password};
 use super::{OF_CLUSTER, OF_INSTANCE};
@@ -36,14 +35,8 @@ struct AdoptVolume {
     folder: Option<String>,
 }
 
-/// Serde's messages can differ between releases, so they must not become the result of an entry.
-fn parse<T: DeserializeOwned>(request: &Members) -> Result<T, AwsError> {
-    serde_json::from_value(Value::Object(request.clone()))
-        .map_err(|_| invalid("A field of the request is missing or isn't a string."))
-}
-
 pub(super) fn list_local_data(records: &Records<'_>, request: &Members) -> Answered {
-    let request: ListLocalData = parse(request)?;
+    let request: ListLocalData = drydock_kit::table::typed(request)?;
     let id = u128::from_str_radix(short_name(&request.instance), 16);
     let id = id.map_err(|_| invalid("The container instance's id is malformed."))?;
     let state = records.state;
@@ -54,7 +47,7 @@ pub(super) fn list_local_data(records: &Records<'_>, request: &Members) -> Answe
 }
 
 pub(super) fn adopt(apply: &mut Apply<'_>, request: &Members) -> Answered {
-    let request: AdoptVolume = parse(request)?;
+    let request: AdoptVolume = drydock_kit::table::typed(request)?;
     let (owner, resource) = match &*request.kind {
         "DBInstance" => (&OF_INSTANCE, &OF_INSTANCE.resource),
         "DBSnapshot" => (&OF_INSTANCE, &OF_INSTANCE.snapshot),

@@ -57,7 +57,7 @@ fn time_of(row: &Members, field: &str) -> Option<Millis> {
 }
 
 /// Refuses a retention period or a window that AWS refuses.
-pub(super) fn check_settings(request: &Members, _now: Millis) -> Result<(), AwsError> {
+pub(super) fn check_settings(_: &drydock_kit::Query<'_>, request: &Members) -> Result<(), AwsError> {
     if let Some(days) = request.get(RETENTION).filter(|days| !days.is_null())
         && days.as_u64().is_none_or(|days| days > RETENTION_DAYS_MAX)
     {

@@ -255,13 +255,21 @@ pub(crate) const TABLE: Table = Table {
         Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "TagList": "{tags}" }"#),
         Operation::new("AddTagsToResource", Does::Tag, "", "{}"),
         Operation::new("RemoveTagsFromResource", Does::Untag, "", "{}"),
-        Operation::new(OVERVIEW, Does::Answer(overview::answer), INSTANCE.kind, "").internal(),
-        Operation::new(LOCAL_DATA, Does::Answer(adoption::list_local_data), INSTANCE.kind, "").internal(),
-        Operation::new(ADOPT, atomic!(adoption::adopt), INSTANCE.kind, "").since(SCHEMA_KEPT_DATA, None).internal(),
+        Operation::new(OVERVIEW, Does::Answer(overview::answer), INSTANCE.kind, "").for_grpc(&[]),
+        Operation::new(LOCAL_DATA, Does::Answer(adoption::list_local_data), INSTANCE.kind, "")
+            .for_grpc(&[text_field("instance")]),
+        Operation::new(ADOPT, atomic!(adoption::adopt), INSTANCE.kind, "").since(SCHEMA_KEPT_DATA, None).for_grpc(&[
+            text_field("kind"),
+            text_field("name"),
+            text_field("host"),
+            text_field("folder"),
+        ]),
         Operation::added(RUN_INSTANCE, atomic!(Owner::run, OF_INSTANCE), INSTANCE.kind, "")
             .forgets(FORGOTTEN)
-            .internal(),
-        Operation::added(RUN_CLUSTER, atomic!(Owner::run, OF_CLUSTER), CLUSTER.kind, "").forgets(FORGOTTEN).internal(),
+            .for_grpc(&[text_field("DBInstanceIdentifier"), text_field("MasterUserPassword")]),
+        Operation::added(RUN_CLUSTER, atomic!(Owner::run, OF_CLUSTER), CLUSTER.kind, "")
+            .forgets(FORGOTTEN)
+            .for_grpc(&[text_field("DBClusterIdentifier"), text_field("MasterUserPassword")]),
     ],
     tagging: Tagging {
         arn: "ResourceName",
@@ -284,3 +292,7 @@ const CLUSTER_SNAPSHOT_ATTRIBUTES: &str = r#"{ "DBClusterSnapshotAttributesResul
     "DBClusterSnapshotIdentifier": "{DBClusterSnapshotIdentifier}",
     "DBClusterSnapshotAttributes": [{ "AttributeName": "restore", "AttributeValues": [] }]
 } }"#;
+
+const fn text_field(name: &'static str) -> drydock_kit::table::Extra {
+    (name, serde_json::Value::is_string)
+}

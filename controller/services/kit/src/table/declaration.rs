@@ -8,7 +8,7 @@ use drydock_model::error::AwsError;
 use serde_json::Value;
 
 use super::{Decided, Members, Records};
-use crate::{Api, Apply, ExceptionName, Millis, Protocol, SCHEMA_STRICTER};
+use crate::{Api, Apply, ExceptionName, Protocol, Query, SCHEMA_STRICTER};
 
 /// A service, with the kinds of its resources and what its operations do with them.
 pub struct Table {
@@ -79,9 +79,9 @@ impl Table {
         self.operations.iter().find(|operation| operation.name == name)
     }
 
-    /// The operations that clients can call.
+    /// The operations that AWS's clients can call.
     pub fn public_operations(&self) -> impl Iterator<Item = &'static Operation> + use<> {
-        self.operations.iter().filter(|operation| !operation.is_internal)
+        self.operations.iter().filter(|operation| operation.audience == Audience::Aws)
     }
 
     /// Whether all resources of the API are only recorded.
@@ -146,6 +146,8 @@ pub struct Kind {
     pub holds: Option<Refusal>,
     /// Whether something comes of it, so that it is more than remembered.
     pub acts: bool,
+    /// Whether it makes calls, so that the table keeps its [`super::creator`].
+    pub makes_calls: bool,
     /// For the documentation: what it seems to promise and doesn't do, or what it does where it acts.
     pub promises: &'static str,
 }
@@ -177,6 +179,7 @@ impl Kind {
         of: None,
         holds: None,
         acts: false,
+        makes_calls: false,
         promises: "",
     };
 
@@ -216,7 +219,8 @@ pub struct Operation {
     pub only: Option<(&'static str, &'static str)>,
     /// Refuses or normalizes the request before anything else sees it. Entries before [`SCHEMA_STRICTER`] skip this step.
     pub prepare: Prepare,
-    /// Refuses a write before it enters the log, given the time. Only the leader runs this step, so the result may differ between releases.
+    /// Refuses a write before it enters the log. Only the leader runs this step, so a new refusal needs no schema here. Other writes may
+    /// come between this step and the entry.
     pub screen: Screen,
     /// Runs after a write has changed the table. Entries before [`SCHEMA_STRICTER`] skip this step.
     pub then: Option<Then>,
@@ -224,8 +228,25 @@ pub struct Operation {
     formerly: Option<Does>,
     /// The schema that introduced this declaration, and the declaration for earlier entries. See [`Self::since`].
     history: Option<(u32, Option<&'static Operation>)>,
-    is_internal: bool,
+    /// Who may call the operation.
+    pub audience: Audience,
+    /// The fields that Drydock's own clients may send beside those of AWS's model.
+    pub extras: &'static [Extra],
 }
+
+/// The callers of an operation. Each audience may also call the operations of the audiences before it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Audience {
+    /// AWS's clients, and the rules, schedules and workflows whose requests users write.
+    Aws,
+    /// gRPC clients, such as the command line.
+    Grpc,
+    /// The services themselves.
+    Controllers,
+}
+
+/// A field's name, and the test of its type.
+pub type Extra = (&'static str, fn(&Value) -> bool);
 
 /// Checks the members of a request, and may change them.
 pub type Prepare = fn(&Records<'_>, &mut Members) -> Result<(), AwsError>;
@@ -241,7 +262,7 @@ pub struct Changed {
     pub before: Option<Members>,
 }
 
-type Screen = fn(&Members, Millis) -> Result<(), AwsError>;
+type Screen = fn(&Query<'_>, &Members) -> Result<(), AwsError>;
 
 const AS_GIVEN: Prepare = |_, _| Ok(());
 
@@ -326,7 +347,8 @@ impl Operation {
             then: None,
             formerly: Some(does),
             history: None,
-            is_internal: false,
+            audience: Audience::Aws,
+            extras: &[],
         }
     }
 
@@ -356,7 +378,17 @@ impl Operation {
 
     /// Only controllers call the operation, and AWS's model doesn't have it.
     pub const fn internal(self) -> Self {
-        Self { is_internal: true, ..self }
+        Self { audience: Audience::Controllers, ..self }
+    }
+
+    /// AWS doesn't have the operation, but gRPC clients may call it with these fields.
+    pub const fn for_grpc(self, extras: &'static [Extra]) -> Self {
+        Self { audience: Audience::Grpc, extras, ..self }
+    }
+
+    /// Sets `extras`.
+    pub const fn extended(self, extras: &'static [Extra]) -> Self {
+        Self { extras, ..self }
     }
 
     /// Sets `prepare`.

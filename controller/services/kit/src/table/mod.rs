@@ -2,9 +2,10 @@
 //! recorded resource needs. An operation can also have a function of its own, as those of S3, ECR and Auto Scaling do.
 //!
 //! These requests have no types. Two rpcs carry the operation's name with its JSON document, and a write enters the log in that form.
-//! The AWS port checks the document against AWS's model first.
+//! The entrance (`drydock_requests::entrance`) checks the document against AWS's model first.
 
 pub mod changes;
+mod creators;
 mod declaration;
 mod inventory;
 pub mod reads;
@@ -14,8 +15,10 @@ mod subnet_groups;
 pub mod template;
 
 pub use changes::{Change, Decided};
+pub use creators::creator;
 pub use declaration::{
-    Answered, By, Changed, Does, Endpoint, Kind, Operation, Pages, Prepare, Refusal, Table, Tagging, WHOLE,
+    Answered, Audience, By, Changed, Does, Endpoint, Extra, Kind, Operation, Pages, Prepare, Refusal, Table, Tagging,
+    WHOLE,
 };
 use drydock_model::arn::partition;
 use drydock_proto::Operation as _;
@@ -28,7 +31,7 @@ pub use subnet_groups::with_subnets;
 pub use template::{Filling, Members};
 
 use crate::proto::recorded::{self, Answer, ReadResourceRequest, WriteResourceRequest};
-use crate::proto::state::RecordedResource;
+use crate::proto::state::{RecordedResource, ResourceCreator};
 use crate::{
     Apply, AwsError, Document, DocumentKind, Next, Query, Registry, Rpc, SCHEMA_CALLS, Scope, Service, Timer,
     operations, proto, refused,
@@ -40,14 +43,22 @@ const OPERATIONS: &[Rpc] = proto::recorded_operations!(operations!);
 
 pub(crate) static SERVICE: Service = Service {
     operations: &[OPERATIONS],
-    kinds: &[DocumentKind::of::<RecordedResource>()],
+    kinds: &[DocumentKind::of::<RecordedResource>(), DocumentKind::of::<ResourceCreator>()],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };
 
 /// The timer of the resources whose names start with `prefix` (see [`Table::prefix`]). Its writes must be idempotent.
 #[must_use]
 pub const fn timer(prefix: &'static str, next: fn(&drydock_state::row::DocumentRow, &Query<'_>) -> Next) -> Timer {
-    Timer { kind: RecordedResource::KIND, prefix, next, complete: |_, _, _| {} }
+    Timer {
+        kind: RecordedResource::KIND,
+        prefix,
+        next,
+        complete: |_, _, _| {},
+        owner: |_| None,
+        actor: |_, _| None,
+        lineage: |_, _| None,
+    }
 }
 
 /// The region in which a table keeps the resources that are requested from `scope`.
@@ -74,6 +85,16 @@ fn find(
 fn members(request: &str) -> Result<Members, AwsError> {
     let malformed = |error: serde_json::Error| refused("SerializationException", error.to_string());
     serde_json::from_str(request).map_err(malformed)
+}
+
+/// Reads a request into the struct that its handler takes.
+///
+/// # Errors
+/// The request lacks a field, or has one of another type. Serde's message is left out, because it can differ between releases and must
+/// not become the result of an entry.
+pub fn typed<T: serde::de::DeserializeOwned>(request: &Members) -> Result<T, AwsError> {
+    T::deserialize(request)
+        .map_err(|_| refused("SerializationException", "A field of the request is missing or has the wrong type."))
 }
 
 fn answered(members: Members) -> Answer {
@@ -117,6 +138,7 @@ pub fn write(apply: &mut Apply<'_>, service: &'static Table, operation: &Operati
         Change::Other(_) => None,
     };
     let follow_ups: Vec<_> = changes.iter().filter_map(follow_up).collect();
+    creators::follow(apply, scope, service, operation, &changes);
     make(apply, scope, changes);
     for (then, changed) in follow_ups {
         then(apply, &changed, &mut answer);
@@ -156,12 +178,12 @@ pub fn read_by_name(query: &Query<'_>, package: &str, operation: &str, request: 
 /// A write as it enters the log: without what isn't kept, such as passwords.
 pub(crate) fn prepare(
     registry: &Registry,
+    query: &Query<'_>,
     request: &WriteResourceRequest,
-    now: crate::Millis,
 ) -> Result<WriteResourceRequest, AwsError> {
     let (_, operation) = find(registry, &request.service, &request.operation, true)?;
     let mut given = members(&request.request)?;
-    (operation.screen)(&given, now)?;
+    (operation.screen)(query, &given)?;
     given.retain(|name, _| !operation.forgets.contains(&name.as_str()));
     Ok(WriteResourceRequest { request: Value::Object(given).to_string(), ..request.clone() })
 }

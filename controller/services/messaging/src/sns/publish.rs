@@ -228,6 +228,10 @@ impl FanOut {
         if !storage::has_room(apply.state, messages + u64::from(self.topic.is_fifo()), queued_bytes) {
             return Err(refused("ThrottledException", storage::FULL));
         }
+        let endpoints = copies.iter().map(|(at, _)| self.subscriptions[*at].0.endpoint());
+        if let Some(reason) = crate::sqs::shares::lack_of_room_among(apply, endpoints) {
+            return Err(refused("ThrottledException", reason));
+        }
         if requests > 0 && !outbox::has_room(apply.state, requests, request_bytes) {
             return Err(outbox_is_full());
         }
@@ -238,7 +242,8 @@ impl FanOut {
 /// Sends a copy to a subscribed queue. As on AWS, a copy that a queue or a function refuses goes to the subscription's dead-letter
 /// queue, or is counted and discarded if there is none.
 fn enqueue(apply: &mut Apply<'_>, to: &Subscription, message: &Publication<'_>, payload: MessagePayload) {
-    let mut outgoing = Outgoing { payload, group: message.group, deduplication_id: None, delay_seconds: None };
+    let mut outgoing =
+        Outgoing { payload, group: message.group, deduplication_id: None, delay_seconds: None, is_admitted: true };
     for arn in [to.endpoint().to_owned()].into_iter().chain(to.dead_letter_arn()) {
         let region = arn.split(':').nth(3).unwrap_or_default().to_owned();
         let scope = Scope { region, account: apply.scope.account.clone() };

@@ -1,7 +1,7 @@
 //! The metrics of queues.
 
 use drydock_kit::table::Records;
-use drydock_kit::{Integration, Query, Reading};
+use drydock_kit::{Integration, Query, Reading, ServiceProblem};
 use drydock_state::query::component::{Category, Component};
 
 use super::store::Queue;
@@ -12,6 +12,10 @@ pub(crate) struct Queues;
 impl Integration for Queues {
     fn components(&self, query: &Query<'_>, category: Category) -> Vec<Component> {
         if category == Category::Queue { super::overview::components(query) } else { Vec::new() }
+    }
+
+    fn problems(&self, query: &Query<'_>) -> Vec<ServiceProblem> {
+        super::shares::problems(query)
     }
 
     fn measure(&self, &Query { state, scope, now, .. }: &Query<'_>, report: &mut dyn FnMut(Reading<'_>)) {

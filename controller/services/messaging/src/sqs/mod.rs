@@ -8,6 +8,7 @@ mod queues;
 mod receipts;
 mod receive;
 pub(crate) mod send;
+pub(crate) mod shares;
 pub(crate) mod store;
 pub(crate) mod sweeper;
 

@@ -22,6 +22,8 @@ pub(crate) struct Outgoing<'a> {
     pub(crate) group: Option<&'a str>,
     pub(crate) deduplication_id: Option<&'a str>,
     pub(crate) delay_seconds: Option<u64>,
+    /// A topic has already found room for all copies, and an earlier copy must not crowd this one out.
+    pub(crate) is_admitted: bool,
 }
 
 pub(super) fn one(apply: &mut Apply<'_>, given: &Members) -> Answered {
@@ -61,6 +63,7 @@ fn read(given: &Members) -> Result<(Outgoing<'_>, Option<String>), AwsError> {
         group: read_id(given, "MessageGroupId")?,
         deduplication_id: read_id(given, "MessageDeduplicationId")?,
         delay_seconds: number_within(given, DELAY.name, 0, DELAY.max)?,
+        is_admitted: false,
     };
     Ok((message, payload::md5_of_attributes(&system)))
 }
@@ -105,6 +108,9 @@ impl Queue<'_> {
             return Ok((first.message_id, first.sequence));
         }
         let bytes = message.payload.size() + message.payload.trace_header.len() as u64;
+        if let Some(reason) = self.lack_of_room(apply).filter(|_| !message.is_admitted) {
+            return Err(refused("OverLimit", reason));
+        }
         if !storage::has_room(apply.state, 1, bytes) {
             return Err(refused("OverLimit", storage::FULL));
         }

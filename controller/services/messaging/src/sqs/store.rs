@@ -16,6 +16,7 @@ const RECEIVED: &str = "r";
 
 impl Document for QueueContents {
     const KIND: &'static str = "sqs:contents";
+    const KEYS: Option<Keys<Self>> = Some(super::shares::keys);
 }
 
 impl Document for QueuedMessage {

@@ -1,0 +1,10 @@
+//! The operations that Drydock has beside AWS's, such as `status`, `explain` and `exec`.
+
+pub(crate) mod edges;
+pub(crate) mod execs;
+pub mod explain;
+pub(crate) mod interrupt;
+pub(crate) mod names;
+pub(crate) mod reset;
+pub(crate) mod session_log;
+pub(crate) mod status;

@@ -1,0 +1,177 @@
+//! How the control plane is, as this controller sees it: itself from its consensus thread, the others by asking them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use drydock_consensus::{RaftId, Role};
+use drydock_kit::table;
+use drydock_leader::keys::Keys;
+use drydock_proto::control::{Controller, ControllerRole, StatusResponse};
+use drydock_proto::raft::{IdentifyRequest, IdentifyResponse, SecretsKeys};
+
+use crate::access::automation;
+use crate::access::key_watch::told_by;
+use crate::blobs;
+use crate::core::Core;
+use crate::limits::PROBLEMS_MAX;
+use crate::limits::STATUS_PEER_MAX;
+use crate::membership::clock_watch;
+use crate::membership::members::MemberInfo;
+use crate::membership::peer_watch::PeerReport;
+use crate::membership::peers::hex;
+use crate::membership::peers::link::client;
+use crate::replica::clock::apart;
+use crate::replica::disk;
+use drydock_proto::control::ServiceProblem;
+
+/// This build.
+pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+impl Core {
+    /// What this controller tells of itself.
+    pub(crate) fn identify(&self) -> IdentifyResponse {
+        let status = self.handle.status();
+        let members = self.directory.now();
+        let leader_id = self.leaderships.now().leader.unwrap_or(0);
+        let leads = self.leader.load();
+        let applied = self.view.index();
+        IdentifyResponse {
+            fingerprint: hex(self.fingerprint),
+            id: self.me,
+            leader_id,
+            leader_peer_address: members.by_id.get(&leader_id).map(|m| m.peer_address.clone()).unwrap_or_default(),
+            role: role(status.role, members.by_id.get(&self.me)) as u32,
+            term: status.term,
+            // The consensus thread's word may be older than the view.
+            commit_index: status.commit.max(applied),
+            applied_index: applied,
+            snapshot_index: status.snapshot_index,
+            version: VERSION.to_owned(),
+            secrets_keys: Some(SecretsKeys { ids: self.vault.ids() }),
+            clock_ms: Some(self.clock.wall_ms()),
+            removed: false,
+            has_certificate: self.access.is_encrypted.load(std::sync::atomic::Ordering::Relaxed),
+            incidents: self.metrics.incidents.problems(&self.view.now().state),
+            disk_full: self.disk.is_full(),
+            missing_blobs: Some(self.blobs.missing()),
+            no_room_for_blobs: self.has_no_room_for_blobs(),
+            connected_agents: leads.as_ref().map(|leader| u32::try_from(leader.sessions.count()).unwrap_or(u32::MAX)),
+        }
+    }
+
+    /// The whole control plane: asks all members at once, each for at most [`STATUS_PEER_MAX`].
+    pub(crate) async fn status(self: &Arc<Self>) -> StatusResponse {
+        let members = self.directory.now();
+        let others = members.by_id.keys().copied().filter(|id| *id != self.me);
+        let told = self.ask_all(others).await;
+        let wall = clock_watch::agreed_by(self, &told);
+        let own = PeerReport { answer: self.identify(), clock_ms: Some(self.clock.wall_ms()) };
+        let (leader_id, term) = (own.answer.leader_id, own.answer.term);
+        let known: BTreeMap<RaftId, PeerReport> =
+            told.into_iter().chain([own]).map(|told| (told.answer.id, told)).collect();
+        let mut keys = Keys::default();
+        let voters = known.values().filter(|told| members.votes(told.answer.id));
+        voters.map(told_by).for_each(|(id, ids)| keys.tell(id, ids));
+        let controllers = members.by_id.values().map(|member| {
+            let told = known.get(&member.id);
+            let key = keys.trouble(member.id, members.voters());
+            let clock_ahead_ms = told.and_then(|told| Some(apart(told.clock_ms?, wall?)));
+            let clock = clock_ahead_ms.and_then(clock_watch::trouble);
+            let disk = told.filter(|told| told.answer.disk_full).map(|_| disk::FULL);
+            let blobs = told.into_iter().flat_map(|PeerReport { answer, .. }| {
+                blobs::troubles(answer.missing_blobs(), answer.no_room_for_blobs && !answer.disk_full)
+            });
+            let trouble: Vec<String> =
+                key.into_iter().chain(disk).map(str::to_owned).chain(clock).chain(blobs).collect();
+            let shown = controller(member, told.map(|told| &told.answer));
+            Controller { trouble: trouble.join(", and "), clock_ahead_ms, ..shown }
+        });
+        StatusResponse {
+            controller_id: self.me,
+            leader_id,
+            term,
+            applied_index: self.view.index(),
+            controllers: controllers.collect(),
+            region: self.scope.region.clone(),
+            account_id: self.scope.account.clone(),
+            connected_agents: known.get(&leader_id).and_then(|leader| leader.answer.connected_agents),
+            version: VERSION.to_owned(),
+            fingerprint: hex(self.fingerprint),
+            other_regions: self.view.now().state.other_regions(&self.scope),
+            exposed: self.access.is_reachable && !self.is_closed(),
+            service_problems: self
+                .service_problems(known.values().flat_map(|told| told.answer.incidents.clone()).collect()),
+            can_go_back: self.can_go_back(),
+            time_ahead_ms: self.clock.off().1,
+            recorded_resources: u32::try_from(table::count(&self.view.now().state)).unwrap_or(u32::MAX),
+        }
+    }
+
+    /// The controllers' incidents together with the problems that follow from the state, the faults first.
+    pub(crate) fn service_problems(&self, mut problems: Vec<ServiceProblem>) -> Vec<ServiceProblem> {
+        let state = &self.view.now().state;
+        problems.extend(state.service_problems(self.clock.now_ms()));
+        problems.extend(automation::problems(state, &self.scope, self.clock.now_ms()));
+        problems.sort_by(|one, other| (!one.is_fault, &one.message).cmp(&(!other.is_fault, &other.message)));
+        // Every replica meets the panic of a write.
+        problems.dedup();
+        problems.truncate(PROBLEMS_MAX);
+        problems
+    }
+
+    /// Whether a controller answers now; this one does.
+    pub(crate) async fn answers(&self, id: RaftId) -> bool {
+        id == self.me || self.ask(id).await.is_some()
+    }
+
+    pub(crate) async fn ask(&self, peer: RaftId) -> Option<IdentifyResponse> {
+        let channel = self.links.channel(peer)?;
+        let mut client = client(channel);
+        let asked = tokio::time::timeout(STATUS_PEER_MAX, client.identify(IdentifyRequest::default()));
+        let response = asked.await.ok()?.map(tonic::Response::into_inner);
+        // A controller that was absent while the cluster was closed by force never gets those entries.
+        let reveals_authority = match &response {
+            Ok(identity) => identity.has_certificate,
+            Err(status) => status.code() == tonic::Code::Unauthenticated,
+        };
+        if reveals_authority {
+            self.note_authority();
+        }
+        response.ok()
+    }
+}
+
+fn controller(member: &MemberInfo, told: Option<&IdentifyResponse>) -> Controller {
+    let unknown = IdentifyResponse::default();
+    let told_or = told.unwrap_or(&unknown);
+    // A new controller doesn't know yet that it only learns.
+    let learner = told.is_some() && !member.votes;
+    let role = if learner { ControllerRole::Learner as i32 } else { i32::try_from(told_or.role).unwrap_or_default() };
+    Controller {
+        id: member.id,
+        name: member.name.clone(),
+        api_address: member.api_address.clone(),
+        peer_address: member.peer_address.clone(),
+        role,
+        reachable: told.is_some(),
+        term: told_or.term,
+        commit_index: told_or.commit_index,
+        applied_index: told_or.applied_index,
+        snapshot_index: told_or.snapshot_index,
+        version: told_or.version.clone(),
+        trouble: String::new(),
+        votes: member.votes,
+        clock_ahead_ms: None,
+        missing_blobs: told_or.missing_blobs,
+        secrets_keys: told_or.secrets_keys.iter().flat_map(|keys| keys.ids.clone()).collect(),
+    }
+}
+
+fn role(role: Role, member: Option<&MemberInfo>) -> ControllerRole {
+    match role {
+        Role::Leader | Role::ElectedNotReady => ControllerRole::Leader,
+        Role::Candidate => ControllerRole::Candidate,
+        Role::Follower if member.is_some_and(|member| !member.votes) => ControllerRole::Learner,
+        Role::Follower => ControllerRole::Follower,
+    }
+}

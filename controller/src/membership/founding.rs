@@ -1,0 +1,47 @@
+//! A controller with an empty folder makes the cluster that `initial` describes. First it asks the others whether they have one that
+//! goes on without it: two that have lost their disks would else be the majority of a new cluster beside the recovered one.
+
+use std::convert::Infallible;
+
+use drydock_consensus::RaftId;
+use drydock_proto::raft::IdentifyRequest;
+use futures_util::future::join_all;
+use tokio::time::{Instant, timeout};
+
+use crate::config::Config;
+use crate::core::Core;
+use crate::limits::{FOREIGN_ASK_MAX, FOUNDING_ASK_EVERY, FOUNDING_ASK_MAX, FOUNDING_TOLD_MIN};
+use crate::membership::peers::{Dismissed, hex, link};
+
+/// Lets this controller take part once the others have answered or aren't there, or has it dismissed; never ends.
+pub(crate) async fn begin(core: &Core, config: &Config) -> Infallible {
+    let others = config.initial.iter().filter(|member| member.name != config.name);
+    let asked = join_all(others.map(|member| runs_without(core, &member.peer_address))).await;
+    match asked.into_iter().flatten().next() {
+        Some(by) => core.links.dismiss(Dismissed::Removed, by),
+        None => core.links.let_speak(true),
+    }
+    std::future::pending().await
+}
+
+/// Who says at this address that the cluster goes on without this controller.
+async fn runs_without(core: &Core, address: &str) -> Option<RaftId> {
+    // Nobody listens: whoever comes later finds this cluster.
+    let channel = link::connect(address).await.ok()?;
+    let begun = Instant::now();
+    let mut is_told = false;
+    while begun.elapsed() < FOUNDING_ASK_MAX {
+        let mut peer = link::client(channel.clone());
+        if let Ok(Ok(told)) = timeout(FOREIGN_ASK_MAX, peer.identify(IdentifyRequest { id: core.me })).await {
+            let told = told.into_inner();
+            return (told.removed && told.fingerprint == hex(core.fingerprint)).then_some(told.id);
+        }
+        // It may be reading its disk, or about to start itself.
+        if !is_told && begun.elapsed() >= FOUNDING_TOLD_MIN {
+            is_told = true;
+            tracing::info!(address, "a controller hasn't said yet whether its cluster goes on without this one");
+        }
+        tokio::time::sleep(FOUNDING_ASK_EVERY).await;
+    }
+    None
+}

@@ -1,0 +1,14 @@
+//! The controllers as a group: who belongs to it, who leads, how they talk, and how they join, upgrade and recover.
+
+pub(crate) mod changes;
+pub(crate) mod clock_watch;
+pub(crate) mod foreign;
+pub(crate) mod founding;
+pub(crate) mod identity;
+pub(crate) mod joining;
+pub(crate) mod leadership;
+pub(crate) mod members;
+pub(crate) mod peer_watch;
+pub(crate) mod peers;
+pub mod recovery;
+pub(crate) mod upgrade;

@@ -1,0 +1,297 @@
+//! A new cluster of one controller, made of what is left of a lost one: of a data folder, or of a backup. Nothing runs meanwhile.
+//!
+//! The new controller has an id of its own, and those of all controllers before count as removed: one that comes back, with
+//! whatever disk, is told so by the new one and ends, and can't make a majority with its like. The cluster's fingerprint stays, by
+//! which `initial` still names it. Agents know their cluster by what is in the state.
+
+use std::collections::BTreeSet;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use drydock_access::Trust;
+use drydock_consensus::log_store::identity_of;
+use drydock_consensus::offline::{self, Founder};
+use drydock_consensus::snapshot::Walk;
+use drydock_consensus::snapshot::archive::{ArchiveError, Unpacking};
+use drydock_consensus::{
+    EntryRef, Fatal, Halt, Identity, Membership, RaftId, Role, SnapshotError, SnapshotSource, StateMachine, StoreError,
+};
+use drydock_proto::control::BackupHeader;
+use drydock_state::{Millis, ScopeId, State};
+use drydock_tls::{CREDENTIALS_FILE, Credentials};
+use prost::Message as _;
+
+use crate::access::vault;
+use crate::blobs;
+use crate::blobs::folder::Folder;
+use crate::config::LogStoreKind;
+use crate::membership::identity::{self, NoRandomness};
+use crate::membership::members::{encode_context, member_name};
+use crate::membership::peers::from_hex;
+use crate::replica::machine::{empty_state, import};
+use crate::run::store_of;
+
+/// Why no cluster could be made. The folder is as it was.
+#[derive(Debug, thiserror::Error)]
+pub enum RecoveryError {
+    /// There is nothing to go on from.
+    #[error("{path} holds nothing of a cluster: give the data folder of a controller that took part in it")]
+    Nothing {
+        /// The folder.
+        path: PathBuf,
+    },
+    /// Somebody has it open.
+    #[error("a controller runs on {path}: stop it first")]
+    Running {
+        /// The folder.
+        path: PathBuf,
+    },
+    /// A backup would have to take the place of something.
+    #[error("{path} is the data folder of a controller already: give an empty one")]
+    Taken {
+        /// The folder.
+        path: PathBuf,
+    },
+    /// The folder is damaged, or the disk failed.
+    #[error(transparent)]
+    Disk(#[from] Fatal),
+    /// The file is no backup, or isn't whole.
+    #[error("this is no backup that can be restored: {0}")]
+    Archive(#[from] ArchiveError),
+    /// The file is whole, and yet can't be used: a newer version made it, say.
+    #[error("this backup can't be restored: {0}")]
+    Content(String),
+    /// The blobs don't fit on the disk, or the disk failed.
+    #[error("the backup's objects and image layers can't be written: {0}")]
+    Blobs(String),
+    /// The file with the controller's credentials can't be replaced.
+    #[error("the controller's credentials can't be prepared: {0}")]
+    Credentials(std::io::Error),
+    /// The operating system gives no randomness.
+    #[error(transparent)]
+    Randomness(#[from] NoRandomness),
+}
+
+/// What is left of a lost cluster in the folder of one of its controllers. While it is held no controller can start there.
+#[derive(Debug)]
+pub struct Remains(offline::Remains<Replay>, PathBuf);
+
+/// What the folder tells.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Findings {
+    /// Whose folder it is.
+    pub name: String,
+    /// The others that were members.
+    pub others: Vec<String>,
+    /// The last entry of the log.
+    pub index: u64,
+    /// When the last write came, in milliseconds since 1970, by the clock of who led then. What came after it never got here.
+    pub last_write: Millis,
+    /// Ids of the keys that parameters and secrets are encrypted with.
+    pub secrets_keys: Vec<String>,
+    /// Blobs to which the state refers, and which the folder lacks.
+    pub missing_blobs: usize,
+}
+
+impl Remains {
+    /// Reads a controller's data folder, and changes nothing.
+    ///
+    /// # Errors
+    /// There is nothing in it, a controller runs on it, or it is damaged.
+    pub fn read(folder: &Path) -> Result<Self, RecoveryError> {
+        let nothing = || RecoveryError::Nothing { path: folder.to_owned() };
+        let read = offline::read(folder, Replay(empty_state())).map_err(|error| in_use(folder, error))?;
+        // A controller that never heard of its cluster has no members.
+        let remains = read.filter(|remains| !remains.membership.is_empty()).ok_or_else(nothing)?;
+        Ok(Self(remains, folder.to_owned()))
+    }
+
+    /// What it has found.
+    #[must_use]
+    pub fn findings(&self) -> Findings {
+        let Self(remains, folder) = self;
+        let members = remains.membership.members();
+        let own = remains.identity.raft_id;
+        Findings {
+            name: member_name(&remains.membership, own),
+            others: members.keys().filter(|id| **id != own).map(|id| member_name(&remains.membership, *id)).collect(),
+            index: remains.index,
+            last_write: remains.state_machine.0.now(),
+            secrets_keys: keys(&remains.state_machine.0),
+            missing_blobs: missing_blobs(&remains.state_machine.0, folder),
+        }
+    }
+
+    /// Makes the folder that of a new cluster's only controller; gives where the old content is kept.
+    ///
+    /// # Errors
+    /// The disk's error.
+    pub fn recover(self) -> Result<PathBuf, RecoveryError> {
+        let Self(remains, folder) = self;
+        let gone = everybody(&remains.membership, remains.identity.raft_id);
+        let founder = founder(remains.identity.fingerprint, (remains.index, remains.term), gone)?;
+        reset_credentials(&remains.state_machine.0, &folder).map_err(RecoveryError::Credentials)?;
+        Ok(remains.recover(&founder)?)
+    }
+}
+
+/// A backup that is being read.
+#[derive(Debug)]
+pub struct Backup<R> {
+    /// What it says of itself.
+    pub header: BackupHeader,
+    chunks: Unpacking<R>,
+}
+
+impl<R: Read> Backup<R> {
+    /// Reads the beginning.
+    ///
+    /// # Errors
+    /// It is no backup, or its beginning is damaged.
+    pub fn open(file: R) -> Result<Self, RecoveryError> {
+        let (header, chunks) = Unpacking::open(file)?;
+        let header = BackupHeader::decode(&header[..]).map_err(|error| RecoveryError::Content(error.to_string()))?;
+        Ok(Self { header, chunks })
+    }
+
+    /// Makes an empty folder that of a new cluster's only controller, with the state and the blobs that are in the backup. Returns how
+    /// many of the state's blobs the folder lacks.
+    ///
+    /// # Errors
+    /// The folder isn't empty; or the backup isn't whole, or is of a newer version. Then the folder stays empty.
+    pub fn restore(self, folder: &Path, log_store: LogStoreKind) -> Result<usize, RecoveryError> {
+        if identity_of(folder).map_err(Fatal::from)?.is_some() {
+            return Err(RecoveryError::Taken { path: folder.to_owned() });
+        }
+        let blobs = folder.join(blobs::folder::FOLDER);
+        let had_blobs = blobs.exists();
+        let restored = self.unpack(folder, log_store);
+        if restored.is_ok() {
+            drop(drydock_tls::make_private(folder));
+        } else if !had_blobs {
+            // The folder may not have been made yet.
+            let _ = std::fs::remove_dir_all(blobs);
+        }
+        restored
+    }
+
+    fn unpack(mut self, folder: &Path, log_store: LogStoreKind) -> Result<usize, RecoveryError> {
+        let mut broken = None;
+        let whole = self.chunks.by_ref().map_while(|chunk| chunk.map_err(|error| broken = Some(error)).ok());
+        let imported = State::import(whole).map(|state| state.with_services(&drydock_services::ALL));
+        if let Some(error) = broken {
+            return Err(error.into());
+        }
+        let state = imported.map_err(|error| RecoveryError::Content(error.to_string()))?;
+        let fingerprint = from_hex(&self.header.fingerprint);
+        let fingerprint = fingerprint.ok_or_else(|| RecoveryError::Content("it names no cluster".to_owned()))?;
+        // The log is written last: until then, no controller takes the folder for that of a cluster.
+        blobs::backup::unpack(&mut self.chunks, folder)?;
+        let missing = missing_blobs(&state, folder);
+        let founder = founder(fingerprint, (self.header.index, self.header.term), self.header.controllers)?;
+        reset_credentials(&state, folder).map_err(RecoveryError::Credentials)?;
+        let made = offline::found(folder, store_of(log_store), &founder, Replay(state).snapshot().as_mut());
+        made.map(|()| missing).map_err(|error| in_use(folder, error))
+    }
+}
+
+/// Ids of the keys in a file for secrets, the one that encrypts first.
+///
+/// # Errors
+/// It can't be read, or isn't one.
+pub fn keys_of(file: &Path) -> Result<Vec<String>, crate::config::VaultError> {
+    vault::Vault::of(Some(file)).map(|vault| vault.ids())
+}
+
+/// Whether no client has ever written anything: whatever is written belongs to a scope.
+pub(crate) fn is_unwritten(state: &State) -> bool {
+    state.scope(ScopeId(1)).is_none()
+}
+
+/// Clears the folder of a controller that founded a cluster of its own while another one ran without it, as `by` has told it. `false`:
+/// the folder stays, for somebody has written to that cluster, or `by` was of the same one.
+///
+/// # Errors
+/// The folder is damaged, or the disk failed.
+pub(crate) fn clear_unused(folder: &Path, by: RaftId) -> Result<bool, Fatal> {
+    let Some(remains) = offline::read(folder, Replay(empty_state()))? else { return Ok(true) };
+    let nothing_decided = remains.index <= 1;
+    if !is_unwritten(&remains.state_machine.0) || (remains.peers.contains(&by) && !nothing_decided) {
+        return Ok(false);
+    }
+    remains.clear().map(|()| true)
+}
+
+/// Marks the folder of a closed cluster as awaiting a certificate, which the new controller signs at its start. Commands on this machine
+/// then wait for that certificate, instead of assuming an open cluster or presenting a removed controller's certificate.
+fn reset_credentials(state: &State, folder: &Path) -> std::io::Result<()> {
+    if !Trust::of(state).required {
+        return Ok(());
+    }
+    let file = folder.join(CREDENTIALS_FILE);
+    if file.exists() {
+        std::fs::remove_file(file)?;
+    }
+    let credentials = Credentials::default();
+    credentials.open(folder)?;
+    credentials.require()
+}
+
+fn missing_blobs(state: &State, folder: &Path) -> usize {
+    drydock_kit::blobs::digests(state).difference(&Folder::open(folder).digests()).count()
+}
+
+fn in_use(folder: &Path, error: Fatal) -> RecoveryError {
+    match error {
+        Fatal::Store(StoreError::Locked { .. }) => RecoveryError::Running { path: folder.to_owned() },
+        other => other.into(),
+    }
+}
+
+fn everybody(membership: &Membership, own: RaftId) -> Vec<RaftId> {
+    let ids = membership.members().keys().chain(membership.removed()).copied().chain([own]);
+    ids.collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+/// Without a name and addresses: the controller has them from its configuration when it starts.
+fn founder(fingerprint: u128, (index, term): (u64, u64), gone: Vec<RaftId>) -> Result<Founder, NoRandomness> {
+    let identity = Identity { fingerprint, raft_id: identity::random_id()?, marker: identity::random()? };
+    Ok(Founder { identity, index, term, context: encode_context("", "", ""), gone })
+}
+
+fn keys(state: &State) -> Vec<String> {
+    state.sealed().filter_map(|sealed| vault::key_of(&sealed)).collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+/// The state alone: nobody reads it while the log is applied.
+struct Replay(State);
+
+impl StateMachine for Replay {
+    type Outcome = ();
+
+    fn apply(&mut self, entry: EntryRef<'_>) -> Result<(), Halt> {
+        let applied = self.0.apply_bytes(entry.index, entry.term, entry.payload);
+        applied.map(drop).map_err(|halt| Halt { index: entry.index, reason: halt.to_string() })
+    }
+
+    fn publish(&mut self, _index: u64, _term: u64) {}
+
+    fn snapshot(&self) -> Box<dyn SnapshotSource> {
+        let state = self.0.clone();
+        Box::new(Walk::begin(state.applied_index(), move |take| state.export().all(take)))
+    }
+
+    fn restore(
+        &mut self,
+        index: u64,
+        _term: u64,
+        chunks: &mut dyn Iterator<Item = Result<Vec<u8>, SnapshotError>>,
+    ) -> Result<(), Halt> {
+        self.0 = import(index, chunks)?;
+        Ok(())
+    }
+
+    fn role_changed(&mut self, _role: Role, _term: u64, _leader: Option<RaftId>) {}
+
+    fn membership_changed(&mut self, _index: u64, _membership: &Membership) {}
+}

@@ -1,0 +1,161 @@
+//! Renders one page of the dashboard, again and again: from this controller's replica, and from what only others know, which is
+//! logs, the other controllers, what machines use and where listeners answer. None of them can hold a page up for long.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use drydock_automation::metrics::Name;
+use drydock_dashboard::logs::Reading;
+use drydock_dashboard::{Address, Beside, Explains, Page, PageContext, Refusal, View, gather};
+use drydock_kit::{Millis, Query};
+use drydock_model::arn::Scope;
+use drydock_model::error::AwsError;
+use drydock_proto::agent::{Usages, UsagesWanted};
+use drydock_proto::control::{ExplainServiceRequest, ExplainServiceResponse, ExplainTaskRequest, ExplainTaskResponse};
+use futures_util::StreamExt as _;
+use futures_util::future::join_all;
+use tonic::Status;
+
+use crate::control::explain::Explainer;
+use crate::core::Core;
+use crate::limits::{DASHBOARD_LOG_COST, DASHBOARD_LOG_MAX};
+use crate::ports::grpc::{edges, logs};
+
+/// Somebody who looks at a page.
+pub(super) struct Viewer {
+    core: Arc<Core>,
+    address: Address,
+    beside: Beside,
+}
+
+/// One rendering.
+pub(super) struct Look {
+    pub(super) page: Page,
+    /// About the processor time that it took.
+    pub(super) cost: Duration,
+}
+
+impl Explains for Explainer<'_> {
+    fn of_service(&self, scope: &Scope, cluster: &str, service: &str) -> Result<ExplainServiceResponse, AwsError> {
+        self.within(scope).service(&ExplainServiceRequest { cluster: cluster.to_owned(), service: service.to_owned() })
+    }
+
+    fn of_task(&self, scope: &Scope, cluster: &str, task: &str) -> Result<ExplainTaskResponse, AwsError> {
+        self.within(scope).task(&ExplainTaskRequest { cluster: cluster.to_owned(), task: task.to_owned() })
+    }
+
+    fn metric(
+        &self,
+        scope: &Scope,
+        [namespace, metric, statistic]: [&str; 3],
+        dimensions: &[(&str, String)],
+        minutes: u64,
+    ) -> Vec<Option<f64>> {
+        let dimensions = dimensions.iter().map(|(name, value)| (*name, value.as_str())).collect();
+        let (query, name) =
+            (Query::at(self.state, scope, self.now), Name { namespace, metric, dimensions, ..Name::default() });
+        self.cloudwatch.map(|metrics| metrics.read().minutes(&query, &name, statistic, minutes)).unwrap_or_default()
+    }
+
+    fn scaling(&self, scope: &Scope, resource_id: &str) -> Vec<(Millis, String)> {
+        drydock_automation::scaling_times(&Query::new(self.state, scope), resource_id)
+    }
+}
+
+/// The region and account of a page.
+pub(super) fn scope_of(core: &Core, address: &Address) -> Scope {
+    let region = if address.region.is_empty() { &core.scope.region } else { &address.region };
+    Scope { region: region.clone(), account: core.scope.account.clone() }
+}
+
+/// Looks at the newest version of the state.
+pub(super) fn seen<T>(
+    core: &Core,
+    scope: &Scope,
+    look: impl FnOnce(&PageContext<'_>) -> Result<T, Refusal>,
+) -> Result<T, Refusal> {
+    core.takes_part().map_err(|error| super::refusal(&error))?;
+    let version = core.view.now();
+    let now = core.clock.now_ms().max(version.state.now());
+    look(&PageContext {
+        state: &version.state,
+        scope,
+        now,
+        explains: &Explainer::new(&version, scope, now, &core.services.cloudwatch),
+    })
+}
+
+impl Viewer {
+    pub(super) fn new(core: Arc<Core>, address: Address) -> Self {
+        Self { core, address, beside: Beside::default() }
+    }
+
+    /// The page as it is now.
+    pub(super) async fn look(&mut self) -> Look {
+        let (core, address) = (Arc::clone(&self.core), self.address.clone());
+        // With a million tasks it takes longer than other requests may wait for a worker.
+        let gathered = tokio::task::spawn_blocking(move || {
+            let begun = Instant::now();
+            (seen(&core, &scope_of(&core, &address), |sight| gather(sight, &address)), begun.elapsed())
+        });
+        let failed =
+            |error: tokio::task::JoinError| (Err(Refusal { status: 500, why: error.to_string() }), Duration::ZERO);
+        match gathered.await.unwrap_or_else(failed) {
+            (Ok(view), cost) => {
+                let cost = cost + self.fetch(&view).await;
+                let begun = Instant::now();
+                let page = Page::of(&self.address, &view, &self.beside);
+                Look { page, cost: cost + begun.elapsed() }
+            }
+            (Err(refusal), cost) => Look { page: Page::refused(&self.address, &refusal, false), cost },
+        }
+    }
+
+    /// Asks for all that isn't in the state at once; gives what that counts as.
+    async fn fetch(&mut self, view: &View) -> Duration {
+        let core = &self.core;
+        let is_leaderless = core.leaderships.now().leader.is_none();
+        let readings = self.beside.logs.readings(view.wishes(&self.address));
+        let cost = DASHBOARD_LOG_COST.saturating_mul(u32::try_from(readings.len()).unwrap_or(u32::MAX));
+        let wanted = UsagesWanted { ids: view.machines() };
+        let (readings, status, (edges, machines_without_edge), usages) = tokio::join!(
+            join_all(readings.into_iter().map(|reading| read(core, reading, is_leaderless))),
+            async { if view.shows_controllers() { core.status().await } else { Default::default() } },
+            async { if view.shows_edges() { edges::with_gaps(core).await } else { Default::default() } },
+            async { if wanted.ids.is_empty() || is_leaderless { None } else { usages(core, &wanted).await } },
+        );
+        readings.into_iter().for_each(|reading| self.beside.logs.take(reading));
+        self.beside.regions = [&core.scope.region].into_iter().chain(&status.other_regions).cloned().collect();
+        self.beside.status = status;
+        self.beside.usages = usages.unwrap_or_default();
+        self.beside.places = edges.into_iter().flat_map(|edge| edge.listeners).collect();
+        self.beside.machines_without_edge = machines_without_edge;
+        self.beside.is_leaderless = is_leaderless;
+        cost
+    }
+}
+
+async fn usages(core: &Arc<Core>, wanted: &UsagesWanted) -> Option<Usages> {
+    tokio::time::timeout(DASHBOARD_LOG_MAX, Box::pin(core.membership("Usages", wanted))).await.ok()?.ok()
+}
+
+async fn read(core: &Arc<Core>, mut reading: Reading, is_leaderless: bool) -> Reading {
+    let all = async {
+        if is_leaderless {
+            return Err(Status::unavailable("the controllers have no leader"));
+        }
+        let scope = Scope { region: reading.region().to_owned(), account: core.scope.account.clone() };
+        let mut lines = logs::get_logs(core, scope, reading.request()).await?;
+        while let Some(line) = lines.next().await {
+            reading.push(line?);
+        }
+        Ok(())
+    };
+    match tokio::time::timeout(DASHBOARD_LOG_MAX, Box::pin(all)).await {
+        Ok(Ok(())) => {}
+        // What follows a semicolon is advice for the command line.
+        Ok(Err(status)) => reading.fail(status.message().split(';').next().unwrap_or_default().to_owned()),
+        Err(_) => reading.fail("its agent didn't send it in time".to_owned()),
+    }
+    reading
+}

@@ -1,0 +1,349 @@
+//! Errors as AWS words them: the exception's name, its text, HTTP 400 for what the client did and 5xx for what it may try again. In
+//! which form they are told is the protocol's affair.
+
+use axum::http::{HeaderValue, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use drydock_model::browsers::Refusal;
+use drydock_model::error::{AwsError, ExceptionName};
+use drydock_protocols::{Malformed, Model, NO_WIRE, Protocol};
+use drydock_requests::entrance::Rejection;
+use serde_json::{Map, Value};
+
+use super::passage::Interrupted;
+use super::signature::Refused;
+use crate::requests::errors::ApiError;
+
+/// Names the member whose value can't be read: AWS's texts don't.
+const MEMBER_HEADER: &str = "x-drydock-member";
+/// Characters of a path that an error repeats.
+const PATH_CHARS_SHOWN: usize = 100;
+
+/// What a request is refused with.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Failure {
+    status: StatusCode,
+    exception: String,
+    message: String,
+    resource_ids: Vec<String>,
+    /// Path of the member that is to blame; empty where none is.
+    member: String,
+}
+
+impl Failure {
+    fn new(status: StatusCode, exception: &str, message: impl Into<String>) -> Self {
+        Self {
+            status,
+            exception: exception.to_owned(),
+            message: message.into(),
+            resource_ids: Vec::new(),
+            member: String::new(),
+        }
+    }
+
+    /// Its exception's name.
+    pub(super) fn exception(&self) -> &str {
+        &self.exception
+    }
+
+    /// No operation has that name.
+    pub(super) fn unknown_operation() -> Self {
+        Self::new(StatusCode::BAD_REQUEST, "UnknownOperationException", "")
+    }
+
+    /// A form that doesn't say what it asks for.
+    pub(super) fn missing_action() -> Self {
+        Self::new(StatusCode::BAD_REQUEST, "MissingAction", "The request is missing an action.")
+    }
+
+    /// Operations are posted to `/`, and this is another path, or another method.
+    pub(super) fn no_such_path(method: &str, path: &str) -> Self {
+        let path: String = path.chars().take(PATH_CHARS_SHOWN).collect();
+        let text = format!("There is nothing at {method} {path}. Operations are posted to /.");
+        Self::new(StatusCode::BAD_REQUEST, "UnknownOperationException", text)
+    }
+
+    /// Amazon's agent wants the session in which ECS gives it its tasks.
+    pub(super) fn no_foreign_agent() -> Self {
+        let text = "Amazon's ECS agent has no session here: Drydock gives tasks to its own agent, `drydock agent`.";
+        AwsError::unsupported(text).into()
+    }
+
+    /// The body has more bytes than are read.
+    pub(super) fn too_large(max: usize) -> Self {
+        let text = format!("Request must be smaller than {max} bytes.");
+        Self::new(StatusCode::PAYLOAD_TOO_LARGE, "RequestEntityTooLargeException", text)
+    }
+
+    /// The body isn't there as a whole.
+    pub(super) fn cut_off(message: &str) -> Self {
+        Self::new(StatusCode::BAD_REQUEST, "SerializationException", message)
+    }
+
+    /// More requests than AWS takes.
+    pub(super) fn throttled(message: &str) -> Self {
+        Self::new(StatusCode::BAD_REQUEST, "ThrottlingException", message)
+    }
+
+    /// Its service isn't here, and nobody was named who has it.
+    pub(super) fn no_such_service(name: &str) -> Self {
+        let text = format!(
+            "Drydock doesn't have the service {name}. With `--fallback-endpoint URL`, `drydock up` and `drydock controller` hand requests for \
+             such services to another local cloud, for example moto's server."
+        );
+        Self::new(StatusCode::BAD_REQUEST, "UnknownOperationException", text)
+    }
+
+    /// The other cloud can't be reached. Not a server's error, which clients would try again for minutes.
+    pub(super) fn away(url: &str, why: &str) -> Self {
+        let text = format!(
+            "{url}, which --fallback-endpoint names for services that Drydock doesn't have, can't be reached: {why}"
+        );
+        Self::new(StatusCode::BAD_REQUEST, "ServiceUnavailable", text)
+    }
+
+    /// The other cloud has the request, and no whole answer came: nobody knows what became of it.
+    pub(super) fn broken_off(url: &str, why: &str) -> Self {
+        let text = format!(
+            "{url}, which --fallback-endpoint names for services that Drydock doesn't have, didn't respond: {why}"
+        );
+        Self::new(StatusCode::INTERNAL_SERVER_ERROR, ExceptionName::Server.as_str(), text)
+    }
+
+    /// A request that a Drydock handed on came to one.
+    pub(super) fn goes_round(url: &str) -> Self {
+        let text = format!(
+            "--fallback-endpoint leads from Drydock to Drydock here, which would hand this on to {url}: name another cloud."
+        );
+        Self::new(StatusCode::BAD_REQUEST, "UnknownOperationException", text)
+    }
+
+    /// Nobody may reset what this port leads to.
+    pub(super) fn no_reset() -> Self {
+        let text = "A reset is not allowed here: controllers allow it with --aws-reset, and `drydock up` does.";
+        Self::new(StatusCode::FORBIDDEN, "AccessDeniedException", text)
+    }
+
+    /// Under another name where it is ECS's for a fault that isn't the client's.
+    pub(super) fn with_fault(self, fault: &str) -> Self {
+        if self.exception != ExceptionName::Server.as_str() {
+            self
+        } else {
+            Self { exception: fault.to_owned(), ..self }
+        }
+    }
+
+    /// Without its text where it is this exception.
+    pub(super) fn without_text(self, exception: ExceptionName) -> Self {
+        if self.exception == exception.as_str() { Self { message: String::new(), ..self } } else { self }
+    }
+
+    /// A defect of ours.
+    pub(super) fn internal(message: String) -> Self {
+        tracing::error!(message, "the response can't be encoded");
+        Self::new(StatusCode::INTERNAL_SERVER_ERROR, ExceptionName::Server.as_str(), message)
+    }
+}
+
+impl From<Rejection> for Failure {
+    fn from(rejection: Rejection) -> Self {
+        Self { member: rejection.member, ..rejection.error.into() }
+    }
+}
+
+impl From<ApiError> for Failure {
+    fn from(error: ApiError) -> Self {
+        let (exception, message) = (error.exception().to_owned(), error.to_string());
+        let resource_ids = error.resource_ids().to_vec();
+        let server = exception == ExceptionName::Server.as_str();
+        let (status, message) = match error {
+            ApiError::Unavailable(_) => (StatusCode::SERVICE_UNAVAILABLE, message),
+            ApiError::Overloaded(_) => (StatusCode::BAD_REQUEST, "Rate exceeded".to_owned()),
+            _ if server => (StatusCode::INTERNAL_SERVER_ERROR, message),
+            _ => (StatusCode::BAD_REQUEST, message),
+        };
+        Self { status, exception, message, resource_ids, member: String::new() }
+    }
+}
+
+impl From<Refused> for Failure {
+    /// ECS answers HTTP 400 to all of them.
+    fn from(refused: Refused) -> Self {
+        let exception = match refused {
+            Refused::MissingToken(_) => "MissingAuthenticationTokenException",
+            Refused::Incomplete(_) => "IncompleteSignatureException",
+            Refused::Unrecognized => "UnrecognizedClientException",
+            Refused::Invalid(_) => "InvalidSignatureException",
+        };
+        Self::new(StatusCode::BAD_REQUEST, exception, refused.to_string())
+    }
+}
+
+impl From<Interrupted> for Failure {
+    fn from(interrupted: Interrupted) -> Self {
+        let text = interrupted.to_string();
+        match interrupted {
+            Interrupted::Late | Interrupted::CutOff => Self::cut_off(&text),
+            Interrupted::TooLarge => Self::new(StatusCode::PAYLOAD_TOO_LARGE, "EntityTooLarge", text),
+            Interrupted::NotAsSigned => Self::new(StatusCode::BAD_REQUEST, "XAmzContentSHA256Mismatch", text),
+        }
+    }
+}
+
+impl From<Refusal> for Failure {
+    fn from(refusal: Refusal) -> Self {
+        let status = StatusCode::from_u16(refusal.status()).unwrap_or(StatusCode::FORBIDDEN);
+        Self::new(status, ExceptionName::AccessDenied.as_str(), refusal.to_string())
+    }
+}
+
+impl From<AwsError> for Failure {
+    fn from(error: AwsError) -> Self {
+        ApiError::from(error).into()
+    }
+}
+
+impl From<Malformed> for Failure {
+    fn from(malformed: Malformed) -> Self {
+        Self::new(StatusCode::BAD_REQUEST, malformed.exception, malformed.message)
+    }
+}
+
+impl Failure {
+    /// In the form of the protocol in which was asked; `id` is the request's.
+    pub(super) fn told(self, protocol: Protocol, model: &Model<'_>, id: &str) -> Response {
+        let mut document = Map::new();
+        document.insert("__type".to_owned(), Value::String(self.exception.clone()));
+        document.insert("message".to_owned(), Value::String(self.message));
+        if !self.resource_ids.is_empty() {
+            document.insert("resourceIds".to_owned(), self.resource_ids.into());
+        }
+        let refusal = protocol.refuse(model, &Value::Object(document), self.status.as_u16(), id);
+        let status = StatusCode::from_u16(refusal.status).unwrap_or(self.status);
+        let mut response = with_protocol((status, refusal.body).into_response(), protocol);
+        let headers = response.headers_mut();
+        if let Some((name, value)) = protocol.old_name(model, &self.exception)
+            && let Ok(value) = HeaderValue::try_from(value)
+        {
+            headers.insert(name, value);
+        }
+        if matches!(protocol, Protocol::Json10 | Protocol::Json11 | Protocol::RestJson)
+            && let Ok(exception) = HeaderValue::try_from(self.exception)
+        {
+            headers.insert("x-amzn-errortype", exception);
+        }
+        if !self.member.is_empty()
+            && let Ok(member) = HeaderValue::try_from(self.member)
+        {
+            headers.insert(MEMBER_HEADER, member);
+        }
+        response
+    }
+}
+
+impl Failure {
+    /// A missing permission, with the exception and the status that the service uses for it.
+    pub(super) fn denied(error: AwsError, protocol: Protocol, signing: &str) -> Self {
+        let exception = match (protocol, signing) {
+            _ if error.name != ExceptionName::AccessDenied => return error.into(),
+            (_, "sns") => "AuthorizationError",
+            (Protocol::Ec2, _) => "UnauthorizedOperation",
+            (Protocol::Query | Protocol::RestXml, _) | (_, "sqs") => "AccessDenied",
+            (Protocol::RestJson, _) => "AccessDeniedException",
+            _ => return error.into(),
+        };
+        Self::new(StatusCode::FORBIDDEN, exception, error.message)
+    }
+
+    /// In S3's own form.
+    pub(super) fn told_by_s3(self, id: &str) -> Response {
+        let refusal = drydock_protocols::s3_refusal(&self.exception, &self.message, self.status.as_u16(), id);
+        let status = StatusCode::from_u16(refusal.status).unwrap_or(self.status);
+        (status, [(header::CONTENT_TYPE, "application/xml")], refusal.body).into_response()
+    }
+}
+
+impl IntoResponse for Failure {
+    /// As to whoever asked for no operation.
+    fn into_response(self) -> Response {
+        self.told(Protocol::Json11, &NO_WIRE, "")
+    }
+}
+
+/// An answer that says what it is.
+pub(super) fn with_protocol(mut response: Response, protocol: Protocol) -> Response {
+    let headers = response.headers_mut();
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(protocol.content_type()));
+    if let Some((name, value)) = protocol.header() {
+        headers.insert(name, HeaderValue::from_static(value));
+    }
+    response
+}
+
+/// The answer under its request's id.
+pub(super) fn with_id(mut response: Response, id: &str) -> Response {
+    if let Ok(id) = HeaderValue::try_from(id) {
+        response.headers_mut().insert("x-amzn-requestid", id);
+    }
+    response
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "tests")]
+
+    use axum::http::StatusCode;
+    use drydock_model::error::{AwsError, ExceptionName};
+    use drydock_requests::Request;
+
+    use super::{Failure, member};
+    use crate::requests::errors::ApiError;
+
+    #[test]
+    fn members_are_named_as_aws_names_them() {
+        assert_eq!(member("launchType"), "launchType");
+        assert_eq!(member("HealthCheckProtocol"), "healthCheckProtocol");
+        assert_eq!(
+            member("containerDefinitions[1].portMappings[0].protocol"),
+            "containerDefinitions.2.member.portMappings.1.member.protocol"
+        );
+    }
+
+    #[test]
+    fn what_is_wrong_with_a_body_is_said() {
+        let table = [
+            ("{", "SerializationException", "EOF"),
+            ("[]", "SerializationException", "Start of list found where not expected"),
+            (r#"{"cluster": 5}"#, "SerializationException", "NUMBER_VALUE cannot be converted to String"),
+            (
+                r#"{"launchType": "MOON"}"#,
+                "InvalidParameterException",
+                "Value 'MOON' at 'launchType' failed to satisfy constraint: Member must satisfy enum value set: [",
+            ),
+        ];
+        for (body, exception, part) in table {
+            let error = Request::from_json("RunTask", body.as_bytes()).unwrap().unwrap_err();
+            let failure = Failure::from(super::Rejection::malformed(&error, ExceptionName::InvalidParameter));
+            assert_eq!((failure.status, failure.exception.as_str()), (StatusCode::BAD_REQUEST, exception), "{body}");
+            assert!(failure.message.contains(part), "{body}: {}", failure.message);
+        }
+    }
+
+    #[test]
+    fn clients_know_from_the_status_what_to_try_again() {
+        let mut conflict = AwsError::cluster_not_found();
+        conflict.resource_ids = vec!["arn".to_owned()];
+        let table = [
+            (ApiError::from(AwsError::cluster_not_found()), 400, "ClusterNotFoundException"),
+            (ApiError::Unavailable("x".into()), 503, "ServerException"),
+            (ApiError::Unknown("x".into()), 500, "ServerException"),
+            (ApiError::Overloaded("x".into()), 400, "ThrottlingException"),
+        ];
+        for (error, status, exception) in table {
+            let failure = Failure::from(error);
+            assert_eq!((failure.status.as_u16(), failure.exception.as_str()), (status, exception));
+        }
+        // Also where the leader refused, and another controller passes it on.
+        let relayed = ApiError::from_failure(ApiError::from(conflict).to_failure());
+        assert_eq!(Failure::from(relayed).resource_ids, ["arn"]);
+    }
+}

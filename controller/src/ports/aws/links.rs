@@ -1,0 +1,38 @@
+//! The routes that services add for URLs that they hand out ([`Link`]).
+
+use axum::Router;
+use axum::extract::{Request, State};
+use axum::response::{IntoResponse as _, Response};
+use drydock_protocols::{NO_WIRE, Protocol};
+
+use super::failure::{Failure, with_id};
+use super::{Port, body_up_to, rendered, request_id};
+use crate::core::Core;
+use crate::services::Link;
+
+pub(super) fn routes(core: &Core) -> Router<Port> {
+    let mut router = Router::new();
+    for link in core.services.all().into_iter().filter_map(|hooks| hooks.link()) {
+        let Link { package, method, route, body_bytes_max } = link;
+        let serve = move |State(port): State<Port>, request: Request| follow(port, package, body_bytes_max, request);
+        router = router.route(&route, axum::routing::on(method, serve));
+    }
+    router
+}
+
+async fn follow(port: Port, package: &'static str, body_bytes_max: usize, request: Request) -> Response {
+    let core = &*port.core;
+    let id = request_id(core);
+    let model = drydock_services::ALL.model(package).unwrap_or(&NO_WIRE);
+    let (head, body) = request.into_parts();
+    let respond = async {
+        let body = body_up_to(body, body_bytes_max, core, &mut core.held.share()).await?;
+        let work = core.services.of_package(package).follow_link(core, &head.uri, &body);
+        let Some(response) = core.metrics.incidents.contain(package, work).await? else {
+            return Ok(().into_response());
+        };
+        let answer = Protocol::Query.answer(model, &response.operation, response.fields.to_string().into_bytes(), &id);
+        Ok(rendered(core, answer.map_err(|error| Failure::internal(error.to_string()))?, Protocol::Query))
+    };
+    with_id(respond.await.unwrap_or_else(|failure: Failure| failure.told(Protocol::Query, model, &id)), &id)
+}

@@ -1,0 +1,382 @@
+//! The AWS wire: ECS, and the services beside it ([`services`]), over HTTP, for the AWS CLI, the SDKs and whatever is made of them,
+//! each in the protocol that it speaks (`drydock_protocols`). A face of the same requests as gRPC: it decodes, hands on to the core,
+//! and words answers and errors as AWS does. It decides nothing. One port serves all services and regions: which are meant is said
+//! by each request ([`address`]). Those for other services go to the [`fallback`] endpoint; browsers get the [`dashboard`].
+
+mod address;
+mod connections;
+mod dashboard;
+mod destination;
+mod failure;
+pub(crate) mod fallback;
+pub(crate) mod gate;
+mod health;
+mod held;
+pub(crate) mod keys;
+mod links;
+mod logins;
+mod other_cloud;
+mod passage;
+mod recorded;
+mod refusal;
+pub(crate) mod registry;
+mod s3;
+mod scope;
+mod services;
+pub(crate) mod session;
+mod signature;
+mod stalling;
+mod streams;
+mod suites;
+mod throttle;
+mod unsupported;
+
+use std::sync::Arc;
+
+use address::Address;
+use axum::body::Body;
+use axum::extract::{FromRef, Request, State};
+use axum::http::request::Parts;
+use axum::http::{HeaderName, HeaderValue, Method, StatusCode, header};
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use connections::Bounds;
+use destination::Destination;
+use drydock_protocols::{Answer, Protocol, Sent};
+use failure::{Failure, with_id, with_protocol};
+use fallback::Fallbacks;
+use futures_util::StreamExt as _;
+use gate::Gate;
+pub(crate) use held::PortCounters;
+use held::Share;
+use signature::Payload;
+use tokio::net::TcpListener;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use crate::access::grant::Grant;
+use crate::core::Core;
+use crate::limits::{API_MESSAGE_BYTES_MAX, AWS_BODY_MAX, AWS_BODY_READ_MAX};
+use crate::metrics::{self, Face};
+use crate::ports::browsers;
+use crate::ports::files;
+use crate::requests::caller::Caller;
+use crate::requests::context::Freshness;
+use crate::requests::errors::ApiError;
+use crate::services::Client;
+use drydock_model::traces;
+use drydock_proto::control::ServiceProblem;
+use drydock_protocols::{Model, Unwritable};
+
+/// Where Amazon's own agent asks for its session, at the endpoint that DiscoverPollEndpoint names.
+const AGENT_PATH: &str = "/ws";
+/// What paths begin with that no AWS service has.
+const OWN_PATHS: &str = "/_drydock/";
+
+/// What requests are answered with.
+#[derive(Clone)]
+struct Port {
+    core: Arc<Core>,
+    gate: Arc<Gate>,
+    /// Who has the services that aren't here.
+    fallbacks: Arc<Fallbacks>,
+    /// Open pages of the dashboard.
+    streams: dashboard::Streams,
+    /// Cancelled when the controller stops.
+    stop: CancellationToken,
+}
+
+impl FromRef<Port> for Arc<Core> {
+    fn from_ref(port: &Port) -> Self {
+        Self::clone(&port.core)
+    }
+}
+
+/// Serves AWS's clients until `stop`, then gives requests under way a while.
+pub(crate) async fn serve(
+    core: Arc<Core>,
+    listener: TcpListener,
+    gate: Gate,
+    fallbacks: Fallbacks,
+    stop: CancellationToken,
+) {
+    let (bounds, held) = (Bounds::of(files::limit()), Arc::clone(&core.held));
+    let https = gate.https.clone();
+    let streams = dashboard::Streams::new(stop.clone());
+    let port = Port {
+        core: Arc::clone(&core),
+        gate: Arc::new(gate),
+        fallbacks: Arc::new(fallbacks),
+        streams,
+        stop: stop.clone(),
+    };
+    let router = suites::routes()
+        .route("/metrics", get(figures))
+        .route(session::PATH, get(session::open))
+        .merge(links::routes(&core))
+        .route(drydock_dashboard::LOGIN_PATH, axum::routing::post(dashboard::log_in))
+        .fallback(any)
+        .with_state(port.clone())
+        .layer(from_fn_with_state(Arc::new(port), before_routes));
+    let taken = |client| core.standstill.connected(&core.clock, client);
+    connections::serve(router, listener, https, bounds, held, stop, taken).await;
+}
+
+/// The checks that precede every route. They share one layer, because axum copies and boxes all inner layers for each layer.
+async fn before_routes(State(port): State<Arc<Port>>, mut request: Request, next: Next) -> Response {
+    // Only the host name of such a link is checked. Another cloud's objects have no sandbox, so they are no exception.
+    if !port.fallbacks.serves("s3") && s3::is_link(&request) {
+        request.headers_mut().remove("sec-fetch-site");
+    }
+    // Health and figures are nobody else's either, and a page may open a WebSocket anywhere.
+    if let Err(refusal) = browsers::check(&port.core.public_names, request.uri(), request.headers()) {
+        return refuse_page(&port.core, refusal.into());
+    }
+    match port.core.standstill.check_client(&port.core.clock, request.extensions().get().copied()) {
+        Ok(()) => fallback::first(&port, request, next).await,
+        Err(refusal) => Box::pin(answer_stale(&port, request, next, refusal)).await,
+    }
+}
+
+/// A connection from before a standstill is closed after one more answer, so that its client makes another. Whatever may write is
+/// refused on it, with a status that all clients try again after.
+async fn answer_stale(port: &Port, request: Request, next: Next, refusal: ApiError) -> Response {
+    let mut response = if request.method().is_safe() {
+        fallback::first(port, request, next).await
+    } else {
+        let (head, _) = request.into_parts();
+        let (failure, id) = (Failure::from(refusal), request_id(&port.core));
+        // A client can retry only if it can parse the refusal.
+        let address = Address::of(&head.method, &head.uri, &head.headers);
+        let is_s3 = scope::service(&head.headers) == Some("s3");
+        with_id(if is_s3 { failure.told_by_s3(&id) } else { failure.told(address.protocol, address.model(), &id) }, &id)
+    };
+    response.headers_mut().entry(header::CONNECTION).or_insert(HeaderValue::from_static("close"));
+    response
+}
+
+fn refuse_page(core: &Core, refusal: Failure) -> Response {
+    let mut refused = refusal.into_response();
+    // Who came with a browser shall read why: it shows no AWS JSON.
+    refused.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
+    with_id(refused, &request_id(core))
+}
+
+/// This controller's figures. Any member or none may be asked: what is broken is just what one wants to see.
+async fn figures(State(core): State<Arc<Core>>, head: Parts) -> Response {
+    let user = || crate::access::guard::bearer(&head.headers).and_then(|(id, secret)| core.log_in(id, secret));
+    let check = || {
+        let is_admitted = !core.is_closed() || (connections::is_private(&head) && user().is_some());
+        is_admitted.then_some(()).ok_or("Use HTTPS, and send a user's key as `Authorization: Bearer ID:SECRET`.\n")
+    };
+    match core.authenticate(check).await {
+        Ok(Ok(())) => {}
+        Ok(Err(text)) => {
+            return (StatusCode::UNAUTHORIZED, [(header::WWW_AUTHENTICATE, "Bearer")], text).into_response();
+        }
+        Err(error) => return Failure::from(error).into_response(),
+    }
+    match metrics::text(&core) {
+        Ok(text) => (StatusCode::OK, [("content-type", metrics::CONTENT_TYPE)], text).into_response(),
+        Err(error) => Failure::internal(error.to_string()).into_response(),
+    }
+}
+
+/// Every other request: a page of the dashboard, or one operation.
+async fn any(State(port): State<Port>, request: Request) -> Response {
+    if let Some(asked) = dashboard::DashboardRequest::of(&request) {
+        return Box::pin(dashboard::answer(&port, asked, request)).await;
+    }
+    // A request that names no service may be for a public object.
+    if port.fallbacks.serves("s3") && is_anybody_s(&request) {
+        return Box::pin(fallback::answer(&port, "", request)).await;
+    }
+    let (head, body) = request.into_parts();
+    let (id, begun) = (request_id(&port.core), Instant::now());
+    let mut address = Address::of(&head.method, &head.uri, &head.headers);
+    let answered = match (&head.method, head.uri.path()) {
+        (method, path) if address.is_asked(method, path) => answer(&port, &mut address, &head, body, &id).await,
+        (&Method::GET, AGENT_PATH) => Err(Failure::no_foreign_agent()),
+        (method, path) => Err(Failure::no_such_path(method.as_str(), path)),
+    };
+    let exception = answered.as_ref().err().map(Failure::exception);
+    port.core.metrics.requests.answered(Face::Aws, address.counted(), exception, begun.elapsed());
+    let mut response = answered.unwrap_or_else(|failure| failure.told(address.protocol, address.model(), &id));
+    if address.is_recorded(&port.core.view.now().state) {
+        response.headers_mut().insert(recorded::HEADER, HeaderValue::from_static("true"));
+    }
+    with_id(response, &id)
+}
+
+/// Whether nothing says that it is for Drydock, though nothing names another service either.
+fn is_anybody_s(request: &Request) -> bool {
+    let path = request.uri().path();
+    let is_own = path == AGENT_PATH || path.starts_with(OWN_PATHS);
+    !is_own && Destination::of(request.uri(), request.headers(), |_| true) == Destination::Unsaid
+}
+
+async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id: &str) -> Result<Response, Failure> {
+    let Port { core, gate, .. } = port;
+    let protocol = address.protocol;
+    // Held until the answer is rendered, which counts from then on.
+    let mut share = core.held.share();
+    let bytes = body_up_to(body, address.body_bytes_max(), core, &mut share).await?;
+    let plain = decompressed(head, &bytes, &mut share)?;
+    let parameters = address.parameters(&head.uri, plain.as_deref().unwrap_or(&bytes));
+    let (service, operation) = address.open(&parameters)?;
+    let Parts { uri, headers, .. } = head;
+    let mut caller = gate.caller(core, head, Payload::Whole(&bytes), service.signing).await?;
+    // The buckets that AWS publishes are ECS's.
+    if service.is_ecs() {
+        gate.admit(&operation.name, &caller)?;
+    }
+    let headers: Vec<(&str, &str)> =
+        headers.iter().filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?))).collect();
+    let query = uri.query().unwrap_or_default();
+    let sent = Sent { path: uri.path(), query, headers: &headers, body: &parameters };
+    let request = service.request(protocol, operation, &sent).map_err(|failure| service.words(failure))?;
+    core.authorize_request(&mut caller, &request).map_err(|error| Failure::denied(error, protocol, service.signing))?;
+    if core.services.of(&request).has_own_budget(&request) {
+        drop((plain, bytes, share));
+    }
+    let document = call(port, request, head, &caller, id).await;
+    let document = document.map_err(|failure| service.words(failure))?;
+    let completed = registry::completed(port, service.signing, (&operation.name, document), head, &caller);
+    let document = Box::pin(completed).await?;
+    let answer = encoded(core, protocol, service.model(), &operation.name, document, id);
+    let answer = answer.map_err(|error| service.words(Failure::internal(error.to_string())))?;
+    Ok(rendered(core, answer, protocol))
+}
+
+/// Encodes a response. A stored value that doesn't fit AWS's model is left out and reported, so that it doesn't break a whole list.
+fn encoded(
+    core: &Core,
+    protocol: Protocol,
+    model: &Model<'_>,
+    operation: &str,
+    document: Vec<u8>,
+    id: &str,
+) -> Result<Answer, Unwritable> {
+    if matches!(protocol, Protocol::Json10 | Protocol::Json11) {
+        return protocol.answer(model, operation, document, id);
+    }
+    protocol.answer(model, operation, document.clone(), id).or_else(|error| {
+        let mut fields = serde_json::from_slice(&document).map_err(|_| error)?;
+        for path in model.remove_misfits(operation, &mut fields) {
+            let message =
+                format!("A stored value has the wrong type, so responses leave out {path}. Create its resource again.");
+            core.metrics.incidents.note(ServiceProblem { kind: "undecodable".to_owned(), message, is_fault: false });
+        }
+        protocol.answer(model, operation, fields.to_string().into_bytes(), id)
+    })
+}
+
+/// The body of a request that is compressed, as SDKs compress a large PutMetricData.
+fn decompressed(head: &Parts, body: &[u8], share: &mut Share) -> Result<Option<Vec<u8>>, Failure> {
+    use std::io::Read as _;
+    if streams::header(&head.headers, "content-encoding") != Some("gzip") {
+        return Ok(None);
+    }
+    let mut plain = Vec::new();
+    let read = flate2::read::GzDecoder::new(body).take(API_MESSAGE_BYTES_MAX as u64 + 1).read_to_end(&mut plain);
+    share.add(read.map_err(|_| drydock_kit::refused("SerializationException", "The body isn't valid gzip."))?);
+    if plain.len() > API_MESSAGE_BYTES_MAX { Err(Failure::too_large(API_MESSAGE_BYTES_MAX)) } else { Ok(Some(plain)) }
+}
+
+fn rendered(core: &Core, answer: Answer, protocol: Protocol) -> Response {
+    let mut response = with_protocol(core.held.answer(answer.body).into_response(), protocol);
+    *response.status_mut() = StatusCode::from_u16(answer.status).unwrap_or_default();
+    for (name, value) in answer.headers {
+        // What no header can hold is left out, as a member without a value.
+        if let (Ok(name), Ok(value)) = (HeaderName::try_from(name), HeaderValue::try_from(value)) {
+            response.headers_mut().append(name, value);
+        }
+    }
+    response
+}
+
+/// The whole body of a request with the usual limit.
+async fn body_of(body: Body, core: &Core, share: &mut Share) -> Result<Vec<u8>, Failure> {
+    body_up_to(body, API_MESSAGE_BYTES_MAX, core, share).await
+}
+
+/// The whole body. Of one that is too large, or comes when too much is held already, the rest is read and forgotten, within
+/// bounds: a client that can't get rid of it would never see why it is refused.
+async fn body_up_to(body: Body, max: usize, core: &Core, share: &mut Share) -> Result<Vec<u8>, Failure> {
+    let read = async {
+        let (mut whole, mut length, mut parts) = (Vec::new(), 0, body.into_data_stream());
+        let mut room = core.held.has_room();
+        while let Some(part) = parts.next().await {
+            let part = part.map_err(|_| Failure::cut_off("The body ended before its Content-Length."))?;
+            length += part.len();
+            room = room && core.held.has_room();
+            match length {
+                _ if room && length <= max => {
+                    share.add(part.len());
+                    whole.extend_from_slice(&part);
+                }
+                _ if length <= max + AWS_BODY_READ_MAX => whole = Vec::new(),
+                _ => break,
+            }
+        }
+        match length > max {
+            true => Err(Failure::too_large(max)),
+            false if !room => Err(ApiError::Overloaded("too many bytes are held".to_owned()).into()),
+            false => Ok(whole),
+        }
+    };
+    let late = |_| Err(Failure::cut_off("The body didn't come in time."));
+    tokio::time::timeout(AWS_BODY_MAX, read).await.unwrap_or_else(late)
+}
+
+/// The JSON document of the answer.
+async fn call(
+    port: &Port,
+    request: drydock_requests::Request,
+    head: &Parts,
+    caller: &Caller,
+    id: &str,
+) -> Result<Vec<u8>, Failure> {
+    let request = gate::as_of(caller, request)?;
+    let core = &port.core;
+    port.gate.admit_to_fargate(&request, caller, &core.view.now().state)?;
+    let answered = match request.is_write() {
+        true => {
+            // The standstill may have begun while its body was on the way.
+            core.standstill.check_client(&core.clock, head.extensions.get().copied())?;
+            let client = Client {
+                caller,
+                address: streams::header(&head.headers, "host"),
+                request_id: Some(id),
+                trace_header: streams::header(&head.headers, "x-amzn-trace-id")
+                    .filter(|header| traces::is_header(header)),
+                // Most writes never wait for it, and then only the outer future is allocated.
+                hangup: Box::pin(async { Box::pin(end_of_poll(port, head, caller)).await }),
+            };
+            core.write_for_client(request, client).await
+        }
+        false => {
+            core.catch_up().await;
+            core.read(request, caller, Freshness::default()).await
+        }
+    };
+    let mut response = answered?.response;
+    health::leave_out_words(&mut response);
+    session::follow_encryption(&mut response, head);
+    response.to_json().map_err(|error| Failure::internal(error.to_string()))
+}
+
+/// Completes when a long poll must return early.
+async fn end_of_poll(port: &Port, head: &Parts, caller: &Caller) {
+    let grant = Grant::of(&port.core, caller);
+    tokio::select! {
+        () = port.stop.cancelled() => {}
+        () = stalling::Socket::hangup(head.extensions.get()) => {}
+        () = grant.ended(&port.core) => {}
+    }
+}
+
+fn request_id(core: &Core) -> String {
+    drydock_model::ids::hyphenated(core.seeds.next())
+}

@@ -1,0 +1,102 @@
+//! How clients find the registry and get in: ECR's answers name it as they themselves have named this port, and its passwords are made
+//! of the keys that requests are signed with, so that every controller knows them and none is stored.
+
+use std::sync::Arc;
+
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, StatusCode};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use drydock_state::Millis;
+use drydock_state::command::SCHEMA_CALLS;
+use drydock_storage::blobs::KEEP_ADDRESS;
+use serde_json::{Value, json};
+
+use super::super::connections::is_encrypted;
+use super::super::failure::Failure;
+use super::super::streams::header;
+use super::super::{Port, logins};
+use super::Refusal;
+use crate::core::Core;
+use crate::limits::{REGISTRY_ADDRESS_BYTES_MAX, REGISTRY_LOGIN_MS};
+use crate::requests::caller::{Caller, Rights};
+use crate::requests::errors::ApiError;
+
+/// Everybody's name at ECR.
+const USER: &str = "AWS";
+const PURPOSE: &str = "registry";
+
+/// A caller's password until a time. Where any credentials are taken nobody looks at it.
+fn password(port: &Port, caller: &Caller, until: Millis) -> Option<String> {
+    let user = match &caller.rights {
+        Rights::User(user) => &user.access_key_id,
+        _ => caller.principal.rsplit_once(":user/").map_or("", |(_, name)| name),
+    };
+    let secret = port.gate.user(&port.core, user).map(|(_, secret)| secret).unwrap_or_default();
+    logins::pass(PURPOSE, user, &secret, until)
+}
+
+/// Whose a request to the registry is.
+pub(super) fn caller(port: &Port, headers: &HeaderMap) -> Result<Caller, Refusal> {
+    let user = || {
+        let login = STANDARD.decode(header(headers, "authorization")?.strip_prefix("Basic ")?).ok()?;
+        let given = std::str::from_utf8(&login).ok()?.strip_prefix(USER)?.strip_prefix(':')?;
+        logins::holder(port, PURPOSE, given)
+    };
+    let text = "There is no login, or it has expired: aws ecr get-login-password | docker login --username AWS --password-stdin HOST";
+    user()
+        .or_else(|| (!port.gate.wants_signatures(&port.core)).then(|| Caller::root(port.core.scope.clone())))
+        .ok_or_else(|| Refusal::new(StatusCode::UNAUTHORIZED, "UNAUTHORIZED", text))
+}
+
+/// The host and port by which a client knows this port. The state learns it, so that agents know images under it for the cluster's
+/// own, wherever they are.
+pub(super) async fn address<'a>(core: &Arc<Core>, headers: &'a HeaderMap) -> Result<Option<&'a str>, ApiError> {
+    let Some(host) = header(headers, "host").filter(|host| host.len() <= REGISTRY_ADDRESS_BYTES_MAX) else {
+        return Ok(None);
+    };
+    if !drydock_storage::blobs::is_address(&core.view.now().state, &core.scope, host) {
+        core.host().call(&Caller::root(core.scope.clone()), "ecr", KEEP_ADDRESS, json!({ "address": host })).await?;
+    }
+    Ok(Some(host))
+}
+
+/// An answer of ECR's with what only this controller knows.
+pub(in super::super) async fn completed(
+    port: &Port,
+    signing: &str,
+    (operation, document): (&str, Vec<u8>),
+    head: &Parts,
+    caller: &Caller,
+) -> Result<Vec<u8>, Failure> {
+    if signing != "ecr"
+        || !matches!(
+            operation,
+            "CreateRepository" | "DescribeRepositories" | "DeleteRepository" | "GetAuthorizationToken"
+        )
+    {
+        return Ok(document);
+    }
+    if operation == "DescribeRepositories" && port.core.next_schema() < SCHEMA_CALLS {
+        // There is none yet, and to keep the address would end the upgrade.
+        return Ok(document);
+    }
+    let Some(host) = address(&port.core, &head.headers).await? else { return Ok(document) };
+    let mut answer: Value = serde_json::from_slice(&document).map_err(|error| Failure::internal(error.to_string()))?;
+    let region = &caller.scope.region;
+    let registry = if *region == port.core.scope.region { host.to_owned() } else { format!("{host}/{region}") };
+    let name = |repository: &mut Value| {
+        let uri = format!("{registry}/{}", repository["repositoryName"].as_str().unwrap_or_default());
+        repository["repositoryUri"] = json!(uri);
+    };
+    answer.get_mut("repository").into_iter().for_each(name);
+    answer.get_mut("repositories").and_then(Value::as_array_mut).into_iter().flatten().for_each(name);
+    if operation == "GetAuthorizationToken" {
+        let until = port.core.clock.wall_ms() + REGISTRY_LOGIN_MS;
+        let password = password(port, caller, until);
+        let token = password.map(|password| STANDARD.encode(format!("{USER}:{password}")));
+        let scheme = if is_encrypted(head) { "https" } else { "http" };
+        answer["authorizationData"] = json!([{ "authorizationToken": token, "expiresAt": until / 1_000, "proxyEndpoint": format!("{scheme}://{host}") }]);
+    }
+    Ok(answer.to_string().into_bytes())
+}

@@ -1,0 +1,106 @@
+//! A backup for whoever asks: the state and its blobs as a file that needs nothing beside it, made while its client takes it. It is of an
+//! immutable version, so that nobody waits for it. What parameters and secrets hold stays sealed; everything else is what the same
+//! port answers anyway.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use drydock_consensus::snapshot::Walk;
+use drydock_consensus::snapshot::archive::Packing;
+use drydock_proto::control::{BackupHeader, BackupPart};
+use drydock_state::query::timestamp;
+use futures_util::stream::{BoxStream, StreamExt as _};
+use prost::Message as _;
+use tokio::runtime::Handle;
+use tokio::sync::{OwnedSemaphorePermit, mpsc};
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::Status;
+
+use crate::access::vault;
+use crate::blobs;
+use crate::control::status::VERSION;
+use crate::core::Core;
+use crate::limits::{BACKUP_PARTS_AHEAD_MAX, BACKUP_STALL_MAX};
+use crate::membership::peers::hex;
+use crate::replica::view::Version;
+
+/// Parts as a client gets them.
+pub(crate) type Parts = BoxStream<'static, Result<BackupPart, Status>>;
+
+/// Begins a backup of a version of the state. The permit is held until it has ended.
+pub(crate) async fn backup(
+    core: Arc<Core>,
+    version: Arc<Version>,
+    include_blobs: bool,
+    permit: OwnedSemaphorePermit,
+) -> Parts {
+    let hold = blobs::backup::hold(&core).await;
+    let (parts, receiver) = mpsc::channel(BACKUP_PARTS_AHEAD_MAX);
+    let client = Client { parts, runtime: Handle::current() };
+    // A thread of the blocking pool: it waits for the walk, and for the client.
+    tokio::task::spawn_blocking(move || {
+        let _held = (permit, hold);
+        let last = write(&core, &version, include_blobs, &client);
+        let _ = client.send(last.map(|missing_blobs| BackupPart { data: Vec::new(), last: true, missing_blobs }));
+    });
+    ReceiverStream::new(receiver).boxed()
+}
+
+struct Client {
+    parts: mpsc::Sender<Result<BackupPart, Status>>,
+    runtime: Handle,
+}
+
+impl Client {
+    fn send(&self, part: Result<BackupPart, Status>) -> Result<(), Status> {
+        let sent = self.runtime.block_on(async { self.parts.send_timeout(part, BACKUP_STALL_MAX).await });
+        sent.map_err(|_| Status::deadline_exceeded("the client stopped reading the backup"))
+    }
+
+    fn send_data(&self, data: Vec<u8>) -> Result<(), Status> {
+        self.send(Ok(BackupPart { data, ..BackupPart::default() }))
+    }
+}
+
+/// Sends the file, and returns how many blobs it lacks. Without blobs, the file has the format that earlier releases can restore.
+fn write(core: &Core, version: &Version, include_blobs: bool, client: &Client) -> Result<u64, Status> {
+    let (state, referenced) = (version.state.clone(), drydock_kit::blobs::digests(&version.state));
+    let header = BackupHeader { blobs: Some(referenced.len() as u64), ..header(core, version) };
+    let walk = Walk::begin(version.index, move |take| state.export().all(take));
+    let mut packing = Packing::new(header.encode_to_vec(), Box::new(walk));
+    let attachments = (include_blobs && !referenced.is_empty()).then(|| packing.attach());
+    for data in packing {
+        client.send_data(data.map_err(|halt| Status::internal(halt.to_string()))?)?;
+    }
+    let Some(mut attachments) = attachments else { return Ok(0) };
+    let (mut missing, failed) = (0, |error: blobs::BlobError| Status::unavailable(error.to_string()));
+    for digest in blobs::backup::in_order(core, &referenced) {
+        let Some(mut parts) = client.runtime.block_on(blobs::backup::pack(core, digest)).map_err(failed)? else {
+            missing += 1;
+            continue;
+        };
+        while let Some(attachment) = client.runtime.block_on(parts.next()) {
+            client.send_data(attachments.pack(&attachment.map_err(failed)?))?;
+        }
+    }
+    client.send_data(attachments.end())?;
+    Ok(missing)
+}
+
+fn header(core: &Core, version: &Version) -> BackupHeader {
+    let keys: BTreeSet<String> = version.state.sealed().filter_map(|sealed| vault::key_of(&sealed)).collect();
+    let members = core.directory.now();
+    BackupHeader {
+        index: version.index,
+        term: core.handle.status().term,
+        made_at: Some(timestamp(core.clock.wall_ms())),
+        version: VERSION.to_owned(),
+        region: core.scope.region.clone(),
+        account_id: core.scope.account.clone(),
+        fingerprint: hex(core.fingerprint),
+        secrets_keys: keys.into_iter().collect(),
+        controllers: members.by_id.keys().chain(&members.removed).copied().collect(),
+        blobs: None,
+        omitted: drydock_kit::local_data::all(&version.state),
+    }
+}

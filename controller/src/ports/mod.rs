@@ -1,0 +1,8 @@
+//! The ports for clients, agents and edges. They decode a request, pass it to [`crate::requests`], and encode the result.
+
+pub(crate) mod aws;
+pub(crate) mod browsers;
+pub(crate) mod files;
+pub(crate) mod grpc;
+pub(crate) mod health;
+pub(crate) mod server;

@@ -1,0 +1,189 @@
+//! The ports: the API for clients and agents, the AWS wire beside it, and the peers'. Settings of HTTP/2, bounds on messages,
+//! and nothing else.
+
+use std::sync::Arc;
+
+use drydock_model::lambda::MESSAGE_BYTES_MAX;
+use drydock_proto::agent::agent_control_server::AgentControlServer;
+use drydock_proto::agent::functions_server::FunctionsServer;
+use drydock_proto::agent::store_server::StoreServer;
+use drydock_proto::control::access_server::AccessServer;
+use drydock_proto::control::control_server::ControlServer;
+use drydock_proto::edge::edge_control_server::EdgeControlServer;
+use drydock_proto::raft::blobs_server::BlobsServer;
+use drydock_proto::raft::peer_server::PeerServer;
+use drydock_proto::resolver::directory_server::DirectoryServer;
+use drydock_services::ALL;
+use futures_util::TryStreamExt as _;
+use tokio::net::TcpListener;
+use tokio_util::sync::CancellationToken;
+use tonic::transport::Server;
+use tonic::transport::server::TcpIncoming;
+use tower::layer::layer_fn;
+
+use crate::access::connections;
+use crate::access::guard::Guard;
+use crate::blobs::peers::BlobService;
+use crate::core::Core;
+use crate::limits::{
+    API_CONCURRENT_STREAMS_MAX, API_KEEPALIVE_INTERVAL, API_KEEPALIVE_TIMEOUT, API_MESSAGE_BYTES_MAX,
+    API_RESPONSE_BYTES_MAX, API_WINDOW_BYTES, ONE_MACHINE_KEEPALIVE, PEER_CONCURRENT_STREAMS_MAX,
+    PEER_MESSAGE_BYTES_MAX, PEER_SERVED_KEEPALIVE, PEER_WINDOW_BYTES,
+};
+use crate::membership::peers::server::PeerService;
+use crate::ports::aws::fallback::Fallbacks;
+use crate::ports::aws::gate::Gate;
+use crate::ports::browsers::NoPages;
+use crate::ports::grpc::access::AccessApi;
+use crate::ports::grpc::agents::AgentApi;
+use crate::ports::grpc::control::ControlApi;
+use crate::ports::grpc::directory::DirectoryApi;
+use crate::ports::grpc::edges::EdgeApi;
+use crate::ports::grpc::functions::FunctionsApi;
+use crate::ports::grpc::operations::Operations;
+use crate::ports::grpc::store::StoreApi;
+use crate::ports::health;
+
+/// The services of the API port beside AWS's.
+const OWN_SERVICES: [&str; 10] = [
+    "drydock.control.v1.Access",
+    "drydock.control.v1.Control",
+    "drydock.agent.v1.AgentControl",
+    "drydock.agent.v1.Functions",
+    "drydock.agent.v1.Store",
+    "drydock.edge.v1.EdgeControl",
+    "drydock.resolver.v1.Directory",
+    "grpc.health.v1.Health",
+    "grpc.reflection.v1.ServerReflection",
+    "grpc.reflection.v1alpha.ServerReflection",
+];
+
+/// The services of the API port, as reflection lists them and the health service knows them.
+pub(crate) fn services() -> impl Iterator<Item = &'static str> {
+    drydock_requests::paths(&ALL).into_iter().map(|path| path.trim_matches('/')).chain(OWN_SERVICES)
+}
+
+/// A port could not be served.
+#[derive(Debug, thiserror::Error)]
+pub enum ServeError {
+    /// The listener failed.
+    #[error("serving the {port} port: {source}")]
+    Port {
+        /// `API` or `peer`.
+        port: &'static str,
+        /// Why.
+        source: tonic::transport::Error,
+    },
+    /// The reflection service refused our own descriptors: a defect of the build.
+    #[error("reflection: {0}")]
+    Reflection(String),
+}
+
+/// Serves clients and agents until `stop`, on the API's port and, where there is one, on AWS's; then gives requests under way
+/// a while.
+pub(crate) async fn serve_clients(
+    core: Arc<Core>,
+    api: TcpListener,
+    aws: Option<(TcpListener, Gate, Fallbacks)>,
+    stop: CancellationToken,
+) -> Result<(), ServeError> {
+    let aws = async {
+        if let Some((listener, gate, fallbacks)) = aws {
+            crate::ports::aws::serve(Arc::clone(&core), listener, gate, fallbacks, stop.clone()).await;
+        }
+        Ok(())
+    };
+    tokio::try_join!(serve_api(Arc::clone(&core), api, stop.clone()), aws).map(drop)
+}
+
+async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationToken) -> Result<(), ServeError> {
+    let (health, health_server) = tonic_health::server::health_reporter();
+    let healthy = health::tell(Arc::clone(&core), health, stop.clone());
+    let no_pages = NoPages(Arc::clone(&core.public_names));
+    let access =
+        AccessServer::new(AccessApi { core: Arc::clone(&core) }).max_decoding_message_size(API_MESSAGE_BYTES_MAX);
+    let operations = Operations { core: Arc::clone(&core) };
+    let control = ControlServer::new(ControlApi::new(Arc::clone(&core), stop.clone()))
+        .max_decoding_message_size(API_MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
+    let edges = EdgeControlServer::new(EdgeApi { core: Arc::clone(&core), stop: stop.clone() })
+        .max_decoding_message_size(drydock_model::lambda::MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
+    let directory = DirectoryServer::new(DirectoryApi { core: Arc::clone(&core), stop: stop.clone() });
+    let store = StoreServer::new(StoreApi { core: Arc::clone(&core), granted: Default::default() });
+    let functions = FunctionsServer::new(FunctionsApi { core: Arc::clone(&core), stop: stop.clone() })
+        .max_decoding_message_size(MESSAGE_BYTES_MAX);
+    let watched = Arc::clone(&core);
+    let clients = incoming(listener).inspect_ok(move |stream| {
+        if let Ok(client) = stream.peer_addr() {
+            watched.standstill.connected(&watched.clock, client);
+        }
+    });
+    let clients = connections::accept(Arc::clone(&core), clients);
+    let agents = AgentControlServer::new(AgentApi { core: Arc::clone(&core) })
+        .max_decoding_message_size(API_MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
+    let reflection = || {
+        let builder = tonic_reflection::server::Builder::configure()
+            .include_reflection_service(false)
+            .register_encoded_file_descriptor_set(tonic_reflection::pb::v1::FILE_DESCRIPTOR_SET)
+            .register_encoded_file_descriptor_set(tonic_reflection::pb::v1alpha::FILE_DESCRIPTOR_SET)
+            .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET);
+        let builder = ALL.descriptors().fold(builder, |builder, set| builder.register_encoded_file_descriptor_set(set));
+        // The peers' service is on another port.
+        services().fold(builder, tonic_reflection::server::Builder::with_service_name)
+    };
+    let refused = |error: tonic_reflection::server::Error| ServeError::Reflection(error.to_string());
+    let serving = Server::builder()
+        .initial_stream_window_size(API_WINDOW_BYTES)
+        .initial_connection_window_size(API_WINDOW_BYTES * 4)
+        .max_concurrent_streams(API_CONCURRENT_STREAMS_MAX)
+        .http2_keepalive_interval(Some(API_KEEPALIVE_INTERVAL))
+        .http2_keepalive_timeout(Some(API_KEEPALIVE_TIMEOUT))
+        .layer(no_pages)
+        .layer(layer_fn(move |services| Guard { core: Arc::clone(&core), is_peer_port: false, services }))
+        .add_routes(operations.routes())
+        .add_service(access)
+        .add_service(control)
+        .add_service(agents)
+        .add_service(store)
+        .add_service(functions)
+        .add_service(edges)
+        .add_service(directory)
+        .add_service(health_server)
+        .add_service(reflection().build_v1().map_err(refused)?)
+        .add_service(reflection().build_v1alpha().map_err(refused)?)
+        .serve_with_incoming_shutdown(clients, stop.cancelled_owned());
+    let (served, ()) = tokio::join!(serving, healthy);
+    served.map_err(|source| ServeError::Port { port: "API", source })
+}
+
+/// Serves the peers until the service's `stop`.
+pub(crate) async fn serve_peers(
+    service: PeerService,
+    listener: TcpListener,
+    core: Arc<Core>,
+) -> Result<(), ServeError> {
+    let (stop, peers) = (service.stop.clone(), connections::accept(Arc::clone(&core), incoming(listener)));
+    let blobs = BlobsServer::new(BlobService(service.forwarded.clone()));
+    let peer = PeerServer::new(service)
+        .max_decoding_message_size(PEER_MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(PEER_MESSAGE_BYTES_MAX);
+    Server::builder()
+        .initial_stream_window_size(PEER_WINDOW_BYTES)
+        .initial_connection_window_size(PEER_WINDOW_BYTES)
+        .max_concurrent_streams(PEER_CONCURRENT_STREAMS_MAX)
+        .http2_keepalive_interval(Some(if core.one_machine { ONE_MACHINE_KEEPALIVE } else { PEER_SERVED_KEEPALIVE }))
+        .http2_keepalive_timeout(Some(PEER_SERVED_KEEPALIVE))
+        .layer(NoPages(Arc::clone(&core.public_names)))
+        .layer(layer_fn(move |services| Guard { core: Arc::clone(&core), is_peer_port: true, services }))
+        .add_service(peer)
+        .add_service(blobs)
+        .serve_with_incoming_shutdown(peers, stop.cancelled_owned())
+        .await
+        .map_err(|source| ServeError::Port { port: "peer", source })
+}
+
+fn incoming(listener: TcpListener) -> TcpIncoming {
+    TcpIncoming::from(listener).with_nodelay(Some(true))
+}

@@ -1,0 +1,13 @@
+//! The path of a request, whichever port or timer it comes from. It names no service, and reaches each through
+//! [`crate::services::Hooks`].
+
+pub(crate) mod caller;
+pub(crate) mod context;
+pub(crate) mod errors;
+pub(crate) mod forward;
+mod host;
+pub(crate) mod invocations;
+pub(crate) mod propose;
+pub(crate) mod read;
+pub(crate) mod standstill;
+pub(crate) mod write;

@@ -1,0 +1,118 @@
+//! The path of a read: from the replica that was asked, as fresh as the client wishes.
+
+use std::sync::Arc;
+
+use drydock_access::masks;
+use drydock_kit::proto::recorded;
+use drydock_model::error::AwsError;
+use drydock_requests::{Request, Response, references};
+
+use crate::core::Core;
+use crate::limits::{CATCH_UP_WAIT_MAX, MIN_INDEX_WAIT_MAX};
+use crate::replica::view::Version;
+use crate::requests::caller::{Caller, Rights};
+use crate::requests::context::Freshness;
+use crate::requests::errors::ApiError;
+use crate::requests::write::Answer;
+
+impl Core {
+    /// Answers a read. Whoever names something that isn't here yet may have made it through another controller a moment ago:
+    /// unless he said how fresh the state must be, what is missing is looked for again in the newest one.
+    ///
+    /// # Errors
+    /// ECS's exception; or the state isn't as fresh as asked for within the bounds.
+    pub(crate) async fn read(
+        &self,
+        request: Request,
+        caller: &Caller,
+        freshness: Freshness,
+    ) -> Result<Answer, ApiError> {
+        let label = request.label();
+        self.metrics.incidents.contain(&label, std::pin::pin!(self.serve_read(request, caller, freshness))).await
+    }
+
+    async fn serve_read(
+        &self,
+        mut request: Request,
+        caller: &Caller,
+        freshness: Freshness,
+    ) -> Result<Answer, ApiError> {
+        references::check(&request, &caller.scope)?;
+        if let Some(response) = self.services.of(&request).serve_read(self, &mut request, caller).await? {
+            return Ok(Answer { response, index: self.view.index() });
+        }
+        let version = self.version(freshness).await?;
+        let answer = self.read_in(&version, &request, caller);
+        if freshness == Freshness::default()
+            && misses(&answer)
+            && let Ok(newest) = self.read_strong().await
+            && newest.index > version.index
+        {
+            return self.read_in(&newest, &request, caller);
+        }
+        answer
+    }
+
+    /// Lets a follower apply the writes that other controllers have acknowledged. AWS's clients can't ask for a strong read, and may
+    /// reach another controller with each request. Without a leader, the follower keeps answering from the state that it has.
+    pub(crate) async fn catch_up(&self) {
+        if self.leaderships.now().leader.is_some_and(|leader| leader != self.me) {
+            drop(tokio::time::timeout(CATCH_UP_WAIT_MAX, self.read_strong()).await);
+        }
+    }
+
+    fn read_in(&self, version: &Version, request: &Request, caller: &Caller) -> Result<Answer, ApiError> {
+        let (state, scope) = (&version.state, &caller.scope);
+        let response = match request {
+            Request::ExecuteCommand(request) => {
+                Response::ExecuteCommand(Box::new(self.execute_command(state, caller, request)?))
+            }
+            request => masked(self.services.of(request).read(self, state, scope, request)?, request, caller)?,
+        };
+        Ok(Answer { response, index: version.index })
+    }
+
+    /// A version of the state, as fresh as asked for.
+    ///
+    /// # Errors
+    /// It isn't had within the bounds.
+    pub(crate) async fn version(&self, freshness: Freshness) -> Result<Arc<Version>, ApiError> {
+        self.takes_part()?;
+        let version = if freshness.strong { self.read_strong().await? } else { self.view.now() };
+        if version.index < freshness.min_index {
+            return self.read_at_least(freshness.min_index, MIN_INDEX_WAIT_MAX).await;
+        }
+        Ok(version)
+    }
+}
+
+/// Hides the credentials that the caller may not see in a table's response.
+fn masked(mut response: Response, request: &Request, caller: &Caller) -> Result<Response, AwsError> {
+    let user = if let Rights::User(user) = &caller.rights { Some(&**user) } else { None };
+    if let Some(answer) = response.message_mut::<recorded::Answer>()
+        && masks::is_masked(request.name(), user)
+    {
+        let mut fields = serde_json::from_str(&answer.json).map_err(|error| AwsError::client(error.to_string()))?;
+        masks::mask(&mut fields);
+        answer.json = fields.to_string();
+    }
+    Ok(response)
+}
+
+/// Whether an answer says that something isn't there.
+fn misses(answer: &Result<Answer, ApiError>) -> bool {
+    let failures = match answer.as_ref().map(|answer| &answer.response) {
+        Ok(Response::DescribeTasks(response)) => &response.failures,
+        Ok(Response::DescribeServices(response)) => &response.failures,
+        Ok(Response::DescribeClusters(response)) => &response.failures,
+        Ok(Response::DescribeContainerInstances(response)) => &response.failures,
+        Ok(Response::DescribeCapacityProviders(response)) => &response.failures,
+        Ok(Response::DescribeTaskSets(response)) => &response.failures,
+        Ok(Response::DescribeServiceDeployments(response)) => &response.failures,
+        Ok(Response::DescribeServiceRevisions(response)) => &response.failures,
+        Ok(Response::GetTaskProtection(response)) => &response.failures,
+        Ok(_) => return false,
+        Err(error) => return matches!(error, ApiError::Aws(_)),
+    };
+    !failures.is_empty()
+}

@@ -1,0 +1,206 @@
+//! The path of a write (ARCHITECTURE §3): to the leader, once; decided, proposed, applied there; answered from the state as of
+//! its entry. Only what surely wasn't written is tried again.
+
+use std::time::Duration;
+
+use drydock_model::arn::Scope;
+use drydock_model::error::AwsError;
+use drydock_requests::{Request, Response, references};
+use drydock_services::ALL;
+use drydock_state::command::{SCHEMA, SCHEMA_CALLS, SCHEMA_STRICTER};
+use drydock_state::query::Query;
+use drydock_state::services::Services as _;
+use drydock_state::{CREATION_RACE_MS, Command, Outcome, State};
+use tokio::time::Instant;
+use tonic::Code;
+
+use crate::core::Core;
+use crate::limits::{LEADER_RETRY, LEADER_WAIT_MAX, OWN_WRITE_WAIT_MAX, REBIND_MAX};
+use crate::membership::leadership::Where;
+use crate::membership::upgrade::UPGRADE_FIRST;
+use crate::requests::caller::Caller;
+use crate::requests::errors::ApiError;
+use crate::requests::invocations::Invocation;
+use crate::requests::propose::Proposed;
+use crate::services::{Client, Draft};
+
+/// An answer and the index of the log that it has seen.
+#[derive(Debug)]
+pub(crate) struct Answer {
+    pub(crate) response: Response,
+    pub(crate) index: u64,
+}
+
+impl Core {
+    /// Carries out a write that a client has sent.
+    ///
+    /// # Errors
+    /// See [`Self::write`].
+    pub(crate) async fn write_for_client(&self, request: Request, client: Client<'_>) -> Result<Answer, ApiError> {
+        let label = request.label();
+        self.metrics.incidents.contain(&label, self.services.of(&request).serve_write(self, request, client)).await
+    }
+
+    /// Refuses what is wrong regardless of the state, so that it never enters the log.
+    pub(crate) fn check_write(&self, request: &Request, scope: &Scope) -> Result<(), AwsError> {
+        references::check(request, scope)?;
+        self.services.of(request).check(request)
+    }
+
+    /// Carries out a write, wherever the leader is.
+    ///
+    /// # Errors
+    /// ECS's exception; or nothing was written (no leader, too much under way); or its fate isn't known.
+    pub(crate) async fn write(&self, request: Request, caller: &Caller) -> Result<Answer, ApiError> {
+        let _admitted = self.admission.enter(request.encoded_len())?;
+        self.check_write(&request, &caller.scope)?;
+        let invocation = Invocation::of_write(caller, &request);
+        let caller = if invocation == caller.invocation { caller } else { &Caller { invocation, ..caller.clone() } };
+        let until = Instant::now() + LEADER_WAIT_MAX;
+        loop {
+            let leader = self.leaderships.find(self.me, until.saturating_duration_since(Instant::now())).await;
+            self.standstill.check(&self.clock)?;
+            let refused = match leader {
+                None => return Err(no_leader()),
+                Some(Where::Here { term }) => match self.write_here(&request, caller, term).await {
+                    Err(refused @ ApiError::Unavailable(_)) => refused,
+                    done => return done,
+                },
+                // It would say that there is no such operation.
+                Some(Where::There(leader))
+                    if matches!(request, Request::Call(_))
+                        && self.links.is_before(leader, ALL.since(request.method())) =>
+                {
+                    ApiError::Unavailable(UPGRADE_FIRST.to_owned())
+                }
+                Some(Where::There(leader)) => match self.forward(leader, &request, caller).await {
+                    Err(refused @ ApiError::Unavailable(_)) => refused,
+                    // All tables share one rpc, so only its response shows that an older leader lacks the operation.
+                    Err(error)
+                        if error.exception() == "UnknownOperationException" && self.links.is_before(leader, SCHEMA) =>
+                    {
+                        ApiError::Unavailable(UPGRADE_FIRST.to_owned())
+                    }
+                    done => return self.seen_here(done?).await,
+                },
+            };
+            if Instant::now() >= until {
+                return Err(refused);
+            }
+            // Surely not written: a leader that steps down, or one that is gone. The next is known soon.
+            tokio::time::sleep(LEADER_RETRY).await;
+        }
+    }
+
+    /// Carries out a write as the leader of a term. [`ApiError::Unavailable`]: surely not written.
+    pub(crate) async fn write_here(&self, request: &Request, caller: &Caller, term: u64) -> Result<Answer, ApiError> {
+        let hooks = self.services.of(request);
+        if let Some(response) = hooks.serve_on_leader(self, request, caller).await? {
+            return Ok(Answer { response, index: self.view.index() });
+        }
+        if caller.invocation.is_retry {
+            // After it, all that an earlier leader got into the log is applied here.
+            let version = self.read_strong().await?;
+            if let Some(answer) = self.earlier_attempt(&version.state, request, caller)? {
+                return Ok(answer);
+            }
+        }
+        let prepared = hooks.prepare(self, request, caller).await?;
+        let request = prepared.as_ref().unwrap_or(request);
+        for _ in 0..REBIND_MAX {
+            let stamp = self.stamp(term);
+            let command = self.decide(request, caller, stamp.seed).await?;
+            if self.can_finish_upgrade() && self.is_new(&stamp, caller, &command)? {
+                self.finish_upgrade_here(request.operation()).await?;
+                continue;
+            }
+            let (proposed, version) = self.propose_with_state(stamp, caller.clone(), command).await?;
+            match proposed.outcome {
+                // Others took the instances in the meantime: decide anew, on a state that has seen that.
+                Outcome::Rebind(_) => {}
+                // An earlier attempt that was still under way may be the very reason, as with a lock.
+                Outcome::Refused(error) => {
+                    return self.earlier_attempt(&version.state, request, caller)?.ok_or_else(|| error.into());
+                }
+                outcome => {
+                    self.outlast_race(request, &outcome).await;
+                    let response = hooks.written(&version.state, &caller.scope, request, outcome)?;
+                    return Ok(Answer { response, index: proposed.index });
+                }
+            }
+        }
+        Err(ApiError::Overloaded("the instances chosen were taken by others again and again; retry".to_owned()))
+    }
+
+    /// The command of a write that its service has prepared.
+    pub(crate) async fn decide(&self, request: &Request, caller: &Caller, seed: u128) -> Result<Command, ApiError> {
+        let decided = self.command(&self.view.now().state, request, caller, seed);
+        match decided {
+            // One that no longer leads doesn't know it at once: what its state lacks may be there.
+            Err(ApiError::Aws(_)) => self.command(&self.read_strong().await?.state, request, caller, seed),
+            decided => decided,
+        }
+    }
+
+    /// The answer to a retry of which an earlier attempt was carried out.
+    fn earlier_attempt(&self, state: &State, request: &Request, caller: &Caller) -> Result<Option<Answer>, ApiError> {
+        let earlier = caller.invocation.is_retry.then(|| self.invocations.find(caller.invocation.number)).flatten();
+        let Some(Proposed { index, outcome }) = earlier else { return Ok(None) };
+        Ok(Some(Answer { response: self.services.of(request).written(state, &caller.scope, request, outcome)?, index }))
+    }
+
+    /// Until an upgrade from an earlier release has ended, a quick repetition of CreateService is refused as a race. The delay keeps a
+    /// single client from repeating that quickly.
+    async fn outlast_race(&self, request: &Request, outcome: &Outcome) {
+        if let (Request::CreateService(request), Outcome::Service(row)) = (request, outcome)
+            && request.client_token().is_empty()
+            && self.next_schema() < SCHEMA_STRICTER
+        {
+            let until = row.created_at.saturating_add(CREATION_RACE_MS);
+            let left = until.saturating_sub(self.clock.now_ms()).min(CREATION_RACE_MS);
+            tokio::time::sleep(Duration::from_millis(left)).await;
+        }
+    }
+
+    /// The command of a write as it is decided by a version of the state, with all that must not be in the log in the clear sealed.
+    fn command(&self, state: &State, request: &Request, caller: &Caller, seed: u128) -> Result<Command, ApiError> {
+        let request = self.in_words_of_all(request, &caller.scope);
+        self.services.of(&request).command(self, Draft { state, caller, seed }, request)
+    }
+
+    /// A write as every controller understands it: the first release finds deployments by their numbers alone.
+    pub(crate) fn in_words_of_all(&self, request: &Request, scope: &Scope) -> Request {
+        let mut request = request.clone();
+        let arn = match &mut request {
+            Request::StopServiceDeployment(asked) => &mut asked.service_deployment_arn,
+            Request::ContinueServiceDeployment(asked) => &mut asked.service_deployment_arn,
+            _ => return request,
+        };
+        if self.next_schema() < SCHEMA_CALLS {
+            let version = self.view.now();
+            let numbered = arn.as_deref().and_then(|arn| Query::new(&version.state, scope).with_number(arn));
+            *arn = numbered.or(arn.take());
+        }
+        request
+    }
+
+    /// Lets this replica catch up with a write that the leader carried out, so that the client's next read here sees it.
+    async fn seen_here(&self, answer: Answer) -> Result<Answer, ApiError> {
+        // Late or not, the write is done.
+        let _ = self.view.at_least(answer.index, OWN_WRITE_WAIT_MAX).await;
+        Ok(answer)
+    }
+}
+
+/// Says nothing of what was written: this attempt wrote nothing, and the client may have made others.
+fn no_leader() -> ApiError {
+    ApiError::Unavailable(format!(
+        "no controller has led for {LEADER_WAIT_MAX:?}: a majority of the controllers must be up; retry then"
+    ))
+}
+
+/// An answer of the state that no request can have: a defect of ours.
+pub(crate) fn unexpected(what: &str) -> ApiError {
+    tracing::error!(what, "an outcome doesn't answer its request");
+    ApiError::Refused { code: Code::Internal, message: format!("the outcome doesn't answer the request: {what}") }
+}

@@ -1,0 +1,584 @@
+//! A controller's life: opens its disk, joins its peers, serves, and stops cleanly.
+
+pub(crate) mod error;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::os::fd::{AsFd as _, OwnedFd};
+use std::pin::Pin;
+use std::sync::Arc;
+
+use drydock_consensus::log_store::Vigil;
+use drydock_consensus::{
+    Fatal, Identity, Membership, Node, NodeOptions, OnSync, RaftId, Start, StoreKind, TransferError,
+};
+use drydock_model::arn::Scope;
+use drydock_proto::control::AddControllerRequest;
+use tokio::net::{TcpListener, TcpSocket};
+use tokio::sync::oneshot;
+use tokio::task::JoinSet;
+use tokio_util::sync::CancellationToken;
+
+use crate::access::audit::Audit;
+use crate::access::vault::Vault;
+use crate::access::{Access, own_certificate};
+use crate::blobs::{Blobs, upkeep};
+use crate::config::{Config, ConfigError, LogStoreKind};
+use crate::control::edges::Edges;
+use crate::control::execs::Execs;
+use crate::core::Core;
+use crate::leader;
+use crate::limits::{DISK_LOOK, JOIN_RETRY, RUNTIME_BLOCKING_THREADS_MAX, RUNTIME_WORKERS, STOP_GRACE, UNACCEPTED_MAX};
+use crate::membership::changes;
+use crate::membership::foreign;
+use crate::membership::founding;
+use crate::membership::identity::{self, Seeds};
+use crate::membership::joining::{self, NotTaken};
+use crate::membership::leadership::Leaderships;
+use crate::membership::members::{Directory, encode_context};
+use crate::membership::peers::server::PeerService;
+use crate::membership::peers::{Credentials, Dismissed, Links, from_hex, hex};
+use crate::membership::recovery;
+use crate::metrics::Metrics;
+use crate::ports::aws::fallback::Fallbacks;
+use crate::ports::aws::gate::Gate;
+use crate::ports::aws::session::tickets::Tickets;
+use crate::ports::files;
+use crate::ports::server::{ServeError, serve_clients, serve_peers};
+use crate::replica::clock::Clock;
+use crate::replica::disk::Disk;
+use crate::replica::events::EventRing;
+use crate::replica::machine::{DirtyFeed, Machine, empty_state};
+use crate::replica::view::View;
+use crate::requests::forward::Forwarded;
+use crate::requests::propose::Admission;
+use crate::run::error::RunError;
+use crate::services::Services;
+
+/// The listening sockets, bound.
+#[derive(Debug)]
+pub struct Listeners {
+    api: TcpListener,
+    peer: TcpListener,
+    aws: Option<(TcpListener, Gate, Fallbacks)>,
+}
+
+impl Listeners {
+    /// Binds all as configured; port 0 takes a free one. Needs a runtime of tokio around it.
+    ///
+    /// # Errors
+    /// An address is in use, or isn't this machine's; or the file of keys can't be used.
+    pub fn bind(config: &Config) -> Result<Self, RunError> {
+        Self::open(config, listen)
+    }
+
+    fn open(
+        config: &Config,
+        mut listen: impl FnMut(&'static str, SocketAddr) -> Result<TcpListener, RunError>,
+    ) -> Result<Self, RunError> {
+        let aws = match &config.aws {
+            Some(aws) => {
+                let fallbacks = Fallbacks::of(aws)?;
+                Some((listen("AWS", aws.listen)?, Gate::of(aws)?, fallbacks))
+            }
+            None => None,
+        };
+        Ok(Self { api: listen("API", config.api.listen)?, peer: listen("peer", config.peer.listen)?, aws })
+    }
+
+    fn reserve(&self) -> Reserved {
+        let aws = self.aws.as_ref().map(|(listener, ..)| ("AWS", listener));
+        let all = [("API", &self.api), ("peer", &self.peer)].into_iter().chain(aws);
+        Reserved(all.filter_map(|(port, listener)| Some((port, listener.as_fd().try_clone_to_owned().ok()?))).collect())
+    }
+
+    /// Has the settings name the ports that were taken, so that they can be taken again.
+    fn settle(&self, config: &mut Config) -> std::io::Result<()> {
+        config.api.listen = self.api_address()?;
+        config.peer.listen = self.peer_address()?;
+        if let (Some(aws), Some(address)) = (&mut config.aws, self.aws_address()?) {
+            aws.listen = address;
+        }
+        Ok(())
+    }
+
+    /// Where AWS's clients are listened to, if anywhere.
+    ///
+    /// # Errors
+    /// The system doesn't tell.
+    pub fn aws_address(&self) -> std::io::Result<Option<SocketAddr>> {
+        self.aws.as_ref().map(|(listener, ..)| listener.local_addr()).transpose()
+    }
+
+    /// Where the API is listened to.
+    ///
+    /// # Errors
+    /// The system doesn't tell.
+    pub fn api_address(&self) -> std::io::Result<SocketAddr> {
+        self.api.local_addr()
+    }
+
+    /// Where peers are listened to.
+    ///
+    /// # Errors
+    /// The system doesn't tell.
+    pub fn peer_address(&self) -> std::io::Result<SocketAddr> {
+        self.peer.local_addr()
+    }
+}
+
+/// Duplicates of the listening sockets. They keep the ports while a controller starts over to join: a port that is closed, however
+/// briefly, may be given to another program.
+struct Reserved(BTreeMap<&'static str, OwnedFd>);
+
+impl Reserved {
+    /// Closes the duplicates, so that each port refuses connections as soon as it is no longer served.
+    fn release(&mut self) {
+        self.0.clear();
+    }
+
+    /// A socket that couldn't be duplicated is bound again.
+    fn into_listeners(mut self, config: &Config) -> Result<Listeners, RunError> {
+        Listeners::open(config, |port, address| match self.0.remove(port) {
+            Some(socket) => TcpListener::from_std(std::net::TcpListener::from(socket))
+                .map_err(|source| RunError::Listen { port, address, source }),
+            None => listen(port, address),
+        })
+    }
+}
+
+/// Listens as a `TcpListener` does by itself, but with room for a burst of clients that nobody has accepted yet.
+fn listen(port: &'static str, address: SocketAddr) -> Result<TcpListener, RunError> {
+    let listener = || {
+        let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+        socket.set_reuseaddr(true)?;
+        socket.bind(address)?;
+        socket.listen(UNACCEPTED_MAX)
+    };
+    listener().map_err(|source| RunError::Listen { port, address, source })
+}
+
+/// A runtime that fits a controller: few threads, so that an idle one is small.
+///
+/// # Errors
+/// The system refuses a thread.
+pub fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
+    tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(RUNTIME_WORKERS)
+        .max_blocking_threads(RUNTIME_BLOCKING_THREADS_MAX)
+        .enable_all()
+        .build()
+}
+
+/// Runs a controller until `shutdown`, then stops it cleanly: leadership is handed over, agents are told where to go,
+/// requests under way end.
+///
+/// # Errors
+/// It didn't start, or can't go on: say so and exit with a failure.
+pub async fn run(config: Config, shutdown: impl Future<Output = ()> + Send) -> Result<(), RunError> {
+    config.check()?;
+    let listeners = Listeners::bind(&config)?;
+    run_on(config, listeners, shutdown).await
+}
+
+/// As [`run`], on sockets that are bound already.
+///
+/// # Errors
+/// As [`run`].
+pub async fn run_on(
+    config: Config,
+    listeners: Listeners,
+    shutdown: impl Future<Output = ()> + Send,
+) -> Result<(), RunError> {
+    served(config, listeners, std::pin::pin!(shutdown)).await
+}
+
+/// A future without a type of its own, and nothing generic: so a controller is compiled once and here, for speed, and not
+/// again in each crate that runs one.
+fn served<'a>(config: Config, listeners: Listeners, mut shutdown: Shutdown<'a>) -> Served<'a> {
+    Box::pin(async move {
+        config.check()?;
+        files::raise();
+        let (mut config, mut listeners) = (config, listeners);
+        let address = config.api.listen;
+        listeners.settle(&mut config).map_err(|source| RunError::Listen { port: "API", address, source })?;
+        loop {
+            let starting = async {
+                prepare(&mut config).await?;
+                start(&config, &listeners).await
+            };
+            let running = tokio::select! {
+                started = starting => started?,
+                () = &mut shutdown => return Ok(()),
+            };
+            let (id, fingerprint, mut reserved) = (running.core.me, running.core.fingerprint, listeners.reserve());
+            let end = running.serve(listeners, &mut reserved, shutdown.as_mut(), &config).await?;
+            let End::LeftOut(by) = end else { return Ok(()) };
+            config = tokio::select! {
+                joins = joining::join_instead(id, by, fingerprint, config) => joins?,
+                () = &mut shutdown => return Ok(()),
+            };
+            listeners = reserved.into_listeners(&config)?;
+        }
+    })
+}
+
+type Shutdown<'a> = Pin<&'a mut (dyn Future<Output = ()> + Send + 'a)>;
+type Served<'a> = Pin<Box<dyn Future<Output = Result<(), RunError>> + Send + 'a>>;
+
+/// How a controller ended without a failure.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum End {
+    /// It was told to.
+    Stopped,
+    /// The cluster runs without it, as that member says, and nobody has written anything to the one in its folder.
+    LeftOut(RaftId),
+}
+
+/// How others reach this controller.
+#[derive(Debug, Clone)]
+struct Addresses {
+    api: String,
+    peer: String,
+    /// URL of the AWS port.
+    aws: Option<String>,
+}
+
+impl Addresses {
+    fn of(config: &Config, listeners: &Listeners) -> Result<Self, RunError> {
+        let bound = |socket: &TcpListener, port, address| {
+            socket.local_addr().map_err(|source| RunError::Listen { port, address, source })
+        };
+        let api = bound(&listeners.api, "API", config.api.listen)?;
+        let peer = bound(&listeners.peer, "peer", config.peer.listen)?;
+        let aws = listeners.aws_address();
+        let aws = aws.map_err(|source| RunError::Listen { port: "AWS", address: config.api.listen, source })?;
+        let advertised = config.api.advertise.as_deref().and_then(|address| Some(address.rsplit_once(':')?.0));
+        Ok(Self {
+            // One that listens everywhere is reached by the name under which its API is.
+            aws: aws.map(|address| match advertised.filter(|_| address.ip().is_unspecified()) {
+                Some(host) => format!("http://{host}:{}/", address.port()),
+                None => format!("http://{address}/"),
+            }),
+            api: config.api.advertise.clone().unwrap_or_else(|| api.to_string()),
+            peer: config.peer.advertise.clone().unwrap_or_else(|| peer.to_string()),
+        })
+    }
+}
+
+/// Prepares the data folder and the credentials.
+async fn prepare(config: &mut Config) -> Result<(), RunError> {
+    let unusable = |source| RunError::DataDir { path: config.data_dir.clone(), source };
+    std::fs::create_dir_all(&config.data_dir).map_err(unusable)?;
+    let is_new = identity::kept(config)?.is_none();
+    if !is_new || config.trust.init || config.join.is_some() || !config.initial.is_empty() {
+        drydock_tls::make_private(&config.data_dir).map_err(unusable)?;
+    }
+    own_certificate::prepare(config, is_new).await.map_err(RunError::Credentials)
+}
+
+/// Who this controller is, and how its disk is to be opened.
+async fn first_or_again(config: &Config, addresses: &Addresses) -> Result<(Identity, Start), RunError> {
+    if let Some(kept) = identity::kept(config)? {
+        let own = config.initial.iter().find(|member| member.name == config.name).and_then(|member| member.id);
+        // One that joined later, or goes on from a lost cluster, has an id that nobody gave it.
+        let is_given = config.initial.iter().any(|member| member.id == Some(kept.raft_id));
+        if let Some(expected) = own.filter(|id| is_given && *id != kept.raft_id) {
+            return Err(RunError::Foreign { path: config.data_dir.clone(), found: kept.raft_id, expected });
+        }
+        return Ok((kept, Start::Restart));
+    }
+    let marker = identity::random()?;
+    if let Some(address) = &config.join {
+        let fingerprint = fingerprint_of(address, config).await?;
+        let certified = drydock_tls::PROCESS.name().and_then(|name| name.id.parse().ok());
+        return Ok((
+            Identity { fingerprint, raft_id: certified.unwrap_or(identity::random_id()?), marker },
+            Start::Join,
+        ));
+    }
+    if config.trust.init {
+        let (raft_id, context) =
+            (identity::random_id()?, encode_context(&config.name, &addresses.api, &addresses.peer));
+        return Ok((Identity { fingerprint: identity::random()?, raft_id, marker }, bootstrap([(raft_id, context)])?));
+    }
+    if config.initial.is_empty() {
+        return Err(RunError::NoCluster { path: config.data_dir.clone() });
+    }
+    let initial = identity::initial_ids(&config.initial);
+    let fingerprint = identity::initial_fingerprint(&initial);
+    let own = initial.iter().find(|(_, member)| member.name == config.name).map(|(id, _)| *id);
+    let raft_id = own.ok_or_else(|| ConfigError("`initial` doesn't name this controller".to_owned()))?;
+    let contexts = initial.iter().map(|(id, m)| (*id, encode_context(&m.name, &m.api_address, &m.peer_address)));
+    Ok((Identity { fingerprint, raft_id, marker }, bootstrap(contexts)?))
+}
+
+fn bootstrap(members: impl IntoIterator<Item = (RaftId, Vec<u8>)>) -> Result<Start, ConfigError> {
+    Membership::bootstrap(members).map(Start::Bootstrap).map_err(|error| ConfigError(error.to_string()))
+}
+
+/// Asks the cluster to join for its fingerprint, until it answers.
+async fn fingerprint_of(address: &str, config: &Config) -> Result<u128, RunError> {
+    loop {
+        match changes::look_up(address).await {
+            Ok(status) => {
+                let theirs = format!("{} {}", status.region, status.account_id);
+                let ours = format!("{} {}", config.region, config.account_id);
+                if theirs != ours {
+                    return Err(RunError::OtherScope { address: address.to_owned(), theirs, ours });
+                }
+                if let Some(fingerprint) = from_hex(&status.fingerprint) {
+                    return Ok(fingerprint);
+                }
+                tracing::warn!(address, "the cluster to join reports no fingerprint");
+            }
+            Err(status) if status.code() == tonic::Code::Unauthenticated => {
+                return Err(RunError::NotTaken { address: address.to_owned(), reason: status.message().to_owned() });
+            }
+            Err(status) => {
+                tracing::info!(address, reason = status.message(), "the cluster to join can't be reached yet")
+            }
+        }
+        tokio::time::sleep(JOIN_RETRY).await;
+    }
+}
+
+/// A controller whose consensus runs; nothing is served yet.
+struct Running {
+    core: Arc<Core>,
+    node: Node,
+    peer_service: PeerService,
+    /// Whether it makes the cluster that `initial` describes.
+    founds: bool,
+    /// Whom it may ask to be let in, and as what.
+    announcement: (Vec<String>, AddControllerRequest),
+    vigil: Vigil,
+    fatal: oneshot::Receiver<Fatal>,
+}
+
+pub(crate) const fn store_of(kind: LogStoreKind) -> StoreKind {
+    match kind {
+        LogStoreKind::RaftEngine => StoreKind::RaftEngine,
+        LogStoreKind::Sled => StoreKind::Sled,
+    }
+}
+
+/// The leader promotes learners itself, once they have the blobs.
+fn consensus_config(config: &Config) -> drydock_consensus::Config {
+    let timing = if config.one_machine { drydock_consensus::Config::on_one_machine() } else { Default::default() };
+    drydock_consensus::Config { auto_promote: false, ..timing }
+}
+
+/// Refuses the disk of a member that the others know by another name.
+fn check_name(directory: &Directory, id: RaftId, config: &Config) -> Result<(), RunError> {
+    match directory.now().by_id.get(&id) {
+        Some(own) if !["", &config.name].contains(&&*own.name) => {
+            let (path, found, expected) = (config.data_dir.clone(), own.name.clone(), config.name.clone());
+            Err(RunError::ForeignName { path, found, expected })
+        }
+        _ => Ok(()),
+    }
+}
+
+async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunError> {
+    let addresses = Addresses::of(config, listeners)?;
+    let (identity, start) = first_or_again(config, &addresses).await?;
+    let founds = matches!(start, Start::Bootstrap(_));
+    let (directory, metrics, store) = (Directory::default(), Metrics::new(), store_of(config.log_store));
+    let links = Links::new(directory.clone(), config.one_machine, tokio::runtime::Handle::current());
+    let (view, events) = (View::new(empty_state(), 0), EventRing::new(0));
+    let (leaderships, dirty, audit) = (Leaderships::new(), DirtyFeed::default(), Audit::start(&config.data_dir));
+    links.let_speak(!founds);
+    let (told, raft) = ((leaderships.clone(), directory.clone(), dirty.clone()), metrics.raft.clone());
+    let machine = Machine::new(view.clone(), events.clone(), told, metrics.clone(), Arc::clone(&audit));
+    let options = NodeOptions {
+        data_dir: config.data_dir.clone(),
+        store,
+        identity,
+        expected_marker: None,
+        start,
+        config: consensus_config(config),
+        seed: u64::from_le_bytes(identity::random_id()?.to_le_bytes()),
+        on_sync: OnSync::new(move |took| raft.synced(took)),
+    };
+    let ((tell_fatal, fatal), peers, invocations) = (oneshot::channel(), links.clone(), machine.invocations.clone());
+    // Reads the whole state from the disk: not on a worker of the runtime.
+    let started = tokio::task::spawn_blocking(move || {
+        Node::start(options, machine, peers, move |fatal| drop(tell_fatal.send(fatal)))
+    });
+    let (node, handle) = started.await.map_err(|error| RunError::Panicked(error.to_string()))??;
+    let (vigil, forwarded) = (Vigil::begin(&config.data_dir, store)?, Forwarded::default());
+    // Before anything is sent: two controllers under one id would vote twice.
+    check_name(&directory, node.id(), config)?;
+    let (credentials, unreachable) = (Credentials::new(node.identity(), addresses.peer.clone()), handle.clone());
+    tracing::info!(name = config.name, id = node.id(), api = addresses.api, peer = addresses.peer, "controller starts");
+    links.begin(credentials.clone(), move |peer, is_down| unreachable.unreachable(peer, is_down));
+    let seeds = Seeds::new()?;
+    let vault = Vault::of(config.secrets_key.as_deref())?;
+    let core = Arc::new_cyclic(|this| Core {
+        this: this.clone(),
+        me: credentials.id,
+        one_machine: config.one_machine,
+        name: config.name.clone(),
+        finishes_upgrade: false.into(),
+        fingerprint: credentials.fingerprint,
+        scope: Scope { region: config.region.clone(), account: config.account_id.clone() },
+        aws_url: addresses.aws,
+        hands_on: config.aws.as_ref().is_some_and(|port| port.other_clouds().next().is_some()),
+        public_names: Arc::new(config.known_names()),
+        settings: config.settings.clone(),
+        handle: handle.clone(),
+        view,
+        events,
+        leaderships,
+        directory: directory.clone(),
+        links: links.clone(),
+        dirty,
+        admission: Admission::default(),
+        invocations,
+        held: Arc::default(),
+        seeds,
+        clock: Clock::new(config.clocks.clone()),
+        standstill: Default::default(),
+        disk: Disk::of(&config.data_dir),
+        blobs: Blobs::open(&config.data_dir),
+        uploads: Default::default(),
+        vault,
+        access: Access::new(config),
+        audit,
+        metrics,
+        execs: Execs::default(),
+        services: Services::new(&config.traces),
+        edges: Edges::default(),
+        tickets: Tickets::default(),
+        leader: arc_swap::ArcSwapOption::empty(),
+    });
+    forwarded.begin(Arc::clone(&core));
+    let (name, doors) = (config.name.clone(), joining::doors(config, !directory.now().by_id.is_empty()));
+    let member = AddControllerRequest { id: core.me, name, api_address: addresses.api, peer_address: addresses.peer };
+    let peer_service = PeerService { links, directory, handle, forwarded, stop: CancellationToken::new() };
+    Ok(Running { core, node, peer_service, founds, announcement: (doors, member), vigil, fatal })
+}
+
+impl Running {
+    async fn serve(
+        self,
+        listeners: Listeners,
+        reserved: &mut Reserved,
+        mut shutdown: Shutdown<'_>,
+        config: &Config,
+    ) -> Result<End, RunError> {
+        let Self { core, node, peer_service, founds, announcement, vigil, mut fatal } = self;
+        let (named, path) = (foreign::Named::of(config), &config.data_dir);
+        let (stop_leading, stop_api, stop_peers) =
+            (CancellationToken::new(), CancellationToken::new(), peer_service.stop.clone());
+        let mut ports = JoinSet::new();
+        ports.spawn(serve_clients(Arc::clone(&core), listeners.api, listeners.aws, stop_api.clone()));
+        ports.spawn(serve_peers(peer_service, listeners.peer, Arc::clone(&core)));
+        let leading = tokio::spawn(leader::follow(Arc::clone(&core), stop_leading.clone()));
+        let mut announcing = tokio::spawn(joining::announce(Arc::clone(&core), announcement.0, announcement.1));
+        let end = tokio::select! {
+            () = &mut shutdown => Ok(End::Stopped),
+            fatal = &mut fatal => Err(fatal.map_or_else(
+                |_| RunError::Panicked("the consensus thread".to_owned()),
+                RunError::Fatal,
+            )),
+            port = ports.join_next() => Err(port_ended(port)),
+            refused = not_taken(&mut announcing) => Err(refused),
+            why = core.links.dismissed() => match why {
+                (Dismissed::Removed, by) if is_unused(&core, config) => Ok(End::LeftOut(by)),
+                (Dismissed::Removed, _) => Err(RunError::Removed { id: core.me }),
+                (Dismissed::OtherDisk, _) => Err(RunError::OtherDisk { name: core.name.clone(), path: path.clone() }),
+            },
+            stranger = foreign::found(&core, &named) => Err(RunError::OtherCluster {
+                path: path.clone(),
+                ours: hex(core.fingerprint),
+                address: stranger.address,
+                theirs: hex(stranger.fingerprint),
+            }),
+            address = foreign::twin(&core, &named) => Err(RunError::Twin { path: path.clone(), address }),
+            lost = disk_lost(vigil) => Err(lost),
+            never = founding::begin(&core, config), if founds => match never {},
+            never = Box::pin(own_certificate::keep(&core, config)) => match never {},
+            never = core.watch() => match never {},
+            never = Box::pin(upkeep::run(&core)) => match never {},
+        };
+        announcing.abort();
+        if !matches!(end, Ok(End::LeftOut(_))) {
+            reserved.release();
+        }
+        if end.is_ok() {
+            hand_over(&core).await;
+        }
+        // Agents are told where to go while the port is still open.
+        stop_leading.cancel();
+        if let Err(error) = leading.await {
+            tracing::error!(%error, "the leader's scope panicked");
+        }
+        stop_api.cancel();
+        let ended = tokio::time::timeout(STOP_GRACE, ports.join_next()).await;
+        if ended.is_err() {
+            tracing::info!("some requests didn't end in time");
+        }
+        core.handle.stop();
+        let joined = tokio::task::spawn_blocking(move || node.join());
+        let _ = joined.await;
+        stop_peers.cancel();
+        core.links.close();
+        if tokio::time::timeout(STOP_GRACE, ports.join_next()).await.is_err() {
+            tracing::info!("some peers didn't end in time");
+        }
+        ports.shutdown().await;
+        core.audit.close();
+        tracing::info!(name = core.name, "controller stopped");
+        end
+    }
+}
+
+/// Completes once the files of the log are gone. Looks on a thread that may block: the disk may not answer at all.
+async fn disk_lost(mut vigil: Vigil) -> RunError {
+    loop {
+        crate::replica::rounds::pause(DISK_LOOK).await;
+        let looked = tokio::task::spawn_blocking(move || vigil.look().map(|()| vigil)).await;
+        vigil = match looked {
+            Ok(Ok(vigil)) => vigil,
+            Ok(Err(error)) => return error.into(),
+            Err(error) => return RunError::Panicked(error.to_string()),
+        };
+    }
+}
+
+/// Whether this controller has founded the cluster of `initial` in its own folder, and nothing has come of that.
+fn is_unused(core: &Core, config: &Config) -> bool {
+    config.join.is_none() && !config.initial.is_empty() && recovery::is_unwritten(&core.view.now().state)
+}
+
+/// Completes with the reason why the cluster doesn't take this controller; never where it does.
+async fn not_taken(announcing: &mut tokio::task::JoinHandle<Result<(), NotTaken>>) -> RunError {
+    match announcing.await {
+        Ok(Err(NotTaken { address, reason })) => RunError::NotTaken { address, reason },
+        Ok(Ok(())) | Err(_) => std::future::pending().await,
+    }
+}
+
+fn port_ended(port: Option<Result<Result<(), ServeError>, tokio::task::JoinError>>) -> RunError {
+    match port {
+        Some(Ok(Err(error))) => error.into(),
+        Some(Err(error)) => RunError::Panicked(error.to_string()),
+        Some(Ok(Ok(()))) | None => RunError::Panicked("a listener stopped unexpectedly".to_owned()),
+    }
+}
+
+/// Gives leadership away before anything stops: the others needn't wait for an election timeout.
+async fn hand_over(core: &Core) {
+    if core.leaderships.now().role != drydock_consensus::Role::Leader {
+        return;
+    }
+    let (tell, told) = oneshot::channel();
+    core.handle.transfer(None, move |done| drop(tell.send(done)));
+    match tokio::time::timeout(STOP_GRACE, told).await {
+        Ok(Ok(Ok(to))) => tracing::info!(to, "leadership was handed over"),
+        Ok(Ok(Err(TransferError::NoCandidate))) | Err(_) | Ok(Err(_)) => {}
+        Ok(Ok(Err(error))) => tracing::info!(%error, "leadership was not handed over"),
+    }
+}

@@ -1,0 +1,27 @@
+//! CodeDeploy's revisions in S3, and the functions of its hooks.
+
+mod appspecs;
+mod questions;
+
+use crate::requests::caller::Caller;
+use crate::requests::errors::ApiError;
+use crate::services::Hooks;
+use crate::services::Host;
+use drydock_requests::Request;
+
+pub(super) struct CodeDeploy;
+
+#[tonic::async_trait]
+impl Hooks for CodeDeploy {
+    fn packages(&self) -> &'static [&'static str] {
+        &["codedeploy"]
+    }
+
+    async fn prepare(&self, host: &dyn Host, request: &Request, _: &Caller) -> Result<Option<Request>, ApiError> {
+        appspecs::with_appspec(host, request).await
+    }
+
+    async fn lead(&self, host: &dyn Host) {
+        questions::ask_all(host).await;
+    }
+}

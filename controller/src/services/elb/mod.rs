@@ -1,0 +1,49 @@
+//! Elastic Load Balancing and Certificate Manager.
+
+mod certificates;
+mod imported;
+mod targets;
+
+use crate::requests::caller::Caller;
+use crate::requests::errors::ApiError;
+use crate::services::Draft;
+use crate::services::Hooks;
+use crate::services::Host;
+pub(crate) use certificates::{Certificates, for_server, prepare_authority, root_certificate};
+use drydock_model::arn::Scope;
+use drydock_requests::Request;
+use drydock_requests::Response;
+use drydock_state::Command;
+use drydock_state::State;
+use prost::Message;
+
+#[tonic::async_trait]
+impl Hooks for Certificates {
+    fn packages(&self) -> &'static [&'static str] {
+        &["elasticloadbalancingv2", "acm"]
+    }
+
+    async fn prepare(&self, host: &dyn Host, request: &Request, caller: &Caller) -> Result<Option<Request>, ApiError> {
+        if certificates::seals(request) {
+            host.check_key()?;
+        }
+        if certificates::needs_authority(request) {
+            prepare_authority(host, caller).await?;
+        }
+        Ok(None)
+    }
+
+    fn command(&self, host: &dyn Host, draft: Draft<'_>, request: Request) -> Result<Command, ApiError> {
+        draft.command(certificates::sealed(host.vault(), &draft.caller.scope, request, draft.seed)?)
+    }
+
+    fn read(&self, host: &dyn Host, state: &State, scope: &Scope, request: &Request) -> Result<Response, ApiError> {
+        let response = host.read_state(state, scope, request)?;
+        Ok(certificates::complete(host.vault(), state, request, response)?)
+    }
+
+    async fn control(&self, host: &dyn Host, _: &Caller, method: &str, body: &[u8]) -> Option<Result<(), ApiError>> {
+        let note = async { targets::note_checked(host, Message::decode(body)?).await };
+        if method == "NoteChecked" { Some(note.await) } else { None }
+    }
+}

@@ -1,0 +1,142 @@
+//! All that a service may ask of its controller. Consensus, the peers, the ports and the agents' sessions stay out of its reach.
+
+use crate::access::vault::Vault;
+use crate::blobs::{BlobError, Kept};
+use crate::config::BootstrapSettings;
+use crate::membership::leadership::Leadership;
+use crate::replica::clock::Clock;
+use crate::replica::view::{Version, View};
+use crate::requests::caller::Caller;
+use crate::requests::errors::ApiError;
+use crate::requests::write::Answer;
+use crate::requests::write::unexpected;
+use crate::services::Services;
+use bytes::Bytes;
+use drydock_access::permissions::Permission;
+use drydock_kit::blobs::Blob;
+use drydock_kit::proto::recorded;
+use drydock_model::arn::Scope;
+use drydock_model::error::AwsError;
+use drydock_proto::agent::log_query::Query;
+use drydock_proto::agent::{ContainerSample, LogAnswer, LogEvent};
+use drydock_proto::raft::Measurements;
+use drydock_requests::Request;
+use drydock_requests::Response;
+use drydock_requests::answer;
+use drydock_services::ALL;
+use drydock_state::Command;
+use drydock_state::InstanceKey;
+use drydock_state::Outcome;
+use drydock_state::State;
+use prost::Message as _;
+use serde_json::Value;
+use std::sync::Arc;
+use std::time::Duration;
+
+#[tonic::async_trait]
+pub(crate) trait Host: Send + Sync {
+    /// The same controller, for a task of its own.
+    fn shared(&self) -> Arc<dyn Host>;
+    fn services(&self) -> &Services;
+    fn view(&self) -> &View;
+    fn clock(&self) -> &Clock;
+    fn vault(&self) -> &Vault;
+    /// The controllers' own region and account.
+    fn home(&self) -> &Scope;
+    fn settings(&self) -> &BootstrapSettings;
+    fn aws_url(&self) -> Option<&str>;
+    /// A new random number.
+    fn seed(&self) -> u128;
+    fn leadership(&self) -> Leadership;
+    /// Whether the cluster admits only its members and users.
+    fn is_closed(&self) -> bool;
+    /// Fails while this controller isn't a member.
+    fn takes_part(&self) -> Result<(), ApiError>;
+    /// Checks a permission that a request needs beside its own.
+    fn authorize(&self, caller: &Caller, permission: &Permission) -> Result<(), AwsError>;
+    /// A version of the state that has every acknowledged write.
+    async fn read_strong(&self) -> Result<Arc<Version>, ApiError>;
+    /// Tries briefly to get such a version.
+    async fn catch_up(&self);
+    /// Answers a read from such a version.
+    async fn read(&self, request: Request, caller: &Caller) -> Result<Answer, ApiError>;
+    /// Carries out a write, wherever the leader is.
+    async fn write(&self, request: Request, caller: &Caller) -> Result<Answer, ApiError>;
+    /// Fails if the newest state would refuse a write. Writes nothing.
+    async fn dry_run(&self, request: &Request, caller: &Caller) -> Result<(), ApiError>;
+    /// Proposes a command. It fails unless this controller leads.
+    async fn propose(&self, caller: Caller, command: Command) -> Result<Outcome, ApiError>;
+    /// Has the leader run [`super::Hooks::control`].
+    async fn tell_leader(&self, caller: &Caller, method: &'static str, body: Vec<u8>) -> Result<(), ApiError>;
+    /// Ends an upgrade if all controllers have this release.
+    async fn try_to_finish_upgrade(&self) -> Result<(), ApiError>;
+    /// Stores bytes on a majority. The write that refers to them must be followed by [`Self::confirm_blob`].
+    async fn store_blob(&self, bytes: Bytes) -> Result<Kept, BlobError>;
+    async fn confirm_blob(&self, kept: Kept) -> Result<(), BlobError>;
+    /// The bytes of these blobs, one after the other.
+    async fn load_blobs(&self, blobs: &[Blob]) -> Result<Vec<u8>, BlobError>;
+    /// Hands measurements to the other controllers, without retries.
+    async fn broadcast(&self, measurements: &Measurements);
+    /// On the leader, asks the agents to sample their containers, unless they were asked within `pause`.
+    fn request_samples(&self, pause: Duration);
+    /// The samples that have arrived since the last call.
+    fn take_samples(&self) -> Vec<ContainerSample>;
+    /// On the leader, asks an agent about the log streams of a group, or gives it `events`.
+    async fn ask_about_logs(
+        &self,
+        instance: InstanceKey,
+        group_arn: &str,
+        query: Query,
+        events: Vec<LogEvent>,
+    ) -> Result<LogAnswer, ApiError>;
+}
+
+impl dyn Host + '_ {
+    /// The schema of the entries that the leader writes now.
+    pub(crate) fn schema(&self) -> u32 {
+        self.view().now().state.next_schema(0)
+    }
+
+    /// Fails until the leader may use its key for secrets.
+    pub(crate) fn check_key(&self) -> Result<(), ApiError> {
+        let text = "no controller leads yet whose key for secrets is known to be that of the others";
+        if self.vault().is_compared() { Ok(()) } else { Err(ApiError::Unavailable(text.to_owned())) }
+    }
+
+    /// The pure service's response to a read.
+    pub(crate) fn read_state(&self, state: &State, scope: &Scope, request: &Request) -> Result<Response, ApiError> {
+        Ok(answer::read(state, scope, self.clock().now_ms(), request, self.aws_url())?)
+    }
+
+    /// Calls an operation with a request that the controller has composed, which may have fields that no client can give.
+    pub(crate) async fn call(
+        &self,
+        caller: &Caller,
+        package: &str,
+        operation: &str,
+        fields: Value,
+    ) -> Result<Value, ApiError> {
+        let request = Request::by_name(&ALL, package, operation, &fields)?;
+        let answer = if request.is_write() { self.write(request, caller) } else { self.read(request, caller) };
+        let document = answer.await?.response.to_json().and_then(|json| serde_json::from_slice(&json));
+        document.map_err(|_| unexpected(operation))
+    }
+
+    /// The answer to a request that has written nothing.
+    pub(crate) fn answer(&self, response: Response) -> Answer {
+        Answer { response, index: self.view().index() }
+    }
+
+    /// Proposes a command until it is in the log.
+    pub(crate) async fn insist(&self, caller: &Caller, command: &Command) {
+        while self.propose(caller.clone(), command.clone()).await.is_err() {
+            tokio::time::sleep(crate::limits::WRITE_AGAIN_AFTER).await;
+        }
+    }
+}
+
+/// The response to the request of a table.
+pub(super) fn table_response(request: &Request, fields: &Value) -> Result<Response, ApiError> {
+    let encoded = recorded::Answer { json: fields.to_string() }.encode_to_vec();
+    request.decode_response(&encoded).map_err(|_| unexpected(request.name().1))
+}

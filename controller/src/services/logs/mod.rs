@@ -1,0 +1,90 @@
+//! CloudWatch Logs. The state has the groups and streams, and the agents have the events.
+
+mod events;
+mod groups;
+
+use crate::limits::TIMER_LOG_CALLS_MAX;
+use crate::requests::caller::Caller;
+use crate::requests::errors::ApiError;
+use crate::requests::write::Answer;
+use crate::services::Client;
+use crate::services::Draft;
+use crate::services::Hooks;
+use crate::services::Host;
+use crate::services::Lane;
+use drydock_model::arn::Scope;
+use drydock_model::error::AwsError;
+use drydock_requests::Request;
+use drydock_requests::Response;
+use drydock_requests::answer;
+use drydock_state::Command;
+use drydock_state::Outcome;
+use drydock_state::State;
+use drydock_state::command::SCHEMA_CALLS;
+use serde_json::Value;
+
+pub(super) struct Logs;
+
+#[tonic::async_trait]
+impl Hooks for Logs {
+    fn packages(&self) -> &'static [&'static str] {
+        &["logs"]
+    }
+
+    async fn serve_write(&self, host: &dyn Host, request: Request, client: Client<'_>) -> Result<Answer, ApiError> {
+        if let Request::Logs(asked) = &request
+            && host.schema() < SCHEMA_CALLS
+            && let Some(response) = groups::described(&host.view().now().state, &client.caller.scope, asked)
+        {
+            return Ok(host.answer(Response::Logs(response?)));
+        }
+        host.write(request, client.caller).await
+    }
+
+    fn check(&self, request: &Request) -> Result<(), AwsError> {
+        if let Request::Logs(request) = request { groups::check(request) } else { Ok(()) }
+    }
+
+    async fn serve_on_leader(
+        &self,
+        host: &dyn Host,
+        request: &Request,
+        caller: &Caller,
+    ) -> Result<Option<Response>, ApiError> {
+        let Request::Logs(request) = request else { return Ok(None) };
+        Ok(events::serve(host, request, caller).await.transpose()?.map(Response::Logs))
+    }
+
+    fn command(&self, _: &dyn Host, draft: Draft<'_>, request: Request) -> Result<Command, ApiError> {
+        if let Request::Logs(request) = request { groups::command(request) } else { draft.command(request) }
+    }
+
+    fn written(&self, state: &State, scope: &Scope, request: &Request, outcome: Outcome) -> Result<Response, ApiError> {
+        let Request::Logs(request) = request else { return Ok(answer::written(state, scope, request, outcome)?) };
+        groups::written(request, &outcome).map(Response::Logs)
+    }
+
+    fn read(&self, host: &dyn Host, state: &State, scope: &Scope, request: &Request) -> Result<Response, ApiError> {
+        let Request::Logs(request) = request else { return host.read_state(state, scope, request) };
+        groups::read(state, scope, request).map(Response::Logs)
+    }
+
+    /// Log events go to an agent, which may be slow.
+    fn lane(&self, operation: &str, _: &Value) -> Option<Lane> {
+        (operation == "PutLogEvents").then(|| Lane { name: "log events".to_owned(), width: TIMER_LOG_CALLS_MAX })
+    }
+
+    async fn serve_timer(
+        &self,
+        host: &dyn Host,
+        request: &mut Request,
+        caller: &Caller,
+    ) -> Result<Option<Command>, ApiError> {
+        match self.serve_on_leader(host, request, caller).await {
+            // The entry has nothing to do but tell the document.
+            Ok(response) => Ok(response.map(|_| Command::Reap(Vec::new()))),
+            Err(error @ ApiError::Aws(_)) => Err(error),
+            Err(error) => Err(drydock_kit::refused("ServiceUnavailableException", error.to_string()).into()),
+        }
+    }
+}

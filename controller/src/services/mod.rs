@@ -1,0 +1,81 @@
+//! The impure part of each service beside ECS: keys, blobs, long polls, calls to agents and to the outside. Each service has one folder,
+//! owns its data, implements [`Hooks`], and reaches the controller only through [`Host`].
+
+mod cloudformation;
+pub(crate) mod cloudwatch;
+mod codedeploy;
+mod databases;
+mod ec2;
+pub(crate) mod elb;
+mod hooks;
+mod host;
+mod http;
+pub(crate) mod lambda;
+mod logs;
+mod messaging;
+mod outbox;
+mod parameters;
+mod secrets;
+mod stepfunctions;
+pub(crate) mod storage;
+mod sts;
+pub(crate) mod traces;
+
+use drydock_requests::Request;
+pub(crate) use hooks::{Client, Draft, Hooks, Lane, Link, LinkResponse};
+pub(crate) use host::Host;
+
+/// One controller's services, as far as they have data.
+#[derive(Default)]
+pub(crate) struct Services {
+    pub(crate) cloudwatch: cloudwatch::CloudWatch,
+    pub(crate) certificates: elb::Certificates,
+    pub(crate) functions: lambda::Functions,
+    pub(crate) traces: traces::Traces,
+    messaging: messaging::Messaging,
+    workflows: stepfunctions::Workflows,
+}
+
+/// The hooks of ECS, and of the services that are entirely pure.
+struct Pure;
+
+impl Hooks for Pure {
+    fn packages(&self) -> &'static [&'static str] {
+        &[]
+    }
+}
+
+impl Services {
+    pub(crate) fn new(traces: &traces::config::TraceSettings) -> Self {
+        Self { traces: traces::Traces::new(traces), ..Self::default() }
+    }
+
+    pub(crate) fn all(&self) -> [&dyn Hooks; 16] {
+        [
+            &self.certificates,
+            &self.cloudwatch,
+            &self.functions,
+            &self.messaging,
+            &self.traces,
+            &self.workflows,
+            &cloudformation::Stacks,
+            &codedeploy::CodeDeploy,
+            &databases::Databases,
+            &ec2::Ec2,
+            &logs::Logs,
+            &outbox::Outbox,
+            &parameters::Parameters,
+            &secrets::Secrets,
+            &storage::Storage,
+            &sts::Sts,
+        ]
+    }
+
+    pub(crate) fn of_package(&self, package: &str) -> &dyn Hooks {
+        self.all().into_iter().find(|hooks| hooks.packages().contains(&package)).unwrap_or(&Pure)
+    }
+
+    pub(crate) fn of(&self, request: &Request) -> &dyn Hooks {
+        self.of_package(request.name().0)
+    }
+}

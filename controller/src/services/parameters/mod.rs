@@ -1,0 +1,51 @@
+//! Systems Manager's parameters. Values are sealed on their way into the log.
+
+mod data_types;
+mod store;
+
+use crate::requests::caller::Caller;
+use crate::requests::errors::ApiError;
+use crate::services::Draft;
+use crate::services::Hooks;
+use crate::services::Host;
+use drydock_model::arn::Scope;
+use drydock_model::error::AwsError;
+use drydock_requests::Request;
+use drydock_requests::Response;
+use drydock_requests::answer;
+use drydock_state::Command;
+use drydock_state::Outcome;
+use drydock_state::State;
+pub(super) use store::open;
+
+pub(super) struct Parameters;
+
+#[tonic::async_trait]
+impl Hooks for Parameters {
+    fn packages(&self) -> &'static [&'static str] {
+        &["ssm"]
+    }
+
+    fn check(&self, request: &Request) -> Result<(), AwsError> {
+        if let Request::Ssm(request) = request { store::check(request) } else { Ok(()) }
+    }
+
+    async fn prepare(&self, host: &dyn Host, _: &Request, _: &Caller) -> Result<Option<Request>, ApiError> {
+        host.check_key().map(|()| None)
+    }
+
+    fn command(&self, host: &dyn Host, draft: Draft<'_>, request: Request) -> Result<Command, ApiError> {
+        let Request::Ssm(request) = request else { return draft.command(request) };
+        store::command(host.vault(), draft.state, &draft.caller.scope, request, draft.seed)
+    }
+
+    fn written(&self, state: &State, scope: &Scope, request: &Request, outcome: Outcome) -> Result<Response, ApiError> {
+        let Request::Ssm(request) = request else { return Ok(answer::written(state, scope, request, outcome)?) };
+        store::written(request, outcome).map(Response::Ssm)
+    }
+
+    fn read(&self, host: &dyn Host, state: &State, scope: &Scope, request: &Request) -> Result<Response, ApiError> {
+        let Request::Ssm(request) = request else { return host.read_state(state, scope, request) };
+        store::read(host.vault(), state, scope, request).map(Response::Ssm)
+    }
+}

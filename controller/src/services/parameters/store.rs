@@ -1,0 +1,146 @@
+//! Systems Manager's parameter store between the edge and the state: values are sealed on their way into the log, and opened
+//! on their way out. Pure functions but for the key.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use drydock_model::arn::Scope;
+use drydock_model::error::{AwsError, ExceptionName};
+use drydock_model::requests::parameters as requests;
+use drydock_proto::ssm::{self, ParameterType};
+use drydock_requests::ssm::{Request, Response};
+use drydock_state::command::{ParameterChange, PutParameter};
+use drydock_state::query::Query;
+use drydock_state::row::ParameterRow;
+use drydock_state::{Command, Outcome, State};
+
+use crate::access::vault::Vault;
+use crate::requests::errors::ApiError;
+use crate::requests::write::unexpected;
+use crate::services::parameters::data_types;
+
+/// For what a value is sealed: one parameter.
+fn place(scope: &Scope, name: &str) -> String {
+    format!("ssm {} {} {name}", scope.region, scope.account)
+}
+
+/// What a write can be refused for without a look at the state.
+///
+/// # Errors
+/// Systems Manager's exception.
+pub(crate) fn check(request: &Request) -> Result<(), AwsError> {
+    match request {
+        Request::PutParameter(request) => {
+            requests::put_parameter(request)?;
+            requests::check_value(request)
+        }
+        Request::DeleteParameters(request) => requests::names(&request.names),
+        Request::AddTagsToResource(request) => requests::check_tags(&request.tags),
+        _ => Ok(()),
+    }
+}
+
+/// The command of a write.
+///
+/// # Errors
+/// There is no key; or it is a read.
+pub(crate) fn command(
+    vault: &Vault,
+    state: &State,
+    scope: &Scope,
+    request: Request,
+    seed: u128,
+) -> Result<Command, ApiError> {
+    Ok(Command::Parameter(match request {
+        Request::PutParameter(mut request) => {
+            give_data_type(state, scope, &mut request)?;
+            let value = request.value.take().unwrap_or_default();
+            let place = place(scope, request.name.as_deref().unwrap_or_default());
+            let value = vault.seal(&place, seed, value.as_bytes()).map_err(in_ssm_s_words)?;
+            ParameterChange::Put(Box::new(PutParameter { request: *request, value }))
+        }
+        Request::DeleteParameter(request) => ParameterChange::Delete(*request),
+        Request::DeleteParameters(request) => ParameterChange::DeleteAll(*request),
+        Request::AddTagsToResource(request) => ParameterChange::Tag(*request),
+        Request::RemoveTagsFromResource(request) => ParameterChange::Untag(*request),
+        read => return Err(unexpected(read.operation())),
+    }))
+}
+
+/// A new version has the data type of the one before unless its request names another; its value must be of that type.
+fn give_data_type(state: &State, scope: &Scope, request: &mut ssm::PutParameterRequest) -> Result<(), AwsError> {
+    let known = state.parameter(scope, request.name.as_deref().unwrap_or_default()).map(|row| &row.document);
+    let before = known.and_then(|known| known.data_type.as_deref());
+    let is_given = request.data_type.as_deref().is_some_and(|data_type| !data_type.is_empty());
+    let data_type = if is_given { requests::data_type(request) } else { before.unwrap_or(requests::TEXT) }.to_owned();
+    if before.is_some_and(|before| before != data_type && [before, &data_type].contains(&requests::IMAGE)) {
+        let text = format!("The data type of a parameter can't be changed to or from {}.", requests::IMAGE);
+        return Err(AwsError::validation(text));
+    }
+    let of = request.r#type.map(|_| request.r#type()).or_else(|| known.map(|known| known.r#type()));
+    data_types::check(&data_type, of.unwrap_or_default(), request.value.as_deref().unwrap_or_default())?;
+    // Plain text needs no word, and had none before there were others.
+    request.data_type = Some(data_type).filter(|data_type| data_type != requests::TEXT);
+    Ok(())
+}
+
+/// Systems Manager has one name for all that is wrong with a key.
+fn in_ssm_s_words(error: AwsError) -> AwsError {
+    AwsError::new(ExceptionName::InvalidKeyId, error.message)
+}
+
+/// The answer to a write.
+///
+/// # Errors
+/// The outcome isn't that of the request: a defect of ours.
+pub(crate) fn written(request: &Request, outcome: Outcome) -> Result<Response, ApiError> {
+    Ok(match (request, outcome) {
+        (Request::PutParameter(_), Outcome::ParameterPut(result)) => Response::PutParameter(Box::new(result)),
+        (Request::DeleteParameters(_), Outcome::ParametersDeleted(result)) => {
+            Response::DeleteParameters(Box::new(result))
+        }
+        (Request::DeleteParameter(_), Outcome::Done) => Response::DeleteParameter(Box::default()),
+        (Request::AddTagsToResource(_), Outcome::Done) => Response::AddTagsToResource(Box::default()),
+        (Request::RemoveTagsFromResource(_), Outcome::Done) => Response::RemoveTagsFromResource(Box::default()),
+        (request, _) => return Err(unexpected(request.operation())),
+    })
+}
+
+/// A version's value in the clear.
+///
+/// # Errors
+/// `InvalidKeyId`: there is no key, or another one.
+pub(crate) fn open(vault: &Vault, scope: &Scope, row: &ParameterRow) -> Result<String, AwsError> {
+    let value = vault.open(&place(scope, &row.key.name), &row.value).map_err(in_ssm_s_words)?;
+    String::from_utf8(value).map_err(|_| AwsError::new(ExceptionName::Server, "The value isn't text."))
+}
+
+/// The answer to a read.
+///
+/// # Errors
+/// Systems Manager's exception; or it is a write.
+pub(crate) fn read(vault: &Vault, state: &State, scope: &Scope, request: &Request) -> Result<Response, ApiError> {
+    let query = Query::new(state, scope);
+    let value = |row: &ParameterRow, decrypt: bool| {
+        let secure = row.document.r#type() == ParameterType::SecureString;
+        // What wasn't asked for in the clear is given as it rests, as AWS does.
+        if secure && !decrypt { Ok(STANDARD.encode(row.value.as_bytes())) } else { open(vault, scope, row) }
+    };
+    let response: Result<Response, AwsError> = match request {
+        Request::GetParameter(r) => query.get_parameter(r, &value).map(|a| Response::GetParameter(Box::new(a))),
+        Request::GetParameters(r) => query.get_parameters(r, &value).map(|a| Response::GetParameters(Box::new(a))),
+        Request::GetParametersByPath(r) => {
+            query.get_parameters_by_path(r, &value).map(|a| Response::GetParametersByPath(Box::new(a)))
+        }
+        Request::GetParameterHistory(r) => {
+            query.get_parameter_history(r, &value).map(|a| Response::GetParameterHistory(Box::new(a)))
+        }
+        Request::DescribeParameters(r) => {
+            query.describe_parameters(r).map(|a| Response::DescribeParameters(Box::new(a)))
+        }
+        Request::ListTagsForResource(r) => {
+            query.list_tags_of_parameter(r).map(|a| Response::ListTagsForResource(Box::new(a)))
+        }
+        write => return Err(unexpected(write.operation())),
+    };
+    Ok(response?)
+}

@@ -1,0 +1,180 @@
+//! Secrets Manager between the edge and the state: values are sealed on their way into the log, and opened on their way out.
+//! Pure functions but for the key.
+
+use drydock_model::arn::Scope;
+use drydock_model::error::AwsError;
+use drydock_model::ids;
+use drydock_model::requests::secrets as requests;
+use drydock_proto::secretsmanager as sm;
+use drydock_requests::secretsmanager::{Request, Response};
+use drydock_state::command::{NewSecretValue, SecretChange};
+use drydock_state::query::{Query, timestamp};
+use drydock_state::row::SecretVersionRow;
+use drydock_state::{Command, Outcome, State};
+
+use crate::access::vault::Vault;
+use crate::requests::errors::ApiError;
+use crate::requests::write::unexpected;
+
+/// For what a value is sealed: one version of one secret. With always the same nonce, so that the same value is the same bytes.
+fn place(scope: &Scope, name: &str, version: &str) -> String {
+    format!("secretsmanager {} {} {name} {version}", scope.region, scope.account)
+}
+
+/// Seals a text as a version of a secret.
+///
+/// # Errors
+/// There is no usable key.
+pub(crate) fn seal(
+    vault: &Vault,
+    scope: &Scope,
+    name: &str,
+    version_id: String,
+    value: &[u8],
+) -> Result<NewSecretValue, AwsError> {
+    let value = vault.seal(&place(scope, name, &version_id), 0, value)?;
+    Ok(NewSecretValue { version_id, binary: false, value })
+}
+
+/// What a write can be refused for without a look at the state.
+///
+/// # Errors
+/// Secrets Manager's exception.
+pub(crate) fn check(request: &Request) -> Result<(), AwsError> {
+    match request {
+        Request::CreateSecret(request) => requests::create_secret(request),
+        Request::PutSecretValue(request) => requests::put_secret_value(request),
+        Request::UpdateSecret(request) => requests::update_secret(request),
+        Request::DeleteSecret(request) => requests::delete_secret(request).map(drop),
+        Request::TagResource(request) => requests::check_tags(&request.tags),
+        _ => Ok(()),
+    }
+}
+
+/// The command of a write.
+///
+/// # Errors
+/// Secrets Manager's exception: there is no key, the value is out of bounds, the secret isn't there. Or it is a read.
+pub(crate) fn command(
+    vault: &Vault,
+    state: &State,
+    scope: &Scope,
+    request: Request,
+    seed: u128,
+) -> Result<Command, ApiError> {
+    let seal = |name: &str, token: Option<&String>, value: Option<(Vec<u8>, bool)>| {
+        let Some((value, binary)) = value else { return Ok(None) };
+        let version_id = token.cloned().unwrap_or_else(|| ids::uuid(seed, u32::MAX));
+        seal(vault, scope, name, version_id, &value).map(|sealed| Some(NewSecretValue { binary, ..sealed }))
+    };
+    let name_of = |id: Option<&String>| {
+        state.secret_by_id(scope, id.map(String::as_str).unwrap_or_default()).map(|row| row.key.name.to_string())
+    };
+    Ok(Command::Secret(match request {
+        Request::CreateSecret(mut request) => {
+            let value = requests::value(request.secret_string.take(), request.secret_binary.take())?;
+            let name = request.name.clone().unwrap_or_default();
+            let value = seal(&name, request.client_request_token.as_ref(), value)?;
+            SecretChange::Create(request, value)
+        }
+        Request::PutSecretValue(mut request) => {
+            let value = requests::value(request.secret_string.take(), request.secret_binary.take())?;
+            let name = name_of(request.secret_id.as_ref())?;
+            let missing = || AwsError::invalid_parameter("You must provide either SecretString or SecretBinary.");
+            let value = seal(&name, request.client_request_token.as_ref(), value)?.ok_or_else(missing)?;
+            SecretChange::Put(*request, value)
+        }
+        Request::UpdateSecret(mut request) => {
+            let value = requests::value(request.secret_string.take(), request.secret_binary.take())?;
+            let name = name_of(request.secret_id.as_ref())?;
+            let value = seal(&name, request.client_request_token.as_ref(), value)?;
+            SecretChange::Update(*request, value)
+        }
+        Request::DeleteSecret(request) => SecretChange::Delete(*request),
+        Request::RestoreSecret(request) => SecretChange::Restore(*request),
+        Request::TagResource(request) => SecretChange::Tag(*request),
+        Request::UntagResource(request) => SecretChange::Untag(*request),
+        Request::UpdateSecretVersionStage(request) => SecretChange::Stage(*request),
+        read => return Err(unexpected(read.operation())),
+    }))
+}
+
+/// The answer to a write. `state` has seen its entry.
+///
+/// # Errors
+/// The outcome isn't that of the request: a defect of ours.
+pub(crate) fn written(state: &State, request: &Request, outcome: Outcome) -> Result<Response, ApiError> {
+    let (row, version) = match outcome {
+        Outcome::Secret(row, version) => (row, version),
+        Outcome::Done => return done(state, request),
+        _ => return Err(unexpected(request.operation())),
+    };
+    let (arn, name) = (row.document.arn.clone(), row.document.name.clone());
+    let version_id = version.as_ref().map(|version| version.key.1.to_string());
+    Ok(match request {
+        Request::CreateSecret(_) => {
+            let response = sm::CreateSecretResponse { arn, name, version_id, replication_status: Vec::new() };
+            Response::CreateSecret(Box::new(response))
+        }
+        Request::PutSecretValue(_) => {
+            let stages = version.iter().flat_map(|version| &version.stages);
+            let version_stages = stages.map(ToString::to_string).collect();
+            let response = sm::PutSecretValueResponse { arn, name, version_id, version_stages };
+            Response::PutSecretValue(Box::new(response))
+        }
+        Request::UpdateSecret(_) => {
+            Response::UpdateSecret(Box::new(sm::UpdateSecretResponse { arn, name, version_id }))
+        }
+        Request::DeleteSecret(_) => {
+            let deletion_date = row.ends_at.map(timestamp);
+            Response::DeleteSecret(Box::new(sm::DeleteSecretResponse { arn, name, deletion_date }))
+        }
+        Request::RestoreSecret(_) => Response::RestoreSecret(Box::new(sm::RestoreSecretResponse { arn, name })),
+        Request::UpdateSecretVersionStage(_) => {
+            Response::UpdateSecretVersionStage(Box::new(sm::UpdateSecretVersionStageResponse { arn, name }))
+        }
+        other => return Err(unexpected(other.operation())),
+    })
+}
+
+fn done(state: &State, request: &Request) -> Result<Response, ApiError> {
+    Ok(match request {
+        Request::TagResource(_) => Response::TagResource(Box::default()),
+        Request::UntagResource(_) => Response::UntagResource(Box::default()),
+        // By force, of one that isn't there: no error, as in AWS.
+        Request::DeleteSecret(request) => Response::DeleteSecret(Box::new(sm::DeleteSecretResponse {
+            arn: None,
+            name: request.secret_id.clone(),
+            deletion_date: Some(timestamp(state.now())),
+        })),
+        other => return Err(unexpected(other.operation())),
+    })
+}
+
+/// A version's value in the clear.
+///
+/// # Errors
+/// `DecryptionFailure`: there is no key, or another one.
+pub(crate) fn open(vault: &Vault, scope: &Scope, row: &SecretVersionRow) -> Result<Vec<u8>, AwsError> {
+    vault.open(&place(scope, &row.key.0.name, &row.key.1), &row.value)
+}
+
+/// The answer to a read.
+///
+/// # Errors
+/// Secrets Manager's exception; or it is a write.
+pub(crate) fn read(vault: &Vault, state: &State, scope: &Scope, request: &Request) -> Result<Response, ApiError> {
+    let query = Query::new(state, scope);
+    let value = |row: &SecretVersionRow| open(vault, scope, row);
+    let response: Result<Response, AwsError> = match request {
+        Request::GetSecretValue(r) => query.get_secret_value(r, &value).map(|a| Response::GetSecretValue(Box::new(a))),
+        Request::DescribeSecret(r) => query.describe_secret(r).map(|a| Response::DescribeSecret(Box::new(a))),
+        Request::ListSecrets(r) => query.list_secrets(r).map(|a| Response::ListSecrets(Box::new(a))),
+        Request::ListSecretVersionIds(r) => {
+            query.list_secret_version_ids(r).map(|a| Response::ListSecretVersionIds(Box::new(a)))
+        }
+        Request::GetResourcePolicy(r) => query.get_resource_policy(r).map(|a| Response::GetResourcePolicy(Box::new(a))),
+        write => return Err(unexpected(write.operation())),
+    };
+    Ok(response?)
+}

@@ -1,0 +1,110 @@
+//! The long polls of activities' workers, and the spans of executions.
+
+use drydock_kit::proto::recorded::WriteResourceRequest;
+use drydock_requests::Request;
+use drydock_stepfunctions::waiting_task;
+use serde_json::Value;
+use tokio::sync::Semaphore;
+use tokio::time::sleep;
+
+use super::traces;
+use crate::limits::SPAN_PAUSE;
+use crate::limits::{ACTIVITY_POLL, ACTIVITY_POLL_PAUSE, ACTIVITY_POLLS_MAX};
+use crate::requests::caller::Caller;
+use crate::requests::errors::ApiError;
+use crate::requests::write::Answer;
+use crate::services::Client;
+use crate::services::Hooks;
+use crate::services::Host;
+use crate::services::host::table_response;
+use drydock_stepfunctions::traces::{closed_since, spans};
+use serde_json::json;
+use std::collections::BTreeSet;
+
+pub(super) struct Workflows {
+    polls: Semaphore,
+}
+
+impl Default for Workflows {
+    fn default() -> Self {
+        Self { polls: Semaphore::new(ACTIVITY_POLLS_MAX) }
+    }
+}
+
+#[tonic::async_trait]
+impl Hooks for Workflows {
+    fn packages(&self) -> &'static [&'static str] {
+        &["stepfunctions"]
+    }
+
+    async fn serve_write(&self, host: &dyn Host, mut request: Request, client: Client<'_>) -> Result<Answer, ApiError> {
+        if request.name().1 == "GetActivityTask" {
+            return self.poll_activity(host, request, client.caller, client.hangup).await;
+        }
+        traces::inherit(&mut request, client.trace_header);
+        host.write(request, client.caller).await
+    }
+
+    async fn lead(&self, host: &dyn Host) {
+        follow_executions(host).await;
+    }
+}
+
+impl Workflows {
+    /// Carries out GetActivityTask. It waits outside the log, and writes only when there is a task to take.
+    async fn poll_activity(
+        &self,
+        host: &dyn Host,
+        request: Request,
+        caller: &Caller,
+        hangup: impl Future<Output = ()>,
+    ) -> Result<Answer, ApiError> {
+        let full = |_| ApiError::Overloaded("Rate exceeded: too many workers are polling; retry later".to_owned());
+        let _room = self.polls.try_acquire().map_err(full)?;
+        host.dry_run(&request, caller).await?;
+        let given = request.message::<WriteResourceRequest>().and_then(|write| write.request.parse::<Value>().ok());
+        let arn = drydock_kit::resources::text(&given.unwrap_or_default()["activityArn"]);
+        let (mut applied, mut hangup) = (host.view().subscribe(), std::pin::pin!(hangup));
+        let mut deadline = std::pin::pin!(sleep(ACTIVITY_POLL));
+        loop {
+            applied.mark_unchanged();
+            let has_task = waiting_task(&host.view().now().state, &caller.scope, &arn).is_some();
+            if has_task {
+                let answer = host.write(request.clone(), caller).await?;
+                // Another worker may have been faster.
+                if answer.response.to_json().is_ok_and(|json| json != b"{}") {
+                    return Ok(answer);
+                }
+            }
+            tokio::select! {
+                () = &mut hangup => break,
+                () = &mut deadline => break,
+                _ = applied.changed() => sleep(ACTIVITY_POLL_PAUSE).await,
+            }
+        }
+        Ok(host.answer(table_response(&request, &json!({}))?))
+    }
+}
+
+/// On the leader, adds the spans of each execution that closes.
+async fn follow_executions(host: &dyn Host) {
+    // Several entries can have the same time.
+    let (mut applied, mut since, mut known) = (host.view().subscribe(), host.view().now().state.now(), BTreeSet::new());
+    while host.services().traces.has_collector() && applied.changed().await.is_ok() {
+        sleep(SPAN_PAUSE).await;
+        let state = &host.view().now().state;
+        // The clock may have been set back.
+        since = since.min(state.now());
+        let mut latest = BTreeSet::new();
+        for scope in state.scopes() {
+            for (at, name) in closed_since(state, scope, since) {
+                let key = (scope.region.clone(), scope.account.clone(), name.to_owned());
+                if !known.contains(&key) {
+                    host.services().traces.add(spans(state, scope, name));
+                }
+                latest.extend((at >= state.now()).then_some(key));
+            }
+        }
+        (since, known) = (state.now(), latest);
+    }
+}

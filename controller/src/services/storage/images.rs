@@ -1,0 +1,105 @@
+//! Finds manifests and layers in the state, for the registry's clients and for agents alike.
+
+use std::sync::Arc;
+
+use drydock_kit::blobs::Blob;
+use drydock_model::arn::Scope;
+use drydock_model::error::{AwsError, ExceptionName};
+use drydock_model::registry;
+use serde_json::{Value, json};
+
+use crate::requests::caller::Caller;
+use crate::requests::errors::ApiError;
+use crate::services::Host;
+
+/// A repository, and who asks for it.
+pub(crate) struct Repository {
+    host: Arc<dyn Host>,
+    /// In the repository's region.
+    pub(crate) caller: Caller,
+    pub(crate) name: String,
+}
+
+/// A manifest or an index.
+pub(crate) struct Manifest {
+    pub(crate) digest: String,
+    pub(crate) media_type: String,
+    pub(crate) text: String,
+}
+
+/// How ECR names the image with a tag or a digest.
+pub(crate) fn image_id(reference: &str) -> Value {
+    json!({ if reference.contains(':') { "imageDigest" } else { "imageTag" }: reference })
+}
+
+/// The path of an image's name, and its digest or else its tag.
+fn split(name: &str) -> (&str, &str) {
+    let (name, digest) = name.split_once('@').map_or((name, None), |(name, digest)| (name, Some(digest)));
+    let (path, tag) = name.split_once(':').unwrap_or((name, "latest"));
+    (path, digest.unwrap_or(tag))
+}
+
+impl Repository {
+    /// The repository of an image, with the image's digest or tag. `None` if the image's host isn't the cluster's registry.
+    ///
+    /// # Errors
+    /// As [`Self::at`].
+    pub(crate) async fn of_image<'a>(host: &dyn Host, image: &'a str) -> Result<Option<(Self, &'a str)>, ApiError> {
+        let (address, caller) = (registry::host(image).unwrap_or_default(), Caller::root(host.home().clone()));
+        let (path, reference) = split(image.split_once('/').map_or("", |(_, name)| name));
+        let repository = if let Some(region) = drydock_storage::blobs::region_of(address, host.home()) {
+            let caller = Caller::root(Scope { region: region.to_owned(), ..caller.scope });
+            Self { host: host.shared(), caller, name: path.to_owned() }
+        } else if drydock_storage::blobs::is_address(&host.view().now().state, host.home(), address) {
+            Self::at(host, &caller, path).await?
+        } else {
+            return Ok(None);
+        };
+        Ok(Some((repository, reference)))
+    }
+
+    /// The one that a path of the registry means.
+    ///
+    /// # Errors
+    /// `RepositoryNotFoundException`, or as for a strong read.
+    pub(crate) async fn at(host: &dyn Host, caller: &Caller, path: &str) -> Result<Self, ApiError> {
+        let mut found = drydock_storage::blobs::repository(&host.view().now().state, host.home(), path);
+        if found.is_none() {
+            found = drydock_storage::blobs::repository(&host.read_strong().await?.state, host.home(), path);
+        }
+        let (scope, name) = found.ok_or_else(|| {
+            let text = format!("The repository with name '{path}' does not exist in the registry: create it first");
+            AwsError::new(ExceptionName::Own("RepositoryNotFoundException"), text)
+        })?;
+        Ok(Self { host: host.shared(), caller: Caller { scope, ..caller.clone() }, name })
+    }
+
+    /// An operation of ECR's about it.
+    ///
+    /// # Errors
+    /// ECR's exception, or as for every write and strong read.
+    pub(crate) async fn ask(&self, operation: &str, mut members: Value) -> Result<Value, ApiError> {
+        members["repositoryName"] = json!(self.name);
+        self.host.call(&self.caller, "ecr", operation, members).await
+    }
+
+    /// The manifest with a tag or a digest.
+    ///
+    /// # Errors
+    /// As [`Self::ask`].
+    pub(crate) async fn manifest(&self, reference: &str) -> Result<Option<Manifest>, ApiError> {
+        let answer = self.ask("BatchGetImage", json!({ "imageIds": [image_id(reference)] })).await?;
+        let text = |path: &str| Some(answer["images"].get(0)?.pointer(path)?.as_str()?.to_owned());
+        let parts = text("/imageId/imageDigest").zip(text("/imageManifestMediaType")).zip(text("/imageManifest"));
+        Ok(parts.map(|((digest, media_type), text)| Manifest { digest, media_type, text }))
+    }
+
+    /// A layer, if the repository has it.
+    ///
+    /// # Errors
+    /// As [`Self::ask`].
+    pub(crate) async fn layer(&self, digest: &str) -> Result<Option<Blob>, ApiError> {
+        let answer = self.ask("BatchCheckLayerAvailability", json!({ "layerDigests": [digest] })).await?;
+        Ok(answer["layers"][0]["layerSize"].as_u64().map(|size| Blob { digest: digest.to_owned(), size }))
+    }
+}

@@ -1,0 +1,40 @@
+//! S3, ECR and DynamoDB. The protocols that stream objects and layers are in `ports::aws`.
+
+pub(crate) mod images;
+pub(super) mod objects;
+
+use crate::requests::caller::Caller;
+use crate::requests::errors::ApiError;
+use crate::services::Hooks;
+use crate::services::Host;
+use crate::services::host::table_response;
+use drydock_requests::Request;
+use drydock_requests::Response;
+use serde_json::json;
+
+pub(super) struct Storage;
+
+#[tonic::async_trait]
+impl Hooks for Storage {
+    fn packages(&self) -> &'static [&'static str] {
+        &["ecr", "dynamodb"]
+    }
+
+    async fn serve_read(
+        &self,
+        host: &dyn Host,
+        request: &mut Request,
+        _: &Caller,
+    ) -> Result<Option<Response>, ApiError> {
+        match request.name() {
+            // A lock must never be read from an old state, even while there is no leader.
+            ("dynamodb", "GetItem") => host.read_strong().await.map(|_| None),
+            // This tells a gRPC client where the registry is. The AWS port replaces the response with a login.
+            ("ecr", "GetAuthorizationToken") => {
+                table_response(request, &json!({ "authorizationData": [{ "proxyEndpoint": host.aws_url() }] }))
+                    .map(Some)
+            }
+            _ => Ok(None),
+        }
+    }
+}

@@ -1,0 +1,45 @@
+//! Reads an object of the cluster's own S3, for requests that name an AppSpec, a template or a function's zip.
+
+use drydock_kit::blobs::Blob;
+use drydock_requests::{Request, answer};
+use drydock_services::ALL;
+use serde_json::Value;
+
+use crate::blobs::BlobError;
+use crate::requests::errors::ApiError;
+use crate::services::Host;
+
+/// A larger text is refused unread.
+const TEXT_BYTES_MAX: u64 = 1_024 * 1_024;
+
+/// The text and the ETag of the object that a request for GetObject names. `refuse` gets the end of a sentence about the object.
+pub(crate) async fn read_text(
+    host: &dyn Host,
+    request: &Value,
+    refuse: impl Fn(String) -> ApiError,
+) -> Result<(String, String), ApiError> {
+    let (bytes, etag) = read_object(host, request, TEXT_BYTES_MAX, &refuse).await?;
+    Ok((String::from_utf8(bytes).map_err(|_| refuse("isn't in UTF-8.".to_owned()))?, etag))
+}
+
+/// Like [`read_text`], for up to `max` bytes of any kind.
+pub(crate) async fn read_object(
+    host: &dyn Host,
+    request: &Value,
+    max: u64,
+    refuse: impl Fn(String) -> ApiError,
+) -> Result<(Vec<u8>, String), ApiError> {
+    let get = Request::by_name(&ALL, "s3", "GetObject", request)?;
+    let version = host.read_strong().await?;
+    let found = answer::read(&version.state, host.home(), version.state.now(), &get, None);
+    let found = found.map_err(|error| refuse(format!("can't be read: {error}")))?;
+    let object: Value = found.to_json().ok().and_then(|json| serde_json::from_slice(&json).ok()).unwrap_or_default();
+    let blobs: Vec<Blob> = serde_json::from_value(object["Blobs"].clone()).unwrap_or_default();
+    let size: u64 = blobs.iter().map(|blob| blob.size).sum();
+    if size > max {
+        return Err(refuse(format!("is too large: the limit is {} MiB.", max >> 20)));
+    }
+    let unread = |error: BlobError| ApiError::Unavailable(error.to_string());
+    let bytes = host.load_blobs(&blobs).await.map_err(unread)?;
+    Ok((bytes, object["ETag"].as_str().unwrap_or_default().trim_matches('"').to_owned()))
+}
