@@ -154,7 +154,11 @@ impl Engine {
     /// # Errors
     /// The engine refuses.
     pub fn remove_images(&self, begin: &str) -> Result<Vec<String>> {
-        let images: Vec<Value> = serde_json::from_slice(&self.call("GET", "/images/json?all=1", &[])?)?;
+        // With containerd's store, the list fails if another test removes an image while the engine walks it.
+        const RETRIES_MAX: usize = 10;
+        let list = || self.call("GET", "/images/json?all=1", &[]);
+        let listed = (0..RETRIES_MAX).fold(list(), |result, _| result.or_else(|_| list()))?;
+        let images: Vec<Value> = serde_json::from_slice(&listed)?;
         let mut removed = Vec::new();
         for image in images {
             let names = ["RepoTags", "RepoDigests"].into_iter().filter_map(|key| image[key].as_array()).flatten();
