@@ -1,7 +1,7 @@
 //! What all parts of a controller share.
 
 use std::convert::Infallible;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
@@ -9,6 +9,7 @@ use drydock_consensus::{Handle, RaftId, ReadError};
 use drydock_model::arn::Scope;
 use drydock_model::browsers::PublicNames;
 use drydock_state::Outcome;
+use futures_util::future::join_all;
 use tokio::sync::oneshot;
 
 use crate::access::Access;
@@ -39,8 +40,6 @@ use crate::requests::invocations::Invocations;
 use crate::requests::propose::Admission;
 use crate::requests::standstill::Standstill;
 use crate::services::{Host, Services};
-use futures_util::future::join_all;
-use std::sync::Weak;
 
 /// One running controller.
 pub(crate) struct Core {

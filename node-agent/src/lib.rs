@@ -45,15 +45,14 @@ mod store;
 use std::pin::Pin;
 use std::time::Duration;
 
+pub use config::Config;
 use drydock_engine::{Engine, Offer, Restored, Settings};
 use drydock_proto::agent::{Capacity, Serves};
 use drydock_proto::ecs::Tag;
 use drydock_tls::{Enrolment, PROCESS, Role};
+pub use error::AgentError;
 use tokio::sync::mpsc;
 use tokio_util::task::AbortOnDropHandle;
-
-pub use config::Config;
-pub use error::AgentError;
 
 use crate::agent::{Fixed, Made};
 use crate::clock::Clock;

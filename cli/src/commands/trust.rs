@@ -7,9 +7,8 @@ use prost_types::Timestamp;
 use super::{Context, flags};
 use crate::client::Kind;
 use crate::failure::Failure;
-use crate::output::Format;
-use crate::output::Table;
 use crate::output::words::{instant, now, until};
+use crate::output::{Format, Table};
 
 /// The verbs of the command.
 #[derive(Debug, Subcommand)]

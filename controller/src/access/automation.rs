@@ -4,13 +4,13 @@ use drydock_access::Denial;
 use drydock_access::denials::{self, Automation};
 use drydock_access::permissions::Permission;
 use drydock_kit::{Actor, Millis, Scope, ServiceProblem, State};
+use drydock_requests::{Request, answer};
+use drydock_services::ALL;
+use serde_json::{Value, json};
 
 use super::task_roles;
 use crate::core::Core;
 use crate::limits::PROBLEMS_OF_A_KIND_MAX;
-use drydock_requests::{Request, answer};
-use drydock_services::ALL;
-use serde_json::{Value, json};
 
 /// For how long a call is reported. That covers a daily schedule, and the report about deleted automation ends by itself.
 const REPORTED_MS: Millis = 25 * 3_600_000;

@@ -9,11 +9,11 @@ use drydock_model::arn::{Scope, short_name};
 use drydock_proto::control::MissingPermission;
 use drydock_state::command::SCHEMA_STRICTER;
 use drydock_state::{DefinitionKey, State, TaskKey};
+use serde_json::Value;
 
 use crate::core::Core;
 use crate::limits::{AUDIT_TEXT_CHARS_MAX, MISSING_PERMISSIONS_SHOWN_MAX};
 use crate::requests::caller::{Caller, Rights};
-use serde_json::Value;
 
 /// A permission that is still being missed is recorded again after this time.
 const DENIAL_RENEWAL_MS: u64 = 3_600_000;

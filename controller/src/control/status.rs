@@ -6,15 +6,14 @@ use std::sync::Arc;
 use drydock_consensus::{RaftId, Role};
 use drydock_kit::table;
 use drydock_leader::keys::Keys;
-use drydock_proto::control::{Controller, ControllerRole, StatusResponse};
+use drydock_proto::control::{Controller, ControllerRole, ServiceProblem, StatusResponse};
 use drydock_proto::raft::{IdentifyRequest, IdentifyResponse, SecretsKeys};
 
 use crate::access::automation;
 use crate::access::key_watch::told_by;
 use crate::blobs;
 use crate::core::Core;
-use crate::limits::PROBLEMS_MAX;
-use crate::limits::STATUS_PEER_MAX;
+use crate::limits::{PROBLEMS_MAX, STATUS_PEER_MAX};
 use crate::membership::clock_watch;
 use crate::membership::members::MemberInfo;
 use crate::membership::peer_watch::PeerReport;
@@ -22,7 +21,6 @@ use crate::membership::peers::hex;
 use crate::membership::peers::link::client;
 use crate::replica::clock::apart;
 use crate::replica::disk;
-use drydock_proto::control::ServiceProblem;
 
 /// This build.
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -16,8 +16,7 @@ use serde_json::{Map, Value};
 
 use super::Leader;
 use crate::core::Core;
-use crate::limits::READ_INDEX_WAIT_MAX;
-use crate::limits::WRITE_AGAIN_AFTER;
+use crate::limits::{READ_INDEX_WAIT_MAX, WRITE_AGAIN_AFTER};
 use crate::requests::propose::Stamp;
 use crate::services::lambda::lifecycle::call;
 

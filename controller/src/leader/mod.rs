@@ -12,6 +12,7 @@ pub(crate) mod sessions;
 mod timers;
 mod usages;
 
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,6 +24,8 @@ use drydock_leader::{Fate, Moment, Proposal, Sight};
 use drydock_model::managed::Engines;
 use drydock_state::command::SCHEMA_CALLS;
 use functions::Functions;
+use futures_util::FutureExt as _;
+use futures_util::future::join_all;
 use log_queries::LogQueries;
 use logs::LogBroker;
 use parts::{Liveness, Merging, PartContext, Reconciling};
@@ -40,9 +43,6 @@ use crate::membership::leadership::Leadership;
 use crate::replica::machine::Dirty;
 use crate::requests::errors::ApiError;
 use crate::requests::propose::{Proposed, Stamp};
-use futures_util::FutureExt as _;
-use futures_util::future::join_all;
-use std::panic::AssertUnwindSafe;
 
 /// What the leader's parts share, for as long as it leads one term.
 #[derive(Debug)]

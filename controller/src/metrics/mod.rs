@@ -17,16 +17,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use drydock_state::{Event, EventKind, Millis};
+use page::Page;
 use prometheus_client::encoding::text;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Unit;
+use requests::Requests;
+pub(crate) use requests::{Face, UNKNOWN};
 
 use crate::core::Core;
 use crate::replica::clock::{Clock, Clocks};
-use page::Page;
-use requests::Requests;
-pub(crate) use requests::{Face, UNKNOWN};
 
 /// What the answer is, as its content type says.
 pub(crate) const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";

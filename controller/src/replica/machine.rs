@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use drydock_consensus::snapshot::Walk;
 use drydock_consensus::{EntryRef, Halt, Membership, RaftId, Role, SnapshotError, SnapshotSource, StateMachine};
+use drydock_state::containment::Batch;
 use drydock_state::{Event, Key, Outcome, State};
 use tokio::sync::Notify;
 use tokio::time::Instant;
@@ -17,7 +18,6 @@ use crate::metrics::Metrics;
 use crate::replica::events::EventRing;
 use crate::replica::view::View;
 use crate::requests::invocations::Invocations;
-use drydock_state::containment::Batch;
 
 /// The keys that changed since the leader's loops last looked; clones share them.
 #[derive(Debug, Clone, Default)]

@@ -4,14 +4,13 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use drydock_access::MemberRow;
+use drydock_kit::Actor;
 use drydock_model::account_settings;
-use drydock_model::arn::{Scope, partition};
+use drydock_model::arn::{Scope, partition, short_name};
 use drydock_proto::control::{Origin, User};
 use drydock_state::TaskKey;
 
 use crate::requests::invocations::Invocation;
-use drydock_kit::Actor;
-use drydock_model::arn::short_name;
 
 /// Of one request.
 #[derive(Debug, Clone, PartialEq)]

@@ -1,5 +1,22 @@
 //! The controller as services see it.
 
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use drydock_access::permissions::Permission;
+use drydock_kit::blobs::Blob;
+use drydock_model::arn::Scope;
+use drydock_model::error::AwsError;
+use drydock_proto::agent::log_query::Query;
+use drydock_proto::agent::{ContainerSample, LogAnswer, LogEvent};
+use drydock_proto::raft::Measurements;
+use drydock_requests::Request;
+use drydock_state::command::SCHEMA;
+use drydock_state::{Command, InstanceKey, Outcome};
+use futures_util::TryStreamExt as _;
+use futures_util::future::join_all;
+
 use super::context::Freshness;
 use crate::access::vault::Vault;
 use crate::blobs::{BlobError, Kept};
@@ -14,25 +31,7 @@ use crate::replica::view::{Version, View};
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::requests::write::Answer;
-use crate::services::Host;
-use crate::services::Services;
-use bytes::Bytes;
-use drydock_access::permissions::Permission;
-use drydock_kit::blobs::Blob;
-use drydock_model::arn::Scope;
-use drydock_model::error::AwsError;
-use drydock_proto::agent::log_query::Query;
-use drydock_proto::agent::{ContainerSample, LogAnswer, LogEvent};
-use drydock_proto::raft::Measurements;
-use drydock_requests::Request;
-use drydock_state::Command;
-use drydock_state::InstanceKey;
-use drydock_state::Outcome;
-use drydock_state::command::SCHEMA;
-use futures_util::TryStreamExt as _;
-use futures_util::future::join_all;
-use std::sync::Arc;
-use std::time::Duration;
+use crate::services::{Host, Services};
 
 #[tonic::async_trait]
 impl Host for Core {

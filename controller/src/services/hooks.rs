@@ -1,21 +1,18 @@
 //! The places at which a service can take part in a controller's work. The defaults are those of a pure service.
 
+use drydock_leader::timers::Due;
+use drydock_model::arn::Scope;
+use drydock_model::error::AwsError;
+use drydock_requests::{Request, Response, answer};
+use drydock_state::{Command, Outcome, State};
+use futures_util::future::BoxFuture;
+use http::Uri;
+use serde_json::Value;
+
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::requests::write::Answer;
 use crate::services::Host;
-use drydock_leader::timers::Due;
-use drydock_model::arn::Scope;
-use drydock_model::error::AwsError;
-use drydock_requests::Request;
-use drydock_requests::Response;
-use drydock_requests::answer;
-use drydock_state::Command;
-use drydock_state::Outcome;
-use drydock_state::State;
-use futures_util::future::BoxFuture;
-use http::Uri;
-use serde_json::Value;
 
 /// The client of a write.
 pub(crate) struct Client<'a> {

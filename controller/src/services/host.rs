@@ -1,16 +1,8 @@
 //! All that a service may ask of its controller. Consensus, the peers, the ports and the agents' sessions stay out of its reach.
 
-use crate::access::vault::Vault;
-use crate::blobs::{BlobError, Kept};
-use crate::config::BootstrapSettings;
-use crate::membership::leadership::Leadership;
-use crate::replica::clock::Clock;
-use crate::replica::view::{Version, View};
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
-use crate::requests::write::Answer;
-use crate::requests::write::unexpected;
-use crate::services::Services;
+use std::sync::Arc;
+use std::time::Duration;
+
 use bytes::Bytes;
 use drydock_access::permissions::Permission;
 use drydock_kit::blobs::Blob;
@@ -20,18 +12,22 @@ use drydock_model::error::AwsError;
 use drydock_proto::agent::log_query::Query;
 use drydock_proto::agent::{ContainerSample, LogAnswer, LogEvent};
 use drydock_proto::raft::Measurements;
-use drydock_requests::Request;
-use drydock_requests::Response;
-use drydock_requests::answer;
+use drydock_requests::{Request, Response, answer};
 use drydock_services::ALL;
-use drydock_state::Command;
-use drydock_state::InstanceKey;
-use drydock_state::Outcome;
-use drydock_state::State;
+use drydock_state::{Command, InstanceKey, Outcome, State};
 use prost::Message as _;
 use serde_json::Value;
-use std::sync::Arc;
-use std::time::Duration;
+
+use crate::access::vault::Vault;
+use crate::blobs::{BlobError, Kept};
+use crate::config::BootstrapSettings;
+use crate::membership::leadership::Leadership;
+use crate::replica::clock::Clock;
+use crate::replica::view::{Version, View};
+use crate::requests::caller::Caller;
+use crate::requests::errors::ApiError;
+use crate::requests::write::{Answer, unexpected};
+use crate::services::Services;
 
 #[tonic::async_trait]
 pub(crate) trait Host: Send + Sync {

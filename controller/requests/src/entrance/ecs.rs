@@ -1,9 +1,10 @@
 //! What ECS's front door has of its own: words for values that an enum doesn't have, which other services all refuse in the same
 //! way, and members that Drydock's own clients may leave out.
 
-use crate::{JsonError, Request};
 use drydock_model::error::AwsError;
 use serde_json::Value;
+
+use crate::{JsonError, Request};
 
 /// A launch type that there isn't, to lists and to all else.
 const LAUNCH_TYPES: [&str; 2] = ["EC2,FARGATE,EXTERNAL,FMI,MANAGED_INSTANCES", "EC2,FARGATE,EXTERNAL"];

@@ -13,7 +13,7 @@ use aws_smithy_types::DateTime;
 use aws_smithy_types::date_time::Format;
 use drydock_proto::control::Origin;
 use drydock_proto::state::AuditedEnvelope;
-use drydock_state::Outcome;
+use drydock_state::{Applied, Outcome};
 use files::Files;
 use prost::Message as _;
 use serde::{Deserialize, Serialize};
@@ -21,7 +21,6 @@ use serde::{Deserialize, Serialize};
 use crate::core::Core;
 use crate::limits::{AUDIT_PAUSE, AUDIT_REFUSALS_MAX, AUDIT_WAITING_MAX};
 use crate::requests::caller::Caller;
-use drydock_state::Applied;
 
 /// One line of a file, with CloudTrail's names.
 #[derive(Debug, Default, Serialize, Deserialize)]

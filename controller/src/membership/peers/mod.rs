@@ -15,12 +15,12 @@ use drydock_consensus::{Identity, Membership, Peers, RaftId, SnapshotFetch};
 use drydock_leader::level;
 use drydock_proto::raft::PeerHello;
 use drydock_state::command::SCHEMA;
+use link::Link;
 use tokio::sync::watch;
 use tonic::transport::Channel;
 
 use crate::limits::{ONE_MACHINE_KEEPALIVE, PEER_STREAM_KEEPALIVE_INTERVAL};
 use crate::membership::members::Directory;
-use link::Link;
 
 /// What the peers' port tells of us and expects of others.
 #[derive(Debug, Clone)]

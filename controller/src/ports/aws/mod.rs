@@ -43,7 +43,9 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use connections::Bounds;
 use destination::Destination;
-use drydock_protocols::{Answer, Protocol, Sent};
+use drydock_model::traces;
+use drydock_proto::control::ServiceProblem;
+use drydock_protocols::{Answer, Model, Protocol, Sent, Unwritable};
 use failure::{Failure, with_id, with_protocol};
 use fallback::Fallbacks;
 use futures_util::StreamExt as _;
@@ -59,15 +61,11 @@ use crate::access::grant::Grant;
 use crate::core::Core;
 use crate::limits::{API_MESSAGE_BYTES_MAX, AWS_BODY_MAX, AWS_BODY_READ_MAX};
 use crate::metrics::{self, Face};
-use crate::ports::browsers;
-use crate::ports::files;
+use crate::ports::{browsers, files};
 use crate::requests::caller::Caller;
 use crate::requests::context::Freshness;
 use crate::requests::errors::ApiError;
 use crate::services::Client;
-use drydock_model::traces;
-use drydock_proto::control::ServiceProblem;
-use drydock_protocols::{Model, Unwritable};
 
 /// Where Amazon's own agent asks for its session, at the endpoint that DiscoverPollEndpoint names.
 const AGENT_PATH: &str = "/ws";

@@ -4,12 +4,12 @@
 use std::io;
 use std::time::Duration;
 
+use drydock_model::ids::hyphenated;
 use drydock_protocols::Protocol;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
 use crate::limits::AWS_HEAD_BYTES_MAX;
-use drydock_model::ids::hyphenated;
 
 /// Bytes that are read at a time.
 const PART: usize = 4 * 1024;

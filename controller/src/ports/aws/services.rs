@@ -7,13 +7,13 @@ use drydock_kit::Api;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_protocols::{Model, NO_WIRE, Protocol, Sent};
 use drydock_requests::Request;
+use drydock_requests::entrance::{self, Audience};
 use drydock_services::ALL;
 
 use super::address::Operation;
 use super::failure::Failure;
 use super::recorded;
 use super::unsupported::unsupported;
-use drydock_requests::entrance::{self, Audience};
 
 /// One API.
 #[derive(Debug)]

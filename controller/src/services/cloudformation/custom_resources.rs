@@ -1,17 +1,16 @@
 //! The ResponseURL of CloudFormation's custom resources. As on AWS it needs no signature, because only the provider knows it.
 
+use axum::routing::MethodFilter;
 use drydock_cloudformation::{PACKAGE, RESPOND, RESPONSE_BYTES_MAX, RESPONSE_PATH};
 use drydock_model::arn::{Scope, is_region_name};
 use drydock_requests::Request;
 use drydock_services::ALL;
+use http::Uri;
 use serde_json::json;
 
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
-use crate::services::Host;
-use crate::services::Link;
-use axum::routing::MethodFilter;
-use http::Uri;
+use crate::services::{Host, Link};
 
 pub(super) fn link() -> Link {
     let route = format!("{RESPONSE_PATH}/{{region}}/{{token}}");

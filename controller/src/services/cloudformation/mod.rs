@@ -2,35 +2,26 @@
 
 mod custom_resources;
 
-use drydock_cloudformation::{CALL_KIND, FROM_FILE, Keys, Leader, PACKAGE, prepare, resolve, wanted_file};
+use drydock_access::permissions::Permission;
+use drydock_cloudformation::{CALL_KIND, FROM_FILE, Keys, Leader, PACKAGE, actor, prepare, resolve, wanted_file};
 use drydock_kit::proto::recorded::WriteResourceRequest;
-use drydock_kit::refused;
+use drydock_kit::{Actor, Next, refused};
+use drydock_leader::timers::Due;
 use drydock_model::error::AwsError;
 use drydock_proto::{secretsmanager, ssm};
-use drydock_requests::Request;
+use drydock_requests::{Request, Response};
 use drydock_services::ALL;
+use drydock_state::Command;
 use drydock_state::query::Query;
 use drydock_state::row::Sealed;
+use http::Uri;
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
-use crate::services::Draft;
-use crate::services::Hooks;
-use crate::services::Host;
-use crate::services::Link;
-use crate::services::LinkResponse;
-use crate::services::parameters;
-use crate::services::secrets;
 use crate::services::storage::objects::read_text;
-use drydock_access::permissions::Permission;
-use drydock_cloudformation::actor;
-use drydock_kit::{Actor, Next};
-use drydock_leader::timers::Due;
-use drydock_requests::Response;
-use drydock_state::Command;
-use http::Uri;
+use crate::services::{Draft, Hooks, Host, Link, LinkResponse, parameters, secrets};
 
 /// The place for which the values of NoEcho parameters are sealed.
 const PLACE: &str = "cloudformation parameter";

@@ -14,9 +14,8 @@ use futures_util::future::join_all;
 use crate::limits::SHARED_SAMPLES_MAX;
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
-use crate::services::Hooks;
-use crate::services::Host;
 use crate::services::host::table_response;
+use crate::services::{Hooks, Host};
 
 #[derive(Debug, Default)]
 pub(crate) struct CloudWatch(RwLock<Metrics>);

@@ -3,11 +3,11 @@
 mod appspecs;
 mod questions;
 
+use drydock_requests::Request;
+
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
-use crate::services::Hooks;
-use crate::services::Host;
-use drydock_requests::Request;
+use crate::services::{Hooks, Host};
 
 pub(super) struct CodeDeploy;
 

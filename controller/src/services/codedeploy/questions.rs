@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 
 use drydock_codedeploy::hooks::{Question, questions};
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use serde_json::Value;
 
 use crate::limits::HOOKS_PAUSE;
 use crate::requests::caller::Caller;
 use crate::services::Host;
 use crate::services::lambda::lifecycle::call;
-use serde_json::Value;
 
 /// Asks each question once, as deployments come to it.
 pub(super) async fn ask_all(host: &dyn Host) {

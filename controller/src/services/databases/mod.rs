@@ -7,16 +7,12 @@ use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::ids;
 use drydock_model::managed::Engines;
 use drydock_requests::Request;
+use drydock_state::Command;
 use drydock_state::command::{NewSecretValue, SCHEMA_STRICTER};
 
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
-use crate::services::Draft;
-use crate::services::Hooks;
-use crate::services::Host;
-use crate::services::elb;
-use crate::services::secrets;
-use drydock_state::Command;
+use crate::services::{Draft, Hooks, Host, elb, secrets};
 
 pub(super) struct Databases;
 

@@ -1,12 +1,11 @@
 //! EC2 during an upgrade from the first release, which has no default VPC.
 
+use drydock_requests::{Request, Response};
+use drydock_state::command::SCHEMA_CALLS;
+
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
-use crate::services::Hooks;
-use crate::services::Host;
-use drydock_requests::Request;
-use drydock_requests::Response;
-use drydock_state::command::SCHEMA_CALLS;
+use crate::services::{Hooks, Host};
 
 pub(super) struct Ec2;
 

@@ -5,8 +5,6 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use super::imported;
-use crate::access::authority::{self, Authority, CertificateContents, Issued, SEED_BYTES};
 use drydock_elb::issuing as certificates;
 use drydock_elb::proto::acm::{
     GetCertificateRequest, GetCertificateResponse, ImportCertificateRequest, RequestCertificateRequest,
@@ -20,6 +18,8 @@ use drydock_requests::{Request, Response};
 use drydock_state::State;
 use drydock_state::row::Sealed;
 
+use super::imported;
+use crate::access::authority::{self, Authority, CertificateContents, Issued, SEED_BYTES};
 use crate::access::vault::Vault;
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;

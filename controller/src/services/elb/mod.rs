@@ -4,18 +4,15 @@ mod certificates;
 mod imported;
 mod targets;
 
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
-use crate::services::Draft;
-use crate::services::Hooks;
-use crate::services::Host;
 pub(crate) use certificates::{Certificates, for_server, prepare_authority, root_certificate};
 use drydock_model::arn::Scope;
-use drydock_requests::Request;
-use drydock_requests::Response;
-use drydock_state::Command;
-use drydock_state::State;
+use drydock_requests::{Request, Response};
+use drydock_state::{Command, State};
 use prost::Message;
+
+use crate::requests::caller::Caller;
+use crate::requests::errors::ApiError;
+use crate::services::{Draft, Hooks, Host};
 
 #[tonic::async_trait]
 impl Hooks for Certificates {

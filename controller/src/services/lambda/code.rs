@@ -20,10 +20,9 @@ use crate::blobs::{BlobError, Kept};
 use crate::limits::{FUNCTION_IMAGE_BYTES_MAX, FUNCTION_ZIP_BYTES_MAX};
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
-use crate::services::Host;
-use crate::services::secrets;
 use crate::services::storage::images::Repository;
 use crate::services::storage::objects::read_object;
+use crate::services::{Host, secrets};
 
 /// The modules with which the inline code of a template responds for a custom resource.
 const PYTHON_RESPONSE: (&str, &str) = ("cfnresponse.py", include_str!("cfnresponse.py"));

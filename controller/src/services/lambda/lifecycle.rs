@@ -1,14 +1,15 @@
 //! Calls the function of a lifecycle hook, for ECS and for CodeDeploy.
 
-use crate::services::Host;
-use crate::services::parameters;
+use std::time::Duration;
+
 use axum::body::{Body, to_bytes};
 use drydock_lambda::proto::lambda::InvocationRequest;
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_model::functions::{Function, check_address};
 use drydock_model::requests::deployment_configuration::HOOK_DETAILS_BYTES_MAX;
-use std::time::Duration;
+
+use crate::services::{Host, parameters};
 
 /// How long a Lambda function may run.
 const ANSWER_WAIT_MAX: Duration = Duration::from_mins(15);

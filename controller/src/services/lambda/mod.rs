@@ -11,16 +11,19 @@ mod waiting;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_kit::functions::PAYLOAD_BYTES_MAX;
-use drydock_kit::refused;
+use drydock_kit::functions::{FunctionReply, Invocation, PAYLOAD_BYTES_MAX};
+use drydock_kit::{Lineage, refused};
 use drydock_lambda::proto::lambda::{InvocationRequest, InvocationResponse, InvocationType, LogType};
 use drydock_lambda::{Target, invalid};
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_model::lambda::{error_payload, invocation_seconds_max};
+use drydock_model::traces;
 use drydock_proto::agent::{FunctionCall, FunctionOutcome, FunctionResult};
-use drydock_requests::Request;
+use drydock_requests::{Request, Response};
+use drydock_state::{Command, State};
 use serde::de::IgnoredAny;
+use serde_json::Value;
 use tokio::sync::Notify;
 use waiting::{Turn, Waiter};
 
@@ -28,16 +31,7 @@ use crate::limits::{FUNCTION_CONTEXT_BYTES_MAX, TIMER_INVOCATIONS_PER_FUNCTION_M
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::requests::write::{Answer, unexpected};
-use crate::services::Draft;
-use crate::services::Lane;
-use crate::services::{Client, Hooks, Host};
-use drydock_kit::Lineage;
-use drydock_kit::functions::{FunctionReply, Invocation};
-use drydock_model::traces;
-use drydock_requests::Response;
-use drydock_state::Command;
-use drydock_state::State;
-use serde_json::Value;
+use crate::services::{Client, Draft, Hooks, Host, Lane};
 
 /// One controller's invocations.
 #[derive(Debug, Default)]

@@ -21,9 +21,7 @@ use crate::limits::{MAPPINGS_PAUSE, POLLER_PAUSE};
 use crate::metrics::incidents::joined;
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
-use crate::services::Client;
-use crate::services::Hooks as _;
-use crate::services::Host;
+use crate::services::{Client, Hooks as _, Host};
 
 /// The longest long poll that SQS allows.
 const WAIT_SECONDS: u32 = 20;

@@ -2,12 +2,13 @@
 
 use std::time::Instant;
 
-use crate::services::Host;
 use drydock_lambda::Target;
 use drydock_model::traces::Context;
 use drydock_proto::agent::{FunctionCall, FunctionOutcome, FunctionResult};
 use drydock_proto::edge::{Span, SpanKind};
 use serde_json::json;
+
+use crate::services::Host;
 
 /// An invocation that is being traced.
 pub(super) struct Traced {

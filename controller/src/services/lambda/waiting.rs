@@ -15,6 +15,7 @@ use drydock_model::lambda::START_SECONDS_MAX;
 use drydock_proto::agent::{FunctionCall, FunctionOutcome, FunctionResult};
 use drydock_state::row::TaskRow;
 use drydock_state::{Command, State, TaskKey};
+use prost::Message as _;
 use tokio::time::Instant;
 
 use super::Functions;
@@ -26,7 +27,6 @@ use crate::limits::{
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::services::Host;
-use prost::Message as _;
 
 /// The method by which a controller asks the leader for environments.
 pub(super) const GROW: &str = "GrowFunction";

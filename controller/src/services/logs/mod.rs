@@ -3,25 +3,18 @@
 mod events;
 mod groups;
 
+use drydock_model::arn::Scope;
+use drydock_model::error::AwsError;
+use drydock_requests::{Request, Response, answer};
+use drydock_state::command::SCHEMA_CALLS;
+use drydock_state::{Command, Outcome, State};
+use serde_json::Value;
+
 use crate::limits::TIMER_LOG_CALLS_MAX;
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::requests::write::Answer;
-use crate::services::Client;
-use crate::services::Draft;
-use crate::services::Hooks;
-use crate::services::Host;
-use crate::services::Lane;
-use drydock_model::arn::Scope;
-use drydock_model::error::AwsError;
-use drydock_requests::Request;
-use drydock_requests::Response;
-use drydock_requests::answer;
-use drydock_state::Command;
-use drydock_state::Outcome;
-use drydock_state::State;
-use drydock_state::command::SCHEMA_CALLS;
-use serde_json::Value;
+use crate::services::{Client, Draft, Hooks, Host, Lane};
 
 pub(super) struct Logs;
 

@@ -1,21 +1,19 @@
 //! The SubscribeURL and UnsubscribeURL in SNS's messages. As on AWS they need no signature, because only the subscriber knows them.
 
+use axum::routing::MethodFilter;
+use drydock_kit::refused;
 use drydock_messaging::BY_LINK;
 use drydock_model::arn::{Scope, is_region_name};
 use drydock_requests::Request;
 use drydock_services::ALL;
 use drydock_state::command::SCHEMA_STRICTER;
+use http::Uri;
 use serde_json::json;
 
 use crate::membership::upgrade::UPGRADE_FIRST;
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
-use crate::services::Host;
-use crate::services::Link;
-use crate::services::LinkResponse;
-use axum::routing::MethodFilter;
-use drydock_kit::refused;
-use http::Uri;
+use crate::services::{Host, Link, LinkResponse};
 
 pub(super) fn link() -> Link {
     Link {

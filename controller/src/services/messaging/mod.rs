@@ -12,22 +12,17 @@ use drydock_requests::Request;
 use drydock_services::ALL;
 use drydock_state::command::SCHEMA_STRICTER;
 use drydock_state::{Command, Outcome};
+use http::Uri;
 use polls::Polls;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
 use crate::limits::{MESSAGE_SLOT_BYTES, MESSAGE_SLOT_WAIT_MAX, MESSAGE_SLOTS};
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::requests::write::Answer;
-use crate::services::Client;
-use crate::services::Hooks;
-use crate::services::Host;
-use crate::services::Link;
-use crate::services::LinkResponse;
 use crate::services::host::table_response;
-use http::Uri;
-use serde_json::json;
+use crate::services::{Client, Hooks, Host, Link, LinkResponse};
 
 /// One controller's waiting receives, and its slots for writes to queues and topics.
 #[derive(Debug)]

@@ -13,6 +13,7 @@ use drydock_messaging::{Availability, QUEUE_KIND, Receive};
 use drydock_model::error::AwsError;
 use drydock_requests::Request;
 use drydock_state::State;
+use serde_json::json;
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
@@ -23,7 +24,6 @@ use crate::requests::errors::ApiError;
 use crate::requests::write::Answer;
 use crate::services::Host;
 use crate::services::host::table_response;
-use serde_json::json;
 
 /// A queue's region and name.
 type QueueKey = (String, String);

@@ -15,8 +15,7 @@ use tokio::time::{sleep, timeout};
 use crate::limits::{OUTBOX_ATTEMPTS_MAX, OUTBOX_ATTEMPTS_PER_OWNER_MAX, OUTBOX_PAUSE, OUTBOX_RESPONSE_MAX};
 use crate::metrics::incidents::joined;
 use crate::requests::caller::Caller;
-use crate::services::Hooks;
-use crate::services::Host;
+use crate::services::{Hooks, Host};
 
 /// The names of the deliveries that are being attempted, by owner.
 #[derive(Default)]

@@ -2,20 +2,15 @@
 
 mod store;
 
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
-use crate::services::Draft;
-use crate::services::Hooks;
-use crate::services::Host;
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
-use drydock_requests::Request;
-use drydock_requests::Response;
-use drydock_requests::answer;
-use drydock_state::Command;
-use drydock_state::Outcome;
-use drydock_state::State;
+use drydock_requests::{Request, Response, answer};
+use drydock_state::{Command, Outcome, State};
 pub(super) use store::{open, seal};
+
+use crate::requests::caller::Caller;
+use crate::requests::errors::ApiError;
+use crate::services::{Draft, Hooks, Host};
 
 pub(super) struct Secrets;
 

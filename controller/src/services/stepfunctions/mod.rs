@@ -1,25 +1,22 @@
 //! The long polls of activities' workers, and the spans of executions.
 
+use std::collections::BTreeSet;
+
 use drydock_kit::proto::recorded::WriteResourceRequest;
 use drydock_requests::Request;
+use drydock_stepfunctions::traces::{closed_since, spans};
 use drydock_stepfunctions::waiting_task;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
 use super::traces;
-use crate::limits::SPAN_PAUSE;
-use crate::limits::{ACTIVITY_POLL, ACTIVITY_POLL_PAUSE, ACTIVITY_POLLS_MAX};
+use crate::limits::{ACTIVITY_POLL, ACTIVITY_POLL_PAUSE, ACTIVITY_POLLS_MAX, SPAN_PAUSE};
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::requests::write::Answer;
-use crate::services::Client;
-use crate::services::Hooks;
-use crate::services::Host;
 use crate::services::host::table_response;
-use drydock_stepfunctions::traces::{closed_since, spans};
-use serde_json::json;
-use std::collections::BTreeSet;
+use crate::services::{Client, Hooks, Host};
 
 pub(super) struct Workflows {
     polls: Semaphore,

@@ -3,14 +3,13 @@
 pub(crate) mod images;
 pub(super) mod objects;
 
+use drydock_requests::{Request, Response};
+use serde_json::json;
+
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
-use crate::services::Hooks;
-use crate::services::Host;
 use crate::services::host::table_response;
-use drydock_requests::Request;
-use drydock_requests::Response;
-use serde_json::json;
+use crate::services::{Hooks, Host};
 
 pub(super) struct Storage;
 

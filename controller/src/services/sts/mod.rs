@@ -2,12 +2,11 @@
 
 mod identity;
 
+use drydock_requests::{Request, Response};
+
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
-use crate::services::Hooks;
-use crate::services::Host;
-use drydock_requests::Request;
-use drydock_requests::Response;
+use crate::services::{Hooks, Host};
 
 pub(super) struct Sts;
 

@@ -22,10 +22,8 @@ use crate::limits::{COLLECTOR_RESPONSE_MAX, SPAN_BATCH_BYTES_MAX, SPAN_BYTES_MAX
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::requests::write::Answer;
-use crate::services::Client;
-use crate::services::Hooks;
-use crate::services::Host;
 use crate::services::host::table_response;
+use crate::services::{Client, Hooks, Host};
 
 #[derive(Debug, Default)]
 pub(crate) struct Traces {

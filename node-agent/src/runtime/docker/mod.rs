@@ -72,6 +72,10 @@ use bollard::Docker;
 use bollard::query_parameters::{
     ListContainersOptionsBuilder, RemoveContainerOptionsBuilder, StopContainerOptionsBuilder,
 };
+use cache::Cache;
+use cgroup::Cgroups;
+pub use connection::connect;
+pub(crate) use create::name as container_name;
 use drydock_engine::limits::Millis;
 use drydock_engine::{
     ContainerSpec, FailureKind, Listed, Observation, ObservedState, PAUSE_CONTAINER as PAUSE, Probed, ProvidedNetwork,
@@ -81,7 +85,14 @@ use drydock_model::arn::short_name;
 use drydock_proto::agent::{ContainerSample, Usage, Welcome};
 use drydock_proto::control::ExecCommand;
 use drydock_proto::ecs::NetworkMode;
+pub(crate) use gate::{LABEL_ADDRESS, LABEL_GROUPS, LABEL_VPC};
+pub use image::import;
+pub use login::stored as stored_login;
+pub(crate) use observe::single_bindings;
+pub use pause::IMAGE as PAUSE_IMAGE;
+pub(crate) use public::LABEL_PUBLIC;
 use tokio::sync::mpsc;
+pub use vpc::{LABEL_VPC_CIDR, free_range};
 
 pub(crate) use self::failures::{error, failed, gone_is_fine, initialization};
 use self::gate::Gate;
@@ -93,18 +104,6 @@ use crate::functions::Environments;
 use crate::helper::Helper;
 use crate::leftovers;
 use crate::runtime::{ContainerRuntime, EVENTS_MAX, ExecIo, LogLine, LogQuery, RuntimeEvent};
-
-use cache::Cache;
-use cgroup::Cgroups;
-pub use connection::connect;
-pub(crate) use create::name as container_name;
-pub(crate) use gate::{LABEL_ADDRESS, LABEL_GROUPS, LABEL_VPC};
-pub use image::import;
-pub use login::stored as stored_login;
-pub(crate) use observe::single_bindings;
-pub use pause::IMAGE as PAUSE_IMAGE;
-pub(crate) use public::LABEL_PUBLIC;
-pub use vpc::{LABEL_VPC_CIDR, free_range};
 
 /// ECS's labels, then our own.
 pub(crate) const LABEL_CLUSTER: &str = "com.amazonaws.ecs.cluster";

@@ -12,6 +12,9 @@ use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use drydock_access::permissions::Permission;
+pub(crate) use layers::Uploads;
+pub(super) use login::completed;
+use refusal::Refusal;
 use serde_json::json;
 use tokio::time::Instant;
 
@@ -19,9 +22,6 @@ use super::Port;
 use super::passage::Upload;
 use crate::metrics::Face;
 use crate::services::storage::images::Repository;
-pub(crate) use layers::Uploads;
-pub(super) use login::completed;
-use refusal::Refusal;
 
 /// What all its requests are counted as.
 const COUNTED: &str = "Registry";

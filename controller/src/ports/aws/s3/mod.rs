@@ -17,6 +17,7 @@ use axum::response::Response;
 use drydock_access::permissions::Permission;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_protocols::{Answer, Model, Protocol, Sent};
+pub(super) use route::{is_form, is_link};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
@@ -29,7 +30,6 @@ use crate::blobs::{BlobError, Kept};
 use crate::metrics::{Face, UNKNOWN};
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
-pub(super) use route::{is_form, is_link};
 
 const S3: &str = "s3";
 /// The exception of a controller whose disk is full.

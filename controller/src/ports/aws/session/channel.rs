@@ -3,11 +3,11 @@
 
 use std::collections::VecDeque;
 
+use drydock_model::ids::hyphenated;
 use serde::Deserialize;
 use serde_json::json;
 
 use super::message::{ACKNOWLEDGE, CLOSED, INPUT, Message, OUTPUT, payload};
-use drydock_model::ids::hyphenated;
 
 /// Messages that wait to be acknowledged. Then the command waits.
 const WINDOW_MAX: usize = 32;

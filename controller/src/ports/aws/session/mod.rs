@@ -17,6 +17,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
+use channel::{Channel, ClientMessage, Stamp};
 use drydock_model::error::AwsError;
 use drydock_model::requests;
 use drydock_proto::control::exec_input::Item as In;
@@ -44,7 +45,6 @@ use crate::membership::identity;
 use crate::ports::grpc::exec;
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
-use channel::{Channel, ClientMessage, Stamp};
 
 /// Where sessions are, below the controller's URL for AWS's clients.
 pub(super) const PATH: &str = "/v1/data-channel/{session}";
