@@ -85,6 +85,19 @@ fn a_failed_snapshot_replaces_nothing_and_is_repeated() {
 }
 
 #[test]
+fn a_failed_daily_snapshot_does_not_cancel_a_deletion() {
+    let site = &mut site(json!({}));
+    set_time(site, 2, 6);
+    site.shop("DeleteDBInstance", json!({ "SkipFinalSnapshot": true })).unwrap();
+    for _ in 0..3 {
+        site.end(&site.live()[1], 1, "the disk is full");
+    }
+    assert_eq!(site.status(), "deleting");
+    days_at(site, 2, 8);
+    assert!(site.is_empty());
+}
+
+#[test]
 fn a_cluster_gets_one_snapshot_for_all_its_instances() {
     let site = &mut site(json!({ "BackupRetentionPeriod": 0 }));
     let cluster = json!({ "DBClusterIdentifier": "main", "Engine": "aurora-postgresql" });

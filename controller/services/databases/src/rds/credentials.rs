@@ -102,7 +102,7 @@ pub(super) fn change_password(workload: &mut Workload) {
     let (command, status) = ("set_password".to_owned(), "resetting-master-credentials".to_owned());
     // The first chore may already have read the previous password.
     if workload.chores.iter().skip(1).all(|chore| chore.command != command) {
-        workload.chores.push(Chore { command, status, target: String::new() });
+        workload.chores.push(Chore { command, status, ..Chore::default() });
     }
 }
 

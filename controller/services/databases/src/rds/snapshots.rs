@@ -4,7 +4,7 @@ use drydock_kit::managed::Chore;
 use drydock_kit::table::rows::{set, some};
 use drydock_kit::table::template::text;
 use drydock_kit::table::{Answered, Does, Members};
-use drydock_kit::{Apply, Scope, State, refused};
+use drydock_kit::{Apply, SCHEMA_KEPT_DATA, Scope, State, refused};
 use serde_json::json;
 
 use super::Owner;
@@ -67,7 +67,13 @@ impl Owner {
         let snapshot = self.snapshot.write(apply, Does::Create, given)?;
         if let Some(mut database) = self.resource.workload(apply.state, apply.scope, row) {
             let (files, target) = (self.snapshot.with_volume(apply, &snapshot), self.snapshot.workload_name(&snapshot));
-            database.chores.push(Chore { command: "snapshot".to_owned(), status: "backing-up".to_owned(), target });
+            let is_automated = apply.schema >= SCHEMA_KEPT_DATA && text(&snapshot, "SnapshotType") == AUTOMATED;
+            database.chores.push(Chore {
+                command: "snapshot".to_owned(),
+                status: "backing-up".to_owned(),
+                target,
+                is_automated,
+            });
             self.snapshot.store(apply, &snapshot, &files);
             self.resource.store(apply, row, &database);
         }

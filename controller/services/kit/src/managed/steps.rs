@@ -245,7 +245,7 @@ impl Workload {
 
     /// Removes the first chore, and tells its target the result.
     fn end_chore(&mut self, apply: &mut Apply<'_>, has_succeeded: bool) {
-        let Chore { command, target: name, .. } = self.chores.remove(0);
+        let Chore { command, target: name, is_automated, .. } = self.chores.remove(0);
         if std::mem::take(&mut self.failures) > 0 && !self.is_abandoned {
             self.problem = format!("Drydock gave up on the step {command}. {:.500}", self.problem);
         }
@@ -256,7 +256,7 @@ impl Workload {
         if !has_succeeded {
             (target.failures, target.problem) = (FAILURES_MAX, self.trouble(apply.state).unwrap_or_default());
             // Data isn't deleted if the copy that was asked for couldn't be made.
-            self.is_deleted &= self.is_abandoned;
+            self.is_deleted &= self.is_abandoned || is_automated;
         }
         apply.put_document(apply.scope, &name, &target);
     }
