@@ -128,6 +128,9 @@ fn main() -> ExitCode {
     println!("  {:>10} calls answered", figures.calls);
     println!("  {:>10} requests sent to tasks by load balancers", figures.requests);
     println!("  {:>10} steps of linear and canary deployments", figures.steps);
+    println!("  {:>10} rounds of applications", figures.rounds);
+    let missing = figures.timers.missing();
+    println!("  {:>10} timers that never fired during faults: {}", missing.len(), missing.join(", "));
     println!("  {:>10} s at most from the last fault until all was as asked for", figures.quiet_after_ms / 1_000);
     println!("  {:>10} violations", violations.len());
     if violations.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }

@@ -10,7 +10,7 @@ use drydock_engine::{
     Effect, EffectId, Engine, FailureKind, Input, JournalWrite, ObservedState, Offer, Outcome, Restored, RuntimeError,
     RuntimeOp, Settings,
 };
-use drydock_model::capabilities;
+use drydock_model::{capabilities, managed};
 use drydock_proto::agent::agent_message::Message as Up;
 use drydock_proto::agent::controller_message::Message as Down;
 use drydock_proto::agent::{
@@ -258,12 +258,13 @@ impl Agent {
         if self.bug == Some(Bug::RoomOverstated) { 2 * self.cpu } else { self.cpu }
     }
 
-    /// Whether the tasks that run fit here: in a night all are of one size.
+    /// Whether the tasks that run fit here: in a night all are of one size, except for managed tasks, which may reserve nothing.
     ///
     /// # Errors
     /// How many there are.
     pub(crate) fn has_room(&self, now: Millis) -> Result<(), String> {
         let runs = self.table.rows().filter(|row| row.observe(now).state == ObservedState::Running);
+        let runs = runs.filter(|row| !row.task_arn.contains(managed::CLUSTER));
         let (tasks, most) = (runs.map(|row| &row.task_arn).collect::<BTreeSet<_>>().len(), self.cpu / TASK_CPU);
         let fits = u32::try_from(tasks).is_ok_and(|tasks| tasks <= most);
         if fits { Ok(()) } else { Err(format!("{} runs {tasks} tasks, and has room for {most}", self.name)) }

@@ -21,6 +21,8 @@ pub(crate) const SHOP_PATH: &str = "/shop";
 
 /// The service's rpcs.
 const ELB: &str = "/drydock.elasticloadbalancingv2.v1.ElasticLoadBalancingV2/";
+/// The load balancer's name.
+const BALANCER: &str = "all";
 /// The target group of `jobs`, and both of `shop`.
 const GROUPS: [&str; 3] = ["jobs", "blue", "green"];
 /// The services behind the load balancer.
@@ -49,9 +51,10 @@ pub(crate) fn missing(state: &State) -> Option<Command> {
 
     let known: elb::DescribeLoadBalancersOutput =
         ask(state, "DescribeLoadBalancers", &elb::DescribeLoadBalancersInput::default());
-    let Some(owner) = known.load_balancers.first().and_then(|one| one.load_balancer_arn.clone()) else {
+    let balancer = known.load_balancers.iter().find(|balancer| balancer.load_balancer_name() == BALANCER);
+    let Some(owner) = balancer.and_then(|one| one.load_balancer_arn.clone()) else {
         let subnets = (0..ZONES).map(subnet).collect();
-        let request = elb::CreateLoadBalancerInput { name: Some("all".to_owned()), subnets, ..Default::default() };
+        let request = elb::CreateLoadBalancerInput { name: Some(BALANCER.to_owned()), subnets, ..Default::default() };
         return Some(call("CreateLoadBalancer", &request));
     };
     let request = elb::DescribeListenersInput { load_balancer_arn: Some(owner.clone()), ..Default::default() };

@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use drydock_kit::managed::Workload;
+use drydock_kit::{Document as _, Registry};
 use drydock_model::arn::Scope;
 use drydock_model::status::{HealthStatus, TaskStatus};
 use drydock_proto::ecs::SchedulingStrategy;
@@ -108,6 +110,9 @@ impl Bent {
                 };
                 edited(state, change).map(Arc::new)
             }
+            (Bug::ServerNotAwaited, Command::ForDocument(call)) if call.kind == Workload::KIND => {
+                edited(state, forget_stopping_servers).map(Arc::new)
+            }
             (Bug::WaitsLeftBehind, Command::SetClock(to)) => {
                 let later = to.saturating_sub(self.before.now());
                 let change = |rows: &mut Rows| {
@@ -132,6 +137,14 @@ impl Bent {
 }
 
 /// Whether a deployment's share of the traffic changes.
+fn forget_stopping_servers(rows: &mut Rows) {
+    for row in rows.documents.iter_mut().filter(|row| row.kind == Workload::KIND) {
+        let Ok(mut workload) = Workload::decode(row.body.as_slice()) else { continue };
+        workload.server_run.take_if(|run| run.is_dismissed);
+        row.body = workload.encode_to_vec();
+    }
+}
+
 fn shifts_traffic(change: &Change) -> bool {
     matches!(change, Change::SetDeployment(set) if set.production_traffic.is_some())
 }
@@ -162,7 +175,7 @@ fn edited(state: &State, change: impl Fn(&mut Rows)) -> Option<State> {
     }
     let import = |chunks: &[Chunk]| {
         State::import(chunks.iter().map(Chunk::encode_to_vec))
-            .map(|state| state.with_services(&crate::machine::SERVICES))
+            .map(|imported| imported.with_services(Registry::of(state)))
     };
     match import(&chunks) {
         // The trailer is that of the old rows; what the new ones' would be, the refusal says.

@@ -90,11 +90,25 @@ pub enum Bug {
     GroupsIgnored,
     /// A received message stays visible.
     MessagesNotHidden,
+    /// Leaders never make one of a stack's calls.
+    StackCallDropped,
+    /// A stack is told that its queue was deleted, although no call was made.
+    StackDeletionSkipped,
+    /// Some of the timers' calls enter the log without their documents, which therefore ask again.
+    CallWithoutDocument,
+    /// Leaders report a failure to a `.sync` state instead of starting its task.
+    TaskNeverStarted,
+    /// A database forgets its task as soon as that task is told to stop.
+    ServerNotAwaited,
+    /// A throttled invocation counts as a success.
+    ThrottledEventDropped,
+    /// The leader panics during a timer's call.
+    TimerPanics,
 }
 
 impl Bug {
     /// All of them.
-    pub const ALL: [Self; 43] = [
+    pub const ALL: [Self; 50] = [
         Self::AcknowledgeBeforeSync,
         Self::SyncErrorIgnored,
         Self::AppliedBeforeSynced,
@@ -138,10 +152,28 @@ impl Bug {
         Self::MessagesLost,
         Self::GroupsIgnored,
         Self::MessagesNotHidden,
+        Self::StackCallDropped,
+        Self::StackDeletionSkipped,
+        Self::CallWithoutDocument,
+        Self::TaskNeverStarted,
+        Self::ServerNotAwaited,
+        Self::ThrottledEventDropped,
+        Self::TimerPanics,
     ];
 
     /// The bugs that only the clients of a queue can show.
     pub const OF_QUEUES: [Self; 3] = [Self::MessagesLost, Self::GroupsIgnored, Self::MessagesNotHidden];
+
+    /// The bugs that only applications can show.
+    pub const OF_APPLICATIONS: [Self; 7] = [
+        Self::StackCallDropped,
+        Self::StackDeletionSkipped,
+        Self::CallWithoutDocument,
+        Self::TaskNeverStarted,
+        Self::ServerNotAwaited,
+        Self::ThrottledEventDropped,
+        Self::TimerPanics,
+    ];
 
     /// Whether only the later editions of the nights can show it.
     pub(crate) const fn is_of_late_editions(self) -> bool {

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 
 use crate::bugs::Bug;
-use crate::faults::Plan;
+use crate::faults::{Fault, Plan};
 use crate::night::{Figures, Violation, night};
 use crate::random::Random;
 
@@ -81,12 +81,17 @@ impl std::fmt::Display for Found {
 /// The last edition of the nights without load balancers.
 const UNBALANCED: u8 = 6;
 
-/// The plan of a night that is to show a planted bug. There are load balancers only where it takes them: nights are longer with them.
+/// The plan of a night that is to show a planted bug. It has load balancers and applications only if the bug needs them, because
+/// they make a night longer.
 #[must_use]
 pub fn planted(bug: Bug, seed: u64) -> Plan {
     let plan = Plan { bug: Some(bug), bad_every: 2_000, ..Plan::of(&mut Random::new(seed)) };
     let plan = Plan { queue_clients: if Bug::OF_QUEUES.contains(&bug) { 16 } else { 0 }, ..plan };
-    if bug.is_of_late_editions() { plan } else { plan.of_edition(UNBALANCED) }
+    if Bug::OF_APPLICATIONS.contains(&bug) {
+        // Applications need a finished upgrade, and some time between the outages.
+        return Plan { bad_every: 10_000, ..plan }.sparing(Fault::Release);
+    }
+    plan.of_edition(if bug.is_of_late_editions() { Plan::WITHOUT_APPLICATIONS } else { UNBALANCED })
 }
 
 /// What a night with a planted bug violates. That a seed means one night is seen by running it again.

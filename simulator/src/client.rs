@@ -3,6 +3,7 @@
 
 use drydock_consensus::RaftId;
 use drydock_leader::Fate;
+use drydock_model::managed::Engines;
 use drydock_model::status::InstanceStatus;
 use drydock_proto::ecs;
 use drydock_proto::ecs::SchedulingStrategy;
@@ -13,9 +14,10 @@ use drydock_state::{Command, Outcome, Settings, State};
 
 use crate::balancers::{self, PORT};
 use crate::bugs::Bug;
-use crate::checks::{TASK_CPU, TASK_MEMORY_MIB};
+use crate::checks::{RUN_MARK, TASK_CPU, TASK_MEMORY_MIB};
 use crate::controller::{Call, Controller};
-use crate::faults::ZONES;
+use crate::errands::Errand;
+use crate::faults::{Plan, ZONES};
 use crate::network::client_node;
 use crate::random::Random;
 use crate::rehearsal::units::Span;
@@ -60,43 +62,6 @@ const WITH_A_FIRST: [char; 2] = ['0', '3'];
 /// Whose tasks have an interface of their own each: the first since the third edition of the nights, the other one since the seventh.
 const IN_A_SUBNET: [&str; 2] = ["jobs", "shop"];
 
-/// Something to be done about a machine, by the name of its agent.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Errand {
-    /// It is about to go, or has something else to do.
-    Drain(String),
-    /// It is there for tasks again.
-    Activate(String),
-    /// It is gone for good, or is to be.
-    Deregister(String),
-}
-
-impl Errand {
-    /// The request; none where no such instance is registered.
-    fn command(self, state: &State) -> Option<Command> {
-        let find = |name: &str| {
-            let registered = state.all_instances().filter(|row| row.status != InstanceStatus::Inactive);
-            registered.into_iter().find(|row| *row.info.token == *name).map(|row| row.key.to_string())
-        };
-        let status = |name: &str, status: ecs::ContainerInstanceStatus| {
-            Some(Command::UpdateContainerInstancesState(ecs::UpdateContainerInstancesStateRequest {
-                container_instances: vec![find(name)?],
-                status: Some(status.into()),
-                ..Default::default()
-            }))
-        };
-        Some(match self {
-            Self::Drain(name) => status(&name, ecs::ContainerInstanceStatus::Draining)?,
-            Self::Activate(name) => status(&name, ecs::ContainerInstanceStatus::Active)?,
-            Self::Deregister(name) => Command::DeregisterContainerInstance(ecs::DeregisterContainerInstanceRequest {
-                container_instance: Some(find(&name)?),
-                force: Some(true),
-                ..Default::default()
-            }),
-        })
-    }
-}
-
 /// A call under way.
 #[derive(Debug, Clone)]
 pub(crate) struct Asked {
@@ -123,6 +88,8 @@ pub(crate) struct Client {
     pub(crate) outcome: Option<Outcome>,
     /// The last task that it ran: asked for again now and then, as if the answer had been lost.
     ran: Option<Command>,
+    /// The command that a leader has made of the current request to a service.
+    prepared: Option<Command>,
 }
 
 /// [`SERVICES`], as far as an edition of the nights has them.
@@ -256,6 +223,7 @@ pub(crate) fn setup(edition: u8) -> Vec<Command> {
         stopped_task_retention_ms: 120_000,
         inactive_retention_ms: INACTIVE_RETENTION_MS,
         waits_divisor: FAST_DIVISOR,
+        managed_engines: if edition > Plan::WITHOUT_APPLICATIONS { Engines::Run } else { Engines::Record },
         ..Settings::default()
     };
     let mut all = vec![Command::PutSettings(settings), Command::CreateCluster(Box::default())];
@@ -326,7 +294,7 @@ pub(crate) fn next(random: &mut Random, tasks: &[String], room: u64, edition: u8
                     task_definition: Some("app2".to_owned()),
                     count: Some(1),
                     // By this the checkers know what the token has led to.
-                    started_by: Some(format!("run-{token}")),
+                    started_by: Some(format!("{RUN_MARK}{token}")),
                     client_token: Some(token),
                     ..Default::default()
                 },
@@ -364,7 +332,11 @@ impl World {
                 Some(command) => self.ask(at, Some(command)),
                 None => self.at(pause, Event::Think(at)),
             }
-        } else if self.clients[at].asked.is_none() && at + self.plan.queue_clients >= self.clients.len() {
+        } else if self.clients[at].asked.is_none() && self.applications.contains_key(&at) {
+            self.run_application(at, pause);
+        } else if self.clients[at].asked.is_none()
+            && at + self.plan.queue_clients + self.applications.len() >= self.clients.len()
+        {
             self.use_queue(at, pause);
         } else if self.clients[at].asked.is_none() {
             let command = if at == 0 { self.setup.get(self.clients[at].answered).cloned() } else { None };
@@ -526,6 +498,13 @@ impl World {
         self.with(to, |controller| controller.call(call, command, now));
     }
 
+    /// A leader proposes this command for a request to a service.
+    pub(crate) fn prepared(&mut self, call: Call, command: Command) {
+        if let Some(at) = self.asker(call) {
+            self.clients[at].prepared = Some(command);
+        }
+    }
+
     /// A controller answers.
     pub(crate) fn send_answer(&mut self, from: RaftId, call: Call, fate: Fate) {
         let is_done = matches!(&fate, Fate::Applied { outcome, .. } if !matches!(outcome, Outcome::Refused(_)));
@@ -558,6 +537,7 @@ impl World {
             return;
         };
         let Some(asked) = self.clients[at].asked.take() else { return };
+        let prepared = self.clients[at].prepared.take();
         self.clients[at].answered += 1;
         let what = asked.command.as_ref().map_or("a strong read", Command::name);
         let how = if let Outcome::Refused(error) = &outcome { error.to_string() } else { format!("entry {index}") };
@@ -583,7 +563,7 @@ impl World {
                 if matches!(command, Command::RunTask(_)) {
                     self.clients[at].ran = Some(command.clone());
                 }
-                self.ledger.acknowledged(index, command);
+                self.ledger.acknowledged(index, prepared.unwrap_or(command));
             }
         }
     }

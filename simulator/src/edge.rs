@@ -12,7 +12,7 @@ use drydock_routing::{Chance, Request, Routes, Site, Speaks};
 use http::{HeaderMap, Method, Uri};
 
 use crate::EPOCH_MS;
-use crate::balancers::SHOP_PATH;
+use crate::balancers::{PORT, SHOP_PATH};
 use crate::bugs::Bug;
 use crate::network::edge_node;
 use crate::random::Random;
@@ -70,7 +70,7 @@ impl Edge {
         let request = Request { method: &Method::GET, uri: &uri, raw_path: None, headers: &headers, source, speaks };
         let random = RefCell::new(random);
         let chance = Chance { now: EPOCH_MS + now, zone: None, draw: &|| random.borrow_mut().draw() };
-        let listener = self.routes.listeners.values().next()?;
+        let listener = self.routes.listeners.values().find(|listener| i32::from(listener.port) == PORT)?;
         let Outcome::Forward(chosen) = listener.decide(&request, &chance).outcome else { return None };
         let is_its = |arn: Option<&str>| arn == Some(&chosen.group.arn);
         let mut groups = self.table.target_groups.iter();

@@ -6,8 +6,8 @@ use drydock_consensus::RaftId;
 
 use crate::EPOCH_MS;
 use crate::bugs::Bug;
-use crate::client::Errand;
 use crate::controller::{Controller, RIGHT_KEY};
+use crate::errands::Errand;
 use crate::network::{Node, agent_node, client_node, edge_node};
 use crate::random::Random;
 use crate::world::{Event, World};
@@ -55,7 +55,7 @@ pub struct Plan {
     /// deregistered and drained only as their machines were taken away. In the fourth no controller's clock was off by more than a
     /// minute. In the fifth all controllers had the same program, and the same key for secrets. In the sixth there were no load
     /// balancers. In the seventh controllers carried out what had waited while they stood still. In the eighth all
-    /// traffic was shifted at once. In the ninth no service had a name in Cloud Map.
+    /// traffic was shifted at once. In the ninth no service had a name in Cloud Map. In the tenth there were no applications.
     pub edition: u8,
     /// Further clients, which use a FIFO queue.
     pub queue_clients: usize,
@@ -153,7 +153,9 @@ impl Fault {
 
 impl Plan {
     /// The present edition of the nights.
-    pub const EDITION: u8 = 10;
+    pub const EDITION: u8 = 11;
+    /// The last edition in which no applications use stacks, workflows, databases and the other services. Its nights cost less.
+    pub const WITHOUT_APPLICATIONS: u8 = 10;
 
     /// Everything works.
     #[must_use]

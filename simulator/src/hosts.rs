@@ -4,7 +4,8 @@ use drydock_engine::{EffectId, Input as EngineInput, JournalWrite, RuntimeOp};
 use drydock_proto::agent::Refused;
 
 use crate::agent::{self, Agent};
-use crate::client::{Errand, INACTIVE_RETENTION_MS};
+use crate::client::INACTIVE_RETENTION_MS;
+use crate::errands::Errand;
 use crate::world::{Event, World};
 
 /// So long at least controllers know instances that were deregistered, in milliseconds: their clocks may be a minute ahead.

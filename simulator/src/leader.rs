@@ -9,7 +9,6 @@ use drydock_leader::opening::{Given, Opening};
 use drydock_leader::reconciler::{self, Reconciler};
 use drydock_leader::reports::Reports;
 use drydock_leader::session::{Act, CALLER, End, Input, Place, Session};
-use drydock_leader::timers::Timers;
 use drydock_leader::{Fate, Moment, Next, Proposal, Sight};
 use drydock_model::arn::Scope;
 use drydock_proto::agent::controller_message::Message as Down;
@@ -18,7 +17,7 @@ use drydock_state::{InstanceKey, Key, Millis, State};
 
 use crate::bend;
 use crate::bugs::Bug;
-use crate::timers::{self, SharedMetrics};
+use crate::timers::{Host, TimerLoop};
 
 /// Names a connection between an agent and a controller.
 pub(crate) type Conn = u64;
@@ -44,6 +43,9 @@ pub(crate) enum Want {
     Read(Conn),
     Send(Conn, Down),
     Close(Conn, End),
+    /// A function has handled this payload.
+    Handled(String),
+    Violation(String),
 }
 
 /// A session and its place among the others.
@@ -63,7 +65,7 @@ pub(crate) struct Leader {
     fleet: Fleet<Conn>,
     reports: Reports,
     checkpoints: Checkpoints,
-    timers: Timers,
+    timers: TimerLoop,
     sessions: BTreeMap<Conn, Held>,
     /// Sessions that have a deadline: their hello is to come.
     silent: BTreeSet<Conn>,
@@ -91,7 +93,7 @@ impl Leader {
             fleet: Fleet::new(state, now),
             reports: Reports::default(),
             checkpoints: Checkpoints::new(now),
-            timers: Timers::default(),
+            timers: TimerLoop::default(),
             sessions: BTreeMap::new(),
             silent: BTreeSet::new(),
             busy: BTreeSet::new(),
@@ -204,7 +206,7 @@ impl Leader {
     }
 
     /// Asks every part what it wants. Gives when to ask again.
-    pub(crate) fn poll(&mut self, sight: &Sight<'_>, metrics: Option<&SharedMetrics>) -> Option<Moment> {
+    pub(crate) fn poll(&mut self, sight: &Sight<'_>, host: Option<Host<'_>>) -> Option<Moment> {
         let mut wake: Option<Moment> = None;
         let mut sooner = |at: Moment| wake = Some(wake.map_or(at, |wake| wake.min(at)));
         for who in PARTS {
@@ -217,9 +219,7 @@ impl Leader {
                 Who::Liveness => self.fleet.next(sight),
                 Who::Reports => self.reports.next(sight),
                 Who::Checkpoints => self.checkpoints.next(sight),
-                Who::Timers => {
-                    metrics.map_or(Next::Until(None), |metrics| timers::next(&mut self.timers, metrics, sight))
-                }
+                Who::Timers => host.map_or(Next::Until(None), |host| self.timers.next(host, sight, &mut self.wants)),
                 Who::Session(_) => continue,
             };
             match next {

@@ -3,7 +3,8 @@
 //!
 //! What runs is what runs in production: the consensus core (`drydock_consensus::core`), the replicated state and its
 //! deciders, the leader's parts (`drydock_leader`), the task engine and the agent's session core (`drydock_engine`), and what edges
-//! decide (`drydock_routing`). What is pretended is below them: disks, network, clocks, containers.
+//! decide (`drydock_routing`). Nights also run every service with its timers, behind the entrance (`drydock_requests`).
+//! What is pretended is below them: disks, network, clocks, containers, keys and the code of functions.
 //!
 //! - [`World`] is all of it: a queue of events, one clock, one generator. [`World::run`] lets time pass.
 //! - [`Plan`] says how large a world is and how bad; [`night`] runs one seed from its faults to the quiet after them.
@@ -18,6 +19,7 @@
 #![deny(clippy::float_arithmetic, clippy::disallowed_types, clippy::disallowed_methods)]
 
 mod agent;
+mod applications;
 mod aside;
 mod balancers;
 mod bend;
@@ -28,6 +30,7 @@ mod client;
 mod controller;
 pub mod crowd;
 mod edge;
+mod errands;
 mod faults;
 mod hosts;
 mod leader;
@@ -42,6 +45,7 @@ mod replace;
 mod rest;
 mod schedules;
 mod sharing;
+mod shell;
 mod shrink;
 mod stand_in;
 mod standing;
@@ -54,6 +58,7 @@ mod world;
 
 pub use bugs::Bug;
 pub use campaign::{Campaign, Found, campaign, find_planted, planted};
+pub use checks::services::FiredTimers;
 pub use faults::{Fault, Plan};
 pub use night::{Figures, Violation, night, told};
 pub use random::Random;

@@ -43,6 +43,8 @@ pub(crate) struct Entry {
     pub(crate) payload: Vec<u8>,
     /// What came of it.
     pub(crate) outcome: Outcome,
+    /// Whether a document got a refusal for its call.
+    pub(crate) is_refused_call: bool,
     /// What it led to.
     pub(crate) state: Arc<State>,
     pub(crate) dirty: BTreeSet<Key>,
@@ -67,7 +69,7 @@ pub(crate) fn remember(history: &mut History, agreed: Agreed) {
     }
 }
 
-/// Simulations use no other service, so editing one never rebuilds the simulator.
+/// The services of rehearsals and crowds. They need no others, and each further service would be told about every task's events.
 pub(crate) static SERVICES: Registry = Registry::new(&[
     &drydock_elb::SERVICE,
     &drydock_discovery::SERVICE,
@@ -89,9 +91,15 @@ pub(crate) struct Machine {
 
 impl Machine {
     /// One that is empty. `history` and `agreed` are what it may take over.
-    pub(crate) fn new(told: Sender<Told>, bug: Option<Bug>, history: History, agreed: Receiver<Agreed>) -> Self {
+    pub(crate) fn new(
+        services: &'static Registry,
+        told: Sender<Told>,
+        bug: Option<Bug>,
+        history: History,
+        agreed: Receiver<Agreed>,
+    ) -> Self {
         Self {
-            state: Arc::new(State::default().with_services(&SERVICES)),
+            state: Arc::new(State::default().with_services(services)),
             aside: None,
             told,
             history,
@@ -164,6 +172,7 @@ impl StateMachine for Machine {
             term,
             payload: entry.payload.to_vec(),
             outcome: outcome.clone(),
+            is_refused_call: applied.refused_call.is_some(),
             state,
             dirty: applied.dirty,
         })));
@@ -188,7 +197,7 @@ impl StateMachine for Machine {
     ) -> Result<(), Halt> {
         let whole: Vec<Vec<u8>> = chunks.map_while(Result::ok).collect();
         let state = State::import(whole)
-            .map(|state| state.with_services(&SERVICES))
+            .map(|state| state.with_services(Registry::of(&self.state)))
             .map_err(|error| Halt { index, reason: error.to_string() })?;
         // With all that isn't in a snapshot, and is made anew of it: later entries may be taken over, and with them that.
         if self.history().get(&index).is_some_and(|agreed| *agreed.entry.state != state) {

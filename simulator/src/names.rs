@@ -18,10 +18,10 @@ const CLOUD_MAP: &str = "servicediscovery";
 pub(crate) fn missing(state: &State) -> Option<Command> {
     let mut services = state.all_services().filter(|_| state.schema() >= SCHEMA_CALLS);
     services.find(|row| *row.name == *SERVICE && row.document.service_registries.is_empty())?;
-    let Some(namespace) = first(state, "ListNamespaces", "/Namespaces/0/Id") else {
+    let Some(namespace) = find(state, "Namespaces", NAMESPACE, "Id") else {
         return Some(call("CreatePrivateDnsNamespace", &json!({ "Name": NAMESPACE, "Vpc": "vpc-1" })));
     };
-    let Some(registry) = first(state, "ListServices", "/Services/0/Arn") else {
+    let Some(registry) = find(state, "Services", SERVICE, "Arn") else {
         let records = json!({ "DnsRecords": [{ "Type": "A", "TTL": TTL_S }] });
         return Some(call(
             "CreateService",
@@ -36,10 +36,11 @@ pub(crate) fn missing(state: &State) -> Option<Command> {
     })))
 }
 
-/// A text in the response of a list.
-fn first(state: &State, operation: &str, pointer: &str) -> Option<String> {
-    let response = tables::read(state, CLOUD_MAP, operation, &json!({}))?;
-    Some(response.pointer(pointer)?.as_str()?.to_owned())
+/// A field of the resource with this name. `list` is `Namespaces` or `Services`.
+pub(crate) fn find(state: &State, list: &str, name: &str, field: &str) -> Option<String> {
+    let response = tables::read(state, CLOUD_MAP, &format!("List{list}"), &json!({}))?;
+    let resource = response[list].as_array()?.iter().find(|resource| resource["Name"] == name)?;
+    Some(resource[field].as_str()?.to_owned())
 }
 
 fn call(operation: &str, request: &Value) -> Command {

@@ -12,6 +12,7 @@ use drydock_reconcile::explain_service;
 use drydock_state::State;
 
 use crate::EPOCH_MS;
+use crate::checks::services::FiredTimers;
 use crate::client::{REGISTERS, count, deploy, family, services};
 use crate::faults::Plan;
 use crate::world::World;
@@ -50,6 +51,10 @@ pub struct Figures {
     pub steps: u64,
     /// Messages that were sent, received and deleted.
     pub messages: u64,
+    /// Rounds that applications have played.
+    pub rounds: u64,
+    /// The timers that fired before the faults ended.
+    pub timers: FiredTimers,
     /// Milliseconds from the end of the faults until all was as it was asked for.
     pub quiet_after_ms: u64,
     /// A hash over every event that is told, and how many there were.
@@ -66,6 +71,8 @@ impl Figures {
         self.requests += other.requests;
         self.steps += other.steps;
         self.messages += other.messages;
+        self.rounds += other.rounds;
+        self.timers.merge(other.timers);
         self.quiet_after_ms = self.quiet_after_ms.max(other.quiet_after_ms);
         self.trace = (self.trace.0 ^ other.trace.0, self.trace.1 + other.trace.1);
     }
@@ -108,13 +115,17 @@ pub fn told(seed: u64, plan: Plan, bad_ms: u64) -> Result<(Figures, String), Box
     if plan.edition > 6 {
         world.open_edges();
     }
+    world.run_all_services();
+    if plan.edition > Plan::WITHOUT_APPLICATIONS {
+        world.start_applications();
+    }
     // What panics is as wrong as anything else, and has a seed, too.
     let lived = catch_unwind(AssertUnwindSafe(|| live(&mut world, bad_ms)));
-    let quiet_after_ms = lived.unwrap_or_else(|panic| {
+    let (quiet_after_ms, timers) = lived.unwrap_or_else(|panic| {
         let text = panic.downcast_ref::<String>().map(String::as_str);
         let text = text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("without a word");
         world.violate(format!("it panicked: {text}"));
-        0
+        (0, FiredTimers::default())
     });
     if let Some(what) = world.violation.take() {
         return Err(violation(what, world.story.text()));
@@ -127,15 +138,18 @@ pub fn told(seed: u64, plan: Plan, bad_ms: u64) -> Result<(Figures, String), Box
         requests: world.requests,
         steps: world.ledger.steps(),
         messages: world.ledger.messages(),
+        rounds: world.rounds(),
+        timers,
         quiet_after_ms,
         trace: world.story.digest(),
     };
     Ok((figures, world.story.text()))
 }
 
-/// Lets the night pass. Gives how long it took until all was quiet.
-fn live(world: &mut World, bad_ms: u64) -> u64 {
+/// Lets the night pass. Gives how long it took until all was quiet, and the timers that fired before the faults ended.
+fn live(world: &mut World, bad_ms: u64) -> (u64, FiredTimers) {
     world.run(bad_ms);
+    let timers = world.ledger.activity.timers;
     world.heal();
     let quiet_after_ms = settle(world);
     let registers = world.registers.iter().try_for_each(Register::check);
@@ -143,7 +157,7 @@ fn live(world: &mut World, bad_ms: u64) -> u64 {
     if let Err(why) = registers.and(world.ledger.kept()) {
         world.violate(why);
     }
-    quiet_after_ms
+    (quiet_after_ms, timers)
 }
 
 /// Asks for what is to be in the end, and waits until it is.
@@ -223,7 +237,7 @@ impl World {
         };
         let state = leader.state().0;
         let unserved = self.unserved_path().map(|path| format!("no task gets the requests for {path}"));
-        let unserved = self.unserved(state).or(unserved);
+        let unserved = self.unserved(state).or(unserved).or_else(|| self.unfinished_round());
         unserved.or_else(|| self.unlike(state)).or_else(|| self.overdue(state))
     }
 

@@ -16,16 +16,17 @@ pub(crate) const VISIBILITY_S: u64 = 10;
 const GROUPS: u64 = 4;
 
 fn call(operation: &str, mut request: Value) -> Command {
-    request["QueueName"] = json!(QUEUE);
+    request[if operation == "CreateQueue" { "QueueName" } else { "QueueUrl" }] = json!(QUEUE);
     tables::write("sqs", operation, &request)
 }
 
-/// The operation and the request of a write of SQS.
+/// The operation and the request of a write to the FIFO queue.
 pub(crate) fn request(command: &Command) -> Option<(String, Value)> {
     let Command::Call(call) = command else { return None };
     let write = WriteResourceRequest::decode(&*call.request).ok();
     let write = write.filter(|write| call.operation == WriteResourceRequest::PATH && write.service == "sqs")?;
-    Some((write.operation, serde_json::from_str(&write.request).ok()?))
+    let fields: Value = serde_json::from_str(&write.request).ok()?;
+    (fields["QueueUrl"] == QUEUE || fields["QueueName"] == QUEUE).then_some((write.operation, fields))
 }
 
 /// The response to a write that has succeeded.

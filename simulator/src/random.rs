@@ -11,6 +11,11 @@ impl Random {
         Self(seed)
     }
 
+    /// The generator for the seed of an entry.
+    pub(crate) const fn from_wide(seed: u128) -> Self {
+        Self((seed >> 64) as u64)
+    }
+
     /// The next number (splitmix64).
     pub const fn draw(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);

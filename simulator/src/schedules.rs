@@ -40,7 +40,7 @@ pub fn fire_through_failovers(
     let start = start.checked_sub(EPOCH_MS + ROUND_MS).ok_or("the start is before the simulator's epoch")? + ROUND_MS;
     let mut world = World::starting_at(start - ROUND_MS / 2, seed, Plan { agents: 1, ..Plan::calm() })?;
     world.watch = Some(Watch::default());
-    world.run_timers();
+    world.run_all_services();
     world.allow_rest();
     world.create_schedule(expression, time_zone)?;
     let (mut firings, mut tasks, mut latest) = (Firings::default(), BTreeMap::<TaskKey, String>::new(), 0);
@@ -90,10 +90,14 @@ impl World {
         self.request(Command::RegisterTaskDefinition(Box::new(definition)))?;
         let target = json!({
             "Arn": "arn:aws:ecs:us-east-1:000000000000:cluster/default",
+            "RoleArn": "arn:aws:iam::000000000000:role/scheduler",
             "EcsParameters": { "TaskDefinitionArn": "job" },
             "Input": r#"{ "containerOverrides": [{ "name": "job", "command": ["<aws.scheduler.scheduled-time>"] }] }"#,
         });
-        let schedule = json!({ "Name": "job", "ScheduleExpression": expression, "ScheduleExpressionTimezone": time_zone, "Target": target });
+        let schedule = json!({
+            "Name": "job", "ScheduleExpression": expression, "ScheduleExpressionTimezone": time_zone,
+            "FlexibleTimeWindow": { "Mode": "OFF" }, "Target": target,
+        });
         self.request(tables::write("scheduler", "CreateSchedule", &schedule)).map(drop)
     }
 }

@@ -14,11 +14,13 @@ use drydock_proto::agent::controller_message::Message as Down;
 use drydock_state::{Command, Outcome, State};
 
 use crate::agent::Agent;
+use crate::applications::Application;
 use crate::bugs::Bug;
 use crate::checks::Ledger;
-use crate::client::{Client, Errand, REGISTERS, setup};
+use crate::client::{Client, REGISTERS, setup};
 use crate::controller::{Call, Controller, Out};
 use crate::edge::{Edge, Sent};
+use crate::errands::Errand;
 use crate::faults::{Fault, Plan};
 use crate::leader::Conn;
 use crate::machine::{History, remember};
@@ -78,6 +80,8 @@ pub(crate) enum Event {
     Drained(String),
     /// The next step of replacing a controller.
     Replace,
+    /// The leader samples the metrics.
+    Sample,
     /// Clients come to an edge.
     Edge(usize),
     /// A request of theirs is over.
@@ -100,6 +104,8 @@ pub struct World {
     /// When each controller is asked again, if nothing happens before.
     wakes: BTreeMap<RaftId, Time>,
     pub(crate) clients: Vec<Client>,
+    /// By the numbers of their clients, which come after all others.
+    pub(crate) applications: BTreeMap<usize, Application>,
     pub(crate) edges: Vec<Edge>,
     /// What the first client makes before anything else is asked for.
     pub(crate) setup: Vec<Command>,
@@ -177,6 +183,7 @@ impl World {
             clients: (0..plan.queue_clients + if plan.edition > 2 { 4 } else { 3 })
                 .map(|_| Client::default())
                 .collect(),
+            applications: BTreeMap::new(),
             edges: Vec::new(),
             setup: setup(plan.edition),
             errands: VecDeque::new(),
@@ -330,6 +337,7 @@ impl World {
             Event::Reclaimed(at) => self.reclaimed(at),
             Event::Drained(name) => drop(self.drained.remove(&name)),
             Event::Replace => self.replace(),
+            Event::Sample => self.sample_metrics(),
             Event::Edge(at) => self.edge(at),
             Event::Answered(sent) => self.request_ends(&sent),
         }
@@ -465,6 +473,8 @@ impl World {
             Out::Down(conn, message) => self.send_down(conn, message),
             Out::Close(conn) => self.hang_up(conn),
             Out::Answer(call, fate) => self.send_answer(id, call, fate),
+            Out::Prepared(call, command) => self.prepared(call, *command),
+            Out::Handled(payload) => self.ledger.activity.handled(&payload),
             Out::Applied(entry) => {
                 self.story.mix(entry.index ^ entry.state.digest());
                 if let Some(watch) = &mut self.watch {

@@ -10,49 +10,56 @@ use drydock_simulator::{Bug, Fault, Plan, Random, Violation, find_planted, night
 const BAD_MS: u64 = 120_000;
 
 /// How to see a night of [`BAD_MS`] again.
-fn again(seed: u64) -> String {
-    format!("again: cargo run --release -p drydock-simulator --example campaign -- --seed {seed} --minutes 2")
+fn again(seed: u64, edition: u8) -> String {
+    format!(
+        "again: cargo run --release -p drydock-simulator --example campaign -- --seed {seed} --minutes 2 --edition {edition}"
+    )
 }
 
 #[test]
 fn on_a_calm_night_services_reach_their_count() {
-    let figures = night(1, Plan::calm(), 60_000).unwrap_or_else(|violation| panic!("{violation}"));
+    let figures = night(1, Plan::calm().of_edition(Plan::WITHOUT_APPLICATIONS), 60_000)
+        .unwrap_or_else(|violation| panic!("{violation}"));
     assert!(figures.commits > 20 && figures.calls > 10, "{figures:?}");
     assert_eq!(figures.faults, 0);
 }
 
 #[test]
 fn the_same_seed_gives_the_same_night() {
-    let run = |seed| night(seed, Plan::of(&mut Random::new(seed)), 60_000).map(|figures| figures.trace);
-    assert_eq!(run(7), run(7));
-    assert_ne!(run(7), run(8));
+    let run = |seed| {
+        let plan = Plan::of(&mut Random::new(seed)).of_edition(Plan::WITHOUT_APPLICATIONS);
+        night(seed, plan, 60_000).map(|figures| figures.trace)
+    };
+    let trace = run(7).unwrap();
+    assert_eq!(trace, run(7).unwrap());
+    assert_ne!(trace, run(8).unwrap());
 }
 
 /// Runs the nights of these seeds, and returns how many steps their deployments took to shift traffic.
-fn bad_nights(seeds: RangeInclusive<u64>) -> u64 {
+fn bad_nights(seeds: RangeInclusive<u64>, edition: u8) -> u64 {
     let run = |seed| {
-        let plan = Plan::of(&mut Random::new(seed));
-        night(seed, plan, BAD_MS).unwrap_or_else(|violation| panic!("{violation}\n{}", again(seed))).steps
+        let plan = Plan::of(&mut Random::new(seed)).of_edition(edition);
+        night(seed, plan, BAD_MS).unwrap_or_else(|violation| panic!("{violation}\n{}", again(seed, edition))).steps
     };
     seeds.map(run).sum()
 }
 
 #[test]
 fn three_bad_nights_end_well() {
-    bad_nights(1..=3);
+    bad_nights(1..=3, Plan::WITHOUT_APPLICATIONS);
 }
 
 #[test]
 #[ignore = "full"]
 fn eight_bad_nights_end_well() {
-    assert!(bad_nights(1..=8) > 0, "no deployment shifted its traffic step by step");
+    assert!(bad_nights(1..=8, Plan::EDITION) > 0, "no deployment shifted its traffic step by step");
 }
 
 #[test]
 #[ignore = "full"]
 fn each_kind_of_fault_happens_and_is_got_over() {
     for kind in Fault::ALL {
-        let plan = Plan { bad_every: 2_000, ..Plan::calm() };
+        let plan = Plan { bad_every: 2_000, ..Plan::calm() }.of_edition(Plan::WITHOUT_APPLICATIONS);
         let others = Fault::ALL.into_iter().filter(|other| *other != kind);
         let plan = others.fold(plan, Plan::sparing);
         // The rarer ones don't happen every night.
@@ -73,7 +80,7 @@ fn fresh_nights_end_well() {
     for seed in (now.as_secs() << 8..).take(3) {
         let plan = Plan::of(&mut Random::new(seed));
         if let Err(violation) = night(seed, plan, BAD_MS) {
-            panic!("{}\n{}", shrink(plan, BAD_MS, *violation), again(seed));
+            panic!("{}\n{}", shrink(plan, BAD_MS, *violation), again(seed, plan.edition));
         }
     }
 }
@@ -84,6 +91,7 @@ fn a_fifo_queue_keeps_its_messages_and_their_order_through_bad_nights() {
     let run = |seed| {
         let plan =
             Plan { queue_clients: 16, bad_every: 3_000, ..Plan::of(&mut Random::new(seed)) }.sparing(Fault::Release);
+        let plan = plan.of_edition(Plan::WITHOUT_APPLICATIONS);
         night(seed, plan, BAD_MS).unwrap_or_else(|violation| panic!("{violation}")).messages
     };
     let messages: u64 = (1..=6).map(run).sum();
@@ -93,7 +101,8 @@ fn a_fifo_queue_keeps_its_messages_and_their_order_through_bad_nights() {
 #[test]
 fn hundreds_of_machines_get_over_their_night() {
     let plan = Plan { agents: 200, bad_every: 3_000, ..Plan::of(&mut Random::new(1)) };
-    let figures = night(1, plan, 60_000).unwrap_or_else(|violation| panic!("{violation}"));
+    let figures =
+        night(1, plan.of_edition(Plan::WITHOUT_APPLICATIONS), 60_000).unwrap_or_else(|violation| panic!("{violation}"));
     assert!(figures.faults > 10, "{figures:?}");
 }
 
@@ -118,7 +127,7 @@ fn first_failing(bug: Bug) -> Option<(u64, Plan, Box<Violation>)> {
 }
 
 /// What each planted bug violates: any of these.
-const SHOWN: [(Bug, &[&str]); 43] = [
+const SHOWN: [(Bug, &[&str]); 50] = [
     (Bug::AcknowledgeBeforeSync, &["told others what its disk doesn't hold yet", "its disk ends with"]),
     (Bug::SyncErrorIgnored, &["told others what its disk doesn't hold yet", "its disk ends with", "is forgotten"]),
     (Bug::AppliedBeforeSynced, &["its disk ends with"]),
@@ -164,6 +173,13 @@ const SHOWN: [(Bug, &[&str]); 43] = [
     (Bug::MessagesLost, &["undeleted messages"]),
     (Bug::GroupsIgnored, &["holds its group", "is out of order"]),
     (Bug::MessagesNotHidden, &["holds its group"]),
+    (Bug::StackCallDropped, &["a stack hasn't settled"]),
+    (Bug::StackDeletionSkipped, &["a stack has leaked"]),
+    (Bug::CallWithoutDocument, &["has started two tasks"]),
+    (Bug::TaskNeverStarted, &["without a finished task"]),
+    (Bug::ServerNotAwaited, &["a database has two tasks"]),
+    (Bug::ThrottledEventDropped, &["an accepted event is lost"]),
+    (Bug::TimerPanics, &["a timer is parked"]),
 ];
 
 #[allow(clippy::print_stdout, reason = "seeds to detection")]
@@ -180,6 +196,11 @@ fn are_found(bugs: &[Bug]) {
 #[test]
 fn a_resolver_that_answers_with_a_stopped_task_is_found() {
     are_found(&[Bug::DeregistrationLost]);
+}
+
+#[test]
+fn a_parked_timer_and_a_repeated_call_are_found() {
+    are_found(&[Bug::TimerPanics, Bug::CallWithoutDocument]);
 }
 
 /// One bug each in the log, the state, reads, deployments and upgrades.

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use drydock_state::{Command, Millis, State};
+use drydock_state::{Command, Envelope, Millis, State};
 use serde_json::{Value, json};
 
-use crate::machine::{Entry, decoded};
+use crate::machine::Entry;
 use crate::queues::{self, QUEUE, VISIBILITY_S};
 use crate::tables;
 
@@ -31,8 +31,7 @@ impl Messages {
     ///
     /// # Errors
     /// The promise that the entry breaks.
-    pub(super) fn look(&mut self, before: &State, entry: &Entry) -> Result<(), String> {
-        let envelope = decoded(entry.index, &entry.payload).map_err(|halt| halt.to_string())?;
+    pub(super) fn look(&mut self, before: &State, entry: &Entry, envelope: &Envelope) -> Result<(), String> {
         let is_jump = matches!(envelope.command, Command::SetClock(_));
         self.elapsed += if is_jump { envelope.now_ms } else { entry.state.now() }.saturating_sub(before.now());
         let Some((operation, request)) = queues::request(&envelope.command) else { return Ok(()) };

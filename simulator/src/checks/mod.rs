@@ -6,6 +6,7 @@ pub(crate) mod decisions;
 mod disk;
 mod messages;
 pub(crate) mod rules;
+pub(crate) mod services;
 mod time;
 mod traffic;
 
@@ -20,6 +21,7 @@ use self::answers::Resolver;
 pub(crate) use self::decisions::check as check_plan;
 pub(crate) use self::disk::Promises;
 use self::messages::Messages;
+use self::services::Activity;
 use self::time::Lead;
 use self::traffic::Traffic;
 use crate::bugs::Bug;
@@ -30,6 +32,9 @@ use crate::machine::{Agreed, Entry, decoded};
 pub(crate) const TASK_CPU: u32 = 256;
 /// MiB of every task in the world.
 pub(crate) const TASK_MEMORY_MIB: u32 = 512;
+
+/// The start of `startedBy` in the tasks that clients run. Their client token follows.
+pub(crate) const RUN_MARK: &str = "run-";
 
 /// What an entry was, and what it led to.
 #[derive(Debug)]
@@ -53,6 +58,7 @@ pub(crate) struct Ledger {
     traffic: Traffic,
     resolver: Resolver,
     messages: Messages,
+    pub(crate) activity: Activity,
     /// The state of the last look at everything.
     looked: Arc<State>,
     leaders: BTreeMap<u64, u64>,
@@ -87,6 +93,11 @@ impl Ledger {
         self.messages.deleted
     }
 
+    /// The state after the newest entry.
+    pub(crate) fn state(&self) -> &State {
+        &self.newest.1
+    }
+
     /// The newest entry.
     pub(crate) const fn frontier(&self) -> u64 {
         self.newest.0
@@ -111,10 +122,12 @@ impl Ledger {
         if earlier > index {
             return Err(format!("entry {index} is new though {earlier} was known"));
         }
+        let envelope = decoded(index, &entry.payload).map_err(|halt| halt.to_string())?;
         let looked = self.time.look(&before, entry, now).and_then(|()| self.look(&before, entry));
         let looked = looked.and_then(|()| self.traffic.look(&before, entry, now));
         let looked = looked.and_then(|()| self.resolver.look(&before, entry));
-        let looked = looked.and_then(|()| self.messages.look(&before, entry));
+        let looked = looked.and_then(|()| self.messages.look(&before, entry, &envelope));
+        let looked = looked.and_then(|()| self.activity.look(&before, entry, &envelope.command));
         looked.map_err(|why| format!("entry {index}: {why}"))?;
         Ok(None)
     }
@@ -134,7 +147,7 @@ impl Ledger {
         for key in &entry.dirty {
             let Key::Task(key) = key else { continue };
             let Some(mark) =
-                entry.state.task(*key).filter(|row| row.service.is_none()).and_then(|row| row.started_by.clone())
+                entry.state.task(*key).and_then(|row| row.started_by.clone()).filter(|mark| mark.starts_with(RUN_MARK))
             else {
                 continue;
             };

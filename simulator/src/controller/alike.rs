@@ -97,12 +97,16 @@ impl Controller {
         }
     }
 
+    /// The key with which it may encrypt.
+    pub(super) fn sealing_key(&self) -> Option<KeyId> {
+        let may = self.known.may_encrypt == Some(true) || self.bug == Some(Bug::KeyOfItsOwn);
+        self.known.own.first().copied().filter(|_| may)
+    }
+
     /// Encrypts what must be. `None`: it can't, or others couldn't read it.
     pub(super) fn sealed(&self, mut command: Command) -> Option<Command> {
         if let Command::Parameter(ParameterChange::Put(put)) = &mut command {
-            let may = self.known.may_encrypt == Some(true) || self.bug == Some(Bug::KeyOfItsOwn);
-            let key = self.known.own.first().filter(|_| may)?;
-            put.value = Sealed::new(vec![*key; SEALED_BYTES]);
+            put.value = Sealed::new(vec![self.sealing_key()?; SEALED_BYTES]);
         }
         Some(command)
     }

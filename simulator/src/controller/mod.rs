@@ -2,6 +2,7 @@
 //! and, while it leads, the real leader's parts. Its process may crash and start again; the disk stays.
 
 mod alike;
+mod calls;
 mod clocks;
 mod file;
 mod planted;
@@ -31,8 +32,9 @@ use self::planted::Stray;
 use crate::bugs::Bug;
 use crate::checks::Promises;
 use crate::leader::{Conn, Leader, Want, Who};
-use crate::machine::{Agreed, Entry, History, Machine, Told};
+use crate::machine::{Agreed, Entry, History, Machine, SERVICES, Told};
 use crate::random::Random;
+use crate::timers::{Host, SharedMetrics};
 
 /// Names a client's call.
 pub(crate) type Call = u64;
@@ -53,6 +55,10 @@ pub(crate) enum Out {
     /// After the last message, where there is one.
     Close(Conn),
     Answer(Call, Fate),
+    /// The command that it proposes for a client's request to a service.
+    Prepared(Call, Box<Command>),
+    /// A function has handled this payload.
+    Handled(String),
     Applied(Arc<Entry>),
     Leads(u64),
     Violation(String),
@@ -115,7 +121,9 @@ pub(crate) struct Controller {
     leads: Option<u64>,
     leader: Option<Leader>,
     /// Present if its leader runs timers.
-    pub(crate) metrics: Option<crate::timers::SharedMetrics>,
+    pub(crate) metrics: Option<SharedMetrics>,
+    /// Otherwise it has only [`SERVICES`].
+    pub(crate) has_all_services: bool,
     pub(crate) leader_hint: Option<RaftId>,
     random: Random,
     pub(crate) clocks: Clocks,
@@ -175,6 +183,7 @@ impl Controller {
             leads: None,
             leader: None,
             metrics: None,
+            has_all_services: false,
             leader_hint: None,
             random: Random::new(id),
             clocks: Clocks::default(),
@@ -196,7 +205,13 @@ impl Controller {
     /// A new one that is to join in its place.
     pub(crate) fn successor(&self, id: RaftId) -> Self {
         let new = Self::new(id, self.scope.clone(), self.addresses.clone(), Membership::default(), self.bug);
-        Self { has_releases: self.has_releases, looks_back: self.looks_back, ..new }
+        Self {
+            has_releases: self.has_releases,
+            looks_back: self.looks_back,
+            metrics: self.metrics.clone(),
+            has_all_services: self.has_all_services,
+            ..new
+        }
     }
 
     /// Who belongs to the cluster, as far as it knows.
@@ -267,7 +282,8 @@ impl Controller {
         let chunks = chunks.as_mut().map(|chunks| chunks as &mut dyn Iterator<Item = _>);
         self.told = Some(told);
         self.agreed = Some(agree);
-        let machine = Machine::new(tell, bug, history, agreed);
+        let services = if self.has_all_services { &drydock_services::ALL } else { &SERVICES };
+        let machine = Machine::new(services, tell, bug, history, agreed);
         let machine = if self.tells { machine } else { machine.aside() };
         self.core = Some(Core::new(config, &boot, machine, chunks, seed).map_err(|error| error.to_string())?);
         self.random = Random::new(seed);
@@ -314,50 +330,6 @@ impl Controller {
     pub(crate) fn tick(&mut self, now: Moment) {
         self.ticks += 1;
         self.beat(now);
-    }
-
-    /// A client's command, or a strong read.
-    pub(crate) fn call(&mut self, call: Call, command: Option<Command>, now: Moment) {
-        let Some(term) = self.leads_now() else {
-            return self.out.push(Out::Answer(call, Fate::Unavailable("not the leader".to_owned())));
-        };
-        let Some(command) = command else {
-            let tag = self.tag(Waits::CallRead(call));
-            return self.inbox.push(Input::Read { tag });
-        };
-        if self.beat(now) {
-            return self.out.push(Out::Answer(call, Fate::Unavailable("it may have waited".to_owned())));
-        }
-        let command = self.taken(call, command, now);
-        self.write(call, command, term, false, now);
-    }
-
-    /// Proposes a client's command, or refuses it once it is `confirmed` that this controller leads: a state that is an old one may
-    /// lack what the command needs.
-    fn write(&mut self, call: Call, command: Command, term: u64, confirmed: bool, now: Moment) {
-        let seed = self.random.wide();
-        if self.next_schema() < command.since(&self.state) {
-            let why = "not all controllers have this release".to_owned();
-            return self.out.push(Out::Answer(call, Fate::Unavailable(why)));
-        }
-        let Some(command) = self.sealed(command) else {
-            let why = "others couldn't read what is encrypted here".to_owned();
-            return self.out.push(Out::Answer(call, Fate::Unavailable(why)));
-        };
-        match drydock_reconcile::command_for(&self.state, &self.scope, command.clone(), seed) {
-            Ok(command) => {
-                let now_ms = self.now_ms(now);
-                self.propose(Waits::Call(call), term, (now_ms, seed), "client", command);
-            }
-            Err(error) if confirmed => {
-                let outcome = Outcome::Refused(error);
-                self.out.push(Out::Answer(call, Fate::Applied { index: self.index, outcome }));
-            }
-            Err(_) => {
-                let tag = self.tag(Waits::Doubted(call, Box::new(command)));
-                self.inbox.push(Input::Read { tag });
-            }
-        }
     }
 
     /// An agent's stream began; a controller that doesn't lead says where to go.
@@ -485,13 +457,14 @@ impl Controller {
         let keys = std::mem::take(&mut self.dirty);
         self.set_clock(now);
         let (now_ms, seed) = (self.now_ms(now), self.random.wide());
+        let host = self.metrics.as_ref().map(|metrics| Host { metrics, key: self.sealing_key(), bug: self.bug });
         let Some(leader) = &mut self.leader else {
             self.wake_at = None;
             return;
         };
         leader.changed(keys, &self.state, now);
         let sight = Sight { state: &self.state, index: self.index, now, now_ms, seed };
-        self.wake_at = leader.poll(&sight, self.metrics.as_ref());
+        self.wake_at = leader.poll(&sight, host);
         let (term, wants) = (leader.term, leader.take_wants());
         self.repeat(term, now, now_ms);
         for want in wants {
@@ -512,6 +485,8 @@ impl Controller {
                 }
                 Want::Send(conn, message) => self.tell(conn, message),
                 Want::Close(conn, end) => self.close(conn, &end),
+                Want::Handled(payload) => self.out.push(Out::Handled(payload)),
+                Want::Violation(why) => self.out.push(Out::Violation(why)),
             }
         }
     }

@@ -1,0 +1,82 @@
+//! Asynchronous events that reach a function directly, through a topic or through a rule. The function or its destination for failures must
+//! handle every event that was accepted.
+
+use drydock_automation::proto::state::Invocation as Delivery;
+use drydock_kit::functions::Invocation;
+use drydock_lambda::proto::state::LambdaEvent;
+use serde_json::json;
+
+use super::script::{Round, Verdict, Write};
+use super::{ROLE, arn};
+use crate::checks::services::EVENT_MARK;
+use crate::rehearsal::scope;
+
+/// The function that gets the events, and often fails.
+pub(crate) const UNRELIABLE_FUNCTION: &str = "unreliable";
+/// The function that gets the events whose retries are exhausted.
+const FALLBACK_FUNCTION: &str = "fallback";
+/// The name of the topic, the rule and the events' source.
+const ORDERS: &str = "orders";
+const EVENTS_PER_ROUND: usize = 6;
+
+fn function_arn(name: &str) -> String {
+    arn("lambda", &format!("function:{name}"))
+}
+
+fn set_up(round: &mut Round) {
+    for name in [UNRELIABLE_FUNCTION, FALLBACK_FUNCTION] {
+        let function = json!({
+            "FunctionName": name, "Role": ROLE, "Runtime": "python3.13", "Handler": "app.handle", "Code": { "ZipFile": "UEs=" },
+        });
+        round.add(Write::new("lambda:CreateFunction", function).tolerating("ResourceConflict"));
+    }
+    let function = function_arn(UNRELIABLE_FUNCTION);
+    let destinations = json!({ "OnFailure": { "Destination": function_arn(FALLBACK_FUNCTION) } });
+    round.write(
+        "lambda:PutFunctionEventInvokeConfig",
+        json!({ "FunctionName": function, "DestinationConfig": destinations }),
+    );
+    round.write("sns:CreateTopic", json!({ "Name": ORDERS }));
+    round.write("sns:Subscribe", json!({ "TopicArn": arn("sns", ORDERS), "Protocol": "lambda", "Endpoint": function }));
+    round.write("events:PutRule", json!({ "Name": ORDERS, "EventPattern": json!({ "source": [ORDERS] }).to_string() }));
+    round.write("events:PutTargets", json!({ "Rule": ORDERS, "Targets": [{ "Id": "function", "Arn": function }] }));
+}
+
+fn send(round: &mut Round, id: &str) {
+    let payload = json!({ "id": format!("{EVENT_MARK}{id}{EVENT_MARK}") }).to_string();
+    match round.random.below(3) {
+        0 => round.write("sns:Publish", json!({ "TopicArn": arn("sns", ORDERS), "Message": payload })),
+        1 => {
+            let entry = json!({ "Source": ORDERS, "DetailType": "order", "Detail": payload });
+            round.write("events:PutEvents", json!({ "Entries": [entry] }));
+        }
+        _ => {
+            let function = UNRELIABLE_FUNCTION.to_owned();
+            round.write(
+                "lambda:Invoke",
+                Invocation { function, payload, is_event: true, ..Invocation::default() }.request(),
+            );
+        }
+    }
+}
+
+pub(super) fn events(round: &mut Round) {
+    if round.is_first {
+        set_up(round);
+    }
+    let ids: Vec<String> = (0..EVENTS_PER_ROUND).map(|number| format!("{}-{number}", round.name)).collect();
+    for id in &ids {
+        send(round, id);
+    }
+    round.check(move |view| {
+        let Some(id) = ids.iter().find(|id| !view.activity.handled_events.contains(*id)) else {
+            return Ok(Verdict::Done);
+        };
+        let backlog = view.state.count_documents::<LambdaEvent>(&scope(), "")
+            + view.state.count_documents::<Delivery>(&scope(), "");
+        if backlog == 0 {
+            return Err(format!("an accepted event is lost: {id}"));
+        }
+        Ok(Verdict::Wait(format!("no function has handled the event {id}")))
+    });
+}

@@ -1,0 +1,72 @@
+//! How a leader takes the calls of clients.
+
+use drydock_consensus::core::Input;
+use drydock_kit::{Query, refused};
+use drydock_leader::{Fate, Moment};
+use drydock_requests::{Request, entrance};
+use drydock_services::ALL;
+use drydock_state::{Command, Millis, Outcome};
+
+use super::{Call, Controller, Out, Waits};
+use crate::shell::{self, Failure};
+
+impl Controller {
+    /// A client's command, or a strong read.
+    pub(crate) fn call(&mut self, call: Call, command: Option<Command>, now: Moment) {
+        let Some(term) = self.leads_now() else {
+            return self.out.push(Out::Answer(call, Fate::Unavailable("not the leader".to_owned())));
+        };
+        let Some(command) = command else {
+            let tag = self.tag(Waits::CallRead(call));
+            return self.inbox.push(Input::Read { tag });
+        };
+        if self.beat(now) {
+            return self.out.push(Out::Answer(call, Fate::Unavailable("it may have waited".to_owned())));
+        }
+        let command = self.taken(call, command, now);
+        self.write(call, command, term, false, now);
+    }
+
+    /// Proposes a client's command, or refuses it once it is `confirmed` that this controller leads: a state that is an old one may
+    /// lack what the command needs.
+    pub(super) fn write(&mut self, call: Call, command: Command, term: u64, confirmed: bool, now: Moment) {
+        let seed = self.random.wide();
+        if self.next_schema() < command.since(&self.state) {
+            let why = "not all controllers have this release".to_owned();
+            return self.out.push(Out::Answer(call, Fate::Unavailable(why)));
+        }
+        let now_ms = self.now_ms(now);
+        match self.decide(call, &command, now_ms, seed) {
+            Ok(command) => self.propose(Waits::Call(call), term, (now_ms, seed), "client", command),
+            Err(Failure::NoKey) => {
+                let why = "others couldn't read what is encrypted here".to_owned();
+                self.out.push(Out::Answer(call, Fate::Unavailable(why)));
+            }
+            Err(Failure::Refused(error)) if confirmed => {
+                let outcome = Outcome::Refused(error);
+                self.out.push(Out::Answer(call, Fate::Applied { index: self.index, outcome }));
+            }
+            Err(Failure::Refused(_)) => {
+                let tag = self.tag(Waits::Doubted(call, Box::new(command)));
+                self.inbox.push(Input::Read { tag });
+            }
+        }
+    }
+
+    /// The command for the log. A request to a service passes the entrance, like that of a gRPC client. A rehearsal's director prepares
+    /// its requests itself, and the internal writes of controllers have no rpc.
+    fn decide(&mut self, call: Call, command: &Command, now_ms: Millis, seed: u128) -> Result<Command, Failure> {
+        if self.has_all_services
+            && let Command::Call(write) = command
+            && let Some(request) = Request::decode(&ALL, &write.operation, &write.request)
+        {
+            let request = request.map_err(|error| refused("SerializationException", error.to_string()))?;
+            let query = Query::at(&self.state, &self.scope, now_ms);
+            let prepared = shell::command(query, entrance::admit(&ALL, request)?, self.sealing_key(), seed)?;
+            self.out.push(Out::Prepared(call, Box::new(prepared.clone())));
+            return Ok(prepared);
+        }
+        let sealed = self.sealed(command.clone()).ok_or(Failure::NoKey)?;
+        Ok(drydock_reconcile::command_for(&self.state, &self.scope, sealed, seed)?)
+    }
+}
