@@ -55,7 +55,9 @@ pub(super) const TABLE: Table = Table {
         Operation::new("ListBuckets", Does::Answer(buckets::list), BUCKET, "{}"),
         Operation::new("DeleteBucket", Does::Decide(buckets::delete), BUCKET, "{}"),
         Operation::new("PutObject", Does::Decide(objects::put), OBJECT, "{}").prepared(tags::check_of_object),
-        Operation::new("CopyObject", Does::Decide(objects::copy), OBJECT, "{}").prepared(objects::check_copy),
+        Operation::new("CopyObject", Does::Decide(objects::copy), OBJECT, "{}")
+            .screened(objects::screen_copy)
+            .prepared(objects::check_copy),
         Operation::new("GetObject", Does::Answer(objects::get), OBJECT, "{}"),
         Operation::new("HeadObject", Does::Answer(objects::get), OBJECT, "{}"),
         Operation::new("DeleteObject", Does::Decide(objects::delete), OBJECT, "{}"),
@@ -73,6 +75,7 @@ pub(super) const TABLE: Table = Table {
         Operation::new("UploadPart", Does::Decide(uploads::put_part), OBJECT, "{}"),
         Operation::new("UploadPartCopy", Does::Decide(uploads::put_part), OBJECT, "{}"),
         Operation::new("CompleteMultipartUpload", Does::Decide(uploads::complete), OBJECT, "{}")
+            .screened(uploads::screen_completion)
             .formerly(Some(Does::Decide(uploads::complete_without_checksum))),
         Operation::new("AbortMultipartUpload", Does::Decide(uploads::abort), OBJECT, "{}"),
         Operation::new("ListParts", Does::Answer(uploads::parts), OBJECT, "{}"),

@@ -4,7 +4,7 @@
 use drydock_kit::table::rows::{set, some, text, typed};
 use drydock_kit::table::template::{at, seconds};
 use drydock_kit::table::{Answered, Change, Decided, Members, Records, Row};
-use drydock_kit::{AwsError, Millis, refused};
+use drydock_kit::{AwsError, Millis, Query, refused};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -158,6 +158,15 @@ pub(super) fn put(records: &Records<'_>, given: &Members) -> Result<Decided, Aws
     answer.insert("ETag".to_owned(), json!(object.etag));
     answer.extend(object.properties.encryption());
     Ok((object.keep(records, given)?, answer))
+}
+
+/// Only the AWS port resolves and authorizes `CopySource`.
+pub(super) fn screen_copy(_: &Query<'_>, given: &Members) -> Result<(), AwsError> {
+    if given.contains_key("Source") {
+        Ok(())
+    } else {
+        Err(refused("InvalidArgument", "Objects are copied at the AWS port."))
+    }
 }
 
 /// Refuses a copy onto its own source that changes nothing, and invalid tags.

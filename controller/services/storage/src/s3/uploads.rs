@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use drydock_kit::table::rows::{set, text, typed};
 use drydock_kit::table::template::{at, seconds};
 use drydock_kit::table::{Answered, Change, Decided, Members, Records, Row};
-use drydock_kit::{AwsError, Millis, SCHEMA_KEPT_DATA, refused};
+use drydock_kit::{AwsError, Millis, Query, SCHEMA_KEPT_DATA, refused};
 use drydock_model::ids;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -149,6 +149,15 @@ pub(super) fn put_part(records: &Records<'_>, given: &Members) -> Result<Decided
     answer.extend(part.checksum.clone());
     answer.extend(upload.properties.encryption());
     Ok((vec![part.put(&part_row(&row, number))], answer))
+}
+
+/// Only the AWS port verifies the parts' checksums and computes the object's ETag.
+pub(super) fn screen_completion(_: &Query<'_>, given: &Members) -> Result<(), AwsError> {
+    if given.contains_key("ETag") {
+        Ok(())
+    } else {
+        Err(refused("InvalidArgument", "Uploads are completed at the AWS port."))
+    }
 }
 
 /// The controller has verified the request's checksums, and adds the object's as `Checksum`. A repeated request gets the same answer
