@@ -43,7 +43,7 @@ fn set_destinations(world: &mut World, which: &str) {
 }
 
 fn record(world: &mut World) -> Value {
-    text(&done(world, "sqs:ReceiveMessage", json!({ "QueueName": "q" })), "/Messages/0/Body").parse().unwrap()
+    text(&done(world, "sqs:ReceiveMessage", json!({ "QueueUrl": "q" })), "/Messages/0/Body").parse().unwrap()
 }
 
 /// The seconds at which the function is invoked within the next ten minutes. Each second has a new leader.
@@ -121,10 +121,11 @@ fn a_mapping_filters_messages_and_keeps_those_that_the_function_reports() {
     let uuid = text(&done(&mut world, "lambda:CreateEventSourceMapping", request.clone()), "/UUID");
     refused(&mut world, "lambda:CreateEventSourceMapping", request, "ResourceConflictException");
     for n in 1..=3 {
-        done(&mut world, "sqs:SendMessage", json!({ "QueueName": "q", "MessageBody": json!({ "n": n }).to_string() }));
+        done(&mut world, "sqs:SendMessage", json!({ "QueueUrl": "q", "MessageBody": json!({ "n": n }).to_string() }));
     }
     let (source, mut batch) = (Source::find(&world.state, &scope(), &uuid).unwrap(), Batch::default());
-    let received = done(&mut world, "sqs:ReceiveMessage", source.receive(&batch, 0).unwrap());
+    let poll = source.receive(&batch, 0).unwrap();
+    let received = drydock_world::ask_as_controller(&mut world, "sqs:ReceiveMessage", &poll).unwrap();
     assert_eq!(source.add(&mut batch, &received).len(), 1);
     let event: Value = serde_json::from_slice(&batch.event()).unwrap();
     let report = |id: &Value| json!({ "batchItemFailures": [{ "itemIdentifier": id }] }).to_string().into_bytes();

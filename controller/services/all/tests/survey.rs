@@ -111,8 +111,7 @@ fn told(rule: &MissingRule) -> String {
 fn each_recorded_resource_that_a_service_refers_to_is_named() {
     let mut stack = Stack::new();
     let [group, other, of_database] = ["api", "other", "db"].map(|name| stack.group(name));
-    let database =
-        json!({ "DBInstanceIdentifier": "shop", "Engine": "postgres", "VpcSecurityGroupIds": [of_database] });
+    let database = json!({ "DBInstanceIdentifier": "shop", "DBInstanceClass": "db.t3.micro", "Engine": "postgres", "VpcSecurityGroupIds": [of_database] });
     let host = stack.record("rds:CreateDBInstance", &database)["DBInstance"]["Endpoint"]["Address"].take();
     let jobs = stack.record("sqs:CreateQueue", &json!({ "QueueName": "jobs" }));
     let topic = stack.record("sns:CreateTopic", &json!({ "Name": "orders" }))["TopicArn"].take();
@@ -250,7 +249,7 @@ fn the_topology_has_the_links_of_target_groups_task_definitions_and_security_gro
     let [alb, open, of_worker, of_database] = ["alb", "open", "worker", "db"].map(|name| stack.group(name));
     stack.record(
         "rds:CreateDBInstance",
-        &json!({ "DBInstanceIdentifier": "orders", "Engine": "postgres", "VpcSecurityGroupIds": [of_database] }),
+        &json!({ "DBInstanceIdentifier": "orders", "DBInstanceClass": "db.t3.micro", "Engine": "postgres", "VpcSecurityGroupIds": [of_database] }),
     );
     stack.allow(&of_database, 5_432, &of_worker);
     stack.allow(&open, 80, &open);

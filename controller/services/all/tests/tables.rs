@@ -49,7 +49,8 @@ fn a_repository_is_remembered_with_its_policies() {
         "RepositoryNotFoundException: The repository with name 'shop/web' does not exist in the registry with id \
          '123456789012'"
     );
-    let refused = ask(&mut world, "ecr:PutLifecyclePolicy", &json!({ "repositoryName": "shop/web" })).unwrap_err();
+    let request = json!({ "repositoryName": "shop/web", "lifecyclePolicyText": text });
+    let refused = ask(&mut world, "ecr:PutLifecyclePolicy", &request).unwrap_err();
     assert!(refused.starts_with("RepositoryNotFoundException"), "{refused}");
     assert_eq!(ask(&mut world, "ecr:DescribeRepositories", &json!({})).unwrap(), json!({ "repositories": [] }));
 }
@@ -283,7 +284,7 @@ fn a_key_is_found_by_its_aliases() {
 #[test]
 fn a_database_has_an_endpoint_and_no_password() {
     let mut world = crate::world();
-    let request = json!({ "DBInstanceIdentifier": "Api", "Engine": "postgres", "EngineVersion": "16", "MasterUserPassword": "p4ss" });
+    let request = json!({ "DBInstanceIdentifier": "Api", "DBInstanceClass": "db.t3.micro", "Engine": "postgres", "EngineVersion": "16", "MasterUserPassword": "p4ss" });
     let made = done(&mut world, "rds:CreateDBInstance", request)["DBInstance"].take();
     assert_eq!((&made["DBInstanceIdentifier"], &made["Endpoint"]["Port"]), (&json!("api"), &json!(5432)), "{made}");
     assert!(!made.to_string().contains("p4ss") && made["DBInstanceStatus"] == "available", "{made}");
@@ -293,7 +294,7 @@ fn a_database_has_an_endpoint_and_no_password() {
     let found = done(&mut world, "rds:DescribeDBInstances", json!({ "DBInstanceIdentifier": "api" }));
     assert_eq!(found["DBInstances"][0]["Endpoint"]["Port"], 5433, "{found}");
     refused(&mut world, "rds:DescribeDBInstances", json!({ "DBInstanceIdentifier": "b" }), "DBInstanceNotFoundFault");
-    let subnets = json!({ "DBSubnetGroupName": "g", "SubnetIds": ["subnet-none"] });
+    let subnets = json!({ "DBSubnetGroupName": "g", "DBSubnetGroupDescription": "a", "SubnetIds": ["subnet-none"] });
     refused(&mut world, "rds:CreateDBSubnetGroup", subnets, "InvalidSubnet");
 }
 

@@ -131,7 +131,11 @@ fn a_state_waits_for_its_build_and_stops_that_build_when_it_times_out() {
         world.apply(drydock_state::Command::NewEpoch);
         let room = Available { cpu: 1_024, memory_mib: 1_024, ..Available::default() };
         world.join_with("b", room, "eu-west-1a", &[drydock_model::managed::CAPABILITY]);
-        let project = json!({ "name": "app", "source": { "type": "S3", "location": "a/b" }, "environment": { "image": "tools" } });
+        let project = json!({
+            "name": "app", "source": { "type": "S3", "location": "a/b" }, "artifacts": { "type": "NO_ARTIFACTS" },
+            "environment": { "type": "LINUX_CONTAINER", "computeType": "BUILD_GENERAL1_SMALL", "image": "tools" },
+            "serviceRole": "arn:aws:iam::123456789012:role/r",
+        });
         done(&mut world, "codebuild:CreateProject", project);
         let mut state = task("codebuild:startBuild.sync", json!({ "ProjectName": "app" }));
         (state["TimeoutSeconds"], state["OutputPath"]) = (60.into(), "$.Build.BuildStatus".into());

@@ -237,7 +237,8 @@ fn an_idle_service_sleeps_until_a_request_arrives() {
     cloud.explains("secondsAtZero: 3600");
     cloud.explains("dollarsSaved: \"0.012");
     let (_, operation, request) = drydock_automation::wake_request(&cloud.world.state, &group).unwrap();
-    cloud.done(&format!("application-autoscaling:{operation}"), request);
+    drydock_world::ask_as_controller(&mut cloud.world, &format!("application-autoscaling:{operation}"), &request)
+        .unwrap();
     assert_eq!(cloud.desired(), 1);
     assert_eq!(changes(&mut cloud, 10), [(6, 0)]);
 }

@@ -21,7 +21,10 @@ fn world() -> World {
     let project = json!({
         "name": "app", "serviceRole": "arn:aws:iam::123456789012:role/r", "source": { "type": "S3", "location": "in/app.zip" },
         "artifacts": { "type": "S3", "location": "out", "path": "/builds/", "packaging": "ZIP" }, "tags": [{ "key": "a", "value": "b" }],
-        "environment": { "type": "LINUX_CONTAINER", "image": "aws/codebuild/amazonlinux-x86_64-standard:5.0", "environmentVariables": variables },
+        "environment": {
+            "type": "LINUX_CONTAINER", "computeType": "BUILD_GENERAL1_SMALL",
+            "image": "aws/codebuild/amazonlinux-x86_64-standard:5.0", "environmentVariables": variables,
+        },
     });
     done(&mut world, "CreateProject", project);
     world

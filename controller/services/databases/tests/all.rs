@@ -4,50 +4,31 @@
 mod archives;
 mod backups;
 mod caches;
+mod leader;
 mod rds;
 mod retirement;
 mod tasks;
 
 use std::sync::Arc;
 
-use drydock_databases::provision::{Keys, Order};
-use drydock_kit::AwsError;
 use drydock_kit::managed::{Workload, archive};
-use drydock_kit::proto::recorded::WriteResourceRequest;
 use drydock_model::capacity::Serves;
 use drydock_model::managed::{CAPABILITY, DUMPS_CAPABILITY, Engines};
 use drydock_model::resources::Available;
 use drydock_model::status::{ContainerStatus, HealthStatus, TaskStatus};
 use drydock_proto::ecs;
-use drydock_state::command::{ContainerReport, NewSecretValue, RegisterInstance, TaskReport};
-use drydock_state::row::{Sealed, TaskRow};
+use drydock_state::command::{ContainerReport, RegisterInstance, TaskReport};
+use drydock_state::row::TaskRow;
 use drydock_state::{Command, Outcome, Settings};
-use drydock_world::{World, done, scope, text};
+use drydock_world::{World, scope, text};
 use serde_json::{Value, json};
-
-/// Keys that only reverse a value. The number makes versions and passwords differ.
-struct Reversing(usize);
-
-impl Keys for Reversing {
-    fn seal(&self, _: &str, value: &str) -> Result<NewSecretValue, AwsError> {
-        let value = Sealed::new(value.bytes().rev().collect::<Vec<_>>());
-        Ok(NewSecretValue { version_id: format!("{:032}", self.0), binary: false, value })
-    }
-
-    fn certificate(&self, names: &[String]) -> Result<String, AwsError> {
-        Ok(names.join(" "))
-    }
-
-    fn random(&self) -> Result<u128, AwsError> {
-        Ok(self.0 as u128)
-    }
-}
 
 struct Site(World);
 
 impl Site {
     fn new(managed_engines: Engines) -> Self {
         let mut world = World::with(&[&drydock_databases::SERVICE]);
+        world.prepare = leader::provide;
         world.apply(Command::PutSettings(Settings { managed_engines, ..Settings::default() }));
         world.apply(Command::NewEpoch);
         let mut site = Self(world);
@@ -122,14 +103,7 @@ impl Site {
     }
 
     fn ask(&mut self, name: &str, request: Value) -> Result<Value, String> {
-        let (service, operation) = name.split_once(':').unwrap();
-        let mut write =
-            WriteResourceRequest { service: service.into(), operation: operation.into(), request: request.to_string() };
-        if let Some(order) = Order::of(&self.0.state, &scope(), &write).map_err(|error| error.to_string())? {
-            let images = [("mariadb".to_owned(), "localhost:5000/mariadb:{version}-slim".to_owned())].into();
-            order.fill(&mut write, &images, &Reversing(self.0.log.len())).unwrap();
-        }
-        let response = drydock_world::ask(&mut self.0, name, &serde_json::from_str(&write.request).unwrap());
+        let response = drydock_world::ask(&mut self.0, name, &request);
         self.0.run_timers();
         response
     }
@@ -140,8 +114,16 @@ impl Site {
     }
 
     fn create(&mut self, more: Value) -> Result<Value, String> {
-        let usual = json!({ "Engine": "postgres", "EngineVersion": "16.3", "MasterUsername": "app", "MasterUserPassword": "password" });
+        let usual = json!({ "DBInstanceClass": "db.t3.micro", "Engine": "postgres", "EngineVersion": "16.3", "MasterUsername": "app", "MasterUserPassword": "password" });
         self.shop("CreateDBInstance", with(usual, more))
+    }
+
+    /// Puts a request into the log as it is.
+    fn create_as_earlier_leader(&mut self, request: &Value) -> Value {
+        self.0.prepare = |_, _, _| Ok(());
+        let response = drydock_world::ask_as_controller(&mut self.0, "rds:CreateDBInstance", request).unwrap();
+        self.0.prepare = leader::provide;
+        response
     }
 
     fn described(&mut self) -> Value {

@@ -103,7 +103,11 @@ fn a_cluster_gets_one_snapshot_for_all_its_instances() {
     let cluster = json!({ "DBClusterIdentifier": "main", "Engine": "aurora-postgresql" });
     let credentials = json!({ "MasterUsername": "app", "MasterUserPassword": "password" });
     site.ask("rds:CreateDBCluster", with(cluster.clone(), credentials)).unwrap();
-    site.shop("CreateDBInstance", with(cluster, json!({ "DBInstanceIdentifier": "writer" }))).unwrap();
+    site.shop(
+        "CreateDBInstance",
+        with(cluster, json!({ "DBInstanceIdentifier": "writer", "DBInstanceClass": "db.t3.micro" })),
+    )
+    .unwrap();
     days_at(site, 2, 6);
     assert!(days_at(site, 3, 7).is_empty());
     let listed = site.ask("rds:DescribeDBClusterSnapshots", json!({ "SnapshotType": "automated" })).unwrap();

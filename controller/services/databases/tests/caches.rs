@@ -6,13 +6,15 @@ use super::*;
 fn all_endpoints_of_a_replication_group_lead_to_one_task() {
     let mut site = Site::new(Engines::Auto);
     let call = |site: &mut Site, operation: &str, more: Value| {
-        site.ask(&format!("elasticache:{operation}"), with(json!({ "ReplicationGroupId": "Pages" }), more))
+        let required =
+            json!({ "ReplicationGroupId": "Pages", "ReplicationGroupDescription": "a", "ApplyImmediately": true });
+        site.ask(&format!("elasticache:{operation}"), with(required, more))
     };
     let fields = json!({ "Engine": "valkey", "NumCacheClusters": 2, "AuthToken": "0123456789abcdef" });
     assert_refused(call(&mut site, "CreateReplicationGroup", fields.clone()), "encryption-in-transit");
     call(&mut site, "CreateReplicationGroup", with(fields, json!({ "TransitEncryptionEnabled": true }))).unwrap();
     site.settle();
-    assert_refused(call(&mut site, "IncreaseReplicaCount", json!({ "NewReplicaCount": u64::MAX })), "5 replicas");
+    assert_refused(call(&mut site, "IncreaseReplicaCount", json!({ "NewReplicaCount": i64::MAX })), "5 replicas");
     let group =
         call(&mut site, "IncreaseReplicaCount", json!({ "NewReplicaCount": 2 })).unwrap()["ReplicationGroup"].take();
     assert_eq!(group["MemberClusters"], json!(["pages-001", "pages-002", "pages-003"]));
@@ -54,12 +56,12 @@ fn changed_parameters_are_pending_until_a_reboot() {
         let names = json!({ "CacheClusterId": "pages", "CacheParameterGroupName": "tuned" });
         site.ask(&format!("elasticache:{operation}"), with(names, more)).unwrap()
     };
-    call("CreateCacheParameterGroup", json!({}));
+    call("CreateCacheParameterGroup", json!({ "CacheParameterGroupFamily": "redis7", "Description": "a" }));
     let parameters = json!({ "ParameterNameValues": [{ "ParameterName": "timeout", "ParameterValue": "60" }] });
     for (operation, fields, status) in [
         ("CreateCacheCluster", json!({ "Engine": "redis" }), "in-sync"),
         ("ModifyCacheParameterGroup", parameters, "pending-reboot"),
-        ("RebootCacheCluster", json!({}), "in-sync"),
+        ("RebootCacheCluster", json!({ "CacheNodeIdsToReboot": ["0001"] }), "in-sync"),
     ] {
         call(operation, fields);
         let described = call("DescribeCacheClusters", json!({}));

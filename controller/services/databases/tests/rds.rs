@@ -40,7 +40,6 @@ fn a_refused_database_leaves_nothing() {
         (json!({ "EngineVersion": "latest" }), "Cannot find version"),
         (json!({ "Port": 80 }), "port must"),
         (json!({ "DBParameterGroupName": "missing" }), "DBParameterGroupNotFound"),
-        (json!({ "DrydockProvision": {} }), "Only a controller"),
     ] {
         assert_refused(site.create(fields), part);
     }
@@ -71,7 +70,7 @@ fn a_managed_password_is_rotated_without_a_restart_and_goes_with_the_database() 
 #[test]
 fn parameters_wait_for_a_reboot_and_the_major_version_stays() {
     let mut site = Site::with_shop(json!({}));
-    let group = json!({ "DBParameterGroupName": "tuned" });
+    let group = json!({ "DBParameterGroupName": "tuned", "DBParameterGroupFamily": "postgres16", "Description": "a" });
     site.ask("rds:CreateDBParameterGroup", group.clone()).unwrap();
     let mut set = |name: &str, value: &str| {
         let parameters = json!({ "Parameters": [{ "ParameterName": name, "ParameterValue": value }] });
@@ -100,7 +99,8 @@ fn an_aurora_cluster_runs_one_task_while_it_has_an_instance() {
     assert_eq!((site.live().len(), text(&created, "/DBCluster/Status")), (0, "available".into()));
     let listed = site.ask("rds:ListDatabases", json!({})).unwrap();
     assert!(text(&listed, "/databases/0/problem").contains("while it has an instance"));
-    let instances = ["shop", "reader"].map(|name| with(cluster.clone(), json!({ "DBInstanceIdentifier": name })));
+    let instances = ["shop", "reader"]
+        .map(|name| with(cluster.clone(), json!({ "DBInstanceIdentifier": name, "DBInstanceClass": "db.t3.micro" })));
     instances.iter().for_each(|one| drop(site.shop("CreateDBInstance", one.clone()).unwrap()));
     assert_eq!(site.status(), "creating");
     site.settle();
@@ -120,7 +120,7 @@ fn a_database_of_an_earlier_release_runs_only_on_request() {
     let mut site = Site::new(Engines::Run);
     let schema = std::mem::replace(&mut site.0.schema, drydock_kit::SCHEMA_CALLS);
     let request = json!({ "DBInstanceIdentifier": "shop", "Engine": "postgres", "MasterUsername": "app" });
-    let endpoint = text(&done(&mut site.0, "rds:CreateDBInstance", request), "/DBInstance/Endpoint/Address");
+    let endpoint = text(&site.create_as_earlier_leader(&request), "/DBInstance/Endpoint/Address");
     site.0.schema = schema;
     let password = json!({ "MasterUserPassword": "password" });
     for operation in ["ModifyDBInstance", "RebootDBInstance", "StopDBInstance", "StartDBInstance"] {
@@ -147,11 +147,23 @@ fn a_running_database_warns_about_settings_without_effect() {
 #[test]
 fn libraries_that_the_official_image_lacks_get_a_warning() {
     let mut site = Site::new(Engines::Auto);
-    let group = json!({ "DBParameterGroupName": "tuned" });
+    let group = json!({ "DBParameterGroupName": "tuned", "DBParameterGroupFamily": "postgres16", "Description": "a" });
     site.ask("rds:CreateDBParameterGroup", group.clone()).unwrap();
     let parameter = json!({ "ParameterName": "shared_preload_libraries", "ParameterValue": "auto_explain, pg_cron," });
     site.ask("rds:ModifyDBParameterGroup", with(group.clone(), json!({ "Parameters": [parameter] }))).unwrap();
     site.create(group).unwrap();
     let listed = site.ask("rds:ListDatabases", json!({})).unwrap();
     assert!(text(&listed, "/databases/0/warnings/0").contains("without pg_cron unless"), "{listed}");
+}
+
+#[test]
+fn a_client_cannot_choose_the_provision() {
+    let forgery = json!({ "DrydockProvision": { "image": "other", "script": "false", "secrets": {} } });
+    let mut site = Site::with_shop(forgery.clone());
+    assert_eq!(site.container(&site.live()[0]).image(), "postgres:16");
+    // A follower of an earlier release forwards requests that haven't passed the entrance.
+    assert_refused(
+        drydock_world::ask_as_controller(&mut site.0, "rds:CreateDBInstance", &forgery),
+        "Only a controller",
+    );
 }

@@ -149,7 +149,7 @@ fn a_database_that_an_earlier_script_never_started_gets_the_current_script() {
     let mut site = Site::new(Engines::Auto);
     let provision = json!({ "image": "mariadb:11.8", "script": "false", "secrets": {} });
     let request = json!({ "DBInstanceIdentifier": "shop", "Engine": "mariadb", "MasterUsername": "app", "DrydockProvision": provision });
-    done(&mut site.0, "rds:CreateDBInstance", request);
+    site.create_as_earlier_leader(&request);
     site.0.run_timers();
     site.settle();
     let variables = site.container(&site.live()[0]).environment;

@@ -111,7 +111,7 @@ fn bad_input_is_refused() {
     create(world, "q", json!({ "MaximumMessageSize": "1024" }));
     let attribute =
         |name: &str, kind| json!({ "MessageAttributes": { name: { "DataType": kind, "StringValue": "x" } } });
-    let entries = |ids: &[&str]| json!({ "Entries": Vec::from_iter(ids.iter().map(|id| json!({ "Id": id }))) });
+    let entries = |ids: &[&str]| json!({ "Entries": Vec::from_iter(ids.iter().map(|id| json!({ "Id": id, "MessageBody": "a", "ReceiptHandle": "a" }))) });
     for (operation, fields, expected) in [
         ("SendMessage", json!({ "QueueUrl": "none" }), "QueueDoesNotExist"),
         ("SendMessage", json!({ "MessageBody": "" }), "MissingRequiredParameterException"),
@@ -158,7 +158,10 @@ fn the_largest_message_is_written_in_parts_and_abandoned_parts_expire() {
     for lost in [0, 1] {
         let (calls, last) = parts::split(&request, lost as u128).unwrap();
         calls.into_iter().skip(lost).for_each(|call| drop(world.apply(Command::Call(call))));
-        assert_eq!(ask(world, &format!("sqs:{}", parts::ASSEMBLE), &last).is_ok(), lost == 0);
+        assert_eq!(
+            drydock_world::ask_as_controller(world, &format!("sqs:{}", parts::ASSEMBLE), &last).is_ok(),
+            lost == 0
+        );
     }
     send(world, "q", "small");
     assert!(bodies(world, "q") == [body], "a response has at most 1 MiB");

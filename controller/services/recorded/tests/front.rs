@@ -3,7 +3,7 @@
 use drydock_state::Command;
 use drydock_state::command::{LogChange, SCHEMA_CALLS};
 use drydock_state::query::Query;
-use drydock_world::{done, refused, scope};
+use drydock_world::{ask_as_controller, done, refused, scope};
 use serde_json::{Value, from_value, json};
 
 /// The fields of both.
@@ -15,14 +15,22 @@ fn with(first: &Value, second: &Value) -> Value {
 #[test]
 fn a_web_acl_is_replaced_under_its_lock_token_and_held_by_its_load_balancer() {
     let w = &mut crate::world();
-    let create = json!({ "Name": "front", "Scope": "REGIONAL", "Description": "old", "Rules": [{ "Name": "one" }] });
+    let visibility = json!({ "SampledRequestsEnabled": false, "CloudWatchMetricsEnabled": false, "MetricName": "m" });
+    let required = json!({ "Name": "front", "Scope": "REGIONAL", "DefaultAction": {}, "VisibilityConfig": visibility });
+    let rule = json!({ "Name": "one", "Priority": 1, "Statement": {}, "VisibilityConfig": visibility });
+    let create = with(&required, &json!({ "Description": "old", "Rules": [rule] }));
     let made = done(w, "wafv2:CreateWebACL", create.clone())["Summary"].take();
     let arn = format!("arn:aws:wafv2:eu-west-1:123456789012:regional/webacl/front/{}", made["Id"].as_str().unwrap());
     assert_eq!(made["ARN"], arn);
     refused(w, "wafv2:CreateWebACL", create, "WAFDuplicateItemException");
-    refused(w, "wafv2:CreateWebACL", json!({ "Name": "a", "Scope": "CLOUDFRONT" }), "WAFInvalidParameterException");
+    refused(
+        w,
+        "wafv2:CreateWebACL",
+        with(&required, &json!({ "Scope": "CLOUDFRONT" })),
+        "WAFInvalidParameterException",
+    );
 
-    let named = json!({ "Name": "front", "Scope": "REGIONAL", "Id": made["Id"], "LockToken": made["LockToken"] });
+    let named = with(&required, &json!({ "Id": made["Id"], "LockToken": made["LockToken"] }));
     refused(w, "wafv2:GetWebACL", with(&named, &json!({ "Name": "other" })), "WAFNonexistentItemException");
     let next = done(w, "wafv2:UpdateWebACL", with(&named, &json!({ "Description": "new" })))["NextLockToken"].take();
     refused(w, "wafv2:DeleteWebACL", named.clone(), "WAFOptimisticLockException");
@@ -42,7 +50,12 @@ fn a_web_acl_is_replaced_under_its_lock_token_and_held_by_its_load_balancer() {
 #[test]
 fn a_distribution_is_deleted_only_when_it_is_disabled_and_with_its_etag() {
     let w = &mut crate::world();
-    let config = |enabled: bool| json!({ "DistributionConfig": { "CallerReference": "a", "Enabled": enabled } });
+    let config = |enabled: bool| {
+        json!({ "DistributionConfig": {
+            "CallerReference": "a", "Enabled": enabled, "Comment": "", "Origins": { "Quantity": 0, "Items": [] },
+            "DefaultCacheBehavior": { "TargetOriginId": "o", "ViewerProtocolPolicy": "allow-all" },
+        } })
+    };
     let tags = json!({ "Tags": { "Items": [{ "Key": "team", "Value": "web" }] } });
     let create = json!({ "DistributionConfigWithTags": with(&config(true), &tags) });
     let made = done(w, "cloudfront:CreateDistributionWithTags", create);
@@ -53,7 +66,8 @@ fn a_distribution_is_deleted_only_when_it_is_disabled_and_with_its_etag() {
 
     let named = json!({ "Id": listed["Id"], "IfMatch": made["ETag"] });
     refused(w, "cloudfront:DeleteDistribution", named.clone(), "DistributionNotDisabled");
-    let renamed = json!({ "DistributionConfig": { "CallerReference": "b" } });
+    let mut renamed = config(true);
+    renamed["DistributionConfig"]["CallerReference"] = json!("b");
     refused(w, "cloudfront:UpdateDistribution", with(&named, &renamed), "IllegalUpdate");
     let changed = done(w, "cloudfront:UpdateDistribution", with(&named, &config(false)));
     assert_eq!(changed["Distribution"]["DomainName"], listed["DomainName"]);
@@ -92,6 +106,7 @@ fn entries_that_the_last_release_applies_too_create_none_of_the_newer_kinds() {
     let w = &mut crate::world().at_schema(SCHEMA_CALLS);
     let writes = ["wafv2:CreateIPSet", "cloudfront:CreateDistribution", "codestar-connections:CreateConnection"];
     for operation in writes.into_iter().chain(["iam:CreateUser", "autoscaling:CreateLaunchConfiguration"]) {
-        refused(w, operation, json!({}), "UnknownOperationException");
+        let refusal = ask_as_controller(w, operation, &json!({})).unwrap_err();
+        assert!(refusal.starts_with("UnknownOperationException"), "{refusal}");
     }
 }

@@ -25,7 +25,11 @@ fn only_the_newest_version_of_a_pipeline_is_found() {
 fn webhooks_are_listed_in_pages() {
     let (world, list) = (&mut world(), "codepipeline:ListWebhooks");
     for name in ["b", "c", "a"] {
-        done(world, "codepipeline:PutWebhook", json!({ "webhook": { "name": name, "targetPipeline": "shop" } }));
+        let webhook = json!({
+            "name": name, "targetPipeline": "shop", "targetAction": "Get", "filters": [],
+            "authentication": "UNAUTHENTICATED", "authenticationConfiguration": {},
+        });
+        done(world, "codepipeline:PutWebhook", json!({ "webhook": webhook }));
     }
     let first = done(world, list, json!({ "MaxResults": 2 }));
     let second = done(world, list, json!({ "MaxResults": 2, "NextToken": first["NextToken"] }));

@@ -1,9 +1,9 @@
 //! Images, objects and items as the state has them: what is refused, what expires, and which bytes are still wanted.
 
+use drydock_kit::blobs;
 use drydock_state::command::{SCHEMA_CALLS, SCHEMA_STRICTER};
-use drydock_storage::blobs;
 use drydock_storage::blobs::{EXPIRE, KEEP_LAYER, TAG_BUCKET, UNTAG_BUCKET};
-use drydock_world::{World, ask};
+use drydock_world::{World, ask, ask_as_controller};
 use serde_json::{Value, json};
 
 const HOUR_MS: u64 = 3_600_000;
@@ -11,12 +11,20 @@ const HOUR_MS: u64 = 3_600_000;
 /// A write that only controllers make, in the repository `web`.
 fn own(world: &mut World, operation: &str, mut request: Value) {
     request["repositoryName"] = json!("web");
-    ask(world, &format!("ecr:{operation}"), &request).unwrap();
+    ask_as_controller(world, &format!("ecr:{operation}"), &request).unwrap();
 }
 
 fn ecr(world: &mut World, operation: &str, mut request: Value) -> Result<Value, String> {
     request["repositoryName"] = json!("web");
     ask(world, &format!("ecr:{operation}"), &request)
+}
+
+/// Plays the AWS port for the writes to which it adds an object's bytes or a copy's source, and a client for all others.
+fn send(world: &mut World, operation: &str, request: &Value) -> Result<Value, String> {
+    match operation {
+        "s3:PutObject" | "s3:CopyObject" => ask_as_controller(world, operation, request),
+        _ => ask(world, operation, request),
+    }
 }
 
 fn blob(number: u32) -> Value {
@@ -139,7 +147,7 @@ fn pages_of_keys_have_each_key_and_prefix_once() {
     for bucket in ["shop", "shop-2"] {
         ask(w, "s3:CreateBucket", &json!({ "Bucket": bucket })).unwrap();
         for key in ["a", "a/1", "a/2", "a0", "b/c/1", "b/c/2", "b/d", "c"] {
-            ask(w, "s3:PutObject", &json!({ "Bucket": bucket, "Key": key, "Blobs": [blob(1)] })).unwrap();
+            ask_as_controller(w, "s3:PutObject", &json!({ "Bucket": bucket, "Key": key, "Blobs": [blob(1)] })).unwrap();
         }
     }
     for (prefix, delimiter, expected) in
@@ -200,7 +208,7 @@ fn furnished(schema: u32) -> World {
         "AttributeDefinitions": [{ "AttributeName": "Id", "AttributeType": "S" }], "DeletionProtectionEnabled": true,
     });
     let database = json!({
-        "DBInstanceIdentifier": "db", "Engine": "postgres", "DeletionProtection": true,
+        "DBInstanceIdentifier": "db", "DBInstanceClass": "db.t3.micro", "Engine": "postgres", "DeletionProtection": true,
         "PreferredMaintenanceWindow": "Sun:03:00-Sun:04:00",
     });
     for (operation, request) in [
@@ -210,7 +218,7 @@ fn furnished(schema: u32) -> World {
         ("dynamodb:CreateTable", table),
         ("rds:CreateDBInstance", database),
     ] {
-        ask(&mut world, operation, &request).unwrap();
+        send(&mut world, operation, &request).unwrap();
     }
     world
 }
@@ -273,9 +281,13 @@ fn what_aws_refuses_is_refused_except_in_entries_of_schema_5() {
         ("dynamodb:DeleteItem", key(json!({ "ConditionExpression": "attribute_not_exists(name)" })), "keyword: name"),
         ("dynamodb:DeleteItem", key(json!({ "ExpressionAttributeValues": { ":a": { "S": "a" } } })), "keys: {:a}"),
     ] {
-        let refused = ask(&mut furnished(SCHEMA_STRICTER), operation, &request).expect_err(operation);
+        let refused = send(&mut furnished(SCHEMA_STRICTER), operation, &request).expect_err(operation);
         assert!(refused.contains(part), "{operation}: {refused}");
-        assert_eq!(ask(&mut furnished(SCHEMA_CALLS), operation, &request).err(), None, "{operation} {request}");
+        assert_eq!(
+            ask_as_controller(&mut furnished(SCHEMA_CALLS), operation, &request).err(),
+            None,
+            "{operation} {request}"
+        );
     }
     let w = &mut furnished(SCHEMA_STRICTER);
     for (operation, request) in [
@@ -295,10 +307,11 @@ fn what_aws_refuses_is_refused_except_in_entries_of_schema_5() {
             object(json!({ "Source": { "Bucket": "shop", "Key": "a" }, "MetadataDirective": "REPLACE" })),
         ),
     ] {
-        assert_eq!(ask(w, operation, &request).err(), None, "{operation} {request}");
+        assert_eq!(send(w, operation, &request).err(), None, "{operation} {request}");
     }
     is_refused(ask(w, "s3:PutObjectTagging", &tagged(json!(many[..11]))), "InvalidTag");
-    let encrypted = ask(w, "s3:PutObject", &object(json!({ "ServerSideEncryption": "aws:kms" }))).unwrap();
+    let encrypted =
+        ask_as_controller(w, "s3:PutObject", &object(json!({ "ServerSideEncryption": "aws:kms" }))).unwrap();
     assert_eq!(encrypted["ServerSideEncryption"], "aws:kms");
 }
 
@@ -313,7 +326,7 @@ fn a_maintenance_window_is_stored_in_lower_case_from_schema_6_on() {
 #[test]
 fn single_tags_of_a_bucket_are_added_and_removed_from_schema_6_on() {
     let change = |w: &mut World, operation: &str, more: Value| {
-        ask(w, &format!("s3:{operation}"), &with(json!({ "Bucket": "shop" }), &more))?;
+        ask_as_controller(w, &format!("s3:{operation}"), &with(json!({ "Bucket": "shop" }), &more))?;
         ask(w, "s3:GetBucketTagging", &json!({ "Bucket": "shop" })).map(|mut found| found["TagSet"].take())
     };
     let w = &mut furnished(SCHEMA_STRICTER);
@@ -335,31 +348,35 @@ fn an_upload_keeps_its_checksum_and_can_be_completed_again_from_schema_6_on() {
         let named = json!({ "Bucket": "shop", "Key": "b", "ChecksumAlgorithm": "CRC32" });
         let begun = ask(&mut world, "s3:CreateMultipartUpload", &named).unwrap();
         let named = with(named, &json!({ "UploadId": begun["UploadId"], "ETag": "e" }));
-        ask(&mut world, "s3:UploadPart", &with(named.clone(), &json!({ "PartNumber": 1, "Blobs": [blob(2)] })))
-            .unwrap();
+        ask_as_controller(
+            &mut world,
+            "s3:UploadPart",
+            &with(named.clone(), &json!({ "PartNumber": 1, "Blobs": [blob(2)] })),
+        )
+        .unwrap();
         let parts = json!({ "Parts": [{ "PartNumber": 1, "ETag": "e" }] });
         let complete = with(named, &json!({ "MultipartUpload": parts, "Checksum": { "ChecksumCRC32": "c-1" } }));
         (world, begun, complete)
     };
     let (mut world, begun, complete) = uploaded(SCHEMA_STRICTER);
     assert_eq!((&begun["ChecksumAlgorithm"], &begun["ChecksumType"]), (&json!("CRC32"), &json!("COMPOSITE")));
-    let first = ask(&mut world, "s3:CompleteMultipartUpload", &complete).unwrap();
+    let first = ask_as_controller(&mut world, "s3:CompleteMultipartUpload", &complete).unwrap();
     assert_eq!(first["ChecksumCRC32"], "c-1");
-    assert_eq!(ask(&mut world, "s3:CompleteMultipartUpload", &complete), Ok(first));
+    assert_eq!(ask_as_controller(&mut world, "s3:CompleteMultipartUpload", &complete), Ok(first));
     let other = with(complete.clone(), &json!({ "ETag": "of other parts" }));
-    is_refused(ask(&mut world, "s3:CompleteMultipartUpload", &other), "NoSuchUpload");
+    is_refused(ask_as_controller(&mut world, "s3:CompleteMultipartUpload", &other), "NoSuchUpload");
     ask(&mut world, "s3:DeleteObject", &complete).unwrap();
-    is_refused(ask(&mut world, "s3:CompleteMultipartUpload", &complete), "NoSuchUpload");
+    is_refused(ask_as_controller(&mut world, "s3:CompleteMultipartUpload", &complete), "NoSuchUpload");
 
     // The rows are those of release 0.2.0, byte for byte.
     let (mut world, _, complete) = uploaded(SCHEMA_CALLS);
     let properties = r#""properties":{"acl":null,"headers":{"ContentType":"binary/octet-stream"},"tags":[]}}"#;
     let now = world.now;
     assert!(has_row(&world, &format!(r#"{{"begun":{now},"key":"b",{properties}"#)));
-    ask(&mut world, "s3:CompleteMultipartUpload", &complete).unwrap();
+    ask_as_controller(&mut world, "s3:CompleteMultipartUpload", &complete).unwrap();
     let blobs = json!([blob(2)]);
     assert!(has_row(&world, &format!(r#"{{"blobs":{blobs},"checksum":{{}},"etag":"e","modified":{now},{properties}"#)));
-    is_refused(ask(&mut world, "s3:CompleteMultipartUpload", &complete), "NoSuchUpload");
+    is_refused(ask_as_controller(&mut world, "s3:CompleteMultipartUpload", &complete), "NoSuchUpload");
 }
 
 #[test]
@@ -401,5 +418,23 @@ fn ecr_refuses_in_the_words_of_real_accounts() {
         (ask(w, "ecr:DescribeRepositories", &json!({ "repositoryNames": ["Web"] })), "must satisfy regular expression"),
     ] {
         assert!(refused.as_ref().is_err_and(|refused| refused.contains(part)), "{part}: {refused:?}");
+    }
+}
+
+#[test]
+fn writes_that_need_the_aws_port_are_refused_elsewhere_even_with_its_fields() {
+    let world = &mut furnished(drydock_state::command::SCHEMA);
+    let upload = ask(world, "s3:CreateMultipartUpload", &json!({ "Bucket": "shop", "Key": "b" })).unwrap();
+    let request = json!({
+        "Bucket": "shop", "Key": "b", "UploadId": upload["UploadId"], "PartNumber": 1, "CopySource": "shop/a",
+        "MultipartUpload": { "Parts": [{ "PartNumber": 1, "ETag": "e" }] },
+        "Blobs": [blob(2)], "ETag": "e", "Source": { "Bucket": "shop", "Key": "a" },
+    });
+    for operation in
+        ["s3:PutObject", "s3:CopyObject", "s3:UploadPart", "s3:UploadPartCopy", "s3:CompleteMultipartUpload"]
+    {
+        let refusal = ask(world, operation, &request).unwrap_err();
+        assert!(refusal.ends_with("at the AWS port."), "{operation}: {refusal}");
+        ask_as_controller(world, operation, &request).unwrap();
     }
 }

@@ -1,22 +1,31 @@
 //! Operations as clients and timers call them.
 
 use drydock_kit::functions::Invocation;
-use drydock_kit::{AwsError, Next, Registry};
+use drydock_kit::{AwsError, Next, Query, Registry, Scope};
 use drydock_leader::timers::{Due, Timers, Turn};
 use drydock_proto::Operation;
-use drydock_requests::{Request, answer, entrance, references};
-use drydock_state::{Command, Outcome};
+use drydock_requests::entrance::{self, Audience};
+use drydock_requests::{Request, Response, answer, references};
+use drydock_state::{Command, Envelope, Outcome};
 use prost::Message as _;
 use serde_json::Value;
 
-use super::{World, scope};
+use super::World;
 
-/// Calls an operation, as `iam:CreateRole` or `ecs:UpdateService`. A refusal is `EXCEPTION: TEXT`.
+/// Calls an operation, such as `iam:CreateRole` or `ecs:UpdateService`, as a gRPC client. A refusal is `EXCEPTION: TEXT`.
 pub fn ask(world: &mut World, operation: &str, request: &Value) -> Result<Value, String> {
     let (package, operation) = operation.split_once(':').expect("PACKAGE:OPERATION");
+    let document = request.to_string();
+    let request = entrance::read(Registry::of(&world.state), Audience::Grpc, package, operation, document.as_bytes());
+    world.respond_in_json(&request.map_err(|rejection| AwsError::from(rejection).to_string())?)
+}
+
+/// Like [`ask`], but past the entrance: for internal operations, requests that a port has completed, and requests that only an
+/// earlier release admitted.
+pub fn ask_as_controller(world: &mut World, operation: &str, request: &Value) -> Result<Value, String> {
+    let (package, operation) = operation.split_once(':').expect("PACKAGE:OPERATION");
     let request = Request::by_name(Registry::of(&world.state), package, operation, request);
-    let response = request.and_then(|request| world.respond(&request)).map_err(|refused| refused.to_string())?;
-    Ok(serde_json::from_slice(&response.to_json().unwrap()).unwrap())
+    world.respond_in_json(&request.map_err(|refusal| refusal.to_string())?)
 }
 
 /// The response to a call that must succeed.
@@ -57,23 +66,42 @@ macro_rules! calls_of {
 impl World {
     /// Like [`ask`], with generated types.
     pub fn call<Q: Operation>(&mut self, request: &Q) -> Result<Q::Answer, String> {
-        let request = Request::decode(Registry::of(&self.state), Q::PATH, &request.encode_to_vec()).expect(Q::PATH);
-        let response = self.respond(&request.unwrap()).map_err(|refused| refused.to_string())?;
-        Ok(Q::Answer::decode(&*response.encode()).unwrap())
+        let registry = Registry::of(&self.state);
+        let request = Request::decode(registry, Q::PATH, &request.encode_to_vec()).expect(Q::PATH).unwrap();
+        let response = entrance::admit(registry, request).and_then(|request| self.respond(&request));
+        Ok(Q::Answer::decode(&*response.map_err(|refusal| refusal.to_string())?.encode()).unwrap())
     }
 
-    fn respond(&mut self, request: &Request) -> Result<drydock_requests::Response, AwsError> {
-        if !request.is_write() {
-            return answer::read(&self.state, &scope(), self.now, request, None);
+    /// Also asserts that the response fits AWS's model, because the AWS port couldn't encode it otherwise.
+    fn respond_in_json(&mut self, request: &Request) -> Result<Value, String> {
+        let response = self.respond(request).map_err(|refusal| refusal.to_string())?;
+        let mut fields = serde_json::from_slice(&response.to_json().unwrap()).unwrap();
+        let (package, operation) = request.name();
+        if let Some(model) = Registry::of(&self.state).model(package) {
+            let misfits = model.remove_misfits(operation, &mut fields);
+            assert!(misfits.is_empty(), "a response of {package} doesn't fit the model at {misfits:?}");
         }
-        let outcome = self.apply(self.command(request.clone())?);
-        answer::written(&self.state, &scope(), request, outcome)
+        Ok(fields)
     }
 
-    fn command(&self, request: Request) -> Result<Command, AwsError> {
-        references::check(&request, &scope())?;
+    fn respond(&mut self, request: &Request) -> Result<Response, AwsError> {
+        let response = if request.is_write() {
+            let outcome = self.apply(self.command(&self.scope, request.clone())?);
+            answer::written(&self.state, &self.scope, request, outcome)?
+        } else {
+            answer::read(&self.state, &self.scope, self.now, request, None)?
+        };
+        let (package, operation) = request.name();
+        self.succeeded.insert(format!("{package}:{operation}"));
+        Ok(response)
+    }
+
+    fn command(&self, scope: &Scope, mut request: Request) -> Result<Command, AwsError> {
+        references::check(&request, scope)?;
         answer::check(&request)?;
-        answer::command(&self.state, &scope(), request, self.log.len() as u128)
+        let seed = self.log.len() as u128;
+        (self.prepare)(Query::at(&self.state, scope, self.now), seed, &mut request)?;
+        answer::command(&self.state, scope, request, seed)
     }
 
     /// The command that a leader proposes for a call that is due.
@@ -83,7 +111,7 @@ impl World {
             Next::Call { service, operation, request } => match Invocation::of(service, operation, request) {
                 Some(call) if !call.is_event => (self.function)(&call).map(|reply| Command::Call(reply.into_call())),
                 _ => entrance::read_call(Registry::of(&self.state), due.actor.as_ref(), service, operation, request)
-                    .and_then(|request| self.command(request)),
+                    .and_then(|request| self.command(&due.scope, request)),
             },
             other => panic!("{other:?} is no call"),
         };
@@ -103,19 +131,30 @@ impl World {
 
     /// Like [`Self::run_timers_of`], as a leader that has CloudWatch's metrics.
     pub fn run_timers_with(&mut self, timers: &mut Timers, metrics: Option<&dyn std::any::Any>) -> usize {
-        for calls in 0..10_000 {
-            let due = loop {
-                match timers.next(&self.state, self.now, metrics) {
-                    Turn::Call(due) => break due,
-                    Turn::Again => {}
-                    Turn::Until(_) => return calls,
-                }
-            };
-            if let Next::Call { service, operation, request } = &due.action {
-                self.invoked.extend(Invocation::of(service, operation, request).filter(|call| !call.is_event));
-            }
-            assert_ne!(self.apply(self.command_for(&due)), Outcome::Stale);
+        (0..10_000).find(|_| !self.run_next_timer(timers, metrics)).expect("the timers never come to rest")
+    }
+
+    /// Makes the next call that is due, and returns whether there was one.
+    pub fn run_next_timer(&mut self, timers: &mut Timers, metrics: Option<&dyn std::any::Any>) -> bool {
+        let Some(due) = self.next_due(timers, metrics) else { return false };
+        if let Next::Call { service, operation, request } = &due.action {
+            self.invoked.extend(Invocation::of(service, operation, request).filter(|call| !call.is_event));
         }
-        panic!("the timers never come to rest")
+        let envelope = Envelope { scope: Scope::clone(&due.scope), ..self.envelope(self.command_for(&due)) };
+        assert_ne!(self.apply_envelope(&envelope).expect("no halt").outcome, Outcome::Stale);
+        true
+    }
+
+    /// The next call that is due. A leader would survive a timer's panic, but a test must fail.
+    pub fn next_due(&self, timers: &mut Timers, metrics: Option<&dyn std::any::Any>) -> Option<Box<Due>> {
+        loop {
+            let turn = timers.next(&self.state, self.now, metrics);
+            assert!(timers.parked().is_empty(), "timers have panicked: {:?}", timers.parked());
+            match turn {
+                Turn::Call(due) => return Some(due),
+                Turn::Again => {}
+                Turn::Until(_) => return None,
+            }
+        }
     }
 }

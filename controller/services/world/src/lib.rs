@@ -14,16 +14,17 @@ pub mod elb;
 pub mod script;
 pub mod task_sets;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-pub use calls::{ask, done, refused, text};
+pub use calls::{ask, ask_as_controller, done, refused, text};
 use drydock_kit::functions::{FunctionReply, Invocation};
-use drydock_kit::{AwsError, Registry, Service};
+use drydock_kit::{AwsError, Query, Registry, Service};
 use drydock_model::arn::Scope;
 use drydock_model::capacity::Serves;
 use drydock_model::resources::Available;
 use drydock_model::status::{HealthStatus, StopCode, TaskStatus};
 use drydock_proto::ecs;
+pub use drydock_requests::Request;
 use drydock_state::command::{ContainerReport, RegisterInstance, ReportTimes, RunTask, TaskReport};
 use drydock_state::{
     Applied, Command, Envelope, Event, EventKind, Halt, InstanceKey, Outcome, ServiceKey, State, TaskKey, TaskSetKey,
@@ -34,6 +35,7 @@ use drydock_state::{
 pub const EPOCH_MS: u64 = 1_000_000;
 
 /// A state with the log that led to it.
+#[derive(Clone)]
 pub struct World {
     pub state: State,
     pub term: u64,
@@ -52,8 +54,16 @@ pub struct World {
     pub schema: u32,
     /// Plays the functions that timers invoke. By default, each function returns its event.
     pub function: fn(&Invocation) -> Result<FunctionReply, AwsError>,
+    /// Plays the leader, which completes a write between the entrance and the log. The number differs for each entry.
+    pub prepare: fn(Query<'_>, u128, &mut Request) -> Result<(), AwsError>,
     /// The invocations that timers have made.
     pub invoked: Vec<Invocation>,
+    /// The region and account of requests.
+    pub scope: Scope,
+    /// The operations that have responded without a refusal, as `PACKAGE:OPERATION`.
+    pub succeeded: BTreeSet<String>,
+    /// The seed of the first entry, from which ids derive. Each further entry adds one.
+    pub seed: u128,
     sequence: u64,
 }
 
@@ -75,7 +85,11 @@ impl Default for World {
             task_sets: Vec::new(),
             schema: drydock_state::command::SCHEMA,
             function: |call| Ok(FunctionReply { payload: call.payload.clone().into(), ..FunctionReply::default() }),
+            prepare: |_, _, _| Ok(()),
             invoked: Vec::new(),
+            scope: scope(),
+            succeeded: BTreeSet::new(),
+            seed: 0xD0C5_EED0,
             sequence: 0,
         }
     }
@@ -102,9 +116,9 @@ impl World {
         Envelope {
             epoch: self.term,
             now_ms: self.now,
-            seed: 0xD0C5_EED0 + u128::try_from(self.log.len()).unwrap(),
+            seed: self.seed.wrapping_add(self.log.len() as u128),
             schema: self.schema,
-            scope: scope(),
+            scope: self.scope.clone(),
             caller: "arn:aws:iam::123456789012:root".into(),
             command,
         }
@@ -116,9 +130,12 @@ impl World {
     }
 
     pub fn try_apply(&mut self, command: Command) -> Result<Applied, Halt> {
-        let envelope = self.envelope(command);
-        let bytes = codec::encode(&envelope).unwrap();
-        assert_eq!(codec::decode(1, &bytes).unwrap(), envelope, "an envelope must survive its encoding");
+        self.apply_envelope(&self.envelope(command))
+    }
+
+    fn apply_envelope(&mut self, envelope: &Envelope) -> Result<Applied, Halt> {
+        let bytes = codec::encode(envelope).unwrap();
+        assert_eq!(codec::decode(1, &bytes).unwrap(), *envelope, "an envelope must survive its encoding");
         let index = self.state.applied_index() + 1;
         let (before, documents) = (self.state.digest(), self.state.all_documents());
         let applied = self.state.apply_bytes(index, self.term, &bytes)?;

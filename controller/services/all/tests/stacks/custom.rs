@@ -1,6 +1,6 @@
 //! Custom resources, with a provider that the tests play.
 
-use drydock_world::{done, text};
+use drydock_world::{ask_as_controller, text};
 use serde_json::{Value, json};
 
 use super::Cloud;
@@ -30,7 +30,7 @@ fn provide(cloud: &mut Cloud, operation: &str, request: Value) -> (Value, Vec<St
             let reply = json!({ "Status": status, "Reason": "too small", "PhysicalResourceId": size, "Data": { "Size": size } });
             let url = text(&event, "/ResponseURL");
             let reply = json!({ "Token": url.rsplit('/').next(), "Response": reply.to_string() });
-            done(&mut cloud.world, "cloudformation:RespondForCustomResource", reply);
+            ask_as_controller(&mut cloud.world, "cloudformation:RespondForCustomResource", &reply).unwrap();
             requests.push(format!("{kind} {size}"));
         }
     }

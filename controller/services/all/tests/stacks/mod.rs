@@ -6,13 +6,14 @@ mod templates;
 
 use std::collections::BTreeSet;
 
-use drydock_cloudformation::{FROM_FILE, Keys, Leader, prepare};
+use drydock_cloudformation::{FROM_FILE, Keys, Leader, PACKAGE, prepare};
+use drydock_kit::proto::recorded::WriteResourceRequest;
 use drydock_kit::{AwsError, Query, refused};
-use drydock_leader::timers::{Timers, Turn};
+use drydock_leader::timers::Timers;
 use drydock_model::resources::Available;
 use drydock_model::status::{DesiredStatus, StopCode, TaskStatus};
 use drydock_state::{Command, Key, Outcome};
-use drydock_world::{World, scope};
+use drydock_world::{Request, World};
 use serde_json::{Value, json};
 
 /// Keys that only reverse a value.
@@ -42,8 +43,19 @@ impl Keys for Mirror {
     }
 }
 
-struct Cloud {
-    world: World,
+/// Replaces the template in a write with its plan, as the leader does.
+pub(crate) fn propose(query: Query<'_>, seed: u128, request: &mut Request) -> Result<(), AwsError> {
+    if let Some(write) = request.message_mut::<WriteResourceRequest>().filter(|write| write.service == PACKAGE) {
+        let mut fields = serde_json::from_str(&write.request).unwrap();
+        let leader = Leader { query, keys: &Mirror, home_region: &query.scope.region, seed };
+        prepare(&leader, &write.operation, &mut fields)?;
+        write.request = fields.to_string();
+    }
+    Ok(())
+}
+
+pub(crate) struct Cloud {
+    pub(crate) world: World,
     /// After each entry of a timer, a new leader starts from a snapshot, and the old leader's entry arrives a second time.
     kills_leaders: bool,
 }
@@ -53,8 +65,9 @@ fn list(value: &Value) -> &[Value] {
 }
 
 impl Cloud {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let mut world = crate::world();
+        world.prepare = propose;
         world.cluster("default");
         for zone in ["eu-west-1a", "eu-west-1b"] {
             world.join(zone, Available { cpu: 4_096, memory_mib: 8_192, ..Available::default() }, zone);
@@ -62,11 +75,7 @@ impl Cloud {
         Self { world, kills_leaders: false }
     }
 
-    fn ask(&mut self, operation: &str, mut request: Value) -> Result<Value, String> {
-        let scope = scope();
-        let query = Query::at(&self.world.state, &scope, self.world.now);
-        let leader = Leader { query, keys: &Mirror, home_region: &scope.region, seed: self.world.log.len() as u128 };
-        prepare(&leader, operation, &mut request).map_err(|error| error.to_string())?;
+    fn ask(&mut self, operation: &str, request: Value) -> Result<Value, String> {
         drydock_world::ask(&mut self.world, &format!("cloudformation:{operation}"), &request)
     }
 
@@ -105,27 +114,23 @@ impl Cloud {
     }
 
     /// Lets ten seconds pass. A task whose image is `broken` fails to start.
-    fn tick(&mut self) {
-        let (world, mut timers) = (&mut self.world, Timers::default());
-        loop {
-            let due = match timers.next(&world.state, world.now, None) {
-                Turn::Call(due) => due,
-                Turn::Again => continue,
-                Turn::Until(_) => break,
-            };
+    pub(crate) fn tick(&mut self) {
+        let world = &mut self.world;
+        while self.kills_leaders
+            && let Some(due) = world.next_due(&mut Timers::default(), None)
+        {
             let command = world.command_for(&due);
             world.apply(command.clone());
-            if self.kills_leaders {
-                (world.state, timers) = (world.reimported(), Timers::default());
-                assert_eq!(world.apply(command), Outcome::Stale);
-            }
+            world.state = world.reimported();
+            assert_eq!(world.apply(command), Outcome::Stale);
         }
+        world.run_timers();
         let dirty: BTreeSet<Key> = world.state.all_services().map(|service| Key::Service(service.key)).collect();
         for command in drydock_reconcile::step(&world.state, &dirty, world.now, 1, 100).commands() {
             world.apply(command);
         }
         for task in world.state.all_tasks().filter(|task| !task.is_stopped()).cloned().collect::<Vec<_>>() {
-            let is_broken = Query::new(&world.state, &scope()).render_task(&task).containers[0].image() == "broken";
+            let is_broken = Query::new(&world.state, &world.scope).render_task(&task).containers[0].image() == "broken";
             let stops = is_broken || task.desired_status == DesiredStatus::Stopped;
             let mut report = world.report(task.key, if stops { TaskStatus::Stopped } else { TaskStatus::Running });
             if is_broken {
