@@ -1,9 +1,9 @@
 //! The `patchOperations` with which all resources of REST APIs are updated.
 
-use drydock_kit::AwsError;
 use drydock_kit::resources::text;
 use drydock_kit::table::rows::{items, some};
 use drydock_kit::table::{Members, Records};
+use drydock_kit::{AwsError, Query, Registry};
 use serde_json::{Value, json};
 
 use crate::invalid;
@@ -85,20 +85,45 @@ fn patch(resource: &mut Value, steps: &[String], operation: &Value, has_flags: b
 /// Replaces the patches of a request with the new values of the fields that they change. `fields` may be changed.
 pub(crate) fn resolve(records: &Records<'_>, kind: &str, fields: &str, given: &mut Members) -> Result<(), AwsError> {
     let kind = records.kind(kind);
-    let mut resource = Value::Object(
+    let resource = Value::Object(
         records
             .named(kind, given)
             .map(|(_, found)| found.members)
             .or_else(|error| if kind.key.is_empty() { Ok(Members::new()) } else { Err(error) })?,
     );
     let mut changes = some(given, kind.key);
+    changes.extend(changed_fields(resource, kind.name, fields, given)?);
+    *given = changes;
+    Ok(())
+}
+
+/// Refuses patches that would give a field the wrong type. The entrance can't see that, because all paths and values are texts.
+pub(crate) fn screen(
+    query: &Query<'_>,
+    operation: &str,
+    kind: &str,
+    fields: &str,
+    given: &Members,
+) -> Result<(), AwsError> {
+    // The patches start from an empty resource, so that a wrong value from an earlier release doesn't block them.
+    let mut changes = changed_fields(json!({}), kind, fields, given)?.into();
+    let model = Registry::of(query.state).model(crate::rest::TABLE.name);
+    match model.and_then(|model| model.remove_misfits(operation, &mut changes).pop()) {
+        Some(path) => Err(invalid(format!("Invalid patch path or value: {path} would have the wrong type."))),
+        None => Ok(()),
+    }
+}
+
+/// The new values of the fields that a request's patches touch.
+fn changed_fields(mut resource: Value, kind: &str, fields: &str, given: &Members) -> Result<Members, AwsError> {
+    let mut changes = Members::new();
     for operation in items(given, "patchOperations") {
         let path = text(&operation["path"]);
-        let steps = steps(&path, kind.name == "stage", fields);
+        let steps = steps(&path, kind == "stage", fields);
         let is_known = steps.len() <= STEPS_MAX
             && is_among(&steps[0], fields)
             && matches!(operation["op"].as_str(), Some("add" | "remove" | "replace"));
-        let has_flags = kind.name.starts_with("method") && steps[0].ends_with("Parameters");
+        let has_flags = kind.starts_with("method") && steps[0].ends_with("Parameters");
         is_known.then(|| patch(&mut resource, &steps, operation, has_flags)).flatten().ok_or_else(|| {
             invalid(format!(
                 "Invalid patch path or value for '{path:.256}'. Drydock can change these fields: {fields}."
@@ -106,6 +131,5 @@ pub(crate) fn resolve(records: &Records<'_>, kind: &str, fields: &str, given: &m
         })?;
         changes.insert(steps[0].clone(), resource[&steps[0]].clone());
     }
-    *given = changes;
-    Ok(())
+    Ok(changes)
 }

@@ -6,9 +6,18 @@ mod stages;
 use drydock_kit::Protocol;
 use drydock_kit::table::{By, Does, Endpoint, Kind, Operation, Pages, Table, Tagging, WHOLE};
 
-use crate::patches::resolve;
+use crate::patches;
 use crate::publishing::{API, DEPLOYMENT, STAGE};
 use crate::{INVALID, MISSING};
+
+/// An operation whose `patchOperations` can change these fields.
+macro_rules! patched {
+    ($name:literal, $does:expr, $kind:ident, $answer:ident, $fields:literal) => {
+        Operation::added($name, $does, $kind, $answer)
+            .screened(|query, given| patches::screen(query, $name, $kind, $fields, given))
+            .prepared(|records, given| patches::resolve(records, $kind, $fields, given))
+    };
+}
 
 const RESOURCE: &str = "resource";
 const METHOD: &str = "method";
@@ -164,7 +173,7 @@ pub(crate) static TABLE: Table = Table {
         Operation::added("CreateRestApi", Does::Create, API, WHOLE).prepared(methods::check_new_api).then(methods::api_changed),
         Operation::new("GetRestApi", Does::Get, API, WHOLE),
         Operation::new("GetRestApis", Does::List, API, ITEMS),
-        Operation::added("UpdateRestApi", Does::Change, API, WHOLE).prepared(|records, given| resolve(records, API, "name description version policy binaryMediaTypes minimumCompressionSize apiKeySource disableExecuteApiEndpoint endpointConfiguration", given)).then(stages::changed),
+        patched!("UpdateRestApi", Does::Change, API, WHOLE, "name description version policy binaryMediaTypes minimumCompressionSize apiKeySource disableExecuteApiEndpoint endpointConfiguration").then(stages::changed),
         Operation::added("DeleteRestApi", Does::Delete, API, "{}").then(methods::api_changed),
         Operation::added("CreateResource", Does::Create, RESOURCE, WHOLE).prepared(methods::check_new_resource),
         Operation::new("GetResource", Does::Answer(methods::resource), RESOURCE, "{}"),
@@ -172,15 +181,15 @@ pub(crate) static TABLE: Table = Table {
         Operation::added("DeleteResource", Does::Decide(methods::delete_resource), RESOURCE, "{}"),
         Operation::added("PutMethod", Does::Create, METHOD, WHOLE).prepared(methods::check_new_method),
         Operation::new("GetMethod", Does::Answer(methods::method), METHOD, "{}"),
-        Operation::added("UpdateMethod", Does::Change, METHOD, WHOLE).prepared(|records, given| resolve(records, METHOD, "authorizationType authorizerId apiKeyRequired operationName requestParameters requestModels requestValidatorId authorizationScopes", given)),
+        patched!("UpdateMethod", Does::Change, METHOD, WHOLE, "authorizationType authorizerId apiKeyRequired operationName requestParameters requestModels requestValidatorId authorizationScopes"),
         Operation::added("DeleteMethod", Does::Decide(methods::delete_method), METHOD, "{}"),
         Operation::added("PutMethodResponse", Does::Create, METHOD_RESPONSE, WHOLE),
         Operation::new("GetMethodResponse", Does::Get, METHOD_RESPONSE, WHOLE),
-        Operation::added("UpdateMethodResponse", Does::Change, METHOD_RESPONSE, WHOLE).prepared(|records, given| resolve(records, METHOD_RESPONSE, "responseParameters responseModels", given)),
+        patched!("UpdateMethodResponse", Does::Change, METHOD_RESPONSE, WHOLE, "responseParameters responseModels"),
         Operation::added("DeleteMethodResponse", Does::Delete, METHOD_RESPONSE, "{}"),
         Operation::added("PutIntegration", Does::Put, INTEGRATION, INTEGRATION_FIELDS),
         Operation::new("GetIntegration", Does::Answer(methods::integration), INTEGRATION, "{}"),
-        Operation::added("UpdateIntegration", Does::Change, INTEGRATION, INTEGRATION_FIELDS).prepared(|records, given| resolve(records, INTEGRATION, "uri connectionType connectionId requestParameters requestTemplates cacheNamespace cacheKeyParameters contentHandling passthroughBehavior timeoutInMillis tlsConfig", given)),
+        patched!("UpdateIntegration", Does::Change, INTEGRATION, INTEGRATION_FIELDS, "uri connectionType connectionId requestParameters requestTemplates cacheNamespace cacheKeyParameters contentHandling passthroughBehavior timeoutInMillis tlsConfig"),
         Operation::added("DeleteIntegration", Does::Delete, INTEGRATION, "{}"),
         Operation::added("PutIntegrationResponse", Does::Put, INTEGRATION_RESPONSE, WHOLE),
         Operation::new("GetIntegrationResponse", Does::Get, INTEGRATION_RESPONSE, WHOLE),
@@ -188,23 +197,23 @@ pub(crate) static TABLE: Table = Table {
         Operation::added("CreateDeployment", Does::Create, DEPLOYMENT, WHOLE).prepared(stages::check_new_deployment).then(stages::deployed),
         Operation::new("GetDeployment", Does::Get, DEPLOYMENT, WHOLE),
         Operation::new("GetDeployments", Does::List, DEPLOYMENT, ITEMS).by(&[By::Owner]),
-        Operation::added("UpdateDeployment", Does::Change, DEPLOYMENT, WHOLE).prepared(|records, given| resolve(records, DEPLOYMENT, "description", given)),
+        patched!("UpdateDeployment", Does::Change, DEPLOYMENT, WHOLE, "description"),
         Operation::added("DeleteDeployment", Does::Delete, DEPLOYMENT, "{}").prepared(stages::check_deployment_is_unused).then(stages::deployed),
         Operation::added("CreateStage", Does::Create, STAGE, WHOLE).prepared(stages::check_new_stage).then(stages::changed),
         Operation::new("GetStage", Does::Get, STAGE, WHOLE),
         Operation::new("GetStages", Does::List, STAGE, r#"{ "item": ["{*}"] }"#).by(&[By::Owner]),
-        Operation::added("UpdateStage", Does::Change, STAGE, WHOLE).prepared(|records, given| resolve(records, STAGE, "deploymentId description variables cacheClusterEnabled cacheClusterSize tracingEnabled accessLogSettings methodSettings", given)).then(stages::changed),
+        patched!("UpdateStage", Does::Change, STAGE, WHOLE, "deploymentId description variables cacheClusterEnabled cacheClusterSize tracingEnabled accessLogSettings methodSettings").then(stages::changed),
         Operation::added("DeleteStage", Does::Delete, STAGE, "{}").then(stages::changed),
         Operation::added("FlushStageCache", Does::Change, STAGE, "{}").sets(r#"{ "flushedAt": "{millis}" }"#).then(stages::changed),
         Operation::added("CreateApiKey", Does::Create, KEY, WHOLE).prepared(stages::check_new_key),
         Operation::new("GetApiKey", Does::Answer(stages::key), KEY, "{}"),
         Operation::new("GetApiKeys", Does::Answer(stages::keys), KEY, "{}"),
-        Operation::added("UpdateApiKey", Does::Change, KEY, WHOLE).prepared(|records, given| resolve(records, KEY, "name description enabled customerId", given)).then(stages::plans_changed),
+        patched!("UpdateApiKey", Does::Change, KEY, WHOLE, "name description enabled customerId").then(stages::plans_changed),
         Operation::added("DeleteApiKey", Does::Decide(stages::delete_key), KEY, "{}").then(stages::plans_changed),
         Operation::added("CreateUsagePlan", Does::Create, PLAN, WHOLE),
         Operation::new("GetUsagePlan", Does::Get, PLAN, WHOLE),
         Operation::new("GetUsagePlans", Does::List, PLAN, ITEMS),
-        Operation::added("UpdateUsagePlan", Does::Change, PLAN, WHOLE).prepared(|records, given| resolve(records, PLAN, "name description productCode apiStages throttle quota", given)).then(stages::plans_changed),
+        patched!("UpdateUsagePlan", Does::Change, PLAN, WHOLE, "name description productCode apiStages throttle quota").then(stages::plans_changed),
         Operation::added("DeleteUsagePlan", Does::Delete, PLAN, "{}").then(stages::plans_changed),
         Operation::added("CreateUsagePlanKey", Does::Create, PLAN_KEY, WHOLE).then(stages::plans_changed),
         Operation::new("GetUsagePlanKey", Does::Get, PLAN_KEY, WHOLE),
@@ -213,10 +222,10 @@ pub(crate) static TABLE: Table = Table {
         Operation::added("CreateVpcLink", Does::Create, LINK, WHOLE),
         Operation::new("GetVpcLink", Does::Get, LINK, WHOLE),
         Operation::new("GetVpcLinks", Does::List, LINK, ITEMS),
-        Operation::added("UpdateVpcLink", Does::Change, LINK, WHOLE).prepared(|records, given| resolve(records, LINK, "name description", given)),
+        patched!("UpdateVpcLink", Does::Change, LINK, WHOLE, "name description"),
         Operation::added("DeleteVpcLink", Does::Delete, LINK, "{}"),
         Operation::new("GetAccount", Does::Answer(stages::account), ACCOUNT, "{}"),
-        Operation::added("UpdateAccount", Does::Merge, ACCOUNT, WHOLE).prepared(|records, given| resolve(records, ACCOUNT, "cloudwatchRoleArn", given)),
+        patched!("UpdateAccount", Does::Merge, ACCOUNT, WHOLE, "cloudwatchRoleArn"),
         Operation::new("GetTags", Does::ListTags, "", r#"{ "tags": "{tags}" }"#),
         Operation::added("TagResource", Does::Tag, "", "{}"),
         Operation::added("UntagResource", Does::Untag, "", "{}"),
