@@ -8,6 +8,7 @@ mod callers;
 #[allow(clippy::disallowed_types, reason = "prost-reflect takes a HashMap")]
 mod dice;
 mod file_systems;
+mod generated;
 mod messages;
 mod registries;
 mod replay;

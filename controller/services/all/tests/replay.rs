@@ -20,14 +20,12 @@ const UNRECORDED: &[(&str, &str)] = &[
     ("sqs:DiscardPart", "only a leader that dies in the middle of a large request leaves parts behind"),
 ];
 
-/// Replays a log, and returns the names of the commands that succeeded.
-fn replay(name: &str) -> BTreeSet<String> {
+/// The index, the term and the payload of each entry of a log. Raft's own entries have no payload.
+pub(crate) fn entries(name: &str) -> Vec<(u64, u64, Vec<u8>)> {
     let file = std::fs::File::open(format!("{}/tests/replay/{name}.log.gz", env!("CARGO_MANIFEST_DIR"))).unwrap();
     let mut log = Vec::new();
     flate2::read::GzDecoder::new(file).read_to_end(&mut log).unwrap();
-    let mut state = State::default().with_services(&ALL);
-    let mut succeeded = BTreeSet::new();
-    let mut last_checked = 0;
+    let mut entries = Vec::new();
     let mut rest = &log[..];
     // Each entry is its index, its term, the length of its payload, and the payload.
     while let Some((head, tail)) = rest.split_first_chunk::<20>() {
@@ -36,11 +34,22 @@ fn replay(name: &str) -> BTreeSet<String> {
         let term = number(&head[8..16]);
         let payload;
         (payload, rest) = tail.split_at(usize::try_from(number(&head[16..])).unwrap());
+        entries.push((index, term, payload.to_vec()));
+    }
+    entries
+}
+
+/// Replays a log, and returns the names of the commands that succeeded.
+fn replay(name: &str) -> BTreeSet<String> {
+    let mut state = State::default().with_services(&ALL);
+    let mut succeeded = BTreeSet::new();
+    let mut last_checked = 0;
+    for (index, term, payload) in entries(name) {
         if payload.is_empty() {
             state.skip(index, term).unwrap();
             continue;
         }
-        match state.apply_bytes(index, term, payload).unwrap_or_else(|halt| panic!("{name}: {halt}")).outcome {
+        match state.apply_bytes(index, term, &payload).unwrap_or_else(|halt| panic!("{name}: {halt}")).outcome {
             Outcome::Checked(was_compared) => {
                 assert!(was_compared, "{name}: {index}");
                 last_checked = index;
@@ -48,7 +57,7 @@ fn replay(name: &str) -> BTreeSet<String> {
                 assert!(State::import(state.export()).unwrap().with_services(&ALL) == state, "{name}: {index}");
             }
             Outcome::Refused(_) | Outcome::Stale | Outcome::Superseded => {}
-            _ => succeeded.extend(name_of(&codec::decode(index, payload).unwrap().command)),
+            _ => succeeded.extend(name_of(&codec::decode(index, &payload).unwrap().command)),
         }
     }
     assert_eq!(last_checked, state.applied_index(), "{name} must end with a checkpoint");

@@ -25,7 +25,8 @@ impl Keys for Mirror {
     }
 
     fn open(&self, sealed: &[u8]) -> Result<String, AwsError> {
-        Ok(String::from_utf8(sealed.iter().rev().copied().collect()).unwrap())
+        String::from_utf8(sealed.iter().rev().copied().collect())
+            .map_err(|_| refused("DecryptionFailure", "Another key has sealed the value."))
     }
 
     fn parameter(&self, name: &str) -> Result<(String, bool), AwsError> {

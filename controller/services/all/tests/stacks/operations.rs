@@ -376,3 +376,12 @@ fn a_no_echo_value_is_escaped_in_json_and_refused_as_a_name() {
     drydock_cloudformation::resolve(&super::Mirror, &mut found).unwrap();
     assert_eq!(found["Attributes"]["KmsMasterKeyId"], r#"["a\"b"]"#);
 }
+
+#[test]
+fn a_service_whose_tasks_fit_nowhere_says_so_in_an_event() {
+    let mut cloud = Cloud::new();
+    cloud.done("CreateStack", Cloud::request("app", &APPLICATION.replace("'64'", "'64000'"), &[]));
+    (0..12).for_each(|_| cloud.tick());
+    let events = cloud.events(&json!("app"));
+    assert!(events.last().unwrap().contains("unable to place a task"), "{events:#?}");
+}

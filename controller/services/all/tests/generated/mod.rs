@@ -1,0 +1,48 @@
+//! Tests of all operations of the registry. They start from the states and requests in the recorded logs of `replay`.
+
+#[path = "../../../databases/tests/leader.rs"]
+mod databases;
+mod history;
+mod mutation;
+mod released_leader;
+mod robustness;
+mod transcript;
+mod zips;
+
+use drydock_kit::{AwsError, Query};
+use drydock_state::query::component::{Category, Component};
+use drydock_world::{Request, World};
+use serde_json::Value;
+
+const CATEGORIES: [Category; 7] = [
+    Category::LoadBalancer,
+    Category::Database,
+    Category::Queue,
+    Category::Function,
+    Category::Workflow,
+    Category::Schedule,
+    Category::Stack,
+];
+
+/// A request, with the world in which it makes sense.
+struct Example {
+    /// Where a person finds the request.
+    origin: String,
+    world: World,
+    /// `PACKAGE:OPERATION`.
+    operation: String,
+    request: Value,
+}
+
+/// Plays the leader for the services whose writes it completes.
+fn prepare(query: Query<'_>, seed: u128, request: &mut Request) -> Result<(), AwsError> {
+    crate::stacks::propose(query, seed, request)?;
+    databases::provide(query, seed, request)
+}
+
+/// The resources as `drydock status` and the dashboard get them.
+fn components(world: &World, category: Category) -> Vec<Component> {
+    let query = Query::at(&world.state, &world.scope, world.now);
+    let integrations = drydock_services::ALL.services().filter_map(|service| service.integration);
+    integrations.flat_map(|integration| integration.components(&query, category)).collect()
+}
