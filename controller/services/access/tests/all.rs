@@ -1,6 +1,8 @@
 //! Tokens, members, roles and the permissions of requests.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
+mod rights;
+
 use drydock_access::permissions::Permission;
 use drydock_access::{Admit, Change, NewToken, Trust, command, members, roles, tokens};
 use drydock_proto::control::{CreateTokenRequest, User};
@@ -133,6 +135,29 @@ fn requests_need_the_actions_and_resources_that_aws_documents() {
             json!({ "Entries": [{}, { "EventBusName": "b" }] }),
             "events:PutEvents event-bus/default event-bus/b",
         ),
+        ("ecs:ListTasks", json!({ "serviceName": "web" }), "ecs:ListTasks *"),
+        ("ecs:DeleteCluster", json!({ "cluster": "a" }), "ecs:DeleteCluster cluster/a"),
+        ("ecs:RunTask", json!({ "taskDefinition": "web" }), "ecs:RunTask task-definition/web:*"),
+        ("ecs:RunTask", json!({ "taskDefinition": "web:2" }), "ecs:RunTask task-definition/web:2"),
+        ("lambda:Invoke", json!({ "FunctionName": "f", "Qualifier": "1" }), "lambda:InvokeFunction function:f:1"),
+        ("s3:HeadObject", json!({ "Bucket": "b", "Key": "k" }), "s3:GetObject b/k"),
+        ("s3:UploadPart", json!({ "Bucket": "b", "Key": "k" }), "s3:PutObject b/k"),
+        ("s3:ListBuckets", json!({}), "s3:ListAllMyBuckets *"),
+        ("sns:CreateTopic", json!({ "Name": "t" }), "sns:CreateTopic t"),
+        ("states:CreateStateMachine", json!({ "name": "m" }), "states:CreateStateMachine stateMachine:m"),
+        ("states:CreateActivity", json!({ "name": "a" }), "states:CreateActivity activity:a"),
+        ("codebuild:StopBuild", json!({ "id": "app:1" }), "codebuild:StopBuild project/app"),
+        ("dynamodb:GetItem", json!({ "TableName": "t" }), "dynamodb:GetItem table/t"),
+        ("ecr:PutImage", json!({ "repositoryName": "r" }), "ecr:PutImage repository/r"),
+        ("secretsmanager:CreateSecret", json!({ "Name": "s" }), "secretsmanager:CreateSecret secret:s-??????"),
+        ("events:PutRule", json!({ "Name": "r", "EventBusName": "b" }), "events:PutRule rule/b/r"),
+        ("events:PutTargets", json!({ "Rule": "r" }), "events:PutTargets rule/r"),
+        ("events:CreateEventBus", json!({ "Name": "b" }), "events:CreateEventBus event-bus/b"),
+        ("scheduler:GetSchedule", json!({ "Name": "s" }), "scheduler:GetSchedule schedule/default/s"),
+        ("scheduler:GetScheduleGroup", json!({ "Name": "g" }), "scheduler:GetScheduleGroup schedule-group/g"),
+        ("iam:PutRolePolicy", json!({ "RoleName": "r", "PolicyName": "p" }), "iam:PutRolePolicy role/r"),
+        ("rds:StopDBInstance", json!({ "DBInstanceIdentifier": "d" }), "rds:StopDBInstance db:d"),
+        ("monitoring:DeleteAlarms", json!({ "AlarmNames": ["a"] }), "cloudwatch:DeleteAlarms alarm:a"),
         ("monitoring:PutMetricData", json!({}), "cloudwatch:PutMetricData *"),
         ("ecs:UpdateService", json!({ "service": "web" }), "ecs:UpdateService service/default/web"),
     ];

@@ -129,3 +129,29 @@ fn a_flood_of_custom_metrics_is_bounded_and_displaces_no_metric_of_a_service() {
         "1"
     );
 }
+
+#[test]
+fn a_counter_is_reported_as_its_increase_even_after_a_restart() {
+    let mut cloud = Cloud::new();
+    for count in [3, 2] {
+        for _ in 0..count {
+            cloud.done("sqs:SendMessage", json!({ "QueueUrl": "inbox", "MessageBody": "a" }));
+        }
+        cloud.pass(1);
+        let sent = metric("AWS/SQS", "NumberOfMessagesSent", &[("QueueName", "inbox")]);
+        assert_eq!(latest(&mut cloud, sent, "Sum"), count.to_string());
+        cloud.restart();
+    }
+}
+
+#[test]
+fn the_export_has_only_the_latest_complete_minute() {
+    let mut cloud = Cloud::new();
+    cloud.play(&[100]);
+    cloud.put("m", 2);
+    cloud.play(&[6]);
+    cloud.put("m", 200);
+    let mut exported = cloud.metrics.latest(&cloud.world.state, cloud.world.now + 30_000);
+    let point = exported.find(|point| point.name.metric == "m").unwrap();
+    assert_eq!([point.average, point.sum, point.maximum], [4.0, 8.0, 6.0]);
+}

@@ -114,3 +114,14 @@ fn any_text_in_a_cron_field_is_refused_or_has_a_due_time() {
         }
     }
 }
+
+#[test]
+fn a_due_time_fires_again_only_if_the_clock_is_set_back_by_more_than_a_day() {
+    for (hours, expected) in [(23, "2027-01-01T01:00:00Z"), (26, "2026-12-30T23:00:00Z")] {
+        let mut cloud = Cloud::new();
+        cloud.done(CREATE, schedule("cron(0 * * * ? *)", json!({})));
+        cloud.world.now -= hours * 3_600_000;
+        cloud.world.apply(drydock_state::Command::SetClock(cloud.world.now));
+        assert_eq!(text(&cloud.done("events:ListAutomation", json!({})), "/resources/0/next"), expected);
+    }
+}

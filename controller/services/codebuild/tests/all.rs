@@ -145,3 +145,17 @@ fn a_build_that_cannot_run_is_refused() {
         "AccountLimitExceededException",
     );
 }
+
+#[test]
+fn the_leader_watches_a_build_only_until_it_ends() {
+    use drydock_kit::{Next, Query};
+    let world = &mut world();
+    let next = |world: &World| {
+        let row = world.state.document_row(&world.state.timed_documents()[0]).unwrap();
+        (drydock_codebuild::SERVICE.timers[0].next)(row, &Query::at(&world.state, &world.scope, world.now))
+    };
+    let id = start(world, json!({}));
+    assert!(matches!(next(world), Next::At(time) if time > world.now && time < world.now + 10_000));
+    done(world, "StopBuild", json!({ "id": id }));
+    assert_eq!(next(world), Next::Idle);
+}

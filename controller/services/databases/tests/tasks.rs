@@ -135,6 +135,7 @@ fn a_crash_makes_a_database_unhealthy_but_a_reboot_does_not() {
 fn a_failing_readiness_check_shows_its_output() {
     let mut site = Site::new(Engines::Auto);
     site.create(json!({})).unwrap();
+    assert_eq!(site.ask("rds:ListDatabases", json!({})).unwrap()["databases"][0]["unhealthy"], false);
     let task = site.live().remove(0);
     let reason = "health check exited with 1: no issuer certificate".to_owned();
     let container = ContainerReport { reason, ..site.container_report(&task, ContainerStatus::Running) };

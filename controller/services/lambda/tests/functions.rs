@@ -95,3 +95,17 @@ fn an_alias_weighs_two_versions_and_a_deletion_leaves_nothing() {
     let documents = site.0.state.all_documents().changed_since(&Default::default()).count();
     assert_eq!((documents, site.0.state.sealed().count()), (0, 0));
 }
+
+#[test]
+fn new_code_has_exactly_one_source() {
+    use drydock_lambda::proto::lambda::UpdateFunctionCodeRequest;
+    use drydock_lambda::provision::{Source, WithCode as _};
+    let source = |request| serde_json::from_value::<UpdateFunctionCodeRequest>(request).unwrap().take_source();
+    let object = source(json!({ "S3Bucket": "b", "S3Key": "k", "S3ObjectVersion": "v" }));
+    let expected = json!({ "Bucket": "b", "Key": "k", "VersionId": "v" });
+    assert!(matches!(object, Ok(Some(Source::Object(request, false))) if request == expected));
+    assert!(matches!(source(json!({ "ZipFile": "YQ==" })), Ok(Some(Source::Zip(bytes))) if bytes == b"a"));
+    assert!(matches!(source(json!({ "ImageUri": "web" })), Ok(Some(Source::Image(name))) if name == "web"));
+    assert!(source(json!({ "S3Bucket": "b" })).unwrap_err().message.contains("Bucket and Key are required"));
+    assert!(source(json!({ "ZipFile": "YQ==", "ImageUri": "web" })).unwrap_err().message.contains("only one of"));
+}

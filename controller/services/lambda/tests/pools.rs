@@ -147,3 +147,14 @@ fn a_failed_start_has_a_reason_and_is_replaced() {
     assert!(pool::failure(site.now(&task)).unwrap().ends_with("didn't start: no image"));
     assert_ne!(site.demand("f", 1)[0].key, task.key);
 }
+
+#[test]
+fn an_environment_has_the_network_and_the_role_of_its_function() {
+    let mut site = Site::with_room(1);
+    site.update(json!({ "VpcConfig": { "SubnetIds": ["subnet-1"], "SecurityGroupIds": ["sg-1"] } })).unwrap();
+    let task = site.running("f", 1).remove(0);
+    let launch = format!("{:?}", task.launch);
+    assert!(launch.contains("subnet-1") && launch.contains("sg-1"), "{launch}");
+    let definition = &site.0.state.definition(&task.definition).unwrap().document;
+    assert_eq!(definition.task_role_arn(), "arn:aws:iam::123456789012:role/r");
+}

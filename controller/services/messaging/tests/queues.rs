@@ -197,3 +197,16 @@ fn permissions_are_statements_of_the_policy() {
         );
     }
 }
+
+#[test]
+fn a_repeated_attempt_need_not_wait_for_its_messages() {
+    let world = &mut world();
+    create(world, "q.fifo", json!({}));
+    send(world, "q.fifo", "a");
+    let attempt = |id| json!({ "QueueUrl": "q.fifo", "ReceiveRequestAttemptId": id });
+    done(world, "sqs:ReceiveMessage", attempt("first"));
+    for (id, expected) in [("first", Availability::Now), ("second", Availability::After(30_000))] {
+        let receive = Receive::new(&world.state, &world.scope, world.now, attempt(id).as_object().unwrap()).unwrap();
+        assert_eq!(receive.availability(&world.state, 0), expected);
+    }
+}

@@ -58,6 +58,12 @@ fn paths_and_intrinsic_functions_give_their_values() {
         ("States.JsonMerge($.all[0], States.StringToJson('{\"b\":2}'), false)", json!({ "a": 1, "b": 2 })),
         ("States.StringSplit('a.b,,c', '.,')", json!(["a", "b", "c"])),
         ("States.Hash('abc', 'SHA-1')", json!("a9993e364706816aba3e25717850c26c9cd0d89d")),
+        ("States.Hash('abc', 'MD5')", json!("900150983cd24fb0d6963f7d28e17f72")),
+        ("States.ArrayContains(States.Array(1, $.n), 3)", json!(true)),
+        ("States.JsonToString(States.ArrayGetItem($.all, 0))", json!(r#"{"a":1}"#)),
+        ("States.ArrayRange(3, 1, -1)", json!([3, 2, 1])),
+        ("States.ArrayPartition($.all, 0)", json!("States.Runtime")),
+        ("States.MathRandom(5, 6, 1)", json!(5)),
         ("States.MathAdd($.n, -4)", json!(-1)),
         ("States.Base64Decode(States.Base64Encode('é'))", json!("é")),
     ] {
@@ -286,4 +292,71 @@ fn after_downtime_a_history_lies_between_the_start_and_the_end_of_its_execution(
     let events = history["events"].as_array().unwrap();
     assert_eq!(events[0]["timestamp"], described["startDate"]);
     assert_eq!(events.last().unwrap()["timestamp"], described["stopDate"]);
+}
+
+#[test]
+fn a_flow_begins_with_its_start_and_shows_how_each_state_went() {
+    use drydock_state::query::component::Condition::{Failing, Healthy, Warning};
+    let states = json!({
+        "1": { "Type": "Succeed" },
+        "A": { "Type": "Pass", "Next": "B" },
+        "B": {
+            "Type": "Parallel", "Branches": [{ "StartAt": "D", "States": { "D": { "Type": "Fail" } } }],
+            "Catch": [{ "ErrorEquals": ["States.ALL"], "Next": "C" }], "Next": "1",
+        },
+        "C": { "Type": "Fail", "Error": "Torn" },
+    });
+    let (mut world, execution) = start(states, json!({}));
+    finish(&mut world, &execution);
+    let arn = text(&done(&mut world, "DescribeExecution", execution), "/stateMachineArn");
+    let query = drydock_kit::Query::new(&world.state, &world.scope);
+    let flow = &world.state.ask(|service| service.flows(&query, &arn)).unwrap()[0];
+    assert_eq!((&*flow.name, flow.stopped_at), ("e", Some(world.now)));
+    let shown: Vec<_> = flow.states.iter().map(|state| (&*state.name, state.condition, state.next.clone())).collect();
+    let expected = [
+        ("A", Some(Healthy), vec![2]),
+        ("1", None, vec![]),
+        ("B", Some(Warning), vec![4, 3, 1]),
+        ("C", Some(Failing), vec![]),
+        ("D", Some(Failing), vec![]),
+    ];
+    assert_eq!(shown, expected);
+}
+
+#[test]
+fn a_task_state_acts_with_the_role_of_its_state_machine() {
+    let function = "arn:aws:lambda:eu-west-1:123456789012:function:f";
+    let (mut world, _) = start(json!({ "A": { "Type": "Task", "Resource": function, "End": true } }), json!({}));
+    assert!(world.run_next_timer(&mut Default::default(), None));
+    let actor = world.next_due(&mut Default::default(), None).unwrap().actor.unwrap();
+    assert_eq!(actor.source, "arn:aws:states:eu-west-1:123456789012:stateMachine:m");
+    assert_eq!([actor.role, actor.creator], ["role/r", "root"].map(|name| format!("arn:aws:iam::123456789012:{name}")));
+}
+
+#[test]
+fn each_operator_of_a_choice_accepts_one_value_and_rejects_another() {
+    let early = "2025-01-01T00:00:00Z";
+    let late = "2025-01-01T00:00:01Z";
+    let cases = json!([
+        ["NumericLessThan", 2, 1, 2],
+        ["NumericLessThanEquals", 2, 2, 3],
+        ["NumericGreaterThanEquals", 2, 2, 1],
+        ["NumericEqualsPath", "$.two", 2, "2"],
+        ["StringGreaterThan", "a", "b", "a"],
+        ["BooleanEquals", true, true, false],
+        ["TimestampLessThan", late, early, late],
+        ["StringMatches", "a*\\**c", "ab*c", "abc"],
+        ["StringMatches", "a", "a", "ab"],
+        ["IsNull", true, null, 0],
+        ["IsNumeric", true, 1, "1"],
+        ["IsString", false, 1, "1"],
+        ["IsBoolean", true, false, 0],
+        ["IsTimestamp", true, early, "soon"],
+    ]);
+    for case in cases.as_array().unwrap() {
+        let rule = json!({ "Variable": "$.value", text(case, "/0"): case[1], "Next": "B" });
+        let states = json!({ "A": { "Type": "Choice", "Choices": [rule] }, "B": { "Type": "Pass", "Result": "yes", "End": true } });
+        let results = [&case[2], &case[3]].map(|value| run(states.clone(), json!({ "value": value, "two": 2 })).0);
+        assert_eq!(results, ["yes", "States.NoChoiceMatched"], "{case}");
+    }
 }
