@@ -6,7 +6,7 @@ use drydock_leader::timers::{Due, Timers, Turn};
 use drydock_proto::Operation;
 use drydock_requests::entrance::{self, Audience};
 use drydock_requests::{Request, Response, answer, references};
-use drydock_state::{Command, Envelope, Outcome};
+use drydock_state::{Command, Envelope, Outcome, codec};
 use prost::Message as _;
 use serde_json::Value;
 
@@ -101,7 +101,10 @@ impl World {
         answer::check(&request)?;
         let seed = self.log.len() as u128;
         (self.prepare)(Query::at(&self.state, scope, self.now), seed, &mut request)?;
-        answer::command(&self.state, scope, request, seed)
+        let envelope = self.envelope(answer::command(&self.state, scope, request, seed)?);
+        // The leader refuses a command that doesn't fit into an entry.
+        codec::encode(&envelope).map_err(|error| AwsError::client(error.to_string()))?;
+        Ok(envelope.command)
     }
 
     /// The command that a leader proposes for a call that is due.
