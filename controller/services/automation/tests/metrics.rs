@@ -1,8 +1,11 @@
 //! The sources of metrics, their statistics, metric math, and the bound on memory.
 
+use drydock_proto::edge::TrafficMetric;
+use drydock_state::balancing::arns::dimension;
 use serde_json::{Value, json};
 
-use crate::cloud::{Cloud, jumbles, with};
+use crate::cloud::{Cloud, QUEUE, jumbles, with};
+use crate::rules::{orders, rule, send};
 
 pub(crate) fn metric(namespace: &str, name: &str, dimensions: &[(&str, &str)]) -> Value {
     let dimensions: Value = dimensions.iter().map(|(name, value)| json!({ "Name": name, "Value": value })).collect();
@@ -53,6 +56,11 @@ fn custom_metrics_have_statistics_and_percentiles() {
     for bad in [
         json!({ "Counts": [1] }),
         json!({ "Value": 1 }),
+        json!({ "StorageResolution": 5 }),
+        json!({ "Timestamp": cloud.world.now / 1_000 + 7_201 }),
+        json!({ "Values": vec![1; 151] }),
+        json!({ "Dimensions": [{ "Name": "a", "Value": "" }] }),
+        json!({ "Values": null, "StatisticValues": { "SampleCount": 1, "Sum": 1, "Minimum": 2, "Maximum": 1 } }),
         json!({ "Timestamp": 1 }),
         json!({ "Values": [1e200] }),
         json!({ "MetricName": "a\0b" }),
@@ -117,7 +125,7 @@ fn a_flood_of_custom_metrics_is_bounded_and_displaces_no_metric_of_a_service() {
         let data: Value = (0..1_000).map(|at| json!({ "MetricName": format!("0-{at}"), "Values": spread })).collect();
         cloud.metrics_call("PutMetricData", json!({ "Namespace": "app", "MetricData": data })).unwrap();
         cloud.pass(1);
-        assert!(cloud.metrics.size().0 < 8_500_000, "minute {minute}");
+        assert!((1_000_000..8_500_000).contains(&cloud.metrics.size().0), "minute {minute}");
     }
     assert_eq!(latest(&mut cloud, metric("app", "0-0", &[]), "SampleCount"), "30");
     assert_eq!(
@@ -154,4 +162,84 @@ fn the_export_has_only_the_latest_complete_minute() {
     let mut exported = cloud.metrics.latest(&cloud.world.state, cloud.world.now + 30_000);
     let point = exported.find(|point| point.name.metric == "m").unwrap();
     assert_eq!([point.average, point.sum, point.maximum], [4.0, 8.0, 6.0]);
+}
+
+/// GetMetricStatistics for the latest two minutes.
+fn statistics(cloud: &mut Cloud, request: Value) -> Result<Value, String> {
+    let end = cloud.world.now / 1_000;
+    let usual = json!({ "StartTime": end - 120, "EndTime": end, "Period": 60, "Statistics": ["Sum"] });
+    Ok(cloud.metrics_call("GetMetricStatistics", with(usual, request))?["Datapoints"].take())
+}
+
+#[test]
+fn statistics_have_one_datapoint_for_each_period() {
+    let mut cloud = Cloud::new();
+    let start = cloud.world.now / 1_000;
+    cloud.play(&[1, 2]);
+    let mut ask = |fields| statistics(&mut cloud, with(metric("app", "m", &[]), fields));
+    let point = |offset: u64, sum: f64| json!({ "Timestamp": start + offset, "Unit": "None", "Sum": sum });
+    assert_eq!(ask(json!({ "StartTime": start + 30 })), Ok(json!([point(0, 1.0), point(60, 2.0)])));
+    assert_eq!(ask(json!({ "Period": 120 })), Ok(json!([point(0, 3.0)])));
+    assert_eq!(ask(json!({ "Unit": "Bytes" })), Ok(json!([])));
+    for (fields, part) in [
+        (json!({ "Period": 0 }), "Period must be"),
+        (json!({ "Period": 61 }), "Period must be"),
+        (json!({ "EndTime": start }), "must be less than"),
+        (json!({ "Statistics": [] }), "1 to 15"),
+        (json!({ "StartTime": start - 86_400 }), "1442 datapoints"),
+    ] {
+        assert!(ask(fields).unwrap_err().contains(part), "{part}");
+    }
+}
+
+#[test]
+fn data_comes_in_pages_from_the_newest() {
+    let mut cloud = Cloud::new();
+    let start = cloud.world.now / 1_000;
+    cloud.play(&[1, 2, 3, 4]);
+    let query = json!({ "Id": "m", "MetricStat": { "Metric": metric("app", "m", &[]), "Stat": "Sum", "Period": 60 } });
+    let mut request =
+        json!({ "StartTime": start, "EndTime": start + 240, "MaxDatapoints": 2, "MetricDataQueries": [query] });
+    for (values, status) in [([4.0, 3.0], "PartialData"), ([2.0, 1.0], "Complete")] {
+        let page = cloud.metrics_call("GetMetricData", request.clone()).unwrap();
+        assert_eq!(page["MetricDataResults"][0]["Values"], json!(values));
+        assert_eq!(page["MetricDataResults"][0]["StatusCode"], status);
+        request["NextToken"] = page["NextToken"].clone();
+    }
+    assert!(request["NextToken"].is_null());
+}
+
+#[test]
+fn a_rule_counts_its_invocations_under_its_name() {
+    let mut cloud = Cloud::new();
+    rule(&mut cloud, "orders", orders(), json!({ "Arn": QUEUE }));
+    send(&mut cloud, json!({}));
+    cloud.pass(1);
+    let metrics = ["FailedInvocations", "Invocations", "TriggeredRules"]
+        .map(|name| metric("AWS/Events", name, &[("RuleName", "orders")]));
+    let filter = json!({ "Dimensions": [{ "Name": "RuleName" }], "RecentlyActive": "PT3H" });
+    assert_eq!(cloud.metrics_call("ListMetrics", filter).unwrap()["Metrics"], json!(metrics));
+    assert_eq!(metrics.map(|metric| latest(&mut cloud, metric, "Sum")), ["0", "1", "1"]);
+}
+
+#[test]
+fn the_traffic_of_a_load_balancer_has_its_units() {
+    let mut cloud = Cloud::new();
+    let arn = drydock_world::elb::load_balancer(&mut cloud.world, "web");
+    for (name, unit) in
+        [("ProcessedBytes", "Bytes"), ("TargetResponseTime", "Seconds"), ("NewConnectionCount", "Count")]
+    {
+        cloud.traffic.metrics = vec![TrafficMetric {
+            load_balancer_arn: arn.clone(),
+            name: name.to_owned(),
+            value: 2.0,
+            count: 1,
+            ..Default::default()
+        }];
+        cloud.pass(1);
+        let points =
+            statistics(&mut cloud, metric("AWS/ApplicationELB", name, &[("LoadBalancer", dimension(&arn))])).unwrap();
+        let newest = points.as_array().unwrap().last().unwrap();
+        assert_eq!([&newest["Unit"], &newest["Sum"]], [&json!(unit), &json!(6.0)], "{name}");
+    }
 }

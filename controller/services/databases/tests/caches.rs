@@ -47,6 +47,7 @@ fn memcached_has_a_task_for_each_node_and_its_name_is_free_at_once() {
     site.ask("elasticache:CreateCacheCluster", json!({ "CacheClusterId": "parts", "Engine": "redis" })).unwrap();
     site.settle();
     assert_eq!((site.live().len(), site.container(&site.live()[0]).image()), (1, "redis:7.2"));
+    assert_eq!(site.container(&site.live()[0]).secrets, [], "a cache without encryption needs no certificate");
 }
 
 #[test]

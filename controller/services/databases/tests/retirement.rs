@@ -80,6 +80,7 @@ fn a_stopped_database_adopts_only_a_folder_that_nobody_owns() {
         (json!({ "folder": site.workload("rds/db/other").volume }), "belongs to rds/db/other"),
         (json!({ "folder": "rds-db-a/../.." }), "name of a folder"),
         (json!({ "folder": "functions-1" }), "name of a folder"),
+        (json!({ "folder": format!("rds-db-{}", "a".repeat(1_000)) }), "name of a folder"),
         (json!({ "folder": 1 }), "folder has the wrong type"),
         (json!({ "host": "" }), "no registered Fargate host"),
         (json!({ "kind": "CacheCluster" }), "Only databases"),

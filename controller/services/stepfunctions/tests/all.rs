@@ -360,3 +360,12 @@ fn each_operator_of_a_choice_accepts_one_value_and_rejects_another() {
         assert_eq!(results, ["yes", "States.NoChoiceMatched"], "{case}");
     }
 }
+
+#[test]
+fn a_state_that_copies_too_much_fails_even_if_its_output_is_small() {
+    for (copies, expected) in [(2, json!(2)), (50, json!("States.DataLimitExceeded"))] {
+        let expression = format!("States.ArrayLength(States.Array({}))", vec!["$"; copies].join(", "));
+        let state = json!({ "Type": "Pass", "Parameters": { "v.$": expression }, "OutputPath": "$.v", "End": true });
+        assert_eq!(run(json!({ "A": state }), json!("a".repeat(100_000))).0, expected);
+    }
+}

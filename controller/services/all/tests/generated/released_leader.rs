@@ -1,6 +1,7 @@
 //! Asks the timers again in each state in which the released leader made a call for a document. A replay can't test the leader's code,
 //! such as CloudFormation's resource types, because the log has only its results.
 //!
+//! Most known differences come from things that only a controller has: keys, code, metrics and the exact time of a decision.
 //! The leader may change without a schema. `UPDATE_EXPECT=1` accepts a difference that is intended.
 
 use std::collections::{BTreeMap, BTreeSet};
