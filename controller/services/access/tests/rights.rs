@@ -2,7 +2,7 @@
 
 use drydock_access::permissions::Permission;
 use drydock_access::roles::{Audience, Role};
-use drydock_access::{agents, denials, masks, members};
+use drydock_access::{Change, Denial, agents, denials, masks, members, users};
 use drydock_model::resources::Available;
 use drydock_proto::control::User;
 use drydock_proto::ecs::RunTaskRequest;
@@ -132,4 +132,39 @@ fn a_closed_cluster_enforces_only_the_actions_that_reveal_other_tasks_data() {
         |world: World| ["sqs:SendMessage", "s3:GetObject"].map(|action| denials::is_enforced(&world.state, action));
     assert_eq!(enforced(with_task()), [false, false]);
     assert_eq!(enforced(crate::closed("edge", 1, "")), [false, true]);
+}
+
+#[test]
+fn a_user_has_a_unique_name_and_only_a_deployer_has_clusters() {
+    let world = &mut crate::closed("edge", 1, "");
+    let user = |name: &str, role: &str, cluster: &str| User {
+        name: name.into(),
+        role: role.into(),
+        clusters: vec![cluster.into()],
+        access_key_id: "key".into(),
+        ..User::default()
+    };
+    assert_eq!(crate::change(world, Change::CreateUser(user("ann", "deployer", "test"))), "");
+    for (wrong, part) in [
+        (user("ann", "deployer", "test"), "already exists"),
+        (user("b b", "deployer", "test"), "name must have"),
+        (user("bob", "owner", "test"), "role must be"),
+        (user("bob", "reader", "test"), "Only a deployer"),
+        (user("bob", "deployer", "a/b"), "each by its name"),
+    ] {
+        assert!(crate::change(world, Change::CreateUser(wrong)).contains(part), "{part}");
+    }
+    assert_eq!(users::by_key(&world.state, "key"), Some(user("ann", "deployer", "test")));
+    assert_eq!(crate::change(world, Change::DeleteUser("ann".into())), "");
+    assert_eq!(users::by_key(&world.state, "key"), None);
+}
+
+#[test]
+fn only_the_newest_two_thousand_denials_are_kept() {
+    let world = &mut World::with(&[&drydock_access::SERVICE]);
+    for number in 0..=2_000 {
+        world.now += 1;
+        crate::change(world, Change::Deny(Denial { action: number.to_string(), ..Denial::default() }));
+    }
+    assert_eq!(["0", "1"].map(|action| denials::find(&world.state, "", action).is_some()), [false, true]);
 }

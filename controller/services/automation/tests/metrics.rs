@@ -99,6 +99,9 @@ fn metric_math_handles_gaps_and_any_text() {
         ("IF(b > 0 AND b < 3, 7)", "7"),
         ("SUM(METRICS())", "9 2 8"),
         ("a / MAX([b, 1])", "2 0 8"),
+        ("RUNNING_SUM(b)", "3 5 5"),
+        ("ABS(DIFF(b))", "1 2"),
+        ("CEIL(b / 2) + FLOOR(b / 2)", "3 2 0"),
         ("a - AVG(a)", "-1 1"),
         ("RATE(b) * PERIOD(b)", "-1 -2"),
     ] {

@@ -385,3 +385,17 @@ fn a_service_whose_tasks_fit_nowhere_says_so_in_an_event() {
     let events = cloud.events(&json!("app"));
     assert!(events.last().unwrap().contains("unable to place a task"), "{events:#?}");
 }
+
+#[test]
+fn a_leader_looks_at_a_waiting_stack_again_within_a_second() {
+    let mut cloud = Cloud::new();
+    let mut request = Cloud::request("s", "Resources: {Queue: {Type: AWS::SQS::Queue}}", &[]);
+    request["RollbackConfiguration"] = json!({ "MonitoringTimeInMinutes": 1 });
+    cloud.done("CreateStack", request);
+    let timers = &mut Default::default();
+    for (pause_ms, status) in [(0, "CREATE_IN_PROGRESS"), (59_000, "CREATE_IN_PROGRESS"), (1_000, "CREATE_COMPLETE")] {
+        cloud.world.now += pause_ms;
+        cloud.world.run_timers_of(timers);
+        assert_eq!(cloud.stack(&json!("s"))["StackStatus"], status);
+    }
+}
