@@ -88,3 +88,18 @@ fn member(path: &str) -> String {
     }
     out
 }
+
+#[cfg(test)]
+mod tests {
+    use super::member;
+
+    #[test]
+    fn members_are_named_as_aws_names_them() {
+        assert_eq!(member("launchType"), "launchType");
+        assert_eq!(member("HealthCheckProtocol"), "healthCheckProtocol");
+        assert_eq!(
+            member("containerDefinitions[1].portMappings[0].protocol"),
+            "containerDefinitions.2.member.portMappings.1.member.protocol"
+        );
+    }
+}

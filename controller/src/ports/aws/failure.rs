@@ -295,18 +295,8 @@ mod tests {
     use drydock_model::error::{AwsError, ExceptionName};
     use drydock_requests::Request;
 
-    use super::{Failure, member};
+    use super::Failure;
     use crate::requests::errors::ApiError;
-
-    #[test]
-    fn members_are_named_as_aws_names_them() {
-        assert_eq!(member("launchType"), "launchType");
-        assert_eq!(member("HealthCheckProtocol"), "healthCheckProtocol");
-        assert_eq!(
-            member("containerDefinitions[1].portMappings[0].protocol"),
-            "containerDefinitions.2.member.portMappings.1.member.protocol"
-        );
-    }
 
     #[test]
     fn what_is_wrong_with_a_body_is_said() {

@@ -1,5 +1,6 @@
 //! Sends damaged requests to every operation. The world itself asserts that nothing panics, that no timer is parked, that a refusal
 //! changes nothing, and that responses fit AWS's model.
+#![allow(clippy::print_stdout, reason = "a failing test names its request")]
 
 use std::collections::BTreeMap;
 
