@@ -72,7 +72,7 @@ pub(super) struct Transcript {
 
 impl Transcript {
     fn play(path: &Path) -> Self {
-        let script = std::io::read_to_string(std::fs::File::open(path).unwrap()).unwrap();
+        let script = read(path);
         let mut transcript = Self::default();
         let mut cloud = Cloud::new();
         for (number, line) in (1..).zip(script.lines()).filter(|(_, line)| !line.starts_with(' ')) {
@@ -173,6 +173,10 @@ impl Transcript {
     }
 }
 
+fn read(path: &Path) -> String {
+    std::io::read_to_string(std::fs::File::open(path).unwrap()).unwrap()
+}
+
 /// The value at a JSON pointer, in which `*` stands for all items of a list.
 fn select(value: &Value, pointer: &str) -> Value {
     match pointer.split_once("/*") {
@@ -189,8 +193,15 @@ fn describe(component: &super::Component) -> String {
 }
 
 #[test]
+#[allow(clippy::disallowed_methods, reason = "the variable only decides how a difference is reported")]
 fn responses_are_those_of_the_transcripts() {
     for (path, transcript) in &*TRANSCRIPTS {
+        // The comparison of whole files prints each file three times, which buries the line that differs.
+        if std::env::var("UPDATE_EXPECT").is_err() {
+            for (number, (actual, expected)) in (1..).zip(transcript.text.lines().zip(read(path).lines())) {
+                assert_eq!(actual, expected, "{}:{number}; UPDATE_EXPECT=1 accepts the left side", path.display());
+            }
+        }
         expect_test::expect_file![path].assert_eq(&transcript.text);
     }
 }
