@@ -131,7 +131,8 @@ async fn another_region_has_fargate_with_its_own_zones_and_secrets() -> Result<(
         "{now}"
     );
     ensure!(fleet.contains("Fleet: 3 machines"), "{fleet}");
-    let request = json!({ "DBInstanceIdentifier": "shop", "Engine": "postgres" }).to_string();
+    let request =
+        json!({ "DBInstanceIdentifier": "shop", "Engine": "postgres", "DBInstanceClass": "db.t3.micro" }).to_string();
     let database =
         WriteResourceRequest { service: "rds".to_owned(), operation: "CreateDBInstance".to_owned(), request };
     Client::new(&cluster.controllers[0].api_address, false)?.ask(Kind::Once, database).await?;
