@@ -63,12 +63,12 @@ impl Invocation {
         Next::call("lambda", "Invoke", request)
     }
 
-    /// The request for Invoke, in AWS's JSON.
+    /// The request for Invoke, in AWS's JSON. Drydock's own two fields have protobuf's default names.
     #[must_use]
     pub fn request(&self) -> Value {
         json!({
             "FunctionName": self.function, "InvocationType": if self.is_event { "Event" } else { "RequestResponse" },
-            "Payload": STANDARD.encode(&self.payload), "RequestId": self.request_id, "TraceHeader": self.trace_header,
+            "Payload": STANDARD.encode(&self.payload), "requestId": self.request_id, "traceHeader": self.trace_header,
         })
     }
 }
