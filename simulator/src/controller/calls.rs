@@ -62,7 +62,8 @@ impl Controller {
         {
             let request = request.map_err(|error| refused("SerializationException", error.to_string()))?;
             let query = Query::at(&self.state, &self.scope, now_ms);
-            let prepared = shell::command(query, entrance::admit(&ALL, request)?, self.sealing_key(), seed)?;
+            let request = entrance::admit(&ALL, &request)?.unwrap_or(request);
+            let prepared = shell::command(query, request, self.sealing_key(), seed)?;
             self.out.push(Out::Prepared(call, Box::new(prepared.clone())));
             return Ok(prepared);
         }

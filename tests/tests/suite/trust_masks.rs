@@ -9,6 +9,7 @@ use prost::Message as _;
 use serde_json::{Value, json};
 
 const SECRET: &str = "correct-horse";
+const ROLE: &str = "arn:aws:iam::000000000000:role/any";
 
 async fn call(caller: &Caller, service: &str, operation: &str, request: &Value) -> Result<Value> {
     let rpc = if operation.contains("Get") || operation.starts_with("List") { "Read" } else { "Write" };
@@ -35,19 +36,23 @@ async fn readers_see_no_credentials_and_operators_see_what_terraform_compares() 
     let request =
         json!({ "TopicArn": topic["TopicArn"], "Protocol": "http", "Endpoint": url, "ReturnSubscriptionArn": true });
     let subscription = call(&operator, "sns", "Subscribe", &request).await?;
-    let stages =
-        json!([{ "name": "Source", "actions": [{ "name": "Get", "configuration": { "OAuthToken": SECRET } }] }]);
-    call(&operator, "codepipeline", "CreatePipeline", &json!({ "pipeline": { "name": "shop", "stages": stages } }))
-        .await?;
+    let action_type = json!({ "category": "Source", "owner": "ThirdParty", "provider": "GitHub", "version": "1" });
+    let action = json!({ "name": "Get", "actionTypeId": action_type, "configuration": { "OAuthToken": SECRET } });
+    let pipeline = json!({ "name": "shop", "roleArn": ROLE, "stages": [{ "name": "Source", "actions": [action] }] });
+    call(&operator, "codepipeline", "CreatePipeline", &json!({ "pipeline": pipeline })).await?;
     let source = json!({
         "type": "GITHUB", "location": format!("https://{SECRET}@git.example/shop"), "auth": { "type": "OAUTH", "resource": SECRET },
     });
-    call(&operator, "codebuild", "CreateProject", &json!({ "name": "shop", "source": source })).await?;
+    let project = json!({
+        "name": "shop", "source": source, "serviceRole": ROLE, "artifacts": { "type": "NO_ARTIFACTS" },
+        "environment": { "type": "LINUX_CONTAINER", "image": "builder", "computeType": "BUILD_GENERAL1_SMALL" },
+    });
+    call(&operator, "codebuild", "CreateProject", &project).await?;
     let headers = json!({ "Quantity": 1, "Items": [{ "HeaderName": "X-Verify", "HeaderValue": SECRET }] });
     let origins =
         json!({ "Quantity": 1, "Items": [{ "Id": "shop", "DomainName": "shop.example", "CustomHeaders": headers }] });
     let behavior = json!({ "TargetOriginId": "shop", "ViewerProtocolPolicy": "allow-all" });
-    let config = json!({ "CallerReference": "shop", "Origins": origins, "DefaultCacheBehavior": behavior });
+    let config = json!({ "CallerReference": "shop", "Comment": "", "Enabled": true, "Origins": origins, "DefaultCacheBehavior": behavior });
     call(&operator, "cloudfront", "CreateDistribution", &json!({ "DistributionConfig": config })).await?;
 
     for (service, operation, request, is_shown_to_operators) in [

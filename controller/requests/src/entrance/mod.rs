@@ -59,11 +59,11 @@ pub fn read(
     Ok(request)
 }
 
-/// Checks the request of a gRPC client.
+/// Checks the request of a gRPC client. For a table's request, it returns a replacement that has only the model's fields.
 ///
 /// # Errors
 /// See [`read`].
-pub fn admit(registry: &Registry, request: Request) -> Result<Request, AwsError> {
+pub fn admit(registry: &Registry, request: &Request) -> Result<Option<Request>, AwsError> {
     let (package, operation) = request.name();
     let entrance = Entrance::to(registry, package);
     if let Some([.., json]) = request.of_table() {
@@ -72,14 +72,14 @@ pub fn admit(registry: &Registry, request: Request) -> Result<Request, AwsError>
         let has_right_rpc =
             |known: &&Operation| known.does.is_write() == request.is_write() || operation == "PurgeQueue";
         let declaration = declaration.filter(has_right_rpc).ok_or_else(|| entrance.unknown(operation))?;
-        return Ok(entrance.read_for_table(Audience::Grpc, declaration, json.as_bytes())?);
+        return Ok(Some(entrance.read_for_table(Audience::Grpc, declaration, json.as_bytes())?));
     }
     // Protobuf has checked the types, but admits any number for an enum. ECS has its own words for those, and no bounds.
     if package != "ecs" {
         let document = serde_json::to_vec(&request.as_any());
         entrance.check_bounds(&document.map_err(|error| AwsError::new(entrance.invalid, error.to_string()))?)?;
     }
-    Ok(request)
+    Ok(None)
 }
 
 /// Reads the request of a timer's call.

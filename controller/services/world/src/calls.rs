@@ -68,7 +68,8 @@ impl World {
     pub fn call<Q: Operation>(&mut self, request: &Q) -> Result<Q::Answer, String> {
         let registry = Registry::of(&self.state);
         let request = Request::decode(registry, Q::PATH, &request.encode_to_vec()).expect(Q::PATH).unwrap();
-        let response = entrance::admit(registry, request).and_then(|request| self.respond(&request));
+        let response =
+            entrance::admit(registry, &request).and_then(|checked| self.respond(&checked.unwrap_or(request)));
         Ok(Q::Answer::decode(&*response.map_err(|refusal| refusal.to_string())?.encode()).unwrap())
     }
 

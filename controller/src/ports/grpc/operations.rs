@@ -85,7 +85,12 @@ impl Operations {
         if let Some(scope) = named_scope(metadata, &self.core.scope)? {
             caller = caller.within(scope);
         }
-        let operation = entrance::admit(&ALL, operation)?;
+        let admission = entrance::admit(&ALL, &operation);
+        if admission.is_err() {
+            // A caller who lacks the permission is told so and audited, whatever else is wrong with the request.
+            self.core.authorize_request(&mut caller, &operation)?;
+        }
+        let operation = admission?.unwrap_or(operation);
         self.core.authorize_request(&mut caller, &operation)?;
         let caller = &caller;
         if operation.is_write() {

@@ -1,6 +1,7 @@
 //! Every audience is held to AWS's model, and reaches only its own operations.
 
 use drydock_kit::{Actor, AwsError};
+use drydock_lambda::proto::lambda::InvocationRequest;
 use drydock_requests::Request;
 use drydock_requests::entrance::{self, Audience};
 use drydock_services::ALL;
@@ -10,7 +11,8 @@ use serde_json::{Value, json};
 fn at_each_entrance(package: &str, operation: &str, fields: &Value) -> [Result<Value, String>; 4] {
     let results: [Result<Request, AwsError>; 4] = [
         entrance::read(&ALL, Audience::Aws, package, operation, fields.to_string().as_bytes()).map_err(Into::into),
-        Request::by_name(&ALL, package, operation, fields).and_then(|request| entrance::admit(&ALL, request)),
+        Request::by_name(&ALL, package, operation, fields)
+            .and_then(|request| Ok(entrance::admit(&ALL, &request)?.unwrap_or(request))),
         entrance::read_call(&ALL, Some(&Actor::default()), package, operation, fields),
         entrance::read_call(&ALL, None, package, operation, fields),
     ];
@@ -85,4 +87,15 @@ fn a_stored_value_of_the_wrong_type_is_left_out_of_a_list() {
     let removed = ALL.model("rds").unwrap().remove_misfits("DescribeDBParameterGroups", &mut response);
     assert_eq!(removed, ["DescribeDBParameterGroups.DBParameterGroups.Description"]);
     assert_eq!(response, json!({ "DBParameterGroups": [{ "DBParameterGroupName": "a" }, { "Description": "b" }] }));
+}
+
+#[test]
+fn a_timers_invocation_keeps_its_id_and_its_trace_header() {
+    let fields =
+        json!({ "FunctionName": "echo", "Payload": "{}", "RequestId": "first", "TraceHeader": "Drydock=0123abcd" });
+    let request = entrance::read_call(&ALL, None, "lambda", "Invoke", &fields).unwrap();
+    let invocation = request.message::<InvocationRequest>().unwrap();
+    assert_eq!(invocation.payload(), b"{}");
+    assert_eq!(invocation.request_id(), "first");
+    assert_eq!(invocation.trace_header(), "Drydock=0123abcd");
 }
