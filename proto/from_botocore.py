@@ -245,6 +245,9 @@ EMIT_EMPTY = {
     "Rule": "Conditions",
     "TagDescription": "Tags",
     "TargetGroup": "LoadBalancerArns",
+    # Parameter Store's.
+    "ParameterHistory": "Labels Policies",
+    "ParameterMetadata": "Policies",
     # The Tagging API's.
     "TagResourcesOutput": "FailedResourcesMap",
     "UntagResourcesOutput": "FailedResourcesMap",
