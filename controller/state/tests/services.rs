@@ -370,3 +370,29 @@ fn ended_deployments_are_reaped_and_the_named_ones_stay() {
         "#]],
     );
 }
+
+#[test]
+fn a_client_token_can_be_used_again_once_its_service_is_inactive() {
+    check(
+        "register web
+         service web td=web desired=0 token=T
+         delete web
+         plan inactive web
+         service web td=web desired=1 token=T
+         service web td=web desired=2 token=T",
+        &expect![[r#"
+            register web
+                web:1 ACTIVE
+            service web td=web desired=0 token=T
+                service web ACTIVE
+            delete web
+                service web DRAINING
+            plan inactive web
+                applied 1
+            service web td=web desired=1 token=T
+                service web ACTIVE
+            service web td=web desired=2 token=T
+                refused: InvalidParameterException: Creation of service was not idempotent.
+        "#]],
+    );
+}

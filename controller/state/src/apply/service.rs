@@ -15,7 +15,7 @@ use super::run_task::token_of;
 use super::service_config::{Config, launch_type_of};
 use super::{Answer, Apply};
 use crate::capacity::normalised;
-use crate::command::{SCHEMA_ACCOUNTS, SCHEMA_CORRECTED, SCHEMA_STRICTER};
+use crate::command::{SCHEMA_ACCOUNTS, SCHEMA_CORRECTED, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
 use crate::event::{EventKind, Level};
 use crate::key::{Key, Millis, ServiceKey, TokenKind};
 use crate::outcome::{Halt, Outcome};
@@ -54,7 +54,8 @@ impl Apply<'_> {
         let name = request.service_name.as_deref().unwrap_or_default();
         let token = request.client_token.as_deref().map(|text| token_of(cluster.id, TokenKind::CreateService, text));
         let digest = digest_of_create(request);
-        if let Some(known) = token.as_ref().and_then(|key| self.state.token(key)) {
+        let used_token = token.as_ref().and_then(|key| self.state.token(key));
+        if let Some(known) = used_token.filter(|known| !self.has_outlived_service(known)) {
             let TokenResult::Service(key) = known.result else {
                 return Err(self.contradiction("a token of CreateService that isn't one").into());
             };
@@ -88,6 +89,13 @@ impl Apply<'_> {
             });
         }
         Ok(Outcome::Service(row))
+    }
+
+    /// Some tools derive their token from the service's name, and so use it again after they have deleted the service.
+    fn has_outlived_service(&self, token: &TokenRow) -> bool {
+        let TokenResult::Service(key) = token.result else { return false };
+        let is_deleted = self.state.service(key).is_none_or(|row| row.status == ServiceStatus::Inactive);
+        is_deleted && self.schema >= SCHEMA_KEPT_DATA
     }
 
     fn blueprint(&self, cluster: &ClusterRow, request: &ecs::CreateServiceRequest) -> Result<Blueprint, AwsError> {
