@@ -258,7 +258,7 @@ fn failure(check: &TargetCheck, answer: &Answer) -> Option<TargetHealth> {
     let unhealthy = |reason, description: &str| Some(health(State::Unhealthy, Some(reason), description));
     match answer {
         Answer::Connected => None,
-        Answer::Status(code) if expects(&check.matcher, *code) => None,
+        Answer::Status(code) if accepted_codes(&check.matcher).any(|codes| codes.contains(code)) => None,
         Answer::Status(code) => {
             unhealthy(Reason::TargetResponseCodeMismatch, &format!("Health checks failed with these codes: [{code}]"))
         }
@@ -267,11 +267,11 @@ fn failure(check: &TargetCheck, answer: &Answer) -> Option<TargetHealth> {
     }
 }
 
-/// Whether a matcher, `200,202` or `200-299`, has a code.
-fn expects(matcher: &str, code: u16) -> bool {
-    matcher.split(',').any(|one| {
+/// The ranges of a matcher, such as `200,202` or `200-299`.
+pub(crate) fn accepted_codes(matcher: &str) -> impl Iterator<Item = std::ops::RangeInclusive<u16>> {
+    matcher.split(',').filter_map(|one| {
         let (first, last) = one.split_once('-').unwrap_or((one, one));
         let bounds = first.trim().parse::<u16>().ok().zip(last.trim().parse::<u16>().ok());
-        bounds.is_some_and(|(first, last)| (first..=last).contains(&code))
+        bounds.map(|(first, last)| first..=last)
     })
 }

@@ -10,6 +10,15 @@ const GROUP: &str = "arn:aws:elasticloadbalancing:r:0:targetgroup/web/1";
 
 /// A task behind a load balancer, checked each 5 s, with so many seconds for what is under way.
 fn assign<M: Mischief>(world: &mut World<M>, containers: &str, deregistration_delay_s: u32) {
+    assign_with_matcher(world, containers, deregistration_delay_s, "200-299");
+}
+
+fn assign_with_matcher<M: Mischief>(
+    world: &mut World<M>,
+    containers: &str,
+    deregistration_delay_s: u32,
+    matcher: &str,
+) {
     let check = TargetCheck {
         protocol: "HTTP".into(),
         protocol_version: "HTTP1".into(),
@@ -19,7 +28,7 @@ fn assign<M: Mischief>(world: &mut World<M>, containers: &str, deregistration_de
         timeout_s: 2,
         healthy_threshold: 5,
         unhealthy_threshold: 2,
-        matcher: "200-299".into(),
+        matcher: matcher.into(),
     };
     world.assign("t", containers);
     world.manifest.get_mut(&arn("t")).unwrap().0.targets = vec![Target {
@@ -64,6 +73,21 @@ fn a_target_is_what_its_checks_say() {
     assign(&mut world, "app{healthy-after-ms=7000}", 0);
     world.run_until(60_000);
     assert_eq!(healths(&world).last().unwrap(), "Healthy", "after five checks in a row");
+}
+
+#[test]
+fn a_simulated_target_satisfies_any_matcher_unless_a_label_sets_its_status() {
+    for (containers, matcher, expected) in [
+        ("app", "404", "Healthy"),
+        ("app", "301-302,401", "Healthy"),
+        ("app{http-status=200}", "404", "Unhealthy Health checks failed with these codes: [200]"),
+        ("app{check-status=200}", "404", "Unhealthy Health checks failed with these codes: [200]"),
+    ] {
+        let mut world = World::new();
+        assign_with_matcher(&mut world, containers, 0, matcher);
+        world.run_until(25_000);
+        assert_eq!(healths(&world).last().unwrap(), expected, "{containers} with {matcher}");
+    }
 }
 
 // rule: 2.1/state-deactivating

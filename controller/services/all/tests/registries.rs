@@ -1,7 +1,7 @@
 //! Service registries: a service may name a service of Cloud Map. `drydock-discovery` tests what follows from that.
 
 use drydock_state::Command;
-use drydock_world::elb::{create, with_instance};
+use drydock_world::elb::{create, start, with_instance};
 use drydock_world::{World, ask};
 use serde_json::{Value, json};
 
@@ -70,4 +70,38 @@ fn a_registry_must_be_there_and_fit() {
     assert!(refused.contains("'containerName' and 'containerPort' must be specified"), "{refused}");
     let named = json!([{ "registryArn": port, "containerName": "app", "containerPort": 80 }]);
     create(&mut world, "web", json!({ "serviceRegistries": named })).unwrap();
+}
+
+#[test]
+fn a_simulated_task_behind_an_api_responds_as_its_labels_say() {
+    let mut world = with_instance(crate::world());
+    let arn = registry(&mut world, "shop", "SRV");
+    let labels = json!({
+        "drydock.sim/http-status": "418", "drydock.sim/http-delay-ms": "20-90", "drydock.sim/http-body": "tea",
+    });
+    let containers = json!([
+        { "name": "metrics", "image": "web", "memory": 64, "portMappings": [{ "containerPort": 9090 }] },
+        { "name": "app", "image": "web", "memory": 64, "portMappings": [{ "containerPort": 80 }], "dockerLabels": labels },
+    ]);
+    let definition = json!({ "family": "pot", "networkMode": "awsvpc", "containerDefinitions": containers });
+    ask(&mut world, "ecs:RegisterTaskDefinition", &definition).unwrap();
+    let service = json!({ "taskDefinition": "pot", "serviceRegistries": [{ "registryArn": arn, "port": 80 }] });
+    create(&mut world, "web", service).unwrap();
+    start(&mut world, "web");
+
+    let mut call =
+        |operation: &str, request: Value| ask(&mut world, &format!("apigatewayv2:{operation}"), &request).unwrap();
+    let link = call("CreateVpcLink", json!({ "Name": "link", "SubnetIds": [] }));
+    let api = call("CreateApi", json!({ "Name": "shop", "ProtocolType": "HTTP" }));
+    let integration = json!({
+        "ApiId": api["ApiId"], "IntegrationType": "HTTP_PROXY", "IntegrationMethod": "ANY", "IntegrationUri": arn,
+        "ConnectionType": "VPC_LINK", "ConnectionId": link["VpcLinkId"], "PayloadFormatVersion": "1.0",
+    });
+    let integration = call("CreateIntegration", integration);
+    let target = format!("integrations/{}", integration["IntegrationId"].as_str().unwrap());
+    call("CreateRoute", json!({ "ApiId": api["ApiId"], "RouteKey": "$default", "Target": target }));
+    call("CreateStage", json!({ "ApiId": api["ApiId"], "StageName": "$default", "AutoDeploy": true }));
+
+    let groups = drydock_discovery::api_targets::groups(&world.state);
+    assert_eq!(groups[arn.as_str().unwrap()].targets[0].address, "simulated:418:20:tea");
 }

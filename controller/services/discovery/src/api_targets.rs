@@ -82,10 +82,26 @@ fn target(state: &State, instance: &Instance, task: Option<&TaskRow>) -> Option<
         target.is_task = true;
         target.machine = machine_of(state.instance(task.instance_key()?)?);
         target.address = match task.private_ipv4 {
-            _ if target.machine.is_empty() => format!("simulated:200:0:task {}\n", task.key),
+            _ if target.machine.is_empty() => simulated_address(state, task, target.port)?,
             Some(address) => format!("{address}:{}", target.port),
             None => format!("127.0.0.1:{}", target.port),
         };
     }
     Some(target)
+}
+
+/// Agents report a simulated container's response only for load balancers, so this reads the container's labels itself.
+fn simulated_address(state: &State, task: &TaskRow, port: u32) -> Option<String> {
+    let containers = &state.definition(&task.definition)?.document.container_definitions;
+    let server = containers.iter().find(|container| {
+        container.port_mappings.iter().any(|mapping| u32::try_from(mapping.container_port()) == Ok(port))
+    });
+    // With a dynamic host port, the registered port is none of the definition's.
+    let server = server.or_else(|| containers.iter().find(|container| !container.port_mappings.is_empty()));
+    let labels = &server.or(containers.first())?.docker_labels;
+    let status = labels.get("drydock.sim/http-status").map_or("200", |status| status.trim());
+    let delay = labels.get("drydock.sim/http-delay-ms").map_or("0", |delay| delay.trim());
+    let shortest_delay = delay.split_once('-').map_or(delay, |(shortest, _)| shortest.trim());
+    let body = labels.get("drydock.sim/http-body").cloned().unwrap_or_else(|| format!("task {}\n", task.key));
+    Some(format!("simulated:{status}:{shortest_delay}:{body}"))
 }

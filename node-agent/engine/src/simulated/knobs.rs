@@ -17,7 +17,7 @@
 //! | `stop-ms` | it takes so long to exit after SIGTERM; more than its stopTimeout means SIGKILL | 10 |
 //! | `stop-exit-code` | … with this code | 0 |
 //! | `log-every-ms` | it writes a line so often | never |
-//! | `check-status` | the status of its responses to a target group's health checks | its `http-status` |
+//! | `check-status` | the status of its responses to a target group's health checks | its `http-status` if that is set, or else a status that the group accepts |
 //! | `http-status` | what it answers to requests by way of a load balancer | 200 |
 //! | `http-delay-ms` | … after so long | 0 |
 //! | `http-body` | … with this text | its image and task |
@@ -89,8 +89,8 @@ pub struct Knobs {
     pub(crate) stop_ms: Millis,
     pub(crate) stop_exit_code: u8,
     pub(crate) log_every_ms: Option<Millis>,
-    #[serde(default = "ok")]
-    pub(crate) http_status: u16,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) http_status: Option<u16>,
     #[serde(default)]
     pub(crate) check_status: Option<u16>,
     #[serde(default)]
@@ -103,11 +103,6 @@ pub struct Knobs {
     pub(crate) cpu: u32,
     #[serde(default)]
     pub(crate) memory_mib: u32,
-}
-
-/// HTTP's status of an answer with which all is well.
-const fn ok() -> u16 {
-    200
 }
 
 impl Default for Knobs {
@@ -128,7 +123,7 @@ impl Default for Knobs {
             stop_ms: 10,
             stop_exit_code: 0,
             log_every_ms: None,
-            http_status: ok(),
+            http_status: None,
             check_status: None,
             http_delay_ms: 0,
             http_body: None,
@@ -243,7 +238,7 @@ impl Knobs {
                 let status = value.trim().parse().ok().filter(|status| (200..=599).contains(status));
                 let takes = "a status of HTTP from 200 to 599";
                 let status = status.ok_or_else(|| BadKnob::Value { knob: knob.into(), value: value.into(), takes })?;
-                if knob == "http-status" { self.http_status = status } else { self.check_status = Some(status) }
+                if knob == "http-status" { self.http_status = Some(status) } else { self.check_status = Some(status) }
             }
             "http-delay-ms" => self.http_delay_ms = time()?,
             "http-body" => self.http_body = Some(value.to_owned()),

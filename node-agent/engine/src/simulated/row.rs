@@ -10,6 +10,7 @@ use crate::io::{Answer, Observation, ObservedState};
 use crate::limits::Millis;
 use crate::ports::{PortRange, fold_ranges};
 use crate::simulated::knobs::Knobs;
+use crate::target::accepted_codes;
 
 /// A pretended container, as it is kept across restarts of the agent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,6 +59,7 @@ pub(crate) enum Exit {
     Killed,
 }
 
+const HTTP_OK: u16 = 200;
 /// What a gRPC server says to a method that it hasn't: load balancers take that for a good answer.
 const GRPC_UNIMPLEMENTED: u16 = 12;
 /// What SIGKILL leaves as exit code.
@@ -177,7 +179,8 @@ impl Row {
         let Knobs { http_status, http_delay_ms, http_body, .. } = &self.knobs;
         let own = || format!("{} in task {}\n", self.image, short_name(&self.task_arn));
         let body = http_body.clone().unwrap_or_else(own);
-        format!("simulated:{http_status}:{http_delay_ms}:{body}")
+        let status = http_status.unwrap_or(HTTP_OK);
+        format!("simulated:{status}:{http_delay_ms}:{body}")
     }
 
     /// What it says to the health check of a target group. Where it has times at which it becomes healthy or stops being so, they
@@ -194,12 +197,16 @@ impl Row {
         if !runs || warms_up || reached(self.knobs.unhealthy_after_ms) {
             return Answer::Failed;
         }
-        match (check.protocol.as_str(), check.protocol_version.as_str()) {
-            ("HTTP" | "HTTPS", "GRPC") if self.knobs.check_status.unwrap_or(self.knobs.http_status) == 200 => {
-                Answer::Status(GRPC_UNIMPLEMENTED)
+        if !matches!(check.protocol.as_str(), "HTTP" | "HTTPS") {
+            return Answer::Connected;
+        }
+        match self.knobs.check_status.or(self.knobs.http_status) {
+            Some(HTTP_OK) if check.protocol_version == "GRPC" => Answer::Status(GRPC_UNIMPLEMENTED),
+            Some(status) => Answer::Status(status),
+            // Nothing is known about the application, so any other status would be a false alarm.
+            None => {
+                accepted_codes(&check.matcher).next().map_or(Answer::Failed, |codes| Answer::Status(*codes.start()))
             }
-            ("HTTP" | "HTTPS", _) => Answer::Status(self.knobs.check_status.unwrap_or(self.knobs.http_status)),
-            _ => Answer::Connected,
         }
     }
 
