@@ -111,6 +111,20 @@ fn a_resource_policy_guards_all_routes_from_the_next_deployment_on() {
 }
 
 #[test]
+fn a_private_api_needs_a_policy_before_it_is_deployed() {
+    let mut api = Api::rest();
+    let endpoint = json!({ "op": "replace", "path": "/endpointConfiguration/types/EDGE", "value": "PRIVATE" });
+    api.done("UpdateRestApi", json!({ "patchOperations": [endpoint] }));
+    let refusal = api.ask("CreateDeployment", json!({})).unwrap_err();
+    assert!(refusal.contains("doesn't have a resource policy"), "{refusal}");
+
+    let statement = json!({ "Effect": "Allow", "Principal": "*", "Action": "*", "Resource": "execute-api:/*" });
+    let policy = json!({ "op": "replace", "path": "/policy", "value": json!({ "Statement": statement }).to_string() });
+    api.done("UpdateRestApi", json!({ "patchOperations": [policy] }));
+    assert_ne!(api.deploy().policy, "");
+}
+
+#[test]
 fn a_refused_definition_changes_nothing() {
     let mut api = Api::rest();
     let before = api.done("GetResources", json!({}));

@@ -23,8 +23,13 @@ pub(super) fn account(records: &Records<'_>, _: &Members) -> Answered {
 }
 
 pub(super) fn check_new_deployment(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
-    records.named(records.kind(API), given)?;
-    refuse_any(&[(has(given, "canarySettings") && !is_upgraded(records.state), NO_CANARIES)])?;
+    let api = records.named(records.kind(API), given)?.1.members;
+    let is_private = field(&api, "endpointConfiguration")["types"][0] == "PRIVATE";
+    let lacks_policy = is_private && text(&api, "policy").is_empty();
+    refuse_any(&[
+        (has(given, "canarySettings") && !is_upgraded(records.state), NO_CANARIES),
+        (lacks_policy && is_upgraded(records.state), "Private REST API doesn't have a resource policy attached to it"),
+    ])?;
     if has(given, "stageName") && records.named(records.kind(STAGE), given).is_err() {
         check_new_stage(records, given)?;
     }
