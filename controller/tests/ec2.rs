@@ -169,7 +169,11 @@ async fn terraform_plans_no_change_of_connections_and_zones() {
 }
 
 async fn apply_plan_and_destroy(stack: &'static str) {
-    let cluster = Cluster::start(1).await;
+    // The private keys of certificates are stored as secrets.
+    let folder = tempfile::tempdir().unwrap();
+    let key = folder.path().join("secrets.key");
+    drydock_controller::config::make_secrets_key(&key).unwrap();
+    let cluster = Cluster::start_with(1, |config| config.secrets_key = Some(key.clone())).await;
     if let Some(terraform) = terraform(&cluster, stack) {
         says(terraform(&["init", "-input=false", "-no-color"])).await;
         says(terraform(&["apply", "-auto-approve", "-input=false", "-no-color"])).await;

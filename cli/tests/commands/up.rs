@@ -106,9 +106,13 @@ fn processes(folder: &Path) -> Vec<(i32, String)> {
 }
 
 fn kill_child(folder: &Path, name: &str) {
+    signal_child(folder, name, Signal::KILL);
+}
+
+fn signal_child(folder: &Path, name: &str, signal: Signal) {
     let config = format!("{name}.json");
     let (id, _) = processes(folder).into_iter().find(|(_, line)| line.contains(&config)).expect(name);
-    kill_process(Pid::from_raw(id).unwrap(), Signal::KILL).unwrap();
+    kill_process(Pid::from_raw(id).unwrap(), signal).unwrap();
 }
 
 fn layout(folder: &Path) -> Value {
@@ -478,6 +482,9 @@ fn a_deployment_survives_the_loss_of_its_leader() {
     let wishes = ["--api-port", "0", "--example", "web", "--healthy-after", "1s"];
     let mut up = Up::start(&folder, &wishes);
     up.says("Ctrl-C stops everything");
+    // While the agents are paused, the deployment can't end before the leader is killed.
+    let signal_agents = |signal| (1..=3).for_each(|number| signal_child(&folder, &format!("agent-{number}"), signal));
+    signal_agents(Signal::STOP);
     let deploy = ["service", "deploy", "web", "--wait", "--timeout", "80s"];
     let mut command = command(&deploy);
     command.env("DRYDOCK_ENDPOINT", endpoint(&folder)).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -488,6 +495,7 @@ fn a_deployment_survives_the_loss_of_its_leader() {
     let list = drydock(&folder, &["controller", "list"]).out;
     let leader = list.lines().find(|line| line.contains("LEADER")).unwrap().split(' ').next().unwrap().to_owned();
     kill_child(&folder, &leader);
+    signal_agents(Signal::CONT);
     let ran = Ran::of(child.wait_with_output().unwrap());
     assert_eq!(ran.code, 0, "{ran:?}");
     assert!(ran.out.contains("3 desired, 3 running"), "{ran:?}");

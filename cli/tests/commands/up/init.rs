@@ -49,7 +49,7 @@ fn each_file_is_applied_once_and_a_failed_run_is_continued() {
 fn stopping_ends_a_script_and_its_children() {
     let (_keep_data, data) = folder();
     let (_keep_files, files) = folder();
-    write(files.join("endless.sh"), "tail -f \"$0\" | cat").unwrap();
+    write(files.join("endless.sh"), "tail -f \"$0\" | cat\n").unwrap();
     let mut up = Up::start(&data, &[&SMALL[..], &["--init", files.to_str().unwrap()]].concat());
     up.says("tail -f");
     up.signal(Signal::TERM);

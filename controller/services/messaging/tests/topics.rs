@@ -175,10 +175,11 @@ fn a_full_cluster_refuses_messages_until_a_queue_is_purged() {
     for queue in 0..32 {
         subscribe(world, TOPIC, &queue.to_string(), json!({ "RawMessageDelivery": "true" }));
     }
-    (0..32).for_each(|_| publish(world, body));
+    // This fills the seven eighths of the storage that large queues may use.
+    (0..28).for_each(|_| publish(world, body));
     refused(world, "sns:Publish", json!({ "TopicArn": TOPIC, "Message": "a" }), "ThrottledException");
     refused(world, "sqs:SendMessage", json!({ "QueueUrl": "1", "MessageBody": "a" }), "OverLimit");
     done(world, "sqs:PurgeQueue", json!({ "QueueUrl": "0" }));
     publish(world, body);
-    assert_eq!(counts(world, "1"), [33, 0, 0]);
+    assert_eq!(counts(world, "1"), [29, 0, 0]);
 }
