@@ -143,7 +143,10 @@ impl Run<'_> {
         Ok(self.are_healthy(&updated, begun, report).await)
     }
 
-    async fn register(&self, request: RegisterTaskDefinitionRequest) -> Result<String, Failure> {
+    async fn register(&self, mut request: RegisterTaskDefinitionRequest) -> Result<String, Failure> {
+        for (expected, container) in self.plan.services.iter().flat_map(|service| &service.answers) {
+            target_group::pin_simulated_status(&mut request, container, expected);
+        }
         let answer = task_definition::register(self.context, request).await?;
         self.console.line(&task_definition::registered(&answer));
         Ok(answer.task_definition.and_then(|definition| definition.task_definition_arn).unwrap_or_default())

@@ -1,7 +1,7 @@
 //! Each answer that is expected is the health check of a target group: the agents ask every task for it, also simulated ones, and a
 //! deployment waits for it as it would behind a load balancer.
 
-use drydock_proto::ecs::LoadBalancer;
+use drydock_proto::ecs::{LoadBalancer, RegisterTaskDefinitionRequest};
 use drydock_proto::elasticloadbalancingv2::{
     CreateListenerInput, CreateLoadBalancerInput, CreateTargetGroupInput, DescribeTargetHealthInput, Matcher,
     ModifyTargetGroupAttributesInput, ProtocolEnum, TargetGroupAttribute, TargetHealthStateEnum, TargetTypeEnum,
@@ -24,6 +24,19 @@ const FAILURES: i32 = 2;
 const DEREGISTRATION_DELAY_S: &str = "0";
 /// All that AWS says of a target whose connection is refused or broken.
 const NO_ANSWER: &str = "Health checks failed";
+/// The status with which a simulated container responds to requests, unless a label sets another.
+const SIMULATED_STATUS: u16 = 200;
+
+/// Without a label, a simulated container passes any health check. A `--get` must see the status that a request would get.
+pub fn pin_simulated_status(definition: &mut RegisterTaskDefinitionRequest, container: &str, expected: &Expected) {
+    if expected.status == SIMULATED_STATUS {
+        return;
+    }
+    if let Some(server) = definition.container_definitions.iter_mut().find(|server| server.name() == container) {
+        let label = server.docker_labels.entry("drydock.sim/http-status".to_owned());
+        label.or_insert_with(|| SIMULATED_STATUS.to_string());
+    }
+}
 
 /// Makes the group with what leads to it, under a name that nothing else has. Gives what the service needs of it.
 ///

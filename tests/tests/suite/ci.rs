@@ -159,6 +159,16 @@ async fn the_first_failed_task_ends_the_run_of_one_service() -> Result<()> {
     holds(&ran.stdout, &["FAILED: ECS deployment circuit breaker", "these codes: [404]"])
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_simulated_container_without_a_label_responds_to_a_get_with_200() -> Result<()> {
+    let _stage = Stage::share(false).await?;
+    let project = Project::new(&json!({}))?;
+    let ran = Run::of(&mut project.ci(&["--get", "shop_web:8080/health=404"]))?;
+    ensure!(ran.code == FAILED, "{ran:?}");
+    holds(&ran.stdout, &["these codes: [200]"])
+}
+
 /// The old image serves, and the new one answers otherwise than it should.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_broken_deployment_fails_with_its_reason() -> Result<()> {
