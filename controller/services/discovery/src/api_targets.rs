@@ -93,15 +93,17 @@ fn target(state: &State, instance: &Instance, task: Option<&TaskRow>) -> Option<
 /// Agents report a simulated container's response only for load balancers, so this reads the container's labels itself.
 fn simulated_address(state: &State, task: &TaskRow, port: u32) -> Option<String> {
     let containers = &state.definition(&task.definition)?.document.container_definitions;
-    let server = containers.iter().find(|container| {
+    let registry = state.registry_of(task)?;
+    let named_container = containers.iter().find(|container| container.name == registry.container_name);
+    let listening_container = containers.iter().find(|container| {
         container.port_mappings.iter().any(|mapping| u32::try_from(mapping.container_port()) == Ok(port))
     });
-    // With a dynamic host port, the registered port is none of the definition's.
-    let server = server.or_else(|| containers.iter().find(|container| !container.port_mappings.is_empty()));
-    let labels = &server.or(containers.first())?.docker_labels;
+    let server = named_container.or(listening_container).or(containers.first())?;
+    let labels = &server.docker_labels;
     let status = labels.get("drydock.sim/http-status").map_or("200", |status| status.trim());
     let delay = labels.get("drydock.sim/http-delay-ms").map_or("0", |delay| delay.trim());
     let shortest_delay = delay.split_once('-').map_or(delay, |(shortest, _)| shortest.trim());
-    let body = labels.get("drydock.sim/http-body").cloned().unwrap_or_else(|| format!("task {}\n", task.key));
+    let body = labels.get("drydock.sim/http-body").cloned();
+    let body = body.unwrap_or_else(|| format!("{} in task {}\n", server.image(), task.key));
     Some(format!("simulated:{status}:{shortest_delay}:{body}"))
 }
