@@ -1,8 +1,10 @@
 //! The rules of services, deployments and plans, each as a script with what must come of it (rule 2.3).
 #![allow(clippy::unwrap_used)]
 
-use drydock_world::script::check;
+use drydock_world::script::{check, step};
+use drydock_world::{World, done};
 use expect_test::expect;
+use serde_json::json;
 
 // rule: 2.2/text-not-idempotent
 #[test]
@@ -395,4 +397,19 @@ fn a_client_token_can_be_used_again_once_its_service_is_inactive() {
                 refused: InvalidParameterException: Creation of service was not idempotent.
         "#]],
     );
+}
+
+/// Terraform deletes a service and its cluster side by side if the service names the cluster by a constant.
+#[test]
+fn a_service_is_still_described_after_its_cluster_is_deleted() {
+    let world = &mut World::default();
+    world.cluster("default");
+    for line in ["register web", "service web td=web desired=0", "delete web", "plan inactive web"] {
+        step(world, line);
+    }
+    done(world, "ecs:DeleteCluster", json!({ "cluster": "default" }));
+    let services = done(world, "ecs:DescribeServices", json!({ "services": ["web"] }));
+    assert_eq!(services["services"][0]["status"], "INACTIVE");
+    let tasks = done(world, "ecs:DescribeTasks", json!({ "tasks": ["a".repeat(32)] }));
+    assert_eq!(tasks["failures"][0]["reason"], "MISSING");
 }

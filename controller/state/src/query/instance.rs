@@ -22,7 +22,7 @@ impl<'a> Query<'a> {
         request: &ecs::DescribeContainerInstancesRequest,
     ) -> Result<ecs::DescribeContainerInstancesResponse, AwsError> {
         requests::container_instances::describe_container_instances(request)?;
-        let cluster = self.cluster(request.cluster.as_deref())?;
+        let cluster = lookup::cluster_to_describe(self.state, self.scope, request.cluster.as_deref())?;
         let with_tags = request.include().any(|field| field == ContainerInstanceField::Tags);
         let mut response = ecs::DescribeContainerInstancesResponse::default();
         for name in &request.container_instances {

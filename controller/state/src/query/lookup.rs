@@ -39,12 +39,18 @@ pub(super) fn cluster<'a>(
     scope: &Scope,
     text: Option<&str>,
 ) -> Result<&'a Arc<ClusterRow>, AwsError> {
+    let row = cluster_to_describe(state, scope, text)?;
+    if row.status == ClusterStatus::Active { Ok(row) } else { Err(AwsError::cluster_inactive()) }
+}
+
+/// Like [`cluster`], but of any status. A client may still wait for a service or a task to end when the cluster is already deleted.
+pub(super) fn cluster_to_describe<'a>(
+    state: &'a State,
+    scope: &Scope,
+    text: Option<&str>,
+) -> Result<&'a Arc<ClusterRow>, AwsError> {
     let text = text.filter(|text| !text.is_empty()).unwrap_or(DEFAULT_CLUSTER);
-    match any_cluster(state, scope, text) {
-        Some(row) if row.status == ClusterStatus::Active => Ok(row),
-        Some(_) => Err(AwsError::cluster_inactive()),
-        None => Err(AwsError::cluster_not_found()),
-    }
+    any_cluster(state, scope, text).ok_or_else(AwsError::cluster_not_found)
 }
 
 /// The id in the last part of a text that names something of this cluster.

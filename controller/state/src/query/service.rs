@@ -21,7 +21,7 @@ impl<'a> Query<'a> {
         request: &ecs::DescribeServicesRequest,
     ) -> Result<ecs::DescribeServicesResponse, AwsError> {
         requests::services::describe_services(request)?;
-        let cluster = self.cluster(request.cluster.as_deref())?;
+        let cluster = lookup::cluster_to_describe(self.state, self.scope, request.cluster.as_deref())?;
         let with_tags = request.include().any(|field| field == ServiceField::Tags);
         let mut response = ecs::DescribeServicesResponse::default();
         for name in &request.services {

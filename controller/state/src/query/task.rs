@@ -23,7 +23,7 @@ impl<'a> Query<'a> {
     /// `InvalidParameterException`, `ClusterNotFoundException`.
     pub fn describe_tasks(&self, request: &ecs::DescribeTasksRequest) -> Result<ecs::DescribeTasksResponse, AwsError> {
         requests::tasks::describe_tasks(request)?;
-        let cluster = self.cluster(request.cluster.as_deref())?;
+        let cluster = lookup::cluster_to_describe(self.state, self.scope, request.cluster.as_deref())?;
         let with_tags = request.include().any(|field| field == TaskField::Tags);
         let mut response = ecs::DescribeTasksResponse::default();
         for name in &request.tasks {
