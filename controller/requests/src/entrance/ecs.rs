@@ -33,6 +33,26 @@ pub(super) fn refusal(operation: &str, error: &JsonError, body: &[u8]) -> Option
     }
 }
 
+/// ECS takes an unknown protocol of a port mapping as TCP, and published templates rely on that with `http`. Returns the request with
+/// such protocols replaced, or `None` if it has none.
+pub(super) fn correct_protocols(operation: &str, error: &JsonError, body: &[u8]) -> Option<String> {
+    if operation != "RegisterTaskDefinition" || !error.path().to_string().ends_with(".protocol") {
+        return None;
+    }
+    let mut request: Value = serde_json::from_slice(body).ok()?;
+    let containers = request.get_mut("containerDefinitions")?.as_array_mut()?;
+    let mappings = containers.iter_mut().filter_map(|container| container.get_mut("portMappings")?.as_array_mut());
+    let mut is_corrected = false;
+    for mapping in mappings.flatten() {
+        if let Some(Value::String(protocol)) = mapping.get_mut("protocol") {
+            let known_protocol = if protocol.eq_ignore_ascii_case("udp") { "udp" } else { "tcp" };
+            is_corrected |= protocol != known_protocol;
+            known_protocol.clone_into(protocol);
+        }
+    }
+    is_corrected.then(|| request.to_string())
+}
+
 fn no_deployment_status(given: &Value) -> AwsError {
     let all: Vec<&str> = given["status"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
     AwsError::invalid_parameter(format!(

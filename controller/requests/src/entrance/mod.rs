@@ -48,10 +48,20 @@ pub fn read(
     // The two rpcs of tables would carry any request past this check.
     let request = Request::named(registry, package, operation).filter(|request| request.of_table().is_none());
     let request = request.ok_or_else(|| entrance.unknown(operation))?;
-    let request = request.with_json(document).map_err(|error| {
-        let in_own_words = if package == "ecs" { ecs::refusal(operation, &error, document) } else { None };
-        in_own_words.map_or_else(|| Rejection::malformed(&error, entrance.invalid), Rejection::from)
-    })?;
+    let request = match request.with_json(document) {
+        Ok(request) => request,
+        Err(error) => {
+            if package == "ecs" {
+                if let Some(corrected) = ecs::correct_protocols(operation, &error, document) {
+                    return read(registry, audience, package, operation, corrected.as_bytes());
+                }
+                if let Some(refusal) = ecs::refusal(operation, &error, document) {
+                    return Err(refusal.into());
+                }
+            }
+            return Err(Rejection::malformed(&error, entrance.invalid));
+        }
+    };
     if audience == Audience::Aws {
         ecs::check(&request)?;
     }

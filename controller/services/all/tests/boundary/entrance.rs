@@ -99,3 +99,16 @@ fn a_timers_invocation_keeps_its_id_and_its_trace_header() {
     assert_eq!(invocation.request_id(), "first");
     assert_eq!(invocation.trace_header(), "Drydock=0123abcd");
 }
+
+#[test]
+fn an_unknown_protocol_of_a_port_mapping_is_tcp() {
+    let read = |protocols: Value| {
+        let mappings = protocols.as_array().unwrap().iter().map(|protocol| json!({ "protocol": protocol }));
+        let request = json!({ "containerDefinitions": [{}, { "portMappings": mappings.collect::<Value>() }] });
+        let [on_the_port, _, from_a_stack, _] = at_each_entrance("ecs", "RegisterTaskDefinition", &request);
+        assert_eq!(on_the_port, from_a_stack);
+        on_the_port
+    };
+    assert_eq!(read(json!(["http", "TCP", "UDP", "udp"])).unwrap(), read(json!(["tcp", "tcp", "udp", "udp"])).unwrap());
+    assert!(read(json!(["http", 6])).is_err());
+}
