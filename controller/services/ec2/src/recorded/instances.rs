@@ -419,7 +419,9 @@ fn attribute(given: &Members) -> Result<&'static str, AwsError> {
 
 pub(super) fn describe_attribute(records: &Records<'_>, given: &Members) -> Answered {
     let ((_, found), name) = (records.named(&INSTANCE, given)?, attribute(given)?);
-    Ok(set(json!({ "InstanceId": given["InstanceId"], name: set(json!({ "Value": found.members.get(name) })) })))
+    // Terraform sends empty user data beside a launch template, and plans a change if it gets that back.
+    let value = found.members.get(name).filter(|value| value.as_str() != Some(""));
+    Ok(set(json!({ "InstanceId": given["InstanceId"], name: set(json!({ "Value": value })) })))
 }
 
 pub(super) fn modify_attribute(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
