@@ -89,8 +89,8 @@ pub struct Knobs {
     pub(crate) stop_ms: Millis,
     pub(crate) stop_exit_code: u8,
     pub(crate) log_every_ms: Option<Millis>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) http_status: Option<u16>,
+    #[serde(default = "ok")]
+    pub(crate) http_status: u16,
     #[serde(default)]
     pub(crate) check_status: Option<u16>,
     #[serde(default)]
@@ -103,6 +103,11 @@ pub struct Knobs {
     pub(crate) cpu: u32,
     #[serde(default)]
     pub(crate) memory_mib: u32,
+}
+
+/// HTTP's status of an answer with which all is well.
+const fn ok() -> u16 {
+    200
 }
 
 impl Default for Knobs {
@@ -123,7 +128,7 @@ impl Default for Knobs {
             stop_ms: 10,
             stop_exit_code: 0,
             log_every_ms: None,
-            http_status: None,
+            http_status: ok(),
             check_status: None,
             http_delay_ms: 0,
             http_body: None,
@@ -172,8 +177,13 @@ impl Knobs {
         let family = spec.task.definition.family();
         let from_table = stages.iter().filter(|row| row.is_for(family, definition)).flat_map(|row| &row.set);
         let all = from_table.map(|(knob, value)| (knob.as_str(), value)).chain(labels(definition));
+        let mut has_http_status = false;
         for (knob, value) in all {
             knobs.set(knob, value, &[spec.task.task_arn(), spec.name(), knob])?;
+            has_http_status |= knob == "http-status";
+        }
+        if has_http_status {
+            knobs.check_status.get_or_insert(knobs.http_status);
         }
         if knobs.kill_after_ms.is_none() && is_awaited(spec) {
             knobs.run_for_ms.get_or_insert(INIT_CONTAINER_MS);
@@ -238,7 +248,7 @@ impl Knobs {
                 let status = value.trim().parse().ok().filter(|status| (200..=599).contains(status));
                 let takes = "a status of HTTP from 200 to 599";
                 let status = status.ok_or_else(|| BadKnob::Value { knob: knob.into(), value: value.into(), takes })?;
-                if knob == "http-status" { self.http_status = Some(status) } else { self.check_status = Some(status) }
+                if knob == "http-status" { self.http_status = status } else { self.check_status = Some(status) }
             }
             "http-delay-ms" => self.http_delay_ms = time()?,
             "http-body" => self.http_body = Some(value.to_owned()),

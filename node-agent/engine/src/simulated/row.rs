@@ -179,8 +179,7 @@ impl Row {
         let Knobs { http_status, http_delay_ms, http_body, .. } = &self.knobs;
         let own = || format!("{} in task {}\n", self.image, short_name(&self.task_arn));
         let body = http_body.clone().unwrap_or_else(own);
-        let status = http_status.unwrap_or(HTTP_OK);
-        format!("simulated:{status}:{http_delay_ms}:{body}")
+        format!("simulated:{http_status}:{http_delay_ms}:{body}")
     }
 
     /// What it says to the health check of a target group. Where it has times at which it becomes healthy or stops being so, they
@@ -200,7 +199,9 @@ impl Row {
         if !matches!(check.protocol.as_str(), "HTTP" | "HTTPS") {
             return Answer::Connected;
         }
-        match self.knobs.check_status.or(self.knobs.http_status) {
+        // The rows of earlier releases have only `http_status` for that label.
+        let other_status = Some(self.knobs.http_status).filter(|status| *status != HTTP_OK);
+        match self.knobs.check_status.or(other_status) {
             Some(HTTP_OK) if check.protocol_version == "GRPC" => Answer::Status(GRPC_UNIMPLEMENTED),
             Some(status) => Answer::Status(status),
             // Nothing is known about the application, so any other status would be a false alarm.
