@@ -46,7 +46,10 @@ await_first_test() { read -r _ <&9; }
 # Passes cargo's output on, and records the time of each test program, the output of failed tests and the sum of the results.
 # A second call adds to these records.
 record_tests() {
-    awk -v scratch="$scratch" '
+    local options=()
+    # mawk otherwise waits for a full buffer, which can hide an hour's output after one long line.
+    [[ $(realpath "$(command -v awk)") != *mawk ]] || options=(-W interactive)
+    awk "${options[@]}" -v scratch="$scratch" '
         BEGIN {
             if ((getline <(scratch "/sum")) > 0) { passed = $1; failed = $3; skipped = $5 }
             close(scratch "/sum")
