@@ -86,15 +86,18 @@ def registries(cloud_map):
     return [{"registryArn": arn, "port": 80, "containerName": "app", "containerPort": 80}]
 
 
-def services(call, named):
+def services(call, named, model):
     alarms = {"alarmNames": ["down"], "enable": False, "rollback": False}
     connect = {"enabled": False, "namespace": "n", "accessLogConfiguration": {"format": "TEXT", "includeQueryParameters": "DISABLED"},
-               "logConfiguration": {"logDriver": "json-file"}, "containerConfigurations": [{"logLevel": "debug"}], "services": [{
+               "logConfiguration": {"logDriver": "json-file"}, "services": [{
                    "portName": "web", "discoveryName": "d", "ingressPortOverride": 8080,
                    "clientAliases": [{"port": 80, "dnsName": "web", "testTrafficRules": {"header": {"name": "h", "value": {"exact": "x"}}}}],
                    "timeout": {"idleTimeoutSeconds": 1, "perRequestTimeoutSeconds": 1},
                    "tls": {"issuerCertificateAuthority": {"awsPcaAuthorityArn": "arn:aws:acm-pca:us-east-1:000000000000:certificate-authority/a"},
                            "kmsKey": "k", "roleArn": ROLE + "tls"}}]}
+    # Older versions of botocore refuse to send this field.
+    if "containerConfigurations" in model.shape_for("ServiceConnectConfiguration").members:
+        connect["containerConfigurations"] = [{"logLevel": "debug"}]
     call("CreateService", cluster="default", serviceName="full", taskDefinition="web:2", desiredCount=0, clientToken="full",
          availabilityZoneRebalancing="ENABLED", enableExecuteCommand=False, healthCheckGracePeriodSeconds=0, schedulingStrategy="REPLICA",
          serviceConnectConfiguration=connect, serviceRegistries=named, deploymentConfiguration={"alarms": alarms})
@@ -177,6 +180,6 @@ def run(recorder, instance, group):
     capacity_providers(call, group)
     task_definitions(call)
     tasks(call, instance)
-    services(call, registries(recorder.client("servicediscovery")))
+    services(call, registries(recorder.client("servicediscovery")), recorder.model)
     namespaces(call)
     lists(call, instance)
