@@ -187,6 +187,10 @@ fn for_cluster(context: &Context, status: &StatusResponse, artifact: &Artifact) 
                 wrong(folder, "a file asset has no path. Use `cdk deploy` for assets that a command builds")
             })?;
             for (_, place) in entries(&file["destinations"]) {
+                // A nested template goes with the request too, so it needs no bucket.
+                if path.ends_with(".nested.template.json") && place["bucketName"].is_null() {
+                    continue;
+                }
                 wanted.file_assets.push(FileAsset {
                     path: folder.join(path),
                     needs_zip: file["source"]["packaging"] == "zip",
