@@ -32,9 +32,12 @@ pub fn pin_simulated_status(definition: &mut RegisterTaskDefinitionRequest, cont
     if expected.status == SIMULATED_STATUS {
         return;
     }
-    if let Some(server) = definition.container_definitions.iter_mut().find(|server| server.name() == container) {
+    let mut containers = definition.container_definitions.iter_mut().enumerate();
+    if let Some((index, server)) = containers.find(|(_, server)| server.name() == container) {
         let label = server.docker_labels.entry("drydock.sim/http-status".to_owned());
         label.or_insert_with(|| SIMULATED_STATUS.to_string());
+        let empty_labels = format!("containerDefinitions/{index}/dockerLabels{{}}");
+        definition.given_empty.retain(|note| *note != empty_labels);
     }
 }
 
