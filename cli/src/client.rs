@@ -77,8 +77,8 @@ pub struct Client {
     region: Option<AsciiMetadataValue>,
     /// Instead of the usual patience, for commands that wait through an outage.
     patience: Option<Duration>,
-    /// One attempt may take all of the patience.
-    expects_slow_answer: bool,
+    /// Replaces the usual limits of one attempt.
+    slow_answer_max: Option<Duration>,
 }
 
 #[derive(Debug)]
@@ -118,7 +118,7 @@ impl Client {
         let channels = Mutex::new(vec![None; addresses.len()]);
         let silent = addresses.iter().map(|_| AtomicBool::new(false)).collect();
         let shared = Arc::new(Shared { addresses, channels, silent, turn: AtomicUsize::new(0) });
-        Ok(Self { shared, login: Arc::default(), stale, region: None, patience: None, expects_slow_answer: false })
+        Ok(Self { shared, login: Arc::default(), stale, region: None, patience: None, slow_answer_max: None })
     }
 
     /// The client that the global options and the user's credentials describe.
@@ -145,8 +145,8 @@ impl Client {
 
     /// The same client, for a request that is so much work that an early retry would only add to it. Pings still find a frozen controller.
     #[must_use]
-    pub fn for_slow_answer(&self, patience: Duration) -> Self {
-        Self { expects_slow_answer: true, ..self.patient(patience) }
+    pub fn for_slow_answer(&self, limit: Duration) -> Self {
+        Self { slow_answer_max: Some(limit), ..self.clone() }
     }
 
     /// The same client, which takes any controller's answer to a read, however old.
@@ -304,6 +304,8 @@ struct Attempts<'a> {
     leaderless: Option<String>,
     /// An attempt whose fate isn't known: whatever later ones are told, it may have been carried out.
     lost: Option<String>,
+    /// No controller responded in time during a whole round, so the request itself is probably slow.
+    is_slow: bool,
 }
 
 #[derive(Default)]
@@ -316,7 +318,7 @@ struct Round {
 impl<'a> Attempts<'a> {
     fn new(client: &'a Client, kind: Kind) -> Self {
         let (start, round) = (Instant::now(), Round::default());
-        Self { client, kind, start, pause: PAUSE_MIN, turn: 0, round, leaderless: None, lost: None }
+        Self { client, kind, start, pause: PAUSE_MIN, turn: 0, round, leaderless: None, lost: None, is_slow: false }
     }
 
     /// Whom to ask, and how long to wait for the answer.
@@ -340,10 +342,12 @@ impl<'a> Attempts<'a> {
     }
 
     fn limit(&self) -> Duration {
+        if let Some(limit) = self.client.slow_answer_max {
+            return limit;
+        }
         let left = self.client.patience.unwrap_or(LEADERLESS_PATIENCE).saturating_sub(self.start.elapsed());
-        let again = self.client.shared.addresses.len() > 1 && !self.silence().load(Ordering::Relaxed);
+        let again = self.client.shared.addresses.len() > 1 && !self.is_slow && !self.silence().load(Ordering::Relaxed);
         match (self.kind, again) {
-            _ if self.client.expects_slow_answer => left.max(ANSWER_MIN),
             (Kind::Once, _) => ANSWER_MAX,
             (_, true) => FIRST_ANSWER_MAX.min(left.max(ANSWER_MIN)),
             (_, false) => ANSWER_MAX.min(left.max(ANSWER_MIN)),
@@ -393,6 +397,7 @@ impl<'a> Attempts<'a> {
         let (Round { refused, heard, .. }, shared) = (std::mem::take(&mut self.round), &self.client.shared);
         // No other is left: those that were silent get their turn again.
         if !heard {
+            self.is_slow |= shared.silent.iter().all(|silent| silent.load(Ordering::Relaxed));
             shared.silent.iter().for_each(|silent| silent.store(false, Ordering::Relaxed));
         }
         let usual = if self.leaderless.is_some() { LEADERLESS_PATIENCE } else { REFUSED_PATIENCE };
@@ -521,6 +526,19 @@ mod tests {
         for wrong in ["", ",", "a", "a:", ":1", "a:70000", "https://a:1", "a:1/path"] {
             assert_eq!(addresses(wrong).unwrap_err().exit_code(), 2, "{wrong}");
         }
+    }
+
+    #[tokio::test]
+    async fn a_read_that_is_too_slow_for_every_controller_gets_more_time() {
+        let client = Client::new("127.0.0.1:1,127.0.0.1:2", false).unwrap().patient(Duration::from_secs(3_600));
+        let mut attempts = Attempts::new(&client, Kind::Read);
+        for turn in 0..2 {
+            attempts.turn = turn;
+            assert_eq!(attempts.limit(), FIRST_ANSWER_MAX);
+            attempts.unanswered(FIRST_ANSWER_MAX).await.unwrap();
+        }
+        attempts.end_round().unwrap();
+        assert_eq!(attempts.limit(), ANSWER_MAX);
     }
 
     #[test]

@@ -4,6 +4,8 @@ mod formats;
 mod offline;
 mod path;
 
+use std::time::Duration;
+
 use clap::{Args, Subcommand};
 use drydock_check::dismissal;
 use drydock_proto::control::{
@@ -20,6 +22,9 @@ use super::{Context, ids};
 use crate::client::{Client, Kind};
 use crate::failure::{EXIT_WAIT, Failure};
 use crate::output::Screen;
+
+/// The wait for the findings. A check analyses every application, which takes a busy controller much longer than other reads.
+const CHECK_MAX: Duration = Duration::from_secs(60);
 
 /// Arguments of the command.
 #[derive(Debug, Args)]
@@ -143,7 +148,7 @@ pub(crate) fn too_old() -> Failure {
 
 /// Check. `None` if the controller is too old to have findings.
 pub(crate) async fn ask(client: &Client, request: CheckRequest) -> Result<Option<CheckResponse>, Failure> {
-    client.ask(Kind::Read, request).await.map(Some).or_else(Failure::unless_unimplemented)
+    client.for_slow_answer(CHECK_MAX).ask(Kind::Read, request).await.map(Some).or_else(Failure::unless_unimplemented)
 }
 
 async fn check(context: &Context, arguments: &Arguments) -> Result<(), Failure> {
@@ -160,7 +165,8 @@ async fn check(context: &Context, arguments: &Arguments) -> Result<(), Failure> 
         allow_stale: false,
         dismissals: arguments.dismiss.clone(),
     };
-    report(arguments, &context.client.ask(Kind::Read, request).await?, &context.screen)
+    let response = ask(&context.client, request).await?.ok_or_else(too_old)?;
+    report(arguments, &response, &context.screen)
 }
 
 fn report(arguments: &Arguments, response: &CheckResponse, screen: &Screen) -> Result<(), Failure> {

@@ -142,7 +142,8 @@ fn timed_out(stack: &str) -> Failure {
 }
 
 async fn call(context: &Context, kind: Kind, operation: &str, request: &Value) -> Result<Value, Failure> {
-    let patient = COMPILING.contains(&operation).then(|| context.client.for_slow_answer(COMPILING_MAX));
+    let patient =
+        COMPILING.contains(&operation).then(|| context.client.patient(COMPILING_MAX).for_slow_answer(COMPILING_MAX));
     tables::call(patient.as_ref().unwrap_or(&context.client), kind, SERVICE, operation, request).await
 }
 
