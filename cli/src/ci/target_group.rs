@@ -11,6 +11,7 @@ use super::expected::Expected;
 use crate::client::Kind;
 use crate::commands::{Context, balancers};
 use crate::failure::Failure;
+use crate::load::account::refresh_empty_lists;
 
 /// Port of the listener, which nobody asks: a group is checked only where something leads to it.
 const LISTENER_PORT: i32 = 80;
@@ -32,12 +33,11 @@ pub fn pin_simulated_status(definition: &mut RegisterTaskDefinitionRequest, cont
     if expected.status == SIMULATED_STATUS {
         return;
     }
-    let mut containers = definition.container_definitions.iter_mut().enumerate();
-    if let Some((index, server)) = containers.find(|(_, server)| server.name() == container) {
+    let mut containers = definition.container_definitions.iter_mut();
+    if let Some(server) = containers.find(|server| server.name() == container) {
         let label = server.docker_labels.entry("drydock.sim/http-status".to_owned());
         label.or_insert_with(|| SIMULATED_STATUS.to_string());
-        let empty_labels = format!("containerDefinitions/{index}/dockerLabels{{}}");
-        definition.given_empty.retain(|note| *note != empty_labels);
+        refresh_empty_lists(definition);
     }
 }
 

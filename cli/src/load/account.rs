@@ -195,7 +195,7 @@ fn adapt_volumes(request: &mut RegisterTaskDefinitionRequest, exists: Exists<'_>
 }
 
 /// A request remembers which lists its file had as `[]`, and is refused if one of them has been filled or removed since.
-fn refresh_empty_lists(request: &mut RegisterTaskDefinitionRequest) {
+pub(crate) fn refresh_empty_lists(request: &mut RegisterTaskDefinitionRequest) {
     let again = serde_json::to_value(&*request).and_then(serde_json::from_value::<RegisterTaskDefinitionRequest>);
     request.given_empty = again.map(|again| again.given_empty).unwrap_or_default();
     // The console writes `"tags": []`, which ECS refuses and deployment tools leave out.

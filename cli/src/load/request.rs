@@ -4,6 +4,7 @@
 use std::io::Read as _;
 use std::path::Path;
 
+use drydock_model::task_definition::effective_protocol;
 use drydock_model::text_file;
 use serde::de::DeserializeOwned;
 
@@ -201,7 +202,21 @@ fn prepare(root: &mut Node, shape: Shape, name: &str, notes: &mut Vec<String>) -
     if !dropped.is_empty() {
         notes.push(format!("{name}: ignored read-only fields: {}", dropped.join(", ")));
     }
+    correct_protocols(root, name, notes);
     Ok(())
+}
+
+/// Reads the protocols of port mappings as ECS does. The note exposes a typing mistake, which ECS would hide.
+fn correct_protocols(root: &mut Node, name: &str, notes: &mut Vec<String>) {
+    let containers = root.items_mut("containerDefinitions").iter_mut();
+    for mapping in containers.flat_map(|container| container.items_mut("portMappings")) {
+        let Some(Node { at, value: Value::Text(protocol) }) = mapping.member_mut("protocol") else { continue };
+        let known_protocol = effective_protocol(protocol);
+        if !protocol.is_empty() && protocol != known_protocol {
+            notes.push(format!("{name}:{at}: the protocol {protocol:?} means {known_protocol}"));
+            known_protocol.clone_into(protocol);
+        }
+    }
 }
 
 /// A description has the desiredCount of a DAEMON service, which follows from its instances and is refused in a request.

@@ -26,6 +26,22 @@ pub struct Node {
     pub value: Value,
 }
 
+impl Node {
+    /// The named member, if this is an object that has it.
+    pub(super) fn member_mut(&mut self, name: &str) -> Option<&mut Node> {
+        let Value::Object(members) = &mut self.value else { return None };
+        members.iter_mut().find(|member| member.name == name).map(|member| &mut member.node)
+    }
+
+    /// The items of the named member. Anything but a list has none, and the deserializer reports its type.
+    pub(super) fn items_mut(&mut self, name: &str) -> &mut [Node] {
+        match self.member_mut(name) {
+            Some(Node { value: Value::List(items), .. }) => items,
+            _ => &mut [],
+        }
+    }
+}
+
 /// What JSON and YAML have in common.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Value {

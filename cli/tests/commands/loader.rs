@@ -223,12 +223,12 @@ fn bad_enums_list_what_is_known() {
     );
     refused(
         "web.yaml",
-        "containerDefinitions:\n  - name: app\n    portMappings: [{containerPort: 80, protocol: TCP}]\n",
+        "containerDefinitions:\n  - name: app\n    portMappings: [{containerPort: 80, appProtocol: HTTP}]\n",
         &expect![[r#"
-            web.yaml:3:50: containerDefinitions[0].portMappings[0].protocol: unknown value `TCP`, expected one of: tcp, udp
-                3 |     portMappings: [{containerPort: 80, protocol: TCP}]
-                  |                                                  ^
-                  = did you mean "tcp"?"#]],
+            web.yaml:3:53: containerDefinitions[0].portMappings[0].appProtocol: unknown value `HTTP`, expected one of: http, http2, grpc
+                3 |     portMappings: [{containerPort: 80, appProtocol: HTTP}]
+                  |                                                     ^
+                  = did you mean "http"?"#]],
     );
 }
 

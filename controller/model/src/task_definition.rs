@@ -18,6 +18,7 @@ mod volumes;
 pub use containers::has_health_check;
 pub(crate) use containers::{check_environment_files, check_resource_requirements};
 pub use defaults::{HEALTH_INTERVAL, HEALTH_RETRIES, HEALTH_TIMEOUT, RESTART_ATTEMPT_PERIOD};
+pub use ports::effective_protocol;
 use std::collections::BTreeSet;
 
 use drydock_proto::ecs::{

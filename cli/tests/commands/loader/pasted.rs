@@ -1,6 +1,6 @@
 //! Files that weren't typed: copied from a web page, or written by `describe`.
 
-use drydock_cli::load::request::{SERVICE, from_text};
+use drydock_cli::load::request::{SERVICE, TASK_DEFINITION, from_text};
 use drydock_proto::ecs::CreateServiceRequest;
 use expect_test::expect;
 
@@ -54,4 +54,18 @@ fn templates_name_comments_and_invisible_characters() {
     let space = error("Description:\u{a0}Orders\nResources:\n  Queue:\n    Type: AWS::SQS::Queue\n").unwrap();
     assert!(space.starts_with("t:1:13: there is a no-break space"), "{space}");
     assert_eq!(error("Description: a\u{a0}b\nResources: [\n"), None);
+}
+
+#[test]
+fn a_port_mappings_protocol_is_read_as_ecs_reads_it() {
+    let load = |first: &str, second: &str| {
+        let text = format!("containerDefinitions:\n- portMappings:\n  - protocol: {first}\n  - protocol: {second}\n");
+        super::read("web.yaml", &text, TASK_DEFINITION).unwrap()
+    };
+    let (request, notes) = load("http", "UDP");
+    assert_eq!(load("tcp", "udp"), (request, Vec::new()));
+    assert_eq!(
+        notes,
+        [r#"web.yaml:3:15: the protocol "http" means tcp"#, r#"web.yaml:4:15: the protocol "UDP" means udp"#]
+    );
 }

@@ -13,6 +13,12 @@ const RANGES_MAX: usize = 100;
 /// Characters of a port's name.
 const NAME_CHARS_MAX: usize = 64;
 
+/// ECS takes an unknown protocol of a port mapping as TCP, and published templates rely on that with `http`.
+#[must_use]
+pub fn effective_protocol(protocol: &str) -> &'static str {
+    if protocol.eq_ignore_ascii_case("udp") { "udp" } else { "tcp" }
+}
+
 /// Checks the mappings of a container.
 pub(super) fn check(container: &ContainerDefinition, network: NetworkMode, rules: Rules) -> Result<(), AwsError> {
     if network == NetworkMode::None && !container.port_mappings.is_empty() {

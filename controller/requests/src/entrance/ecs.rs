@@ -2,6 +2,7 @@
 //! way, and members that Drydock's own clients may leave out.
 
 use drydock_model::error::AwsError;
+use drydock_model::task_definition::effective_protocol;
 use serde_json::Value;
 
 use crate::{JsonError, Request};
@@ -33,8 +34,7 @@ pub(super) fn refusal(operation: &str, error: &JsonError, body: &[u8]) -> Option
     }
 }
 
-/// ECS takes an unknown protocol of a port mapping as TCP, and published templates rely on that with `http`. Returns the request with
-/// such protocols replaced, or `None` if it has none.
+/// Returns the request with the unknown protocols of its port mappings replaced, or `None` if it has none.
 pub(super) fn correct_protocols(operation: &str, error: &JsonError, body: &[u8]) -> Option<String> {
     if operation != "RegisterTaskDefinition" || !error.path().to_string().ends_with(".protocol") {
         return None;
@@ -45,7 +45,7 @@ pub(super) fn correct_protocols(operation: &str, error: &JsonError, body: &[u8])
     let mut is_corrected = false;
     for mapping in mappings.flatten() {
         if let Some(Value::String(protocol)) = mapping.get_mut("protocol") {
-            let known_protocol = if protocol.eq_ignore_ascii_case("udp") { "udp" } else { "tcp" };
+            let known_protocol = effective_protocol(protocol);
             is_corrected |= protocol != known_protocol;
             known_protocol.clone_into(protocol);
         }
