@@ -308,7 +308,14 @@ async fn stop_a_deployment(cluster: &Cluster, ecs: &Ecs) -> Result<()> {
         service_deployment_arn: Some(arn),
         stop_type: Some(ecs::StopServiceDeploymentStopType::Abort.into()),
     };
-    api.ecs.stop_service_deployment(stop).await.map(drop).context("the deployment is stopped")
+    // Only a new leader knows this ARN, and on a busy machine the member may have lost an election since it took the lead.
+    wait::holds("the deployment is stopped", READY_MAX, async || {
+        cluster.command(&["controller", "transfer", &cluster.controllers[0].name])?.ok()?;
+        api.ecs.stop_service_deployment(stop.clone()).await?;
+        Ok(())
+    })
+    .await
+    .map(drop)
 }
 
 /// The first machine has this release, and one of the others leads: whoever asks there for what these don't know is told what to do,
