@@ -4,6 +4,9 @@ use std::fmt;
 use std::net::Ipv4Addr;
 use std::str::FromStr;
 
+/// The detail of a reported attachment that names an address which another control plane uses on the same Docker network.
+pub const ADDRESS_IN_USE: &str = "addressInUse";
+
 /// Addresses of a subnet that AWS keeps for itself at its beginning: the network's, the router's, the resolver's and one
 /// more. The last one, too, is no task's.
 const RESERVED_FIRST: u32 = 4;

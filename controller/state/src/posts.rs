@@ -15,11 +15,17 @@ pub(crate) struct Post {
     pub(crate) cluster: ClusterId,
     pub(crate) desired: DesiredStatus,
     has_drained: bool,
+    address: Option<std::net::Ipv4Addr>,
 }
 
 impl Post {
     pub(crate) fn of(row: &TaskRow) -> Self {
-        Self { cluster: row.key.cluster, desired: row.desired_status, has_drained: row.has_drained() }
+        Self {
+            cluster: row.key.cluster,
+            desired: row.desired_status,
+            has_drained: row.has_drained(),
+            address: row.private_ipv4,
+        }
     }
 }
 

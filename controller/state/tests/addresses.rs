@@ -197,3 +197,29 @@ fn the_vpc_s_own_group_has_an_id_and_a_name() {
     assert_eq!(told.ingress.unwrap().rules.len(), 1);
     assert_eq!(told.network_configuration.unwrap().awsvpc_configuration.unwrap().security_groups, ["default"]);
 }
+
+#[test]
+fn a_reported_conflict_moves_a_task_to_another_address_once() {
+    let mut world = world("10.0.0.0/28");
+    let task = run(&mut world, "subnet-1");
+    let instance = task.instance_key().unwrap();
+    let posts = world.state.posts_on(instance);
+    let mut attachment = task.attachments[0].clone();
+    let conflict = ("addressInUse".into(), task.private_ipv4.unwrap().to_string().into());
+    attachment.details = attachment.details.iter().cloned().chain([conflict]).collect();
+    let addresses = [(); 2].map(|()| {
+        let mut report = world.report(task.key, task.last_status);
+        report.attachments = vec![attachment.clone()];
+        world.apply(Command::ReportStatuses(vec![report]));
+        let row = world.state.task(task.key).unwrap();
+        let address = row.private_ipv4.unwrap().to_string();
+        let assigned = agent::assigned_task(&world.state, row).unwrap();
+        assert_eq!(details(&assigned.attachments[0]).last(), Some(&("privateIPv4Address", &*address)));
+        row.private_ipv4
+    });
+    assert_ne!(addresses[0], task.private_ipv4);
+    assert_eq!(addresses[0], addresses[1]);
+    assert_eq!(world.state.posts_on(instance).since(&posts).0, [task.key], "its agent is told");
+    assert_eq!(world.state.free_addresses("10.0.0.0/28".parse().unwrap()), 10);
+    check_replay(&world);
+}

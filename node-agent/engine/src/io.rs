@@ -296,6 +296,8 @@ pub enum FailureKind {
     Unavailable,
     /// Worth a few more tries (a registry that answers 503, say).
     Transient,
+    /// A task of another control plane has the task's address.
+    AddressTaken,
     /// No such container.
     NotFound,
     /// It will fail again. The reason gets the operation's own error name.

@@ -12,6 +12,7 @@
 //! It knows no Docker, no tokio and no disk; it may depend on `drydock-model` and `drydock-proto`.
 #![forbid(unsafe_code)]
 
+mod address_conflict;
 mod container;
 pub mod dependency;
 mod engine;

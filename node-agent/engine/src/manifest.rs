@@ -127,6 +127,7 @@ impl Engine {
             task.in_manifest = true;
             self.writes.push(JournalWrite::PutTask(Box::new(assigned.clone())));
         }
+        task.follow_address(&assigned, now);
         if task.spec.assigned.ingress != assigned.ingress {
             task.admit(assigned.ingress.clone(), now);
         }

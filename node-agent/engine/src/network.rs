@@ -5,6 +5,7 @@
 use std::net::Ipv4Addr;
 
 use drydock_model::cidr::Cidr;
+use drydock_proto::agent::AssignedTask;
 use drydock_proto::ecs::{Attachment, KeyValuePair, NetworkInterface};
 
 use crate::io::ProvidedNetwork;
@@ -27,12 +28,16 @@ pub struct Address {
 /// The address that a task was given.
 #[must_use]
 pub fn given_address(task: &TaskSpec) -> Option<Address> {
-    let told = task.assigned.attachments.first()?;
+    assigned_address(&task.assigned)
+}
+
+pub(crate) fn assigned_address(assigned: &AssignedTask) -> Option<Address> {
+    let told = assigned.attachments.first()?;
     let detail = |name: &str| told.details.iter().find(|detail| detail.name() == name).map(KeyValuePair::value);
     Some(Address {
         private_ipv4: detail("privateIPv4Address")?.parse().ok()?,
         mac_address: detail("macAddress")?.to_owned(),
-        subnet: task.assigned.subnet_cidr.parse().ok()?,
+        subnet: assigned.subnet_cidr.parse().ok()?,
     })
 }
 

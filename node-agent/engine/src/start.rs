@@ -103,9 +103,16 @@ impl Task {
             (Network::Providing { id: own, since, attempts }, result) if *own == id => {
                 let (since, attempts) = (*since, *attempts);
                 let error = result.err();
-                let again = error.as_ref().is_some_and(|error| error.kind == FailureKind::Unavailable)
-                    && now < since + limits::NETWORK_TIMEOUT_MS;
-                let retry_at = now + limits::retry_wait_ms(attempts);
+                let kind = error.as_ref().map(|error| &error.kind);
+                let deadline = since + limits::NETWORK_TIMEOUT_MS;
+                let again =
+                    matches!(kind, Some(FailureKind::Unavailable | FailureKind::AddressTaken)) && now < deadline;
+                let mut retry_at = now + limits::retry_wait_ms(attempts);
+                if again && kind == Some(&FailureKind::AddressTaken) {
+                    self.report_address_conflict();
+                    // An earlier attempt could get the old address just after the controllers have replaced it.
+                    retry_at = deadline;
+                }
                 self.network = Network::Wanted { since: Some(since), attempts, retry_at };
                 if !again {
                     // What was half set up is taken down on the way to STOPPED.

@@ -306,3 +306,49 @@ fn a_task_ended_when_its_container_did_and_not_when_that_was_seen() {
     assert_eq!(ended, started + 4_000);
     assert!(stopped >= 62_000, "{stopped}");
 }
+
+/// Another control plane has the address that ends with 4. Keeps the last byte of each address that was tried.
+#[derive(Default)]
+struct Neighbour(Vec<u8>);
+
+impl Mischief for Neighbour {
+    fn fails(&mut self, op: &RuntimeOp) -> Option<RuntimeError> {
+        let RuntimeOp::ProvideNetwork(spec) = op else { return None };
+        let [.., last] = drydock_engine::given_address(spec)?.private_ipv4.octets();
+        self.0.push(last);
+        (last == 4).then(|| RuntimeError { kind: FailureKind::AddressTaken, message: "it is taken".to_owned() })
+    }
+}
+
+fn assign_address(world: &mut World<Neighbour>, address: &str, until_ms: u64) {
+    let pair = |name: &str, value: &str| KeyValuePair { name: Some(name.into()), value: Some(value.into()) };
+    let mut task = assigned("t", "RUNNING");
+    task.subnet_cidr = "10.0.0.0/28".to_owned();
+    let details = vec![pair("privateIPv4Address", address), pair("macAddress", "02:42:00:00:00:01")];
+    task.attachments = vec![Attachment { id: Some("e".into()), details, ..Attachment::default() }];
+    world.manifest.insert(arn("t"), (task, definition("td/t", "network=awsvpc app")));
+    world.send_manifest();
+    world.run_until(until_ms);
+}
+
+#[test]
+fn a_task_whose_address_is_taken_waits_for_another() {
+    let conflict = |report: &Report| {
+        report.attachments[0].details.iter().find(|detail| detail.name() == "addressInUse")?.value.clone()
+    };
+    let mut world = World::with(Neighbour::default());
+    assign_address(&mut world, "10.0.0.4", 20_000);
+    assert_eq!(conflict(world.last_report("t")).as_deref(), Some("10.0.0.4"));
+    assign_address(&mut world, "10.0.0.5", 25_000);
+    assert_eq!(world.mischief.0, [4, 5]);
+    assert_eq!((&*world.last_report("t").last_status, conflict(world.last_report("t"))), ("RUNNING", None));
+    assign_address(&mut world, "10.0.0.6", 30_000);
+    assert_eq!(world.last_report("t").last_status, "STOPPED", "it must not run at an address that isn't its own");
+}
+
+#[test]
+fn a_task_that_gets_no_other_address_stops() {
+    let mut world = World::with(Neighbour::default());
+    assign_address(&mut world, "10.0.0.4", 70_000);
+    assert!(world.last_report("t").stopped_reason.ends_with("it is taken"));
+}

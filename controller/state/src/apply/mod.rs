@@ -2,6 +2,7 @@
 //! here are in the crate's documentation.
 
 mod account_setting;
+mod address_conflict;
 mod agent;
 mod attribute;
 mod balancing;

@@ -49,6 +49,7 @@ impl Apply<'_> {
                 false => report.attachments.as_slice().into(),
             };
         }
+        self.resolve_address_conflict(&mut row, report)?;
         if row.health != report.health {
             row.health = report.health;
             row.health_since = Some(self.now);

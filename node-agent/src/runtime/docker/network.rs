@@ -79,6 +79,15 @@ async fn hold(
         };
         let is_new = made.is_new || !runs(runtime, &made.id).await?;
         let Err(error) = runtime.start_known(&made.id).await else { return Ok((made, is_new)) };
+        if let Some(address) = address
+            && is_held(&error)
+            && is_used_by_another_vpc(runtime, task, address).await?
+        {
+            // The container is bound to the address.
+            runtime.remove_known(&made.id).await?;
+            let message = format!("a task of another cluster on this Docker engine has {}", address.private_ipv4);
+            return Err(RuntimeError { kind: FailureKind::AddressTaken, message });
+        }
         let Some(public) = public.filter(|public| public::is_missing(*public, &error)) else {
             return Err(not_started(runtime, error, Some(&made.id)).await);
         };
@@ -86,6 +95,24 @@ async fn hold(
         runtime.public.refuse(task.task_arn());
         runtime.remove_known(&made.id).await?;
     }
+}
+
+fn is_held(error: &RuntimeError) -> bool {
+    let message = error.message.to_ascii_lowercase();
+    ["address already in use", "is already allocated to container"].iter().any(|text| message.contains(text))
+}
+
+async fn is_used_by_another_vpc(
+    runtime: &DockerRuntime,
+    task: &TaskSpec,
+    address: &Address,
+) -> Result<bool, RuntimeError> {
+    let filters =
+        HashMap::from([("label".to_owned(), vec![format!("{}={}", gate::LABEL_ADDRESS, address.private_ipv4)])]);
+    let options = ListContainersOptionsBuilder::default().all(true).filters(&filters).build();
+    let holders = connection::list(&runtime.docker, options).await.map_err(|cause| error(&cause))?;
+    let mut vpcs = holders.iter().filter_map(|holder| holder.labels.as_ref()?.get(gate::LABEL_VPC));
+    Ok(vpcs.any(|vpc| *vpc != task.assigned.vpc_id))
 }
 
 /// Whether a container that was there runs: one that has ended is started again, in another namespace.
@@ -97,9 +124,7 @@ async fn runs(runtime: &DockerRuntime, id: &str) -> Result<bool, RuntimeError> {
 /// What failed may pass: the address is still held by a container that is about to go, or the network went with an agent.
 async fn not_started(runtime: &DockerRuntime, error: RuntimeError, id: Option<&str>) -> RuntimeError {
     let message = error.message.to_ascii_lowercase();
-    let is_held =
-        ["address already in use", "is already allocated to container"].iter().any(|text| message.contains(text));
-    let is_passing = if is_held || error.message == LOST {
+    let is_passing = if is_held(&error) || error.message == LOST {
         true
     } else if message.contains("network") && message.contains("not found") {
         // The container is bound to the one that is gone.
