@@ -97,6 +97,30 @@ pub(crate) fn start(apply: &mut Apply<'_>, given: &Members) -> Answered {
     response(apply.now)
 }
 
+/// Starts the execution of StartSyncExecution.
+pub(crate) fn start_express(apply: &mut Apply<'_>, given: &Members) -> Answered {
+    let machine = Records::new(&TABLE, apply.state, apply.scope).named(TABLE.kind(MACHINE), given)?.1.members;
+    if text(&machine, "type") != "EXPRESS" {
+        return Err(refused(
+            "StateMachineTypeNotSupported",
+            "This operation is not supported by this type of state machine",
+        ));
+    }
+    let mut request = given.clone();
+    // AWS lets Express executions share a name, but here the name is an execution's key.
+    let key = format!("{}:{}", last_part(text(&machine, "stateMachineArn")), text(given, "name"));
+    if apply.state.document::<WorkflowExecution>(apply.scope, &key).is_some() {
+        request.remove("name");
+    }
+    start(apply, &request)
+}
+
+/// Whether an execution exists and hasn't ended.
+#[must_use]
+pub fn is_running(state: &State, scope: &Scope, arn: &str) -> bool {
+    find(state, scope, &set(json!({ "executionArn": arn }))).is_ok_and(|(_, execution)| execution.status.is_empty())
+}
+
 /// Returns the time at which the execution has ended.
 fn abort(apply: &mut Apply<'_>, name: &str, own: WorkflowExecution, failure: &Failure) -> Millis {
     if !own.status.is_empty() {

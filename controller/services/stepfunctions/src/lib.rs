@@ -27,6 +27,7 @@ use drydock_kit::{
 };
 use drydock_state::event::Event;
 use drydock_state::query::component::{Category, Component, Flow};
+pub use executions::is_running;
 use proto::state::{WorkflowCall, WorkflowEvent, WorkflowExecution, WorkflowStep, WorkflowUsage, WorkflowValue};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};

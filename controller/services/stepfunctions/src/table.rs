@@ -64,6 +64,9 @@ pub(crate) static TABLE: Table = Table {
         Operation::new("ListStateMachineVersions", Does::Get, MACHINE, r#"{ "stateMachineVersions": [] }"#),
         Operation::new("ValidateStateMachineDefinition", Does::Answer(validate), MACHINE, "{}"),
         Operation::added("StartExecution", Does::Apply(executions::start), MACHINE, "{}").screened(screen_start),
+        Operation::new("StartSyncExecution", Does::Apply(executions::start_express), MACHINE, "{}")
+            .since(SCHEMA_KEPT_DATA, None)
+            .screened(screen_start),
         Operation::added("StopExecution", Does::Apply(executions::stop), MACHINE, "{}"),
         Operation::new("DescribeExecution", Does::Answer(executions::describe), MACHINE, "{}"),
         Operation::new("DescribeStateMachineForExecution", Does::Answer(executions::describe_machine), MACHINE, "{}"),

@@ -1,5 +1,7 @@
 //! The long polls of activities' workers, definitions in S3, and the spans of executions.
 
+mod synchronous;
+
 use std::collections::BTreeSet;
 
 use drydock_access::permissions::Permission;
@@ -43,6 +45,9 @@ impl Hooks for Workflows {
             return self.poll_activity(host, request, client.caller, client.hangup).await;
         }
         traces::inherit(&mut request, client.trace_header);
+        if request.name().1 == "StartSyncExecution" {
+            return synchronous::run(host, request, client).await;
+        }
         host.write(request, client.caller).await
     }
 

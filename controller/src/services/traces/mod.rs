@@ -151,7 +151,7 @@ impl Hooks for Traces {
 pub(super) fn inherit(request: &mut Request, header: Option<&str>) {
     let Some((write, header)) = request.message_mut::<WriteResourceRequest>().zip(header) else { return };
     let (name, value) = match &*write.operation {
-        "StartExecution" => ("traceHeader", header.into()),
+        "StartExecution" | "StartSyncExecution" => ("traceHeader", header.into()),
         "PutEvents" => ("TraceHeader", header.into()),
         "SendMessage" | "SendMessageBatch" => {
             ("MessageSystemAttributes", json!({ "AWSTraceHeader": { "DataType": "String", "StringValue": header } }))
