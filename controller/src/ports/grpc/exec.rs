@@ -8,7 +8,8 @@ use drydock_model::arn::Scope;
 use drydock_proto::agent::{StartExec, controller_message::Message};
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{ExecInput, ExecRequest, ExecTarget, exec_request};
-use drydock_state::query::{Query, not_connected};
+use drydock_state::State;
+use drydock_state::query::{ExecPlace, Query, not_connected};
 use futures_util::stream::{self, StreamExt as _};
 use serde_json::json;
 use tokio::sync::mpsc;
@@ -113,14 +114,28 @@ async fn relay(address: &str, target: ExecTarget, inputs: Inputs) -> Result<Outp
     Ok(ControlClient::new(channel).exec(request).await?.into_inner().boxed())
 }
 
-async fn run(core: &Arc<Core>, target: ExecTarget, inputs: Inputs) -> Result<Outputs, Status> {
+/// Finds the container, and gives a connection without a host the task's own address.
+fn find_place(state: &State, scope: &Scope, target: &mut ExecTarget) -> Result<ExecPlace, ApiError> {
+    let query = Query::new(state, scope);
+    // An agent of an earlier release would ignore the connection and run the arguments.
+    let command = target.command.as_mut().filter(|command| command.arguments.is_empty());
+    if let Some(connection) = command.and_then(|command| command.connection.as_mut())
+        && connection.host.is_empty()
+    {
+        let (place, address) =
+            query.forwarding_place(&target.cluster, &target.task, &target.container, connection.port)?;
+        connection.host = address.to_string();
+        return Ok(place);
+    }
+    let place = query.exec_place(Some(&target.cluster), &target.task, Some(&target.container))?;
+    crate::like_aws::check_exec(state, scope, &place)?;
+    Ok(place)
+}
+
+async fn run(core: &Arc<Core>, mut target: ExecTarget, inputs: Inputs) -> Result<Outputs, Status> {
     let leader = core.leader.load_full().ok_or_else(|| Status::unavailable("the leader is starting; retry"))?;
     let scope = scope_of(core, &target);
-    let version = core.view.now();
-    let place =
-        Query::new(&version.state, &scope).exec_place(Some(&target.cluster), &target.task, Some(&target.container));
-    let place = place.map_err(ApiError::from)?;
-    crate::like_aws::check_exec(&version.state, &scope, &place).map_err(ApiError::from)?;
+    let place = find_place(&core.view.now().state, &scope, &mut target)?;
     let id = identity::random().map_err(|error| Status::unavailable(error.to_string()))?;
     let asked = core.execs.ask(format!("{id:032x}"), inputs).map_err(ApiError::from)?;
     let session = Some(target.session_id).filter(|id| !id.is_empty()).unwrap_or_else(|| session_id(id));

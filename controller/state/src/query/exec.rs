@@ -1,5 +1,7 @@
 //! ECS Exec: where a command may be run, and what is shown of that.
 
+use std::net::Ipv4Addr;
+
 use drydock_model::arn::Scope;
 use drydock_model::awslogs::Awslogs;
 use drydock_model::error::{AwsError, ExceptionName};
@@ -61,6 +63,44 @@ impl Query<'_> {
         if row.is_stopped() || !row.launch.enable_execute_command {
             return Err(AwsError::invalid_parameter(NOT_READY));
         }
+        self.running_container(cluster, row, container)
+    }
+
+    /// The container and the address for a connection to a task's own port. The task needn't have ECS Exec enabled.
+    ///
+    /// # Errors
+    /// As [`Self::exec_place`].
+    pub fn forwarding_place(
+        &self,
+        cluster: &str,
+        task: &str,
+        container: &str,
+        port: u32,
+    ) -> Result<(ExecPlace, Ipv4Addr), AwsError> {
+        let cluster = self.cluster(Some(cluster))?;
+        let row = self.task(cluster, task).map_err(|_| AwsError::invalid_parameter(NO_TASK))?;
+        let definition = self.state.definition(&row.definition).filter(|_| !row.is_stopped());
+        let definition = &definition.ok_or_else(|| AwsError::invalid_parameter("The task has stopped."))?.document;
+        let mut mappings = definition.container_definitions.iter().flat_map(|container| &container.port_mappings);
+        // All other ports of that network are the machine's.
+        if definition.network_mode() == ecs::NetworkMode::Host
+            && !mappings.any(|mapping| mapping.container_port().unsigned_abs() == port)
+        {
+            return Err(AwsError::invalid_parameter(format!(
+                "The task uses the host's network, and doesn't map port {port}."
+            )));
+        }
+        // Databases trust their loopback address, and would accept any password there.
+        let address = row.private_ipv4.unwrap_or(Ipv4Addr::LOCALHOST);
+        Ok((self.running_container(cluster, row, Some(container))?, address))
+    }
+
+    fn running_container(
+        &self,
+        cluster: &ClusterRow,
+        row: &TaskRow,
+        container: Option<&str>,
+    ) -> Result<ExecPlace, AwsError> {
         let task = self.render_task(row);
         let named = match (container.filter(|name| !name.is_empty()), task.containers.as_slice()) {
             (Some(name), all) => all.iter().find(|one| one.name() == name).ok_or_else(|| {
