@@ -129,6 +129,23 @@ pub struct AwsPort {
     /// Services that Drydock serves itself although there is a `fallback_endpoint`.
     #[serde(default)]
     pub keep: Vec<String>,
+    /// Lets gRPC and the applications of this machine's edge share the port. `drydock up` sets it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub published: Option<Published>,
+}
+
+/// How clients reach a shared AWS port.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Published {
+    /// The port's number on the user's machine.
+    pub port: u16,
+    /// Clients reach no other port, so all reported URLs must have this one.
+    pub in_container: bool,
+    /// The port is also published under the numbers of listeners, such as 80, so that a DNS name is enough to reach them.
+    pub has_listener_ports: bool,
+    /// The container's names and addresses on its networks, in lower case.
+    pub aliases: Vec<String>,
 }
 
 impl AwsPort {
@@ -144,6 +161,7 @@ impl AwsPort {
             fallback_endpoint: None,
             service_endpoints: BTreeMap::new(),
             keep: Vec::new(),
+            published: None,
         }
     }
 

@@ -55,6 +55,8 @@ pub(crate) struct Core {
     pub(crate) scope: Scope,
     /// URL of its AWS port, where it has one.
     pub(crate) aws_url: Option<String>,
+    /// Present if gRPC and applications share that port.
+    pub(crate) shared_port: Option<crate::ports::aws::shared::SharedPort>,
     /// That port hands other services on to another cloud: then tasks are told where it is.
     pub(crate) hands_on: bool,
     /// Somebody has asked it for what is new in this release, after all controllers had it.

@@ -111,6 +111,8 @@ impl PublicNames {
             || !name.contains('.')
             || name.ends_with(".localhost")
             || name.ends_with(".internal")
+            // Buckets of a container with the usual name. Other names of containers may be real top-level domains.
+            || name.ends_with(".drydock")
             || self.0.contains(&name)
     }
 }

@@ -29,6 +29,7 @@ pub mod observations;
 pub mod outside;
 pub mod pagination;
 pub mod placement;
+pub mod published;
 pub mod query;
 pub mod rebalancing;
 pub mod refusals;

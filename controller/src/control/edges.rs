@@ -54,6 +54,7 @@ impl EdgeSession {
                     listener_arn: place.listener_arn,
                     address: place.address,
                     reason: place.reason,
+                    ..ListenerPlace::default()
                 })
                 .collect();
         }

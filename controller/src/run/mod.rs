@@ -40,6 +40,7 @@ use crate::metrics::Metrics;
 use crate::ports::aws::fallback::Fallbacks;
 use crate::ports::aws::gate::Gate;
 use crate::ports::aws::session::tickets::Tickets;
+use crate::ports::aws::shared::SharedPort;
 use crate::ports::files;
 use crate::ports::server::{ServeError, serve_clients, serve_peers};
 use crate::replica::clock::Clock;
@@ -388,16 +389,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     links.let_speak(!founds);
     let (told, raft) = ((leaderships.clone(), directory.clone(), dirty.clone()), metrics.raft.clone());
     let machine = Machine::new(view.clone(), events.clone(), told, metrics.clone(), Arc::clone(&audit));
-    let options = NodeOptions {
-        data_dir: config.data_dir.clone(),
-        store,
-        identity,
-        expected_marker: None,
-        start,
-        config: consensus_config(config),
-        seed: u64::from_le_bytes(identity::random_id()?.to_le_bytes()),
-        on_sync: OnSync::new(move |took| raft.synced(took)),
-    };
+    let options = node_options(config, identity, start, OnSync::new(move |took| raft.synced(took)))?;
     let ((tell_fatal, fatal), peers, invocations) = (oneshot::channel(), links.clone(), machine.invocations.clone());
     // Reads the whole state from the disk: not on a worker of the runtime.
     let started = tokio::task::spawn_blocking(move || {
@@ -421,6 +413,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         fingerprint: credentials.fingerprint,
         scope: Scope { region: config.region.clone(), account: config.account_id.clone() },
         aws_url: addresses.aws,
+        shared_port: config.aws.as_ref().and_then(|port| SharedPort::new(port, &addresses.api)),
         hands_on: config.aws.as_ref().is_some_and(|port| port.other_clouds().next().is_some()),
         public_names: Arc::new(config.known_names()),
         settings: config.settings.clone(),
@@ -456,6 +449,19 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let member = AddControllerRequest { id: core.me, name, api_address: addresses.api, peer_address: addresses.peer };
     let peer_service = PeerService { links, directory, handle, forwarded, stop: CancellationToken::new() };
     Ok(Running { core, node, peer_service, founds, announcement: (doors, member), vigil, fatal })
+}
+
+fn node_options(config: &Config, identity: Identity, start: Start, on_sync: OnSync) -> Result<NodeOptions, RunError> {
+    Ok(NodeOptions {
+        data_dir: config.data_dir.clone(),
+        store: store_of(config.log_store),
+        identity,
+        expected_marker: None,
+        start,
+        config: consensus_config(config),
+        seed: u64::from_le_bytes(identity::random_id()?.to_le_bytes()),
+        on_sync,
+    })
 }
 
 impl Running {

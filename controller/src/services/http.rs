@@ -63,7 +63,13 @@ pub(crate) async fn send(
     let request = request.body(Body::from(body)).map_err(|error| format!("has no valid address: {error}"))?;
 
     let (host, is_tls) = (uri.host().unwrap_or_default().trim_matches(['[', ']']), uri.scheme_str() == Some("https"));
-    let connect = TcpStream::connect((host, uri.port_u16().unwrap_or(if is_tls { 443 } else { 80 })));
+    // Not every resolver knows the names under `localhost`.
+    let destination = if drydock_model::published::is_application_host(host) && host.ends_with(".localhost") {
+        "127.0.0.1"
+    } else {
+        host
+    };
+    let connect = TcpStream::connect((destination, uri.port_u16().unwrap_or(if is_tls { 443 } else { 80 })));
     let unreachable = |error: std::io::Error| format!("can't be reached: {error}");
     let connected = tokio::time::timeout(CONNECT_WAIT_MAX, connect).await;
     let stream = connected.map_err(|_| "can't be reached: no connection within 10 seconds")?.map_err(unreachable)?;

@@ -83,7 +83,29 @@ pub fn url(owner: &LoadBalancer, listener: &Listener, rule: &Rule, places: &[Lis
     let path = paths.flat_map(|condition| &condition.values).next().map(String::as_str).unwrap_or_default();
     // What begins otherwise would become a part of the host.
     let path = path.split(['*', '?']).next().filter(|path| path.starts_with('/')).unwrap_or_default();
-    format!("{scheme}://{}{port}{path}", owner.dns_name())
+    match place.filter(|place| !place.url.is_empty()) {
+        Some(place) => format!("{}{path}", place.url),
+        None => format!("{scheme}://{}{port}{path}", owner.dns_name()),
+    }
+}
+
+/// Replaces the URLs of listeners in a text with those on the published port, if the cluster runs in a container.
+#[must_use]
+pub fn with_published_urls(text: &str, places: &[ListenerPlace]) -> String {
+    let translate = |word: &str| {
+        let (scheme, rest) = word.split_once("://")?;
+        let (authority, target) = rest.split_at(rest.find(['/', '?', ',']).unwrap_or(rest.len()));
+        let with_port = format!("{authority}:{}", if scheme == "https" { 443 } else { 80 });
+        // Templates build a REST API's URL from AWS's domain.
+        let api_id = authority.split_once(".execute-api.").map(|(id, _)| id);
+        let place = places.iter().filter(|place| !place.url.is_empty()).find(|place| {
+            let has_address = place.own_address == authority || place.own_address == with_port;
+            (has_address && scheme.starts_with("http")) || place.listener_arn.rsplit(':').next() == api_id
+        })?;
+        Some(format!("{}{target}", place.url))
+    };
+    let words: Vec<String> = text.split(' ').map(|word| translate(word).unwrap_or_else(|| word.to_owned())).collect();
+    words.join(" ")
 }
 
 #[cfg(test)]
@@ -92,6 +114,19 @@ mod tests {
     use drydock_proto::elasticloadbalancingv2::{Listener, LoadBalancer, ProtocolEnum, Rule, RuleCondition};
 
     use super::url;
+
+    #[test]
+    fn only_the_urls_of_published_listeners_are_replaced() {
+        let place = |arn: &str, address: &str, url: &str| ListenerPlace {
+            listener_arn: arn.to_owned(),
+            own_address: address.to_owned(),
+            url: url.to_owned(),
+            ..Default::default()
+        };
+        let places = [place("arn:web", "127.31.0.1:80", "WEB"), place("arn:a1", "127.31.0.255:14000", "API")];
+        let text = "http://127.31.0.1, http://127.31.0.10 http://127.31.0.255:14000/a https://a1.execute-api.x.amazonaws.com/b";
+        assert_eq!(super::with_published_urls(text, &places), "WEB, http://127.31.0.10 API/a API/b");
+    }
 
     #[test]
     fn an_address_is_as_people_type_it() {
@@ -115,7 +150,7 @@ mod tests {
             };
             let rule = Rule { conditions: pattern.map(condition).into_iter().collect(), ..Default::default() };
             let places =
-                [ListenerPlace { listener_arn: "l".to_owned(), address: place.to_owned(), reason: String::new() }];
+                [ListenerPlace { listener_arn: "l".to_owned(), address: place.to_owned(), ..Default::default() }];
             assert_eq!(url(&owner, &listener, &rule, &places), expected);
         }
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use drydock_model::managed::CLUSTER;
 use drydock_state::query::component::{Category, Component, Flow};
+use drydock_words::address::with_published_urls;
 use maud::{Markup, html};
 
 use super::charts::Charts;
@@ -85,7 +86,9 @@ impl Resource {
                 h2 { (one.name) " " (status) " " span .soft { (one.kind) " in " (one.region) } }
                 @if !one.problem.is_empty() { p class={ "problem " (status.class()) } { (excerpt(&one.problem)) } }
                 dl .facts {
-                    @for (label, value) in one.facts.iter().filter(|(_, value)| !value.is_empty()) { (parts::fact(label, excerpt(value))) }
+                    @for (label, value) in one.facts.iter().filter(|(_, value)| !value.is_empty()) {
+                        (parts::fact(label, excerpt(&with_published_urls(value, &beside.places))))
+                    }
                     @if !one.task.is_empty() { (parts::fact("Server", html! { a href=(task.href()) { "Task and log" } })) }
                     @if !self.neighbours.is_empty() {
                         (parts::fact("Connected to", html! { @for (at, (name, page)) in self.neighbours.iter().enumerate() {

@@ -136,7 +136,9 @@ impl<'a> Url<'a> {
     pub(crate) fn balancer(&self, records: &Records<'_>) -> Result<String, AwsError> {
         let name = self.host.split_once(':').map_or(self.host, |(name, _)| name);
         let mut balancers = records.state.documents_from::<LoadBalancer>(records.scope, "", "");
-        match balancers.find(|(_, balancer)| balancer.dns_name() == name) {
+        let takes_names = records.state.schema() >= drydock_state::command::SCHEMA_KEPT_DATA;
+        let has_name = |arn: &str| takes_names && drydock_model::published::dns_name(arn).as_deref() == Some(name);
+        match balancers.find(|(_, balancer)| balancer.dns_name() == name || has_name(balancer.load_balancer_arn())) {
             Some((_, balancer)) => Ok(balancer.load_balancer_arn().to_owned()),
             None => Err(unsupported::because(format!(
                 "Drydock forwards requests only to its own load balancers, and {name:.256} isn't the DNS name of one."

@@ -24,6 +24,7 @@ mod metrics;
 mod network;
 mod overview;
 mod pages;
+pub mod published;
 mod quotas;
 mod refusals;
 mod resource_types;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use drydock_kit::Query;
+use drydock_model::published::dns_name;
 use drydock_proto::elasticloadbalancingv2::{LoadBalancer, TargetGroup};
 use drydock_state::balancing::arns::dimension;
 use drydock_state::query::catalog::Reference;
@@ -23,7 +24,7 @@ pub(crate) fn components(query: &Query<'_>) -> Vec<Component> {
             name: balancer.load_balancer_name().to_owned(),
             status: "active".to_owned(),
             summary: address.clone(),
-            references: vec![Reference::Host(address.to_lowercase())],
+            references: [address.to_lowercase()].into_iter().chain(dns_name(&arn)).map(Reference::Host).collect(),
             facts: vec![
                 ("Type", kind.to_owned()),
                 ("DNS name", address),

@@ -48,6 +48,14 @@ pub(super) fn is_private(head: &Parts) -> bool {
     is_encrypted(head) || head.extensions.get::<SocketAddr>().is_some_and(|client| client.ip().is_loopback())
 }
 
+/// What a connection may begin with, other than plain HTTP/1.
+#[derive(Clone, Default)]
+pub(super) struct Opening {
+    pub(super) https: Option<Arc<ServerConfig>>,
+    /// Present if gRPC and applications share the port.
+    pub(super) shared: Option<super::Port>,
+}
+
 /// What is taken at most; tests take less.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Bounds {
@@ -82,7 +90,7 @@ impl Bounds {
 pub(super) async fn serve(
     router: Router,
     listener: TcpListener,
-    https: Option<Arc<ServerConfig>>,
+    opening: Opening,
     bounds: Bounds,
     held: Arc<PortCounters>,
     stop: CancellationToken,
@@ -101,7 +109,7 @@ pub(super) async fn serve(
             accepted = listener.accept(), if takes => match accepted {
                 Ok((stream, client)) if room => {
                     taken(client);
-                    served.spawn(connection((stream, client), https.clone().or_else(|| PROCESS.https()), router.clone(), bounds, stop.clone()));
+                    served.spawn(connection((stream, client), opening.clone(), router.clone(), bounds, stop.clone()));
                 }
                 Ok((stream, _)) => {
                     refused.spawn(refusal::tell(stream, bounds.refused));
@@ -135,15 +143,22 @@ fn look_at(ended: Result<(), JoinError>) {
 
 async fn connection(
     (stream, client): (TcpStream, SocketAddr),
-    https: Option<Arc<ServerConfig>>,
+    opening: Opening,
     router: Router,
     bounds: Bounds,
     stop: CancellationToken,
 ) {
     // An answer is written at once; what the system thinks of waiting for more changes nothing.
     let _ = stream.set_nodelay(true);
+    let stream = match &opening.shared {
+        Some(port) => match stop.run_until_cancelled(Box::pin(super::shared::protocols::divert(port, stream))).await {
+            Some(Ok(Some(stream))) => stream,
+            _ => return,
+        },
+        None => stream,
+    };
     let opening = async {
-        match https {
+        match opening.https.or_else(|| PROCESS.https()) {
             Some(config) if starts_with_tls(&stream).await => {
                 accept_https(config, Stalling::new(stream, bounds.stall)).await
             }
@@ -245,7 +260,15 @@ mod tests {
             .route("/panic", get(async || -> &'static str { panic!("on purpose") }));
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (address, held, stop) = (listener.local_addr().unwrap(), Arc::default(), CancellationToken::new());
-        let serving = tokio::spawn(serve(router, listener, None, bounds, Arc::clone(&held), stop.clone(), drop));
+        let serving = tokio::spawn(serve(
+            router,
+            listener,
+            super::Opening::default(),
+            bounds,
+            Arc::clone(&held),
+            stop.clone(),
+            drop,
+        ));
         Port { address, held, stop, asked, go, serving }
     }
 

@@ -25,6 +25,7 @@ mod s3;
 mod scope;
 mod services;
 pub(crate) mod session;
+pub(crate) mod shared;
 mod signature;
 mod stalling;
 mod streams;
@@ -110,6 +111,7 @@ pub(crate) async fn serve(
         streams,
         stop: stop.clone(),
     };
+    let opening = connections::Opening { https, shared: core.shared_port.as_ref().map(|_| port.clone()) };
     let router = suites::routes()
         .route("/metrics", get(figures))
         .route(session::PATH, get(session::open))
@@ -119,11 +121,16 @@ pub(crate) async fn serve(
         .with_state(port.clone())
         .layer(from_fn_with_state(Arc::new(port), before_routes));
     let taken = |client| core.standstill.connected(&core.clock, client);
-    connections::serve(router, listener, https, bounds, held, stop, taken).await;
+    connections::serve(router, listener, opening, bounds, held, stop, taken).await;
 }
 
 /// The checks that precede every route. They share one layer, because axum copies and boxes all inner layers for each layer.
 async fn before_routes(State(port): State<Arc<Port>>, mut request: Request, next: Next) -> Response {
+    if let Some(shared) = &port.core.shared_port
+        && let Some(route) = shared::applications::Route::of(&request)
+    {
+        return Box::pin(shared::applications::respond(&port.core, shared, route, request)).await;
+    }
     // Only the host name of such a link is checked. Another cloud's objects have no sandbox, so they are no exception.
     if !port.fallbacks.serves("s3") && s3::is_link(&request) {
         request.headers_mut().remove("sec-fetch-site");
@@ -247,6 +254,9 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     let document = document.map_err(|failure| service.words(failure))?;
     let completed = registry::completed(port, service.signing, (&operation.name, document), head, &caller);
     let document = Box::pin(completed).await?;
+    let host = streams::header(&head.headers, "host");
+    let translated = shared::responses::translate(core, (service.signing, &operation.name), host, document).await;
+    let document = translated.map_err(|error| Failure::internal(error.to_string()))?;
     let answer = encoded(core, protocol, service.model(), &operation.name, document, id);
     let answer = answer.map_err(|error| service.words(Failure::internal(error.to_string())))?;
     Ok(rendered(core, answer, protocol))
@@ -371,7 +381,7 @@ async fn call(
     };
     let mut response = answered?.response;
     health::leave_out_words(&mut response);
-    session::follow_encryption(&mut response, head);
+    session::follow_client(core, &mut response, head);
     response.to_json().map_err(|error| Failure::internal(error.to_string()))
 }
 

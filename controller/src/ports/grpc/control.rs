@@ -201,7 +201,7 @@ impl Control for ControlApi {
         request: Request<DescribeEdgesRequest>,
     ) -> Result<Response<DescribeEdgesResponse>, Status> {
         let (edges, machines_without_edge) = match request.get_ref().own {
-            true => (self.core.edges.all(), Vec::new()),
+            true => (edges::own(&self.core), Vec::new()),
             false => edges::with_gaps(&self.core).await,
         };
         let root_certificate = crate::services::elb::root_certificate(self.core.host())?.unwrap_or_default();

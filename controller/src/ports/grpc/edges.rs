@@ -28,6 +28,7 @@ use crate::core::Core;
 use crate::limits::{EDGE_HELLO_MAX, EDGE_LEADERLESS_MAX, EDGE_TABLE_PAUSE, LEADER_WAIT_MAX, STATUS_PEER_MAX};
 use crate::membership::peers::hex;
 use crate::membership::peers::link::connect_to_api;
+use crate::ports::aws::shared::SharedPort;
 use crate::replica::view::Version;
 use crate::requests::caller::Caller;
 use crate::services::apigateway::issuers;
@@ -260,13 +261,22 @@ pub(crate) async fn with_gaps(core: &Core) -> (Vec<Edge>, Vec<String>) {
     (edges, gaps)
 }
 
+/// The edges that have their session with this controller.
+pub(crate) fn own(core: &Core) -> Vec<Edge> {
+    let mut edges = core.edges.all();
+    if let Some(shared) = SharedPort::of_container(core) {
+        shared.add_urls(core, &mut edges);
+    }
+    edges
+}
+
 /// Those of each controller; `None` for one that doesn't answer.
 pub(crate) async fn of_each(core: &Core) -> Vec<Option<Vec<Edge>>> {
     let members = core.directory.now();
     let others = members.by_id.values().filter(|member| member.id != core.me);
     let asked = others.map(|member| tokio::time::timeout(STATUS_PEER_MAX, ask(&member.api_address)));
     let told = join_all(asked).await.into_iter().map(|told| told.ok()?.ok());
-    [Some(core.edges.all())].into_iter().chain(told).collect()
+    [Some(own(core))].into_iter().chain(told).collect()
 }
 
 async fn ask(address: &str) -> Result<Vec<Edge>, Status> {

@@ -12,8 +12,11 @@ use drydock_elb::proto::acm::{
 use drydock_elb::proto::state::{CertificateAuthority, CertificateRow};
 use drydock_model::arn::Scope;
 use drydock_model::error::{AwsError, ExceptionName};
+use drydock_model::published::ELB;
 use drydock_proto::edge::{Certificate, Table};
-use drydock_proto::elasticloadbalancingv2::{AddListenerCertificatesInput, CreateListenerInput, ModifyListenerInput};
+use drydock_proto::elasticloadbalancingv2::{
+    AddListenerCertificatesInput, CreateListenerInput, LoadBalancer, ModifyListenerInput,
+};
 use drydock_requests::{Request, Response};
 use drydock_state::State;
 use drydock_state::row::Sealed;
@@ -141,6 +144,13 @@ fn issue(authority: &Authority, state: &State, arn: &str, more: &[String]) -> Re
     authority.issue(&CertificateContents { id: arn, names: &names, serial: certificates::serial(arn), valid })
 }
 
+/// A load balancer's address, and its names on the AWS port.
+fn local_names(balancer: &LoadBalancer) -> Vec<String> {
+    let mut names = vec![balancer.dns_name().to_owned(), format!("*.{ELB}.localhost")];
+    names.extend(balancer.load_balancer_arn().split(':').nth(3).map(|region| format!("*.{region}.{ELB}.localhost")));
+    names
+}
+
 /// What is at hand while one table is completed.
 #[derive(Default)]
 struct Issuing {
@@ -157,7 +167,7 @@ impl Certificates {
         let mut issuing = Issuing { former: std::mem::take(&mut kept), ..Issuing::default() };
         for balancer in &mut table.load_balancers {
             // What people type who have no name for it.
-            let own: Vec<String> = balancer.load_balancer.iter().map(|found| found.dns_name().to_owned()).collect();
+            let own: Vec<String> = balancer.load_balancer.iter().flat_map(local_names).collect();
             for certificate in balancer.listeners.iter_mut().flat_map(|listener| &mut listener.certificates) {
                 let found = issuing.of(vault, state, &certificate.arn, &own);
                 match found {

@@ -5,6 +5,7 @@ mod imported;
 mod targets;
 
 pub(crate) use certificates::{Certificates, for_server, prepare_authority, root_certificate};
+pub(crate) use drydock_elb::published::directory;
 use drydock_model::arn::Scope;
 use drydock_requests::{Request, Response};
 use drydock_state::{Command, State};
@@ -43,4 +44,10 @@ impl Hooks for Certificates {
         let note = async { targets::note_checked(host, Message::decode(body)?).await };
         if method == "NoteChecked" { Some(note.await) } else { None }
     }
+}
+
+/// Whether load balancers or gateways may differ between two versions of the state.
+pub(crate) fn have_routes_changed(earlier: &State, now: &State) -> bool {
+    let change = drydock_elb::routing::changes(earlier, now);
+    change.is_some_and(|table| !table.is_change || !table.load_balancers.is_empty() || !table.removed.is_empty())
 }

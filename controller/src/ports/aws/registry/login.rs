@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 
 use super::super::connections::is_encrypted;
 use super::super::failure::Failure;
+use super::super::shared::responses::registry_address;
 use super::super::streams::header;
 use super::super::{Port, logins};
 use super::Refusal;
@@ -51,14 +52,14 @@ pub(super) fn caller(port: &Port, headers: &HeaderMap) -> Result<Caller, Refusal
 
 /// The host and port by which a client knows this port. The state learns it, so that agents know images under it for the cluster's
 /// own, wherever they are.
-pub(super) async fn address<'a>(core: &Arc<Core>, headers: &'a HeaderMap) -> Result<Option<&'a str>, ApiError> {
-    let Some(host) = header(headers, "host").filter(|host| host.len() <= REGISTRY_ADDRESS_BYTES_MAX) else {
+pub(super) async fn address(core: &Arc<Core>, host: Option<&str>) -> Result<Option<String>, ApiError> {
+    let Some(host) = host.filter(|host| host.len() <= REGISTRY_ADDRESS_BYTES_MAX) else {
         return Ok(None);
     };
     if !drydock_storage::blobs::is_address(&core.view.now().state, &core.scope, host) {
         core.host().call(&Caller::root(core.scope.clone()), "ecr", KEEP_ADDRESS, json!({ "address": host })).await?;
     }
-    Ok(Some(host))
+    Ok(Some(host.to_owned()))
 }
 
 /// An answer of ECR's with what only this controller knows.
@@ -81,10 +82,11 @@ pub(in super::super) async fn completed(
         // There is none yet, and to keep the address would end the upgrade.
         return Ok(document);
     }
-    let Some(host) = address(&port.core, &head.headers).await? else { return Ok(document) };
+    let for_engine = header(&head.headers, "host").map(|host| registry_address(&port.core, host));
+    let Some(host) = address(&port.core, for_engine.as_deref()).await? else { return Ok(document) };
     let mut answer: Value = serde_json::from_slice(&document).map_err(|error| Failure::internal(error.to_string()))?;
     let region = &caller.scope.region;
-    let registry = if *region == port.core.scope.region { host.to_owned() } else { format!("{host}/{region}") };
+    let registry = if *region == port.core.scope.region { host.clone() } else { format!("{host}/{region}") };
     let name = |repository: &mut Value| {
         let uri = format!("{registry}/{}", repository["repositoryName"].as_str().unwrap_or_default());
         repository["repositoryUri"] = json!(uri);

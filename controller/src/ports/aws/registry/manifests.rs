@@ -38,7 +38,7 @@ pub(super) async fn put(asked: &RegistryRequest<'_>, reference: &str, body: Body
     let mut members = image_id(reference);
     (members["imageManifest"], members["imageManifestMediaType"]) = (json!(text), json!(media_type));
     // Before the image is there: agents know it for the cluster's own by this.
-    login::address(&asked.port.core, &asked.head.headers).await?;
+    login::address(&asked.port.core, header(&asked.head.headers, "host")).await?;
     match asked.repository.ask("PutImage", members).await {
         Err(error) if error.exception() != "ImageAlreadyExistsException" => Err(error.into()),
         _ => {

@@ -40,8 +40,14 @@ pub(super) fn path(head: &Parts, names: &PublicNames) -> String {
     let host = header(&head.headers, "host").unwrap_or_default().to_ascii_lowercase();
     let host = host.split(':').next().unwrap_or_default();
     let before_s3 = host.rsplit_once(".s3.").or_else(|| host.rsplit_once(".s3-")).map(|(bucket, _)| bucket);
-    let before_localhost = || host.strip_suffix(".localhost").filter(|_| !host.starts_with("s3."));
-    match before_s3.or_else(before_localhost).filter(|_| !names.is_given(host)) {
+    let before_endpoint = || match host.strip_suffix(drydock_model::published::AWS_HOST) {
+        Some(prefix) => prefix.strip_suffix('.'),
+        None => host
+            .strip_suffix(".localhost")
+            .or_else(|| host.strip_suffix(".drydock"))
+            .filter(|_| !host.starts_with("s3.")),
+    };
+    match before_s3.or_else(before_endpoint).filter(|_| !names.is_given(host)) {
         Some(bucket) => format!("/{bucket}{}", head.uri.path()),
         None => head.uri.path().to_owned(),
     }

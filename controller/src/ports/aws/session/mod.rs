@@ -395,18 +395,21 @@ impl Core {
 }
 
 /// Gives a client that asked by HTTPS an encrypted session, at the host name for which that client has verified the certificate.
-pub(super) fn follow_encryption(response: &mut drydock_requests::Response, head: &axum::http::request::Parts) {
+/// A controller in a container is also reached by the client's host name.
+pub(super) fn follow_client(core: &Core, response: &mut drydock_requests::Response, head: &axum::http::request::Parts) {
     use drydock_requests::{Response, ssm};
     let url = match response {
         Response::ExecuteCommand(response) => response.session.as_mut().and_then(|session| session.stream_url.as_mut()),
         Response::Ssm(ssm::Response::StartSession(response)) => response.stream_url.as_mut(),
         _ => None,
     };
+    let is_encrypted = super::connections::is_encrypted(head);
     if let Some(url) = url
-        && let Some(host) =
-            super::streams::header(&head.headers, "host").filter(|_| super::connections::is_encrypted(head))
+        && let Some(host) = super::streams::header(&head.headers, "host")
+        && (is_encrypted || super::shared::SharedPort::of_container(core).is_some())
     {
-        *url = format!("wss://{host}/{}", url.splitn(4, '/').last().unwrap_or_default());
+        let scheme = if is_encrypted { "wss" } else { "ws" };
+        *url = format!("{scheme}://{host}/{}", url.splitn(4, '/').last().unwrap_or_default());
     }
 }
 

@@ -1,0 +1,308 @@
+//! The names under which load balancers, APIs and function URLs share the AWS port, and the URLs that each kind of client needs.
+
+use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, SocketAddrV4};
+
+/// The AWS port's name, which means the same on the machine and in tasks.
+pub const AWS_HOST: &str = "aws.drydock.localhost";
+/// The address at which a task's agent relays connections to the AWS port.
+pub const TASK_ENDPOINT: Ipv4Addr = Ipv4Addr::new(169, 254, 170, 2);
+/// The domain of load balancers.
+pub const ELB: &str = "elb";
+/// The domain of APIs.
+pub const EXECUTE_API: &str = "execute-api";
+/// The domain of function URLs.
+pub const LAMBDA_URL: &str = "lambda-url";
+const DOMAINS: [&str; 3] = [ELB, EXECUTE_API, LAMBDA_URL];
+const PATH_PREFIX: &str = "/_drydock/";
+
+/// The names that a certificate needs for [`AWS_HOST`], with a host prefix or a bucket.
+#[must_use]
+pub fn certificate_names() -> Vec<String> {
+    vec![
+        TASK_ENDPOINT.to_string(),
+        Ipv4Addr::LOCALHOST.to_string(),
+        "*.drydock.localhost".to_owned(),
+        format!("*.{AWS_HOST}"),
+    ]
+}
+
+/// `NAME.REGION.elb.localhost` for the load balancer with this ARN.
+#[must_use]
+pub fn dns_name(arn: &str) -> Option<String> {
+    let region = arn.split(':').nth(3)?;
+    let name = arn.split_once(":loadbalancer/")?.1.split('/').nth(1)?;
+    Some(format!("{name}.{region}.{ELB}.localhost").to_ascii_lowercase())
+}
+
+/// Splits `host` or `host:port`. The host is returned in lower case and without a final dot.
+#[must_use]
+pub fn split_authority(authority: &str) -> (String, Option<u16>) {
+    let with_port = authority.rsplit_once(':').and_then(|(host, port)| Some((host, Some(port.parse().ok()?))));
+    let (host, port) = with_port.unwrap_or((authority, None));
+    (host.trim_end_matches('.').to_ascii_lowercase(), port)
+}
+
+/// Whether a host from [`split_authority`] is reserved for applications, even if no application has it.
+#[must_use]
+pub fn is_application_host(host: &str) -> bool {
+    let domain = host.strip_suffix(".localhost").and_then(|name| name.rsplit_once('.'));
+    domain.is_some_and(|(_, domain)| DOMAINS.contains(&domain))
+        || host.parse::<Ipv4Addr>().is_ok_and(|address| matches!(address.octets(), [127, 31, ..]))
+}
+
+/// Splits a target such as `/_drydock/elb/web/cart?id=1` into the application's host and its own target.
+#[must_use]
+pub fn split_target(target: &str) -> Option<(String, String)> {
+    let (domain, rest) = target.strip_prefix(PATH_PREFIX)?.split_once('/')?;
+    if !DOMAINS.contains(&domain) {
+        return None;
+    }
+    let (name, rest) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+    let host = format!("{name}.{domain}.localhost").to_ascii_lowercase();
+    Some((host, format!("/{}", rest.strip_prefix('/').unwrap_or(rest))))
+}
+
+/// Where a client is.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Reader {
+    /// On the machine or in a task, where names under `localhost` lead to this port.
+    Local(u16),
+    /// In another container or on another machine, which knows the port only by this authority.
+    Remote(String),
+}
+
+/// A load balancer, an API or a function URL.
+#[derive(Debug, Clone)]
+pub struct Application {
+    /// [`ELB`], [`EXECUTE_API`] or [`LAMBDA_URL`].
+    pub domain: &'static str,
+    /// A load balancer's name, or a gateway's id.
+    pub name: String,
+    /// Its region.
+    pub region: String,
+    /// Its listeners.
+    pub listeners: Vec<Listener>,
+}
+
+/// A listener that takes HTTP or TLS.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Listener {
+    /// The ARN under which edges report it.
+    pub arn: String,
+    /// Its own address and port.
+    pub address: SocketAddrV4,
+    /// Whether its clients begin with TLS.
+    pub is_tls: bool,
+}
+
+/// A listener with its shortest name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Entry {
+    /// The listener.
+    pub listener: Listener,
+    domain: &'static str,
+    name: String,
+    /// Whether it gets the requests that name no port.
+    is_default: bool,
+}
+
+impl Entry {
+    /// The listener's URL, without a final slash.
+    #[must_use]
+    pub fn url(&self, reader: &Reader) -> String {
+        let Self { domain, name, .. } = self;
+        match (reader, self.listener.is_tls) {
+            (Reader::Local(port), false) => format!("http://{name}.{domain}.localhost:{port}"),
+            (Reader::Local(port), true) => format!("https://{name}.{domain}.localhost:{port}"),
+            (Reader::Remote(authority), false) => format!("http://{authority}{PATH_PREFIX}{domain}/{name}"),
+            // TLS hides the path, so only the server name can select the listener.
+            (Reader::Remote(authority), true) => self.url(&Reader::Local(split_authority(authority).1.unwrap_or(443))),
+        }
+    }
+}
+
+const fn usual_port(is_tls: bool) -> u16 {
+    if is_tls { 443 } else { 80 }
+}
+
+/// The listeners of all applications.
+#[derive(Debug, Default)]
+pub struct Directory {
+    by_host: BTreeMap<String, Vec<Entry>>,
+    by_arn: BTreeMap<String, Entry>,
+}
+
+impl Directory {
+    /// Adds an application. If several regions have its name, the first keeps the short form.
+    pub fn add(&mut self, application: &Application) {
+        let Application { domain, region, listeners, .. } = application;
+        let name = application.name.to_ascii_lowercase();
+        let has_short_form = !self.by_host.contains_key(&format!("{name}.{domain}.localhost"));
+        for listener in listeners {
+            let rivals = listeners.iter().filter(|rival| rival.is_tls == listener.is_tls);
+            let ports = rivals.map(|rival| rival.address.port());
+            let default_port = ports.min_by_key(|port| (*port != usual_port(listener.is_tls), *port));
+            let is_default = default_port == Some(listener.address.port());
+            let numbered = format!("{name}--{}", listener.address.port());
+            let label = if is_default { &name } else { &numbered };
+            let shortest = if has_short_form { label.clone() } else { format!("{label}.{region}") };
+            let entry = Entry { listener: listener.clone(), domain, name: shortest, is_default };
+
+            let mut hosts = vec![listener.address.ip().to_string()];
+            for label in [&name, &numbered] {
+                hosts.push(format!("{label}.{region}.{domain}.localhost"));
+                hosts.extend(has_short_form.then(|| format!("{label}.{domain}.localhost")));
+            }
+            for host in hosts {
+                self.by_host.entry(host).or_default().push(entry.clone());
+            }
+            self.by_arn.insert(listener.arn.clone(), entry);
+        }
+    }
+
+    /// The listener with this ARN.
+    #[must_use]
+    pub fn get(&self, arn: &str) -> Option<&Entry> {
+        self.by_arn.get(arn)
+    }
+
+    /// The listener for a request. A port that no listener has is one under which the AWS port is published, and selects nothing.
+    #[must_use]
+    pub fn find(&self, host: &str, port: Option<u16>, is_tls: bool) -> Option<&Entry> {
+        let entries = self.by_host.get(host)?.iter().filter(|entry| entry.listener.is_tls == is_tls);
+        let exact = entries.clone().find(|entry| Some(entry.listener.address.port()) == port);
+        // All gateways share one address, so nothing but its port identifies a gateway there.
+        let is_address = host.parse::<Ipv4Addr>().is_ok();
+        let others = entries.filter(|entry| entry.domain == ELB || !is_address);
+        exact.or_else(|| others.min_by_key(|entry| !entry.is_default))
+    }
+
+    /// The form of a listener's, an API's or a queue's URL that works for the reader. `None` for any other text.
+    #[must_use]
+    pub fn translate(&self, url: &str, reader: &Reader) -> Option<String> {
+        let (scheme @ ("http" | "https"), rest) = url.split_once("://")? else { return None };
+        let (authority, target) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+        let (host, port) = split_authority(authority);
+        if host.starts_with("sqs.") && host.ends_with(".localhost") && !is_application_host(&host) {
+            return Some(match reader {
+                Reader::Local(port) => format!("http://{host}:{port}{target}"),
+                Reader::Remote(authority) => format!("http://{authority}{target}"),
+            });
+        }
+        // Templates build a REST API's URL from AWS's domain.
+        if let Some((id, _)) = host.strip_suffix(".amazonaws.com").and_then(|name| name.split_once(".execute-api.")) {
+            return Some(self.find(&format!("{id}.{EXECUTE_API}.localhost"), None, false)?.url(reader) + target);
+        }
+        let is_tls = scheme == "https";
+        let port = port.unwrap_or(usual_port(is_tls));
+        // A redirect keeps the request's host, whose name may have the port of the redirecting listener.
+        let address = self.by_host.get(&host)?.first()?.listener.address.ip().to_string();
+        let entry = self.find(&address, Some(port), is_tls).filter(|entry| entry.listener.address.port() == port)?;
+        Some(entry.url(reader) + target)
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used, reason = "tests")]
+mod tests {
+    use super::*;
+
+    fn directory() -> Directory {
+        let mut directory = Directory::default();
+        for (domain, name, region, address, ports) in [
+            (ELB, "Web", "us-east-1", "127.31.0.1", &[79, 80, 443, 8_080, 8_443][..]),
+            (ELB, "web", "eu-west-1", "127.31.0.2", &[9_000, 8_080]),
+            (ELB, "sqs", "eu-west-1", "127.31.0.3", &[81]),
+            (EXECUTE_API, "a1", "us-east-1", "127.31.0.255", &[14_000]),
+            (LAMBDA_URL, "f1", "us-east-1", "127.31.0.255", &[14_001]),
+        ] {
+            let listener = |port: &u16| {
+                let arn = format!("{address}:{port}");
+                Listener { address: arn.parse().unwrap(), arn, is_tls: port % 1_000 == 443 }
+            };
+            let listeners = ports.iter().map(listener).collect();
+            directory.add(&Application { domain, name: name.to_owned(), region: region.to_owned(), listeners });
+        }
+        directory
+    }
+
+    #[test]
+    fn a_host_selects_one_listener() {
+        let directory = directory();
+        for (authority, is_tls, expected) in [
+            ("WEB.elb.localhost.:5000", false, Some("127.31.0.1:80")),
+            ("web.elb.localhost", true, Some("127.31.0.1:443")),
+            ("web.elb.localhost:8080", false, Some("127.31.0.1:8080")),
+            ("web.elb.localhost:9000", false, Some("127.31.0.1:80")),
+            ("web--8080.elb.localhost:80", false, Some("127.31.0.1:8080")),
+            ("web--443.elb.localhost", false, None),
+            ("web--81.elb.localhost", false, None),
+            ("web.eu-west-1.elb.localhost", false, Some("127.31.0.2:8080")),
+            ("127.31.0.2:5000", false, Some("127.31.0.2:8080")),
+            ("127.31.0.255:14001", false, Some("127.31.0.255:14001")),
+            ("127.31.0.255:14002", false, None),
+            ("a1.execute-api.localhost:14001", false, Some("127.31.0.255:14000")),
+            ("a1.lambda-url.localhost", false, None),
+        ] {
+            let (host, port) = split_authority(authority);
+            assert!(is_application_host(&host), "{host}");
+            assert_eq!(directory.find(&host, port, is_tls).map(|entry| &*entry.listener.arn), expected, "{authority}");
+        }
+        for host in ["elb.localhost", "a.s3.localhost", "web.elb.example", "127.0.0.1", AWS_HOST] {
+            assert!(!is_application_host(host), "{host}");
+        }
+    }
+
+    #[test]
+    fn every_url_leads_back_to_its_listener() {
+        let directory = directory();
+        for (arn, entry) in &directory.by_arn {
+            for reader in [Reader::Local(5_000), Reader::Remote("drydock:5000".to_owned())] {
+                let url = directory.get(arn).unwrap().url(&reader);
+                let by_path = url.strip_prefix("http://drydock:5000").and_then(split_target).map(|(host, _)| host);
+                let host = by_path.unwrap_or_else(|| split_authority(url.split_once("://").unwrap().1).0);
+                assert_eq!(directory.find(&host, Some(5_000), url.starts_with("https")), Some(entry), "{url}");
+            }
+        }
+    }
+
+    #[test]
+    fn only_the_clusters_own_urls_are_translated() {
+        let directory = directory();
+        for (url, expected) in [
+            ("http://127.31.0.1/a?b", Some("http://web.elb.localhost:5000/a?b")),
+            ("http://127.31.0.2:9000", Some("http://web--9000.eu-west-1.elb.localhost:5000")),
+            ("https://web--8080.elb.localhost:443/a", Some("https://web.elb.localhost:5000/a")),
+            ("https://a1.execute-api.us-east-1.amazonaws.com/v1", Some("http://a1.execute-api.localhost:5000/v1")),
+            ("http://sqs.us-east-1.localhost:1/0/jobs", Some("http://sqs.us-east-1.localhost:5000/0/jobs")),
+            ("http://sqs.elb.localhost:5000/", None),
+            ("https://sqs.us-east-1.amazonaws.com/0/jobs", None),
+            ("https://b2.execute-api.us-east-1.amazonaws.com/v1", None),
+            ("http://app.localhost:3000", None),
+            ("http://127.31.0.1:81", None),
+            ("tcp://127.31.0.1:80", None),
+        ] {
+            assert_eq!(directory.translate(url, &Reader::Local(5_000)).as_deref(), expected, "{url}");
+        }
+        let for_sibling = |url| directory.translate(url, &Reader::Remote("drydock:4566".to_owned())).unwrap();
+        assert_eq!(for_sibling("http://sqs.us-east-1.localhost:1/0/jobs"), "http://drydock:4566/0/jobs");
+        assert_eq!(for_sibling("http://127.31.0.255:14001/"), "http://drydock:4566/_drydock/lambda-url/f1/");
+    }
+
+    #[test]
+    fn a_path_keeps_the_applications_own_target() {
+        for (rest, target) in [("", "/"), ("?a=/b", "/?a=/b"), ("//a/%2F", "//a/%2F")] {
+            let expected = ("web.elb.localhost".to_owned(), target.to_owned());
+            assert_eq!(split_target(&format!("/_drydock/elb/Web{rest}")), Some(expected));
+        }
+        assert_eq!(split_target("/_drydock/assets/app.js"), None);
+    }
+
+    #[test]
+    fn only_a_load_balancer_has_a_dns_name() {
+        let arn = "arn:aws:elasticloadbalancing:eu-west-1:000000000000:loadbalancer/app/Shop/1a";
+        assert_eq!(dns_name(arn).unwrap(), "shop.eu-west-1.elb.localhost");
+        assert_eq!(dns_name("arn:aws:execute-api:eu-west-1:000000000000:a1"), None);
+    }
+}

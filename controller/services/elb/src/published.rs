@@ -1,0 +1,58 @@
+//! Lists the listeners that can share the AWS port.
+
+use std::net::SocketAddrV4;
+
+use drydock_kit::{Scope, State};
+use drydock_model::published::{Application, Directory, ELB, EXECUTE_API, LAMBDA_URL, Listener};
+use drydock_proto::edge::{Gateway, GatewayKind};
+use drydock_proto::elasticloadbalancingv2::{self as elb, LoadBalancer, ProtocolEnum};
+
+use crate::listeners_of;
+
+/// The load balancers and gateways of all regions.
+#[must_use]
+pub fn directory(state: &State) -> Directory {
+    let mut directory = Directory::default();
+    let mut balancers = Vec::new();
+    for scope in state.scopes() {
+        balancers.extend(state.documents::<LoadBalancer>(scope, "").into_iter().map(|balancer| (scope, balancer)));
+        for gateway in state.documents::<Gateway>(scope, "") {
+            directory.add(&of_gateway(scope, gateway));
+        }
+    }
+    // A namesake in another region must not take over the URL of an older load balancer.
+    balancers.sort_by_key(|(_, balancer)| balancer.created_time.map(|time| (time.seconds, time.nanos)));
+    for (scope, balancer) in balancers {
+        let listeners = listeners_of(state, scope, balancer.load_balancer_arn());
+        directory.add(&Application {
+            domain: ELB,
+            name: balancer.load_balancer_name().to_owned(),
+            region: scope.region.clone(),
+            listeners: listeners.iter().filter_map(|listener| of_listener(&balancer, listener)).collect(),
+        });
+    }
+    directory
+}
+
+fn of_listener(balancer: &LoadBalancer, listener: &elb::Listener) -> Option<Listener> {
+    let is_tls = match listener.protocol() {
+        ProtocolEnum::Http => false,
+        ProtocolEnum::Https | ProtocolEnum::Tls => true,
+        // Only the port hints at what the targets of a TCP listener speak.
+        ProtocolEnum::Tcp | ProtocolEnum::TcpUdp => listener.port() == 443,
+        _ => return None,
+    };
+    let address = socket_address(balancer.dns_name(), listener.port().into())?;
+    Some(Listener { arn: listener.listener_arn().to_owned(), address, is_tls })
+}
+
+fn of_gateway(scope: &Scope, gateway: Gateway) -> Application {
+    let domain = if gateway.kind() == GatewayKind::FunctionUrl { LAMBDA_URL } else { EXECUTE_API };
+    let address = socket_address(&gateway.address, gateway.port.into());
+    let listener = address.map(|address| Listener { arn: gateway.arn, address, is_tls: false });
+    Application { domain, name: gateway.id, region: scope.region.clone(), listeners: Vec::from_iter(listener) }
+}
+
+fn socket_address(address: &str, port: i64) -> Option<SocketAddrV4> {
+    Some(SocketAddrV4::new(address.parse().ok()?, port.try_into().ok()?))
+}

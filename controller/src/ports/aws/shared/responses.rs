@@ -1,0 +1,88 @@
+//! Replaces the addresses in AWS's responses with those that work for the client.
+
+use drydock_model::published::{AWS_HOST, dns_name, split_authority};
+use serde_json::Value;
+
+use super::SharedPort;
+use crate::core::Core;
+
+/// The fields whose URLs Drydock has made up, in lower case. Users' own text, such as a variable, is returned as it was given.
+const URL_FIELDS: [&str; 6] = ["apiendpoint", "functionurl", "outputvalue", "queueurl", "queueurls", "value"];
+
+fn has_addresses(service: &str, operation: &str) -> bool {
+    match service {
+        "apigateway" => operation.ends_with("Api") || operation == "GetApis",
+        "cloudformation" => matches!(operation, "DescribeStacks" | "ListExports"),
+        "elasticloadbalancing" => matches!(operation, "CreateLoadBalancer" | "DescribeLoadBalancers"),
+        "lambda" => operation.contains("FunctionUrlConfig"),
+        "sqs" => matches!(operation, "CreateQueue" | "GetQueueUrl" | "ListQueues" | "ListDeadLetterSourceQueues"),
+        _ => false,
+    }
+}
+
+/// The response for a client that has reached the port by this authority.
+pub(in super::super) async fn translate(
+    core: &Core,
+    (service, operation): (&str, &str),
+    authority: Option<&str>,
+    document: Vec<u8>,
+) -> serde_json::Result<Vec<u8>> {
+    let shared = SharedPort::of_container(core).filter(|_| has_addresses(service, operation));
+    let Some((shared, authority)) = shared.zip(authority) else { return Ok(document) };
+    // A follower may not have applied the write whose response this is.
+    core.catch_up().await;
+    let mut response: Value = serde_json::from_slice(&document)?;
+    let directory = shared.directory(core);
+    let reader = shared.reader(authority);
+    translate_urls(&mut response, false, &|text| {
+        // A stack's output is often a load balancer's bare DNS name.
+        let named = directory.find(text, None, false).or_else(|| directory.find(text, None, true));
+        match named.filter(|_| shared.settings.has_listener_ports) {
+            Some(entry) => dns_name(&entry.listener.arn.replacen(":listener/", ":loadbalancer/", 1)),
+            None => directory.translate(text, &reader),
+        }
+    });
+    if shared.settings.has_listener_ports {
+        name_load_balancers(&mut response);
+    }
+    serde_json::to_vec(&response)
+}
+
+fn translate_urls(value: &mut Value, is_url: bool, translate: &impl Fn(&str) -> Option<String>) {
+    match value {
+        Value::String(text) if is_url => {
+            if let Some(url) = translate(text) {
+                *text = url;
+            }
+        }
+        Value::Array(items) => items.iter_mut().for_each(|item| translate_urls(item, is_url, translate)),
+        Value::Object(fields) => {
+            for (name, field) in fields.iter_mut().filter(|(name, _)| !name.eq_ignore_ascii_case("tags")) {
+                translate_urls(field, URL_FIELDS.contains(&name.to_ascii_lowercase().as_str()), translate);
+            }
+        }
+        _ => {}
+    }
+}
+
+/// An internal load balancer keeps its address. Its clients are tasks, in which curl would take the name for the task itself.
+fn name_load_balancers(response: &mut Value) {
+    let balancers = response.get_mut("LoadBalancers").and_then(Value::as_array_mut).into_iter().flatten();
+    for balancer in balancers.filter(|balancer| balancer["Scheme"] != "internal") {
+        if let Some(name) = balancer["LoadBalancerArn"].as_str().and_then(dns_name) {
+            balancer["DNSName"] = name.into();
+        }
+    }
+}
+
+/// The registry's address for the Docker engine of a client. That engine doesn't know the names of containers, and uses plain HTTP only on
+/// loopback.
+pub(in super::super) fn registry_address(core: &Core, authority: &str) -> String {
+    let (host, port) = split_authority(authority);
+    let is_sibling = |shared: &&SharedPort| shared.settings.aliases.contains(&host) || host == "host.docker.internal";
+    match (SharedPort::of_container(core).filter(is_sibling), port) {
+        (Some(shared), _) => format!("127.0.0.1:{}", shared.settings.port),
+        (None, Some(port)) if host == AWS_HOST => format!("127.0.0.1:{port}"),
+        _ => authority.to_owned(),
+    }
+}
