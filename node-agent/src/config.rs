@@ -151,7 +151,7 @@ pub struct LogsConfig {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct DockerConfig {
-    /// `unix:///…` or `tcp://host:port`. Default: `DOCKER_HOST`, else Docker's own socket.
+    /// `unix:///…` or `tcp://host:port`. Default: `DOCKER_HOST`, else Docker's current context.
     pub host: Option<String>,
     /// `ECS_IMAGE_PULL_BEHAVIOR`.
     pub image_pull_behavior: PullBehavior,
@@ -188,6 +188,21 @@ pub struct DockerConfig {
     /// A Fluent forward endpoint (`host:port`, `unix:///…`) to which containers with the log driver `awsfirelens` write, in
     /// place of the log router of their task.
     pub fluent_forward: Option<String>,
+    /// Gives tasks the AWS endpoint under a name that also works on the user's machine. Default: they get only an address.
+    pub published: Option<Published>,
+}
+
+/// How users reach the AWS port.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Published {
+    /// The port's number on their machine.
+    pub port: u16,
+    /// Further host names of the port, which then work in tasks too.
+    #[serde(default)]
+    pub aliases: Vec<String>,
+    /// The authority of the port's certificate. With it, tasks reach S3 by HTTPS.
+    pub s3_root_certificate: Option<PathBuf>,
 }
 
 /// `ECS_IMAGE_PULL_BEHAVIOR`, in ECS's words.
@@ -299,6 +314,7 @@ impl Default for DockerConfig {
             ecr_login: "docker-credential-ecr-login".into(),
             logins: None,
             fluent_forward: None,
+            published: None,
         }
     }
 }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use hickory_proto::op::{Message, MessageType, OpCode, Query};
 use hickory_proto::rr::{Name, RData, RecordType};
-use rustix::fs::{Mode, OFlags, ResolveFlags, openat2};
+use rustix::fs::OFlags;
 
 use crate::helper::Process;
 use crate::namespace::within;
@@ -79,7 +79,7 @@ fn resolve(pid: i64, host: &str, deadline: Instant) -> io::Result<Vec<IpAddr>> {
 fn read_file(pid: i64, path: &str) -> io::Result<String> {
     let root = File::open(format!("/proc/{pid}/root"))?;
     let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
-    let file = File::from(openat2(&root, path, flags, Mode::empty(), ResolveFlags::IN_ROOT)?);
+    let file = crate::kernel::open_in_root(&root, path, flags)?;
     if !file.metadata()?.is_file() {
         return Err(io::Error::other(format!("/{path} isn't a regular file")));
     }

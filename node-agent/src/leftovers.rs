@@ -10,16 +10,25 @@ use std::path::{Path, PathBuf};
 
 use bollard::Docker;
 use bollard::errors::Error;
+use bollard::models::ContainerSummary;
 use bollard::query_parameters::{
-    ListContainersOptionsBuilder, ListVolumesOptionsBuilder, RemoveContainerOptionsBuilder,
+    ListContainersOptionsBuilder, ListVolumesOptionsBuilder, RemoveContainerOptionsBuilder, WaitContainerOptionsBuilder,
 };
 use drydock_engine::PAUSE_CONTAINER;
+use futures_util::{StreamExt as _, stream};
 
 use crate::error::AgentError;
 use crate::identity::DataDir;
 use crate::runtime::docker::{
-    LABEL_CONTAINER, LABEL_FOLDER, LABEL_INSTANCE, cgroup, connection, gone_is_fine, volume, vpc,
+    LABEL_CONTAINER, LABEL_FOLDER, LABEL_INSTANCE, cgroup, connection, gone_is_fine, own_container, volume, vpc,
 };
+
+/// Set in the inner container of `drydock up`, whose tasks never outlive it on purpose.
+pub const INNER_VARIABLE: &str = "DRYDOCK_INNER";
+/// What precedes the id of such a container in [`LABEL_FOLDER`].
+const INNER_PREFIX: &str = "inner-";
+/// Containers that are removed at a time.
+const REMOVALS_MAX: usize = 8;
 
 /// What there was, by name.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -81,10 +90,12 @@ pub async fn remove(docker: &Docker, folders: &[PathBuf]) -> Result<Removed, Age
     let volumes =
         docker.list_volumes(Some(options)).await.map_err(|error| refused(&error))?.volumes.unwrap_or_default();
     let here = machine();
+    // Listed first, so that a cluster that starts meanwhile isn't taken for one that has ended.
+    let ended = ended_inner_containers(docker).await?;
     let is_left = |labels: &HashMap<String, String>| {
         let folder = labels.get(LABEL_FOLDER).and_then(|place| place.split_once(':'));
         let vanished = folder.is_some_and(|(machine, folder)| machine == here && is_gone(Path::new(folder)));
-        vanished || dead.had(labels)
+        vanished || dead.had(labels) || inner_container(labels).is_some_and(|id| ended.contains(id))
     };
     let mut removed = Removed { containers: containers(docker, &is_left).await?, ..Removed::default() };
     removed.networks = vpc::leave(docker).await;
@@ -94,6 +105,19 @@ pub async fn remove(docker: &Docker, folders: &[PathBuf]) -> Result<Removed, Age
         removed.volumes.push(one.name);
     }
     Ok(removed)
+}
+
+fn inner_container(labels: &HashMap<String, String>) -> Option<&str> {
+    Some(labels.get(LABEL_FOLDER)?.strip_prefix(INNER_PREFIX)?.split_once(':')?.0).filter(|id| !id.contains('/'))
+}
+
+/// The inner containers that have left tasks, and no longer exist.
+async fn ended_inner_containers(docker: &Docker) -> Result<BTreeSet<String>, AgentError> {
+    let options = ListContainersOptionsBuilder::default().all(true).build();
+    let containers = connection::list(docker, options).await.map_err(|error| refused(&error))?;
+    let existing: BTreeSet<&str> = containers.iter().filter_map(|container| container.id.as_deref()).collect();
+    let owners = containers.iter().filter_map(|container| inner_container(container.labels.as_ref()?));
+    Ok(owners.filter(|id| !existing.contains(id)).map(str::to_owned).collect())
 }
 
 /// What agents label.
@@ -115,18 +139,37 @@ async fn containers(
     // Podman removes nobody whose namespaces others are in.
     let is_pause =
         |labels: &HashMap<String, String>| labels.get(LABEL_CONTAINER).is_some_and(|name| name == PAUSE_CONTAINER);
-    containers.sort_by_key(|one| one.labels.as_ref().is_some_and(is_pause));
+    containers.retain(|container| container.labels.as_ref().is_some_and(is_left));
+    let (pauses, others): (Vec<_>, Vec<_>) =
+        containers.into_iter().partition(|container| container.labels.as_ref().is_some_and(is_pause));
     let mut removed = Vec::new();
-    for one in containers.into_iter().filter(|one| is_left(&one.labels.clone().unwrap_or_default())) {
-        let id = one.id.unwrap_or_default();
-        // Links give it others, behind the name of the container that has them.
-        let is_own = |name: &String| !name.trim_start_matches('/').contains('/');
-        let name = one.names.unwrap_or_default().into_iter().find(is_own).unwrap_or_else(|| id.clone());
-        let options = RemoveContainerOptionsBuilder::default().force(true).v(true).build();
-        gone_is_fine(docker.remove_container(&id, Some(options)).await).map_err(failed(&name))?;
-        removed.push(name.trim_start_matches('/').to_owned());
+    for group in [others, pauses] {
+        let mut removals =
+            stream::iter(group).map(|container| remove_container(docker, container)).buffered(REMOVALS_MAX);
+        while let Some(name) = removals.next().await {
+            removed.push(name?);
+        }
     }
     Ok(removed)
+}
+
+async fn remove_container(docker: &Docker, container: ContainerSummary) -> Result<String, AgentError> {
+    let id = container.id.unwrap_or_default();
+    // Links give it others, behind the name of the container that has them.
+    let is_own = |name: &String| !name.trim_start_matches('/').contains('/');
+    let name = container.names.unwrap_or_default().into_iter().find(is_own).unwrap_or_else(|| id.clone());
+    let options = RemoveContainerOptionsBuilder::default().force(true).v(true).build();
+    match docker.remove_container(&id, Some(options)).await {
+        // Docker is still carrying out the killed agent's request.
+        Err(Error::DockerResponseServerError { status_code: 409, message })
+            if message.contains("already in progress") =>
+        {
+            let options = WaitContainerOptionsBuilder::default().condition("removed").build();
+            docker.wait_container(&id, Some(options)).next().await;
+        }
+        outcome => gone_is_fine(outcome).map_err(failed(&name))?,
+    }
+    Ok(name.trim_start_matches('/').to_owned())
 }
 
 fn failed(name: &str) -> impl FnOnce(drydock_engine::RuntimeError) -> AgentError {
@@ -147,6 +190,9 @@ fn is_gone(folder: &Path) -> bool {
 /// The name of this machine with its id and its root folder's number, without a colon; the same after a reboot. An agent in a
 /// container may have the machine's name (with its network), and never its root folder.
 fn machine() -> String {
+    if let Some(id) = std::env::var_os(INNER_VARIABLE).and_then(|_| own_container::id()) {
+        return format!("{INNER_PREFIX}{id}");
+    }
     let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let id = std::fs::read_to_string("/etc/machine-id").unwrap_or_default();
     let root = Path::new("/").metadata().map(|root| root.ino()).unwrap_or_default();

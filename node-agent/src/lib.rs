@@ -34,6 +34,7 @@ pub mod functions;
 pub mod helper;
 mod identity;
 mod journal;
+mod kernel;
 pub mod leftovers;
 mod log_read;
 mod logs;

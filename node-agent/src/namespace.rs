@@ -4,9 +4,7 @@
 
 use std::fs::File;
 use std::io;
-use std::os::fd::AsFd as _;
 
-use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use tokio::sync::oneshot;
 
 /// Calls `what` in the network namespace of a container's process.
@@ -35,5 +33,5 @@ fn enter(container_id: &str, pid: i64) -> io::Result<()> {
     if !std::fs::read_to_string(format!("/proc/{pid}/cgroup"))?.contains(container_id) {
         return Err(io::Error::other(format!("process {pid} isn't of the container")));
     }
-    Ok(move_into_link_name_space(namespace.as_fd(), Some(LinkNameSpaceType::Network))?)
+    crate::kernel::enter_network(&namespace)
 }

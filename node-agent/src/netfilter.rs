@@ -8,9 +8,9 @@ use std::io;
 use std::net::Ipv4Addr;
 
 use drydock_model::cidr::Cidr;
-use rustix::net::netlink::NETFILTER;
 use serde::{Deserialize, Serialize};
 
+use crate::kernel::Netlink;
 use crate::netlink::{self, ACKNOWLEDGE, Bytes, CREATE};
 
 /// Addresses in one message: an attribute has at most 64 KiB.
@@ -374,5 +374,5 @@ fn commit(mut batch: Batch) -> io::Result<()> {
     if batch.bytes.len() > BATCH_BYTES_MAX {
         return Err(io::Error::other("too many rules and addresses for one table"));
     }
-    netlink::send(Some(NETFILTER), &batch.bytes, last)
+    netlink::send(Netlink::Netfilter, &batch.bytes, last)
 }

@@ -1,12 +1,12 @@
 //! Requests to the kernel's network stack in the calling thread's namespace. The numbers are those of `linux/netlink.h`.
 
 use std::io;
-use std::net::{Ipv4Addr, UdpSocket};
 use std::os::fd::OwnedFd;
 
-use rustix::net::netlink::SocketAddrNetlink;
-use rustix::net::sockopt::{set_socket_send_buffer_size, set_socket_send_buffer_size_force};
-use rustix::net::{AddressFamily, Protocol, RecvFlags, SendFlags, SocketFlags, SocketType, recv, sendto, socket_with};
+use rustix::net::{RecvFlags, recv};
+
+pub(crate) use crate::kernel::index_of;
+use crate::kernel::{self, Netlink};
 
 const REQUEST: u16 = 0x1;
 pub(crate) const ACKNOWLEDGE: u16 = 0x4;
@@ -58,31 +58,22 @@ pub(crate) fn message(kind: u16, flags: u16, sequence: u32, body: &[u8]) -> Vec<
         .concat()
 }
 
-/// The index of a network device.
-pub(crate) fn index_of(name: &str) -> io::Result<u32> {
-    Ok(rustix::net::netdevice::name_to_index(UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?, name)?)
-}
-
 /// Sends one request about devices, addresses or routes.
 pub(crate) fn request(kind: u16, flags: u16, body: &Bytes) -> io::Result<()> {
-    send(None, &message(kind, flags | ACKNOWLEDGE, 1, &body.0), 1)
+    send(Netlink::Routing, &message(kind, flags | ACKNOWLEDGE, 1, &body.0), 1)
 }
 
-/// Sends requests, of which the one with the sequence `last` must ask for an acknowledgement. Routing is the protocol `None`.
+/// Sends requests, of which the one with the sequence `last` must ask for an acknowledgement.
 ///
 /// # Errors
 /// The kernel's error for the first request that has failed.
-pub(crate) fn send(protocol: Option<Protocol>, messages: &[u8], last: u32) -> io::Result<()> {
+pub(crate) fn send(protocol: Netlink, messages: &[u8], last: u32) -> io::Result<()> {
     open_with(protocol, messages, last).map(drop)
 }
 
 /// Like [`send`], but keeps the socket open.
-pub(crate) fn open_with(protocol: Option<Protocol>, messages: &[u8], last: u32) -> io::Result<OwnedFd> {
-    let socket = socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, protocol)?;
-    // The kernel counts more than the bytes themselves.
-    let room = messages.len().saturating_mul(2).max(64 * 1_024);
-    set_socket_send_buffer_size_force(&socket, room).or_else(|_| set_socket_send_buffer_size(&socket, room))?;
-    sendto(&socket, messages, SendFlags::empty(), &SocketAddrNetlink::new(0, 0))?;
+pub(crate) fn open_with(protocol: Netlink, messages: &[u8], last: u32) -> io::Result<OwnedFd> {
+    let socket = kernel::send_netlink(protocol, messages)?;
     // The kernel has carried out and answered every request when the call returns.
     let mut done = false;
     let mut answer = vec![0_u8; 64 * 1_024];

@@ -28,6 +28,8 @@ pub struct Config {
     pub access_logs: Option<PathBuf>,
     /// As on AWS, a request fails if its target can't be reached or has just closed the connection. Default: the request is retried.
     pub never_resend: bool,
+    /// The Docker engine whose network helper opens ports that need root, as `unix:///…`. Default: such listeners get other ports.
+    pub docker_host: Option<String>,
     /// For the first start in a closed cluster.
     #[serde(skip)]
     pub token: Option<drydock_tls::Token>,
@@ -79,6 +81,7 @@ impl Default for Config {
             metrics: None,
             access_logs: None,
             never_resend: false,
+            docker_host: None,
             token: None,
         }
     }

@@ -18,6 +18,7 @@ mod keep_alive;
 mod kept;
 mod limits;
 mod link;
+mod low_ports;
 mod metered;
 mod metrics;
 mod open_files;
@@ -40,6 +41,7 @@ mod waiting_room;
 mod wire;
 
 use std::future::Future;
+use std::sync::Arc;
 use std::time::Duration;
 
 use drydock_proto::edge::Hello;
@@ -55,6 +57,8 @@ use crate::config::{Config, EdgeError};
 use crate::edge::Edge;
 use crate::kept::Kept;
 use crate::limits::{CONNECTIONS_MAX, STOP_MAX};
+pub use crate::low_ports::PortOpener;
+use crate::ports::Ports;
 use crate::serving::{News, Serving};
 pub use crate::tls::targets::encrypt_check;
 use crate::tunnel::Entrance;
@@ -79,7 +83,19 @@ pub fn runtime() -> std::io::Result<Runtime> {
 ///
 /// # Errors
 /// It can't start: a setting, a folder or a port of its own.
-pub async fn run(mut config: Config, shutdown: impl Future<Output = ()>) -> Result<(), EdgeError> {
+pub async fn run(config: Config, shutdown: impl Future<Output = ()>) -> Result<(), EdgeError> {
+    run_with(config, None, shutdown).await
+}
+
+/// Like [`run`], with a way to open privileged ports.
+///
+/// # Errors
+/// As [`run`].
+pub async fn run_with(
+    mut config: Config,
+    opener: Option<Arc<dyn PortOpener>>,
+    shutdown: impl Future<Output = ()>,
+) -> Result<(), EdgeError> {
     config.check()?;
     let folder = |path: &std::path::Path| {
         let path = path.to_owned();
@@ -126,7 +142,8 @@ pub async fn run(mut config: Config, shutdown: impl Future<Output = ()>) -> Resu
         let _ = to.try_send(first);
     }
     let site = Site { machine, tunnel_port: config.tunnel.map_or(TUNNEL_PORT, |at| at.port()), ..Site::default() };
-    let serving = Serving::new(edge, site, config.listen, kept, to, report);
+    let ports = Ports::new(Arc::clone(&edge), config.listen, opener);
+    let serving = Serving::new(edge, site, ports, kept, to, report);
     let ports = serving.run(news, shutdown).await;
     session.abort();
     let tunnels = OptionFuture::from(entrance.map(Entrance::close));

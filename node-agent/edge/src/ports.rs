@@ -13,6 +13,7 @@ use drydock_routing::{Listener, Routes};
 use drydock_tls::Stream;
 use rustls::ServerConfig;
 use tokio::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};
+use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -21,6 +22,7 @@ use crate::config::Listen;
 use crate::edge::{Admitted, Edge};
 use crate::limits::{ACCEPT_PAUSE, BACKLOG, HANDSHAKE_MAX};
 use crate::link::Link;
+use crate::low_ports::{self, PortOpener};
 use crate::outside::{self, Claim};
 use crate::tls::terms::terms;
 use crate::{http, tcp, udp};
@@ -67,17 +69,29 @@ pub(crate) struct Ports {
     /// Listeners whose port of such an address is another one's.
     displaced: Vec<Place>,
     connections: TaskTracker,
+    opener: Option<Arc<dyn PortOpener>>,
+    /// The requests to the opener, each with its listener.
+    low_ports: JoinSet<(Arc<Port>, Result<Vec<Socket>>)>,
 }
 
 /// What a listener takes.
-enum Socket {
+#[derive(Debug)]
+pub(crate) enum Socket {
     Tcp(TcpListener),
     Udp(UdpSocket),
 }
 
 impl Ports {
-    pub(crate) fn new(edge: Arc<Edge>, listen: Vec<Listen>) -> Self {
-        Self { edge, listen, open: BTreeMap::new(), displaced: Vec::new(), connections: TaskTracker::new() }
+    pub(crate) fn new(edge: Arc<Edge>, listen: Vec<Listen>, opener: Option<Arc<dyn PortOpener>>) -> Self {
+        Self {
+            edge,
+            listen,
+            open: BTreeMap::new(),
+            displaced: Vec::new(),
+            connections: TaskTracker::new(),
+            opener,
+            low_ports: JoinSet::new(),
+        }
     }
 
     /// Opens and closes sockets, and gives the others their new rules.
@@ -123,6 +137,24 @@ impl Ports {
         any
     }
 
+    /// Completes when the opener has responded for a listener. The listener's other port stays open, because users may know it.
+    pub(crate) async fn take_low_port(&mut self) {
+        let Some(response) = self.low_ports.join_next().await else { return std::future::pending().await };
+        let Ok((port, outcome)) = response else { return };
+        let Some(open) = self.open.values_mut().find(|open| Arc::ptr_eq(&open.port, &port)) else { return };
+        let Some(address) = open.wanted.address else { return };
+        match outcome {
+            Ok(sockets) => {
+                take(&self.edge, &port, sockets, &self.connections);
+                open.place.address = SocketAddr::new(address, open.wanted.port).to_string();
+            }
+            Err(error) => {
+                open.place.reason =
+                    format!("port {} needs root, and the network helper can't open it: {error}", open.wanted.port)
+            }
+        }
+    }
+
     /// Where each listener answers.
     pub(crate) fn places(&self) -> Vec<Place> {
         self.open.values().map(Open::place).chain(self.displaced.iter().cloned()).collect()
@@ -156,7 +188,7 @@ impl Ports {
         }
     }
 
-    fn begin(&self, listener: &Arc<Listener<Link>>, outside: Option<IpAddr>) -> Open {
+    fn begin(&mut self, listener: &Arc<Listener<Link>>, outside: Option<IpAddr>) -> Open {
         let port = Arc::new(Port {
             listener: ArcSwap::new(Arc::clone(listener)),
             terms: ArcSwapOption::default(),
@@ -164,10 +196,18 @@ impl Ports {
         });
         let wanted = Wanted::of(listener, outside);
         let (address, reason, tries_on) = match wanted.open() {
-            Ok((at, sockets, refused)) => {
+            Ok((at, sockets, mut refused)) => {
                 take(&self.edge, &port, sockets, &self.connections);
                 if outside.is_none() {
                     self.open_others(listener, &port);
+                }
+                if let Some(opener) = self.opener.clone().filter(|_| outside.is_none())
+                    && refused.take_if(|error| error.kind() == ErrorKind::PermissionDenied).is_some()
+                {
+                    let address = SocketAddr::new(at.ip(), wanted.port);
+                    let port = Arc::clone(&port);
+                    self.low_ports
+                        .spawn(async move { (port, low_ports::open(&*opener, address, wanted.protocol).await) });
                 }
                 let tries_on = refused.as_ref().is_some_and(|error| error.kind() == ErrorKind::AddrInUse);
                 (at.to_string(), refused.map(|error| wanted.explain(&error)).unwrap_or_default(), tries_on)

@@ -12,7 +12,6 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use crate::checks::Checks;
 use crate::clock;
-use crate::config::Listen;
 use crate::edge::Edge;
 use crate::kept::Kept;
 use crate::limits::TIDY_EVERY;
@@ -65,13 +64,13 @@ impl Serving {
     pub(crate) fn new(
         edge: Arc<Edge>,
         site: Site,
-        listen: Vec<Listen>,
+        ports: Ports,
         kept: Kept,
         news: mpsc::Sender<News>,
         report: watch::Sender<Report>,
     ) -> Self {
         Self {
-            ports: Ports::new(Arc::clone(&edge), listen),
+            ports,
             edge,
             table: Table::default(),
             older: None,
@@ -97,6 +96,7 @@ impl Serving {
                     News::Checked(name, health) => self.checked(name, health),
                     News::Reached(machine, is_reached) => self.reached(machine, is_reached),
                 },
+                () = self.ports.take_low_port() => self.serve(),
                 _ = look.tick() => {
                     self.go_back();
                     self.end_leaving();
@@ -310,7 +310,8 @@ mod tests {
         let (edge, kept) = (Edge::new(&Default::default(), 1).unwrap(), Kept::within(folder.path()).unwrap());
         let (to, news) = mpsc::channel(4);
         let (report, mut reported) = watch::channel(Report::default());
-        let serving = Serving::new(edge, drydock_routing::Site::default(), Vec::new(), kept, to.clone(), report);
+        let ports = super::Ports::new(edge.clone(), Vec::new(), None);
+        let serving = Serving::new(edge, drydock_routing::Site::default(), ports, kept, to.clone(), report);
         tokio::spawn(async move { drop(serving.run(news, std::future::pending()).await) });
         let begun = Instant::now();
         for number in [10, 9, 8] {

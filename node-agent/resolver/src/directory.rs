@@ -57,7 +57,7 @@ pub struct Directory {
     pub(crate) machines: Index<String>,
     /// By each of their names.
     pub(crate) endpoints: Index<Endpoint>,
-    /// By address.
+    /// By address, and by their name under `localhost`.
     pub(crate) load_balancers: Index<LoadBalancer>,
     /// By the ARN of their load balancer.
     pub(crate) listeners: Index<Listener>,
@@ -120,7 +120,12 @@ impl Directory {
                 }
             }
             Kind::Endpoint(one) => one.names.iter().for_each(|name| self.endpoints.file(name, key, one, is_added)),
-            Kind::LoadBalancer(one) => self.load_balancers.file(&one.address, key, one, is_added),
+            Kind::LoadBalancer(one) => {
+                self.load_balancers.file(&one.address, key, one, is_added);
+                if let Some(name) = drydock_model::published::dns_name(&one.arn) {
+                    self.load_balancers.file(&name, key, one, is_added);
+                }
+            }
             Kind::Listener(one) => self.listeners.file(&one.load_balancer_arn, key, one, is_added),
             Kind::SecurityGroup(one) => self.security_groups.file(&one.id, key, one, is_added),
             Kind::Interface(one) => {

@@ -3,6 +3,7 @@
 use std::net::Ipv4Addr;
 
 use drydock_model::cidr::Cidr;
+use drydock_model::published::{AWS_HOST, TASK_ENDPOINT, is_application_host};
 use drydock_proto::resolver::{Instance, RecordSet, Service, Zone};
 use hickory_proto::rr::rdata::{A, AAAA, CNAME, PTR, SOA, SRV};
 use hickory_proto::rr::{Name, RData, Record, RecordType};
@@ -16,8 +17,6 @@ const INSTANCES_MAX: usize = 8;
 const HOPS_MAX: usize = 8;
 /// The TTL of aliases and of the names of the VPC's addresses, in seconds.
 const FIXED_TTL_S: u32 = 60;
-/// Where a task reaches the controllers' AWS port.
-const AWS_ENDPOINT: Ipv4Addr = Ipv4Addr::new(169, 254, 170, 2);
 
 /// The result of a lookup.
 #[derive(Debug, Clone, PartialEq)]
@@ -137,7 +136,7 @@ impl<'a> Lookup<'a> {
         if let Some(mut private) = longest {
             return private.clone().find_map(in_zone).unwrap_or_else(|| (private.next(), None));
         }
-        if let Some(found) = self.of_vpc(name).or_else(|| self.of_queue_url(name)) {
+        if let Some(found) = self.of_vpc(name).or_else(|| self.of_localhost(name)) {
             return (None, Some(found));
         }
         let public = suffixes(name).flat_map(|suffix| zones.all(suffix)).filter(|zone| zone.is_public);
@@ -149,11 +148,16 @@ impl<'a> Lookup<'a> {
         public.filter_map(in_zone).find(has_say).unwrap_or((None, None))
     }
 
-    /// The host in a queue's URL, `sqs.REGION.localhost`, leads to the task's AWS endpoint.
-    fn of_queue_url(&self, name: &str) -> Option<Found> {
-        name.strip_prefix("sqs.")?.strip_suffix(".localhost")?;
-        let address = (self.kind == RecordType::A).then_some(RData::A(A(AWS_ENDPOINT)));
-        Some(Found::Records(FIXED_TTL_S, address.into_iter().collect()))
+    /// On the machine, names under `localhost` lead to the AWS port, so they lead there in tasks too. A load balancer's DNS name leads to
+    /// its own address, where its security groups apply.
+    fn of_localhost(&self, name: &str) -> Option<Found> {
+        let prefix = name.strip_suffix(".localhost")?;
+        let balancer = self.directory.load_balancers.all(name.trim_start_matches("dualstack.")).next();
+        let address = balancer.and_then(|balancer| balancer.address.parse().ok());
+        // A task may use other names under `localhost` for its own containers.
+        let is_service = prefix.split('.').any(|label| matches!(label, "sqs" | "s3"));
+        let is_ours = is_service || name.ends_with(AWS_HOST) || is_application_host(name);
+        is_ours.then(|| self.only_address(FIXED_TTL_S, address.unwrap_or(TASK_ENDPOINT)))
     }
 
     fn has_address(&self, name: &str) -> bool {

@@ -38,6 +38,15 @@ impl Directory {
         Some(Route::Listener(found.arn.clone()))
     }
 
+    /// Whether a load balancer listens there, whomever it admits.
+    #[must_use]
+    pub fn has_listener(&self, address: SocketAddrV4) -> bool {
+        let balancers = self.load_balancers.all(&address.ip().to_string());
+        balancers
+            .flat_map(|balancer| self.listeners.all(&balancer.arn))
+            .any(|listener| listener.port == u32::from(address.port()))
+    }
+
     /// Whether security groups allow TCP at a port, by a rule of one direction for which `is_peer` holds.
     fn allows(
         &self,

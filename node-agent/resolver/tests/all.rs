@@ -67,6 +67,14 @@ fn the_host_in_a_queue_s_url_is_the_aws_endpoint() {
 }
 
 #[test]
+fn the_aws_endpoint_has_any_prefix_and_the_applications_names() {
+    for name in ["data-aws.drydock.localhost.", "files.aws.drydock.localhost.", "a1.execute-api.localhost."] {
+        let response = response(&query(name).to_vec().unwrap(), Transport::Udp);
+        assert_eq!(response.answers[0].data.to_string(), "169.254.170.2", "{name}");
+    }
+}
+
+#[test]
 fn a_missing_name_says_how_long_to_remember_that() {
     let response = response(&query("none.corp.test.").to_vec().unwrap(), Transport::Udp);
     let soa = &response.authorities[0];

@@ -8,6 +8,7 @@ use aws_sigv4::http_request::{
     sign,
 };
 use aws_sigv4::sign::v4::SigningParams;
+use drydock_model::published::{AWS_HOST, TASK_ENDPOINT};
 use drydock_model::zip::UNPACKED_BYTES_MAX;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
@@ -104,6 +105,8 @@ fn reason(body: &[u8]) -> String {
 async fn send(service: &str, line: [&str; 2], more: &[(&str, &str)], body: &[u8]) -> Result<Vec<u8>, String> {
     const NO_ENDPOINT: &str = "the task has no access to Drydock's AWS endpoint; see `settings.aws_endpoint_in_tasks`";
     let url = std::env::var("AWS_ENDPOINT_URL").map_err(|_| NO_ENDPOINT)?;
+    // The runner must not depend on the resolver of the user's image.
+    let url = url.replace(AWS_HOST, &TASK_ENDPOINT.to_string());
     let (host, mut problem) = (url.trim_start_matches("http://"), NO_ENDPOINT.to_owned());
     let headers = [&[("host", host)], more].concat();
     for _ in 0..ATTEMPTS_MAX {

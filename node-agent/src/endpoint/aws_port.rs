@@ -1,5 +1,5 @@
 //! The controllers' AWS port for tasks. It is on an address of the machine that tasks can't reach, so
-//! they find it at 169.254.170.2:4566, and their connections are copied from there. Functions can also use TLS, and the port 443.
+//! they find it at 169.254.170.2, and their connections are copied from there. Functions can also use TLS.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -12,8 +12,9 @@ use drydock_proto::ecs::NetworkMode;
 use drydock_tls::{PROCESS, Role, Stream, starts_with_tls};
 use tokio::net::TcpStream;
 
-use super::namespace::{ADDRESS, AWS_PORT, HTTPS_PORT};
+use super::namespace::{ADDRESS, AWS_PORT, METADATA_PORT};
 use crate::functions::Environments;
+use crate::kernel;
 
 /// Wait for a connection to the controller; then the task's is closed.
 const CONNECT_MAX: Duration = Duration::from_secs(5);
@@ -70,10 +71,10 @@ impl AwsPort {
 
     /// Whether a connection in a task's namespace was made to it, before the kernel led it to our socket.
     pub(super) fn is_meant_by(stream: &TcpStream) -> bool {
-        rustix::net::sockopt::ip_original_dst(stream).is_ok_and(|meant| [AWS_PORT, HTTPS_PORT].contains(&meant.port()))
+        kernel::original_destination(stream).is_ok_and(|meant| *meant.ip() == ADDRESS && meant.port() != METADATA_PORT)
     }
 
-    /// Serves a task's connection. A function may use TLS on either port, because some providers keep the port of their URL but
+    /// Serves a task's connection. A function may use TLS on any port, because some providers keep the port of their URL but
     /// ignore its scheme.
     pub(super) async fn serve(&self, socket: TcpStream, task_arn: &str) -> Option<()> {
         socket.set_nodelay(true).ok()?;

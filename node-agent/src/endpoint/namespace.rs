@@ -10,20 +10,17 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use rustix::net::netlink::SocketAddrNetlink;
-use rustix::net::{AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, recv, sendto, socket_with};
-
 use crate::namespace::within;
 use crate::netfilter::{self, Chain, Match, Rule, Table, Verdict};
+use crate::netlink::{self, Bytes, CREATE, REPLACE};
 
 /// The address that AWS's SDKs and ECS's documentation have.
-pub(crate) const ADDRESS: Ipv4Addr = Ipv4Addr::new(169, 254, 170, 2);
-/// The port of [`ADDRESS`] that stands for the controllers' AWS port (`aws_port.rs`).
-pub(super) const AWS_PORT: u16 = 4_566;
-/// It stands for the AWS port too, because many providers of custom resources ignore the port of their URL.
-pub(super) const HTTPS_PORT: u16 = 443;
-/// The ports of [`ADDRESS`] that lead to the socket.
-const LED: [u16; 3] = [80, HTTPS_PORT, AWS_PORT];
+pub(crate) const ADDRESS: Ipv4Addr = drydock_model::published::TASK_ENDPOINT;
+/// The port of [`ADDRESS`] for metadata. All other ports stand for the controllers' AWS port (`aws_port.rs`), because a URL may have any
+/// number under which that port is published.
+pub(super) const METADATA_PORT: u16 = 80;
+/// The usual one of those ports.
+pub(crate) const AWS_PORT: u16 = 4_566;
 /// Where the socket listens in the namespace: one of the ports that ECS's agent keeps for itself (rule 2.4).
 pub(crate) const PORT: u16 = 51_679;
 
@@ -45,62 +42,34 @@ pub(crate) async fn listen(container_id: &str, pid: i64) -> io::Result<TcpListen
 /// Gives [`ADDRESS`] to the loopback device, which is the first of every namespace, by rtnetlink(7).
 fn add_address() -> io::Result<()> {
     const RTM_NEWADDR: u16 = 20;
-    /// NLM_F_REQUEST, NLM_F_ACK, NLM_F_CREATE and NLM_F_REPLACE.
-    const FLAGS: u16 = 0x1 | 0x4 | 0x400 | 0x100;
     const LOOPBACK_INDEX: u32 = 1;
     /// RT_SCOPE_HOST: it is never a source address of what leaves the namespace.
     const SCOPE_HOST: u8 = 254;
     const AF_INET: u8 = 2;
     const IFA_ADDRESS: u16 = 1;
     const IFA_LOCAL: u16 = 2;
-    /// Header, ifaddrmsg, two attributes of 4 bytes.
-    const BYTES: u32 = 16 + 8 + 2 * 8;
-    const NLMSG_ERROR: u16 = 2;
 
-    let mut message = Vec::new();
-    message.extend(BYTES.to_ne_bytes());
-    message.extend(RTM_NEWADDR.to_ne_bytes());
-    message.extend(FLAGS.to_ne_bytes());
-    message.extend([0; 8]); // no sequence, no port id
-    message.extend([AF_INET, 32, 0, SCOPE_HOST]);
-    message.extend(LOOPBACK_INDEX.to_ne_bytes());
-    for attribute in [IFA_LOCAL, IFA_ADDRESS] {
-        message.extend(8_u16.to_ne_bytes());
-        message.extend(attribute.to_ne_bytes());
-        message.extend(ADDRESS.octets());
-    }
-    let socket = socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, None)?;
-    sendto(&socket, &message, SendFlags::empty(), &SocketAddrNetlink::new(0, 0))?;
-    let mut answer = [0_u8; 256];
-    let (received, _) = recv(&socket, &mut answer, RecvFlags::empty())?;
-    let odd = || io::Error::other("an answer of rtnetlink that isn't one");
-    let answer = answer.get(..received).ok_or_else(odd)?;
-    let kind = answer.get(4..6).and_then(|bytes| bytes.try_into().ok()).map(u16::from_ne_bytes);
-    let code = answer.get(16..20).and_then(|bytes| bytes.try_into().ok()).map(i32::from_ne_bytes);
-    match (kind, code) {
-        (Some(NLMSG_ERROR), Some(0)) => Ok(()),
-        (Some(NLMSG_ERROR), Some(code)) => Err(io::Error::from_raw_os_error(-code)),
-        _ => Err(odd()),
-    }
+    let mut body = Bytes([[AF_INET, 32, 0, SCOPE_HOST], LOOPBACK_INDEX.to_ne_bytes()].concat());
+    body.attribute(IFA_LOCAL, &ADDRESS.octets()).attribute(IFA_ADDRESS, &ADDRESS.octets());
+    netlink::request(RTM_NEWADDR, CREATE | REPLACE, &body)
 }
 
 /// Leads the ports of [`ADDRESS`] to [`PORT`], for what is sent in this namespace.
 fn redirect() -> io::Result<()> {
     const TCP: u8 = 6;
-    let matches = |port| vec![Match::Destination(ADDRESS), Match::Protocol(TCP), Match::Ports(port, port)];
-    let rules = LED.map(|port| Rule { matches: matches(port), verdict: Verdict::Redirect(PORT) }).into();
+    let matches = vec![Match::Destination(ADDRESS), Match::Protocol(TCP)];
+    let rules = vec![Rule { matches, verdict: Verdict::Redirect(PORT) }];
     let table = Table { name: "drydock".into(), chain: Chain::OutputNat, sets: Vec::new(), rules };
     // A kernel without nf_tables has what iptables was made for.
     netfilter::replace(&table).or_else(|kernel| {
-        let led = LED.into_iter().try_for_each(by_iptables);
-        led.map_err(|iptables| io::Error::other(format!("nf_tables: {kernel}; iptables: {iptables}")))
+        by_iptables().map_err(|iptables| io::Error::other(format!("nf_tables: {kernel}; iptables: {iptables}")))
     })
 }
 
-fn by_iptables(led: u16) -> io::Result<()> {
+fn by_iptables() -> io::Result<()> {
     let address = format!("{ADDRESS}/32");
-    let (led, port) = (led.to_string(), PORT.to_string());
-    let rule = ["-d", &address, "-p", "tcp", "--dport", &led, "-j", "REDIRECT", "--to-ports", &port];
+    let port = PORT.to_string();
+    let rule = ["-d", &address, "-p", "tcp", "-j", "REDIRECT", "--to-ports", &port];
     let there = run(program("iptables").args(["-w", "5", "-t", "nat", "-C", "OUTPUT"]).args(rule));
     match there {
         Ok(()) => Ok(()),

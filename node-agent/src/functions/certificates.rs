@@ -10,14 +10,12 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use drydock_tls::HttpsServer;
 use drydock_tls::authority::{Authority, CertificateContents, SEED_BYTES};
 
-use crate::endpoint::namespace::ADDRESS;
-
 /// The file with the authority's certificate, in the task's folder.
-pub(super) const ROOT_FILE: &str = "root.pem";
+pub const ROOT_FILE: &str = "root.pem";
 /// The file with the public authorities of the agent's machine, for images that have none.
 pub(super) const PUBLIC_ROOTS_FILE: &str = "public-roots.pem";
 /// The file with the server's certificate and key, which a restarted agent reads again.
-const SERVER_FILE: &str = "server.pem";
+pub const SERVER_FILE: &str = "server.pem";
 /// Where Amazon Linux, Debian, SUSE and Alpine keep the public authorities.
 const SYSTEM_BUNDLES: [&str; 4] = [
     "/etc/pki/tls/certs/ca-bundle.crt",
@@ -36,7 +34,10 @@ pub(super) fn system_roots() -> Option<Vec<u8>> {
 }
 
 /// The server for the environment with this folder. Its files are created unless they are complete.
-pub(super) fn server_in(folder: &Path) -> io::Result<HttpsServer> {
+///
+/// # Errors
+/// The folder can't be written.
+pub fn server_in(folder: &Path) -> io::Result<HttpsServer> {
     let stored = fs::read_to_string(folder.join(SERVER_FILE)).and_then(|pem| HttpsServer::new(&pem));
     stored.or_else(|_| create(folder))
 }
@@ -46,7 +47,7 @@ fn create(folder: &Path) -> io::Result<HttpsServer> {
     getrandom::fill(&mut seed).map_err(Error::other)?;
     let start = SystemTime::now().duration_since(UNIX_EPOCH).map_err(Error::other)?.saturating_sub(BACKDATING);
     let authority = Authority::new(seed, start).map_err(Error::other)?;
-    let names = [ADDRESS.to_string()];
+    let names = drydock_model::published::certificate_names();
     let contents =
         CertificateContents { id: "endpoint", names: &names, serial: [1; 16], valid: (start, start + LIFETIME) };
     let issued = authority.issue(&contents).map_err(Error::other)?;

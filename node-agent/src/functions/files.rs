@@ -144,7 +144,7 @@ async fn fill(folder: PathBuf, write: impl FnOnce(&Path) -> io::Result<()> + Sen
         let beside = folder.with_extension(crate::identity::random_hex().map_err(io::Error::other)?);
         let filled = create_folder(&beside).and_then(|()| write(&beside)).and_then(|()| {
             #[cfg(target_os = "linux")]
-            rustix::fs::syncfs(File::open(&beside)?)?;
+            crate::kernel::sync_file_system(&File::open(&beside)?)?;
             fs::rename(&beside, &folder)
         });
         drop(fs::remove_dir_all(&beside));

@@ -2,7 +2,7 @@
 //! socket in a folder of its own. The agent passes invocations from the controllers (`callers.rs`) to these sockets, one at a time.
 
 mod callers;
-mod certificates;
+pub mod certificates;
 mod files;
 mod frames;
 pub mod runner;

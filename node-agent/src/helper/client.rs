@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, TcpListener, TcpStream};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::os::fd::OwnedFd;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::os::unix::net::UnixStream;
@@ -27,6 +27,7 @@ use super::service_connect::{self, Membership};
 use crate::config::Config;
 use crate::endpoint::pid_of_owner;
 use crate::evidence::processes::Surveyed;
+use crate::runtime::docker::published::LABEL_AWS_PORT;
 use crate::runtime::docker::{LABEL_ADDRESS, LABEL_GROUPS, LABEL_TASK, LABEL_VPC, vpc};
 
 /// A new helper must answer within this time, and is asked this often until then.
@@ -136,6 +137,13 @@ impl Helper {
         self.connect().await?;
         let (_, socket) = self.ask(Request::Dial { process, host, port }).await?;
         socket.map(TcpStream::from).ok_or_else(|| io::Error::other("the network helper sent no socket"))
+    }
+
+    /// Opens a load balancer's port.
+    pub(super) async fn bind(self: &Arc<Self>, address: SocketAddr, is_udp: bool) -> io::Result<OwnedFd> {
+        self.connect().await?;
+        let (_, socket) = self.ask(Request::Bind { address, is_udp }).await?;
+        socket.ok_or_else(|| io::Error::other("the network helper sent no socket"))
     }
 
     /// Has a running helper note the ports and the memory of containers.
@@ -303,6 +311,7 @@ fn attachment(seen: &ContainerInspectResponse) -> Option<Attachment> {
         region: label(LABEL_TASK).split(':').nth(3)?.to_owned(),
         vpc_id: label(LABEL_VPC).to_owned(),
         address: label(LABEL_ADDRESS).parse().ok(),
+        aws_port: label(LABEL_AWS_PORT).parse().ok(),
         moved_gateway: vpc::moved_gateway(seen),
         groups: label(LABEL_GROUPS).split(',').map(str::to_owned).collect(),
         has_own_servers: seen.host_config.as_ref()?.dns.as_ref().is_some_and(|servers| !servers.is_empty()),

@@ -17,8 +17,8 @@ use crate::runtime::docker::{connection, pause};
 
 /// The identity of the instance that a helper works for.
 const LABEL_HELPER: &str = "drydock.helper";
-/// To enter namespaces, to change their packet filters, to open them in /proc, and to use the agent's folder.
-const CAPABILITIES: [&str; 4] = ["SYS_ADMIN", "NET_ADMIN", "SYS_PTRACE", "DAC_OVERRIDE"];
+/// To enter namespaces, to change their packet filters, to open them in /proc, to use the agent's folder, and to open port 80.
+const CAPABILITIES: [&str; 5] = ["SYS_ADMIN", "NET_ADMIN", "SYS_PTRACE", "DAC_OVERRIDE", "NET_BIND_SERVICE"];
 /// Where the helper finds this program and its socket's folder, unless the agent runs in a container.
 const PROGRAM: &str = "/drydock";
 const FOLDER: &str = "/helper";

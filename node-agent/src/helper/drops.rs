@@ -7,9 +7,9 @@ use std::sync::OnceLock;
 
 use drydock_proto::agent::DroppedPacket;
 use rustix::io::Errno;
-use rustix::net::netlink::NETFILTER;
 use tokio::net::UdpSocket;
 
+use crate::kernel::Netlink;
 use crate::netfilter::{self, DROPS_GROUP, Table};
 use crate::netlink::{self, ACKNOWLEDGE, Bytes};
 
@@ -50,7 +50,7 @@ pub(super) fn subscribe() -> io::Result<OwnedFd> {
     body.attribute(COMMAND, &BIND);
     body.attribute(MODE, &[&COPIED_BYTES.to_be_bytes()[..], &COPY_PACKET].concat());
     body.attribute(PACKETS_IN_A_MESSAGE, &1_u32.to_be_bytes());
-    netlink::open_with(Some(NETFILTER), &netlink::message(CONFIGURE, ACKNOWLEDGE, 1, &body.0), 1)
+    netlink::open_with(Netlink::Netfilter, &netlink::message(CONFIGURE, ACKNOWLEDGE, 1, &body.0), 1)
 }
 
 /// Passes on each dropped attempt to connect, and returns only with an error.

@@ -12,6 +12,7 @@ mod copy;
 mod dns;
 mod drops;
 mod filters;
+mod low_ports;
 mod overlay;
 mod protocol;
 mod relay;
@@ -24,6 +25,7 @@ mod vxlan;
 
 pub(crate) use client::Helper;
 pub use container::shared_libraries;
+pub use low_ports::LowPorts;
 pub(crate) use protocol::socket_in;
 pub(crate) use protocol::{Filter, Process};
 pub use server::run;

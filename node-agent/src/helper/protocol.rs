@@ -5,19 +5,18 @@
 use std::fs::File;
 use std::io::{self, IoSlice, IoSliceMut, Write as _};
 use std::mem::MaybeUninit;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::os::fd::{AsFd, AsRawFd as _, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use rustix::net::{
-    RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer, SendAncillaryMessage, SendFlags,
-};
+use rustix::net::{RecvAncillaryBuffer, RecvAncillaryMessage, SendAncillaryBuffer, SendAncillaryMessage};
 use serde::{Deserialize, Serialize};
 
 use super::service_connect::Membership;
 use crate::evidence::processes::Surveyed;
+use crate::kernel::{RECEIVE_CLOEXEC, SEND_NOSIGNAL};
 use crate::netfilter::Table;
 
 /// The wait for a response. The helper is taken for broken after this.
@@ -61,6 +60,8 @@ pub(super) struct Attachment {
     pub(super) groups: Vec<String>,
     /// The task definition has `dnsServers`, whose queries are left alone.
     pub(super) has_own_servers: bool,
+    /// The number under which the AWS port is published on the user's machine.
+    pub(super) aws_port: Option<u16>,
     pub(super) service_connect: Option<Membership>,
 }
 
@@ -87,6 +88,8 @@ pub(super) enum Request {
     Listen(Process),
     /// Opens a TCP connection from a namespace, and returns its socket.
     Dial { process: Process, host: String, port: u16 },
+    /// Opens a load balancer's port on the machine, and returns its socket.
+    Bind { address: SocketAddr, is_udp: bool },
     /// Notes the ports and the memory of containers.
     Survey(Vec<Surveyed>),
     /// Returns a file with the helper's observations, which are too long for a line.
@@ -108,8 +111,7 @@ pub(super) fn ask(folder: &Path, request: &Request) -> io::Result<(UnixStream, O
     stream.write_all(&[serde_json::to_vec(request)?, vec![b'\n']].concat())?;
     let (mut line, mut space) = ([0; RESPONSE_BYTES_MAX], [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))]);
     let mut control = RecvAncillaryBuffer::new(&mut space);
-    let received =
-        rustix::net::recvmsg(&stream, &mut [IoSliceMut::new(&mut line)], &mut control, RecvFlags::CMSG_CLOEXEC)?;
+    let received = rustix::net::recvmsg(&stream, &mut [IoSliceMut::new(&mut line)], &mut control, RECEIVE_CLOEXEC)?;
     let socket = control.drain().find_map(|message| match message {
         RecvAncillaryMessage::ScmRights(mut sockets) => sockets.next(),
         _ => None,
@@ -130,7 +132,7 @@ pub(super) fn respond(stream: impl AsFd, result: &io::Result<Option<OwnedFd>>) -
     if !sockets.is_empty() {
         control.push(SendAncillaryMessage::ScmRights(&sockets));
     }
-    rustix::net::sendmsg(stream, &[IoSlice::new(line.as_bytes())], &mut control, SendFlags::NOSIGNAL)?;
+    rustix::net::sendmsg(stream, &[IoSlice::new(line.as_bytes())], &mut control, SEND_NOSIGNAL)?;
     Ok(())
 }
 

@@ -17,7 +17,9 @@ use tokio::time::timeout;
 
 use super::server::Shared;
 use super::task_network::TaskNetwork;
+use crate::endpoint::namespace::{ADDRESS, AWS_PORT};
 
+const AWS_ENDPOINT: SocketAddrV4 = SocketAddrV4::new(ADDRESS, AWS_PORT);
 /// The wait for a connection to the destination. The task's connection is reset after this.
 const CONNECT_MAX: Duration = Duration::from_secs(10);
 /// The wait for the controllers to say where a listener answers. Its own port is tried after this.
@@ -38,8 +40,13 @@ pub(super) async fn serve(network: &TaskNetwork, mut stream: TcpStream, to: Sock
 
 /// Connects to an address for a task. Other tasks see the connection as the task's own, so their security groups apply.
 pub(super) async fn connect(network: &TaskNetwork, to: SocketAddrV4) -> io::Result<TcpStream> {
+    let is_published = to.ip().is_loopback() && network.aws_port == Some(to.port());
     if !RELAYED.iter().any(|range| range.contains(*to.ip())) {
-        return TcpSocket::from_std_stream(network.socket(Type::STREAM).await?.into()).connect(to.into()).await;
+        return match dial(network, to).await {
+            // A server in the task keeps its port.
+            Err(_) if is_published => dial(network, AWS_ENDPOINT).await,
+            outcome => outcome,
+        };
     }
     let route = network.shared.copy.directory().route(&network.client, to);
     match (route, network.shared.machine.get()) {
@@ -48,6 +55,9 @@ pub(super) async fn connect(network: &TaskNetwork, to: SocketAddrV4) -> io::Resu
             TcpStream::connect((own.ports_address, to.port())).await
         }
         (Some(Route::Machine(name)), _) => TcpStream::connect((name, to.port())).await,
+        (None, _) if is_published && !network.shared.copy.directory().has_listener(to) => {
+            dial(network, AWS_ENDPOINT).await
+        }
         (None, _) => {
             // The relay stands in for the packet filter of a load balancer.
             network.note(Fact::DroppedPacket(DroppedPacket {
@@ -60,6 +70,10 @@ pub(super) async fn connect(network: &TaskNetwork, to: SocketAddrV4) -> io::Resu
             Err(io::ErrorKind::ConnectionRefused.into())
         }
     }
+}
+
+async fn dial(network: &TaskNetwork, to: SocketAddrV4) -> io::Result<TcpStream> {
+    TcpSocket::from_std_stream(network.socket(Type::STREAM).await?.into()).connect(to.into()).await
 }
 
 async fn to_listener(shared: &Shared, arn: &str, meant: SocketAddrV4) -> io::Result<TcpStream> {

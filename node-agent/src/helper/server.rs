@@ -12,7 +12,6 @@ use std::time::Duration;
 
 use drydock_proto::agent::Observations;
 use prost::Message as _;
-use rustix::fs::{MemfdFlags, memfd_create};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 use tokio::net::{UnixListener, UnixStream};
@@ -156,13 +155,14 @@ async fn carry_out(request: Request, shared: &Arc<Shared>, in_use: &InUse) -> io
         Request::Observations => {
             let response =
                 Observations { observations: shared.witness.observations(), gaps: Vec::from_iter(drops::gap()) };
-            let file = File::from(memfd_create("observations", MemfdFlags::CLOEXEC)?);
+            let file = crate::kernel::memory_file("observations")?;
             file.write_all_at(&response.encode_to_vec(), 0)?;
             return Ok(Some(file.into()));
         }
         Request::Dial { process, host, port } => {
             return Ok(Some(crate::dial::dial(&process, host, port).await?.into()));
         }
+        Request::Bind { address, is_udp } => return super::low_ports::bind(address, is_udp).map(Some),
         Request::Leave => shared.overlay.lock().await.leave(),
         Request::Listen(Process { container, pid }) => return Ok(Some(listen(&container, pid).await?.into())),
     }

@@ -12,7 +12,7 @@ use drydock_model::cidr::Cidr;
 use drydock_proto::agent::observation::Fact;
 use drydock_resolver::{Client, RELAYED};
 use futures_util::future::{OptionFuture, join_all};
-use rustix::process::{Pid, PidfdFlags, pidfd_open};
+use rustix::process::Pid;
 use socket2::{Domain, Socket, Type};
 use tokio::net::unix::pipe::Receiver;
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
@@ -22,6 +22,7 @@ use super::protocol::{Attachment, Process};
 use super::server::{ACCEPT_RETRY, Shared};
 use super::service_connect::{NAMES, Proxies};
 use super::{dns, drops, relay};
+use crate::kernel;
 use crate::namespace::within;
 use crate::netfilter::{self, Chain, Match, Rule, Table, Verdict};
 
@@ -47,6 +48,8 @@ pub(super) struct TaskNetwork {
     pub(super) upstreams: Vec<Ipv4Addr>,
     /// They are asked from the helper's own namespace if the task has name servers of its own.
     has_own_servers: bool,
+    /// See [`Attachment::aws_port`].
+    pub(super) aws_port: Option<u16>,
     process: Process,
     proxies: Option<Proxies>,
 }
@@ -57,11 +60,21 @@ impl TaskNetwork {
         attachment: Attachment,
         shared: Arc<Shared>,
     ) -> io::Result<impl Future<Output = ()> + Send> {
-        let Attachment { process, task_id, region, vpc_id, address, groups, has_own_servers, service_connect, .. } =
-            attachment;
+        let Attachment {
+            process,
+            task_id,
+            region,
+            vpc_id,
+            address,
+            groups,
+            has_own_servers,
+            service_connect,
+            aws_port,
+            ..
+        } = attachment;
         let pid = i32::try_from(process.pid).ok().and_then(Pid::from_raw).ok_or(io::ErrorKind::InvalidInput)?;
         // The descriptor becomes readable when the process ends. Tokio's type for pipes can wait for that without unsafe code.
-        let ended = Receiver::from_owned_fd_unchecked(pidfd_open(pid, PidfdFlags::NONBLOCK)?)?;
+        let ended = Receiver::from_owned_fd_unchecked(kernel::watch_process(pid)?)?;
         // A task's own servers may include the VPC's resolver, so they can't also be that resolver's upstreams.
         let task_root = format!("/proc/{}/root", process.pid);
         let root = if has_own_servers { "" } else { &task_root };
@@ -72,7 +85,7 @@ impl TaskNetwork {
         let servers: Vec<Ipv4Addr> = upstreams.iter().copied().filter(|_| !has_own_servers).chain(of_vpc).collect();
         let relayed: Vec<Cidr> = RELAYED.into_iter().chain(service_connect.as_ref().map(|_| NAMES)).collect();
         let search_domains = search_domains(&format!("{task_root}/etc/resolv.conf"));
-        let open_sockets = move || Ok((bind(&servers, &relayed)?, drops::subscribe()));
+        let open_sockets = move || Ok((bind(&servers, &relayed, aws_port)?, drops::subscribe()));
         let ((udp, tcp), drop_log) = within(&process.container, process.pid, open_sockets).await?;
         let udp = UdpSocket::from_std(udp)?;
         let mut listeners = vec![(TcpListener::from_std(tcp)?, None)];
@@ -83,8 +96,17 @@ impl TaskNetwork {
             }
         }
         let (client, proxies) = (Client { region, vpc_id, address, groups }, service_connect.map(Proxies::new));
-        let network =
-            Arc::new(Self { shared, client, task_id, search_domains, upstreams, has_own_servers, process, proxies });
+        let network = Arc::new(Self {
+            shared,
+            client,
+            task_id,
+            search_domains,
+            upstreams,
+            has_own_servers,
+            aws_port,
+            process,
+            proxies,
+        });
         Ok(async move {
             let tidying = OptionFuture::from(network.proxies.as_ref().map(Proxies::tidy));
             tokio::select! {
@@ -130,8 +152,9 @@ impl TaskNetwork {
         if let Some(port) = inner {
             return relay::serve(&self, stream, SocketAddrV4::new(Ipv4Addr::LOCALHOST, port)).await;
         }
-        let meant: SocketAddrV4 = rustix::net::sockopt::ip_original_dst(&stream)?;
-        if RELAYED.iter().any(|range| range.contains(*meant.ip())) {
+        let meant: SocketAddrV4 = kernel::original_destination(&stream)?;
+        let is_published = *meant.ip() == Ipv4Addr::LOCALHOST && self.aws_port == Some(meant.port());
+        if is_published || RELAYED.iter().any(|range| range.contains(*meant.ip())) {
             return relay::serve(&self, stream, meant).await;
         }
         if !NAMES.contains(*meant.ip()) {
@@ -147,7 +170,7 @@ impl TaskNetwork {
     /// A socket in the task's namespace, whose traffic the rules leave alone.
     pub(super) async fn socket(&self, kind: Type) -> io::Result<Socket> {
         let socket = within(&self.process.container, self.process.pid, move || new_socket(kind)).await?;
-        socket.set_mark(MARK)?;
+        kernel::set_mark(&socket, MARK)?;
         Ok(socket)
     }
 
@@ -158,7 +181,9 @@ impl TaskNetwork {
 }
 
 fn new_socket(kind: Type) -> io::Result<Socket> {
-    Socket::new(Domain::IPV4, kind.nonblocking(), None)
+    let socket = Socket::new(Domain::IPV4, kind, None)?;
+    socket.set_nonblocking(true)?;
+    Ok(socket)
 }
 
 fn listen(address: (Ipv4Addr, u16)) -> io::Result<std::net::TcpListener> {
@@ -189,7 +214,11 @@ pub(crate) fn name_servers(path: &str) -> Vec<Ipv4Addr> {
 }
 
 /// Opens the sockets in the calling thread's namespace, and leads the traffic for these name servers and these ranges to them.
-fn bind(servers: &[Ipv4Addr], relayed: &[Cidr]) -> io::Result<(std::net::UdpSocket, std::net::TcpListener)> {
+fn bind(
+    servers: &[Ipv4Addr],
+    relayed: &[Cidr],
+    aws_port: Option<u16>,
+) -> io::Result<(std::net::UdpSocket, std::net::TcpListener)> {
     const TCP: u8 = 6;
     const UDP: u8 = 17;
     let any_port = (Ipv4Addr::LOCALHOST, 0);
@@ -206,6 +235,12 @@ fn bind(servers: &[Ipv4Addr], relayed: &[Cidr]) -> io::Result<(std::net::UdpSock
         rules.extend(servers.iter().map(|server| redirect(query(*server), port)));
     }
     rules.extend(relayed.iter().map(|range| redirect(vec![Match::Towards(*range), Match::Protocol(TCP)], ports[1].1)));
+    if let Some(port) = aws_port {
+        rules.push(redirect(
+            vec![Match::Destination(Ipv4Addr::LOCALHOST), Match::Protocol(TCP), Match::Ports(port, port)],
+            ports[1].1,
+        ));
+    }
     netfilter::replace(&Table { name: "drydock-helper".into(), chain: Chain::OutputNat, sets: Vec::new(), rules })?;
     Ok((udp, tcp))
 }

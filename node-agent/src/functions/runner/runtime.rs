@@ -68,7 +68,9 @@ pub(super) struct Runtime {
 /// The role's keys as variables, if they are Drydock's own keys. Keys for a real account would expire.
 pub(crate) async fn role_keys() -> Option<[(&'static str, String); 3]> {
     let path = std::env::var("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI").ok()?;
-    std::env::var("AWS_ENDPOINT_URL").ok().filter(|url| url.contains(ENDPOINT))?;
+    std::env::var("AWS_ENDPOINT_URL")
+        .ok()
+        .filter(|url| url.contains(ENDPOINT) || url.contains(drydock_model::published::AWS_HOST))?;
     let (mut stream, mut response) = (tokio::net::TcpStream::connect((ENDPOINT, 80)).await.ok()?, String::new());
     stream.write_all(format!("GET {path} HTTP/1.0\r\nHost: {ENDPOINT}\r\n\r\n").as_bytes()).await.ok()?;
     stream.read_to_string(&mut response).await.ok()?;

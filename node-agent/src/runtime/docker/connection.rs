@@ -12,8 +12,6 @@ use serde_json::Value;
 
 use super::{PING_TIMEOUT, REQUEST_TIMEOUT};
 
-/// Where Docker listens, and Podman's service for those who use it by Docker's name.
-const SOCKET: &str = "unix:///var/run/docker.sock";
 /// A login to a registry, as base64 of JSON.
 const LOGIN: &str = "x-registry-auth";
 /// The end of a container and its removal, as events: Docker's word, then Podman's. Podman says Docker's in its answers, and
@@ -24,19 +22,26 @@ pub(crate) const REMOVED: [&str; 2] = ["destroy", "remove"];
 const STATES: [(&str, &str); 4] =
     [("stopped", "exited"), ("initialized", "created"), ("configured", "created"), ("unknown", "dead")];
 
-/// Where the engine listens: by a setting, else by `DOCKER_HOST`, else Docker's own socket.
-pub(crate) fn host(setting: Option<&str>) -> String {
-    let told = setting.map(str::to_owned).or_else(|| std::env::var("DOCKER_HOST").ok());
-    told.filter(|host| !host.is_empty()).unwrap_or_else(|| SOCKET.to_owned())
+/// Where the engine listens: by a setting, else where the `docker` command would look.
+pub(crate) fn host(setting: Option<&str>) -> std::io::Result<String> {
+    match setting.filter(|host| !host.is_empty()) {
+        Some(host) => Ok(host.to_owned()),
+        None => super::context::selection().map(|selection| selection.host).map_err(std::io::Error::other),
+    }
 }
 
-/// Connects to the engine at `setting`, else where `DOCKER_HOST` says, else at Docker's own socket. Speaks the newest version of the
+/// Whether the engine is reached by a Unix socket.
+pub(crate) fn is_local(setting: Option<&str>) -> bool {
+    host(setting).is_ok_and(|host| host.starts_with("unix:"))
+}
+
+/// Connects to the engine at `setting`, else to the one that the `docker` command would use. Speaks the newest version of the
 /// API that both know, whatever the engine's is.
 ///
 /// # Errors
 /// No engine answers there within two seconds.
 pub async fn connect(setting: Option<&str>) -> Result<Docker, Error> {
-    let docker = Docker::connect_with_host(&host(setting))?.with_timeout(PING_TIMEOUT);
+    let docker = Docker::connect_with_host(&host(setting)?)?.with_timeout(PING_TIMEOUT);
     docker.ping().await?;
     // Podman starts programs of its own to ask for their versions.
     let docker = docker.with_timeout(REQUEST_TIMEOUT).negotiate_version().await?;

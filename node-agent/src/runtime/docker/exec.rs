@@ -190,7 +190,7 @@ impl Exec<'_> {
 
 /// A connection to the engine that bollard speaks to.
 async fn dial(setting: Option<&str>) -> io::Result<Pin<Box<dyn Duplex>>> {
-    let host = connection::host(setting);
+    let host = connection::host(setting)?;
     if let Some(path) = host.strip_prefix("unix://") {
         return Ok(Box::pin(tokio::net::UnixStream::connect(path).await?));
     }

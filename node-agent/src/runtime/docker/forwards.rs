@@ -69,7 +69,7 @@ pub struct Refused {
 /// or a virtual one.
 pub async fn reaches_containers(docker: &Docker) -> bool {
     let ranges = bridge(docker).await;
-    connection::host(None).starts_with("unix:") && ranges.iter().any(|range| vpc::is_routed(*range))
+    connection::is_local(None) && ranges.iter().any(|range| vpc::is_routed(*range))
 }
 
 /// Whether this process is itself in a container on Docker's bridge, where the ports that it opens aren't the machine's.

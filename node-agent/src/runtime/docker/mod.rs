@@ -27,6 +27,7 @@ mod build_image;
 pub(crate) mod cache;
 pub(crate) mod cgroup;
 pub(crate) mod connection;
+pub mod context;
 mod create;
 mod database;
 mod ecr;
@@ -52,12 +53,13 @@ mod named;
 mod network;
 mod observe;
 pub(crate) mod open_files;
-pub(crate) mod own_container;
+pub mod own_container;
 mod own_registry;
 pub(crate) mod pause;
 mod ports;
 mod processes;
 mod public;
+pub(crate) mod published;
 mod router;
 pub(crate) mod routes;
 mod target;
@@ -325,7 +327,7 @@ impl DockerRuntime {
 
     /// Whether Docker's machine is this one, by the way to it.
     pub(crate) fn is_local(&self) -> bool {
-        connection::host(self.settings.host.as_deref()).starts_with("unix:")
+        connection::is_local(self.settings.host.as_deref())
     }
 
     /// Lets the endpoint know what was seen of a container.
@@ -459,7 +461,8 @@ impl ContainerRuntime for DockerRuntime {
             }
         }
         open_files::bound(&mut body, self.open_files_max);
-        variables::tell_defaults(self, spec, &mut body).await;
+        published::prepare_network(self, &spec.task, &mut body);
+        variables::tell_defaults(self, spec, &mut body).await?;
         firelens::set_up(self, spec, &mut body).await?;
         function::set_up(self, spec, &mut body).await?;
         volume::create(self, spec).await?;

@@ -70,6 +70,7 @@ async fn hold(
     loop {
         let public = public::choose(runtime, task, address.map(|address| address.private_ipv4)).await?;
         let mut body = body(runtime, task, image.to_owned(), network, address);
+        super::published::prepare_network(runtime, task, &mut body);
         if let Some(public) = public {
             public::publish(&mut body, task, public);
         }

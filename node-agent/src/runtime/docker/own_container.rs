@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 
 use bollard::Docker;
 use bollard::errors::Error;
-use bollard::models::{ContainerCreateBody, ContainerInspectResponse, HostConfig};
+use bollard::models::{ContainerCreateBody, ContainerInspectResponse, HealthConfig, HostConfig};
 
 use super::connection;
 
 /// The agent's container.
 #[derive(Debug)]
-pub(crate) struct OwnContainer {
+pub struct OwnContainer {
     pub(crate) id: String,
     pub(crate) has_host_network: bool,
     image: Option<String>,
@@ -27,8 +27,7 @@ struct Mounted {
 impl OwnContainer {
     /// `None` if the agent doesn't run in a container of this engine.
     pub(crate) async fn find(docker: &Docker) -> Result<Option<Self>, Error> {
-        let Ok(mounts) = std::fs::read_to_string("/proc/self/mountinfo") else { return Ok(None) };
-        let Some(id) = id_in(&mounts) else { return Ok(None) };
+        let Some(id) = &id() else { return Ok(None) };
         match connection::inspect(docker, id, None).await {
             Ok(seen) => Ok(Some(Self::new(id, seen))),
             Err(Error::DockerResponseServerError { status_code: 404, .. }) => Ok(None),
@@ -36,7 +35,9 @@ impl OwnContainer {
         }
     }
 
-    pub(super) fn new(id: &str, seen: ContainerInspectResponse) -> Self {
+    /// From what the engine says about the container.
+    #[must_use]
+    pub fn new(id: &str, seen: ContainerInspectResponse) -> Self {
         let host = seen.host_config.unwrap_or_default();
         let mut mounts = Vec::new();
         for mount in seen.mounts.into_iter().flatten() {
@@ -55,7 +56,8 @@ impl OwnContainer {
     }
 
     /// The engine's path for one of this container's absolute paths. `None` if the path is in no volume or bind mount.
-    pub(super) fn outside(&self, path: &Path) -> Option<PathBuf> {
+    #[must_use]
+    pub fn outside(&self, path: &Path) -> Option<PathBuf> {
         // A link may lead into another mount. The end of the path needn't exist yet.
         let resolve = |ancestor: &Path| Some(ancestor.canonicalize().ok()?.join(path.strip_prefix(ancestor).ok()?));
         let path = path.ancestors().find_map(resolve)?;
@@ -66,14 +68,22 @@ impl OwnContainer {
     }
 
     /// The request for another container that has this container's image and volumes.
-    pub(crate) fn sibling(&self, command: Vec<String>, host: HostConfig) -> ContainerCreateBody {
+    #[must_use]
+    pub fn sibling(&self, command: Vec<String>, host: HostConfig) -> ContainerCreateBody {
         ContainerCreateBody {
             image: self.image.clone(),
             entrypoint: Some(command),
+            healthcheck: Some(HealthConfig { test: Some(vec!["NONE".to_owned()]), ..Default::default() }),
             host_config: Some(HostConfig { volumes_from: Some(vec![self.id.clone()]), ..host }),
             ..Default::default()
         }
     }
+}
+
+/// The id of the container in which this process runs.
+#[must_use]
+pub fn id() -> Option<String> {
+    id_in(&std::fs::read_to_string("/proc/self/mountinfo").ok()?).map(str::to_owned)
 }
 
 /// The file that Docker mounts as /etc/hostname has the container's id in its path. If Docker itself runs in a container, the id of a

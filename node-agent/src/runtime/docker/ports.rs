@@ -5,8 +5,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, TcpListener, UdpSocket};
-use std::os::linux::net::SocketAddrExt as _;
-use std::os::unix::net::{SocketAddr, UnixListener};
+use std::os::unix::net::UnixListener;
 use std::sync::{Mutex, PoisonError};
 
 use bollard::models::{ContainerCreateBody, ContainerStateStatusEnum, PortBinding};
@@ -153,8 +152,7 @@ async fn claim(runtime: &DockerRuntime, runtime_id: &str) -> Result<Vec<UnixList
     if runtime.is_local() {
         for port in &ports {
             // A name that the kernel gives once, and that goes with whoever has it.
-            let name = SocketAddr::from_abstract_name(format!("drydock/host-port/{port}"));
-            match name.and_then(|name| UnixListener::bind_addr(&name)) {
+            match crate::kernel::bind_abstract(&format!("drydock/host-port/{port}")) {
                 Ok(claim) => claims.push(claim),
                 Err(cause) if cause.kind() == ErrorKind::AddrInUse => {
                     return Err(taken(port, "a container that is being started"));

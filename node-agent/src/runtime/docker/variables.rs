@@ -2,11 +2,11 @@
 //! tells it, and where it finds AWS.
 
 use bollard::models::ContainerCreateBody;
-use drydock_engine::ContainerSpec;
+use drydock_engine::{ContainerSpec, RuntimeError};
 use drydock_proto::ecs::ContainerDefinition;
 use drydock_tls::{PROCESS, TASK_TOKEN_PREFIX};
 
-use super::{DockerRuntime, connection};
+use super::{DockerRuntime, connection, published};
 
 /// One of them is enough for neither to be told.
 const REGION: [&str; 2] = ["AWS_REGION", "AWS_DEFAULT_REGION"];
@@ -37,12 +37,17 @@ struct Aws {
     is_default: bool,
 }
 
-pub(super) async fn tell_defaults(runtime: &DockerRuntime, spec: &ContainerSpec, body: &mut ContainerCreateBody) {
+pub(super) async fn tell_defaults(
+    runtime: &DockerRuntime,
+    spec: &ContainerSpec,
+    body: &mut ContainerCreateBody,
+) -> Result<(), RuntimeError> {
+    let published_url = published::endpoint(runtime, &spec.task).await;
     let port = runtime.endpoint.as_ref().filter(|_| runtime.is_local()).map(|endpoint| endpoint.aws_port());
     let aws = port.and_then(|port| {
         let url = port.url_for(&spec.task, runtime.helper.is_some())?;
         Some(Aws {
-            url,
+            url: published_url.unwrap_or(url),
             is_for_all: port.is_for_all(),
             is_default: port.is_default() && runtime.credentials.file.is_none(),
         })
@@ -59,7 +64,12 @@ pub(super) async fn tell_defaults(runtime: &DockerRuntime, spec: &ContainerSpec,
         }
         more.push(format!("AWS_SESSION_TOKEN={TASK_TOKEN_PREFIX}{}", spec.task.task_arn()));
     }
+    if let Some(aws) = aws.filter(|aws| more.contains(&format!("{ENDPOINT}={}", aws.url))) {
+        let binds = body.host_config.get_or_insert_default().binds.get_or_insert_default();
+        more.extend(published::offer_https(runtime, spec, &aws.url, &names, binds)?);
+    }
     body.env.get_or_insert_default().extend(more);
+    Ok(())
 }
 
 /// The variables that are added to those with these names.

@@ -9,7 +9,9 @@ use std::io;
 use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _, lchown, symlink};
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{CWD, FileType, Mode, mknodat, statfs, syncfs};
+use rustix::fs::statfs;
+
+use crate::kernel;
 
 use super::ledger::Ledger;
 
@@ -62,7 +64,7 @@ fn adopt(original: &Path, target: &Path, work: &Path) -> io::Result<()> {
     sync(work)?;
     let parent = File::open(original.join(".."))?;
     remove(original)?;
-    syncfs(parent)?;
+    kernel::sync_file_system(&parent)?;
     remove(work)
 }
 
@@ -89,7 +91,7 @@ fn copy(source: &Path, target: &Path, links: &mut Links) -> io::Result<()> {
             links.insert(identity(&found), target.to_owned());
         }
     } else {
-        mknodat(CWD, target, FileType::from_raw_mode(found.mode()), Mode::empty(), found.rdev())?;
+        kernel::copy_node(&found, target)?;
         return set_access(target, &found);
     }
     File::open(target)?.set_modified(found.modified()?)?;
@@ -138,7 +140,7 @@ fn remove(folder: &Path) -> io::Result<()> {
 }
 
 fn sync(folder: &Path) -> io::Result<()> {
-    Ok(syncfs(File::open(folder)?)?)
+    kernel::sync_file_system(&File::open(folder)?)
 }
 
 #[cfg(test)]
