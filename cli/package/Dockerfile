@@ -7,6 +7,8 @@ LABEL org.opencontainers.image.title=Drydock org.opencontainers.image.version=$V
 ENV XDG_DATA_HOME=/var/lib
 WORKDIR /var/lib/drydock
 VOLUME /var/lib/drydock
+ENV DRYDOCK_IN_IMAGE=1
 EXPOSE 4566 7700 7701
+HEALTHCHECK --interval=3s --timeout=10s --start-period=5m --retries=5 CMD ["/usr/bin/drydock", "container-health"]
 ENTRYPOINT ["/usr/bin/drydock"]
 CMD ["up"]

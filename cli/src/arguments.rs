@@ -78,7 +78,7 @@ pub fn command() -> clap::Command {
 const EVERYWHERE: &str = "\
 Global options:
       --endpoint <HOST:PORT,…>  The controllers to connect to [env: DRYDOCK_ENDPOINT]
-                                [default: 127.0.0.1:7700, :7710 and :7720]
+                                [default: 127.0.0.1:7700, :7710, :7720 and :4566]
       --cluster <NAME>          The ECS cluster: name or ARN [env: DRYDOCK_CLUSTER] [default: default]
       --region <REGION>         The region [env: DRYDOCK_REGION] [default: the controllers' region]
   -o, --output <OUTPUT>         table, json or yaml [env: DRYDOCK_OUTPUT] [default: table]
@@ -105,7 +105,7 @@ fn named(command: clap::Command) -> clap::Command {
 /// Global options.
 #[derive(Debug, Clone, Default, Args)]
 pub struct Options {
-    /// The controllers as host:port, separated by commas. Any controller accepts any request. [default: 127.0.0.1:7700, :7710 and :7720]
+    /// The controllers as host:port, separated by commas. Any controller accepts any request. [default: 127.0.0.1:7700, :7710, :7720 and :4566]
     #[arg(long, global = true, value_name = "HOST:PORT,…", hide_long_help = true)]
     #[arg(help_heading = "Global options")]
     pub endpoint: Option<String>,
@@ -294,6 +294,8 @@ pub enum Command {
     ///
     /// Exits with the command's exit code.
     Exec(exec::Arguments),
+    /// Opens a local port to a database, a cache, a service or a task.
+    Forward(crate::commands::forward::Arguments),
     /// Prints the completion script for a shell.
     Completion {
         /// The shell.
@@ -306,6 +308,9 @@ pub enum Command {
     },
     /// Prints the version.
     Version,
+    /// The health check of Drydock's image.
+    #[command(hide = true)]
+    ContainerHealth,
     /// The web server of the built-in example image.
     #[command(hide = true)]
     ServeHello(hello::Arguments),

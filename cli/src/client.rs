@@ -115,9 +115,7 @@ impl Client {
         for address in &addresses {
             endpoint(address)?;
         }
-        let channels = Mutex::new(vec![None; addresses.len()]);
-        let silent = addresses.iter().map(|_| AtomicBool::new(false)).collect();
-        let shared = Arc::new(Shared { addresses, channels, silent, turn: AtomicUsize::new(0) });
+        let shared = Shared::new(addresses);
         Ok(Self { shared, login: Arc::default(), stale, region: None, patience: None, slow_answer_max: None })
     }
 
@@ -128,8 +126,17 @@ impl Client {
     pub fn of(options: &Options) -> Result<Self, Failure> {
         let login = Login::find(options.endpoint.as_deref())?;
         let known = Some(login.controllers.join(",")).filter(|known| options.endpoint.is_none() && !known.is_empty());
+        let known = known
+            .or_else(|| options.endpoint.is_none().then(crate::up::container::health::published_endpoint).flatten());
         let client = Self::new(known.as_deref().unwrap_or(options.endpoints()), options.stale)?;
         client.logged_in(login).in_region(options.region.as_deref())
+    }
+
+    /// The same client, which shares no connection with this one.
+    pub(crate) fn with_own_connections(&self) -> Self {
+        let shared = Shared::new(self.shared.addresses.clone());
+        shared.turn.store(self.shared.turn.load(Ordering::Relaxed), Ordering::Relaxed);
+        Self { shared, ..self.clone() }
     }
 
     /// The same client with these credentials.
@@ -416,6 +423,12 @@ impl<'a> Attempts<'a> {
 }
 
 impl Shared {
+    fn new(addresses: Vec<String>) -> Arc<Self> {
+        let channels = Mutex::new(vec![None; addresses.len()]);
+        let silent = addresses.iter().map(|_| AtomicBool::new(false)).collect();
+        Arc::new(Self { addresses, channels, silent, turn: AtomicUsize::new(0) })
+    }
+
     /// The endpoint to ask now: the one that answered last, or the next after it that isn't silent, or just that.
     fn next(&self) -> usize {
         let (first, count) = (self.turn.load(Ordering::Relaxed), self.addresses.len());

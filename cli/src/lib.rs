@@ -33,11 +33,14 @@ use commands::locate::{Located, locate};
 use failure::Failure;
 use output::Screen;
 
+/// Other systems have the client, and run the servers from the image.
+const HAS_SERVERS: bool = cfg!(target_os = "linux");
+
 /// The whole command: reads the command line, carries it out, and says on stderr what went wrong.
 #[must_use]
 pub fn main() -> ExitCode {
     huge_pages::refuse(true);
-    let ended = match processes::Server::of(std::env::args_os().skip(1)) {
+    let ended = match processes::Server::of(std::env::args_os().skip(1)).filter(|_| HAS_SERVERS) {
         Some(server) => server.run(),
         None => run(arguments::read()),
     };
@@ -66,10 +69,21 @@ pub fn run(cli: Cli) -> Result<(), Failure> {
         }
         Command::Manual { folder } => manual::write(&folder),
         Command::Version => output::print(&format!("drydock {}\n", env!("CARGO_PKG_VERSION"))),
+        Command::Controller { verb: None, .. }
+        | Command::Agent(_)
+        | Command::Edge { verb: None, .. }
+        | Command::Ci { verb: None, .. }
+            if !HAS_SERVERS =>
+        {
+            Err(Failure::Usage(
+                "this command needs Linux: run it in Drydock's image, or start a cluster with `drydock up`".to_owned(),
+            ))
+        }
         Command::Controller { verb: None, flags } => processes::controller(*flags),
         Command::Agent(flags) => processes::agent(*flags, &options),
         Command::Edge { verb: None, flags } => processes::edge(*flags, &options),
         Command::ServeHello(arguments) => processes::on_one_thread(hello::run(&arguments)),
+        Command::ContainerHealth => up::container::health::check(),
         Command::NetworkHelper { folder } => processes::network_helper(&folder),
         Command::FunctionRunner { command } => processes::on_one_thread(async {
             let ended = drydock_node_agent::functions::runner::run(command, processes::stop_signal()).await;
@@ -155,6 +169,7 @@ async fn carry_out(context: Context, command: Command) -> Result<(), Failure> {
         Command::Discover(arguments) => commands::discover::run(&context, arguments).await,
         Command::Events(arguments) => commands::events::run(&context, arguments).await,
         Command::Exec(arguments) => commands::exec::run(&context, arguments).await,
+        Command::Forward(arguments) => Box::pin(commands::forward::run(&context, arguments)).await,
         Command::Logs(arguments) => commands::logs::run(&context, arguments).await,
         // The other commands ask no controller: `run` has carried them out.
         _ => Ok(()),

@@ -382,7 +382,8 @@ pub fn edge(flags: EdgeFlags, options: &Options) -> Result<(), Failure> {
     let config = edge_config(flags, options)?;
     log_to_stderr();
     let runtime = drydock_edge::runtime().map_err(Failure::system("can't start the runtime"))?;
-    let ended = runtime.block_on(async { drydock_edge::run(config, stopped(with_parent)).await });
+    let opener = drydock_node_agent::helper::LowPorts::of(&config);
+    let ended = runtime.block_on(async { drydock_edge::run_with(config, opener, stopped(with_parent)).await });
     runtime.shutdown_timeout(RUNTIME_END_MAX);
     ended.map_err(|error| Failure::Other(error.to_string()))
 }

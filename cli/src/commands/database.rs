@@ -178,6 +178,37 @@ pub async fn warn(context: &Context) {
     }
 }
 
+/// The task that serves a database or a cache.
+pub(super) struct Server {
+    /// Has the task's region and cluster.
+    pub(super) context: Context,
+    pub(super) task: String,
+    pub(super) port: u16,
+}
+
+/// `None` if no database or cache has the name, or if the user may not list them.
+pub(super) async fn server(context: &Context, name: &str) -> Result<Option<Server>, Failure> {
+    let mut all = match fetch(context).await {
+        Err(Failure::Ecs { exception, .. }) if exception.starts_with("AccessDenied") => return Ok(None),
+        listing => listing?.1,
+    };
+    all.retain(|database| !database.is_snapshot() && database.is_meant(context, name));
+    if all.is_empty() {
+        return Ok(None);
+    }
+    let Database { region, task, endpoint, status, problem, .. } = find(context, all, name)?;
+    let port = endpoint
+        .rsplit(':')
+        .next()
+        .and_then(|port| port.parse().ok())
+        .filter(|_| !task.is_empty() && status != "creating");
+    let port =
+        port.ok_or_else(|| Failure::Other(format!("{name} takes no connections: its status is {status}. {problem}")))?;
+    let context =
+        Context { client: context.client.in_region(Some(&region))?, cluster: CLUSTER.to_owned(), ..context.clone() };
+    Ok(Some(Server { context, task, port }))
+}
+
 fn list(context: &Context, response: &Value, all: &[Database]) -> Result<(), Failure> {
     context.screen.answer(response, || {
         let mut table = Table::new(&["NAME", "ENGINE", "STATUS", "HOST", "ENDPOINT"]);
@@ -195,8 +226,7 @@ fn list(context: &Context, response: &Value, all: &[Database]) -> Result<(), Fai
 }
 
 fn find(context: &Context, mut all: Vec<Database>, name: &str) -> Result<Database, Failure> {
-    all.retain(|one| one.name == name || format!("{}/{}", one.engine, one.name) == name);
-    all.retain(|one| context.client.region().is_none_or(|region| region == one.region));
+    all.retain(|database| database.is_meant(context, name));
     if all.len() > 1 {
         let choices: Vec<_> =
             all.iter().map(|one| format!("{}/{} --region {}", one.engine, one.name, one.region)).collect();
@@ -213,6 +243,11 @@ fn find(context: &Context, mut all: Vec<Database>, name: &str) -> Result<Databas
 }
 
 impl Database {
+    fn is_meant(&self, context: &Context, name: &str) -> bool {
+        let has_name = self.name == name || format!("{}/{}", self.engine, self.name) == name;
+        has_name && context.client.region().is_none_or(|region| region == self.region)
+    }
+
     fn is_snapshot(&self) -> bool {
         self.kind.ends_with("Snapshot")
     }

@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use clap::Subcommand;
-use drydock_proto::control::{DescribeEdgesRequest, Edge};
+use drydock_proto::control::{DescribeEdgesRequest, Edge, ListenerPlace};
 
 use super::Context;
 use crate::client::Kind;
@@ -41,6 +41,12 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
     }
 }
 
+/// Where the listeners answer.
+pub(super) async fn places(context: &Context) -> Result<Vec<ListenerPlace>, Failure> {
+    let response = context.client.ask(Kind::Read, DescribeEdgesRequest { own: false }).await?;
+    Ok(response.edges.into_iter().flat_map(|edge| edge.listeners).collect())
+}
+
 /// Says where a listener doesn't answer at its own port, and why. It is there all the same if nobody can say.
 pub(super) async fn note_detours(context: &Context, listener_arn: &str, patience: Duration) {
     let until = Instant::now() + patience;
@@ -54,9 +60,14 @@ pub(super) async fn note_detours(context: &Context, listener_arn: &str, patience
         tokio::time::sleep(POLL).await;
     };
     for edge in &edges {
-        for place in edge.listeners.iter().filter(|one| one.listener_arn == listener_arn && !one.reason.is_empty()) {
-            let at = if place.address.is_empty() { String::new() } else { format!(" it answers at {}", place.address) };
-            context.screen.note(&format!("on {}{at}: {}", edge.machine, place.reason));
+        for place in edge.listeners.iter().filter(|place| place.listener_arn == listener_arn) {
+            if !place.url.is_empty() && !place.address.is_empty() {
+                context.screen.note(&format!("on the published port it answers at {}", place.url));
+            } else if !place.reason.is_empty() {
+                let at =
+                    if place.address.is_empty() { String::new() } else { format!(" it answers at {}", place.address) };
+                context.screen.note(&format!("on {}{at}: {}", edge.machine, place.reason));
+            }
         }
     }
 }
@@ -75,7 +86,11 @@ fn table(edges: &[Edge]) -> Table {
         for place in &edge.listeners {
             // `app/web/50dc6c495c0c9188/f2f7dc8efc522ab2`: what differs.
             let (_, name) = place.listener_arn.split_once(":listener/").unwrap_or(("", &place.listener_arn));
-            let address = if place.address.is_empty() { "-" } else { &place.address };
+            let address = match (&*place.address, &*place.url) {
+                ("", _) => "-",
+                (address, "") => address,
+                (_, url) => url,
+            };
             table.row(row(name, address, &place.reason));
         }
     }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+use drydock_model::arn::short_name;
 use drydock_proto::control::exec_input::Item as In;
 use drydock_proto::control::exec_output::Item as Out;
 use drydock_proto::control::{
@@ -96,14 +97,29 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
             .into_iter()
             .collect(),
     };
+    let task = find_task(context, &arguments.task).await?.unwrap_or_else(|| arguments.task.clone());
+    if !short_name(&task).starts_with(short_name(&arguments.task)) {
+        context.screen.note(&format!("task {} of {}", short_id(&task), arguments.task));
+    }
     let target = ExecTarget {
         cluster: context.cluster.clone(),
-        task: task(context, arguments.task).await?,
+        task,
         container: arguments.container.unwrap_or_default(),
         command: Some(command),
         region: context.client.region().unwrap_or_default().to_owned(),
         session_id: String::new(),
     };
+    let (outputs, to) = open(context, target).await?;
+    let session = Session { to, outputs, tty, input };
+    // The terminal is itself again before anything is said of the end.
+    match session.hold().await? {
+        0 => Ok(()),
+        code => Err(Failure::Ended(u8::try_from(code).unwrap_or(u8::MAX))),
+    }
+}
+
+/// Begins a session.
+pub(super) async fn open(context: &Context, target: ExecTarget) -> Result<(Streaming<ExecOutput>, ToCommand), Failure> {
     let call = async |mut control: ControlApi, request: tonic::Request<ExecTarget>| {
         let (to, requests) = mpsc::channel(MESSAGES_MAX);
         let request = request.map(|target| {
@@ -114,24 +130,19 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
         let outputs = control.exec(request).await?;
         Ok(outputs.map(|outputs| (outputs, to)))
     };
-    let (outputs, to) = context.client.open(Kind::Once, target, call).await?;
-    let session = Session { to, outputs, tty, input };
-    // The terminal is itself again before anything is said of the end.
-    match session.hold().await? {
-        0 => Ok(()),
-        code => Err(Failure::Ended(u8::try_from(code).unwrap_or(u8::MAX))),
-    }
+    context.client.open(Kind::Once, target, call).await
 }
 
 /// The task that is meant: what is no task's id may be a service's name.
-async fn task(context: &Context, given: String) -> Result<String, Failure> {
+pub(super) async fn find_task(context: &Context, name: &str) -> Result<Option<String>, Failure> {
+    let given = name.to_owned();
     let task = ids::task(context, &given).await?;
     if task != given || ids::is_whole(&task) {
-        return Ok(task);
+        return Ok(Some(task));
     }
     let (services, _) = pages::services(&context.client, &context.cluster, std::slice::from_ref(&given)).await?;
     if services.is_empty() {
-        return Ok(task);
+        return Ok(None);
     }
     let request =
         ListTasksRequest { cluster: context.in_cluster(), service_name: Some(given.clone()), ..Default::default() };
@@ -140,9 +151,7 @@ async fn task(context: &Context, given: String) -> Result<String, Failure> {
     let runs = tasks.into_iter().filter(|task| task.last_status.as_deref() == Some("RUNNING"));
     let newest = runs.max_by_key(|task| task.started_at.map(|at| (at.seconds, at.nanos)));
     let none = || Failure::Partly(format!("service {given} has no running task"));
-    let arn = newest.and_then(|task| task.task_arn).ok_or_else(none)?;
-    context.screen.note(&format!("task {} of {given}", short_id(&arn)));
-    Ok(arn)
+    newest.and_then(|task| task.task_arn).map(Some).ok_or_else(none)
 }
 
 fn size() -> Option<TerminalSize> {
@@ -222,7 +231,7 @@ fn lost(why: &str) -> Failure {
     Failure::Unavailable(format!("the session broke, and the command was ended with it: {why}"))
 }
 
-fn said(item: In) -> ExecRequest {
+pub(super) fn said(item: In) -> ExecRequest {
     ExecRequest { item: Some(exec_request::Item::Input(ExecInput { item: Some(item) })) }
 }
 

@@ -19,6 +19,7 @@ pub mod events;
 pub mod exec;
 pub mod explain;
 pub mod flags;
+pub mod forward;
 pub mod ids;
 pub mod interrupt;
 pub mod listener;

@@ -15,9 +15,10 @@ pub async fn run(context: &Context, service: String) -> Result<(), Failure> {
     context.screen.text(&format!("{address}\n"))?;
     let desktop =
         ["DISPLAY", "WAYLAND_DISPLAY"].iter().any(|name| std::env::var_os(name).is_some_and(|one| !one.is_empty()));
-    if desktop && std::io::stdout().is_terminal() {
+    let is_mac = cfg!(target_os = "macos");
+    if (desktop || is_mac) && std::io::stdout().is_terminal() {
         // Where there is no such program, the address is there all the same.
-        let _ = Command::new("xdg-open")
+        let _ = Command::new(if is_mac { "open" } else { "xdg-open" })
             .arg(&address)
             .stdin(Stdio::null())
             .stdout(Stdio::null())

@@ -2,13 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use drydock_proto::control::{DescribeEdgesRequest, ListenerPlace};
 use drydock_proto::elasticloadbalancingv2::Rule;
 use drydock_words::address::{Targets, leads_to, name_in, share, target_groups, url};
 use serde::Serialize;
 
 use super::{Context, balancers, pages, target_group};
-use crate::client::Kind;
 use crate::failure::Failure;
 use crate::output::Table;
 
@@ -92,8 +90,7 @@ pub async fn routes(context: &Context, service: &str) -> Result<Vec<Route>, Fail
             "{service} has no load balancer: name a target group in its loadBalancers"
         )));
     }
-    let edges = context.client.ask(Kind::Read, DescribeEdgesRequest { own: false }).await?;
-    let places: Vec<ListenerPlace> = edges.edges.into_iter().flat_map(|edge| edge.listeners).collect();
+    let places = super::edge::places(context).await?;
     let (mut routes, mut seen) = (Vec::new(), BTreeSet::new());
     for group in &groups {
         let found = balancers::target_group(context, group).await?;

@@ -6,9 +6,10 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use drydock_controller::config::{AwsPort, make_secrets_key};
+use drydock_controller::config::make_secrets_key;
 use drydock_model::cidr::Cidr;
 use drydock_model::placement::{SHARED_HOST_PORTS, SHARED_PORTS};
+use drydock_node_agent::runtime::docker::context;
 use drydock_proto::control::{RemoveControllerRequest, StatusRequest};
 use serde_json::json;
 use tokio::sync::mpsc;
@@ -17,6 +18,7 @@ use super::TrafficFlags;
 use super::capacity::{Capacity, zone_letters};
 use super::console::Console;
 use super::engine_flags::EngineFlags;
+use super::exposure::Exposure;
 use super::layout::{ControllerPlace, DataDir, FLEET, Layout, replace_with_mode, taken};
 use super::supervise::{NOTICES_MAX, Notice, Program, Supervised};
 use super::{image, ready};
@@ -87,6 +89,7 @@ pub struct Children {
     pub port_forwarder: Option<String>,
     /// How long agents may take to stop their tasks and end; then they are killed.
     pub agent_grace: Duration,
+    pub(super) exposure: Exposure,
 }
 
 impl Children {
@@ -124,6 +127,7 @@ impl Children {
             public_names: Vec::new(),
             port_forwarder: None,
             agent_grace: AGENT_GRACE,
+            exposure: Exposure::of(layout),
         };
         (children, receiver)
     }
@@ -177,7 +181,7 @@ impl Children {
                 "listen": SocketAddr::new(listen, place.api_port),
                 "advertise": place.api_address(listen),
             },
-            "aws": self.aws.over(AwsPort { reset: true, ..AwsPort::at(SocketAddr::new(listen, place.aws_port)) }),
+            "aws": self.aws.over(self.exposure.aws_port(place)),
             "peer": { "listen": place.peer_address() },
             "public_names": self.public_names,
             "region": self.layout.region,
@@ -325,10 +329,11 @@ impl Children {
             "data_dir": self.folder.join(EDGE),
             "machine": machine(),
             "metrics": metrics,
+            "docker_host": self.exposure.low_ports_engine,
             "never_resend": self.traffic.never_resend,
             "access_logs": self.traffic.access_logs,
         });
-        let program = self.program("edge", EDGE, &config, EDGE_GRACE);
+        let program = self.program("edge", EDGE, &config, EDGE_GRACE.min(self.agent_grace));
         match program.and_then(|program| Supervised::start(program, self.notices.clone())) {
             Ok(started) => self.edge = Some(started),
             // Full: people have enough to read.
@@ -417,7 +422,10 @@ impl Children {
             "memory_mib": self.capacity.memory_mib,
             "availability_zone": zone,
             "docker": {
-                "bind_ip": self.layout.listen,
+                // An agent that restarts must not follow the user to another context.
+                "host": context::selection().ok().map(|selection| selection.host),
+                "bind_ip": self.exposure.ports_address,
+                "published": self.exposure.for_agents(),
                 "public_addresses": self.public_addresses.map(|range| range.to_string()),
                 // The agents share one Docker engine.
                 "parallel_networks": processors.div_ceil(usize::from(self.layout.instances).max(1)),
@@ -492,7 +500,10 @@ impl Children {
         let mut table = Table::new(&["CONTROLLER", "API", "AWS ENDPOINT", "ROLE"]);
         for place in &self.layout.controllers {
             let role = if place.name == leader { "LEADER" } else { "FOLLOWER" };
-            let (api, aws) = (place.api_address(self.layout.listen), place.aws_url(self.layout.listen));
+            let (api, aws) = match self.exposure.only_address() {
+                Some(address) => (address.clone(), format!("http://{address}")),
+                None => (place.api_address(self.layout.listen), place.aws_url(self.layout.listen)),
+            };
             table.row([place.name.clone(), api, aws, role.to_owned()]);
         }
         let mut agents = Table::new(&["AGENT", "ZONE", "RUNTIME", "CPU", "MEMORY"]);

@@ -45,13 +45,16 @@ impl Detours {
         let answers = join_all(asking).await;
         self.asked = Some(Instant::now());
         let places = answers.into_iter().flatten().flat_map(|answer| answer.edges).flat_map(|edge| edge.listeners);
-        for place in places.filter(|place| !place.reason.is_empty()) {
+        for place in places.filter(|place| {
+            !place.reason.is_empty() || (!place.url.is_empty() && place.listener_arn.contains(":listener/"))
+        }) {
             let owner = name_in(place.listener_arn.rsplit_once('/').map_or("", |(owner, _)| owner));
-            let how = match place.address.as_str() {
-                "" => "doesn't answer".to_owned(),
-                address => format!("answers at {address}"),
+            let how = match (place.address.as_str(), place.url.as_str()) {
+                ("", _) => format!("doesn't answer: {}", place.reason),
+                (address, "") => format!("answers at {address}: {}", place.reason),
+                (_, url) => format!("answers at {url}"),
             };
-            let line = format!("a listener of load balancer {owner} {how}: {}", place.reason);
+            let line = format!("a listener of load balancer {owner} {how}");
             if self.told.insert(line.clone()) {
                 console.line(&line);
             }

@@ -131,7 +131,7 @@ pub async fn show(
         addresses(&tasks).iter().for_each(|line| console.line(line));
     }
     let address = example_address::answers(context, name, start + EXAMPLE_MAX).await?;
-    if let Some(docker) = docker.filter(|_| address.is_some())
+    if let Some(docker) = docker.filter(|_| address.as_ref().is_some_and(|url| !url.contains(".localhost")))
         && forwards::is_on_bridge(docker).await
     {
         console.line(&format!("{name} answers at these; its load balancer needs `docker run --network host`"));

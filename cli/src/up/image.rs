@@ -10,7 +10,7 @@ use bollard::Docker;
 use bollard::query_parameters::CreateImageOptionsBuilder;
 use bytes::Bytes;
 use drydock_node_agent::helper::shared_libraries;
-use drydock_node_agent::runtime::docker::{connect, stored_login};
+use drydock_node_agent::runtime::docker::{connect, context, stored_login};
 use futures_util::StreamExt as _;
 use tokio::sync::mpsc;
 
@@ -29,16 +29,14 @@ const PARTS_AHEAD: usize = 4;
 /// The label that tells which program an image of ours holds.
 const BUILD_LABEL: &str = "drydock.build";
 
-/// An engine, where one is reachable: by `DOCKER_HOST`, or at its usual socket.
+/// An engine, where one is reachable: the one that the `docker` command would use.
 pub async fn engine() -> Result<Docker, String> {
     connect(None).await.map_err(|error| error.to_string())
 }
 
 /// Where `docker login` stores the logins of whoever started this program.
 pub fn logins() -> Option<PathBuf> {
-    let set = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
-    let folder = set("DOCKER_CONFIG").or_else(|| set("HOME").map(|home| home.join(".docker")))?;
-    Some(folder.join("config.json"))
+    Some(context::settings_folder()?.join("config.json"))
 }
 
 /// Whether the engine has the image.

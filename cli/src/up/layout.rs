@@ -243,6 +243,10 @@ impl DataDir {
         &self.path
     }
 
+    pub(super) fn is_new(&self) -> bool {
+        !self.path.join(LAYOUT_FILE).exists()
+    }
+
     /// Writes into the lock who holds it, for whoever finds it held.
     pub fn sign(&mut self, layout: &Layout) {
         let text = format!("`drydock up` (process {}) at {}\n", std::process::id(), layout.api_addresses().join(", "));

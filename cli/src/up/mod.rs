@@ -5,11 +5,14 @@ pub mod capacity;
 pub mod children;
 pub mod clean;
 pub mod console;
+pub(crate) mod container;
 pub mod detours;
+mod engine;
 pub mod engine_flags;
 pub mod example;
 mod example_address;
 mod example_shop;
+mod exposure;
 pub mod forwarder;
 pub mod image;
 mod init;
@@ -23,8 +26,8 @@ pub mod supervise;
 pub mod vpc;
 pub mod warnings;
 
-use std::net::IpAddr;
-use std::path::PathBuf;
+use std::net::{IpAddr, TcpListener};
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use bollard::Docker;
@@ -45,8 +48,12 @@ use crate::processes::{public_name, stop_signal};
 use capacity::Capacity;
 use children::Children;
 use console::Console;
+use container::front::Outcome;
+use container::{Site, launcher};
 use detours::Detours;
+pub(crate) use engine::runtime;
 use example::Example;
+use exposure::Exposure;
 use forwarder::Forwarder;
 use layout::{DataDir, Layout, Wishes};
 use machines::Machines;
@@ -83,6 +90,10 @@ pub struct Arguments {
     /// The folder that keeps the cluster's data between runs [default: ~/.local/share/drydock/up].
     #[arg(long, value_name = "FOLDER")]
     data_dir: Option<PathBuf>,
+    /// Runs the cluster in a container of Drydock's image, behind one published port and with its data in a Docker volume. This is for
+    /// engines in a virtual machine, and the default on macOS.
+    #[arg(long, value_name = "IMAGE", num_args = 0..=1, default_missing_value = launcher::DEFAULT_IMAGE)]
+    image: Option<String>,
     /// Starts an example, and shows its progress until it runs.
     #[arg(long, value_enum, value_name = "NAME")]
     example: Option<Example>,
@@ -142,6 +153,10 @@ pub struct Arguments {
     /// For this run, lets every CloudFormation stack have placeholders for the resources whose types Drydock doesn't support.
     #[arg(long)]
     skip_unsupported: bool,
+    /// Has tasks reach S3 by HTTPS, which the Go SDK needs to upload a stream. The AWS CLI and the SDKs for Go, JavaScript and Python are
+    /// told to trust the certificate.
+    #[arg(long)]
+    s3_https: bool,
     /// A folder that stands in for S3 when tasks load environmentFiles, with a subfolder for each bucket.
     #[arg(long, value_name = "FOLDER")]
     s3_folder: Option<PathBuf>,
@@ -159,6 +174,47 @@ pub struct Arguments {
     /// The memory that each instance offers, in MiB [default: its share of the machine, at least 4096, and no limit for Fargate].
     #[arg(long, value_name = "MIB")]
     instance_memory: Option<u32>,
+}
+
+impl Arguments {
+    fn wishes(&self) -> Wishes {
+        let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+        Wishes {
+            controllers: self.controllers,
+            instances: self.instances,
+            simulated_instances: self.simulated_instances,
+            api_port: self.api_port,
+            aws_port: self.aws_port,
+            listen: self.listen,
+            region: self.region.clone(),
+            account_id: self.account_id.clone(),
+            fast: self.fast,
+            healthy_after_ms: self.healthy_after.map(millis),
+        }
+    }
+
+    fn configure(&self, children: &mut Children) -> Result<(), Failure> {
+        if let Some(folder) = &self.s3_folder {
+            let whole =
+                std::path::absolute(folder).map_err(Failure::system(format!("can't find {}", folder.display())))?;
+            children.s3_folder = Some(whole);
+        }
+        children.like_aws = self.like_aws;
+        children.skip_unsupported = self.skip_unsupported;
+        children.engines = self.engines.clone();
+        children.otlp_endpoint.clone_from(&self.traces.otlp_endpoint);
+        children.public_addresses = self.public_addresses;
+        children.traffic.clone_from(&self.traffic);
+        children.public_names.clone_from(&self.public_name);
+        Ok(())
+    }
+
+    /// The files and folders that the cluster reads.
+    fn input_paths(&self) -> impl Iterator<Item = &Path> {
+        [self.init.as_deref(), self.names.as_deref(), self.s3_folder.as_deref(), self.aws.keys_file()]
+            .into_iter()
+            .flatten()
+    }
 }
 
 /// Where load balancers are to be quicker than AWS's or just as unkind, and what they write down.
@@ -194,54 +250,73 @@ pub enum Runtime {
 /// The folder is in use or contradicts the arguments, a port is taken, or something didn't come up. Everything that was
 /// started is stopped before this returns.
 pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
-    let path = arguments.data_dir.clone().map_or_else(layout::default_path, Ok)?;
-    if arguments.clean {
-        return clean::run(&path, &Console::new(&screen)).await;
+    if let Some(image) = arguments.image.as_deref().or((!crate::HAS_SERVERS).then_some(launcher::DEFAULT_IMAGE)) {
+        return launcher::run(image, &arguments);
     }
+    let path = arguments.data_dir.clone().map_or_else(layout::default_path, Ok)?;
+    let console = Console::new(&screen);
+    let (site, front) = Box::pin(container::locate(&arguments, &path)).await?;
+    if arguments.clean {
+        if let Some(front) = &front {
+            front.await_predecessor().await?;
+        }
+        return clean::run(&path, &console).await;
+    }
+    if let Some((front, outside)) = front.as_ref().zip(site.outside()) {
+        match Box::pin(front.run(&arguments, outside, &console)).await? {
+            Outcome::Stopped => return Ok(()),
+            Outcome::Unsuitable(reason) => console.line(&format!(
+                "note: {reason}. The cluster runs in this container instead, so its load balancers can't reach awsvpc tasks, and \
+                 killing it leaves its tasks running"
+            )),
+        }
+    }
+    Box::pin(run_cluster(&arguments, &path, &site, screen)).await
+}
+
+async fn run_cluster(arguments: &Arguments, path: &Path, site: &Site, screen: Screen) -> Result<(), Failure> {
     let aws = arguments.aws.clone().checked()?;
     let names = arguments.names.as_ref().map(|file| names::read(file, arguments.strict)).transpose()?;
     let init = arguments.init.as_deref().map(init::Folder::read).transpose()?;
-    let mut data = DataDir::open(&path)?;
-    let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-    let (layout, notes) = data.layout(&Wishes {
-        controllers: arguments.controllers,
-        instances: arguments.instances,
-        simulated_instances: arguments.simulated_instances,
-        api_port: arguments.api_port,
-        aws_port: arguments.aws_port,
-        listen: arguments.listen,
-        region: arguments.region.clone(),
-        account_id: arguments.account_id.clone(),
-        fast: arguments.fast,
-        healthy_after_ms: arguments.healthy_after.map(millis),
-    })?;
+    let mut data = DataDir::open(path)?;
+    let (mut layout, notes) =
+        data.layout(&exposure::adapt_wishes(arguments.wishes(), site, arguments, data.is_new()))?;
+    exposure::adapt_layout(&mut layout, site, arguments);
+    let console = Console::new(&screen);
+    if let Site::Inner(_) = site
+        && let Some((address, port)) = layout.ports().into_iter().find(|address| TcpListener::bind(address).is_err())
+    {
+        console.line(&format!("can't listen on {address}:{port}"));
+        return Err(Failure::Ended(container::EXIT_PORTS_TAKEN));
+    }
     data.sign(&layout);
     // For the end, when controllers go away: any answer will do.
     let client = Client::new(&layout.api_addresses().join(","), true)?;
-    let console = Console::new(&screen);
     notes.iter().for_each(|note| console.line(note));
     let docker = runtime(arguments.runtime, &console).await?;
-    note_container(docker.as_ref(), &layout, &console).await;
     let capacity = Capacity::of(arguments.instance_cpu, arguments.instance_memory, layout.instances);
     let fleet = Capacity::pretended(arguments.instance_cpu, arguments.instance_memory);
     let (mut children, mut notices) = Children::new(&data, &layout, docker.is_some(), (capacity, fleet), aws);
-    if let Some(folder) = &arguments.s3_folder {
-        let whole = std::path::absolute(folder).map_err(Failure::system(format!("can't find {}", folder.display())))?;
-        children.s3_folder = Some(whole);
+    arguments.configure(&mut children)?;
+    children.exposure = Exposure::at(site, &layout, arguments, data.path())?;
+    children.agent_grace = site.outside().map_or(children.agent_grace, |outside| outside.agent_grace);
+    match (site, &docker) {
+        (Site::Machine, Some(docker)) => {
+            children.exposure.low_ports_engine = engine::on_this_network(docker, &console).await
+        }
+        (Site::Inner(_), Some(docker)) => {
+            // Containers of an earlier run have another published port, and another owner in their labels.
+            remove_leftovers(docker, &data, arguments, site, &console).await;
+        }
+        _ => {}
     }
-    children.like_aws = arguments.like_aws;
-    children.skip_unsupported = arguments.skip_unsupported;
-    children.engines = arguments.engines.clone();
-    children.otlp_endpoint.clone_from(&arguments.traces.otlp_endpoint);
-    children.public_addresses = arguments.public_addresses;
-    children.traffic.clone_from(&arguments.traffic);
-    children.public_names.clone_from(&arguments.public_name);
     // Until all has stopped.
     let forwarder = forwarder(docker.as_ref(), &layout).await?;
     children.port_forwarder = forwarder.as_ref().map(|forwarder| forwarder.socket().to_owned());
-    let mut interrupted = std::pin::pin!(stop_signal());
+    let mut interrupted = std::pin::pin!(interruption(site));
     let ended = {
-        let mut work = Box::pin(work(&arguments, names, init, &screen, &console, &mut children, docker.as_ref()));
+        let mut work =
+            Box::pin(work((arguments, site), names, init, &screen, &console, &mut children, docker.as_ref()));
         loop {
             tokio::select! {
                 ended = &mut work => break ended,
@@ -259,7 +334,7 @@ pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
     match stop(&mut children, &mut notices, &client, &console).await {
         true => {
             if let Some(docker) = &docker {
-                remove_leftovers(docker, &data, &arguments, &console).await;
+                remove_leftovers(docker, &data, arguments, site, &console).await;
             }
             console.line(&format!("stopped; data is kept in {}", data.path().display()));
         }
@@ -267,20 +342,22 @@ pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
             console.line(
                 "not waiting any longer: containers may keep running. The next start adopts them; this removes them:",
             );
-            console.line(&format!("  {}", clean_up(&arguments)));
+            console.line(&format!("  {}", clean_up(arguments)));
         }
         false => console.line("not waiting any longer"),
     }
     ended
 }
 
-/// Says where it runs in a container whose loopback addresses nobody else reaches.
-async fn note_container(docker: Option<&Docker>, layout: &Layout, console: &Console) {
-    if let Some(docker) = docker.filter(|_| layout.listen.is_loopback())
-        && forwards::is_on_bridge(docker).await
-    {
-        console.line("note: this container's 127.0.0.1 isn't reachable from outside: either give `docker run`");
-        console.line("  --network host, or give `up` --listen 0.0.0.0 and a new data folder");
+/// Completes when the cluster is to stop.
+fn interruption(site: &Site) -> impl Future<Output = ()> + use<> {
+    let signal = stop_signal();
+    let has_front = matches!(site, Site::Inner(_));
+    async move {
+        tokio::select! {
+            () = signal => {}
+            () = container::front::stop_request(), if has_front => {}
+        }
     }
 }
 
@@ -306,8 +383,13 @@ async fn stop(
 }
 
 /// Removes the containers of agents that were killed before they could: after the end nobody else would.
-async fn remove_leftovers(docker: &Docker, data: &DataDir, arguments: &Arguments, console: &Console) {
+async fn remove_leftovers(docker: &Docker, data: &DataDir, arguments: &Arguments, site: &Site, console: &Console) {
     let removed = match clean::agents(data.path()) {
+        // There may be no next start that would remove the tasks' volumes.
+        Ok(agents) if matches!(site, Site::Inner(_)) && !agents.is_empty() => leftovers::remove(docker, &agents)
+            .await
+            .map(|removed| removed.containers)
+            .map_err(|error| error.to_string()),
         Ok(agents) => leftovers::remove_containers(docker, &agents).await.map_err(|error| error.to_string()),
         Err(failure) => Err(failure.to_string()),
     };
@@ -330,26 +412,6 @@ fn clean_up(arguments: &Arguments) -> String {
     format!("drydock up --clean{}", folder.unwrap_or_default())
 }
 
-/// The engine that is wanted, or `None` where containers are simulated.
-///
-/// # Errors
-/// None is reachable, and nothing else will do.
-pub(crate) async fn runtime(wanted: Runtime, console: &Console) -> Result<Option<Docker>, Failure> {
-    if wanted == Runtime::Simulated {
-        return Ok(None);
-    }
-    match image::engine().await {
-        Ok(docker) => Ok(Some(docker)),
-        Err(reason) if wanted == Runtime::Docker => {
-            Err(Failure::Other(format!("no Docker engine is reachable: {reason}")))
-        }
-        Err(reason) => {
-            console.line(&format!("no Docker engine is reachable ({reason}): containers are simulated"));
-            Ok(None)
-        }
-    }
-}
-
 /// What listens on tasks' ports, where several agents would take them from each other.
 ///
 /// # Errors
@@ -365,7 +427,7 @@ pub(crate) async fn forwarder(docker: Option<&Docker>, layout: &Layout) -> Resul
 
 /// Starts everything; goes on for ever, or with `--once` until all is there.
 async fn work(
-    arguments: &Arguments,
+    (arguments, site): (&Arguments, &Site),
     described: Option<Names>,
     init: Option<init::Folder>,
     screen: &Screen,
@@ -403,14 +465,18 @@ async fn work(
     let leader = status.controllers.iter().find(|c| c.id == status.leader_id).map_or("", |c| c.name.as_str());
     children.all_are_ready();
     console.text(&children.overview(leader));
+    let only_address = children.exposure.only_address();
     if let Some(first) = layout.controllers.first().filter(|_| arguments.aws.serves_dashboard()) {
-        console.line(&format!("dashboard: {}/", first.aws_url(layout.listen)));
+        let url =
+            only_address.as_ref().map_or_else(|| first.aws_url(layout.listen), |address| format!("http://{address}"));
+        console.line(&format!("dashboard: {url}/"));
     }
     let mut machines = Machines::of(children);
     if let Some(folder) = &init {
         let target = init::Target { client: &client, layout: &layout, keys_file: arguments.aws.keys_file() };
         machines.serve_during(target.apply(folder, console), children, &client, docker, console).await?;
     }
+    site.admit_clients(children.folder(), &layout, console)?;
     console.line(&format!("ready after {:.1} s", start.elapsed().as_secs_f64()));
     let context =
         Context { client: client.clone(), screen: *screen, cluster: ready::CLUSTER.to_owned(), cluster_is_named: true };
@@ -422,19 +488,31 @@ async fn work(
     if arguments.once {
         return Ok(());
     }
-    console.text(&next_steps(&layout, &subject(&context, arguments.example, address).await));
+    console.text(&next_steps(&layout, only_address.as_deref(), &subject(&context, arguments.example, address).await));
+    keep_running(children, &client, docker, console, replacing, machines).await
+}
+
+/// Replaces lost controllers, provides the machines of Auto Scaling groups, and prints warnings.
+async fn keep_running(
+    children: &mut Children,
+    client: &Client,
+    docker: Option<&Docker>,
+    console: &Console,
+    mut replacing: Replacing,
+    mut machines: Machines,
+) -> Result<(), Failure> {
     let mut activity = activity::Activity::default();
-    let (mut detours, mut warnings) = (Detours::new(&layout.api_addresses())?, Warnings::default());
+    let (mut detours, mut warnings) = (Detours::new(&children.layout().api_addresses())?, Warnings::default());
     loop {
-        replacing.look(children, &client, console, When::Running).await;
-        let has_changed = activity.probe(&client).await;
+        replacing.look(children, client, console, When::Running).await;
+        let has_changed = activity.probe(client).await;
         if has_changed || machines.needs_attention() {
-            machines.look(children, &client, docker, console).await;
+            machines.look(children, client, docker, console).await;
         }
         if activity.take_turn() {
             detours.look(console).await;
             if !activity.is_idle() {
-                warnings.look(&client, console).await;
+                warnings.look(client, console).await;
             }
         }
         tokio::time::sleep(if activity.is_recent() { LOOK } else { IDLE_LOOK }).await;

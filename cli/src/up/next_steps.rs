@@ -26,12 +26,12 @@ pub enum Subject {
     },
 }
 
-/// Commands, a line each.
+/// Commands, a line each. `only_address` is the published port of a cluster in a container.
 #[must_use]
-pub fn next_steps(layout: &Layout, subject: &Subject) -> String {
+pub fn next_steps(layout: &Layout, only_address: Option<&str>, subject: &Subject) -> String {
     let mut out = String::from("\nnow try:\n");
     let mut line = |text: &str| out.push_str(&format!("  {text}\n"));
-    let endpoint = layout.api_addresses().join(",");
+    let endpoint = only_address.map_or_else(|| layout.api_addresses().join(","), str::to_owned);
     if !ENDPOINT_DEFAULT.starts_with(&endpoint) {
         line(&format!("export DRYDOCK_ENDPOINT={endpoint}"));
     }
@@ -55,7 +55,7 @@ pub fn next_steps(layout: &Layout, subject: &Subject) -> String {
     }
     line("drydock events --follow");
     if let Some(first) = layout.controllers.first() {
-        let url = first.aws_url(layout.listen);
+        let url = only_address.map_or_else(|| first.aws_url(layout.listen), |address| format!("http://{address}"));
         line(&format!("export AWS_ENDPOINT_URL={url} AWS_DEFAULT_REGION={}", layout.region));
         line("export AWS_ACCESS_KEY_ID=any AWS_SECRET_ACCESS_KEY=any");
         line("aws ecs list-services");
