@@ -47,8 +47,19 @@ class DeploymentError(Exception):
 class Cluster:
     """A cluster, and what tests do with it."""
 
-    def __init__(self, program: str, environment: Mapping[str, str], up_options: Sequence[str] = ()) -> None:
-        """Take the path of `drydock`, the environment by which clients reach the cluster, and the options of `up`."""
+    def __init__(
+        self,
+        program: str,
+        environment: Mapping[str, str],
+        up_options: Sequence[str] = (),
+        *,
+        container_command: Sequence[str] = (),
+    ) -> None:
+        """Take the path of `drydock`, the environment by which clients reach the cluster, and the options of `up`.
+
+        For a cluster in a container, `program` is the image, and `container_command` runs `drydock` in the container.
+        """
+        self._container_command = list(container_command)
         self.program = program
         self.environment = dict(environment)
         self._has_s3_folder = any(option.startswith("--s3-folder") for option in up_options)
@@ -232,6 +243,9 @@ class Cluster:
     def _drydock(self, command: list[str], file: Document, timeout: float = 0) -> Any:  # noqa: ANN401
         """Run a command of `drydock` that ends with an option for a file. Returns its answer."""
         __tracebackhide__ = True
+        if self._container_command:
+            # The container doesn't see all of this machine's files.
+            file = read(file)
         path, text = ("-", json.dumps(file, indent=2)) if isinstance(file, Mapping) else (os.fspath(file), "")
         run = self._run([*command, path, "--output", "json"], text, timeout)
         if run.returncode != 0:
@@ -245,7 +259,7 @@ class Cluster:
         # What the user's shell says of other clusters isn't meant here.
         environment = {name: value for name, value in os.environ.items() if not name.startswith("DRYDOCK_")}
         return subprocess.run(
-            [self.program, *arguments],
+            [*(self._container_command or [self.program]), *arguments],
             input=text,
             env=environment | self.environment,
             capture_output=True,

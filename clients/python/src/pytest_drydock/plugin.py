@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import os
+import platform
 from collections.abc import Iterator
 
 import pytest
 
-from pytest_drydock import program
+from pytest_drydock import container, program
 from pytest_drydock.cluster import Cluster
 
 RUNTIMES = ("simulated", "docker")
@@ -30,6 +31,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     text = "what runs the containers of the Drydock cluster: simulated (the default) or docker"
     parser.getgroup("drydock").addoption("--drydock-runtime", choices=RUNTIMES, help=text)
     parser.addini("drydock_runtime", text, default=RUNTIMES[0])
+    text = "run the Drydock cluster from this container image instead of from the drydock program"
+    parser.getgroup("drydock").addoption("--drydock-image", metavar="IMAGE", help=text)
+    parser.addini("drydock_image", text)
     text = "make mistakes fail on the Drydock cluster as they do on AWS (drydock up --like-aws)"
     parser.getgroup("drydock").addoption("--drydock-like-aws", action="store_true", help=text)
     parser.addini("drydock_like_aws", text, type="bool", default=False)
@@ -56,10 +60,19 @@ def drydock_cluster(
     is_like_aws = pytestconfig.getoption("drydock_like_aws") or pytestconfig.getini("drydock_like_aws")
     if is_like_aws and "--like-aws" not in given:
         options.append("--like-aws")
+    image = pytestconfig.getoption("drydock_image") or pytestconfig.getini("drydock_image")
+    if not image and platform.system() != "Linux":
+        pytest.fail(
+            "outside Linux, the cluster runs in a container: name its image with --drydock-image", pytrace=False
+        )
     try:
-        found = program.find()
-        with program.up(found, options, folder) as environment:
-            yield Cluster(found, environment, drydock_up_options)
+        if image:
+            with container.up(image, options, folder, pytestconfig.rootpath) as (command, environment):
+                yield Cluster(image, environment, drydock_up_options, container_command=command)
+        else:
+            found = program.find()
+            with program.up(found, options, folder) as environment:
+                yield Cluster(found, environment, drydock_up_options)
     except program.ProgramError as error:
         pytest.fail(str(error), pytrace=False)
 
