@@ -2,7 +2,7 @@
 # shellcheck shell=bash disable=SC2154
 
 plugin_tools=target/plugin-tools
-plugin_packages=(boto3 flit-core==4.2.0 mypy==2.5.0 pytest==9.2.0 pytest-xdist==3.9.0 pyyaml ruff==0.17.8)
+plugin_packages=(boto3 flit-core==4.2.0 mypy==2.5.0 pytest==9.2.0 pytest-xdist==3.9.0 pyyaml ruff==0.17.8 testcontainers==4.15.0)
 # Tools that deploy to ECS. The tests find them on the path.
 deploy_tools=target/deploy-tools
 deploy_packages=(ansible-core==2.19.15 boto3 ecs-deploy==1.17.0)
@@ -26,6 +26,8 @@ debian_root=target/debian-root
 engines_image=drydock-engines:test
 # The newest Docker engine that Debian has. Its packages are only unpacked, and it uses the machine's runc.
 current_docker=target/current-docker
+# A program with AWS's SDK for Go, whose source comes from Debian.
+go_client=target/go-client
 
 # need_package PROGRAM PACKAGE [OPTION]: installs the Debian package unless the program is there.
 need_package() {
@@ -120,20 +122,39 @@ install_engines() {
     tests/engines/make-node-image target/node-root $engines_image "$cdk/aws-cdk"
 }
 
-install_current_docker() {
-    [ "$(id -u)" = 0 ] && docker info >/dev/null 2>&1 || return 0
-    # Package lists of its own keep Debian unstable out of the machine's installations.
-    local lists=$scratch/unstable mirror files package
+# apt-get for Debian unstable. Package lists of its own keep that release out of the machine's installations.
+unstable() {
+    local lists=$scratch/unstable mirror
     local apt=(apt-get -qq -o "Dir::Etc::SourceList=$lists/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::State::Lists=$lists/lists"
         -o "Dir::Cache=$lists")
-    # shellcheck disable=SC2016
-    mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' "Release: $(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" | sed -n 1p)
-    mkdir -p "$lists/lists/partial"
-    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror unstable main" >"$lists/sources.list"
-    "${apt[@]}" update
-    files=$("${apt[@]}" download --print-uris docker.io containerd | cut -d ' ' -f 2)
+    if [ ! -d "$lists" ]; then
+        # shellcheck disable=SC2016
+        mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' "Release: $(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" | sed -n 1p)
+        mkdir -p "$lists/lists/partial"
+        echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror unstable main" >"$lists/sources.list"
+        "${apt[@]}" update >&2
+    fi
+    "${apt[@]}" "$@"
+}
+
+install_go_client() {
+    local source=tests/clients/laptop/go/main.go work=$scratch/go package
+    ! is_installed "$go_client" "$(sha256sum $source)" || return 0
+    micromamba create --quiet --yes --prefix "$work" --override-channels --channel conda-forge go-nocgo=1.26
+    (cd "$work" && unstable download golang-github-aws-{aws-sdk-go-v2,smithy-go}-dev)
+    for package in "$work"/*.deb; do dpkg --extract "$package" "$work"; done
+    "$work/bin/gofmt" $source | diff $source -
+    HOME=$work GOPATH=$work/usr/share/gocode GO111MODULE=off GOTOOLCHAIN=local GOPROXY=off CGO_ENABLED=0 \
+        "$work/bin/go" build -gcflags='all=-N -l' -o "$go_client/client" $source
+    sha256sum $source >"$go_client/complete"
+}
+
+install_current_docker() {
+    [ "$(id -u)" = 0 ] && docker info >/dev/null 2>&1 || return 0
+    local lists=$scratch/unstable files package
+    files=$(unstable download --print-uris docker.io containerd | cut -d ' ' -f 2)
     ! is_installed "$current_docker" "$files" || return 0
-    (cd "$lists" && "${apt[@]}" download docker.io containerd)
+    (cd "$lists" && unstable download docker.io containerd)
     rm -rf --one-file-system "$current_docker"
     for package in "$lists"/*.deb; do dpkg --extract "$package" "$current_docker"; done
     # A newer build may need a newer C library than the machine has.
@@ -171,7 +192,7 @@ install_packages() {
 # Tries each installation, even after another one has failed.
 install_clients() {
     local installs=(install_plugin_tools) install status=0
-    if $full; then installs+=(install_packages install_deploy_tools install_cdk install_cdk_command install_sam install_debian_root install_engines install_current_docker install_opentofu install_prometheus install_session_plugin); fi
+    if $full; then installs+=(install_packages install_deploy_tools install_cdk install_cdk_command install_sam install_debian_root install_engines install_current_docker install_go_client install_opentofu install_prometheus install_session_plugin); fi
     mkdir -p target
     for install in "${installs[@]}"; do
         "$install" &

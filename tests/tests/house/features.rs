@@ -1,4 +1,4 @@
-//! `drydock-features` must give every dependency the features that it has in the whole workspace, or the tests of one crate rebuild it.
+//! The program and `drydock-features` must give every dependency the features that it has in the whole workspace, or Cargo rebuilds it.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -24,5 +24,15 @@ fn the_tests_of_one_crate_can_have_the_features_of_the_workspace() -> Result<()>
     let missing: Vec<&String> = all.difference(&selected).collect();
     assert!(all.len() > 100, "{all:?}");
     assert!(missing.is_empty(), "add the dev-dependency that brings these to tests/features/Cargo.toml: {missing:#?}");
+    Ok(())
+}
+
+#[test]
+fn the_tests_reuse_the_build_of_the_program() -> Result<()> {
+    let with_tests = dependencies("--workspace")?;
+    let program = dependencies("--edges=no-dev")?;
+    let rebuilt: Vec<&String> = program.difference(&with_tests).collect();
+    assert!(program.len() > 100, "{program:?}");
+    assert!(rebuilt.is_empty(), "add their other features to share-with-tests in cli/Cargo.toml: {rebuilt:#?}");
     Ok(())
 }

@@ -1,5 +1,5 @@
 //! The commands that README.md and the pages of docs/ show, run as written, one after the other, in the root of the tree, with an
-//! empty home. `drydock` and `cargo run --release --` are the program that was just built; `up` gets a folder and
+//! empty home. `drydock` and `cargo run --` are the program that was just built; `up` gets a folder and
 //! ports of its own, and everything else is told these ports as a user would tell them, by the environment.
 
 use std::path::Path;
@@ -16,7 +16,7 @@ use tempfile::TempDir;
 use crate::false_alarms;
 
 /// What the README writes for the program in a clone that hasn't installed it.
-const FROM_SOURCE: &str = "cargo run --release --";
+const FROM_SOURCE: &str = "cargo run --";
 /// Time in which `up` must say that it is ready, and a command that follows something must show something.
 const ANSWER_MAX: Duration = Duration::from_secs(60);
 
