@@ -35,7 +35,7 @@ done"#;
 
 impl Laptop {
     /// A laptop with an image like that of `cli/package/Dockerfile`. The program is mounted, because importing it takes long.
-    async fn with_image() -> Result<Option<Self>> {
+    pub(super) async fn with_image() -> Result<Option<Self>> {
         let Some(laptop) = Self::start().await? else { return Ok(None) };
         laptop.run(&format!("mkdir -p {DATA} /srv/outside && mount --bind /srv/outside {DATA}"))?;
         laptop.run(&format!(
@@ -44,6 +44,14 @@ impl Laptop {
             drydock_tests::binary().display()
         ))?;
         Ok(Some(laptop))
+    }
+
+    /// Copies an image from the machine's own engine.
+    pub(super) fn load(&self, image: &str) -> Result<()> {
+        let folder = tempfile::tempdir_in(stage::scratch())?;
+        let archive = folder.path().join("image.tar");
+        Run::of(Command::new("docker").args(["save", image, "--output"]).arg(&archive))?.ok()?;
+        self.run(&format!("docker load --input '{}'", archive.display())).map(drop)
     }
 
     fn start_container(&self, program: &Path, options: &str, arguments: &str) -> Result<()> {
@@ -142,6 +150,7 @@ impl Laptop {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn file_systems_functions_and_builds_work_in_drydocks_own_image() -> Result<()> {
     let Some(laptop) = Laptop::with_image().await? else { return Ok(()) };
     laptop.up(&drydock_tests::binary(), &format!("provided.al2023={IMAGE}")).await?;
@@ -186,9 +195,7 @@ async fn a_database_and_its_snapshot_are_moved_into_the_volume() -> Result<()> {
     let Some(image) = engines::image() else { return Ok(()) };
     let Some(laptop) = Laptop::with_image().await? else { return Ok(()) };
     let folder = tempfile::tempdir_in(stage::scratch())?;
-    let archive = folder.path().join("engines.tar");
-    Run::of(Command::new("docker").args(["save", &image, "--output"]).arg(&archive))?.ok()?;
-    laptop.run(&format!("docker load --input '{}'", archive.display()))?;
+    laptop.load(&image)?;
 
     laptop.up(&release.unpack(folder.path())?, &format!("postgres={image}")).await?;
     laptop.rds(

@@ -2,6 +2,7 @@
 //! in the network 10.0.0.0/24, from which nothing else can be reached.
 
 mod image;
+mod one_port;
 mod routes;
 
 use std::path::Path;
