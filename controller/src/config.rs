@@ -141,10 +141,13 @@ pub struct Published {
     /// The port's number on the user's machine.
     pub port: u16,
     /// Clients reach no other port, so all reported URLs must have this one.
+    #[serde(default)]
     pub in_container: bool,
     /// The port is also published under the numbers of listeners, such as 80, so that a DNS name is enough to reach them.
+    #[serde(default)]
     pub has_listener_ports: bool,
     /// The container's names and addresses on its networks, in lower case.
+    #[serde(default)]
     pub aliases: Vec<String>,
 }
 

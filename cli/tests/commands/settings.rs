@@ -147,7 +147,7 @@ fn every_setting_of_a_controller_is_told() {
     let initial = json!([{ "name": "one", "api_address": "a:1", "peer_address": "a:2" }]);
     let api = json!({ "listen": "127.0.0.1:7700" });
     let peer = json!({ "listen": "127.0.0.1:7701" });
-    let aws = json!({ "listen": "127.0.0.1:4566" });
+    let aws = json!({ "listen": "127.0.0.1:4566", "published": { "port": 4566 } });
     let file = json!({ "name": "one", "data_dir": "d", "api": api, "peer": peer, "aws": aws, "initial": initial });
     check::<Controller>("Controller", &file, &[]);
 }
@@ -155,7 +155,8 @@ fn every_setting_of_a_controller_is_told() {
 #[test]
 fn every_setting_of_an_agent_is_told() {
     let stages = json!([{ "image": "a", "set": {} }]);
-    let file = json!({ "fleet": { "instances": 1 }, "simulated": { "stages": stages } });
+    let docker = json!({ "published": { "port": 4566 } });
+    let file = json!({ "docker": docker, "fleet": { "instances": 1 }, "simulated": { "stages": stages } });
     check::<Agent>("Agent", &file, &["--cluster", "--endpoint"]);
 }
 
