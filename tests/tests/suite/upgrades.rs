@@ -296,7 +296,11 @@ async fn stop_a_deployment(cluster: &Cluster, ecs: &Ecs) -> Result<()> {
         ..Default::default()
     };
     api.ecs.create_cluster(request).await?;
-    ecs.create_service("stopped", "site:1", 1).await?;
+    // No instance has room for its task, so the deployment can't finish before it is stopped.
+    let mut huge = web("huge", "nginx:1");
+    huge["containerDefinitions"][0]["memory"] = json!(1_000_000);
+    ecs.register(&huge).await?;
+    ecs.create_service("stopped", "huge:1", 1).await?;
     let list = ecs::ListServiceDeploymentsRequest {
         cluster: Some(CLUSTER.to_owned()),
         service: Some("stopped".to_owned()),
