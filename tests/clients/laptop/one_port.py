@@ -163,6 +163,7 @@ def outputs_and_exports_have_the_published_port():
     url = until(lambda: stacks.list_exports()["Exports"])[0]["Value"]
     assert f":{PORT}/" in url
     assert until(lambda: stacks.describe_stacks()["Stacks"][0].get("Outputs"))[0]["OutputValue"] == url
+    assert url in run(PROGRAM, "stack", "list", "-o", "json")
 
 
 def a_server_in_a_task_keeps_the_published_number():

@@ -171,7 +171,7 @@ async fn deploy(wanted: &source::Wanted, rehearse: Option<Option<&PathBuf>>, no_
     }
     assembly::publish(wanted).await?;
     let proposed = changes::propose(wanted).await?;
-    let mut stack = if proposed["Status"] == "FAILED" {
+    let stack = if proposed["Status"] == "FAILED" {
         context.screen.note(&format!("The stack {} is up to date.", wanted.name));
         changes::withdraw(wanted, &proposed).await?;
         find(context, &wanted.name).await?.unwrap_or_default()
@@ -191,13 +191,6 @@ async fn deploy(wanted: &source::Wanted, rehearse: Option<Option<&PathBuf>>, no_
     };
     if items(&stack["Outputs"]).is_empty() && context.screen.is_for_people() {
         return Ok(());
-    }
-    // The stack is deployed, so a user who may not see the edges gets its outputs as they are stored.
-    if let Ok(places) = super::edge::places(context).await {
-        for output in stack.get_mut("Outputs").and_then(Value::as_array_mut).into_iter().flatten() {
-            output["OutputValue"] =
-                drydock_words::address::with_published_urls(&text(&output["OutputValue"]), &places).into();
-        }
     }
     context.screen.answer(&stack, || {
         let mut table = Table::new(&["OUTPUT", "VALUE"]);

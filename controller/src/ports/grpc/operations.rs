@@ -21,6 +21,7 @@ use crate::access::guard;
 use crate::core::Core;
 use crate::limits::{API_MESSAGE_BYTES_MAX, API_RESPONSE_BYTES_MAX};
 use crate::metrics::Face;
+use crate::ports::aws::shared::responses;
 use crate::requests::caller::Caller;
 use crate::requests::context::{Freshness, named_scope, with_index};
 use crate::requests::errors::{ApiError, EXCEPTION_KEY};
@@ -68,10 +69,15 @@ impl Operations {
         let operation = Operation::decode(&ALL, path, &message).ok_or_else(|| Status::unimplemented(""))?;
         let operation = operation.map_err(|error| Status::internal(error.to_string()))?;
         let (name, begun) = (operation.operation(), Instant::now());
+        let has_addresses = responses::reads_addresses(&operation);
         let answered = self.carry_out(operation, caller, &metadata, client).await;
         let exception = answered.as_ref().err().map(ApiError::exception);
         self.core.metrics.requests.answered(Face::Grpc, name, exception, begun.elapsed());
-        let Answer { response, index } = answered?;
+        let Answer { mut response, index } = answered?;
+        if has_addresses {
+            responses::translate_for_machine(&self.core, &mut response)
+                .map_err(|error| Status::internal(error.to_string()))?;
+        }
         Ok(with_index(response.encode(), index))
     }
 

@@ -5,7 +5,7 @@
 
 pub(super) mod applications;
 pub(super) mod protocols;
-pub(super) mod responses;
+pub(crate) mod responses;
 
 use std::collections::BTreeMap;
 use std::io;

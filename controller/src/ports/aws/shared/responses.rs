@@ -1,6 +1,8 @@
 //! Replaces the addresses in AWS's responses with those that work for the client.
 
-use drydock_model::published::{AWS_HOST, dns_name, split_authority};
+use drydock_kit::proto::recorded::{Answer, ReadResourceRequest};
+use drydock_model::published::{AWS_HOST, Reader, dns_name, split_authority};
+use drydock_requests::{Request, Response};
 use serde_json::Value;
 
 use super::SharedPort;
@@ -31,21 +33,40 @@ pub(in super::super) async fn translate(
     let Some((shared, authority)) = shared.zip(authority) else { return Ok(document) };
     // A follower may not have applied the write whose response this is.
     core.catch_up().await;
-    let mut response: Value = serde_json::from_slice(&document)?;
+    serde_json::to_vec(&for_reader(core, shared, &shared.reader(authority), &document)?)
+}
+
+/// Whether the response to a read over gRPC needs [`translate_for_machine`].
+pub(crate) fn reads_addresses(request: &Request) -> bool {
+    request.message::<ReadResourceRequest>().is_some_and(|read| has_addresses(&read.service, &read.operation))
+}
+
+/// The command line prints addresses for a user on the machine, even when it runs inside the container.
+pub(crate) fn translate_for_machine(core: &Core, response: &mut Response) -> serde_json::Result<()> {
+    if let Some(shared) = SharedPort::of_container(core)
+        && let Some(answer) = response.message_mut::<Answer>()
+    {
+        let reader = Reader::Local(shared.settings.port);
+        answer.json = for_reader(core, shared, &reader, answer.json.as_bytes())?.to_string();
+    }
+    Ok(())
+}
+
+fn for_reader(core: &Core, shared: &SharedPort, reader: &Reader, document: &[u8]) -> serde_json::Result<Value> {
+    let mut response: Value = serde_json::from_slice(document)?;
     let directory = shared.directory(core);
-    let reader = shared.reader(authority);
     translate_urls(&mut response, false, &|text| {
         // A stack's output is often a load balancer's bare DNS name.
         let named = directory.find(text, None, false).or_else(|| directory.find(text, None, true));
         match named.filter(|_| shared.settings.has_listener_ports) {
             Some(entry) => dns_name(&entry.listener.arn.replacen(":listener/", ":loadbalancer/", 1)),
-            None => directory.translate(text, &reader),
+            None => directory.translate(text, reader),
         }
     });
     if shared.settings.has_listener_ports {
         name_load_balancers(&mut response);
     }
-    serde_json::to_vec(&response)
+    Ok(response)
 }
 
 fn translate_urls(value: &mut Value, is_url: bool, translate: &impl Fn(&str) -> Option<String>) {
