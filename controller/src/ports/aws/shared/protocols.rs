@@ -10,15 +10,15 @@ use drydock_model::published::{is_application_host, split_authority};
 use hyper::body::Incoming;
 use hyper::server::conn::http2;
 use hyper::service::service_fn;
-use hyper_util::rt::{TokioExecutor, TokioIo};
+use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use rustls::server::Acceptor;
 use tokio::net::TcpStream;
 
 use super::super::Port;
 use super::applications::{self, Route};
-use crate::limits::AWS_HEAD_MAX;
+use crate::limits::{API_KEEPALIVE_INTERVAL, API_KEEPALIVE_TIMEOUT, AWS_HEAD_MAX};
 
-const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2";
+const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 const TLS_HANDSHAKE: u8 = 22;
 /// The bytes that are searched for a server name: one TLS record.
 const HELLO_BYTES_MAX: usize = 16 * 1_024 + 5;
@@ -41,7 +41,10 @@ pub(in super::super) async fn divert(port: &Port, mut client: TcpStream) -> io::
         Protocol::Http2 => {
             let service =
                 service_fn(|request: Request<Incoming>| respond_in_http2(port.clone(), request.map(Body::new)));
-            let server = http2::Builder::new(TokioExecutor::new());
+            let mut server = http2::Builder::new(TokioExecutor::new());
+            // A client that has vanished would keep one of the port's connections for ever.
+            server.timer(TokioTimer::new());
+            server.keep_alive_interval(API_KEEPALIVE_INTERVAL).keep_alive_timeout(API_KEEPALIVE_TIMEOUT);
             server.serve_connection(TokioIo::new(client), service).await.map_err(io::Error::other)?;
         }
         Protocol::Application(host) => {
@@ -118,7 +121,7 @@ mod tests {
     #[test]
     fn a_greeting_is_recognized_only_when_enough_of_it_has_arrived() {
         for (greeting, expected) in [
-            (b"PRI * HTTP/2".to_vec(), Protocol::Http2),
+            (b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec(), Protocol::Http2),
             (b"PO".to_vec(), Protocol::Aws),
             (hello("web.elb.localhost"), Protocol::Application("web.elb.localhost".to_owned())),
             (hello("localhost"), Protocol::Aws),
