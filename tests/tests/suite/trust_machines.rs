@@ -58,6 +58,17 @@ impl Site {
         Ok(token.rsplit('.').next().unwrap_or_default().to_owned())
     }
 
+    async fn forward_as_readers(&self) -> Result<()> {
+        self.run(FIRST, "drydock user create viewer --role reader > viewer")?;
+        let refusal = self.run(FIRST, "! DRYDOCK_CREDENTIALS=viewer timeout 60 drydock forward site 9000 2>&1")?;
+        assert!(refusal.contains("ExecuteCommand"), "{refusal}");
+
+        self.run(FIRST, "drydock user create debugger --role reader --may-exec > debugger")?;
+        self.spawn(FIRST, "forward", "DRYDOCK_CREDENTIALS=debugger drydock forward site 9000")?;
+        self.until(FIRST, "curl -sS --max-time 5 --noproxy '*' http://127.0.0.1:9000/ | grep page-planted").await?;
+        self.stop(FIRST, "forward").await
+    }
+
     fn deploy(&self) -> Result<String> {
         self.run(FIRST, "drydock user create ann --role operator > ann && drydock trust root > root.pem")?;
         for (path, body) in [("files", ""), ("files/app.env", "FILE=planted")] {
@@ -142,6 +153,7 @@ async fn nothing_can_be_read_on_the_network_or_in_the_logs() -> Result<()> {
         site.run(FIRST, &format!("{AWS} aws:amz:us-east-1:ecs {exec} -d '{request}' https://{FIRST}:4566/"))?;
     assert!(session.contains(&format!("wss://{FIRST}:4566/v1/data-channel/")), "{session}");
     site.until(FIRST, "drydock audit | grep -z 'ann .*ecs:ExecuteCommand.*drydock:EndCommand'").await?;
+    site.forward_as_readers().await?;
     site.run(FIRST, "drydock trust revoke $(drydock trust status | awk '$3 == \"10.0.0.1\" { print $1 }')")?;
     site.until(FIRST, &format!("! {fetch}")).await?;
 
