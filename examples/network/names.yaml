@@ -1,4 +1,4 @@
-# Subnets with their addresses, and what security groups let in: docs/networking.md.
+# Subnets with their addresses, and what security groups let in: docs/services/networking.md.
 subnets:
   - { id: subnet-0aaaaaaaaaaaaaaa0, availabilityZone: us-east-1a, cidr: 10.77.0.0/20 }
   - { id: subnet-0bbbbbbbbbbbbbbb0, availabilityZone: us-east-1b, cidr: 10.77.16.0/20 }

@@ -1,5 +1,5 @@
 //! A controller whose disk dies for good. It must not come back as if nothing were, since it has forgotten what it promised. As
-//! docs/operations.md says it, it is removed from the members, and a new one joins in its place.
+//! docs/operations/clusters.md says it, it is removed from the members, and a new one joins in its place.
 
 use drydock_consensus::{MemberChange, RaftId, Standing};
 

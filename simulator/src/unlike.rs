@@ -52,7 +52,7 @@ impl World {
         meets && self.state().is_none_or(|state| state.schema() < SCHEMA_ACCOUNTS)
     }
 
-    /// One machine gets the next release's program, or the earlier one's again, as docs/operations.md says it: once all others are up to
+    /// One machine gets the next release's program, or the earlier one's again, as docs/operations/clusters.md says it: once all others are up to
     /// date, and back only while another one is of the earlier release. Whether it did.
     pub(crate) fn change_program(&mut self) -> bool {
         let (id, frontier) = (self.any_controller(), self.ledger.frontier());

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Calls every operation of ECS's classic surface through boto3, with full and with minimal input, and holds every request and
-every answer against botocore's own model and against docs/compatibility.md.
+every answer against botocore's own model and against docs/reference/compatibility.md.
 
 Usage: conformance.py ENDPOINT_URL. Expects a cluster `default` with simulated container instances. Ends with 1 where an answer
 has a member that the model lacks, a member is missing that no page explains, or an exception isn't the one that was provoked.

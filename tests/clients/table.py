@@ -1,5 +1,5 @@
 """Prints, for each of the 61 operations, how many members are obeyed, refused and missing: those of requests by the verdicts of
-docs/compatibility.md and tests/obeyed, and by what was sent, those of answers by what was answered and by the page's last table,
+docs/reference/compatibility.md and tests/obeyed, and by what was sent, those of answers by what was answered and by the page's last table,
 which says of the others why they are never there.
 """
 import os
@@ -33,7 +33,7 @@ def read_page():
         for line in lines:
             section, members = line.strip().split(": ")
             verdicts[section] = dict.fromkeys(names(members), "obeyed")
-    with open(os.path.join(ROOT, "docs", "compatibility.md"), encoding="utf-8") as lines:
+    with open(os.path.join(ROOT, "docs", "reference", "compatibility.md"), encoding="utf-8") as lines:
         for line in lines:
             if not line.startswith("| "):
                 columns = columns if line.startswith("|-") else None
@@ -123,7 +123,7 @@ class Table:
                     pending.append(inner)
         for shape, reasons in self.absent.items():
             for name in reasons & self.recorder.answered.get(shape, set()):
-                self.missing.append(f"{shape}.{name} is answered, and docs/compatibility.md says that it never is")
+                self.missing.append(f"{shape}.{name} is answered, and docs/reference/compatibility.md says that it never is")
         return answered, absent
 
 

@@ -95,7 +95,7 @@ impl Stack {
     pub fn command(&self, arguments: &[&str]) -> Command {
         let (mut command, url) = (client(&self.tool.program, &self.home), format!("http://{}", self.address));
         if self.tool.provider >= 6 {
-            // As docs/s3.md says for machines that don't resolve names under `localhost`.
+            // As docs/services/s3.md says for machines that don't resolve names under `localhost`.
             command.env("AWS_ENDPOINT_URL_S3_CONTROL", url.replace("127.0.0.1", "localhost")).env("HTTP_PROXY", &url);
             command.env_remove("NO_PROXY").env_remove("no_proxy");
         }

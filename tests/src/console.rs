@@ -4,18 +4,18 @@
 /// Pages whose commands the suite `documents` runs, from the first to the last, against a cluster of their own.
 pub const PAGES_RUN: [&str; 13] = [
     "README.md",
-    "docs/ci.md",
-    "docs/cli.md",
-    "docs/aws.md",
-    "docs/discovery.md",
-    "docs/load-balancing.md",
-    "docs/logs.md",
-    "docs/names.md",
-    "docs/networking.md",
-    "docs/simulator.md",
-    "docs/secrets.md",
-    "docs/testing.md",
-    "docs/tutorial.md",
+    "docs/guides/ci.md",
+    "docs/reference/cli.md",
+    "docs/guides/aws.md",
+    "docs/services/discovery.md",
+    "docs/services/load-balancing.md",
+    "docs/services/logs.md",
+    "docs/reference/names.md",
+    "docs/services/networking.md",
+    "docs/guides/simulator.md",
+    "docs/services/secrets.md",
+    "docs/guides/testing.md",
+    "docs/guides/tutorial.md",
 ];
 
 /// Commands that it doesn't run, by how they begin, each with the reason.

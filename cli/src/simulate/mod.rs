@@ -44,7 +44,7 @@ const SEEDS_BEFORE_DEPLOYMENT: u32 = 10;
 #[derive(Debug, Clone, Args)]
 #[command(group = ArgGroup::new("what").required(true).multiple(true))]
 pub struct Arguments {
-    /// The scenario as YAML or JSON (see docs/simulator.md); `-` is stdin. Without a scenario, the live cluster is rehearsed.
+    /// The scenario as YAML or JSON (see docs/guides/simulator.md); `-` is stdin. Without a scenario, the live cluster is rehearsed.
     #[arg(value_name = "SCENARIO", group = "what")]
     pub scenario: Option<PathBuf>,
     /// Takes the instances, services and task timings from the live cluster instead of the scenario.

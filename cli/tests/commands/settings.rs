@@ -1,4 +1,4 @@
-//! docs/configuration.md has every setting of a controller's, an agent's and an edge's file, with the default that it really has, and
+//! docs/reference/configuration.md has every setting of a controller's, an agent's and an edge's file, with the default that it really has, and
 //! every flag of these commands. What there is the types themselves say: they name their members to whoever gives another one.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::fake::{Ran, command};
 
-const PAGE: &str = include_str!("../../../docs/configuration.md");
+const PAGE: &str = include_str!("../../../docs/reference/configuration.md");
 /// No setting has this name.
 const NOBODY: &str = "?";
 /// Flags that aren't settings.
@@ -132,14 +132,14 @@ fn check<T: DeserializeOwned + Debug + PartialEq>(heading: &str, file: &Value, e
     let mut real = settings::<T>(file, "");
     // One that is absent as a whole may have a row that says so.
     real.extend(told.iter().filter(|row| !members::<T>(file, row).is_empty()).cloned());
-    assert_eq!(told, real, "docs/configuration.md, {heading}");
+    assert_eq!(told, real, "docs/reference/configuration.md, {heading}");
     for (setting, row) in &rows {
         assert!(is_default::<T>(file, setting, &row.default), "{setting}: its default isn't {}", row.default);
     }
     let told: BTreeSet<String> = rows.into_values().map(|row| row.flag).filter(|flag| !flag.is_empty()).collect();
     let mut real = flags(&heading.to_lowercase());
     real.extend(elsewhere.iter().map(|flag| (*flag).to_owned()));
-    assert_eq!(told, real, "docs/configuration.md, flags of the {heading}");
+    assert_eq!(told, real, "docs/reference/configuration.md, flags of the {heading}");
 }
 
 #[test]

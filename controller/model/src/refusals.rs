@@ -1,7 +1,7 @@
 //! What Drydock doesn't do, and refuses because storing it and doing nothing would mislead.
 //!
 //! One table a request: a member, when it counts as given, and why it is refused. Whoever builds what a row names deletes
-//! the row. docs/compatibility.md is checked against [`all`].
+//! the row. docs/reference/compatibility.md is checked against [`all`].
 
 use drydock_proto::ecs::{
     ContainerDefinition, CreateCapacityProviderRequest, CreateServiceRequest, CreateTaskSetRequest, IsolationMode,

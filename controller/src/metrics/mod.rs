@@ -1,7 +1,7 @@
 //! Figures for whoever watches a controller: `GET /metrics` on its AWS port, in OpenMetrics' text form. What happens is
 //! counted where it happens, by one atomic or one short lock; what the state, consensus and the process are is read when
 //! somebody asks. Nothing here decides anything, and no label has values that a client can invent,
-//! but for those of Container Insights and Service Connect. docs/metrics.md lists
+//! but for those of Container Insights and Service Connect. docs/operations/metrics.md lists
 //! the other figures, each with the help text that it has here.
 
 mod cloudwatch;

@@ -1,4 +1,4 @@
-//! The traffic of Service Connect, as the network helpers report it to this controller. docs/service-connect.md lists the metrics.
+//! The traffic of Service Connect, as the network helpers report it to this controller. docs/services/service-connect.md lists the metrics.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};

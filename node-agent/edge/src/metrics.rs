@@ -1,5 +1,5 @@
 //! `GET /metrics`: what CloudWatch would have of load balancers, in OpenMetrics' text form, under CloudWatch's names. Read when somebody asks;
-//! docs/edge.md lists them.
+//! docs/operations/edge.md lists them.
 
 use std::convert::Infallible;
 use std::fmt::Write as _;

@@ -190,9 +190,9 @@ async fn the_response_processing_time_ends_when_the_answer_begins() -> Result<()
     Ok(())
 }
 
-/// docs/edge.md has every figure, with what it is.
+/// docs/operations/edge.md has every figure, with what it is.
 fn documented() -> Vec<String> {
-    let page = include_str!("../../../docs/edge.md");
+    let page = include_str!("../../../docs/operations/edge.md");
     let rows = page.lines().skip_while(|line| *line != "| metric | in CloudWatch |").skip(2);
     rows.map(|row| row.trim_matches(['|', ' ']).replace('`', "").replace(" | ", " ")).collect()
 }

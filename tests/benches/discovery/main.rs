@@ -1,5 +1,5 @@
 //! What it costs that tasks find each other: a DNS query beside dnsmasq, one change with 30 and with 300 services, and the start of a task
-//! with and without the network helper. docs/benchmarks.md describes the method.
+//! with and without the network helper. docs/reference/benchmarks.md describes the method.
 //!
 //! `cargo bench -p drydock-tests --bench discovery -- [dns] [growth] [start]`
 #![allow(

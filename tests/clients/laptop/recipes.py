@@ -19,7 +19,7 @@ del os.environ["DRYDOCK_ENDPOINT"]
 
 
 def recipe(name):
-    return re.search(rf"```\w+\n(# {name}\n.*?)```", (TREE / "docs/container.md").read_text(), re.DOTALL)[1]
+    return re.search(rf"```\w+\n(# {name}\n.*?)```", (TREE / "docs/guides/container.md").read_text(), re.DOTALL)[1]
 
 
 def testcontainers_deploys_a_service():

@@ -1,4 +1,4 @@
-//! The manual says what of AWS's operations is refused, kept or different here: docs/compatibility.md for ECS, a section of another
+//! The manual says what of AWS's operations is refused, kept or different here: docs/reference/compatibility.md for ECS, a section of another
 //! page for each service beside it. This holds them against the protos, and ECS's against the model's table of refusals, so
 //! that neither can change without the page.
 //!
@@ -17,13 +17,13 @@ use prost::Message as _;
 use prost_types::field_descriptor_proto::Type;
 use prost_types::{DescriptorProto, FileDescriptorSet};
 
-const ECS: Book = Book { page: "docs/compatibility.md", heading: None, service: "ecs" };
+const ECS: Book = Book { page: "docs/reference/compatibility.md", heading: None, service: "ecs" };
 /// Every service whose members are told one by one.
 const BOOKS: [Book; 4] = [
     ECS,
-    Book { page: "docs/secrets.md", heading: Some("Systems Manager"), service: "ssm" },
-    Book { page: "docs/secrets.md", heading: Some("Secrets Manager"), service: "secretsmanager" },
-    Book { page: "docs/logs.md", heading: Some("CloudWatch Logs API"), service: "logs" },
+    Book { page: "docs/services/secrets.md", heading: Some("Systems Manager"), service: "ssm" },
+    Book { page: "docs/services/secrets.md", heading: Some("Secrets Manager"), service: "secretsmanager" },
+    Book { page: "docs/services/logs.md", heading: Some("CloudWatch Logs API"), service: "logs" },
 ];
 
 /// A page, or one section of it, and the service that it is about.

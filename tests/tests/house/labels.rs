@@ -1,4 +1,4 @@
-//! docs/labels.md has every label that simulated containers obey, with its default.
+//! docs/reference/labels.md has every label that simulated containers obey, with its default.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,8 @@ use serde_json::Value;
 
 #[test]
 fn every_label_of_simulated_containers_is_told() {
-    let page = std::fs::read_to_string(workspace::root().join("docs/labels.md")).expect("docs/labels.md");
+    let page =
+        std::fs::read_to_string(workspace::root().join("docs/reference/labels.md")).expect("docs/reference/labels.md");
     let rows = page.lines().filter_map(|line| line.strip_prefix(&format!("| `{LABEL_PREFIX}")));
     let told: BTreeMap<String, Option<String>> = rows
         .map(|row| {

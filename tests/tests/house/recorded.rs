@@ -1,4 +1,4 @@
-//! docs/recorded.md lists what is declared of recorded services, and AWS's model of each has the same operations.
+//! docs/reference/resources.md lists what is declared of recorded services, and AWS's model of each has the same operations.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -18,8 +18,8 @@ fn with_table(page: &str, head: &str, rows: &str) -> String {
 
 #[test]
 fn every_recorded_resource_is_told() {
-    let path = workspace::root().join("docs/recorded.md");
-    let page = std::fs::read_to_string(&path).expect("docs/recorded.md");
+    let path = workspace::root().join("docs/reference/resources.md");
+    let page = std::fs::read_to_string(&path).expect("docs/reference/resources.md");
     let (mut resources, mut all) = (String::new(), String::new());
     for service in ALL.tables() {
         for kind in service.kinds {
@@ -31,9 +31,9 @@ fn every_recorded_resource_is_told() {
     }
     let expected = with_table(&with_table(&page, RESOURCES, &resources), OPERATIONS, &all);
     if std::env::var_os("UPDATE_EXPECT").is_some() {
-        std::fs::write(&path, expected).expect("docs/recorded.md");
+        std::fs::write(&path, expected).expect("docs/reference/resources.md");
     } else {
-        assert!(page == expected, "docs/recorded.md is out of date: UPDATE_EXPECT=1 writes its tables anew");
+        assert!(page == expected, "docs/reference/resources.md is out of date: UPDATE_EXPECT=1 writes its tables anew");
     }
 }
 

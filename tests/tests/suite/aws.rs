@@ -225,9 +225,9 @@ const UNUSED: &str = "dockerLabels = {}\n    command = []\n    \
                       linuxParameters = { capabilities = { add = [], drop = [\"ALL\"] } }\n    \
                       logConfiguration = { logDriver = \"json-file\", options = {}, secretOptions = [] }\n    ";
 
-/// The configuration that docs/aws.md shows, for another endpoint, and with empty members.
+/// The configuration that docs/guides/aws.md shows, for another endpoint, and with empty members.
 fn main_tf(endpoint: &str) -> Result<String> {
-    let page = std::fs::read_to_string(workspace::root().join("docs/aws.md"))?;
+    let page = std::fs::read_to_string(workspace::root().join("docs/guides/aws.md"))?;
     let block = page.split("```hcl\n").nth(1).and_then(|rest| rest.split("```").next()).context("no hcl block")?;
     ensure!(block.contains("http://127.0.0.1:4566"), "the page names another endpoint");
     let (before, container) = block.split_once("environment  = [").context("the page has another container")?;
@@ -250,7 +250,7 @@ resource "aws_ecs_task_definition" "empty_members" {
 }
 "#;
 
-/// Terraform in a folder of its own, with the configuration of docs/aws.md for one endpoint.
+/// Terraform in a folder of its own, with the configuration of docs/guides/aws.md for one endpoint.
 struct Terraform {
     home: PathBuf,
 }

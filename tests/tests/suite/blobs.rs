@@ -60,7 +60,7 @@ async fn healthy(cluster: &Cluster) -> Result<()> {
     wait::holds("the cluster is healthy", READY_MAX * 4, is_healthy).await.map(drop)
 }
 
-/// "Replacing a lost disk" of docs/operations.md, for each controller in turn.
+/// "Replacing a lost disk" of docs/operations/clusters.md, for each controller in turn.
 async fn replace_all(cluster: &mut Cluster, acknowledged: &Mutex<Vec<String>>) -> Result<()> {
     for at in 0..3 {
         let before = acknowledged.lock().ok().context("the keys")?.clone();

@@ -236,7 +236,7 @@ async fn the_aws_cli_copies_in_parts_and_terraform_keeps_its_state() -> Result<(
     done("aws s3 sync s3://state/b down")?;
     assert!(std::fs::read(folder.join("down/large + \u{e4}"))? == large);
 
-    let page = std::fs::read_to_string(drydock_tests::workspace::root().join("docs/s3.md"))?;
+    let page = std::fs::read_to_string(drydock_tests::workspace::root().join("docs/services/s3.md"))?;
     let backend = page.split("```hcl\n").nth(1).and_then(|rest| rest.split("```").next()).context("no hcl block")?;
     std::fs::write(folder.join("main.tf"), format!("{backend}resource \"terraform_data\" \"one\" {{}}\n"))?;
     done(

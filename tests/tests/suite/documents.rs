@@ -36,7 +36,7 @@ const WAITERS: &str = r#"{"version": 2, "waiters": {
         {"matcher": "pathAny", "argument": "services[].status", "expected": "INACTIVE", "state": "success"}]}}}"#;
 
 /// Pages that break a service on purpose to show a rollback, each with that service.
-const BROKEN_ON_PURPOSE: [(&str, &str); 2] = [("docs/tutorial.md", "api"), ("docs/aws.md", "front")];
+const BROKEN_ON_PURPOSE: [(&str, &str); 2] = [("docs/guides/tutorial.md", "api"), ("docs/guides/aws.md", "front")];
 
 /// Pages whose first `sh` block creates resources. Later blocks use the resources of earlier ones.
 const PAGES_WITH_SNIPPETS: [&str; 9] = [
@@ -214,7 +214,7 @@ async fn the_snippets_that_open_the_pages_would_work_on_aws() -> Result<()> {
     std::os::unix::fs::symlink(workspace::root().join("examples"), shell.folder.path().join("examples"))?;
     let endpoint = format!("127.0.0.1:{}", shell.port + AWS_AFTER_API);
     for page in PAGES_WITH_SNIPPETS {
-        let text = std::fs::read_to_string(workspace::root().join(format!("docs/{page}.md")))?;
+        let text = std::fs::read_to_string(workspace::root().join(format!("docs/services/{page}.md")))?;
         let snippet = text.split("```sh\n").nth(1).and_then(|rest| rest.split("```").next()).context(page)?;
         // Logs and responses arrive later than a script asks for them.
         let lines = snippet.lines().filter(|line| !line.starts_with("aws logs ") && !line.starts_with("curl "));

@@ -1,4 +1,4 @@
-//! `/metrics` of three controllers: strict OpenMetrics, the table of docs/metrics.md made of their help texts, and counts that rise
+//! `/metrics` of three controllers: strict OpenMetrics, the table of docs/operations/metrics.md made of their help texts, and counts that rise
 //! with what happens: requests of both faces, refusals, tasks, and a leader that is killed.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,11 +37,11 @@ fn rows(pages: &[Vec<Family>]) -> Vec<String> {
     found.into_iter().map(row).collect()
 }
 
-/// The table of docs/metrics.md is what is printed: `UPDATE_EXPECT=1` writes it.
+/// The table of docs/operations/metrics.md is what is printed: `UPDATE_EXPECT=1` writes it.
 fn the_page_has_every_figure(pages: &[Vec<Family>]) -> Result<()> {
-    let path = workspace::root().join("docs/metrics.md");
+    let path = workspace::root().join("docs/operations/metrics.md");
     let page = std::fs::read_to_string(&path)?;
-    let (before, rest) = page.split_once(TABLE).context("docs/metrics.md has no table")?;
+    let (before, rest) = page.split_once(TABLE).context("docs/operations/metrics.md has no table")?;
     let (told, after) = rest.split_once("\n\n").unwrap_or((rest.trim_end(), ""));
     let printed = rows(pages);
     if std::env::var_os("UPDATE_EXPECT").is_some() {
@@ -53,7 +53,7 @@ fn the_page_has_every_figure(pages: &[Vec<Family>]) -> Result<()> {
     assert_eq!(
         printed,
         told.collect::<Vec<_>>(),
-        "docs/metrics.md is out of date: UPDATE_EXPECT=1 writes its table anew"
+        "docs/operations/metrics.md is out of date: UPDATE_EXPECT=1 writes its table anew"
     );
     Ok(())
 }

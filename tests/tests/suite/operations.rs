@@ -1,4 +1,4 @@
-//! docs/operations.md as a new operator follows it: every file that it shows is written and every command run as it stands, from the
+//! docs/operations/clusters.md as a new operator follows it: every file that it shows is written and every command run as it stands, from the
 //! first section to the last, on machines that are network namespaces with folders of their own. Where the test may make none, it
 //! says so and passes.
 
@@ -286,7 +286,7 @@ async fn the_operators_page_works_as_typed() -> Result<()> {
         drydock_tests::skipped("machines need the right to make namespaces");
         return Ok(());
     };
-    let page = std::fs::read_to_string(workspace::root().join("docs/operations.md"))?;
+    let page = std::fs::read_to_string(workspace::root().join("docs/operations/clusters.md"))?;
     let (mut commands, mut ran) = (0, BTreeSet::new());
     for step in steps(&page) {
         match step {

@@ -50,7 +50,7 @@ fn the_examples_hold_what_they_expect() -> Result<()> {
     }
     let found = std::fs::read_dir(examples())?.filter_map(|entry| Some(entry.ok()?.path()));
     let scenarios = found.filter(|path| path.extension().is_some_and(|ending| ending == "yaml")).count();
-    // `from-cluster.yaml` needs a cluster: docs/simulator.md runs it. `a-day.yaml` is tested in automation.rs.
+    // `from-cluster.yaml` needs a cluster: docs/guides/simulator.md runs it. `a-day.yaml` is tested in automation.rs.
     ensure!(scenarios == EXAMPLES.len() + 2, "{scenarios} scenarios, and {} are tested", EXAMPLES.len() + 2);
     Ok(())
 }

@@ -1,5 +1,5 @@
 # A cluster of one controller, which only this machine reaches. For several machines, change this before the first start.
-# See operations.md and configuration.md in /usr/share/doc/drydock/docs.
+# See operations/clusters.md and reference/configuration.md in /usr/share/doc/drydock/docs.
 name: one
 data_dir: /var/lib/drydock/controller
 api: { listen: "127.0.0.1:7700" }

@@ -61,7 +61,7 @@ pub(crate) static TABLE: Table = Table {
             missing: ("ResourceNotFoundException", "Schedule {key} does not exist."),
             exists: ("ConflictException", "Schedule {Name} already exists."),
             acts: true,
-            promises: "see [events and schedules](events.md)",
+            promises: "see [events and schedules](../services/events.md)",
             ..Kind::PLAIN
         },
     ],

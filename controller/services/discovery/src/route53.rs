@@ -56,7 +56,7 @@ pub(crate) const TABLE: Table = Table {
                 "A hosted zone has already been created with the specified caller reference.",
             ),
             acts: true,
-            promises: "tasks [resolve its names](discovery.md#route-53)",
+            promises: "tasks [resolve its names](../services/discovery.md#route-53)",
             ..Kind::PLAIN
         },
         Kind {

@@ -90,7 +90,7 @@ pub(super) const TABLE: Table = Table {
             needs: &["UserName"],
             missing: (MISSING, "The Access Key with id {AccessKeyId} cannot be found."),
             holds: Some((CONFLICT, "Cannot delete entity, must delete access keys first.")),
-            promises: "the key is refused where [signatures](access.md) are required",
+            promises: "the key is refused where [signatures](../operations/access.md) are required",
             ..OF_USER
         },
         groups::GROUP,

@@ -33,7 +33,7 @@ pub(super) const TABLE: Table = Table {
                 "PipelineNameInUseException",
                 "A pipeline with the name '{name}' already exists in account '{account}'",
             ),
-            promises: "it never runs; see [Builds and pipelines](builds.md#pipelines)",
+            promises: "it never runs; see [Builds and pipelines](../services/builds.md#pipelines)",
             ..Kind::PLAIN
         },
         Kind {

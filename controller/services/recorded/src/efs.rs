@@ -39,7 +39,7 @@ pub(super) const TABLE: Table = Table {
             missing: ("FileSystemNotFound", "File system '{key}' does not exist."),
             exists: ("FileSystemAlreadyExists", "A file system already exists with creation token '{CreationToken}'"),
             acts: true,
-            promises: "tasks mount a [folder of the agents](stacks.md#efs) in its place",
+            promises: "tasks mount a [folder of the agents](../services/efs.md) in its place",
             ..Kind::PLAIN
         },
         Kind {

@@ -50,7 +50,7 @@ pub(super) const TABLE: Table = Table {
             promises: "clients are told to sample every request",
             ..Kind::PLAIN
         },
-        Kind { name: SEGMENT, acts: true, promises: "see [Traces](traces.md)", ..Kind::PLAIN },
+        Kind { name: SEGMENT, acts: true, promises: "see [Traces](../services/traces.md)", ..Kind::PLAIN },
     ],
     operations: &[
         Operation::new("PutTraceSegments", NOT_KEPT, SEGMENT, "{}"),

@@ -37,7 +37,7 @@ pub(crate) static TABLE: Table = Table {
             missing: ("StateMachineDoesNotExist", "State Machine Does Not Exist: '{key}'"),
             exists: ("StateMachineAlreadyExists", "State Machine Already Exists: '{stateMachineArn}'"),
             acts: true,
-            promises: "see [Step Functions](step-functions.md)",
+            promises: "see [Step Functions](../services/step-functions.md)",
             ..Kind::PLAIN
         },
         Kind {
@@ -48,7 +48,7 @@ pub(crate) static TABLE: Table = Table {
             missing: ("ActivityDoesNotExist", "Activity Does Not Exist: '{key}'"),
             exists: ("ActivityAlreadyExists", "Activity Already Exists: '{activityArn}'"),
             acts: true,
-            promises: "see [Step Functions](step-functions.md)",
+            promises: "see [Step Functions](../services/step-functions.md)",
             ..Kind::PLAIN
         },
     ],

@@ -48,7 +48,7 @@ pub(super) const TABLE: Table = Table {
                 "The repository with name '{repositoryName}' already exists in the registry with id '{account}'",
             ),
             acts: true,
-            promises: "it [holds images](images.md), which are neither scanned nor encrypted",
+            promises: "it [holds images](../services/images.md), which are neither scanned nor encrypted",
             ..Kind::PLAIN
         },
         Kind { name: IMAGE, acts: true, promises: "tasks can run the image", ..Kind::PLAIN },

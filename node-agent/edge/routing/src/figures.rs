@@ -42,7 +42,7 @@ impl Figure {
 
 /// Of a load balancer.
 #[derive(Debug, Default)]
-#[allow(missing_docs, reason = "they have CloudWatch's names, which docs/edge.md explains")]
+#[allow(missing_docs, reason = "they have CloudWatch's names, which docs/operations/edge.md explains")]
 pub struct BalancerFigures {
     pub requests: Figure,
     pub elb_3xx: Figure,
@@ -89,7 +89,7 @@ impl BalancerFigures {
 
 /// Of a target group.
 #[derive(Debug, Default)]
-#[allow(missing_docs, reason = "they have CloudWatch's names, which docs/edge.md explains")]
+#[allow(missing_docs, reason = "they have CloudWatch's names, which docs/operations/edge.md explains")]
 pub struct GroupFigures {
     pub requests: Figure,
     pub target_2xx: Figure,

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::rehearsal::units::SpanRange;
 
-/// What containers of an image do. What isn't said is as in docs/simulator.md.
+/// What containers of an image do. What isn't said is as in docs/guides/simulator.md.
 #[derive(Debug, Clone, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Image {

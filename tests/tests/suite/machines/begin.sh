@@ -1,5 +1,5 @@
 #!/bin/sh
-# The machines of docs/operations.md, on a bridge of their own. Runs in new mount, network and process namespaces, and ends with its
+# The machines of docs/operations/clusters.md, on a bridge of their own. Runs in new mount, network and process namespaces, and ends with its
 # input; the machines and all that runs on them end with it. MACHINES is an empty folder for what they change.
 set -eu
 mount --make-rprivate /

@@ -173,7 +173,7 @@ fn every_type_has_a_schema_and_a_resource_in_the_template_of_all_types() {
 
 #[test]
 fn the_manual_lists_exactly_the_types_that_exist() {
-    let rows = include_str!("../../../../../docs/cloudformation.md")
+    let rows = include_str!("../../../../../docs/guides/cloudformation.md")
         .lines()
         .filter_map(|line| line.strip_prefix("| `")?.split_once("` | "));
     let listed: BTreeSet<String> = rows

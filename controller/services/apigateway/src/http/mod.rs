@@ -15,7 +15,7 @@ const ROUTE: &str = "route";
 const INTEGRATION: &str = "integration";
 const LINK: &str = "VPC link";
 const ITEMS: &str = r#"{ "Items": ["{*}"] }"#;
-const ACTS: Kind = Kind { acts: true, promises: "see [API Gateway](api-gateway.md)", ..Kind::PLAIN };
+const ACTS: Kind = Kind { acts: true, promises: "see [API Gateway](../services/api-gateway.md)", ..Kind::PLAIN };
 
 pub(crate) static TABLE: Table = Table {
     name: "apigatewayv2",

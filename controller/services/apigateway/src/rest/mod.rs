@@ -55,7 +55,7 @@ const INTEGRATION_FIELDS: &str = r#"{
     "timeoutInMillis": "{timeoutInMillis}", "cacheNamespace": "{cacheNamespace}", "cacheKeyParameters": "{cacheKeyParameters}",
     "tlsConfig": "{tlsConfig}", "responseTransferMode": "{responseTransferMode}"
 }"#;
-const ACTS: Kind = Kind { acts: true, promises: "see [API Gateway](api-gateway.md)", ..Kind::PLAIN };
+const ACTS: Kind = Kind { acts: true, promises: "see [API Gateway](../services/api-gateway.md)", ..Kind::PLAIN };
 const OF_API: Kind = Kind { of: Some(API), ..ACTS };
 const STORED: Kind = Kind { of: Some(API), ..Kind::PLAIN };
 const TAGGED: Kind = Kind { arn: "arn", shown_tags: "tags", ..ACTS };

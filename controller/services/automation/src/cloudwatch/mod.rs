@@ -49,7 +49,7 @@ pub(crate) static TABLE: Table = Table {
             arn: "AlarmArn",
             missing: ("ResourceNotFound", "There is no alarm {key}."),
             acts: true,
-            promises: "see [CloudWatch](cloudwatch.md); an alarm on anomaly detection or a search is only stored",
+            promises: "see [CloudWatch](../services/cloudwatch.md); an alarm on anomaly detection or a search is only stored",
             ..Kind::PLAIN
         },
         Kind {

@@ -45,7 +45,7 @@ pub(crate) static TABLE: Table = Table {
             arn: "Arn",
             missing: ("ResourceNotFoundException", "Rule {key} does not exist on EventBus {EventBusName}."),
             acts: true,
-            promises: "see [events and schedules](events.md)",
+            promises: "see [events and schedules](../services/events.md)",
             ..Kind::PLAIN
         },
         Kind {

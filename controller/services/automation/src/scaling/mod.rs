@@ -61,7 +61,7 @@ pub(crate) static TABLE: Table = Table {
                  scalable dimension: {ScalableDimension}",
             ),
             acts: true,
-            promises: "see [scaling](scaling.md); a target outside ECS is only stored",
+            promises: "see [scaling](../services/scaling.md); a target outside ECS is only stored",
             ..Kind::PLAIN
         },
         Kind {

@@ -32,7 +32,12 @@ pub(crate) const TABLE: Table = Table {
     name: "cloudformation",
     title: "CloudFormation",
     endpoint: Endpoint::new(&[Protocol::Query], "cloudformation", ""),
-    kinds: &[Kind { name: "stack", acts: true, promises: "see [CloudFormation](cloudformation.md)", ..Kind::PLAIN }],
+    kinds: &[Kind {
+        name: "stack",
+        acts: true,
+        promises: "see [CloudFormation](../guides/cloudformation.md)",
+        ..Kind::PLAIN
+    }],
     operations: &[
         Operation::added("CreateStack", Does::Apply(writes::create), "", "").extended(EXTRAS),
         Operation::added("UpdateStack", Does::Apply(writes::update), "", "").extended(EXTRAS),

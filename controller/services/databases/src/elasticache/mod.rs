@@ -156,7 +156,7 @@ const KINDS: &[Kind] = &[
         of: Some(SUBNETS),
         holds: Some(("CacheSubnetGroupInUse", "A cache still uses the subnet group {CacheSubnetGroupName}.")),
         acts: true,
-        promises: "[runs](databases.md#caches) Valkey, Redis or Memcached",
+        promises: "[runs](../services/databases.md#caches) Valkey, Redis or Memcached",
         ..Kind::PLAIN
     },
     Kind {

@@ -73,7 +73,7 @@ pub(super) const KINDS: &[Kind] = &[
             "Cannot delete the subnet group '{DBSubnetGroupName}' because at least one database instance is still using it.",
         )),
         acts: true,
-        promises: "[runs](databases.md) PostgreSQL, MySQL or MariaDB; other engines are only recorded",
+        promises: "[runs](../services/databases.md) PostgreSQL, MySQL or MariaDB; other engines are only recorded",
         ..Kind::PLAIN
     },
     Kind {

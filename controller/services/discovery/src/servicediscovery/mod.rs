@@ -44,7 +44,7 @@ pub(crate) const TABLE: Table = Table {
             missing: ("NamespaceNotFound", "Can't find the namespace with ID: {key}"),
             exists: ("NamespaceAlreadyExists", "There is a namespace with the name {Name} already."),
             acts: true,
-            promises: "tasks [resolve its names](discovery.md), unless it is an HTTP namespace",
+            promises: "tasks [resolve its names](../services/discovery.md), unless it is an HTTP namespace",
             ..Kind::PLAIN
         },
         Kind {
@@ -70,7 +70,7 @@ pub(crate) const TABLE: Table = Table {
                 "Namespace has associated services; delete the services before deleting the namespace",
             )),
             acts: true,
-            promises: "tasks are [registered in it](discovery.md). `HealthCheckConfig` is only stored",
+            promises: "tasks are [registered in it](../services/discovery.md). `HealthCheckConfig` is only stored",
             ..Kind::PLAIN
         },
         Kind {

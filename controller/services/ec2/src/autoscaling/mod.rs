@@ -54,7 +54,7 @@ pub(super) const TABLE: Table = Table {
                 "AutoScalingGroup by this name already exists - A group with the name {AutoScalingGroupName} already exists",
             ),
             acts: true,
-            promises: "see [Auto Scaling groups](auto-scaling.md)",
+            promises: "see [Auto Scaling groups](../services/auto-scaling.md)",
             ..Kind::PLAIN
         },
         Kind {

@@ -27,7 +27,7 @@ pub(super) const TEMPLATE: Kind = Kind {
     ),
     exists: ("InvalidLaunchTemplateName.AlreadyExistsException", "Launch template name already in use."),
     acts: true,
-    promises: "see [Auto Scaling groups](auto-scaling.md)",
+    promises: "see [Auto Scaling groups](../services/auto-scaling.md)",
     ..Kind::PLAIN
 };
 

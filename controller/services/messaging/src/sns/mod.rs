@@ -43,7 +43,7 @@ pub(crate) static TABLE: Table = Table {
                 "Invalid parameter: Attributes Reason: Topic already exists with different attributes",
             ),
             acts: true,
-            promises: "see [queues and topics](messaging.md); policies and encryption are only stored",
+            promises: "see [queues and topics](../services/messaging.md); policies and encryption are only stored",
             ..Kind::PLAIN
         },
         Kind {
