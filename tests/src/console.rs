@@ -18,7 +18,31 @@ pub const PAGES_RUN: [&str; 13] = [
     "docs/guides/tutorial.md",
 ];
 
-/// Commands that it doesn't run, by how they begin, each with the reason.
+/// Pages of docs/services whose first `sh` block that suite runs, all against one cluster. Later blocks use the resources of earlier ones.
+pub const PAGES_WITH_SNIPPETS: [&str; 20] = [
+    "messaging",
+    "lambda",
+    "api-gateway",
+    "step-functions",
+    "events",
+    "load-balancing",
+    "scaling",
+    "placement",
+    "service-connect",
+    "metadata",
+    "efs",
+    "s3",
+    "images",
+    "certificates",
+    "databases",
+    "cloudwatch",
+    "traces",
+    "codedeploy",
+    "auto-scaling",
+    "builds",
+];
+
+/// Commands that the suite doesn't run, by how they begin, each with the reason.
 pub const NOT_RUN: &[(&str, &str)] = &[
     ("cargo test", "it is what runs"),
     (".ci/run", "it is what runs"),

@@ -1,13 +1,22 @@
 //! Documents: their links lead somewhere, and every command that they show is either run by a test or listed with the
-//! reason why none can.
+//! reason why none can. The index lists every page, and the service pages share one outline.
 
 use std::collections::BTreeSet;
 
 use drydock_tests::console;
 use drydock_tests::workspace::{self, SourceFile};
 
+const INDEX: &str = "docs/README.md";
+const SERVICES: &str = "docs/services/";
+
 fn pages() -> Vec<SourceFile> {
     workspace::files(&[".md"]).expect("the tree can be read")
+}
+
+fn service_pages() -> Vec<SourceFile> {
+    let found: Vec<SourceFile> = pages().into_iter().filter(|page| page.path.starts_with(SERVICES)).collect();
+    assert!(!found.is_empty(), "{SERVICES} has no pages");
+    found
 }
 
 /// Targets of a page's links: `[text](target)`.
@@ -86,4 +95,53 @@ fn every_command_that_is_shown_is_run() {
     assert!(wrong.is_empty(), "commands that no test runs (see tests/src/console.rs):\n{}", wrong.join("\n"));
     let idle: Vec<_> = console::NOT_RUN.iter().filter(|(beginning, _)| !used.contains(beginning)).collect();
     assert!(idle.is_empty(), "exceptions that no page needs any more: {idle:?}");
+}
+
+#[test]
+fn the_index_links_every_page() {
+    let index = std::fs::read_to_string(workspace::root().join(INDEX)).expect(INDEX);
+    let linked: BTreeSet<String> = links(&index).iter().map(|link| format!("docs/{link}")).collect();
+    let missing: Vec<String> = pages()
+        .into_iter()
+        .map(|page| page.path)
+        .filter(|path| path.starts_with("docs/") && path != INDEX && !linked.contains(path))
+        .collect();
+    assert!(missing.is_empty(), "pages that {INDEX} doesn't link:\n{}", missing.join("\n"));
+}
+
+/// Whether a page has an example, at least one section on behaviour, the differences and the limits, in this order.
+fn has_service_outline(text: &str) -> bool {
+    let headings: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix("## ")).collect();
+    // Tests run a page's first block, so that block must be the example. Section 0 is the introduction.
+    let first_section_with_code = text.split("\n## ").position(|section| section.contains("```"));
+    first_section_with_code == Some(1)
+        && matches!(headings.as_slice(), ["Example", _, .., "Differences from AWS", "Limits"])
+}
+
+#[test]
+fn service_pages_share_one_outline() {
+    let wrong: Vec<String> =
+        service_pages().into_iter().filter(|page| !has_service_outline(&page.text)).map(|page| page.path).collect();
+    assert!(wrong.is_empty(), "expected Example, behaviour, Differences from AWS, Limits:\n{}", wrong.join("\n"));
+}
+
+#[test]
+fn other_outlines_are_rejected() {
+    let page = "# Queues\n## Example\n```sh\nls\n```\n## Sending\n## Differences from AWS\n## Limits\n";
+    assert!(has_service_outline(page));
+    for part in ["## Example\n", "```sh\nls\n```\n", "## Sending\n", "## Differences from AWS\n", "## Limits\n"] {
+        assert!(!has_service_outline(&page.replace(part, "")), "without {part}");
+    }
+    assert!(!has_service_outline(&format!("{page}## Receiving\n")));
+}
+
+#[test]
+fn the_example_of_every_service_page_is_run() {
+    let with_snippets = console::PAGES_WITH_SNIPPETS.map(|name| format!("{SERVICES}{name}.md"));
+    let missing: Vec<String> = service_pages()
+        .into_iter()
+        .map(|page| page.path)
+        .filter(|path| !with_snippets.contains(path) && !console::PAGES_RUN.contains(&path.as_str()))
+        .collect();
+    assert!(missing.is_empty(), "examples that no test runs (see tests/src/console.rs):\n{}", missing.join("\n"));
 }

@@ -7,7 +7,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
-use drydock_tests::console::{NOT_RUN, PAGES_RUN, commands};
+use drydock_tests::console::{NOT_RUN, PAGES_RUN, PAGES_WITH_SNIPPETS, commands};
 use drydock_tests::process::{Process, Run};
 use drydock_tests::stage::{self, Stage};
 use drydock_tests::{ports, wait, workspace};
@@ -38,18 +38,9 @@ const WAITERS: &str = r#"{"version": 2, "waiters": {
 /// Pages that break a service on purpose to show a rollback, each with that service.
 const BROKEN_ON_PURPOSE: [(&str, &str); 2] = [("docs/guides/tutorial.md", "api"), ("docs/guides/aws.md", "front")];
 
-/// Pages whose first `sh` block creates resources. Later blocks use the resources of earlier ones.
-const PAGES_WITH_SNIPPETS: [&str; 9] = [
-    "messaging",
-    "lambda",
-    "api-gateway",
-    "step-functions",
-    "events",
-    "load-balancing",
-    "scaling",
-    "auto-scaling",
-    "builds",
-];
+/// A snippet's lines that begin like this are skipped. Logs and responses arrive later than a script asks for them, and the
+/// cluster has no Docker engine.
+const SKIPPED_IN_SNIPPETS: [&str; 4] = ["aws logs ", "curl ", "docker ", "aws ecr get-login-password | docker "];
 
 /// A shell in which the commands of one page are run.
 struct Shell {
@@ -216,8 +207,7 @@ async fn the_snippets_that_open_the_pages_would_work_on_aws() -> Result<()> {
     for page in PAGES_WITH_SNIPPETS {
         let text = std::fs::read_to_string(workspace::root().join(format!("docs/services/{page}.md")))?;
         let snippet = text.split("```sh\n").nth(1).and_then(|rest| rest.split("```").next()).context(page)?;
-        // Logs and responses arrive later than a script asks for them.
-        let lines = snippet.lines().filter(|line| !line.starts_with("aws logs ") && !line.starts_with("curl "));
+        let lines = snippet.lines().filter(|line| !SKIPPED_IN_SNIPPETS.iter().any(|start| line.starts_with(start)));
         let script = lines.collect::<Vec<_>>().join("\n").replace("127.0.0.1:4566", &endpoint);
         Run::of(shell.command(&format!("set -e\n{script}")).current_dir(shell.folder.path()))?.ok().context(page)?;
     }
