@@ -53,7 +53,7 @@ pub(super) const TABLE: Table = Table {
             key: &["TableName", "Key"],
             of: Some(TABLE_KIND),
             acts: true,
-            promises: "items can be written, read and deleted by key, [as needed for locking](s3.md#dynamodb)",
+            promises: "items can be written, read and deleted by key, [as needed for locking](../services/s3.md#dynamodb)",
             ..Kind::PLAIN
         },
         settings::POLICY,

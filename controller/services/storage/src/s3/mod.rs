@@ -39,7 +39,7 @@ pub(super) const TABLE: Table = Table {
     title: "S3",
     endpoint: Endpoint::new(&[Protocol::RestXml], "s3", ""),
     kinds: &[
-        Kind { name: BUCKET, acts: true, promises: "it [holds objects](s3.md)", ..Kind::PLAIN },
+        Kind { name: BUCKET, acts: true, promises: "it [holds objects](../services/s3.md)", ..Kind::PLAIN },
         Kind { name: OBJECT, acts: true, promises: "the content is stored, without versioning", ..Kind::PLAIN },
         Kind {
             name: SETTING,
