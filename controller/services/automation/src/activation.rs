@@ -136,9 +136,9 @@ fn schedule(records: &Records<'_>, fields: &Members) -> Entry {
 fn rule(records: &Records<'_>, fields: &Members) -> Entry {
     let pattern: Value = serde_json::from_str(fields.text("EventPattern")).unwrap_or_default();
     let is_silent = |source: &str| {
-        source
-            .strip_prefix("aws.")
-            .is_some_and(|name| !["ecs", "cloudwatch", "application-autoscaling", "states"].contains(&name))
+        source.strip_prefix("aws.").is_some_and(|name| {
+            !["ecs", "cloudwatch", "application-autoscaling", "states", "codebuild"].contains(&name)
+        })
     };
     let sources = pattern.list("source");
     let problem = if pattern["detail-type"] == json!(["AWS API Call via CloudTrail"]) {
