@@ -49,7 +49,9 @@ fn median(mut times: Vec<Duration>) -> f64 {
 #[tokio::main]
 async fn main() -> Result<()> {
     let image = std::env::args().skip(1).find(|word| !word.starts_with('-')).context("name Drydock's image")?;
-    Engine::reach()?.need_image()?;
+    // The image is removed when this value is dropped.
+    let engine = Engine::reach()?;
+    engine.need_image()?;
     let mut trivial_times = Vec::new();
     let mut drydock_times = Vec::new();
     for _ in 0..ROUNDS {
