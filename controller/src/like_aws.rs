@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 
 use drydock_check::enforcement::{self, Verdicts};
 use drydock_kit::{AwsError, Scope, State};
-use drydock_proto::agent::controller_message::Message;
+use drydock_proto::agent::AssignedTask;
 use drydock_proto::edge::Table;
 use drydock_proto::resolver::entry::Kind;
 use drydock_proto::resolver::{Entry, Zone};
@@ -24,13 +24,8 @@ impl LikeAws {
         question(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Completes a message for an agent.
-    pub(crate) fn restrict_tasks(&self, state: &State, message: &mut Message) {
-        let assignments = match message {
-            Message::Manifest(manifest) => &mut manifest.tasks,
-            Message::Delta(delta) => &mut delta.upserts,
-            _ => return,
-        };
+    /// Completes the tasks that an agent is told.
+    pub(crate) fn restrict_tasks(&self, state: &State, assignments: &mut [AssignedTask]) {
         self.ask(state, |verdicts| verdicts.restrict_tasks(state, assignments));
     }
 

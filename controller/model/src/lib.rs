@@ -23,6 +23,7 @@ pub mod functions;
 pub mod ids;
 pub mod lambda;
 pub mod lineage;
+pub mod local;
 pub mod managed;
 pub mod names;
 pub mod observations;

@@ -11,6 +11,7 @@ use drydock_proto::control::access_server::AccessServer;
 use drydock_proto::control::assets_server::AssetsServer;
 use drydock_proto::control::control_server::ControlServer;
 use drydock_proto::control::findings_server::FindingsServer;
+use drydock_proto::control::local_projects_server::LocalProjectsServer;
 use drydock_proto::edge::edge_control_server::EdgeControlServer;
 use drydock_proto::raft::blobs_server::BlobsServer;
 use drydock_proto::raft::peer_server::PeerServer;
@@ -44,16 +45,18 @@ use crate::ports::grpc::directory::DirectoryApi;
 use crate::ports::grpc::edges::EdgeApi;
 use crate::ports::grpc::findings::FindingsApi;
 use crate::ports::grpc::functions::FunctionsApi;
+use crate::ports::grpc::local_projects::LocalProjectsApi;
 use crate::ports::grpc::operations::Operations;
 use crate::ports::grpc::store::StoreApi;
 use crate::ports::health;
 
 /// The services of the API port beside AWS's.
-const OWN_SERVICES: [&str; 12] = [
+const OWN_SERVICES: [&str; 13] = [
     "drydock.control.v1.Access",
     "drydock.control.v1.Control",
     "drydock.control.v1.Assets",
     "drydock.control.v1.Findings",
+    "drydock.control.v1.LocalProjects",
     "drydock.agent.v1.AgentControl",
     "drydock.agent.v1.Functions",
     "drydock.agent.v1.Store",
@@ -110,6 +113,8 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
         AccessServer::new(AccessApi { core: Arc::clone(&core) }).max_decoding_message_size(API_MESSAGE_BYTES_MAX);
     let findings =
         FindingsServer::new(FindingsApi { core: Arc::clone(&core) }).max_decoding_message_size(API_MESSAGE_BYTES_MAX);
+    let projects = LocalProjectsServer::new(LocalProjectsApi { core: Arc::clone(&core) })
+        .max_decoding_message_size(API_MESSAGE_BYTES_MAX);
     let assets = AssetsServer::new(AssetsApi { core: Arc::clone(&core) });
     let operations = Operations { core: Arc::clone(&core) };
     let control = ControlServer::new(ControlApi::new(Arc::clone(&core), stop.clone()))
@@ -156,6 +161,7 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
         .add_service(control)
         .add_service(assets)
         .add_service(findings)
+        .add_service(projects)
         .add_service(agents)
         .add_service(store)
         .add_service(functions)

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use drydock_model::task_size;
 use drydock_proto::agent::AssignedTask;
+use drydock_proto::control::LocalOverride;
 use drydock_proto::ecs::{
     ContainerCondition, ContainerDefinition, ContainerDependency, ContainerOverride, IpcMode, KeyValuePair, LaunchType,
     LogDriver, NetworkMode, PidMode, ResourceRequirement, TaskDefinition, TransportProtocol,
@@ -96,11 +97,15 @@ impl TaskSpec {
     #[must_use]
     pub fn new(assigned: AssignedTask, definition: Arc<TaskDefinition>) -> Self {
         let overrides = assigned.overrides.as_ref().map(|all| all.container_overrides.as_slice()).unwrap_or_default();
-        let containers = if overrides.is_empty() && router(&definition.container_definitions).is_none() {
+        let is_plain = overrides.is_empty() && assigned.local_overrides.is_empty();
+        let containers = if is_plain && router(&definition.container_definitions).is_none() {
             Containers::Defined(Arc::clone(&definition))
         } else {
             let mut containers = definition.container_definitions.clone();
             for container in &mut containers {
+                if let Some(change) = assigned.local_overrides.get(container.name()) {
+                    merge_local(container, change);
+                }
                 let name = container.name.clone();
                 overrides.iter().filter(|change| change.name == name).for_each(|change| merge(container, change));
             }
@@ -224,6 +229,12 @@ impl ContainerSpec {
         self.task.logins.get(self.name())
     }
 
+    /// The changes of `drydock dev`. [`Self::definition`] has all but the mounts.
+    #[must_use]
+    pub fn local_override(&self) -> Option<&LocalOverride> {
+        self.task.assigned.local_overrides.get(self.name())
+    }
+
     /// The image to run: the definition's, by the digest that the controllers have pinned it to, where they have
     /// (rule 2.3, version consistency).
     #[must_use]
@@ -299,6 +310,22 @@ fn merge(container: &mut ContainerDefinition, change: &ContainerOverride) {
     container.memory = change.memory.or(container.memory);
     container.memory_reservation = change.memory_reservation.or(container.memory_reservation);
     merge_requirements(&mut container.resource_requirements, &change.resource_requirements);
+}
+
+fn merge_local(container: &mut ContainerDefinition, change: &LocalOverride) {
+    if !change.image.is_empty() {
+        container.image = Some(change.image.clone());
+        container.repository_credentials = None;
+    }
+    if !change.command.is_empty() {
+        container.command.clone_from(&change.command);
+    }
+    container.secrets.retain(|secret| !change.environment.contains_key(secret.name()));
+    for (name, value) in &change.environment {
+        let variable = KeyValuePair { name: Some(name.clone()), value: Some(value.clone()) };
+        merge_environment(&mut container.environment, &[variable]);
+    }
+    container.mount_points.retain(|point| change.mounts.iter().all(|mount| mount.target != point.container_path()));
 }
 
 /// An override replaces the variable of its name, and adds what isn't there.
@@ -382,6 +409,27 @@ mod tests {
         assert_eq!(spec.cpu_units(), Some(512));
         assert_eq!((spec.needs().cpu, spec.needs().memory_mib), (512, 1_536), "spelled as requests may spell them");
         assert_eq!(spec.definition.container_definitions[0], app(), "the definition stays as it was");
+    }
+
+    #[test]
+    fn a_local_override_wins_over_the_definition_and_loses_to_run_task() {
+        let secret = drydock_proto::ecs::Secret { name: Some("KEY".into()), value_from: Some("missing".into()) };
+        let container =
+            ContainerOverride { name: Some("app".into()), command: vec!["migrate".into()], ..Default::default() };
+        let overrides = TaskOverride { container_overrides: vec![container], ..Default::default() };
+        let mut plain = spec(Some(overrides), |definition| definition.container_definitions[0].secrets = vec![secret]);
+        let change = super::LocalOverride {
+            image: "local".into(),
+            command: vec!["debug".into()],
+            environment: [("A".into(), "9".into()), ("KEY".into(), "test".into())].into(),
+            mounts: Vec::new(),
+        };
+        plain.assigned.local_overrides.insert("app".into(), change);
+        let merged = &TaskSpec::new(plain.assigned, plain.definition).containers[0];
+        assert_eq!(merged.image(), "local");
+        assert_eq!(merged.command, ["migrate"]);
+        assert_eq!(merged.environment, [pair("A", "9"), pair("B", "2"), pair("KEY", "test")]);
+        assert_eq!(merged.secrets, []);
     }
 
     // rule: 2.3/version-consistency

@@ -4,6 +4,7 @@
 pub mod agents;
 pub mod denials;
 pub mod dismissals;
+pub mod local_projects;
 pub mod masks;
 pub mod members;
 mod passed_roles;
@@ -29,7 +30,7 @@ use drydock_state::row::Sealed;
 use prost::Message as _;
 pub use proto::state::access_change::Change;
 pub use proto::state::{AccessChange, Admit, Denial, MemberRow, NewToken, Trust};
-use proto::state::{Dismissals, TokenGrant, UserRow};
+use proto::state::{Dismissals, LocalProjectRow, TokenGrant, UserRow};
 
 /// The name of the write that changes access.
 pub const CHANGE: &str = "access:Change";
@@ -48,6 +49,8 @@ pub static SERVICE: Service =
             (CHANGE, |apply, request| apply_message(apply, request, change)),
             (dismissals::DISMISS, |apply, request| apply_message(apply, request, dismissals::dismiss)),
             (dismissals::RESTORE, |apply, request| apply_message(apply, request, dismissals::restore)),
+            (local_projects::PUT, |apply, request| apply_message(apply, request, local_projects::put)),
+            (local_projects::DELETE, |apply, request| apply_message(apply, request, local_projects::delete)),
         ],
         kinds: &[
             DocumentKind::of::<Trust>(),
@@ -56,6 +59,7 @@ pub static SERVICE: Service =
             DocumentKind::of::<UserRow>(),
             DocumentKind::of::<Denial>(),
             DocumentKind::of::<Dismissals>(),
+            DocumentKind::of::<LocalProjectRow>(),
         ],
         integration: Some(&Access),
         ..Service::new(proto::DESCRIPTORS, proto::WIRES, |write| {

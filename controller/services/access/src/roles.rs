@@ -100,7 +100,7 @@ impl Role {
             | "Watch"
             | "ServerReflectionInfo" => Self::Reader,
             "InterruptTask" | "PutNames" | "CreateToken" | "ListTokens" | "DeleteToken" | "RevokeMember"
-            | "LookupEvents" | "DismissFinding" | "RestoreFinding" => Self::Operator,
+            | "LookupEvents" | "DismissFinding" | "RestoreFinding" | "ListLocalProjects" => Self::Operator,
             _ => Self::Admin,
         }
     }

@@ -8,7 +8,8 @@ use drydock_access::{Change, MemberRow};
 use drydock_leader::session::{Act, CALLER, End, Input, Place, Session};
 use drydock_model::arn::short_name;
 use drydock_proto::agent::{
-    AgentMessage, ControllerMessage, Controllers, Redirect, Refused, agent_message, controller_message::Message,
+    AgentMessage, ControllerMessage, Controllers, Redirect, Refused, agent_message, controller_message,
+    controller_message::Message,
 };
 use drydock_state::InstanceKey;
 use tokio::sync::watch;
@@ -183,7 +184,7 @@ impl OpenSession {
             for act in self.session.step(input, &version.state, self.leader.now()) {
                 match act {
                     Act::Send(mut message) => {
-                        self.core.services.like_aws.restrict_tasks(&version.state, &mut message);
+                        complete_tasks(&self.core, &version, &mut message);
                         self.tell(message).await?;
                     }
                     Act::Report(waiting) => self.leader.reports.add(waiting, self.leader.now()),
@@ -269,4 +270,15 @@ impl OpenSession {
             Err(_) => Err(End::Stalled),
         }
     }
+}
+
+/// Adds what the state can't tell an agent, because it comes from the crates above it.
+fn complete_tasks(core: &Core, version: &Version, message: &mut controller_message::Message) {
+    let assignments = match message {
+        controller_message::Message::Manifest(manifest) => &mut manifest.tasks,
+        controller_message::Message::Delta(delta) => &mut delta.upserts,
+        _ => return,
+    };
+    core.services.like_aws.restrict_tasks(&version.state, assignments);
+    drydock_access::local_projects::adapt_tasks(&version.state, assignments);
 }

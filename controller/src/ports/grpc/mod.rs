@@ -12,6 +12,7 @@ pub(crate) mod edges;
 pub(crate) mod exec;
 pub(crate) mod findings;
 pub(crate) mod functions;
+pub(crate) mod local_projects;
 pub(crate) mod logs;
 pub(crate) mod operations;
 pub(crate) mod store;

@@ -121,6 +121,7 @@ fn assigned(state: &State, arns: Arns<'_>, row: &TaskRow) -> agent::AssignedTask
         // The leader fills these in, because the models of AWS are in a crate above this one.
         start_failure: String::new(),
         has_fargate_restrictions: false,
+        local_overrides: BTreeMap::new(),
         access_point_roots: access_points(state, row).map(|(volume, (root, _))| (volume, root)).collect(),
         access_point_creations: access_points(state, row)
             .filter_map(|(volume, (_, how))| Some((volume, how?)))

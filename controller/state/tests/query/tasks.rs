@@ -233,6 +233,7 @@ fn what_an_agent_is_told() {
             start_failure: "",
             has_fargate_restrictions: false,
             is_unreserved: false,
+            local_overrides: {},
         }"#]]
     .assert_eq(&text);
     let digest = agent::manifest_digest(&world.state, instance);

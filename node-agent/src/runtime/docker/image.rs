@@ -73,6 +73,11 @@ pub(crate) async fn get(runtime: &DockerRuntime, spec: &ContainerSpec) -> Result
     if spec.definition().repository_credentials.is_some() && spec.login().is_none() {
         return Err(initialization("unable to pull secrets or registry auth: they weren't fetched"));
     }
+    // A registry's image of this name would be somebody else's.
+    if let Some(change) = spec.local_override().filter(|change| !change.image.is_empty()) {
+        let absence = || failed(format!("the local image {} is gone: run `drydock dev` to build it", change.image));
+        return find(runtime, &change.image).await?.map(|_| String::new()).ok_or_else(absence);
+    }
     if let Some(digest) = Box::pin(own_registry::get(runtime, spec)).await? {
         return Ok(digest);
     }

@@ -89,6 +89,18 @@ pub(crate) fn mounts(settings: &DockerConfig, spec: &ContainerSpec) -> Result<(V
             }),
         }
     }
+    for mount in spec.local_override().into_iter().flat_map(|change| &change.mounts) {
+        if mount.source.is_empty() {
+            mounts.push(Mount {
+                typ: Some(MountType::VOLUME),
+                target: Some(mount.target.clone()),
+                ..Default::default()
+            });
+        } else {
+            let mode = if mount.read_only { ":ro" } else { "" };
+            binds.push(format!("{}:{}{mode}", mount.source, mount.target));
+        }
+    }
     Ok((mounts, binds))
 }
 
