@@ -10,6 +10,7 @@ pub mod aws_flags;
 pub mod ci;
 pub mod client;
 pub mod commands;
+pub mod dev;
 pub mod failure;
 pub mod hello;
 mod huge_pages;
