@@ -33,17 +33,20 @@ impl Source {
     }
 }
 
-fn place(root: &Node, path: &str) -> Position {
-    let steps = path.split(['.', '[']).map(|step| step.trim_end_matches(']')).filter(|step| !step.is_empty());
-    let mut node = root;
-    for step in steps {
-        let inside = match &node.value {
-            Value::Object(members) => members.iter().find(|member| member.name == step).map(|member| &member.node),
-            Value::List(items) => step.parse().ok().and_then(|at: usize| items.get(at)),
-            _ => None,
-        };
-        let Some(inside) = inside else { break };
-        node = inside;
-    }
-    node.at
+fn place(node: &Node, path: &str) -> Position {
+    let path = path.trim_start_matches(['.', '[', ']']);
+    let inside = match &node.value {
+        // A name may itself have dots, as an image's name does, so the longest name that fits is meant.
+        Value::Object(members) => members
+            .iter()
+            .filter_map(|member| Some((&member.node, path.strip_prefix(&member.name)?)))
+            .filter(|(_, rest)| rest.is_empty() || rest.starts_with(['.', '[', ']']))
+            .min_by_key(|(_, rest)| rest.len()),
+        Value::List(items) => {
+            let (index, rest) = path.split_once([']', '.']).unwrap_or((path, ""));
+            index.parse().ok().and_then(|index: usize| items.get(index)).map(|item| (item, rest))
+        }
+        _ => None,
+    };
+    inside.map_or(node.at, |(node, rest)| place(node, rest))
 }

@@ -128,7 +128,7 @@ pub fn load_list<T: DeserializeOwned>(file: &Path) -> Result<Vec<T>, LoadError> 
 }
 
 /// The file's name for messages, and its text.
-fn read_text(file: &Path) -> Result<(String, String), LoadError> {
+pub(crate) fn read_text(file: &Path) -> Result<(String, String), LoadError> {
     let name = if file == Path::new("-") { "stdin".to_owned() } else { file.display().to_string() };
     let bytes = read(file, &name)?;
     let text = text_file::decode(&bytes);
@@ -157,10 +157,22 @@ fn read(file: &Path, name: &str) -> Result<Vec<u8>, LoadError> {
 /// As [`load`].
 pub fn from_text<T: DeserializeOwned>(name: &str, text: &str, shape: Shape) -> Result<Loaded<T>, LoadError> {
     let parse = if is_json(name, text) { json::parse } else { yaml::parse };
+    from_tree(name, text, |text, notes| {
+        let mut root = parse(text)?;
+        prepare(&mut root, shape, name, notes)?;
+        Ok(root)
+    })
+}
+
+/// Reads the tree that `parse` makes of a text. `parse` may add notes.
+pub(crate) fn from_tree<T: DeserializeOwned>(
+    name: &str,
+    text: &str,
+    parse: impl Fn(&str, &mut Vec<String>) -> Result<Node, Complaint>,
+) -> Result<Loaded<T>, LoadError> {
     let read = |text: &str| -> Result<Loaded<T>, Vec<Complaint>> {
-        let mut root = parse(text).map_err(|complaint| vec![complaint])?;
         let mut notes = Vec::new();
-        prepare(&mut root, shape, name, &mut notes).map_err(|complaint| vec![complaint])?;
+        let root = parse(text, &mut notes).map_err(|complaint| vec![complaint])?;
         let request = deserialize::read(&root)?;
         Ok(Loaded { request, notes, source: Source { name: name.to_owned(), text: text.to_owned(), root } })
     };

@@ -76,6 +76,18 @@ pub struct Member {
 const SHOWN_CHARS_MAX: usize = 40;
 
 impl Value {
+    /// A string, a number or a boolean as text.
+    #[must_use]
+    pub fn scalar_text(&self) -> Option<String> {
+        match self {
+            Value::Bool(value) => Some(value.to_string()),
+            Value::Integer(value) => Some(value.to_string()),
+            Value::Float(value) => Some(value.to_string()),
+            Value::Text(text) => Some(text.clone()),
+            Value::Null | Value::List(_) | Value::Object(_) => None,
+        }
+    }
+
     /// What an error says it found, such as `the string "512"`.
     #[must_use]
     pub fn described(&self) -> String {

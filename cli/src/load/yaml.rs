@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
+use serde::de::{Deserialize, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_saphyr::{Location, Spanned};
 
 use super::DEPTH_MAX;
@@ -19,15 +19,87 @@ const NODES_MAX: usize = 100_000;
 /// The first fault: syntax, a name given twice in one object, more than [`DEPTH_MAX`] levels, several documents, or
 /// aliases that unfold to more than 100,000 values.
 pub fn parse(text: &str) -> Result<Node, Complaint> {
-    let options = serde_saphyr::options! {
+    serde_saphyr::from_str_with_options::<Node>(text, options()).map_err(|error| malformed(&error))
+}
+
+/// As [`parse`], but a value that would lose its spelling, such as the version `1.10` or the account `012345678901`, is a string.
+///
+/// # Errors
+/// As [`parse`].
+pub fn parse_verbatim(text: &str) -> Result<Node, Complaint> {
+    let mut options = options();
+    // A commit's id such as `12e4567` looks like a number that overflows.
+    options.non_finite_float_policy = serde_saphyr::NonFiniteFloatPolicy::PassThrough;
+    let mut root: Node =
+        serde_saphyr::from_str_with_options(text, options.clone()).map_err(|error| malformed(&error))?;
+    if matches!(root.value, Value::Object(_) | Value::List(_)) {
+        serde_saphyr::with_deserializer_from_str_with_options(text, options, |from| {
+            Spelling(&mut root.value).deserialize(from)
+        })
+        .map_err(|error| malformed(&error))?;
+    }
+    Ok(root)
+}
+
+fn options() -> serde_saphyr::Options {
+    serde_saphyr::options! {
         strict_booleans: true,
         with_snippet: false,
         budget: serde_saphyr::budget! { max_depth: DEPTH_MAX, max_nodes: NODES_MAX },
-    };
-    serde_saphyr::from_str_with_options::<Node>(text, options).map_err(|error| {
-        let at = error.location().map_or(Position { line: 1, column: 1 }, position);
-        Complaint::at(at, format!("malformed YAML: {}", message(&error)))
-    })
+    }
+}
+
+fn malformed(error: &serde_saphyr::Error) -> Complaint {
+    let at = error.location().map_or(Position { line: 1, column: 1 }, position);
+    Complaint::at(at, format!("malformed YAML: {}", message(error)))
+}
+
+/// A second pass over a document. The library gives a scalar's spelling only to a reader that already knows that a scalar is next.
+struct Spelling<'a>(&'a mut Value);
+
+impl<'de> DeserializeSeed<'de> for Spelling<'_> {
+    type Value = ();
+
+    fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<(), D::Error> {
+        match self.0 {
+            Value::List(_) | Value::Object(_) => from.deserialize_any(self),
+            Value::Null | Value::Text(_) => IgnoredAny::deserialize(from).map(drop),
+            Value::Bool(_) | Value::Integer(_) | Value::Float(_) => {
+                let spelling = String::deserialize(from)?;
+                if self.0.scalar_text().as_ref() != Some(&spelling) {
+                    *self.0 = Value::Text(spelling);
+                }
+                Ok(())
+            }
+        }
+    }
+}
+
+impl<'de> Visitor<'de> for Spelling<'_> {
+    type Value = ();
+
+    fn expecting(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str("a list or an object")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut access: A) -> Result<(), A::Error> {
+        if let Value::List(items) = self.0 {
+            for item in items {
+                access.next_element_seed(Spelling(&mut item.value))?;
+            }
+        }
+        IgnoredAny.visit_seq(access).map(drop)
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<(), A::Error> {
+        if let Value::Object(members) = self.0 {
+            for member in members {
+                access.next_key::<String>()?;
+                access.next_value_seed(Spelling(&mut member.node.value))?;
+            }
+        }
+        IgnoredAny.visit_map(access).map(drop)
+    }
 }
 
 /// The library's text without what is said already (the place) and what nobody who wrote a file can set.

@@ -1,0 +1,97 @@
+//! The fields of `drydock.yaml` in their long forms. No IO.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Project {
+    pub name: Option<String>,
+    pub terraform: Option<Terraform>,
+    pub cloudformation: Option<CloudFormation>,
+    pub cdk: Option<Cdk>,
+    pub compose: Option<Compose>,
+    pub images: BTreeMap<String, Image>,
+    pub services: BTreeMap<String, Service>,
+    pub setup: Vec<Setup>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Terraform {
+    pub folder: Option<String>,
+    pub variables: BTreeMap<String, serde_json::Value>,
+    pub var_files: Vec<String>,
+}
+
+#[derive(Deserialize)]
+pub(super) struct CloudFormation {
+    pub template: String,
+    #[serde(default)]
+    pub parameters: BTreeMap<String, Vec<String>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Cdk {
+    pub folder: Option<String>,
+    pub context: BTreeMap<String, String>,
+    pub stack: Option<String>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Compose {
+    pub files: Vec<String>,
+    pub profiles: Vec<String>,
+    pub env_files: Vec<String>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Image {
+    pub build: Option<String>,
+    pub dockerfile: Option<String>,
+    pub target: Option<String>,
+    pub args: BTreeMap<String, String>,
+    pub services: Vec<String>,
+    pub containers: Vec<String>,
+    pub watch: Vec<Watch>,
+}
+
+#[derive(Deserialize)]
+pub(super) struct Watch {
+    pub path: String,
+    pub action: Action,
+    pub target: Option<String>,
+    #[serde(default)]
+    pub ignore: Vec<String>,
+}
+
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Action {
+    Rebuild,
+    Sync,
+    #[serde(rename = "sync+restart")]
+    SyncAndRestart,
+    Restart,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Service {
+    pub container: String,
+    pub command: Vec<String>,
+    pub environment: BTreeMap<String, String>,
+    pub env_file: Vec<String>,
+    pub ports: Vec<String>,
+    pub volumes: Vec<String>,
+}
+
+#[derive(Deserialize)]
+pub(super) struct Setup {
+    pub service: String,
+    pub command: Vec<String>,
+}
