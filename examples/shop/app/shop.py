@@ -9,6 +9,7 @@ from typing import Any
 
 import boto3
 import psycopg2
+import psycopg2.errors
 import redis
 
 ORDER_BYTES_MAX = 1000
@@ -17,11 +18,20 @@ cache = redis.Redis(os.environ["CACHE_HOST"])
 sqs = boto3.client("sqs")
 
 
-def query(statement: str, values: Sequence[str] = ()) -> list[tuple[Any, ...]]:
+def execute(statement: str, values: Sequence[str] = ()) -> list[tuple[Any, ...]]:
     """Runs a statement in the database that the PG variables name."""
     with closing(psycopg2.connect("", connect_timeout=5)) as connection, connection, connection.cursor() as cursor:
         cursor.execute(statement, values)
         return list(cursor) if cursor.description else []
+
+
+def query(statement: str, values: Sequence[str] = ()) -> list[tuple[Any, ...]]:
+    """Runs a statement about orders. A new database gets its table first."""
+    try:
+        return execute(statement, values)
+    except psycopg2.errors.UndefinedTable:
+        migrate()
+        return execute(statement, values)
 
 
 class Orders(BaseHTTPRequestHandler):
@@ -70,8 +80,11 @@ def worker() -> None:
 
 
 def migrate() -> None:
-    """Creates the table."""
-    query("CREATE TABLE IF NOT EXISTS orders (id text PRIMARY KEY, item text, placed timestamptz DEFAULT now())")
+    """Creates the table. The lock lets several tasks try at once."""
+    execute(
+        "SELECT pg_advisory_xact_lock(1);"
+        "CREATE TABLE IF NOT EXISTS orders (id text PRIMARY KEY, item text, placed timestamptz DEFAULT now())"
+    )
 
 
 if __name__ == "__main__":
