@@ -94,7 +94,12 @@ impl<'a> Lookup<'a> {
         for _ in 0..HOPS_MAX {
             text.make_ascii_lowercase();
             let name = text.trim_end_matches('.');
-            match self.find(name) {
+            let found = match self.find(name) {
+                // The targets of records are absolute names.
+                (None, None) if records.is_empty() && !is_alias => self.search(name),
+                found => found,
+            };
+            match found {
                 (zone, Some(Found::Records(_, data))) if data.is_empty() => return Ending::NoRecords(authority(zone)),
                 (_, Some(Found::Records(ttl, data))) => {
                     records.extend(data.into_iter().map(|data| Record::from_rdata(owner.clone(), ttl, data)));
@@ -120,6 +125,20 @@ impl<'a> Lookup<'a> {
             }
         }
         Ending::Broken
+    }
+
+    /// Tries the search domains of the client's VPC. On AWS the client does that, but Docker gives it `ndots:0`, with which musl never
+    /// searches.
+    fn search(&self, name: &str) -> (Option<&'a Zone>, Option<Found>) {
+        let lists = self.directory.record_sets.all(&in_zone(&self.client.vpc_id, ""));
+        for domain in lists.flat_map(|list| &list.values) {
+            let (Some(zone), Some(found)) = self.find(&format!("{name}.{domain}")) else { continue };
+            // A wildcard record must not capture public names, and Cloud Map has no wildcards.
+            if !name.contains('.') || self.of_cloud_map(zone, name).is_some() {
+                return (Some(zone), Some(found));
+            }
+        }
+        (None, None)
     }
 
     /// The zone that has the last word on a name, and what the name has.

@@ -61,6 +61,28 @@ fn a_response_that_exceeds_a_datagram_is_truncated() {
 }
 
 #[test]
+fn a_short_name_is_searched_in_the_domains_of_the_client_s_vpc() {
+    let domains = vec!["other.test".into(), "corp.test".into()];
+    let search = RecordSet { zone_id: "vpc-1".into(), values: domains, ..RecordSet::default() };
+    let wildcard = RecordSet {
+        zone_id: "z".into(),
+        name: "*.corp.test".into(),
+        r#type: "A".into(),
+        values: vec!["10.0.0.1".into()],
+        ..RecordSet::default()
+    };
+    let mut directory = directory();
+    directory.update([search, wildcard].map(|set| (set.zone_id.clone(), Entry { kind: Some(Kind::RecordSet(set)) })));
+    for (vpc, name, expected) in
+        [("vpc-1", "many.", 50), ("vpc-1", "any.", 1), ("vpc-2", "many.", 0), ("vpc-1", "example.org.", 0)]
+    {
+        let client = Client { vpc_id: vpc.into(), ..Client::default() };
+        let resolution = directory.resolve(&client, &Name::from_ascii(name).unwrap(), RecordType::A, 0);
+        assert_eq!(resolution.records.len(), expected, "{name} in {vpc}");
+    }
+}
+
+#[test]
 fn the_host_in_a_queue_s_url_is_the_aws_endpoint() {
     let response = response(&query("sqs.eu-west-1.localhost.").to_vec().unwrap(), Transport::Udp);
     assert_eq!(response.answers[0].data.to_string(), "169.254.170.2");

@@ -1,5 +1,6 @@
 //! The list of all services beside ECS.
 
+pub use drydock_ec2::search_domain_changes;
 use drydock_kit::Registry;
 
 /// Every service that a controller has.

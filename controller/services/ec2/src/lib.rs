@@ -61,6 +61,7 @@ use nat_gateways::*;
 use network_acls::*;
 use prefix_lists::*;
 use proto::ec2;
+pub use recorded::search_domains::search_domain_changes;
 use route_associations::*;
 use route_tables::*;
 pub use routes::recorded_target;

@@ -49,6 +49,23 @@ fn public_parameters_name_the_images_that_are_described() {
 }
 
 #[test]
+fn resolvers_get_a_vpc_s_search_domains_while_it_has_the_options() {
+    let (mut world, vpc) = crate::network::world();
+    let options = json!({ "DhcpConfigurations": [{ "Key": "domain-name", "Values": ["Shop.internal. corp"] }] });
+    let id = done(&mut world, "ec2:CreateDhcpOptions", options)["DhcpOptions"]["DhcpOptionsId"].take();
+    for (options, expected) in [(id, json!([vpc, ["shop.internal", "corp"]])), (json!("default"), json!(null))] {
+        let earlier = world.state.clone();
+        done(&mut world, "ec2:AssociateDhcpOptions", json!({ "DhcpOptionsId": options, "VpcId": vpc }));
+        let (_, entry) = drydock_ec2::search_domain_changes(&earlier, &world.state).pop_first().unwrap();
+        let domains = match entry.kind {
+            Some(drydock_proto::resolver::entry::Kind::RecordSet(set)) => json!([set.zone_id, set.values]),
+            _ => json!(null),
+        };
+        assert_eq!(domains, expected);
+    }
+}
+
+#[test]
 fn a_vpc_shows_its_dhcp_options_which_it_holds() {
     let (mut world, vpc) = crate::network::world();
     let w = &mut world;

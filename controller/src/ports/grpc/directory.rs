@@ -63,7 +63,12 @@ async fn send_updates(core: &Core, to: &mpsc::Sender<Result<Update, Status>>) ->
         let (earlier, now) = (sent, core.view.now());
         sent = Arc::clone(&now);
         // The first difference is the whole directory, which can take longer than other requests may wait for a worker.
-        let mut changed = tokio::task::spawn_blocking(move || changes(&earlier.state, &now.state)).await.ok()?;
+        let difference = tokio::task::spawn_blocking(move || {
+            let mut entries = changes(&earlier.state, &now.state);
+            entries.extend(drydock_services::search_domain_changes(&earlier.state, &now.state));
+            entries
+        });
+        let mut changed = difference.await.ok()?;
         private_zones.filter(&core.services.like_aws, &sent.state, &core.scope.account, &mut changed);
         let controllers: Vec<String> = core.directory.now().by_id.values().map(|one| one.api_address.clone()).collect();
         let mut more = !changed.is_empty() || sent_controllers.as_ref() != Some(&controllers);

@@ -12,6 +12,7 @@ mod launch_templates;
 mod peering;
 mod placement_groups;
 mod resources;
+pub(crate) mod search_domains;
 mod transit_gateways;
 
 use std::collections::BTreeSet;

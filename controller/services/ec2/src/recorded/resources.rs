@@ -40,7 +40,7 @@ pub(super) const DHCP_OPTIONS: Kind = Kind {
     id: Some(("DhcpOptionsId", "dopt-0{hex16}")),
     made: r#"{ "OwnerId": "{account}" }"#,
     missing: ("InvalidDhcpOptionID.NotFound", "The dhcpOption ID '{key}' does not exist"),
-    promises: "tasks keep Docker's name servers",
+    promises: "tasks search the domain name, but keep Docker's name servers",
     ..Kind::PLAIN
 };
 
