@@ -21,6 +21,7 @@ use tonic::{Code, Extensions, Request, Response, Status};
 use crate::arguments::Options;
 use crate::failure::Failure;
 use crate::login::Login;
+use crate::output::reminder::Reminder;
 
 /// Wait for a TCP connection to one controller; then the next one is tried.
 const CONNECT_MAX: Duration = Duration::from_secs(1);
@@ -313,6 +314,7 @@ struct Attempts<'a> {
     lost: Option<String>,
     /// No controller responded in time during a whole round, so the request itself is probably slow.
     is_slow: bool,
+    notice: Option<Reminder>,
 }
 
 #[derive(Default)]
@@ -325,7 +327,8 @@ struct Round {
 impl<'a> Attempts<'a> {
     fn new(client: &'a Client, kind: Kind) -> Self {
         let (start, round) = (Instant::now(), Round::default());
-        Self { client, kind, start, pause: PAUSE_MIN, turn: 0, round, leaderless: None, lost: None, is_slow: false }
+        let pause = PAUSE_MIN;
+        Self { client, kind, start, pause, turn: 0, round, leaderless: None, lost: None, is_slow: false, notice: None }
     }
 
     /// Whom to ask, and how long to wait for the answer.
@@ -333,6 +336,10 @@ impl<'a> Attempts<'a> {
         loop {
             if self.round.asked == self.client.shared.addresses.len() {
                 self.end_round()?;
+                // A caller that has chosen its own patience shows its own progress.
+                if self.client.patience.is_none() && self.leaderless.is_some() {
+                    self.notice.get_or_insert_with(|| Reminder::start("a controller that can take the request"));
+                }
                 tokio::time::sleep(self.pause).await;
                 self.pause = (self.pause * 2).min(PAUSE_MAX);
             }

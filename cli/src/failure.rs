@@ -150,6 +150,24 @@ impl Failure {
         }
     }
 
+    /// Whether the user lacks a permission.
+    #[must_use]
+    pub fn is_denial(&self) -> bool {
+        match self {
+            Failure::Ecs { exception, .. } => exception.starts_with("AccessDenied"),
+            Failure::Refused { code, .. } => *code == Code::PermissionDenied,
+            _ => false,
+        }
+    }
+
+    /// An empty response in place of one that the user may not read.
+    ///
+    /// # Errors
+    /// Any other failure.
+    pub fn unless_denied<T: Default>(self) -> Result<T, Self> {
+        if self.is_denial() { Ok(T::default()) } else { Err(self) }
+    }
+
     /// An error of the operating system while `doing` something.
     pub fn system(doing: impl Into<String>) -> impl FnOnce(std::io::Error) -> Failure {
         let doing = doing.into();
@@ -196,7 +214,7 @@ impl Failure {
                 return Some(format!("`drydock {noun} list` shows the existing ones{stopped}{elsewhere}"));
             }
             Failure::Unreachable { .. } => {
-                "is a cluster running? `drydock up` starts one here; --endpoint or DRYDOCK_ENDPOINT names another"
+                "is a cluster running? `drydock up -d` starts one here; --endpoint or DRYDOCK_ENDPOINT names another"
             }
             Failure::Unavailable(_) => {
                 "a majority of the controllers must run: see `drydock controller list`; reads work with --stale meanwhile. If the majority is \
@@ -290,7 +308,11 @@ fn advice(exception: &str, message: &str) -> Option<&'static str> {
             "only new tasks can have exec enabled: for a service use `drydock service update SERVICE --enable-execute-command \
              --force-new-deployment --wait`, otherwise `drydock task run --enable-execute-command`",
         ),
-        ("InvalidParameterException", "No Container Instances", "start an agent: `drydock agent --help`"),
+        (
+            "InvalidParameterException",
+            "No Container Instances",
+            "for Fargate, add --launch-type FARGATE; for EC2, start an agent in this cluster: `drydock agent --help`",
+        ),
         ("ThrottlingException", "", "the control plane is busy; try again in a moment"),
     ];
     let fits = |(name, part, _): &&(&str, &str, &str)| *name == exception && message.contains(part);

@@ -10,6 +10,7 @@ use drydock_tls::{CREDENTIALS_FILE, Credentials};
 use tonic::metadata::AsciiMetadataValue;
 
 use crate::failure::Failure;
+use crate::output::reminder::Reminder;
 
 /// Names a user's file, or a controller's data folder.
 pub const VARIABLE: &str = "DRYDOCK_CREDENTIALS";
@@ -69,6 +70,7 @@ pub(crate) async fn await_first_start(endpoints: Option<&str>) -> Result<(), Fai
     // Explicit endpoints may be those of another cluster.
     let folder = named_path().or_else(|| endpoints.is_none().then(default_folder));
     let Some(folder) = folder.filter(|folder| folder.is_dir()) else { return Ok(()) };
+    let _reminder = Reminder::start("the controller's first start");
     let deadline = Instant::now() + FIRST_START_MAX;
     let is_pending = |login: Login| login.tls.is_required() && login.controllers.iter().all(String::is_empty);
     while Login::read(&folder).is_ok_and(is_pending) {

@@ -18,6 +18,7 @@ use crate::commands::service::Wait;
 use crate::commands::{Context, explain, task_definition, wait};
 use crate::failure::Failure;
 use crate::output::live::Progress;
+use crate::output::reminder::Reminder;
 use crate::up::console::Console;
 
 /// Seconds in which a task that has started must begin to answer as expected, unless the service's file says otherwise.
@@ -196,6 +197,7 @@ impl Run<'_> {
     /// that is looked for here.
     async fn watch(&self, report: &mut Report) -> Result<(), Failure> {
         let begun = Instant::now();
+        let _reminder = Reminder::start("the tasks to stay healthy");
         let mut open: Vec<usize> = (0..self.groups.len()).filter(|at| !self.groups[*at].is_empty()).collect();
         while !open.is_empty() {
             let is_over = begun.elapsed() >= self.times.healthy_after;

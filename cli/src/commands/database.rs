@@ -79,15 +79,15 @@ struct Adoption {
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-struct Database {
-    name: String,
-    kind: String,
-    region: String,
+pub(super) struct Database {
+    pub(super) name: String,
+    pub(super) kind: String,
+    pub(super) region: String,
     engine: String,
-    status: String,
-    endpoint: String,
+    pub(super) status: String,
+    pub(super) endpoint: String,
     host: String,
-    task: String,
+    pub(super) task: String,
     problem: String,
     warnings: Vec<String>,
     unhealthy: bool,
@@ -122,6 +122,15 @@ async fn fetch(context: &Context) -> Result<(Value, Vec<Database>), Failure> {
     let mut listing: Listing = parse(&response)?;
     listing.databases.extend(listing.unreplicated_snapshots);
     Ok((response, listing.databases))
+}
+
+/// The databases and caches of `--region`, or else of all regions.
+pub(super) async fn servers(context: &Context) -> Result<Vec<Database>, Failure> {
+    let (_, mut all) = fetch(context).await?;
+    all.retain(|database| {
+        !database.is_snapshot() && context.client.region().is_none_or(|region| region == database.region)
+    });
+    Ok(all)
 }
 
 fn parse<T: DeserializeOwned>(response: &Value) -> Result<T, Failure> {
@@ -189,7 +198,7 @@ pub(super) struct Server {
 /// `None` if no database or cache has the name, or if the user may not list them.
 pub(super) async fn server(context: &Context, name: &str) -> Result<Option<Server>, Failure> {
     let mut all = match fetch(context).await {
-        Err(Failure::Ecs { exception, .. }) if exception.starts_with("AccessDenied") => return Ok(None),
+        Err(failure) if failure.is_denial() => return Ok(None),
         listing => listing?.1,
     };
     all.retain(|database| !database.is_snapshot() && database.is_meant(context, name));

@@ -126,7 +126,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 request.default_actions = vec![balancers::forward(context, &target_group).await?];
             }
             let answer = context.client.ask(Kind::Idempotent, request).await?;
-            context.screen.answer_line(&answer, || format!("{listener} is there"))?;
+            context.screen.answer_line(&answer, || format!("created listener {listener}"))?;
             if let Some(made) = answer.listeners.first() {
                 super::edge::note_detours(context, made.listener_arn(), super::edge::OPENED_MAX).await;
             }

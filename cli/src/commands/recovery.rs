@@ -13,6 +13,7 @@ use serde::Serialize;
 use super::Context;
 use crate::client::{ControlApi, Kind, refused};
 use crate::failure::Failure;
+use crate::output::reminder::Reminder;
 use crate::output::{self, words};
 use crate::processes::LogStore;
 
@@ -92,6 +93,7 @@ pub async fn backup(context: &Context, path: &Path, include_blobs: bool) -> Resu
     let cut = |why: &str| Failure::Unavailable(format!("the backup was cut off, and isn't kept: {why}"));
     let mut sink = Sink::open(path)?;
     let (mut header, mut bytes) = (None, 0);
+    let reminder = Reminder::start("the backup");
     let missing = loop {
         let part = match parts.message().await {
             Ok(Some(part)) if part.last => break part.missing_blobs,
@@ -101,6 +103,7 @@ pub async fn backup(context: &Context, path: &Path, include_blobs: bool) -> Resu
             Err(status) => return Err(refused(&status)),
         };
         bytes += part.data.len();
+        reminder.update(format!("the rest of the backup, after {} MiB", bytes >> 20));
         header = header.or_else(|| Backup::open(&part.data[..]).ok().map(|backup| backup.header));
         // The connection must be answered while a slow disk or pipe is waited for.
         let put = tokio::task::spawn_blocking(move || sink.put(&part.data).map(|()| sink)).await;
@@ -168,6 +171,7 @@ fn contents(header: &BackupHeader, blobs: &str) -> String {
 /// # Errors
 /// The folder isn't empty, the file is no whole backup, or the key is another one.
 pub fn restore(context: &Context, arguments: &RestoreArguments) -> Result<(), Failure> {
+    let _reminder = Reminder::start("the backup to be restored");
     let RestoreArguments { data_dir, secrets_key, log_store, file } = arguments;
     let input: Box<dyn Read> = if file == Path::new(STANDARD) {
         Box::new(std::io::stdin().lock())
@@ -229,6 +233,7 @@ struct Recovered {
 /// # Errors
 /// A controller runs on it, there is nothing in it, or it is damaged; or nobody said that it shall be done.
 pub fn recover(context: &Context, folder: &Path, force: bool) -> Result<(), Failure> {
+    let _reminder = Reminder::start("the controller's folder to be read");
     let failed = |error: RecoveryError| Failure::Other(error.to_string());
     let remains = Remains::read(folder).map_err(failed)?;
     let Findings { name, others, index, last_write, secrets_keys, missing_blobs } = remains.findings();

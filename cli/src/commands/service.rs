@@ -266,7 +266,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         Verb::Revisions { service } => service_revisions::run(context, &service).await,
         Verb::Traffic { service } => service_traffic::run(context, &service).await,
         Verb::Timeline(arguments) => timeline::run(context, arguments).await,
-        Verb::Logs(arguments) => logs::run(context, arguments.of_service()).await,
+        Verb::Logs(arguments) => logs::run(context, *arguments).await,
     }
 }
 
@@ -383,16 +383,26 @@ async fn deploy(
         task_definition,
         ..Default::default()
     };
-    update(context, request, wait, "deployed").await
+    if wait.wait {
+        return update(context, request, wait, "deployed").await;
+    }
+    let name = name_of(request.service()).to_owned();
+    let response = context.client.ask(Kind::Once, request).await?;
+    // The service's counts are still those of the old tasks, and would look like a success.
+    let definition = response.service.as_ref().map_or("", |service| name_of(service.task_definition()));
+    let line = format!(
+        "started deploying {definition} to service {name}; `drydock service explain {name}` shows the progress"
+    );
+    context.screen.answer_line(&response, || context.typed(&line))
 }
 
 async fn list(context: &Context, text: &str) -> Result<(), Failure> {
     let request = ListServicesRequest { cluster: context.in_cluster(), ..Default::default() };
     let mut arns = pages::service_arns(&context.client, request).await?;
-    if arns.is_empty() && context.screen.is_for_people() {
-        let found = locate::ask(context, LocateRequest::default()).await?;
+    if arns.is_empty() && context.screen.format == Format::Table {
+        let found = locate::ask(context, LocateRequest::default()).await.or_else(Failure::unless_denied)?;
         if !found.services.is_empty() {
-            context.screen.note("note: other clusters or regions have services; `drydock status` shows them");
+            context.screen.note("note: other clusters or regions have services; `drydock ps` shows them");
         }
     }
     arns.retain(|arn| name_of(arn).contains(text));

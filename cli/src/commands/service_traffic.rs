@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use drydock_proto::control::ListenerPlace;
+use drydock_proto::ecs::Service;
 use drydock_proto::elasticloadbalancingv2::Rule;
 use drydock_words::address::{Targets, leads_to, name_in, share, target_groups, url};
 use serde::Serialize;
@@ -84,25 +86,33 @@ fn table(shares: &[Share]) -> Table {
 pub async fn routes(context: &Context, service: &str) -> Result<Vec<Route>, Failure> {
     let (services, failures) = pages::services(&context.client, &context.cluster, &[service.to_owned()]).await?;
     context.none_failed(&failures)?;
-    let groups: Vec<String> = services.iter().flat_map(target_groups).collect();
-    if groups.is_empty() {
+    let Some(found) = services.iter().find(|found| !target_groups(found).is_empty()) else {
         return Err(Failure::Partly(format!(
             "{service} has no load balancer: name a target group in its loadBalancers"
         )));
-    }
-    let places = super::edge::places(context).await?;
+    };
+    let routes = routes_to(context, found, &super::edge::places(context).await?).await?;
+    if routes.is_empty() { Err(Failure::Partly(format!("no listener leads to {service}"))) } else { Ok(routes) }
+}
+
+/// The rules that lead to a service, if there are any.
+pub(super) async fn routes_to(
+    context: &Context,
+    service: &Service,
+    places: &[ListenerPlace],
+) -> Result<Vec<Route>, Failure> {
     let (mut routes, mut seen) = (Vec::new(), BTreeSet::new());
-    for group in &groups {
+    for group in &target_groups(service) {
         let found = balancers::target_group(context, group).await?;
         let Some(owner) = found.load_balancer_arns.first() else { continue };
         let owner = balancers::load_balancer(context, owner).await?;
         for listener in balancers::listeners(context, owner.load_balancer_arn()).await? {
             for rule in balancers::rules(context, listener.listener_arn()).await? {
                 if leads_to(&rule, group) && seen.insert(rule.rule_arn().to_owned()) {
-                    routes.push(Route { address: url(&owner, &listener, &rule, &places), rule });
+                    routes.push(Route { address: url(&owner, &listener, &rule, places), rule });
                 }
             }
         }
     }
-    if routes.is_empty() { Err(Failure::Partly(format!("no listener leads to {service}"))) } else { Ok(routes) }
+    Ok(routes)
 }

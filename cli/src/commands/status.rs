@@ -1,4 +1,4 @@
-//! `drydock status`: the control plane, and the instances and tasks of all regions on one screen.
+//! `drydock status`: the services, findings, instances and controllers of all regions on one screen.
 
 use std::collections::BTreeMap;
 
@@ -53,10 +53,7 @@ pub struct ClusterOverview {
 /// Those of the calls. The control plane's own part is printed even where the clusters can't be read.
 pub async fn run(context: &Context) -> Result<(), Failure> {
     let mut control_plane = controller::status(context).await?;
-    let regions = match context.client.region() {
-        Some(region) => vec![region.to_owned()],
-        None => [&control_plane.region].into_iter().chain(&control_plane.other_regions).cloned().collect(),
-    };
+    let regions = regions(context, &control_plane);
     control_plane.other_regions.retain(|region| context.client.region() != Some(region));
     let well = match health(&control_plane) {
         Ok(()) => edges(context).await,
@@ -71,7 +68,7 @@ pub async fn run(context: &Context) -> Result<(), Failure> {
         context.screen.note(&format!("warning: the findings couldn't be read: {failure}"));
         None
     });
-    let shown = show_all(context, control_plane, &regions, findings.as_deref()).await;
+    let shown = show_all(context, &control_plane, &regions, findings.as_deref()).await;
     if shown.is_ok() && has_leader && findings.is_none() {
         super::database::warn(context).await;
     }
@@ -92,25 +89,48 @@ pub async fn run(context: &Context) -> Result<(), Failure> {
     }
 }
 
+/// `--region`, or else all regions that have clusters.
+pub(super) fn regions(context: &Context, control_plane: &StatusResponse) -> Vec<String> {
+    match context.client.region() {
+        Some(region) => vec![region.to_owned()],
+        None => [&control_plane.region].into_iter().chain(&control_plane.other_regions).cloned().collect(),
+    }
+}
+
 async fn show_all(
     context: &Context,
-    control_plane: StatusResponse,
+    control_plane: &StatusResponse,
     regions: &[String],
     findings: Option<&[Finding]>,
 ) -> Result<(), Failure> {
     if context.screen.is_for_people() {
-        return status_overview::show(context, &control_plane, regions, findings).await;
+        return status_overview::show(context, control_plane, regions, findings).await;
     }
-    let is_table = context.screen.format == Format::Table;
-    if is_table {
+    let shown = show_clusters(context, control_plane, regions, findings).await;
+    if context.screen.format == Format::Table {
         context.screen.table(&controller::table(&control_plane.controllers))?;
-        context.screen.line(&summary(&control_plane))?;
-        notes(&control_plane).iter().try_for_each(|line| context.screen.line(line))?;
+        context.screen.line(&summary(control_plane))?;
+        notes(control_plane).iter().try_for_each(|line| context.screen.line(line))?;
     }
+    shown
+}
+
+/// For programs: the whole document, or the tables above the controllers'.
+async fn show_clusters(
+    context: &Context,
+    control_plane: &StatusResponse,
+    regions: &[String],
+    findings: Option<&[Finding]>,
+) -> Result<(), Failure> {
+    let is_table = context.screen.format == Format::Table;
     let found = clusters(context, &control_plane.region, regions).await?;
     let survey = status_problems::survey(context, regions, !is_table).await?;
-    if is_table && control_plane.leader_id == 0 {
-        context.screen.line("no changes can be made; this is the last state known to one controller")?;
+    if is_table {
+        if control_plane.leader_id == 0 {
+            context.screen.line("no changes can be made; this is the last state known to one controller")?;
+        }
+        status_overview::show_services(context, &control_plane.region, &found).await?;
+        status_problems::lines(findings.unwrap_or_default()).iter().for_each(|line| context.screen.note(line));
     }
     let (mut clusters, mut problems) = (Vec::new(), Vec::new());
     for (place, cluster) in found {
@@ -130,12 +150,17 @@ async fn show_all(
     }
     let findings = findings.unwrap_or_default().to_vec();
     if is_table {
-        status_problems::lines(&findings).iter().for_each(|line| context.screen.note(line));
         return Ok(());
     }
     problems.extend(findings.iter().flat_map(status_problems::of_finding));
     let recorded_resources = survey.recorded_resources;
-    context.screen.document(&Overview { control_plane, clusters, problems, findings, recorded_resources })
+    context.screen.document(&Overview {
+        control_plane: control_plane.clone(),
+        clusters,
+        problems,
+        findings,
+        recorded_resources,
+    })
 }
 
 /// `None` if the cluster was deleted after it had been listed.
@@ -280,11 +305,11 @@ fn show(context: &Context, overview: &ClusterOverview) -> Result<(), Failure> {
     let name = cluster.cluster_name.as_deref().unwrap_or_default();
     let status = cluster.status.as_deref().unwrap_or_default();
     let region = context.client.region().map(|region| format!("  in {region}")).unwrap_or_default();
-    context.screen.line(&format!("\ncluster {name}  {status}  {services} services, {tasks}{region}"))?;
+    context.screen.line(&format!("cluster {name}  {status}  {services} services, {tasks}{region}"))?;
     let shown = overview.container_instances.len().min(INSTANCES_SHOWN_MAX);
     context.screen.rows(&container_instance::table(&overview.container_instances[..shown]))?;
     match overview.container_instances.len() - shown {
-        0 => Ok(()),
-        more => context.screen.line(&format!("… and {more} more instances")),
+        0 => context.screen.line(""),
+        more => context.screen.line(&format!("… and {more} more instances\n")),
     }
 }

@@ -1,15 +1,15 @@
-//! `drydock status` on a terminal: first what runs, then what it runs on, then who controls it.
+//! `drydock status` on a terminal: first the services and findings, then the instances, and the controllers last.
 
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
-use drydock_proto::control::{Finding, StatusResponse};
-use drydock_proto::ecs::{ContainerInstance, Service};
+use drydock_proto::control::{Finding, Location, StatusResponse};
+use drydock_proto::ecs::{Cluster, ContainerInstance};
 use drydock_words::findings::{counts, is_outside};
 use drydock_words::fit::{middle, wrapped};
 use drydock_words::short::name_of;
 use drydock_words::warnings;
 
 use super::status::{ClusterOverview, INSTANCES_SHOWN_MAX, clusters, notes, overview, stamped, unless_deleted};
-use super::{Context, check, container_instance, controller, service, status_problems};
+use super::{Context, check, container_instance, controller, ps, status_problems};
 use crate::failure::Failure;
 use crate::output::{Room, Table, print};
 
@@ -39,27 +39,65 @@ pub async fn show(
         shown.retain(|finding| !is_outside(finding, named));
     }
     let survey = status_problems::survey(context, regions, room == Room::Wide).await?;
-    for (place, cluster) in all {
-        let context = context.at(&place, &control_plane.region)?;
-        let Some(found) = unless_deleted(overview(&context.client, cluster).await)? else { continue };
-        let Some((services, all)) = unless_deleted(status_problems::first_services(&context).await)? else { continue };
-        print(&of_cluster(&found, context.client.region(), (&services, all), room, colour))?;
-        if findings.is_none() {
-            let problems = status_problems::of_cluster(&context, &place, &services, &survey).await;
-            print(&paragraph(problems.into_iter().map(|problem| problem.message), room))?;
-        }
-    }
+    show_services(context, &control_plane.region, &all).await?;
     if !shown.is_empty() {
         let mut lines = status_problems::lines(&shown);
         lines.extend((!lines.is_empty()).then(String::new));
         lines.push(format!("findings: {} (drydock check)", counts(&shown)));
+        lines.push(String::new());
         print(&check::painted(&lines, &context.screen))?;
+    }
+    for (place, cluster) in all {
+        let context = context.at(&place, &control_plane.region)?;
+        let Some(found) = unless_deleted(overview(&context.client, cluster).await)? else { continue };
+        print(&of_cluster(&found, context.client.region(), room, colour))?;
+        if findings.is_none() {
+            let Some((services, _)) = unless_deleted(status_problems::first_services(&context).await)? else {
+                continue;
+            };
+            let problems = status_problems::of_cluster(&context, &place, &services, &survey).await;
+            print(&paragraph(problems.into_iter().map(|problem| problem.message), room))?;
+        }
     }
     if room == Room::Wide {
         let recorded = survey.recorded_resources.iter().map(|resource| warnings::recorded(resource) + ".");
         print(&paragraph(recorded, room))?;
     }
     print(&of_controllers(control_plane, room, colour))
+}
+
+/// Prints the first services of each cluster with their URLs. `home` is the controllers' region.
+pub(super) async fn show_services(
+    context: &Context,
+    home: &str,
+    clusters: &[(Location, Cluster)],
+) -> Result<(), Failure> {
+    let details = ps::Details::with_listeners(context).await;
+    let mut rows = Vec::new();
+    let mut total = 0;
+    for (place, _) in clusters {
+        let context = context.at(place, home)?;
+        let Some((services, count)) = unless_deleted(status_problems::first_services(&context).await)? else {
+            continue;
+        };
+        total += count;
+        for service in &services {
+            rows.push(details.service_row(&context, place, service).await);
+        }
+    }
+    print(&of_services(&rows, total, context.screen.room(), context.screen.has_colour()))
+}
+
+/// The table of these services, out of `total`.
+#[must_use]
+pub fn of_services(rows: &[ps::rows::Row], total: usize, room: Room, colour: bool) -> String {
+    if rows.is_empty() {
+        return String::new();
+    }
+    let mut table = ps::rows::table(rows, "SERVICE", room);
+    table.leave_out("KIND");
+    table.leave_out("OVERRIDES");
+    table.render(colour) + &more(total.saturating_sub(rows.len()), "services (drydock ps)") + "\n"
 }
 
 /// Sentences, each beginning a line, and an empty line below them.
@@ -69,23 +107,15 @@ fn paragraph(sentences: impl Iterator<Item = String>, room: Room) -> String {
     if lines.is_empty() { String::new() } else { lines.join("\n") + "\n\n" }
 }
 
-/// A cluster, with its region unless that is the controllers': its services, of which there are so many, and its instances.
+/// A cluster, with its region unless that is the controllers': its tasks and its instances.
 #[must_use]
-pub fn of_cluster(
-    found: &ClusterOverview,
-    region: Option<&str>,
-    (services, all): (&[Service], usize),
-    room: Room,
-    colour: bool,
-) -> String {
+pub fn of_cluster(found: &ClusterOverview, region: Option<&str>, room: Room, colour: bool) -> String {
     let tasks: Vec<String> = found.tasks_by_status.iter().map(|(status, count)| format!("{count} {status}")).collect();
     let tasks = if tasks.is_empty() { "no tasks".to_owned() } else { format!("tasks: {}", tasks.join(", ")) };
     let name = found.cluster.cluster_name.as_deref().unwrap_or_default();
     let region = region.map(|region| format!(" in {region}")).unwrap_or_default();
     let mut out = format!("cluster {name}{region}: {tasks}\n");
     let shown = |table: Table| if table.is_empty() { String::new() } else { table.fitted(room).render(colour) };
-    out.push_str(&shown(service::table(services)));
-    out.push_str(&more(all - services.len().min(all), "services (drydock service list)"));
     let instances: &[ContainerInstance] = &found.container_instances;
     let listed = instances.get(..INSTANCES_SHOWN_MAX).unwrap_or(instances);
     out.push_str(&shown(container_instance::table(listed)));

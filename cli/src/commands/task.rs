@@ -14,7 +14,9 @@ use drydock_words::failure::in_short as why;
 use drydock_words::task::go_on;
 
 use super::service_flags::{ExecFlags, LaunchTypeFlag, NetworkFlags, PlacementFlags, TagFlags};
-use super::{Context, cost, explain, flags, ids, interrupt, pages, protection, task_definition, timeline, wait};
+use super::{
+    Context, cost, explain, flags, ids, interrupt, pages, places, protection, task_definition, timeline, wait,
+};
 use crate::client::{Kind, client_token};
 use crate::failure::Failure;
 use crate::load::request::TASK;
@@ -228,9 +230,13 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             };
             list(context, request, quiet).await
         }
-        Verb::Explain { task } => explain::task(context, &task).await,
-        Verb::Timeline { task } => timeline::of_task(context, &task).await,
+        Verb::Explain { task } => explain::task(&places::of_task(context, &task).await?, &task).await,
+        Verb::Timeline { task } => timeline::of_task(&places::of_task(context, &task).await?, &task).await,
         Verb::Describe { tasks } => {
+            let context = &match &tasks[..] {
+                [task] => places::of_task(context, task).await?,
+                _ => context.clone(),
+            };
             let tasks = ids::tasks(context, &tasks).await?;
             let (tasks, failures) = pages::tasks(&context.client, &context.cluster, &tasks).await?;
             let answer = DescribeTasksResponse { tasks, failures };

@@ -21,6 +21,7 @@ use crate::failure::Failure;
 use crate::load::load;
 use crate::load::request::TASK_SET;
 use crate::output::Table;
+use crate::output::reminder::Reminder;
 use crate::output::words::{age, name_of, now, number, spelling, text};
 
 /// Verbs of the noun.
@@ -276,6 +277,7 @@ async fn say(
 async fn settled(context: &Context, service: &str, mut last: TaskSet, timeout: Duration) -> Result<TaskSet, Failure> {
     let deadline = Instant::now() + timeout;
     let id = last.id.clone().unwrap_or_default();
+    let reminder = Reminder::start(format!("task set {id}"));
     loop {
         let answer = ask(context, &context.cluster, service, vec![id.clone()]).await?;
         match answer.task_sets.into_iter().next() {
@@ -292,6 +294,11 @@ async fn settled(context: &Context, service: &str, mut last: TaskSet, timeout: D
                 "task set {id}: {status} with {running} of {wanted} tasks running after {waited} s"
             )));
         }
+        reminder.update(format!(
+            "task set {id}: {} of {} tasks are running",
+            last.running_count(),
+            last.computed_desired_count()
+        ));
         tokio::time::sleep(POLL).await;
     }
 }

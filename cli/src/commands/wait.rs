@@ -23,6 +23,7 @@ use super::service::{Wait, event_for_people, event_line};
 use super::{Context, explain, pages, service_deployment};
 use crate::failure::Failure;
 use crate::output::live::Progress;
+use crate::output::reminder::Reminder;
 use crate::output::words::{name_of, short_id, spelling};
 
 /// How often the question is asked.
@@ -79,6 +80,7 @@ pub async fn replaced(context: &Context, service: Service, timeout: Duration) ->
     let deadline = Instant::now() + timeout;
     let before = primary(&service).and_then(|deployment| deployment.id.clone());
     let name = service.service_name.unwrap_or_default();
+    let _reminder = Reminder::start(format!("the rollback of {name} to begin"));
     loop {
         let (found, failures) = pages::services(&context.client, &context.cluster, std::slice::from_ref(&name)).await?;
         context.none_failed(&failures)?;
@@ -184,6 +186,7 @@ async fn ended(context: &Context, service: &Service, wait: Wait) -> Result<Servi
             }
             rolled_back = deployments.first().filter(|found| ours && found.rollback.is_some()).map(rollback);
         }
+        live.remind_of(format!("service {name}: {waits}"));
         live.show(&news, block);
         match stage {
             Stage::Done => return Ok(now),
@@ -390,7 +393,9 @@ pub async fn tasks(
             return Err(how_it_failed(context, stopped, "stopped before it was RUNNING", 0).await);
         }
         let wanted = if goal == TaskGoal::Running { "RUNNING" } else { "STOPPED" };
-        if found.iter().all(|task| is(&task, wanted)) {
+        let pending_count = found.iter().filter(|task| !is(task, wanted)).count();
+        live.remind_of(format!("{pending_count} of {} tasks to be {wanted}", found.len()));
+        if pending_count == 0 {
             live.clear();
             return Ok(found);
         }
@@ -439,7 +444,7 @@ pub async fn all_succeeded(context: &Context, tasks: &[Task], goal: TaskGoal) ->
 }
 
 /// How a task failed that was waited for, beside which so many others did.
-async fn how_it_failed(context: &Context, task: &Task, what: &str, others: usize) -> Failure {
+pub(super) async fn how_it_failed(context: &Context, task: &Task, what: &str, others: usize) -> Failure {
     let failure = of_task(task);
     let log = explain::last_words(context, &failure).await;
     let id = short_id(task.task_arn.as_deref().unwrap_or_default());

@@ -5,12 +5,13 @@ use std::io::Write as _;
 
 use drydock_words::fit::wrapped;
 
+use super::reminder::Reminder;
 use super::terminal;
 
 /// Progress as asked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]
 pub enum Progress {
-    /// Redraws the progress on a terminal. Elsewhere, prints each cause of a delay once.
+    /// Redraws the progress on a terminal. Elsewhere, prints a line every 10 s, and each cause of a delay once.
     #[default]
     Auto,
     /// Prints one line per change.
@@ -25,11 +26,13 @@ pub struct Live {
     mode: Mode,
     /// The lines that stand below the cursor's start.
     block: Vec<String>,
+    reminder: Option<Reminder>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Mode {
     Off,
+    OnlyReminders,
     Plain,
     Moving { width: usize, height: usize },
 }
@@ -45,9 +48,18 @@ impl Live {
                 let (width, height) = terminal::shown(std::io::stderr());
                 Mode::Moving { width, height }
             }
-            Progress::Auto => Mode::Off,
+            Progress::Auto => Mode::OnlyReminders,
         };
-        Self { mode, block: Vec::new() }
+        Self { mode, block: Vec::new(), reminder: None }
+    }
+
+    /// Sets the subject of a [`Reminder`], unless progress is unwanted or redrawn in place.
+    pub fn remind_of(&mut self, subject: String) {
+        match (&self.reminder, self.mode) {
+            (Some(reminder), _) => reminder.update(subject),
+            (None, Mode::OnlyReminders | Mode::Plain) => self.reminder = Some(Reminder::start(subject)),
+            (None, Mode::Off | Mode::Moving { .. }) => {}
+        }
     }
 
     /// Characters of a line, where the block is redrawn in place; `None` elsewhere.
@@ -56,7 +68,7 @@ impl Live {
         match self.mode {
             // The last column is left free: some terminals begin a new line once it is written.
             Mode::Moving { width, .. } => Some(width.saturating_sub(1)),
-            Mode::Off | Mode::Plain => None,
+            Mode::Off | Mode::OnlyReminders | Mode::Plain => None,
         }
     }
 
@@ -113,7 +125,7 @@ impl Live {
     fn drawn(&self, lasting: &[String], block: &[String]) -> String {
         let mut out = String::new();
         match self.mode {
-            Mode::Off => {}
+            Mode::Off | Mode::OnlyReminders => {}
             Mode::Plain => {
                 let changed = block.iter().filter(|line| !self.block.contains(line));
                 lasting.iter().chain(changed).for_each(|line| out.push_str(&format!("{line}\n")));
@@ -136,7 +148,7 @@ mod tests {
     use super::{Live, Mode};
 
     fn live(mode: Mode, block: &[&str]) -> Live {
-        Live { mode, block: block.iter().map(|line| (*line).to_owned()).collect() }
+        Live { mode, block: block.iter().map(|line| (*line).to_owned()).collect(), reminder: None }
     }
 
     #[test]

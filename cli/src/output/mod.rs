@@ -3,6 +3,7 @@
 
 pub mod help;
 pub mod live;
+pub mod reminder;
 pub mod table;
 pub mod terminal;
 pub mod words;
@@ -258,4 +259,12 @@ pub fn write(bytes: &[u8]) -> Result<(), Failure> {
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Err(Failure::OutputClosed),
         Err(source) => Err(Failure::System { doing: "can't write to stdout".to_owned(), source }),
     }
+}
+
+/// Writes to stderr, without breaking lines.
+///
+/// # Errors
+/// stderr is closed.
+pub fn print_to_stderr(text: &str) -> Result<(), Failure> {
+    std::io::stderr().write_all(text.as_bytes()).map_err(|_| Failure::OutputClosed)
 }

@@ -116,7 +116,8 @@ impl Table {
         }
     }
 
-    fn leave_out(&mut self, name: &str) {
+    /// Removes a column.
+    pub fn leave_out(&mut self, name: &str) {
         if let Some(at) = self.heading.iter().position(|heading| heading == name) {
             self.heading.remove(at);
             self.rows.iter_mut().for_each(|row| drop(row.remove(at)));

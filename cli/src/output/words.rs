@@ -11,14 +11,24 @@ pub fn now() -> i64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |passed| i64::try_from(passed.as_secs()).unwrap_or(i64::MAX))
 }
 
+/// The family in a task definition's ARN.
+#[must_use]
+pub fn family_of(definition_arn: &str) -> &str {
+    let name = name_of(definition_arn);
+    name.split_once(':').map_or(name, |(family, _)| family)
+}
+
 /// The ANSI colour of a status word: green for well, yellow for on its way, red for failed, dim for over.
 #[must_use]
 pub fn colour_of(word: &str) -> Option<&'static str> {
     match word {
-        "ACTIVE" | "RUNNING" | "COMPLETED" | "HEALTHY" | "LEADER" | "connected" => Some("32"),
+        "ACTIVE" | "RUNNING" | "COMPLETED" | "HEALTHY" | "LEADER" | "connected" | "running" => Some("32"),
         "PROVISIONING" | "PENDING" | "ACTIVATING" | "DEACTIVATING" | "STOPPING" | "DEPROVISIONING" | "DRAINING"
-        | "IN_PROGRESS" | "REGISTERING" | "DEREGISTERING" | "LEARNER" | "CANDIDATE" => Some("33"),
+        | "IN_PROGRESS" | "REGISTERING" | "DEREGISTERING" | "LEARNER" | "CANDIDATE" | "deploying" | "starting" => {
+            Some("33")
+        }
         "FAILED"
+        | "failing"
         | "UNHEALTHY"
         | "REGISTRATION_FAILED"
         | "disconnected"

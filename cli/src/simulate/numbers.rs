@@ -44,7 +44,7 @@ pub(super) fn of_seeds(seen: &Prospect, seeds: usize) -> Vec<String> {
 }
 
 pub(super) fn verdict(verdict: &Verdict, seen: &str) -> String {
-    let word = if verdict.held { "held  " } else { "BROKEN" };
+    let word = if verdict.held { "passed" } else { "FAILED" };
     format!("{word}  {}: {} ({seen})", verdict.place, verdict.expected)
 }
 
@@ -52,7 +52,7 @@ pub(super) fn odds(odds: &Odds, seeds: usize) -> String {
     let seen = match odds.broken_by.first() {
         None => format!("in all {seeds}"),
         Some(seed) => {
-            format!("held in {} of {seeds}; with --seed {seed}, {}", seeds - odds.broken_by.len(), odds.verdict.seen)
+            format!("passed in {} of {seeds}; with --seed {seed}, {}", seeds - odds.broken_by.len(), odds.verdict.seen)
         }
     };
     verdict(&odds.verdict, &seen)

@@ -15,6 +15,7 @@ use super::text::lasting;
 use super::waits::{WaitedFor, Waits};
 use crate::failure::Failure;
 use crate::output::Screen;
+use crate::output::reminder::Reminder;
 
 /// A rehearsal that takes longer than this, in milliseconds, says so before it begins.
 const TOLD_FROM_MS: u64 = 5_000;
@@ -59,6 +60,7 @@ pub(super) fn play(draft: &mut Draft, first: u64, seeds: u32, screen: &Screen) -
             "{tasks} tasks are started on {instances} instances: this takes about {time} of CPU time and {memory_mib} MiB"
         ));
     }
+    let _reminder = Reminder::start("the rehearsal to finish");
     // Until a lost machine's tasks are given up nothing may show: the shortest isn't enough for that.
     let loses = draft.scenario.events.iter().any(|event| event.lose.is_some());
     let mut lengths = LENGTHS.into_iter().skip(usize::from(loses)).filter(|_| draft.open_ended).peekable();

@@ -26,13 +26,14 @@ use crate::aws_flags::AwsFlags;
 use crate::client::{Client, Kind};
 use crate::failure::Failure;
 use crate::output::Table;
+use crate::output::reminder::Reminder;
 
 /// Name and folder of the edge.
-const EDGE: &str = "edge";
+pub(super) const EDGE: &str = "edge";
 /// The folder that stands for EFS.
-const EFS: &str = "efs";
+pub(super) const EFS: &str = "efs";
 /// The file with the key that encrypts parameters and secrets.
-const SECRETS_KEY: &str = "secrets.key";
+pub(super) const SECRETS_KEY: &str = "secrets.key";
 /// An agent stops its tasks when it ends, and of a task first the containers that depend on others: time for two that take the
 /// 30 s of the default stopTimeout. ECS's largest is 120 s: `up` waits for less.
 const AGENT_GRACE: Duration = Duration::from_secs(75);
@@ -46,6 +47,8 @@ const METRICS_AFTER_API: u16 = 3;
 const PORTS_MAX: Duration = Duration::from_secs(15);
 /// Wait between two looks at the ports.
 const PORTS_LOOK: Duration = Duration::from_millis(100);
+/// Seconds for which the containers of stopped tasks are kept. With ECS's three hours, they would pile up on a developer's machine.
+const STOPPED_CONTAINERS_KEPT_S: u64 = 15 * 60;
 /// After this many deaths of one child before all is ready, `up` gives up: it won't get better.
 const DEATHS_MAX: u32 = 5;
 
@@ -436,6 +439,7 @@ impl Children {
             "attributes": self.shared_ports(),
             "s3_folder": self.s3_folder,
             "stop_tasks_on_exit": true,
+            "task_cleanup_wait_seconds": STOPPED_CONTAINERS_KEPT_S,
         })
     }
 
@@ -523,6 +527,7 @@ impl Children {
 
     /// Stops the edge, the agents, which stop their tasks, and then the controllers.
     pub async fn stop(&mut self) {
+        let _reminder = Reminder::start("the tasks and the cluster to stop");
         self.agents.extend(std::mem::take(&mut self.machines).into_values().chain(self.edge.take()));
         for group in [&mut self.agents, &mut self.controllers] {
             group.iter().for_each(Supervised::ask_to_end);

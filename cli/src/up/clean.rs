@@ -14,6 +14,7 @@ use super::image::{HELLO, engine};
 use super::layout::DataDir;
 use crate::commands::database::describe_files_in;
 use crate::failure::Failure;
+use crate::output::reminder::Reminder;
 
 /// Agents whose supervisor was killed end by themselves, with their tasks: they get this long.
 const AGENTS_MAX: Duration = Duration::from_secs(60);
@@ -90,6 +91,7 @@ fn is_set_aside(folder: &Path) -> bool {
 
 /// Removes what is left in Docker, as soon as no agent runs any more.
 async fn once_ended(docker: &Docker, agents: &[PathBuf], console: &Console) -> Result<Removed, Failure> {
+    let _reminder = Reminder::start("the leftovers to be removed");
     let (deadline, mut told) = (Instant::now() + AGENTS_MAX, false);
     loop {
         match leftovers::remove(docker, agents).await {

@@ -22,6 +22,7 @@ use crate::failure::Failure;
 use crate::load::Shape;
 use crate::load::request::{SERVICE, TASK, TASK_DEFINITION, from_text};
 use crate::output::live::Progress;
+use crate::output::reminder::Reminder;
 use crate::output::words::{name_of, number, short_id};
 
 /// Wait for all tasks of an example to be RUNNING (a service) or STOPPED (a job).
@@ -225,6 +226,8 @@ pub(super) async fn watch(context: &Context, console: &Console, name: &str) -> R
     let deadline = Instant::now() + EXAMPLE_MAX;
     let client = context.client.patient(EXAMPLE_MAX);
     let mut seen = BTreeSet::new();
+    let _reminder =
+        (console.progress() == Progress::Plain).then(|| Reminder::start(format!("the tasks of {name} to run")));
     loop {
         let (found, _) = pages::services(&client, &context.cluster, &[name.to_owned()]).await?;
         let Some(service) = found.into_iter().next() else {

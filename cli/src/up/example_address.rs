@@ -11,6 +11,7 @@ use drydock_proto::elasticloadbalancingv2::{
 use crate::client::Kind;
 use crate::commands::{Context, balancers, open};
 use crate::failure::Failure;
+use crate::output::reminder::Reminder;
 
 /// Port of the load balancer and of the containers.
 const PORT: i32 = 80;
@@ -74,6 +75,7 @@ pub(super) async fn prepare(
 /// Those of the calls.
 pub(super) async fn answers(context: &Context, name: &str, until: Instant) -> Result<Option<String>, Failure> {
     let Ok(group) = balancers::target_group(context, name).await else { return Ok(None) };
+    let _reminder = Reminder::start("a healthy target");
     loop {
         let request =
             DescribeTargetHealthInput { target_group_arn: group.target_group_arn.clone(), ..Default::default() };

@@ -15,6 +15,7 @@ use futures_util::StreamExt as _;
 use tokio::sync::mpsc;
 
 use crate::failure::Failure;
+use crate::output::reminder::Reminder;
 
 /// The image that is made where the example's own can't be had.
 pub const HELLO: &str = "drydock/hello:latest";
@@ -49,6 +50,7 @@ pub async fn is_there(docker: &Docker, image: &str) -> bool {
 /// # Errors
 /// The registry's or engine's reason, or two minutes have passed.
 pub async fn pull(docker: &Docker, image: &str) -> Result<(), String> {
+    let _reminder = Reminder::start(format!("the image {image} to be pulled"));
     let reference = if image.contains('@') || image.rsplit('/').next().is_some_and(|name| name.contains(':')) {
         image.to_owned()
     } else {
@@ -83,6 +85,7 @@ pub async fn make_hello(docker: &Docker) -> Result<(), Failure> {
     {
         return Ok(());
     }
+    let _reminder = Reminder::start(format!("the image {HELLO} to be built"));
     let libraries = shared_libraries().await.map_err(Failure::system("can't list the libraries of this program"))?;
     let mut folders: Vec<String> =
         libraries.iter().filter_map(|path| path.parent()).map(|folder| folder.display().to_string()).collect();

@@ -28,7 +28,8 @@ pub const INSTANCES_MAX: u16 = 64;
 /// Name of the process that pretends instances, and of its folder.
 pub const FLEET: &str = "fleet";
 /// The layout's file in the folder.
-const LAYOUT_FILE: &str = "up.json";
+pub(super) const LAYOUT_FILE: &str = "up.json";
+pub(super) const LOCK_FILE: &str = "up.lock";
 /// The version of `up.json` that this program writes and reads.
 const VERSION: u32 = 1;
 
@@ -221,7 +222,7 @@ impl DataDir {
         std::fs::create_dir_all(path.join("logs")).map_err(doing())?;
         // Children get paths, and start elsewhere.
         let path = path.canonicalize().map_err(doing())?;
-        let name = path.join("up.lock");
+        let name = path.join(LOCK_FILE);
         let options = File::options().read(true).write(true).create(true).truncate(false).open(&name);
         let mut lock = options.map_err(Failure::system(format!("can't use {}", name.display())))?;
         match lock.try_lock() {
@@ -229,8 +230,8 @@ impl DataDir {
             Err(TryLockError::WouldBlock) => {
                 let mut holder = String::new();
                 let _ = lock.read_to_string(&mut holder);
-                let holder = if holder.is_empty() { "another `drydock up`".to_owned() } else { holder };
-                let advice = "use that one, stop it, or give another --data-dir (and --api-port)";
+                let holder = holder.lines().next().unwrap_or("another `drydock up`");
+                let advice = "use that one, stop it with `drydock down`, or give another --data-dir (and --api-port)";
                 Err(Failure::Other(format!("{} is in use by {}\n{advice}", path.display(), holder.trim())))
             }
             Err(TryLockError::Error(source)) => Err(doing()(source)),

@@ -175,7 +175,7 @@ async fn list(own: &Client) -> Result<Vec<(Client, ListMachinesResponse)>, Failu
 }
 
 /// Whether a name is that of an EC2 instance.
-fn is_id(name: &str) -> bool {
+pub(super) fn is_id(name: &str) -> bool {
     name.strip_prefix("i-")
         .is_some_and(|digits| digits.len() == 17 && digits.bytes().all(|digit| digit.is_ascii_hexdigit()))
 }

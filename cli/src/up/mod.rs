@@ -6,14 +6,18 @@ pub mod children;
 pub mod clean;
 pub mod console;
 pub(crate) mod container;
+pub mod detached;
 pub mod detours;
+pub mod down;
 mod engine;
 pub mod engine_flags;
+mod erase;
 pub mod example;
 mod example_address;
 mod example_shop;
 mod exposure;
 pub mod forwarder;
+mod holder;
 pub mod image;
 mod init;
 pub mod layout;
@@ -55,6 +59,7 @@ pub(crate) use engine::runtime;
 use example::Example;
 use exposure::Exposure;
 use forwarder::Forwarder;
+use holder::Phase;
 use layout::{DataDir, Layout, Wishes};
 use machines::Machines;
 use next_steps::{Subject, next_steps};
@@ -73,6 +78,12 @@ const UPGRADE_FIRST: &str = "needs a finished upgrade, and this data folder is f
 /// Arguments of the command.
 #[derive(Debug, Args)]
 pub struct Arguments {
+    /// Returns when the cluster is ready, and leaves it running in the background until `drydock down`.
+    #[arg(short, long, conflicts_with_all = ["once", "clean"])]
+    detach: bool,
+    /// Marks the process that --detach starts.
+    #[arg(long, hide = true)]
+    in_background: bool,
     /// The number of controllers, from 1 to 7 and preferably odd [default: 3, or the previous value].
     #[arg(long, value_name = "N")]
     controllers: Option<u16>,
@@ -177,6 +188,17 @@ pub struct Arguments {
 }
 
 impl Arguments {
+    /// The image, if the cluster runs in a container.
+    fn image(&self) -> Option<&str> {
+        self.image.as_deref().or((!crate::HAS_SERVERS).then_some(launcher::DEFAULT_IMAGE))
+    }
+
+    fn down_command(&self) -> String {
+        let Some(folder) = &self.data_dir else { return "drydock down".to_owned() };
+        let folder = folder.to_string_lossy();
+        format!("drydock down --data-dir {}", shlex::try_quote(&folder).unwrap_or_else(|_| folder.clone()))
+    }
+
     fn wishes(&self) -> Wishes {
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         Wishes {
@@ -250,10 +272,17 @@ pub enum Runtime {
 /// The folder is in use or contradicts the arguments, a port is taken, or something didn't come up. Everything that was
 /// started is stopped before this returns.
 pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
-    if let Some(image) = arguments.image.as_deref().or((!crate::HAS_SERVERS).then_some(launcher::DEFAULT_IMAGE)) {
-        return launcher::run(image, &arguments);
+    let words: Vec<_> = std::env::args_os().skip(1).collect();
+    if arguments.detach && !arguments.in_background {
+        return detached::launch(&arguments, &words, detached::Transcript::new(screen, false)).await;
+    }
+    if let Some(image) = arguments.image() {
+        return launcher::run(image, &arguments, &words);
     }
     let path = arguments.data_dir.clone().map_or_else(layout::default_path, Ok)?;
+    if arguments.in_background {
+        detached::enter_background(&path)?;
+    }
     let console = Console::new(&screen);
     let (site, front) = Box::pin(container::locate(&arguments, &path)).await?;
     if arguments.clean {
@@ -290,6 +319,7 @@ async fn run_cluster(arguments: &Arguments, path: &Path, site: &Site, screen: Sc
         return Err(Failure::Ended(container::EXIT_PORTS_TAKEN));
     }
     data.sign(&layout);
+    Phase::Starting.record(data.path())?;
     // For the end, when controllers go away: any answer will do.
     let client = Client::new(&layout.api_addresses().join(","), true)?;
     notes.iter().for_each(|note| console.line(note));
@@ -326,6 +356,8 @@ async fn run_cluster(arguments: &Arguments, path: &Path, site: &Site, screen: Sc
         }
     };
     console.clear();
+    // The cluster must stop even if its disk is full.
+    drop(Phase::Stopping.record(data.path()));
     if let Err(failure) = &ended {
         console.line(&format!("failed: {failure}"));
         children.last_words().iter().for_each(|words| console.text(words));
@@ -488,6 +520,7 @@ async fn work(
     if arguments.once {
         return Ok(());
     }
+    Phase::Ready.record(children.folder())?;
     console.text(&next_steps(&layout, only_address.as_deref(), &subject(&context, arguments.example, address).await));
     keep_running(children, &client, docker, console, replacing, machines).await
 }

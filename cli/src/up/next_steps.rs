@@ -8,6 +8,9 @@ use crate::arguments::ENDPOINT_DEFAULT;
 /// The definition of the README's example, in a clone.
 const DEFINITION: &str = "examples/web/task-definition.json";
 
+/// `up --detach` waits for this line, also from the images of other releases.
+pub(super) const LAST_LINE: &str = "Ctrl-C stops everything.";
+
 /// What there is to try things with.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Subject {
@@ -63,5 +66,5 @@ pub fn next_steps(layout: &Layout, only_address: Option<&str>, subject: &Subject
     if !layout.fast && layout.healthy_after_ms.is_none() && *subject != Subject::Job {
         out.push_str("A task counts as healthy after 40 s, as in ECS: with --fast and a new --data-dir after 2 s.\n");
     }
-    out + "Ctrl-C stops everything.\n"
+    out + LAST_LINE + "\n"
 }

@@ -10,6 +10,7 @@ use super::layout::Layout;
 use crate::client::{Client, Kind};
 use crate::commands::pages;
 use crate::failure::Failure;
+use crate::output::reminder::Reminder;
 
 /// Wait between two questions.
 const POLL: Duration = Duration::from_millis(25);
@@ -33,6 +34,7 @@ pub const CLUSTER: &str = "default";
 /// said last.
 pub async fn leader(layout: &Layout, lost: impl Fn() -> Vec<String>) -> Result<StatusResponse, Failure> {
     let start = Instant::now();
+    let _reminder = Reminder::start("the controllers to elect a leader");
     let mut clients = Vec::new();
     for place in &layout.controllers {
         clients.push((place, Client::new(&place.api_address(layout.listen), true)?.patient(ASK)));
@@ -97,6 +99,7 @@ pub async fn cluster(client: &Client) -> Result<(), Failure> {
 pub async fn instances(client: &Client, wanted: usize, refused: impl Fn() -> Vec<String>) -> Result<bool, Failure> {
     let limit = u32::try_from(wanted / INSTANCES_A_SECOND).unwrap_or(u32::MAX);
     let limit = INSTANCES_MAX + Duration::from_secs(limit.into());
+    let _reminder = Reminder::start("the container instances to join");
     let deadline = Instant::now() + limit;
     loop {
         let status = client.ask(Kind::Read, StatusRequest {}).await?;

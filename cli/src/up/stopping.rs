@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use drydock_proto::control::LocateRequest;
 use drydock_proto::ecs::{ContainerDefinition, DescribeTaskDefinitionRequest, DesiredStatus, ListTasksRequest, Task};
 
 use super::console::Console;
@@ -39,6 +40,7 @@ pub async fn tell(client: &Client, console: &Console) {
 async fn at_most(client: &Client, definitions: BTreeSet<String>) -> u64 {
     let mut longest = 0;
     for arn in definitions {
+        let Ok(client) = client.in_region(arn.split(':').nth(3)) else { return 0 };
         let request = DescribeTaskDefinitionRequest { task_definition: Some(arn), ..Default::default() };
         let Ok(answer) = client.ask(Kind::Read, request).await else { return 0 };
         let containers = answer.task_definition.unwrap_or_default().container_definitions;
@@ -56,7 +58,9 @@ async fn at_most(client: &Client, definitions: BTreeSet<String>) -> u64 {
 async fn left(client: &Client) -> Result<(String, BTreeSet<String>), Failure> {
     let mut definitions = BTreeSet::new();
     let mut by_group: BTreeMap<String, u32> = BTreeMap::new();
-    for cluster in pages::cluster_arns(client).await? {
+    for place in client.ask(Kind::Read, LocateRequest::default()).await?.clusters {
+        let client = &client.in_region(Some(&place.region))?;
+        let cluster = place.cluster;
         let mut arns = Vec::new();
         for status in [DesiredStatus::Running, DesiredStatus::Stopped] {
             let (cluster, desired_status) = (Some(cluster.clone()), Some(status.into()));

@@ -25,7 +25,7 @@ const RECOVERED: Duration = Duration::from_secs(10);
 /// Bytes of a child's log at which it is cut: the log moves to `….log.1`, whose predecessor is lost.
 const LOG_BYTES_MAX: u64 = 16 * 1024 * 1024;
 /// How often the logs' sizes are looked at.
-const LOG_LOOK: Duration = Duration::from_secs(10);
+pub(super) const LOG_LOOK: Duration = Duration::from_secs(10);
 /// Bytes of a log's end that are shown when something failed.
 const TAIL_BYTES: u64 = 2_048;
 /// Lines of a log's end that are shown when something failed.
@@ -257,7 +257,7 @@ fn ending(status: ExitStatus) -> String {
 }
 
 /// Moves a log that has grown too long out of the way. The child appends, so it goes on at the new end.
-fn cut_log(log: &Path) {
+pub(super) fn cut_log(log: &Path) {
     if std::fs::metadata(log).is_ok_and(|found| found.len() > LOG_BYTES_MAX) {
         let old = log.with_extension("log.1");
         // Where this fails the log is longer than wanted, and the next look tries again.

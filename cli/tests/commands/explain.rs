@@ -102,12 +102,12 @@ fn every_wait_of_a_service_has_its_sentence() {
             deployment ecs-svc/1 of web:4: IN_PROGRESS (stage SCALE_UP)
               This stage times out in 60 min.
             Waiting for:
-            - No instance takes 2 tasks. Retrying when there is room, or in 38 s.
+            - 2 tasks can't be placed. Retrying when there is room, or in 38 s.
               1 of 4 instances ruled out by AGENT (the agent isn't connected).
               2 of 4 instances ruled out by RESOURCE:CPU (too few CPU units left).
               1 of 4 instances ruled out by RESOURCE:PORTS (a port is taken).
               The closest is fedcba987654: 512 CPU units needed, 256 left; 4096 MiB needed, and it has 2048 in all; port 80 taken; it lacks ecs.capability.x.
-            - No instance takes 1 task. Retrying when there is room, or in 38 s.
+            - 1 task can't be placed. Retrying when there is room, or in 38 s.
               The cluster has no ACTIVE container instance.
             - Tasks fail to start (consecutive failures: 3). The next retry is in 38 s.
             - 2 tasks starting.

@@ -163,7 +163,7 @@ fn a_new_tag_takes_the_times_of_the_old_one() {
         "r.example/web:1 in web is pulled in 5 s, starts in 2 to 4 s, is healthy after 20 s, stops in 7 s (3 tasks)",
         "r.example/web:2 in web uses the timings of r.example/web:1",
         "r.example/web:2 is assumed to be available: the cluster's containers are simulated",
-        "held    expect[0]: the newest deployment of web is COMPLETED",
+        "passed  expect[0]: the newest deployment of web is COMPLETED",
     ];
     has(&Cluster::new(tasks, None).run("simulate --deploy web=new.json"), 0, &told);
     // One pull of 5 s, two starts of 2 s that share a core, and 20 s to be healthy.
@@ -184,7 +184,7 @@ fn what_has_always_failed_fails_again_but_no_other_revision() {
         1,
         &["has exited by itself after 3 s (2 tasks)", "(exit code 3)"],
     );
-    has(&cluster.run("simulate --deploy web=new.json"), 0, &["held    expect[0]"]);
+    has(&cluster.run("simulate --deploy web=new.json"), 0, &["passed  expect[0]"]);
 }
 
 #[test]
@@ -258,7 +258,7 @@ fn a_script_deploys_only_what_holds_in_the_rehearsal() {
             (200, ""),
             "--rehearse=quick.yaml",
             1,
-            "BROKEN  expect[0]: web isn't out of steady state for longer than 20 s",
+            "FAILED  expect[0]: web isn't out of steady state for longer than 20 s",
         ),
     ] {
         let cluster = Cluster::new(running(), docker(false, false, registry));
@@ -335,7 +335,7 @@ fn many_seeds_tell_their_futures_and_how_often_an_expectation_holds() {
     let slow = futures.iter().find(|future| future["steadyAfter"][0].as_u64() > Some(15_000)).unwrap();
     assert_eq!((futures.len(), &slow["seeds"]), (2, &told["futures"]["verdicts"][0]["brokenBy"]), "{futures:?}");
     let (count, seed) = (slow["seeds"].as_array().unwrap().len(), slow["seeds"][0].to_string());
-    let (future, odds) = (format!(" 20 s ({count}"), format!("(held in {} of 8; with --seed {seed}, ", 8 - count));
+    let (future, odds) = (format!(" 20 s ({count}"), format!("(passed in {} of 8; with --seed {seed}, ", 8 - count));
     has(&rehearse(3, rest, &flags), 1, &[&future, &odds, "at the end (in all 8)"]);
     has(&rehearse(3, rest, &["--scale", "web=4", "--seed", &seed]), 1, &["web: steady after 20 s"]);
 }

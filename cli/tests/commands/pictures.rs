@@ -1,6 +1,7 @@
 //! What a terminal of 80 columns shows of a cluster with names of 40 characters and 40 tasks: pictures as text, which anybody can
 //! look at. No line may be longer than the terminal, nor shortened in its first half.
 
+use drydock_cli::commands::ps::rows::Row;
 use drydock_cli::commands::service_description::{Beside, description};
 use drydock_cli::commands::status::ClusterOverview;
 use drydock_cli::commands::{service, status_overview, task, wait};
@@ -122,15 +123,18 @@ fn status_begins_with_what_runs() {
         .unwrap();
     let services = [a_service(NAME), a_service(OTHER)];
     let room = Room::Columns(COLUMNS);
-    let picture = status_overview::of_cluster(&found, None, (&services, 2), room, false)
+    let row = |service| Row::of_service(&service, &Default::default(), vec!["http://127.31.0.1".to_owned()]);
+    let picture = status_overview::of_services(&services.map(row), 2, room, false)
+        + &status_overview::of_cluster(&found, None, room, false)
         + &status_overview::of_controllers(&status, room, false);
     is(
         &picture,
         &expect![[r#"
+            SERVICE                                    STATE      TASKS  URL
+            bookshop-production-frontend-eu-central-1  deploying  37/40  http://127.31.0.1
+            bookshop-production-payments-eu-central-1  deploying  37/40  http://127.31.0.1
+
             cluster default: tasks: 37 RUNNING, 3 STOPPED
-            SERVICE                                    DESIRED  RUNNING  ROLLOUT
-            bookshop-production-frontend-eu-central-1       40       37  IN_PROGRESS
-            bookshop-production-payments-eu-central-1       40       37  IN_PROGRESS
                 INSTANCE  AGENT      ZONE        RUNNING  CPU FREE   MEMORY FREE  MACHINE
             000000000000  connected  us-east-1a       13  1216/2048  6371/8035    book…ral-1
             000000000000  connected  us-east-1b       13  1216/2048  6371/8035    book…ral-1

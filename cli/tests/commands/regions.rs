@@ -143,3 +143,10 @@ fn status_covers_all_regions_and_the_services_that_it_does_not_list() {
     let document: Value = serde_json::from_str(&run(&["status", "--output", "json"]).out).unwrap();
     assert_eq!((&document["problems"][1]["region"], &document["recordedResources"]), (&json!("eu"), &json!([queue])));
 }
+
+#[test]
+fn an_empty_list_of_services_points_to_the_other_clusters() {
+    let server = Server::start();
+    server.fake.ok("locate", json!({ "region": "home", "services": [place("eu/shop/api")] }));
+    assert!(server.run(&["service", "list"]).err.contains("other clusters or regions have services"));
+}

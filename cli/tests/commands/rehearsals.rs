@@ -56,7 +56,7 @@ fn instances_keep_their_attributes() {
         "until: 2m\nexpect:\n  - running_never_below: { service: web, count: 2 }\n  - no_task_on: { zone: a }\n  \
          - no_task_on: { zone: c }\n",
     );
-    assert_eq!((ran.code, ran.out.matches("\nheld ").count()), (0, 3), "{ran:?}");
+    assert_eq!((ran.code, ran.out.matches("\npassed ").count()), (0, 3), "{ran:?}");
 }
 
 /// One that ECS has given up for now is ACTIVE all the same.
@@ -66,7 +66,7 @@ fn instances_whose_agents_are_away_are_left_out() {
     away["agentConnected"] = json!(false);
     let server = cluster(&[away, instance("b", &[("stack", "prod")])], 1);
     let ran = rehearse(&server, "until: 2m\nexpect:\n  - running_never_below: { service: web, count: 2 }\n");
-    assert_eq!((ran.code, ran.out.matches("\nheld ").count()), (0, 1), "{ran:?}");
+    assert_eq!((ran.code, ran.out.matches("\npassed ").count()), (0, 1), "{ran:?}");
     let ran = rehearse(&server, "until: 2m\nevents:\n  - { at: 1m, lose: { zone: a } }\n");
     assert!(ran.code == 2 && ran.err.contains("there is no zone a"), "{ran:?}");
 }
@@ -92,7 +92,7 @@ fn services_on_fargate_run_on_the_scenarios_hosts_in_the_zones_of_their_subnets(
     let expected = "expect:\n  - no_task_on: { zone: a }\n  - no_task_on: { instance: b-1 }\n  \
                     - running_never_below: { service: web, count: 2 }\n";
     let ran = rehearse(&server, &format!("until: 2m\ninstances:\n{hosts}{expected}"));
-    assert_eq!((ran.code, ran.out.matches("\nheld ").count()), (0, 3), "{ran:?}");
+    assert_eq!((ran.code, ran.out.matches("\npassed ").count()), (0, 3), "{ran:?}");
     // What if it ran on Spot, which the cluster doesn't have?
     let strategy =
         "capacityProviderStrategy: [{ capacityProvider: FARGATE_SPOT, weight: 1 }], forceNewDeployment: true";
@@ -104,7 +104,7 @@ fn services_on_fargate_run_on_the_scenarios_hosts_in_the_zones_of_their_subnets(
     }
     // What if it lay elsewhere?
     let ran = rehearse(&server, &format!("until: 2m\nsubnets: {{ subnet-1: a }}\ninstances:\n{hosts}{expected}"));
-    assert!(ran.code == 1 && ran.out.contains("BROKEN  expect[0]"), "{ran:?}");
+    assert!(ran.code == 1 && ran.out.contains("FAILED  expect[0]"), "{ran:?}");
 }
 
 #[test]
@@ -149,13 +149,13 @@ fn a_fargate_cluster_without_instances_is_rehearsed_in_the_zones_of_its_subnets(
     let folder = tempfile::tempdir().unwrap();
     let written = folder.path().join("next.yaml").display().to_string();
     let ran = server.run(&["simulate", "--deploy", "api", "--write", &written]);
-    assert_eq!((ran.code, ran.out.matches("\nheld ").count()), (0, 3), "{ran:?}");
+    assert_eq!((ran.code, ran.out.matches("\npassed ").count()), (0, 3), "{ran:?}");
     for note in ["service api: left out serviceRegistries", "room for all tasks in eu-west-1a, eu-west-1c\n"] {
         assert!(ran.out.contains(note), "{note}: {ran:?}");
     }
     assert!(!ran.out.contains("cpuArchitecture"), "ARM has other prices, so it must stay: {ran:?}");
     let again = Ran::of(command(&["simulate", &written]).output().unwrap());
-    assert_eq!((again.code, again.out.matches("\nheld ").count()), (0, 3), "{again:?}");
+    assert_eq!((again.code, again.out.matches("\npassed ").count()), (0, 3), "{again:?}");
     let ran = server.run(&["simulate", "--lose", "eu-west-1c"]);
     assert!(ran.code == 0 && ran.out.contains("fargate-arm64-eu-west-1c-1 loses power"), "{ran:?}");
 }
@@ -169,7 +169,7 @@ fn a_scenario_takes_the_files_of_an_account() {
     for instances in ["[]", "[{ zone: a, type: m5.xlarge, serves: FARGATE }]"] {
         std::fs::write(&file, format!("until: 10m\ninstances: {instances}\nservices: [{service}]\n")).unwrap();
         let ran = Ran::of(command(&["simulate", file.to_str().unwrap(), "--deploy", "api"]).output().unwrap());
-        assert_eq!((ran.code, ran.out.matches("\nheld ").count()), (0, 3), "{instances}: {ran:?}");
+        assert_eq!((ran.code, ran.out.matches("\npassed ").count()), (0, 3), "{instances}: {ran:?}");
     }
 }
 

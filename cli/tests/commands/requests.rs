@@ -538,3 +538,11 @@ fn the_command_line_holds_together() {
     use clap::CommandFactory as _;
     drydock_cli::arguments::Cli::command().debug_assert();
 }
+
+#[test]
+fn a_deployment_without_a_wait_claims_no_success() {
+    let server = Server::start();
+    server.fake.ok("update_service", json!({"service": service("IN_PROGRESS", 3)}));
+    let ran = server.run(&["service", "deploy", "web"]);
+    assert_eq!(ran.out, "started deploying web:1 to service web; `drydock service explain web` shows the progress\n");
+}

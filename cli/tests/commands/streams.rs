@@ -181,3 +181,16 @@ fn a_reader_that_goes_away_is_no_error() {
     BufReader::new(child.stdout.take().unwrap()).read_line(&mut first).unwrap();
     assert!(child.wait().unwrap().success());
 }
+
+#[test]
+fn a_log_that_ends_while_its_container_runs_is_opened_again() {
+    let server = Server::start();
+    let task = |status| {
+        crate::fake::Answer::Ok(serde_json::json!({ "tasks": [{ "containers": [{ "lastStatus": status }] }] }))
+    };
+    server.fake.answers("describe_tasks", &[task("RUNNING"), task("STOPPED")]);
+    server.fake.0.lock().unwrap().logs =
+        [(vec![log(1, "one")], false), (vec![log(1, "one"), log(2, "two")], false)].into();
+    let ran = server.run(&["logs", "0123456789abcdef0123456789abcdef", "--follow"]);
+    assert_eq!((ran.code, ran.out.as_str()), (0, "app | one\napp | two\n"), "{ran:?}");
+}

@@ -17,7 +17,7 @@ pub fn wait_line(wait: &Wait, now: Option<&Timestamp>) -> String {
     match wait.kind() {
         WaitKind::Unspecified => format!("{who}: waiting for a reason that this version of drydock doesn't know."),
         WaitKind::Placement => {
-            format!("No instance takes {who}. Retrying when there is room, or in {left}.")
+            format!("{who} can't be placed. Retrying when there is room, or in {left}.")
         }
         WaitKind::BackOff => {
             format!("Tasks fail to start (consecutive failures: {}). The next retry is in {left}.", wait.failures())

@@ -10,6 +10,7 @@ use bollard::models::{ContainerCreateBody, HostConfig, Mount, MountType};
 use bollard::query_parameters::{
     CreateContainerOptionsBuilder, ListContainersOptionsBuilder, RemoveContainerOptionsBuilder,
 };
+use futures_util::TryStreamExt as _;
 
 use crate::identity::random_hex;
 use crate::runtime::docker::own_container::OwnContainer;
@@ -59,6 +60,34 @@ pub(super) async fn remove(docker: &Docker, instance: &str) -> io::Result<()> {
         drop(docker.remove_container(&id, Some(options)).await);
     }
     Ok(())
+}
+
+/// Runs this program to its end as root, in a container that has no network and can change only `folder`. The folder's path in the
+/// container follows the arguments.
+///
+/// # Errors
+/// Docker refuses, or the program fails.
+pub async fn run_as_root(docker: &Docker, arguments: &[&str], folder: &Path) -> io::Result<()> {
+    let mut body = on_machine(docker, &std::env::current_exe()?, folder).await?;
+    body.entrypoint = Some([&[PROGRAM], arguments, &[FOLDER]].concat().into_iter().map(str::to_owned).collect());
+    body.user = Some("0".to_owned());
+    body.host_config = Some(HostConfig {
+        network_mode: Some("none".to_owned()),
+        userns_mode: Some("host".to_owned()),
+        cap_drop: Some(vec!["ALL".to_owned()]),
+        cap_add: Some(["DAC_OVERRIDE", "FOWNER"].map(str::to_owned).into()),
+        security_opt: Some(["label=disable", "no-new-privileges"].map(str::to_owned).into()),
+        readonly_rootfs: Some(true),
+        ..body.host_config.unwrap_or_default()
+    });
+    let id = docker.create_container(None, body).await.map_err(io::Error::other)?.id;
+    let running = async {
+        docker.start_container(&id, None).await?;
+        docker.wait_container(&id, None).try_next().await
+    };
+    let outcome = running.await;
+    let options = RemoveContainerOptionsBuilder::default().force(true).build();
+    outcome.and(docker.remove_container(&id, Some(options)).await).map_err(io::Error::other)
 }
 
 fn command(program: &Path, folder: &Path) -> Vec<String> {

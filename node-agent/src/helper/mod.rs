@@ -24,7 +24,7 @@ mod traffic;
 mod vxlan;
 
 pub(crate) use client::Helper;
-pub use container::shared_libraries;
+pub use container::{run_as_root, shared_libraries};
 pub use low_ports::LowPorts;
 pub(crate) use protocol::socket_in;
 pub(crate) use protocol::{Filter, Process};

@@ -67,7 +67,14 @@ def up_starts_the_image():
             up.terminate()
             up.communicate()
     assert up.returncode == 0
-    docker("volume", "rm", "drydock")
+    for _ in range(2):
+        run(PROGRAM, "up", "-d", "--image", "--aws-port", "5000")
+        assert boto3.client("sqs").get_queue_url(QueueName="jobs")
+    run(PROGRAM, "down")
+    assert not docker("ps", "--all", "--quiet", "--filter", "label=drydock.up.volume")
+    assert "drydock" in docker("volume", "ls", "--quiet").split()
+    run(PROGRAM, "down", "--volumes")
+    assert "drydock" not in docker("volume", "ls", "--quiet").split()
 
 
 run(TREE / "cli/package/make", "image", "--quick", "--program", PROGRAM, "--out", "packages")

@@ -30,7 +30,7 @@ async fn a_task_without_a_place_is_explained_by_any_controller() -> Result<()> {
     ecs.create_service("big", "big:1", 3).await?;
     let parts = [
         "service big: ACTIVE, 3 desired, 2 running, 0 pending",
-        "No instance takes 1 task. Retrying when there is room, or in ",
+        "1 task can't be placed. Retrying when there is room, or in ",
         "2 of 2 instances ruled out by RESOURCE:CPU",
         "3000 CPU units needed, 1096 left",
         "of big:1: IN_PROGRESS",

@@ -45,7 +45,7 @@ fn the_examples_hold_what_they_expect() -> Result<()> {
             let run = simulate(&examples().join(name).with_extension("yaml"), &["--seed", seed])?;
             ensure!(run.code == 0, "{name}, seed {seed}: {}{}", run.stdout, run.stderr);
             ensure!(run.stdout.contains(told), "{name}, seed {seed}, doesn't tell {told:?}: {}", run.stdout);
-            ensure!(run.stdout.contains("\nheld ") && !run.stdout.contains("\nBROKEN"), "{name}: {}", run.stdout);
+            ensure!(run.stdout.contains("\npassed ") && !run.stdout.contains("\nFAILED"), "{name}: {}", run.stdout);
         }
     }
     let found = std::fs::read_dir(examples())?.filter_map(|entry| Some(entry.ok()?.path()));
@@ -133,7 +133,7 @@ fn what_does_not_hold_ends_with_1() -> Result<()> {
             written(&small(&format!("events:\n  - {{ at: 1m, lose: {{ zone: a }} }}\nexpect:\n  - {expected}")))?;
         let run = simulate(&file, &[])?;
         ensure!(run.code == 1, "{expected}: {:?} {}{}", run.code, run.stdout, run.stderr);
-        ensure!(run.stdout.contains("BROKEN  expect[0]: ") && run.stdout.contains(told), "{expected}: {}", run.stdout);
+        ensure!(run.stdout.contains("FAILED  expect[0]: ") && run.stdout.contains(told), "{expected}: {}", run.stdout);
         ensure!(run.stderr.contains("an expectation wasn't met"), "{}", run.stderr);
     }
     Ok(())
@@ -547,7 +547,7 @@ fn verdicts_are_about_more_than_the_lines_that_are_told() -> Result<()> {
     let run = simulate(&file, &[])?;
     ensure!(run.code == 1, "{:?} {}", run.code, run.stderr);
     let last = run.stdout.lines().rev().take(2).collect::<Vec<_>>().join("\n");
-    ensure!(run.stdout.contains("BROKEN  expect[0]") && run.stdout.contains("held    expect[1]"), "{last}");
+    ensure!(run.stdout.contains("FAILED  expect[0]") && run.stdout.contains("passed  expect[1]"), "{last}");
     ensure!(run.stdout.contains("more lines"), "all lines are told: {last}");
     Ok(())
 }
@@ -564,7 +564,7 @@ fn a_report_that_can_not_be_written_ends_with_2() -> Result<()> {
     }
     // This one can be opened, and is always full: what was played is told all the same.
     let run = simulate(&file, &["--report", "/dev/full"])?;
-    ensure!(run.code == 2 && run.stdout.contains("BROKEN  expect[0]"), "{:?} {}", run.code, run.stdout);
+    ensure!(run.code == 2 && run.stdout.contains("FAILED  expect[0]"), "{:?} {}", run.code, run.stdout);
     ensure!(run.stderr.contains("the report can't be written to /dev/full"), "{}", run.stderr);
     Ok(())
 }

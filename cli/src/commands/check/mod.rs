@@ -22,6 +22,7 @@ use super::{Context, ids};
 use crate::client::{Client, Kind};
 use crate::failure::{EXIT_WAIT, Failure};
 use crate::output::Screen;
+use crate::output::reminder::Reminder;
 
 /// The wait for the findings. A check analyses every application, which takes a busy controller much longer than other reads.
 const CHECK_MAX: Duration = Duration::from_secs(60);
@@ -148,6 +149,7 @@ pub(crate) fn too_old() -> Failure {
 
 /// Check. `None` if the controller is too old to have findings.
 pub(crate) async fn ask(client: &Client, request: CheckRequest) -> Result<Option<CheckResponse>, Failure> {
+    let _reminder = Reminder::start("the findings");
     client.for_slow_answer(CHECK_MAX).ask(Kind::Read, request).await.map(Some).or_else(Failure::unless_unimplemented)
 }
 

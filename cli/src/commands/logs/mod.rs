@@ -1,21 +1,24 @@
-//! `drydock logs`: the output of a task's containers, or of all tasks of a service in one stream.
+//! `drydock logs`: the output of a task, or of many services, tasks and functions in one stream.
 
+mod merged;
+mod prefixes;
 mod reading;
-mod service;
+mod selection;
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::Args;
 use drydock_proto::control::{GetLogsRequest, LogLine};
 use prost_types::Timestamp;
-use tonic::Code;
 
 use super::locate::Subject;
-use super::{Context, flags, ids, pages};
+use super::{Context, flags, ids, places};
 use crate::failure::Failure;
+use crate::output;
 use crate::output::words::{name_of, now};
+pub use merged::follow_all;
 use reading::Reading;
+use selection::Target;
 
 /// Lines that come at most of what is there already: of more the oldest are left out.
 const LINES_MAX: usize = 50_000;
@@ -23,21 +26,19 @@ const LINES_MAX: usize = 50_000;
 const LAST_WORDS_MAX: Duration = Duration::from_secs(3);
 
 /// Arguments of the command.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub struct Arguments {
-    /// A task's id, id prefix or ARN. A service's name selects all its tasks.
-    #[arg(required = true, value_name = "TASK", conflicts_with = "service")]
-    task: Option<String>,
-    /// More tasks to show in the same stream.
-    #[arg(value_name = "TASK", conflicts_with = "service")]
-    others: Vec<String>,
+    /// Services, task families, functions, databases, or tasks by id, id prefix or ARN. If kinds share a name, write family:NAME,
+    /// function:NAME or database:NAME [default: all tasks and functions].
+    #[arg(value_name = "NAME", conflicts_with = "service")]
+    names: Vec<String>,
     /// Shows all tasks of this service (name or ARN) in one stream, including new tasks and recently stopped tasks.
     #[arg(long)]
     service: Option<String>,
-    /// Only the service's tasks with this task definition: FAMILY:REVISION, or the revision number.
-    #[arg(long, value_name = "TASK_DEFINITION", conflicts_with = "others")]
+    /// Only the tasks with this task definition: FAMILY:REVISION, or the revision number.
+    #[arg(long, value_name = "TASK_DEFINITION")]
     revision: Option<String>,
-    /// Keeps printing new lines: for a task until its containers stop, and for a service until interrupted.
+    /// Keeps printing new lines: for tasks until their containers stop, and otherwise until interrupted.
     #[arg(short, long)]
     follow: bool,
     /// Only this container.
@@ -70,16 +71,10 @@ impl Arguments {
     /// The service whose logs are shown, or the tasks' cluster.
     #[must_use]
     pub fn subject(&self) -> Subject<'_> {
-        match &self.task {
-            Some(text) if self.others.is_empty() => Subject::task_or_service(text),
+        match &self.names[..] {
+            [name] => Subject::task_or_service(name),
             _ => Subject::service(self.service.as_ref()),
         }
-    }
-
-    /// The same, where what is named is a service.
-    #[must_use]
-    pub fn of_service(self) -> Self {
-        Self { service: self.service.or(self.task), task: None, ..self }
     }
 
     fn wants(&self, line: &LogLine) -> bool {
@@ -112,39 +107,42 @@ impl Arguments {
 /// # Errors
 /// Refused, or the stream breaks again and again.
 pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
-    if !arguments.others.is_empty() {
-        let mut tasks = BTreeSet::new();
-        for given in arguments.task.iter().chain(&arguments.service).chain(&arguments.others) {
-            tasks.insert(ids::task(context, given).await?);
-        }
-        return service::run_named(context, tasks, &arguments).await;
+    if let [task] = &arguments.names[..]
+        && ids::is_whole(name_of(task))
+        && !name_of(task).contains(':')
+        && !task.contains(":service/")
+    {
+        return one(&places::of_task(context, task).await?, &arguments, task).await;
     }
-    let arguments = if arguments.revision.is_some() { arguments.of_service() } else { arguments };
-    if let Some(service) = &arguments.service {
-        return service::run(context, service, &arguments).await;
+    let mut targets = Vec::new();
+    let service = arguments.service.as_ref().map(|name| format!("service:{name}"));
+    for name in arguments.names.iter().chain(&service) {
+        targets.extend(selection::resolve(context, name).await?);
     }
-    let given = arguments.task.clone().unwrap_or_default();
-    let task = ids::task(context, &given).await?;
-    match one(context, &arguments, &task).await {
-        // It is no task's id: perhaps a service's name.
-        Err(Failure::Refused { code: Code::NotFound, .. }) if task == given => {
-            if is_service(context, &given).await {
-                return service::run(context, &given, &arguments).await;
-            }
-            let hint = "`drydock task list` and `drydock service list` list the tasks and services";
-            let cluster = name_of(&context.cluster);
-            Err(Failure::Partly(format!("there is no task and no service {given} in cluster {cluster}\nhint: {hint}")))
-        }
-        ended => ended,
+    if targets.is_empty() {
+        targets.push(Target::AllTasks);
+        targets.extend((!context.cluster_is_named).then_some(Target::AllFunctions));
+    }
+    match &targets[..] {
+        [Target::Task(task)] => one(&places::enter(context, &task.place)?, &arguments, &task.arn).await,
+        _ => Box::pin(merged::run(context, targets, &arguments)).await,
     }
 }
 
-async fn is_service(context: &Context, name: &str) -> bool {
-    let found = pages::services(&context.client, &context.cluster, &[name.to_owned()]).await;
-    found.is_ok_and(|(services, _)| !services.is_empty())
+/// Prints a container's output until it exits, without prefixes and on the streams to which the container wrote.
+pub(super) async fn print_plainly(context: &Context, task: &str, container: &str) -> Result<(), Failure> {
+    let arguments = Arguments { container: Some(container.to_owned()), ..Arguments::default() };
+    let print = |line: LogLine| {
+        let text = line.message + "\n";
+        if line.stream == "stderr" { output::print_to_stderr(&text) } else { output::print(&text) }
+    };
+    Reading::new(context, arguments.request(context, task)).follow_to_end(print).await.map(drop)
 }
 
 async fn one(context: &Context, arguments: &Arguments, task: &str) -> Result<(), Failure> {
+    if arguments.revision.is_some() {
+        return Err(Failure::Usage("--revision needs a service or a family, not a task".to_owned()));
+    }
     let mut lines = 0;
     let mut held = std::collections::VecDeque::new();
     // What is there comes to an end only without --follow: then the last of those with the text can be chosen.
@@ -153,7 +151,7 @@ async fn one(context: &Context, arguments: &Arguments, task: &str) -> Result<(),
     let whose = |line: &LogLine| if arguments.container.is_none() { line.container.clone() } else { String::new() };
     let print = |line: &LogLine| context.screen.item(line, || arguments.text(line, &whose(line)));
     let mut reading = Reading::new(context, arguments.request(context, task));
-    let read = reading.run(async |line| {
+    let mut take = |line: LogLine| {
         lines += 1;
         if !arguments.wants(&line) {
             return Ok(());
@@ -168,8 +166,12 @@ async fn one(context: &Context, arguments: &Arguments, task: &str) -> Result<(),
             }
         }
         Ok(())
-    });
-    read.await?;
+    };
+    if arguments.follow {
+        reading.follow_to_end(take).await?;
+    } else {
+        reading.run(async |line| take(line)).await?;
+    }
     held.iter().try_for_each(print)?;
     if lines >= LINES_MAX && !arguments.follow {
         context.screen.note(&left_out());

@@ -1,14 +1,15 @@
 //! The lines of one task, read over as many streams as it takes: none is lost or comes twice.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use drydock_proto::control::{GetLogsRequest, LogLine};
+use drydock_proto::ecs::{Task, TaskStopCode};
 use prost_types::Timestamp;
 use tonic::Code;
 
 use crate::client::{Client, ControlApi, Kind, refused};
-use crate::commands::Context;
+use crate::commands::{Context, pages};
 use crate::failure::Failure;
 
 /// Breaks in a row, without a line between, after which following ends.
@@ -16,7 +17,11 @@ const BREAKS_MAX: u32 = 20;
 /// Wait before a broken stream is opened again.
 const REOPEN_PAUSE: Duration = Duration::from_millis(500);
 /// For this long a controller is looked for that can open the stream.
-const RECONNECT_PATIENCE: Duration = Duration::from_secs(60);
+pub(super) const RECONNECT_PATIENCE: Duration = Duration::from_secs(60);
+/// The longest wait before the log of a running task is opened again.
+const REOPEN_PAUSE_MAX: Duration = Duration::from_secs(5);
+/// The wait between the end of a stream and the question whether its task has stopped.
+const REPORT_DELAY: Duration = Duration::from_millis(200);
 
 /// A task's output as it is read.
 #[derive(Debug)]
@@ -24,17 +29,55 @@ pub(super) struct Reading {
     client: Client,
     request: GetLogsRequest,
     seen: Seen,
+    created_at: SystemTime,
 }
 
 impl Reading {
     pub(super) fn new(context: &Context, request: GetLogsRequest) -> Self {
-        Self { client: context.client.clone(), request, seen: Seen::default() }
+        Self { client: context.client.clone(), request, seen: Seen::default(), created_at: SystemTime::now() }
     }
 
-    /// The same output, from where it was read to on, as it comes.
-    pub(super) fn following(mut self) -> Self {
+    /// Continues from the last line until the containers have stopped, and returns the task unless ECS has forgotten it.
+    ///
+    /// # Errors
+    /// The log can't be read, no controller can be reached for a minute, or `take` fails.
+    pub(super) async fn follow_to_end(
+        &mut self,
+        mut take: impl FnMut(LogLine) -> Result<(), Failure>,
+    ) -> Result<Option<Task>, Failure> {
         self.request.follow = true;
-        self
+        if self.request.tail == Some(0) {
+            // Without a last line to continue from, each new stream would skip the lines since the previous stream.
+            self.request.since = Some(self.created_at.into());
+            self.request.tail = None;
+        }
+        let client = self.client.patient(RECONNECT_PATIENCE);
+        let mut pause = REOPEN_PAUSE;
+        loop {
+            let outcome = self.run(async |line| take(line)).await;
+            if let Err(failure @ (Failure::OutputClosed | Failure::System { .. } | Failure::Ecs { .. })) = outcome {
+                return Err(failure);
+            }
+            // The agent's report of a container's exit follows the end of its log.
+            tokio::time::sleep(REPORT_DELAY).await;
+            let (mut tasks, _) =
+                pages::tasks(&client, &self.request.cluster, std::slice::from_ref(&self.request.task)).await?;
+            let Some(task) = tasks.pop() else { return outcome.map(|()| None) };
+            let name = &self.request.container;
+            let mut containers = task.containers.iter().filter(|container| name.is_empty() || container.name() == name);
+            let has_stopped =
+                task.last_status() == "STOPPED" || containers.all(|container| container.last_status() == "STOPPED");
+            match outcome {
+                Err(Failure::Refused { .. }) if task.stop_code() == TaskStopCode::TaskFailedToStart => {
+                    return Err(Failure::Other(format!("the task failed to start: {}", task.stopped_reason())));
+                }
+                Err(failure @ Failure::Refused { .. }) => return Err(failure),
+                outcome if has_stopped => return outcome.map(|()| Some(task)),
+                // A stream also ends when its agent or the leader goes away.
+                _ => tokio::time::sleep(pause).await,
+            }
+            pause = (pause * 2).min(REOPEN_PAUSE_MAX);
+        }
     }
 
     /// Gives each line, until there is none to come.
@@ -51,7 +94,8 @@ impl Reading {
             let tail = self.request.tail.filter(|_| since.is_none());
             let request = GetLogsRequest { tail, since: since.or(self.request.since), ..self.request.clone() };
             let call = async |mut control: ControlApi, request| control.get_logs(request).await;
-            let client = if breaks == 0 { self.client.clone() } else { self.client.patient(RECONNECT_PATIENCE) };
+            let client =
+                if self.request.follow { self.client.patient(RECONNECT_PATIENCE) } else { self.client.clone() };
             let mut stream = client.open(Kind::Read, request, call).await?;
             let broken = loop {
                 match stream.message().await {
@@ -94,8 +138,10 @@ impl Seen {
     /// Whether the line is new; remembers it.
     fn is_new(&mut self, line: &LogLine) -> bool {
         let time = line.time.as_ref().map_or((0, 0), |time| (time.seconds, time.nanos));
-        let last = self.last.entry(line.container.clone()).or_insert((time.0, time.1, 0));
-        let again = self.again.entry(line.container.clone()).or_insert(0);
+        // Docker reads stdout and stderr separately, so only the times within one of them are in order.
+        let key = format!("{} {}", line.container, line.stream);
+        let last = self.last.entry(key.clone()).or_insert((time.0, time.1, 0));
+        let again = self.again.entry(key).or_insert(0);
         match time.cmp(&(last.0, last.1)) {
             std::cmp::Ordering::Less => false,
             std::cmp::Ordering::Equal => {
@@ -129,6 +175,13 @@ mod tests {
     fn line(container: &str, seconds: i64, message: &str) -> LogLine {
         let time = Some(Timestamp { seconds, nanos: 0 });
         LogLine { container: container.into(), time, stream: "stdout".into(), message: message.into() }
+    }
+
+    #[test]
+    fn a_line_of_stderr_may_be_older_than_the_last_line_of_stdout() {
+        let mut seen = Seen::default();
+        assert!(seen.is_new(&line("a", 2, "output")));
+        assert!(seen.is_new(&LogLine { stream: "stderr".into(), ..line("a", 1, "error") }));
     }
 
     /// The second stream starts at the earliest last time (inclusive) and repeats what both containers had there.

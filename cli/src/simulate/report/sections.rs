@@ -93,7 +93,7 @@ pub(super) fn verdicts(record: &Record) -> String {
         return "<h2>Expectations</h2><p>The scenario has no expectations.</p>".to_owned();
     }
     let rows = record.verdicts.iter().map(|verdict| {
-        let (class, word) = if verdict.held { ("held", "held") } else { ("broken", "broken") };
+        let (class, word) = if verdict.held { ("held", "passed") } else { ("broken", "failed") };
         vec![
             format!("<td class=\"{class}\">{word}</td>"),
             cell(&short_times(&verdict.expected)),

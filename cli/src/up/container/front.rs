@@ -23,13 +23,14 @@ use super::relay::{API, AWS, Socket};
 use super::{EXIT_PORTS_TAKEN, Outside, aws_port, health, names};
 use crate::failure::Failure;
 use crate::output;
+use crate::output::reminder::Reminder;
 use crate::processes::stop_signal;
 use crate::up::console::Console;
 use crate::up::layout::{API_PORT_DEFAULT, CONTROLLERS_MAX, PORTS_A_CONTROLLER};
 use crate::up::{Arguments, clean};
 
 /// Marks an inner container, with its data folder on the engine's machine.
-const LABEL_INNER: &str = "drydock.inner";
+pub(super) const LABEL_INNER: &str = "drydock.inner";
 /// The id of an inner container's front.
 const LABEL_FRONT: &str = "drydock.front";
 /// The wait for the inner container of a front that was killed. Then that container is killed too.
@@ -82,6 +83,7 @@ impl Front {
             self.docker
                 .list_containers(Some(ListContainersOptionsBuilder::default().all(all).filters(&filters).build()))
         };
+        let _reminder = Reminder::start("the previous cluster of this volume to stop");
         let deadline = Instant::now() + PREDECESSOR_MAX;
         while Instant::now() < deadline && !list(false).await.map_err(refusal)?.is_empty() {
             tokio::time::sleep(PREDECESSOR_POLL).await;

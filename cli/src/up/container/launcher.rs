@@ -15,10 +15,32 @@ use crate::up::layout::AWS_PORT_DEFAULT;
 pub(in crate::up) const DEFAULT_IMAGE: &str = concat!("drydock:", env!("CARGO_PKG_VERSION"));
 /// The options that describe this machine, and mean nothing in the container.
 const OWN_OPTIONS: [&str; 5] = ["--image", "--data-dir", "--aws-port", "--api-port", "--listen"];
+/// Marks the containers that `drydock down` stops, with the name of their volume.
+pub(super) const LABEL_VOLUME: &str = "drydock.up.volume";
+/// Marks the volumes that `drydock down` may remove, with the image that can clean up after their cluster.
+pub(super) const LABEL_IMAGE: &str = "drydock.up.image";
+
+fn missing() -> impl FnOnce(std::io::Error) -> Failure {
+    Failure::system("the cluster runs in a container here, but the `docker` command can't be started")
+}
 
 /// Returns only if Docker can't be started.
-pub(in crate::up) fn run(image: &str, arguments: &Arguments) -> Result<(), Failure> {
-    let missing = || Failure::system("the cluster runs in a container here, but the `docker` command can't be started");
+pub(in crate::up) fn run(image: &str, arguments: &Arguments, words: &[OsString]) -> Result<(), Failure> {
+    Err(missing()(command(image, arguments, words, &["--rm"])?.exec()))
+}
+
+/// The options of `docker run` that give a container the engine and the cluster's data.
+pub(super) fn mounts(volume: &str) -> [String; 2] {
+    ["--volume=/var/run/docker.sock:/var/run/docker.sock".to_owned(), format!("--volume={volume}:/var/lib/drydock")]
+}
+
+/// Creates the volume, and returns `docker run` with further `options`. `words` are the command line that `arguments` were read from.
+pub(super) fn command(
+    image: &str,
+    arguments: &Arguments,
+    words: &[OsString],
+    options: &[&str],
+) -> Result<Command, Failure> {
     // A name without a registry would be pulled from Docker Hub, where anybody may have it.
     if image == DEFAULT_IMAGE {
         let inspection = Command::new("docker").args(["image", "inspect", image]).stdout(Stdio::null()).status();
@@ -29,8 +51,9 @@ pub(in crate::up) fn run(image: &str, arguments: &Arguments) -> Result<(), Failu
         }
     }
     let mut command = Command::new("docker");
-    command.args(["run", "--rm", "--stop-timeout", "40", "--volume", "/var/run/docker.sock:/var/run/docker.sock"]);
-    command.args(["--volume", &format!("{}:/var/lib/drydock", volume_name(arguments.data_dir.as_deref())?)]);
+    let volume = volume_name(arguments.data_dir.as_deref())?;
+    command.args(["run", "--stop-timeout", "40", "--label", &format!("{LABEL_VOLUME}={volume}")]);
+    command.args(options).args(mounts(&volume));
     if !arguments.clean {
         let address = arguments.listen.unwrap_or(Ipv4Addr::LOCALHOST.into());
         let port = arguments.aws_port.or(arguments.api_port.filter(|port| *port == 0)).unwrap_or(AWS_PORT_DEFAULT);
@@ -45,12 +68,15 @@ pub(in crate::up) fn run(image: &str, arguments: &Arguments) -> Result<(), Failu
         std::fs::create_dir_all(folder).map_err(Failure::system(format!("can't create {}", folder.display())))?;
         command.args(["--mount", &bind_mount(folder)?]);
     }
-    command.args(["--", image]).args(without_own_options(std::env::args_os().skip(1)));
-    Err(missing()(command.exec()))
+    command.args(["--", image]).args(without_own_options(words.iter().cloned()));
+    // An existing volume keeps its labels. If this fails for another reason, `docker run` says why.
+    let label = format!("{LABEL_IMAGE}={image}");
+    Command::new("docker").args(["volume", "create", "--label", &label, &volume]).output().map_err(missing())?;
+    Ok(command)
 }
 
 /// Sockets and databases don't work in a folder that a virtual machine shares, so a data folder only names a volume.
-fn volume_name(data_dir: Option<&Path>) -> Result<String, Failure> {
+pub(super) fn volume_name(data_dir: Option<&Path>) -> Result<String, Failure> {
     let Some(folder) = data_dir else { return Ok("drydock".to_owned()) };
     let path = std::path::absolute(folder).map_err(Failure::system(format!("can't find {}", folder.display())))?;
     let escape = |byte: &u8| match byte {
@@ -78,7 +104,9 @@ fn without_own_options(words: impl Iterator<Item = OsString>) -> Vec<OsString> {
         let text = word.to_string_lossy();
         if OWN_OPTIONS.contains(&&*text) {
             words.next_if(|value| !value.as_encoded_bytes().starts_with(b"-"));
-        } else if !text.split_once('=').is_some_and(|(name, _)| OWN_OPTIONS.contains(&name)) {
+        } else if let Some(other_flags) = text.strip_prefix("-d") {
+            kept.extend((!other_flags.is_empty()).then(|| format!("-{other_flags}").into()));
+        } else if text != "--detach" && !text.split_once('=').is_some_and(|(name, _)| OWN_OPTIONS.contains(&name)) {
             kept.push(word);
         }
     }
@@ -92,7 +120,9 @@ mod tests {
 
     #[test]
     fn the_container_gets_only_the_clusters_options() {
-        let words = "up --image --fast --aws-port=0 --data-dir a --example web --region=x".split(' ').map(Into::into);
+        let words = "up --image -d --detach --fast --aws-port=0 --data-dir a --example web --region=x"
+            .split(' ')
+            .map(Into::into);
         assert_eq!(without_own_options(words), ["up", "--fast", "--example", "web", "--region=x"]);
     }
 

@@ -4,6 +4,7 @@
 //! only a [`front`]. It starts its own image again on the engine's network, and relays its ports to that inner container through a socket
 //! in their shared volume ([`relay`]). The inner container also outlives a front that is killed, for long enough to remove the tasks.
 
+pub(super) mod detached;
 pub(super) mod front;
 pub(crate) mod health;
 pub(super) mod launcher;
@@ -78,7 +79,7 @@ impl Site {
 }
 
 /// A development container or a CI job that runs `drydock up` among other programs doesn't count, because its clients are inside too.
-fn is_main_process() -> bool {
+pub(super) fn is_main_process() -> bool {
     (std::process::id() == 1 || std::env::var_os(IMAGE_VARIABLE).is_some()) && own_container::id().is_some()
 }
 

@@ -21,6 +21,7 @@ use super::layout::Layout;
 use super::supervise::own_executable;
 use crate::client::{Client, Kind};
 use crate::failure::Failure;
+use crate::output::reminder::Reminder;
 
 /// A file that takes longer is stopped, and `up` fails.
 const STEP_MINUTES_MAX: u64 = 30;
@@ -62,6 +63,7 @@ impl Target<'_> {
             }
             console.line(&format!("init: applying {}", step.file_name));
             let command = self.command(folder, step)?;
+            let _reminder = Reminder::start(format!("{} to finish", step.file_name));
             if let Err(problem) = run(command).await {
                 let advice = "The next `drydock up --init` continues with this file";
                 return Err(Failure::Wait(format!("{} {problem}. {advice}", step.file_name)));

@@ -2,6 +2,8 @@
 
 pub use drydock_ec2::search_domain_changes;
 use drydock_kit::Registry;
+/// Lambda's requests and responses, for clients.
+pub use drydock_lambda::proto::lambda as lambda_api;
 
 /// Every service that a controller has.
 pub static ALL: Registry = Registry::new(&[

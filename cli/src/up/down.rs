@@ -1,0 +1,155 @@
+//! `drydock down`: stops the cluster of a data folder, and removes the containers that a killed run has left.
+
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use bollard::Docker;
+use clap::Args;
+use drydock_node_agent::{helper, leftovers};
+
+use super::console::Console;
+use super::container::detached::Volume;
+use super::holder::{self, Holder};
+use super::layout::{self, DataDir, LAYOUT_FILE, LOCK_FILE};
+use super::{clean, erase, image};
+use crate::failure::Failure;
+use crate::output::Screen;
+use crate::output::reminder::{Reminder, waiting_for};
+use crate::output::words::times;
+
+/// The wait for the cluster's processes, which is well above their own grace periods. Then the command fails.
+const STOP_MAX: Duration = Duration::from_secs(180);
+const POLL: Duration = Duration::from_millis(100);
+
+/// Arguments of the command.
+#[derive(Debug, Args)]
+pub struct Arguments {
+    /// Also removes the cluster's data: all resources, databases, files, pushed images and logs, of all projects.
+    #[arg(short, long)]
+    volumes: bool,
+    /// The folder that was given to `drydock up` [default: ~/.local/share/drydock/up].
+    #[arg(long, value_name = "FOLDER")]
+    data_dir: Option<PathBuf>,
+    /// Selects the cluster of `up --image`, if this machine also has the data of a cluster without a container.
+    #[arg(long)]
+    image: bool,
+    /// Only removes files. The command runs itself like this in a container, while it holds the folder's lock.
+    #[arg(long, hide = true, requires_all = ["volumes", "data_dir"])]
+    only_files: bool,
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// The cluster doesn't stop in time, or something can't be removed.
+pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
+    let console = Console::new(&screen);
+    let folder = arguments.data_dir.clone().map_or_else(layout::default_path, Ok)?;
+    if arguments.only_files {
+        return erase::remove_data(&folder);
+    }
+    let volume = Volume::of(arguments.data_dir.as_deref())?;
+    if arguments.image || !crate::HAS_SERVERS || waiting_for("Docker", is_in_container(&folder, &volume)).await {
+        return volume.down(arguments.volumes, &console).await;
+    }
+    let unreadable = || Failure::system(format!("can't read {}", folder.display()));
+    if !folder.join(LOCK_FILE).try_exists().map_err(unreadable())? {
+        console.line(&format!("there is no cluster in {}, so nothing was changed", folder.display()));
+        return Ok(());
+    }
+    let folder = folder.canonicalize().map_err(unreadable())?;
+    stop(&folder, &console).await?;
+    let _lock = DataDir::open(&folder)?;
+    let _reminder = Reminder::start("the cluster's leftovers to be removed");
+    // A cluster of simulated containers needs no engine.
+    let engine = image::engine().await.ok();
+    if let Some(docker) = &engine {
+        remove_leftovers(docker, &folder, arguments.volumes, &console).await?;
+    }
+    if !arguments.volumes {
+        console.line(&format!("stopped; data is kept in {}", folder.display()));
+        return Ok(());
+    }
+    remove_data(&folder, engine.as_ref(), &console).await?;
+    let rest = if erase::remove_folder(&folder)? { "" } else { ", and kept the folder with any other files" };
+    console.line(&format!("stopped; removed the cluster's data in {}{rest}", folder.display()));
+    Ok(())
+}
+
+/// A running cluster comes before a stopped one, and the folder before the volume. Without Docker, there is only the folder.
+async fn is_in_container(folder: &Path, volume: &Volume) -> bool {
+    if Holder::of(folder).is_some() {
+        return false;
+    }
+    let has_container = volume.containers(&["--all"]).await.is_ok_and(|ids| !ids.is_empty());
+    has_container || (!folder.join(LAYOUT_FILE).exists() && matches!(volume.image().await, Ok(Some(_))))
+}
+
+/// The children of a killed supervisor stop by themselves, so they are only waited for.
+async fn stop(folder: &Path, console: &Console) -> Result<(), Failure> {
+    if let Some(holder) = Holder::of(folder) {
+        holder.ask_to_stop()?;
+        console.line("stopping the cluster; each container has its stopTimeout to exit");
+    }
+    let reminder = Reminder::start("the cluster to stop");
+    let deadline = Instant::now() + STOP_MAX;
+    loop {
+        let mut running = holder::children(folder);
+        // The controllers stop last, so they hold nothing up while others run.
+        if running.iter().any(|name| !name.starts_with("controller-")) {
+            running.retain(|name| !name.starts_with("controller-"));
+        }
+        let names = match Holder::of(folder) {
+            _ if !running.is_empty() => running.join(", "),
+            Some(holder) => format!("`drydock up` (process {})", holder.process.as_raw_nonzero()),
+            None => return Ok(()),
+        };
+        if Instant::now() >= deadline {
+            return Err(Failure::Wait(format!("{names} didn't stop within {} s", STOP_MAX.as_secs())));
+        }
+        reminder.update(format!("{names} to stop"));
+        tokio::time::sleep(POLL).await;
+    }
+}
+
+async fn remove_leftovers(
+    docker: &Docker,
+    folder: &Path,
+    with_volumes: bool,
+    console: &Console,
+) -> Result<(), Failure> {
+    let agents = clean::agents(folder)?;
+    if agents.is_empty() {
+        return Ok(());
+    }
+    let removal = if with_volumes {
+        leftovers::remove(docker, &agents).await.map(|removed| removed.containers)
+    } else {
+        leftovers::remove_containers(docker, &agents).await
+    };
+    let containers = removal.map_err(|error| Failure::Other(error.to_string()))?;
+    if !containers.is_empty() {
+        let count = u32::try_from(containers.len()).unwrap_or(u32::MAX);
+        console.line(&format!("removed {} that a killed run had left", times(count, "container")));
+    }
+    Ok(())
+}
+
+async fn remove_data(folder: &Path, engine: Option<&Docker>, console: &Console) -> Result<(), Failure> {
+    let failure = match erase::remove_data(folder) {
+        Err(Failure::System { doing, source }) if source.kind() == std::io::ErrorKind::PermissionDenied => {
+            Failure::System { doing, source }
+        }
+        result => return result,
+    };
+    let Some(docker) = engine else {
+        return Err(Failure::Other(format!(
+            "{failure}. Start Docker, which can remove the files that containers created"
+        )));
+    };
+    console.line("removing the files that containers created");
+    let removal = helper::run_as_root(docker, &["down", "--volumes", "--only-files", "--data-dir"], folder).await;
+    removal.map_err(Failure::system(format!("{failure}. A container couldn't remove it either")))?;
+    // An engine in a virtual machine may have seen another folder.
+    erase::remove_data(folder)
+}
