@@ -113,7 +113,7 @@ fn ordered(folder: &Path, only: Option<&str>) -> Result<Vec<Artifact>, Failure> 
 }
 
 /// The stacks to deploy, with their assets.
-pub(super) async fn read(context: &Context, folder: &Path, only: Option<&str>) -> Result<Vec<Wanted>, Failure> {
+pub(crate) async fn read(context: &Context, folder: &Path, only: Option<&str>) -> Result<Vec<Wanted>, Failure> {
     let manifest = read_json(&folder.join("manifest.json"))?;
     if let Some(missing) = items(&manifest["missing"]).first() {
         return Err(wrong(

@@ -1,5 +1,6 @@
 //! The change set behind `diff` and `deploy`.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use drydock_cloudformation::{FILES, FROM_FILE, SKIP_UNSUPPORTED, is_supported};
@@ -33,8 +34,8 @@ async fn overridden(context: &Context, stack: &Value) -> Result<Vec<String>, Fai
 pub(super) async fn propose(wanted: &Wanted) -> Result<Value, Failure> {
     let stack = find(&wanted.context, &wanted.name).await?.filter(|stack| stack["StackStatus"] != "REVIEW_IN_PROGRESS");
     let overridden = match &stack {
-        Some(stack) => overridden(&wanted.context, stack).await?,
-        None => Vec::new(),
+        Some(stack) if wanted.keeps_parameters => overridden(&wanted.context, stack).await?,
+        _ => Vec::new(),
     };
     let parameters = wanted.declared.iter().filter_map(|name| match wanted.parameters.get(name) {
         Some(value) => Some(json!({ "ParameterKey": name, "ParameterValue": value })),
@@ -78,6 +79,13 @@ pub(super) async fn withdraw(wanted: &Wanted, proposed: &Value) -> Result<(), Fa
 
 fn resource_changes(proposed: &Value) -> impl Iterator<Item = &Value> {
     items(&proposed["Changes"]).iter().map(|change| &change["ResourceChange"])
+}
+
+/// The types of the resources that a change set adds as placeholders.
+pub(crate) fn unsupported_types(proposed: &Value) -> BTreeSet<String> {
+    let additions = resource_changes(proposed).filter(|change| change["Action"] == "Add");
+    let types = additions.map(|change| text(&change["ResourceType"]));
+    types.filter(|kind| !is_supported(&drydock_services::ALL, kind)).collect()
 }
 
 fn properties(change: &Value, context: &str) -> Value {

@@ -1,11 +1,11 @@
 //! `drydock stack`: deploys CloudFormation templates and the CDK's cloud assemblies.
 
-pub(super) mod assembly;
+pub(crate) mod assembly;
 mod assets;
-mod changes;
+pub(crate) mod changes;
 mod findings;
 mod packaging;
-mod progress;
+pub(crate) mod progress;
 pub(crate) mod source;
 
 use std::path::PathBuf;
@@ -13,8 +13,9 @@ use std::time::{Duration, Instant};
 
 use clap::Subcommand;
 use drydock_kit::resources::{items, text};
+use progress::{EventLines, Observer};
 use serde_json::{Value, json};
-use source::Source;
+use source::{Source, Wanted};
 
 use super::check::Gate;
 use super::{Context, flags, tables};
@@ -22,7 +23,7 @@ use crate::client::{Kind, client_token};
 use crate::failure::Failure;
 use crate::output::Table;
 
-const SERVICE: &str = drydock_cloudformation::PACKAGE;
+pub(crate) const SERVICE: &str = drydock_cloudformation::PACKAGE;
 /// The operations that compile a template, and the time after which they fail.
 const COMPILING: [&str; 2] = ["CreateChangeSet", "GetTemplateSummary"];
 const COMPILING_MAX: Duration = Duration::from_secs(60);
@@ -91,16 +92,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         Verb::Validate { templates, skip_unsupported } => {
             templates.iter().try_for_each(|path| source::validate(context, path, skip_unsupported))
         }
-        Verb::Diff(source) => {
-            for wanted in source.read(context).await? {
-                let proposed = changes::propose(&wanted).await?;
-                let shown = changes::show(&wanted, &proposed);
-                changes::withdraw(&wanted, &proposed).await?;
-                shown?;
-                changes::note_counts(&wanted.context, &proposed).await?;
-            }
-            Ok(())
-        }
+        Verb::Diff(source) => diff(&source.read(context).await?).await,
         Verb::Deploy { source, rehearse, no_rollback, timeout, gate } => {
             let (begun, timeout) = (Instant::now(), timeout.unwrap_or(Duration::MAX));
             let stacks = source.read(context).await?;
@@ -130,7 +122,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         Verb::Delete { stack } => {
             let found =
                 find(context, &stack).await?.ok_or(Failure::Missing { noun: "stack".to_owned(), name: stack })?;
-            delete(context, &found).await
+            delete(context, &found, &mut EventLines(context.screen)).await
         }
     }
 }
@@ -141,53 +133,85 @@ fn timed_out(stack: &str) -> Failure {
     ))
 }
 
-async fn call(context: &Context, kind: Kind, operation: &str, request: &Value) -> Result<Value, Failure> {
+pub(crate) async fn call(context: &Context, kind: Kind, operation: &str, request: &Value) -> Result<Value, Failure> {
     let patient =
         COMPILING.contains(&operation).then(|| context.client.patient(COMPILING_MAX).for_slow_answer(COMPILING_MAX));
     tables::call(patient.as_ref().unwrap_or(&context.client), kind, SERVICE, operation, request).await
 }
 
-async fn find(context: &Context, name: &str) -> Result<Option<Value>, Failure> {
+pub(crate) async fn find(context: &Context, name: &str) -> Result<Option<Value>, Failure> {
     match call(context, Kind::Read, "DescribeStacks", &json!({ "StackName": name })).await {
         Err(Failure::Ecs { message, .. }) if message.ends_with("does not exist") => Ok(None),
         found => Ok(Some(found?["Stacks"][0].take())),
     }
 }
 
-async fn delete(context: &Context, stack: &Value) -> Result<(), Failure> {
+pub(crate) async fn delete(context: &Context, stack: &Value, observer: &mut dyn Observer) -> Result<(), Failure> {
     let request = json!({ "StackName": stack["StackId"], "ClientRequestToken": client_token()? });
-    progress::follow(context, "DeleteStack", &request, &["DELETE_COMPLETE"]).await.map(drop)
+    progress::follow(context, "DeleteStack", &request, &["DELETE_COMPLETE"], observer).await.map(drop)
 }
 
-#[allow(clippy::option_option, reason = "the flag with its optional value")]
-async fn deploy(wanted: &source::Wanted, rehearse: Option<Option<&PathBuf>>, no_rollback: bool) -> Result<(), Failure> {
+/// Prints what the deployment of each stack would change.
+pub(crate) async fn diff(stacks: &[Wanted]) -> Result<(), Failure> {
+    for wanted in stacks {
+        let proposed = changes::propose(wanted).await?;
+        let shown = changes::show(wanted, &proposed);
+        changes::withdraw(wanted, &proposed).await?;
+        shown?;
+        changes::note_counts(&wanted.context, &proposed).await?;
+    }
+    Ok(())
+}
+
+/// Publishes the assets, and returns the change set to execute, unless the stack is up to date.
+pub(crate) async fn begin(wanted: &Wanted, observer: &mut dyn Observer) -> Result<Option<Value>, Failure> {
     let context = &wanted.context;
     if let Some(failed) = find(context, &wanted.name).await?.filter(|stack| stack["StackStatus"] == "ROLLBACK_COMPLETE")
     {
         context
             .screen
             .note(&format!("The creation of {} has failed before, so that stack is deleted first.", wanted.name));
-        delete(context, &failed).await?;
+        delete(context, &failed, observer).await?;
     }
     assembly::publish(wanted).await?;
     let proposed = changes::propose(wanted).await?;
-    let stack = if proposed["Status"] == "FAILED" {
+    if proposed["Status"] == "FAILED" {
         context.screen.note(&format!("The stack {} is up to date.", wanted.name));
         changes::withdraw(wanted, &proposed).await?;
-        find(context, &wanted.name).await?.unwrap_or_default()
-    } else {
-        changes::note_counts(context, &proposed).await?;
+        return Ok(None);
+    }
+    changes::note_counts(context, &proposed).await?;
+    Ok(Some(proposed))
+}
+
+/// Executes a change set, and returns the stack once it is deployed.
+pub(crate) async fn execute(
+    context: &Context,
+    proposed: &Value,
+    no_rollback: bool,
+    observer: &mut dyn Observer,
+) -> Result<Value, Failure> {
+    let request = json!({
+        "StackName": proposed["StackId"], "ChangeSetName": proposed["ChangeSetName"], "DisableRollback": no_rollback,
+        "ClientRequestToken": client_token()?,
+    });
+    progress::follow(context, "ExecuteChangeSet", &request, &progress::DEPLOYED, observer).await
+}
+
+#[allow(clippy::option_option, reason = "the flag with its optional value")]
+async fn deploy(wanted: &Wanted, rehearse: Option<Option<&PathBuf>>, no_rollback: bool) -> Result<(), Failure> {
+    let context = &wanted.context;
+    let mut observer = EventLines(context.screen);
+    let stack = if let Some(proposed) = begin(wanted, &mut observer).await? {
         if let Some(scenario) = rehearse
             && let Err(failure) = Box::pin(changes::rehearse(context, &proposed, scenario)).await
         {
             changes::withdraw(wanted, &proposed).await?;
             return Err(failure);
         }
-        let request = json!({
-            "StackName": proposed["StackId"], "ChangeSetName": proposed["ChangeSetName"], "DisableRollback": no_rollback,
-            "ClientRequestToken": client_token()?,
-        });
-        progress::follow(context, "ExecuteChangeSet", &request, &["CREATE_COMPLETE", "UPDATE_COMPLETE"]).await?
+        execute(context, &proposed, no_rollback, &mut observer).await?
+    } else {
+        find(context, &wanted.name).await?.unwrap_or_default()
     };
     if items(&stack["Outputs"]).is_empty() && context.screen.is_for_people() {
         return Ok(());

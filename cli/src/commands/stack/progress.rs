@@ -11,10 +11,35 @@ use super::{SERVICE, call, find};
 use crate::client::Kind;
 use crate::commands::{Context, tables};
 use crate::failure::Failure;
-use crate::output::Table;
 use crate::output::words::clock;
+use crate::output::{Screen, Table};
 
 const POLL: Duration = Duration::from_millis(200);
+/// The statuses of a stack whose deployment has succeeded.
+pub(crate) const DEPLOYED: [&str; 2] = ["CREATE_COMPLETE", "UPDATE_COMPLETE"];
+
+/// Shows an operation while it runs.
+pub(crate) trait Observer: Send {
+    /// Gets each event of the stack and its nested stacks.
+    fn event(&mut self, event: &Value);
+
+    /// Is called between two looks at the stack. An error ends the wait, but not the operation.
+    fn pause(&mut self) -> Result<(), Failure> {
+        Ok(())
+    }
+}
+
+/// Prints a line for each event.
+pub(super) struct EventLines(pub(super) Screen);
+
+impl Observer for EventLines {
+    fn event(&mut self, event: &Value) {
+        let [time, status, name, kind, reason] = cells(event);
+        if reason != "Resource creation Initiated" {
+            self.0.note(format!("{time}  {status:18}  {name} ({kind})  {reason}").trim_end());
+        }
+    }
+}
 
 fn seconds(event: &Value) -> f64 {
     event["Timestamp"].as_f64().unwrap_or_default()
@@ -65,31 +90,55 @@ pub(super) async fn await_end(context: &Context, stack: &Value) -> Result<(), Fa
     Ok(())
 }
 
-/// Starts an operation, and prints the events of the stack and its nested stacks until the operation has ended. Returns the stack.
-pub(super) async fn follow(
+/// Starts an operation, and observes it until it has ended. Returns the stack.
+pub(crate) async fn follow(
     context: &Context,
     operation: &str,
     request: &Value,
     goals: &[&str],
+    observer: &mut dyn Observer,
 ) -> Result<Value, Failure> {
     let latest = call(context, Kind::Read, "DescribeStackEvents", &json!({ "StackName": request["StackName"] }))
         .await?["StackEvents"][0]
         .take();
     call(context, Kind::Idempotent, operation, request).await?;
+    observe(context, &request["StackName"], &latest, goals, observer).await
+}
+
+/// Like [`follow`], for an operation that is in progress. The observer first gets the events since the stack's last change of status.
+pub(crate) async fn rejoin(
+    context: &Context,
+    stack_id: &Value,
+    goals: &[&str],
+    observer: &mut dyn Observer,
+) -> Result<Value, Failure> {
+    let request = json!({ "StackName": stack_id });
+    let events = tables::all(&context.client, SERVICE, "DescribeStackEvents", request, "StackEvents").await?;
+    let start = events.iter().find(|event| event["PhysicalResourceId"] == *stack_id).unwrap_or(&Value::Null);
+    observe(context, stack_id, start, goals, observer).await
+}
+
+/// Observes the events after `latest`, until the stack's operation has ended.
+async fn observe(
+    context: &Context,
+    stack_id: &Value,
+    latest: &Value,
+    goals: &[&str],
+    observer: &mut dyn Observer,
+) -> Result<Value, Failure> {
     let key = |event: &Value| [text(&event["StackId"]), text(&event["EventId"])];
-    let (mut seen, mut stacks, mut cause) =
-        (BTreeSet::from([key(&latest)]), BTreeSet::from([text(&request["StackName"])]), None);
+    let (mut seen, mut stacks, mut cause) = (BTreeSet::from([key(latest)]), BTreeSet::from([text(stack_id)]), None);
     loop {
-        let ((stack, has_ended), known) = (described(context, &request["StackName"]).await?, stacks.clone());
+        let ((stack, has_ended), known) = (described(context, stack_id).await?, stacks.clone());
         let mut events = Vec::new();
         for id in &known {
-            let is_new = |event: &Value| !seen.contains(&key(event)) && seconds(event) >= seconds(&latest);
+            let is_new = |event: &Value| !seen.contains(&key(event)) && seconds(event) >= seconds(latest);
             events.extend(newer(context, id, is_new).await?);
         }
         events.sort_by(|one, other| seconds(one).total_cmp(&seconds(other)));
         for event in &events {
             seen.insert(key(event));
-            let [time, status, name, kind, reason] = cells(event);
+            let [_, status, name, kind, reason] = cells(event);
             if kind == "AWS::CloudFormation::Stack" {
                 stacks.extend(event["PhysicalResourceId"].as_str().filter(|id| !id.is_empty()).map(str::to_owned));
             }
@@ -99,9 +148,7 @@ pub(super) async fn follow(
             {
                 cause = Some(format!(". {name}: {reason}"));
             }
-            if reason != "Resource creation Initiated" {
-                context.screen.note(format!("{time}  {status:18}  {name} ({kind})  {reason}").trim_end());
-            }
+            observer.event(event);
         }
         let status = text(&stack["StackStatus"]);
         if has_ended && known == stacks {
@@ -110,6 +157,7 @@ pub(super) async fn follow(
                 Failure::Wait(format!("the stack {} is in the state {status}{cause}", text(&stack["StackName"])));
             return if goals.contains(&status.as_str()) { Ok(stack) } else { Err(failure) };
         }
+        observer.pause()?;
         tokio::time::sleep(POLL).await;
     }
 }

@@ -60,10 +60,12 @@ pub(crate) struct Wanted {
     pub(crate) file: String,
     pub(crate) body: String,
     /// The names of the template's parameters.
-    pub(super) declared: Vec<String>,
+    pub(crate) declared: Vec<String>,
     pub(crate) parameters: BTreeMap<String, String>,
     pub(super) tags: BTreeMap<String, String>,
-    pub(super) skips_unsupported: bool,
+    pub(crate) skips_unsupported: bool,
+    /// Whether a parameter that is left out keeps the value that it has in the stack.
+    pub(crate) keeps_parameters: bool,
     /// The templates of nested stacks, by their URLs or the ends of their URLs.
     pub(crate) files: BTreeMap<String, String>,
     /// The paths of those templates, by the same keys.
@@ -84,7 +86,7 @@ pub(crate) fn wrong(path: &Path, why: impl std::fmt::Display) -> Failure {
 }
 
 /// A file's text. A file that is far too large is cut, and then refused by its parser.
-pub(super) fn read(path: &Path) -> Result<String, Failure> {
+pub(crate) fn read(path: &Path) -> Result<String, Failure> {
     let mut bytes = Vec::new();
     let file = std::fs::File::open(path).map_err(|error| wrong(path, error))?;
     file.take(16 * TEMPLATE_BYTES_MAX as u64).read_to_end(&mut bytes).map_err(|error| wrong(path, error))?;
@@ -151,6 +153,7 @@ impl Wanted {
             parameters,
             tags,
             skips_unsupported: false,
+            keeps_parameters: true,
             files,
             paths,
             images: Vec::new(),
@@ -165,6 +168,11 @@ impl Wanted {
         [(&self.file, &self.body)].into_iter().chain(self.paths.values().zip(self.files.values()))
     }
 
+    /// Leaves the image assets unbuilt.
+    pub(crate) fn skip_images(&mut self) {
+        self.images.clear();
+    }
+
     /// The path of the template that has this text.
     pub(crate) fn file_with(&self, text: &str) -> &str {
         self.templates().find(|(_, body)| *body == text).map_or(&self.file, |(file, _)| file)
@@ -172,13 +180,7 @@ impl Wanted {
 
     /// Adds the local templates of nested stacks.
     fn add_nested(&mut self, path: &Path, root: &Value) -> Result<(), Failure> {
-        let resources = root["Resources"].as_object().into_iter().flat_map(|all| all.values());
-        let urls = resources.filter_map(|resource| match resource["Type"].as_str()? {
-            "AWS::CloudFormation::Stack" => resource["Properties"].get("TemplateURL"),
-            "AWS::Serverless::Application" => resource["Properties"].get("Location"),
-            _ => None,
-        });
-        for url in urls.filter(|url| url.is_string()).map(text).filter(|url| !url.contains("://")) {
+        for url in nested_paths(root) {
             let nested = path.with_file_name("").join(&url);
             let body = read_template(&nested)?;
             self.paths.insert(url.clone(), nested.display().to_string());
@@ -197,6 +199,49 @@ impl Wanted {
     }
 }
 
+/// The relative paths of a template's nested templates.
+fn nested_paths(root: &Value) -> impl Iterator<Item = String> {
+    let resources = root["Resources"].as_object().into_iter().flat_map(|all| all.values());
+    let urls = resources.filter_map(|resource| match resource["Type"].as_str()? {
+        "AWS::CloudFormation::Stack" => resource["Properties"].get("TemplateURL"),
+        "AWS::Serverless::Application" => resource["Properties"].get("Location"),
+        _ => None,
+    });
+    urls.filter(|url| url.is_string()).map(text).filter(|url| !url.contains("://"))
+}
+
+/// The files and folders that a template is deployed from, as far as its files can be read.
+pub(crate) fn local_inputs(template: &Path) -> Vec<PathBuf> {
+    let mut inputs = Vec::new();
+    let mut templates = vec![template.to_owned()];
+    for _ in 0..=FILES_MAX {
+        let Some(path) = templates.pop() else { break };
+        let folder = path.with_file_name("");
+        if let Ok(body) = read(&path)
+            && let Some(includes) = Includes::literal(&body)
+        {
+            inputs.extend(includes.locations().iter().map(|location| folder.join(location)));
+        }
+        if let Ok(body) = read_template(&path)
+            && let Ok(template) = Template::parse(&body)
+        {
+            inputs.extend(template.artifacts().iter().map(|artifact| folder.join(&artifact.path)));
+            templates.extend(nested_paths(&template.root).map(|nested| folder.join(nested)));
+        }
+        inputs.push(path);
+    }
+    inputs
+}
+
+/// Prints the warnings about the templates' form, and turns their local code into assets.
+pub(crate) fn prepare(context: &Context, stacks: &mut [Wanted]) -> Result<(), Failure> {
+    for (file, body) in stacks.iter().flat_map(Wanted::templates) {
+        let template = Template::parse(body).map_err(|error| wrong(Path::new(file), error.message))?;
+        template.form_warnings().iter().for_each(|warning| context.screen.note(&format!("note: {file}: {warning}")));
+    }
+    stacks.iter_mut().try_for_each(super::packaging::package)
+}
+
 impl Source {
     /// The stacks in the order of their deployment.
     pub(super) async fn read(self, context: &Context) -> Result<Vec<Wanted>, Failure> {
@@ -208,14 +253,7 @@ impl Source {
         };
         self.inputs.give_to(&mut all)?;
         all.iter_mut().for_each(|wanted| wanted.skips_unsupported = self.skip_unsupported);
-        for (file, body) in all.iter().flat_map(Wanted::templates) {
-            let template = Template::parse(body).map_err(|error| wrong(Path::new(file), error.message))?;
-            template
-                .form_warnings()
-                .iter()
-                .for_each(|warning| context.screen.note(&format!("note: {file}: {warning}")));
-        }
-        all.iter_mut().try_for_each(super::packaging::package)?;
+        prepare(context, &mut all)?;
         Ok(all)
     }
 }

@@ -81,6 +81,16 @@ impl Fallbacks {
         self.by_service.get(service).unwrap_or(&self.default).as_ref()
     }
 
+    /// How far requests can be proxied, as the health check reports it.
+    pub(super) fn reach(&self) -> &'static str {
+        let clouds = || self.by_service.values().flatten().chain(&self.default);
+        match clouds().next() {
+            None => "none",
+            Some(_) if clouds().all(OtherCloud::is_local) => "local",
+            Some(_) => "remote",
+        }
+    }
+
     /// Whether there is another cloud for a service.
     pub(super) fn serves(&self, service: &str) -> bool {
         self.cloud(service).is_some()

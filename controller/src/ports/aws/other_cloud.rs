@@ -58,6 +58,16 @@ impl OtherCloud {
         Ok(Self { url: url.to_owned(), host, port, room })
     }
 
+    /// Whether it is on loopback, or has the name of a container or of the containers' host.
+    pub(super) fn is_local(&self) -> bool {
+        match self.host.parse::<std::net::IpAddr>() {
+            Ok(address) => address.is_loopback(),
+            Err(_) => {
+                !self.host.contains('.') || self.host.ends_with(".localhost") || self.host == "host.docker.internal"
+            }
+        }
+    }
+
     /// Its answer.
     ///
     /// # Errors

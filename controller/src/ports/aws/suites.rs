@@ -1,8 +1,6 @@
 //! What test suites ask of a local endpoint beside operations: a reset, under Drydock's own path and those that suites for
 //! LocalStack and for moto's server call; health, also where LocalStack has it.
 
-use std::sync::Arc;
-
 use axum::Router;
 use axum::body::Body;
 use axum::extract::State;
@@ -16,7 +14,6 @@ use serde_json::json;
 use super::failure::{Failure, with_id};
 use super::signature::Payload;
 use super::{Port, body_of, request_id, services};
-use crate::core::Core;
 
 /// The routes.
 pub(super) fn routes() -> Router<Port> {
@@ -29,7 +26,8 @@ pub(super) fn routes() -> Router<Port> {
 }
 
 /// Whether this controller can answer: it is a member, some controller leads, and it can check credentials.
-async fn health(State(core): State<Arc<Core>>) -> Response {
+async fn health(State(port): State<Port>) -> Response {
+    let core = &port.core;
     let leads = core.takes_part().is_ok() && core.leaderships.now().leader.is_some() && core.has_lease();
     let (status, word) =
         if leads { (StatusCode::OK, "available") } else { (StatusCode::SERVICE_UNAVAILABLE, "unavailable") };
@@ -39,7 +37,13 @@ async fn health(State(core): State<Arc<Core>>) -> Response {
         "writes": core.admission.under_way(),
     });
     let services: serde_json::Map<_, _> = services::names().map(|name| (name.to_owned(), json!(word))).collect();
-    let body = json!({ "services": services, "version": crate::control::status::VERSION, "load": load });
+    let body = json!({
+        "services": services,
+        "version": crate::control::status::VERSION,
+        "load": load,
+        "controller": core.me.to_string(),
+        "fallback": port.fallbacks.reach(),
+    });
     (status, axum::Json(body)).into_response()
 }
 
