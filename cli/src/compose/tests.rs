@@ -106,6 +106,7 @@ fn a_one_shot_service_that_nobody_waits_for_is_not_repeated() {
     for (service, expected) in [
         ("once: {image: a, restart: 'no'}", json!([false, null])),
         ("once: {image: a, restart: 'no', expose: [80]}", json!([null])),
+        ("once: {image: a, restart: 'no'}, client: {image: a, depends_on: {once: {}}}", json!([null])),
         ("once: {image: a}", json!([null])),
         ("db-init: {image: a}", json!([false, null])),
         ("db-init: {image: a, restart: always}", json!([null])),
@@ -141,6 +142,15 @@ fn a_task_that_writes_to_a_volume_stops_before_its_successor_starts() {
     assert_eq!([maximum("DbService"), maximum("BackupService")], [100, 200]);
     assert_eq!(outcome.properties("DbTask")["Volumes"], outcome.properties("BackupTask")["Volumes"]);
     assert_eq!(outcome.template["Resources"]["FileSystem"]["DeletionPolicy"], "RetainExceptOnCreate");
+}
+
+#[test]
+fn a_service_s_user_owns_the_volumes_that_it_writes() {
+    let outcome = Outcome::of("{db: {image: db, user: postgres, volumes: ['data:/db', 'seeds:/seeds:ro']}}");
+    let containers = outcome.containers("DbTask");
+    let helper = &containers[1];
+    assert_eq!(containers[0]["DependsOn"][0]["ContainerName"], helper["Name"]);
+    assert_eq!(json!([helper["Image"], helper["EntryPoint"], helper["Command"]]), json!(["db", ["chown", "postgres"], ["/db"]]));
 }
 
 #[test]

@@ -65,6 +65,10 @@ impl Conversion<'_> {
         let Member { name, service, is_job } = *member;
         let mut mount_points = self.mount_volumes(member, parts);
         let mut dependencies = self.dependencies(task, member);
+        if let Some(helper) = self.own_volumes(member, parts, &mount_points) {
+            // Most programs also run if the owner can't be changed.
+            dependencies.push(json!({ "ContainerName": helper, "Condition": "COMPLETE" }));
+        }
         if self.target == Target::Aws
             && let Some(writer) = self.mount_files(member, parts, &mut mount_points)
         {

@@ -9,6 +9,7 @@ use super::foundation::{NETWORK_PREREQUISITES, networks_of, subnets};
 use super::tasks::{Member, Task, ecs_name};
 use super::template::{Section, attribute, reference};
 use super::{Conversion, HELPER_IMAGE, Target};
+use crate::compose::model::Project;
 use crate::failure::Failure;
 
 /// ECS's limits for a task definition. A larger task is refused.
@@ -95,7 +96,7 @@ impl Conversion<'_> {
             let mut container = self.container(task, member, parts);
             if member.is_job {
                 self.notes.add(member.name, &format!("It runs to completion whenever a task of {name} starts."));
-            } else if may_exit(member) {
+            } else if may_exit(self.project, member) {
                 self.notes.add(
                     member.name,
                     "It seems to run only once, so it isn't restarted when it exits. `restart: always` changes that.",
@@ -179,15 +180,16 @@ fn total(task: &Task<'_>, default: u32, limit_and_reservation: fn(&Member<'_>) -
     sum.max(floor)
 }
 
-/// Whether a service that nobody waits for seems to run only once. If that guess is wrong, it still runs, but isn't restarted.
-fn may_exit(member: &Member<'_>) -> bool {
+/// Whether a service that isn't a job seems to run only once. If that guess is wrong, it still runs, but isn't restarted.
+fn may_exit(project: &Project, member: &Member<'_>) -> bool {
     let service = member.service;
     let is_server = !service.ports.is_empty() || !service.expose.is_empty() || service.health_check().is_some();
+    let has_clients = project.services.values().any(|other| other.depends_on.contains_key(member.name));
     let mut words = member.name.split(['-', '_', '.']);
     match service.restart_condition() {
         _ if is_server => false,
-        Some("no" | "none") => true,
-        None | Some("on-failure") => words.any(|word| ONE_SHOT_WORDS.iter().any(|start| word.starts_with(start))),
+        Some("no" | "none") if !has_clients => true,
+        None | Some("no" | "none" | "on-failure") => words.any(|word| ONE_SHOT_WORDS.iter().any(|start| word.starts_with(start))),
         Some(_) => false,
     }
 }

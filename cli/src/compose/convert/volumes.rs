@@ -7,13 +7,16 @@ use serde_json::{Value, json};
 use super::foundation::ZONES;
 use super::ports::tcp_rule;
 use super::service::Parts;
-use super::tasks::Member;
+use super::container::log_configuration;
+use super::tasks::{Member, ecs_name};
 use super::template::Section::Volumes;
 use super::template::reference;
-use super::{Conversion, Target};
+use super::{Conversion, HELPER_IMAGE, Target};
 use crate::compose::model::{Mount, Project, Service};
 
 const NFS_PORT: u16 = 2049;
+/// The users of images that may have no `chown`.
+const DISTROLESS_USERS: [&str; 2] = ["nobody", "nonroot"];
 /// A named volume at such a folder relies on Docker to fill it with the image's packages.
 const PACKAGE_FOLDERS: [&str; 7] = ["node_modules", "vendor", ".venv", "venv", "site-packages", "bundle", "deps"];
 
@@ -113,6 +116,29 @@ impl Conversion<'_> {
             }
         }
         points
+    }
+
+    /// Adds a container that gives a service's named volumes to its `user`, and returns that container's name. PostgreSQL, for one,
+    /// refuses a folder that it doesn't own, and only the image knows the id of a user's name.
+    pub(super) fn own_volumes(&mut self, member: &Member<'_>, parts: &mut Parts<'_>, points: &[Value]) -> Option<String> {
+        let user = member.service.user.as_ref()?;
+        let user_name = user.split(':').next()?;
+        let writable: Vec<&Value> = points.iter().filter(|point| point["ReadOnly"].is_null()).collect();
+        if writable.is_empty() || matches!(user_name, "" | "0" | "root") || DISTROLESS_USERS.contains(&user_name) {
+            return None;
+        }
+        let name = format!("{}-volumes", ecs_name(member.name));
+        parts.helpers.push(json!({
+            "Name": name,
+            "Image": if user_name.parse::<u32>().is_ok() { HELPER_IMAGE.into() } else { self.image(member) },
+            "Essential": false,
+            "User": "0",
+            "EntryPoint": ["chown", user],
+            "Command": writable.iter().map(|point| &point["ContainerPath"]).collect::<Vec<_>>(),
+            "MountPoints": writable,
+            "LogConfiguration": log_configuration(),
+        }));
+        Some(name)
     }
 
     fn access_point(&mut self, volume: &str, subpath: Option<&str>) -> String {

@@ -29,7 +29,7 @@ pub(super) struct Compose<'a> {
     first_arguments: &'static [&'static str],
     source: &'a Source,
     project_folder: &'a Path,
-    /// Version 1 prints only YAML.
+    /// Whether it is version 1.
     pub(super) is_legacy: bool,
 }
 
@@ -98,7 +98,8 @@ impl<'a> Compose<'a> {
     }
 
     fn run_config(&self, mut command: Command) -> Result<(Value, Vec<String>), Failure> {
-        command.arg("config").args((!self.is_legacy).then_some("--format=json"));
+        // Compose 1 has no JSON, and later versions can't print a build's SSH keys in it.
+        command.arg("config");
         let output = run(&mut command).map_err(Failure::system("can't run Docker Compose"))?;
         let mut messages = messages(&output.stderr);
         if !output.is_success {
@@ -109,14 +110,11 @@ impl<'a> Compose<'a> {
             }
             return Err(Failure::Usage(format!("Docker Compose can't read the project:\n  {}", messages.join("\n  "))));
         }
-        let document = if self.is_legacy {
-            let options = serde_saphyr::options! { strict_booleans: true, with_snippet: false };
-            serde_saphyr::from_str_with_options(&output.stdout, options).map_err(|error| error.to_string())
-        } else {
-            serde_json::from_str(&output.stdout).map_err(|error| error.to_string())
+        // This reader follows YAML 1.1, as Compose 1 does, so a variable's `089` or `1e3` stays text.
+        let unreadable = |cause: String| Failure::Other(format!("can't read the output of Docker Compose: {cause}"));
+        let Value::Object(document) = drydock_cloudformation::to_json(&output.stdout).map_err(unreadable)? else {
+            return Err(unreadable("it isn't a mapping".to_owned()));
         };
-        let document =
-            document.map_err(|cause| Failure::Other(format!("can't read the output of Docker Compose: {cause}")))?;
         Ok((Value::Object(document), messages))
     }
 }
