@@ -214,7 +214,7 @@ impl Failure {
                 return Some(format!("`drydock {noun} list` shows the existing ones{stopped}{elsewhere}"));
             }
             Failure::Unreachable { .. } => {
-                "is a cluster running? `drydock up -d` starts one here; --endpoint or DRYDOCK_ENDPOINT names another"
+                "is a cluster running? `drydock up` starts one here; --endpoint or DRYDOCK_ENDPOINT names another"
             }
             Failure::Unavailable(_) => {
                 "a majority of the controllers must run: see `drydock controller list`; reads work with --stale meanwhile. If the majority is \

@@ -22,6 +22,8 @@ use crate::processes::stop_signal;
 const START_MAX: Duration = Duration::from_secs(600);
 /// The wait for an interrupted task to stop, and for controllers during an outage.
 const PATIENCE: Duration = Duration::from_secs(180);
+/// The exit code if the output's reader has gone, as shells report SIGPIPE. The command was cut short, so it must not be 0.
+const EXIT_BROKEN_PIPE: u8 = 141;
 /// The length of a simulated container's runtimeId. Docker's ids have 64 digits.
 const SIMULATED_ID_CHARS: usize = 32;
 /// A simulated container without this label never exits.
@@ -191,7 +193,7 @@ impl Job<'_> {
         self.await_start().await?;
         match logs::print_plainly(self.context, self.arn, self.container.name()).await {
             Ok(()) => {}
-            Err(Failure::OutputClosed) => return Err(Failure::OutputClosed),
+            Err(Failure::OutputClosed) => return Err(Failure::Ended(EXIT_BROKEN_PIPE)),
             // A migration must not be cut short because its log can't be read.
             Err(failure) => self.context.screen.note(&format!("note: the command's output can't be read: {failure}")),
         }

@@ -5,7 +5,7 @@ use drydock_proto::control::{Finding, Location, StatusResponse};
 use drydock_proto::ecs::{Cluster, ContainerInstance};
 use drydock_words::findings::{counts, is_outside};
 use drydock_words::fit::{middle, wrapped};
-use drydock_words::short::name_of;
+use drydock_words::short::{name_of, times};
 use drydock_words::warnings;
 
 use super::status::{ClusterOverview, INSTANCES_SHOWN_MAX, clusters, notes, overview, stamped, unless_deleted};
@@ -134,7 +134,8 @@ pub fn of_controllers(status: &StatusResponse, room: Room, colour: bool) -> Stri
     let well = controllers.iter().filter(|one| one.reachable && one.trouble.is_empty()).count();
     // Who led before is told until another does.
     let leads = controllers.iter().find(|one| one.id == status.leader_id && one.reachable);
-    let agents = status.connected_agents.map(|count| format!(", {count} agents connected")).unwrap_or_default();
+    let agents =
+        status.connected_agents.map(|count| format!(", {} connected", times(count, "agent"))).unwrap_or_default();
     let time = stamped(status.time_ahead_ms.unwrap_or_default());
     let line =
         format!("controllers: {well} of {} healthy{agents}{time}; version {}; ", controllers.len(), status.version);

@@ -30,9 +30,9 @@ pub struct Arguments {
     /// The folder that was given to `drydock up` [default: ~/.local/share/drydock/up].
     #[arg(long, value_name = "FOLDER")]
     data_dir: Option<PathBuf>,
-    /// Selects the cluster of `up --image`, if this machine also has the data of a cluster without a container.
-    #[arg(long)]
-    image: bool,
+    /// Selects the cluster of `up --image`, or with =false the cluster without a container [default: the one that runs or has data].
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    image: Option<bool>,
     /// Only removes files. The command runs itself like this in a container, while it holds the folder's lock.
     #[arg(long, hide = true, requires_all = ["volumes", "data_dir"])]
     only_files: bool,
@@ -49,7 +49,7 @@ pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
         return erase::remove_data(&folder);
     }
     let volume = Volume::of(arguments.data_dir.as_deref())?;
-    if arguments.image || !crate::HAS_SERVERS || waiting_for("Docker", is_in_container(&folder, &volume)).await {
+    if waiting_for("Docker", is_in_container(&arguments, &folder, &volume)).await? {
         return volume.down(arguments.volumes, &console).await;
     }
     let unreadable = || Failure::system(format!("can't read {}", folder.display()));
@@ -76,13 +76,24 @@ pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
     Ok(())
 }
 
-/// A running cluster comes before a stopped one, and the folder before the volume. Without Docker, there is only the folder.
-async fn is_in_container(folder: &Path, volume: &Volume) -> bool {
+/// A running cluster comes before a stopped one. Without Docker, there is only the folder.
+async fn is_in_container(arguments: &Arguments, folder: &Path, volume: &Volume) -> Result<bool, Failure> {
+    if let Some(choice) = arguments.image.or((!crate::HAS_SERVERS).then_some(true)) {
+        return Ok(choice);
+    }
+    let folder_has_data = folder.join(LAYOUT_FILE).exists();
+    let volume_has_data = matches!(volume.image().await, Ok(Some(_)));
+    if arguments.volumes && folder_has_data && volume_has_data {
+        return Err(Failure::Usage(format!(
+            "both {} and a Docker volume have a cluster's data: add --image=false for the folder, or --image for the volume",
+            folder.display()
+        )));
+    }
     if Holder::of(folder).is_some() {
-        return false;
+        return Ok(false);
     }
     let has_container = volume.containers(&["--all"]).await.is_ok_and(|ids| !ids.is_empty());
-    has_container || (!folder.join(LAYOUT_FILE).exists() && matches!(volume.image().await, Ok(Some(_))))
+    Ok(has_container || (volume_has_data && !folder_has_data))
 }
 
 /// The children of a killed supervisor stop by themselves, so they are only waited for.

@@ -130,9 +130,9 @@ fn status_begins_with_what_runs() {
     is(
         &picture,
         &expect![[r#"
-            SERVICE                                    STATE      TASKS  URL
-            bookshop-production-frontend-eu-central-1  deploying  37/40  http://127.31.0.1
-            bookshop-production-payments-eu-central-1  deploying  37/40  http://127.31.0.1
+            SERVICE                                    STATE    TASKS  URL
+            bookshop-production-frontend-eu-central-1  failing  37/40  http://127.31.0.1
+            bookshop-production-payments-eu-central-1  failing  37/40  http://127.31.0.1
 
             cluster default: tasks: 37 RUNNING, 3 STOPPED
                 INSTANCE  AGENT      ZONE        RUNNING  CPU FREE   MEMORY FREE  MACHINE
