@@ -477,6 +477,8 @@ pub const DASHBOARD_BYTES_A_SECOND: u32 = 16_000;
 pub const DASHBOARD_BEAT: Duration = Duration::from_secs(2);
 /// A page waits so long for log lines; then it says that they didn't come.
 pub const DASHBOARD_LOG_MAX: Duration = Duration::from_secs(2);
+/// Logs that a page reads at once, so that it leaves agents room for other readers. Further logs wait.
+pub const DASHBOARD_LOG_READS_MAX: usize = 24;
 /// A rehearsal from the dashboard is stopped after this time.
 pub const DASHBOARD_REHEARSAL_MAX: Duration = Duration::from_secs(60);
 /// Bytes of one answer: 100 described tasks with all they have are well below.

@@ -208,6 +208,7 @@ async fn main() -> Result<()> {
         ("Service", "/_drydock/service?service=service-0".to_owned()),
         ("Task", format!("/_drydock/task?task={task}")),
         ("Logs", "/_drydock/logs?service=service-0".to_owned()),
+        ("Search", "/_drydock/search?text=line".to_owned()),
         ("Events", "/_drydock/events".to_owned()),
         ("Fleet", "/_drydock/fleet".to_owned()),
     ];

@@ -20,8 +20,8 @@ function morph(node, wanted) {
   for (const { name, value } of wanted.attributes) {
     if (node.getAttribute(name) !== value) node.setAttribute(name, value);
   }
-  // What somebody is about to confirm doesn't change under his hands.
-  if (node.open) return;
+  // A form that somebody is about to confirm, or a command that they are copying, must not change.
+  if (node.open && node.matches(".action, .commands")) return;
   const kind = (child) => `${child.nodeName} ${child.id || child.dataset?.at}`;
   const known = new Map();
   for (const child of [...node.childNodes].reverse()) {
@@ -137,6 +137,13 @@ document.addEventListener("click", async ({ target }) => {
   const copied = await navigator.clipboard?.writeText(target.previousSibling.textContent).then(() => true, () => false);
   target.textContent = copied || document.execCommand("copy") ? "Copied" : "Selected";
   setTimeout(() => { target.textContent = "Copy"; }, COPIED_MS);
+});
+// Another range updates the page in place, so that the charts stay in view.
+document.addEventListener("click", (event) => {
+  if (!event.target.matches("#ranges a") || paused || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  event.preventDefault();
+  history.replaceState(null, "", event.target.href);
+  listen();
 });
 document.addEventListener("visibilitychange", listen);
 addEventListener("pagehide", close);

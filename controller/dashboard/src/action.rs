@@ -1,16 +1,13 @@
 //! The buttons: from a form that was sent to a page's address to the one request of ECS that it stands for.
 
-use drydock_model::status::ServiceDeploymentStatus;
 use drydock_proto::ecs::{
-    DescribeTaskDefinitionRequest, StopServiceDeploymentRequest, StopServiceDeploymentStopType, StopTaskRequest,
-    UpdateServiceRequest,
+    DescribeTaskDefinitionRequest, StopServiceDeploymentRequest, StopTaskRequest, UpdateServiceRequest,
 };
-use drydock_state::query::Arns;
 
 use crate::address::{Address, Screen, fields};
 use crate::gather::PageContext;
 use crate::page::Refusal;
-use crate::rollback;
+use crate::rollback::{Obstacle, Rollbacks};
 
 /// `stoppedReason` of a task that was stopped by its button.
 const STOPPED: &str = "Stopped in the dashboard";
@@ -48,19 +45,7 @@ pub fn write(sight: &PageContext<'_>, address: &Address, form: &[u8]) -> Result<
         (Screen::Service, "rehearse") => return rehearsal(sight, address, field("to")).map(Write::Rehearse),
         (Screen::Service, "stop") => request.desired_count = Some(0),
         (Screen::Service, "redeploy") => request.force_new_deployment = Some(true),
-        // The form names what its reader was shown: sent twice, it doesn't go back twice.
-        (Screen::Service, "roll-back") if !field("to").is_empty() => match begun_from(sight, address, field("to"))? {
-            Some(arn) => {
-                let stop_type = Some(StopServiceDeploymentStopType::Rollback.into());
-                let request = StopServiceDeploymentRequest { service_deployment_arn: Some(arn), stop_type };
-                return Ok(Write::StopServiceDeployment(Box::new(request)));
-            }
-            None => {
-                let (cluster, service) = sight.service(address)?;
-                let restored = rollback::update(sight, cluster, service, field("to"));
-                request = UpdateServiceRequest { cluster: request.cluster, service: request.service, ..restored };
-            }
-        },
+        (Screen::Service, "roll-back") => return rollback(sight, address, field("deployment")),
         _ => return Err(Refusal::bad("This page has no such button.".to_owned())),
     }
     Ok(Write::UpdateService(Box::new(request)))
@@ -82,20 +67,9 @@ fn rehearsal(sight: &PageContext<'_>, address: &Address, to: &str) -> Result<Vec
     ])
 }
 
-/// ARN of the service's deployment, where it goes on and left that task definition: its tasks that are still there can stay.
-fn begun_from(sight: &PageContext<'_>, address: &Address, to: &str) -> Result<Option<String>, Refusal> {
+fn rollback(sight: &PageContext<'_>, address: &Address, deployment: &str) -> Result<Write, Refusal> {
     let (cluster, service) = sight.service(address)?;
-    let goes_on = [ServiceDeploymentStatus::Pending, ServiceDeploymentStatus::InProgress];
-    let is_that = |number: &u64| {
-        sight.state.revision(service.key.revision(*number)).is_some_and(|source| source.definition.to_string() == to)
-    };
-    let row = sight.state.deployment(service.current_key()).filter(|row| goes_on.contains(&row.status));
-    // Of several, a stop goes back to the last that succeeded: tasks of one that failed before may still be stopping.
-    let completed =
-        service.completed_deployment.and_then(|number| sight.state.deployment(service.key.deployment(number)));
-    let is_last = completed.is_some_and(|completed| is_that(&completed.target_revision));
-    let row = row.filter(|row| {
-        row.source_revisions.iter().any(is_that) && (is_last || row.source_revisions.iter().all(is_that))
-    });
-    Ok(row.map(|row| Arns::new(sight.scope, &cluster.name).deployment(&service.name, row.id)))
+    let refusal = |obstacle: Obstacle| Refusal::bad(obstacle.sentence().to_owned());
+    let number = deployment.parse().map_err(|_| refusal(Obstacle::Unavailable))?;
+    Rollbacks { sight, cluster, service }.request(number).map_err(refusal)
 }

@@ -19,6 +19,8 @@ pub enum Screen {
     Task,
     /// The logs of a service.
     Logs,
+    /// The logs of all services and functions.
+    Search,
     /// The events of all services.
     Events,
     /// The machines.
@@ -29,11 +31,12 @@ pub enum Screen {
 
 impl Screen {
     /// All of them.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::Now,
         Self::Service,
         Self::Task,
         Self::Logs,
+        Self::Search,
         Self::Events,
         Self::Fleet,
         Self::Resources(Category::LoadBalancer),
@@ -53,6 +56,7 @@ impl Screen {
             Self::Service => "/_drydock/service",
             Self::Task => "/_drydock/task",
             Self::Logs => "/_drydock/logs",
+            Self::Search => "/_drydock/search",
             Self::Events => "/_drydock/events",
             Self::Fleet => "/_drydock/fleet",
             Self::Resources(Category::LoadBalancer) => "/_drydock/load-balancers",
@@ -83,6 +87,12 @@ pub struct Address {
     pub cluster: String,
     /// A service's name.
     pub service: String,
+    /// A function's name.
+    pub function: String,
+    /// A part of the names of the services and functions whose logs are searched.
+    pub name: String,
+    /// The number of a service's deployment or task set.
+    pub deployment: Option<u64>,
     /// A task's id.
     pub task: String,
     /// A container's name.
@@ -93,7 +103,7 @@ pub struct Address {
     pub zone: String,
     /// What a log line, an event or a service's name must contain.
     pub text: String,
-    /// How far events go back.
+    /// How far events or charts go back.
     pub minutes: Option<u64>,
 }
 
@@ -101,7 +111,7 @@ impl Address {
     /// Reads the query of a URL.
     ///
     /// # Errors
-    /// A value is too long or isn't one line, `region` can't be one, or `minutes` is no number within its bounds.
+    /// A value is too long or isn't one line, `region` can't be one, or `minutes` or `deployment` is no number within its bounds.
     pub fn parse(screen: Screen, query: &str) -> Result<Self, Refusal> {
         let mut address = Self::of(screen);
         for (name, value) in fields(query.as_bytes())? {
@@ -112,6 +122,12 @@ impl Address {
                 "region" => address.region = value,
                 "cluster" => address.cluster = value,
                 "service" => address.service = value,
+                "function" => address.function = value,
+                "name" => address.name = value.trim().to_owned(),
+                "deployment" if !value.is_empty() => {
+                    let wrong = |_| Refusal::bad("deployment must be a number.".to_owned());
+                    address.deployment = Some(value.parse().map_err(wrong)?);
+                }
                 "task" => address.task = value,
                 "container" => address.container = value,
                 "revision" => address.revision = value,
@@ -163,10 +179,14 @@ impl Address {
     #[must_use]
     pub fn href(&self) -> String {
         let minutes = self.minutes.map(|minutes| minutes.to_string()).unwrap_or_default();
+        let deployment = self.deployment.map(|number| number.to_string()).unwrap_or_default();
         let pairs = [
             ("region", &self.region),
             ("cluster", &self.cluster),
             ("service", &self.service),
+            ("function", &self.function),
+            ("name", &self.name),
+            ("deployment", &deployment),
             ("task", &self.task),
             ("container", &self.container),
             ("revision", &self.revision),

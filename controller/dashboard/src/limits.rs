@@ -12,14 +12,18 @@ pub const TILES_MAX: usize = 24;
 pub const RESOURCES_MAX: usize = 20;
 /// Services and resources that a resource lists as connected.
 pub const NEIGHBOURS_MAX: usize = 12;
-/// Minutes that a chart shows.
-pub const CHART_MINUTES: u64 = 60;
+/// Points of a chart. In a longer range, each point covers several minutes.
+pub const CHART_POINTS_MAX: u64 = 60;
+/// Marks on a chart, the newest.
+pub const MARKS_MAX: usize = 40;
 /// Services that are asked why they aren't steady, for one page: first those with failures, then those that lack tasks.
 pub const EXPLAINED_MAX: usize = 12;
 /// Services and families whose last failure *Now* shows.
 pub const FAILURES_MAX: usize = 6;
 /// Failures on a page, and as many other findings. The rest are counted.
 pub const FINDINGS_MAX: usize = 20;
+/// Failures that get a whole card. Each further failure gets one line, which unfolds.
+pub const FINDINGS_UNFOLDED_MAX: usize = 1;
 /// Squares of a service. With more tasks, each stands for several.
 pub const SQUARES_MAX: u32 = 100;
 /// Tasks in the table of a service: so many that run, and as many that have stopped.
@@ -28,14 +32,24 @@ pub const TASKS_MAX: usize = 12;
 pub const SERVICE_EVENTS_MAX: usize = 15;
 /// Rules of load balancers that are shown for a service or a load balancer.
 pub const ROUTES_MAX: usize = 12;
-/// Revisions of a service, the newest first.
-pub const REVISIONS_MAX: usize = 5;
+/// Deployments of a service, the newest first.
+pub const DEPLOYMENTS_MAX: usize = 10;
+/// Deployments that are visible without a click.
+pub const DEPLOYMENTS_UNFOLDED_MAX: usize = 3;
+/// Differences of a deployment that are visible without a click.
+pub const DIFFERENCES_UNFOLDED_MAX: usize = 3;
 /// Differences between two revisions.
 pub const DIFFERENCES_MAX: usize = 20;
 /// Characters of a value in a difference, of a reason in a table, or of a log line beside a failure.
 pub const EXCERPT_CHARS_MAX: usize = 300;
 /// Tasks whose logs are read for one page, the newest first. The filters lead to the others.
 pub const LOG_TASKS_MAX: usize = 24;
+/// Tasks whose logs a search across services reads. The page says if there are more.
+pub const SEARCH_TASKS_MAX: usize = 48;
+/// Log groups of functions that a search reads. The page says if there are more.
+pub const SEARCH_GROUPS_MAX: usize = 24;
+/// Hours of a function's log that are searched.
+pub const SEARCH_GROUP_HOURS: i64 = 24;
 /// Lines of a log that are shown, the newest.
 pub const LOG_LINES_MAX: u32 = 200;
 /// The newest lines of each task in which a text is looked for.
@@ -48,7 +62,7 @@ pub const LANES_MAX: usize = 20;
 pub const BARS_MAX: usize = 10;
 /// Events below it, the newest.
 pub const EVENTS_MAX: usize = 80;
-/// Minutes that the line of time goes back. More is refused.
+/// Minutes that a timeline or a chart goes back. More is refused.
 pub const MINUTES_MAX: u64 = 43_200;
 /// Zones of the fleet, by name.
 pub const ZONES_MAX: usize = 12;

@@ -5,23 +5,42 @@ use std::collections::{BTreeMap, VecDeque};
 
 use drydock_proto::control::{GetLogsRequest, LogLine, TaskFailure};
 use drydock_proto::ecs::Task;
+use drydock_proto::logs::{FilterLogEventsRequest, FilteredLogEvent};
+use drydock_state::Millis;
+use drydock_state::query::timestamp;
 use drydock_words::failure::{LOG_LINES, has_log, to_blame};
 use drydock_words::fit;
 use drydock_words::short::instant;
 
 use crate::address::{cluster_in, region_in};
-use crate::limits::{LOG_LINE_CHARS_MAX, LOG_LINES_MAX, LOG_LINES_SEARCHED_MAX};
+use crate::limits::{LOG_LINE_CHARS_MAX, LOG_LINES_MAX, LOG_LINES_SEARCHED_MAX, SEARCH_GROUP_HOURS};
 
 /// Seconds before the newest line from which on a log is read again: the containers of a task don't write in step.
 const OVERLAP_S: i64 = 2;
+/// Seconds that an event may take to reach its log group. A later event appears only when the page is reloaded.
+const INGESTION_S: i64 = 10;
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Source {
+    /// A function's lines are read from its group, because they outlive its tasks.
+    Group { region: String, name: String },
+    /// An empty container stands for all containers.
+    Task { arn: String, container: String },
+}
+
+/// A request for lines.
+#[derive(Debug)]
+pub enum LogRequest {
+    /// Each line of the response goes to [`Reading::push`].
+    Task(GetLogsRequest),
+    /// The events of the response go to [`Reading::push_events`].
+    Group(FilterLogEventsRequest),
+}
 
 /// The end of a log.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Wish {
-    /// The task's ARN.
-    task: String,
-    /// Empty: all of them.
-    container: String,
+    source: Source,
     /// What lines must contain.
     text: String,
     lines: u32,
@@ -35,8 +54,7 @@ impl Wish {
     pub fn of(task: &Task, container: &str, text: &str) -> Option<Self> {
         let has_run = task.containers.iter().any(|container| !container.runtime_id().is_empty());
         has_run.then(|| Self {
-            task: task.task_arn().to_owned(),
-            container: container.to_owned(),
+            source: Source::Task { arn: task.task_arn().to_owned(), container: container.to_owned() },
             text: text.to_owned(),
             lines: LOG_LINES_MAX,
             is_over: task.last_status() == "STOPPED",
@@ -52,8 +70,14 @@ impl Wish {
 
     /// The last words of a container that runs.
     pub(crate) fn of_container(task: &str, container: &str) -> Self {
-        let (task, container) = (task.to_owned(), container.to_owned());
-        Self { task, container, text: String::new(), lines: LOG_LINES, is_over: false }
+        let source = Source::Task { arn: task.to_owned(), container: container.to_owned() };
+        Self { source, text: String::new(), lines: LOG_LINES, is_over: false }
+    }
+
+    /// The lines of a log group that contain a text.
+    pub(crate) fn of_group(region: &str, name: &str, text: &str) -> Self {
+        let source = Source::Group { region: region.to_owned(), name: name.to_owned() };
+        Self { source, text: text.to_owned(), lines: LOG_LINES_MAX, is_over: false }
     }
 }
 
@@ -66,6 +90,8 @@ pub(crate) struct Log {
     newest: Option<i64>,
     /// Why the last reading failed.
     pub(crate) trouble: Option<String>,
+    /// Why the last reading lacks some lines.
+    pub(crate) gap: Option<String>,
 }
 
 /// One request for lines, and what has come of it.
@@ -80,20 +106,54 @@ impl Reading {
     /// The region in which to ask.
     #[must_use]
     pub fn region(&self) -> &str {
-        region_in(&self.wish.task)
+        match &self.wish.source {
+            Source::Task { arn, .. } => region_in(arn),
+            Source::Group { region, .. } => region,
+        }
     }
 
     /// What to ask.
     #[must_use]
-    pub fn request(&self) -> GetLogsRequest {
-        GetLogsRequest {
-            cluster: cluster_in(&self.wish.task).to_owned(),
-            task: self.wish.task.clone(),
-            container: self.wish.container.clone(),
-            follow: false,
-            tail: Some(if self.wish.text.is_empty() { self.wish.lines } else { LOG_LINES_SEARCHED_MAX }),
-            since: self.since.map(instant),
+    pub fn request(&self, now: Millis) -> LogRequest {
+        let text = &self.wish.text;
+        match &self.wish.source {
+            Source::Task { arn, container } => LogRequest::Task(GetLogsRequest {
+                cluster: cluster_in(arn).to_owned(),
+                task: arn.clone(),
+                container: container.clone(),
+                follow: false,
+                tail: Some(if text.is_empty() { self.wish.lines } else { LOG_LINES_SEARCHED_MAX }),
+                since: self.since.map(instant),
+            }),
+            Source::Group { name, .. } => {
+                let earliest = timestamp(now).seconds - SEARCH_GROUP_HOURS * 3_600;
+                // In quotes, the text is one term and not a pattern.
+                let term = format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
+                LogRequest::Group(FilterLogEventsRequest {
+                    log_group_name: Some(name.clone()),
+                    filter_pattern: (!text.is_empty()).then_some(term),
+                    start_time: Some(self.since.unwrap_or(earliest) * 1_000),
+                    start_from_head: Some(false),
+                    limit: Some(self.wish.lines.cast_signed()),
+                    ..FilterLogEventsRequest::default()
+                })
+            }
         }
+    }
+
+    /// Takes a group's events, which come newest first. `now` is the time of the request.
+    pub fn push_events(&mut self, events: &[FilteredLogEvent], now: Millis) {
+        for event in events.iter().rev() {
+            let time = Some(timestamp(event.timestamp().unsigned_abs()));
+            self.push(LogLine { time, message: event.message().to_owned(), ..LogLine::default() });
+        }
+        // Even without a match, the next request must not search the whole group again.
+        self.read.newest = Some(timestamp(now).seconds - INGESTION_S);
+    }
+
+    /// Keeps the lines, but says why some are missing.
+    pub fn note_gap(&mut self, why: String) {
+        self.read.gap = Some(why);
     }
 
     /// Takes a line of the answer.
@@ -156,6 +216,11 @@ impl Logs {
             log.lines.extend(read.lines);
             log.keep(lines);
             log.newest = read.newest;
+            // When a gap closes, the log is read again from its start.
+            if log.gap.is_some() && read.gap.is_none() {
+                log.newest = None;
+            }
+            log.gap = read.gap;
         }
     }
 

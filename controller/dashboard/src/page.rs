@@ -8,7 +8,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use crate::address::{Address, Screen, within_region};
 use crate::logs::{Logs, Wish};
-use crate::screens::{events, fleet, logs, now, resources, service, task};
+use crate::screens::{events, fleet, logs, now, resources, search, service, task};
 
 /// Nothing but our own files runs or is loaded, nothing inline, and nobody puts the page and its buttons into a frame.
 pub const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; \
@@ -27,7 +27,7 @@ pub const ASSETS: [(&str, &str, &str); 3] = [
 
 /// What the keys do. The script finds most of them by `data-key`.
 const KEYS: [(&str, &str); 11] = [
-    ("n e f", "Overview, Events, Fleet"),
+    ("n g e f", "Overview, Logs, Events, Fleet"),
     ("a t q u w h m", "Load balancers, Databases, Queues, Functions, Workflows, Schedules, Stacks"),
     ("s l v", "the service, its logs, its timeline"),
     ("/", "the filter"),
@@ -67,6 +67,7 @@ pub enum View {
     Service(Box<service::Service>),
     Task(Box<task::Task>),
     Logs(Box<logs::Stream>),
+    Search(Box<search::Search>),
     Events(Box<events::Events>),
     Fleet(Box<fleet::Fleet>),
     Resources(Box<resources::Resources>),
@@ -80,7 +81,8 @@ impl View {
             Self::Now(view) => view.wishes(),
             Self::Service(view) => crate::trouble::log(&view.explained).into_iter().collect(),
             Self::Task(view) => view.wish(address).into_iter().collect(),
-            Self::Logs(view) => view.wishes(address),
+            Self::Logs(view) => view.sources(address).into_iter().map(|(_, wish)| wish).collect(),
+            Self::Search(view) => view.sources(address).into_iter().map(|(_, wish)| wish).collect(),
             Self::Events(_) | Self::Fleet(_) | Self::Resources(_) => Vec::new(),
         }
     }
@@ -148,6 +150,7 @@ impl Page {
             View::Service(view) => view.render(address, beside),
             View::Task(view) => view.render(address, beside),
             View::Logs(view) => view.render(address, beside),
+            View::Search(view) => view.render(address, beside),
             View::Resources(view) => view.render(address, beside),
             View::Events(view) => view.render(address),
             View::Fleet(view) => view.render(address, &beside.usages),
@@ -199,6 +202,7 @@ impl Page {
         let title = title + " · Drydock";
         let screens = [
             (Screen::Now, "Overview", "n"),
+            (Screen::Search, "Logs", "g"),
             (Screen::Resources(Category::LoadBalancer), "Load balancers", "a"),
             (Screen::Resources(Category::Database), "Databases", "t"),
             (Screen::Resources(Category::Queue), "Queues", "q"),

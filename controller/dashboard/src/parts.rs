@@ -3,7 +3,7 @@
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_proto::control::LogLine;
 use drydock_words::fit;
-use drydock_words::short::{clock, short_id, since, tasks};
+use drydock_words::short::{clock, short_id, since, tasks, times};
 use maud::{Markup, html};
 use prost_types::Timestamp;
 
@@ -203,9 +203,19 @@ pub(crate) fn head(names: &[&str]) -> Markup {
     html! { thead { tr { @for name in names { th scope="col" { (name) } } } } }
 }
 
-/// Says how many things a list leaves out.
-pub(crate) fn more(all: usize, shown: usize, what: &str) -> Markup {
-    html! { @if all > shown { p .soft { "… and " (all - shown) " more " (what) "." } } }
+/// Says how many things a list leaves out. `noun` is singular.
+pub(crate) fn more(all: usize, shown: usize, noun: &str) -> Markup {
+    more_with_hint(all, shown, noun, "")
+}
+
+/// The same, with words that follow the noun.
+pub(crate) fn more_with_hint(all: usize, shown: usize, noun: &str, hint: &str) -> Markup {
+    html! { @if all > shown { p .soft { "… and " (times(count(all - shown), &format!("more {noun}"))) (hint) "." } } }
+}
+
+/// At most `limit` items, and the remaining items.
+pub(crate) fn split_after<T>(items: &[T], limit: usize) -> (&[T], &[T]) {
+    items.split_at(items.len().min(limit))
 }
 
 /// Bars on a line from 0 to `whole`: each has a class, a beginning and an end. They repeat figures that stand beside them.
@@ -294,15 +304,15 @@ fn without_colours(message: &str) -> String {
     })
 }
 
-/// Lines by time, each with the ARN of its task where there are several tasks. It opens at its end.
-pub(crate) fn log_lines(lines: &[(Option<&str>, &LogLine)]) -> Markup {
+/// Lines by time, each with the label of its log where there are several logs. It opens at its end.
+pub(crate) fn log_lines(lines: &[(Option<&Markup>, &LogLine)]) -> Markup {
     html! {
         div .log tabindex="0" role="group" aria-label="Log" { ol {
-            @for (task, line) in lines {
+            @for (label, line) in lines {
                 @let (seconds, nanos) = moment(line);
                 // By it the script leaves a line alone while those around it come and go.
                 li data-at={ (seconds % 86_400) "-" (nanos) } {
-                    span { (clock(line.time.as_ref())) " " @if let Some(task) = task { (task_link(task)) " " } (line.container) }
+                    span { (clock(line.time.as_ref())) " " @if let Some(label) = label { (label) " " } (line.container) }
                     " " samp { (printable(&line.message)) }
                 }
             }

@@ -1,8 +1,9 @@
 //! What differs: between two renderings of a page, two readings of a log, and two revisions.
 
-use drydock_dashboard::logs::Reading;
+use drydock_dashboard::logs::{LogRequest, Reading};
 use drydock_dashboard::patch::Patcher;
 use drydock_dashboard::screens::logs::Stream;
+use drydock_dashboard::screens::search::{LogGroup, Search};
 use drydock_dashboard::{Address, Beside, Page, Screen, View};
 use drydock_proto::control::LogLine;
 use drydock_state::query::timestamp;
@@ -57,7 +58,8 @@ fn a_log_that_is_read_again_repeats_no_line_and_loses_none() {
         let readings: Vec<Reading> = beside.logs.readings(view.wishes(&address));
         let asked = readings.len();
         for mut reading in readings {
-            let since = reading.request().since.map_or(0, |since| since.seconds.unsigned_abs() * 1_000);
+            let LogRequest::Task(request) = reading.request(0) else { panic!("{reading:?}") };
+            let since = request.since.map_or(0, |since| since.seconds.unsigned_abs() * 1_000);
             for at in (0..written).filter(|at| at * 700 >= since && !fails) {
                 let message = if at % 2 == 0 { format!("line {at}") } else { "other".to_owned() };
                 reading.push(LogLine { time: Some(timestamp(at * 700)), message, ..LogLine::default() });
@@ -94,4 +96,29 @@ fn items_with_names_are_compared_by_them() {
         "containers[app].environment[C].value: 1 > ",
     ];
     assert_eq!(between(&before, &after).into_iter().map(told).collect::<Vec<_>>(), expected);
+}
+
+#[test]
+fn a_log_group_is_searched_once_and_again_after_a_gap() {
+    const DAY_MS: i64 = 86_400_000;
+    const NOW: i64 = 2 * DAY_MS;
+    let address = Address { text: r#"a "b" \"#.to_owned(), ..Address::of(Screen::Search) };
+    let view = View::Search(Box::new(Search { groups: vec![LogGroup::default()], ..Search::default() }));
+    let mut beside = Beside::default();
+    for (has_gap, searched_ms) in [(false, DAY_MS), (true, 12_000), (false, 12_000), (false, DAY_MS), (false, 12_000)] {
+        let mut reading = beside.logs.readings(view.wishes(&address)).remove(0);
+        let LogRequest::Group(request) = reading.request(NOW.unsigned_abs()) else { panic!("{reading:?}") };
+        assert_eq!(request.filter_pattern(), r#""a \"b\" \\""#);
+        assert_eq!(NOW - request.start_time(), searched_ms);
+        let times = [NOW - 1_000, NOW - 60_000].into_iter().filter(|time| *time >= request.start_time());
+        let events: Vec<_> = times.map(|time| message(json!({ "timestamp": time, "message": address.text }))).collect();
+        reading.push_events(&events, NOW.unsigned_abs());
+        if has_gap {
+            reading.note_gap("an agent is away".to_owned());
+        }
+        beside.logs.take(reading);
+        let html = Page::of(&address, &view, &beside).changing;
+        assert_eq!(html.matches("<samp>").count(), 2);
+        assert_eq!(html.contains("an agent is away"), has_gap);
+    }
 }

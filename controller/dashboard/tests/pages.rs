@@ -2,14 +2,14 @@
 
 use drydock_dashboard::screens::map::{Application, Tile};
 use drydock_dashboard::screens::now::Now;
-use drydock_dashboard::screens::service::Service;
+use drydock_dashboard::screens::service::{Route, Service};
 use drydock_dashboard::screens::{Phase, Square, Squares};
 use drydock_dashboard::{Address, Beside, Page, Refusal, Screen, View};
 use drydock_proto::control::Finding;
 use expect_test::{expect, expect_file};
 use serde_json::json;
 
-use crate::views::{explained, finding, page};
+use crate::views::{explained, finding, message, page};
 
 const HOSTILE: [&str; 12] = [
     "<script>alert(1)</script>",
@@ -28,7 +28,7 @@ const HOSTILE: [&str; 12] = [
 
 #[test]
 fn each_screen_is_as_its_snapshot() {
-    for screen in Screen::ALL.into_iter().take(7) {
+    for screen in Screen::ALL.into_iter().take(8) {
         let html = page(screen, "web").changing;
         let lines = ["<section", "<tr", "<li", "<p", "<h", "<form", "<details", "<nav"]
             .iter()
@@ -171,7 +171,14 @@ fn an_address_keeps_its_filters_and_refuses_what_is_none() {
         let address = Address { text: text.to_owned(), minutes: Some(5), ..Address::of(Screen::Events) };
         assert_eq!(Address::parse(Screen::Events, address.href().split_once('?').unwrap().1), Ok(address));
     }
-    for query in ["minutes=0", "minutes=x", "minutes=43201", "text=a%0Ab", &format!("text={}", "x".repeat(1_025))] {
+    for query in [
+        "deployment=x",
+        "minutes=0",
+        "minutes=x",
+        "minutes=43201",
+        "text=a%0Ab",
+        &format!("text={}", "x".repeat(1_025)),
+    ] {
         assert_eq!(Address::parse(Screen::Events, query).unwrap_err().status, 400, "{query}");
     }
 }
@@ -244,4 +251,35 @@ fn a_map_puts_callers_before_callees_even_with_a_cycle() {
         ["lb", "front", "api lane worker", "db", "alone"]
     );
     assert!(html.contains("Connects to service front, service db"), "{html}");
+}
+
+#[test]
+fn local_overrides_are_named_without_their_values() {
+    let html = page(Screen::Service, "web").changing;
+    let note = inside(&html, "overrides", "section");
+    assert!(note.ends_with("web | Image | web | Command | replaced | Variables | web | Mounts | web"), "{note}");
+    assert!(!html.contains("private"), "{html}");
+}
+
+#[test]
+fn a_load_balancers_tile_has_the_port_that_answers() {
+    let route = Route {
+        balancer: message(json!({ "DNSName": "127.31.0.1" })),
+        listener: message(json!({ "ListenerArn": "listener", "Protocol": "HTTP", "Port": 80 })),
+        ..Route::default()
+    };
+    let tiles = vec![Tile { entrance: Some(route), ..Tile::default() }];
+    let now = Now { applications: vec![Application { tiles, ..Application::default() }], ..Now::default() };
+    let places = message(json!([{ "listenerArn": "listener", "address": "127.31.0.1:8080" }]));
+    let page = Page::of(&Address::default(), &View::Now(Box::new(now)), &Beside { places, ..Beside::default() });
+    assert!(page.changing.contains(">http://127.31.0.1:8080<"), "{}", page.changing);
+}
+
+#[test]
+fn only_the_most_serious_failure_is_unfolded() {
+    let findings = ["a", "b", "c", "d", "e"].map(|name| finding(name, "FAILING_HERE")).into();
+    let view = View::Now(Box::new(Now { findings, ..Now::default() }));
+    let html = Page::of(&Address::default(), &view, &Beside::default()).changing;
+    let folded: Vec<_> = html.split("<summary><b>").skip(1).map(|rest| rest.split_once('<').unwrap().0).collect();
+    assert_eq!(folded, ["service b", "service c", "service d", "service e"]);
 }

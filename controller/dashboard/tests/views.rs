@@ -3,14 +3,16 @@
 use drydock_dashboard::screens::charts::{Chart, Charts, Mark};
 use drydock_dashboard::screens::events::{Bar, Event, Events, Lane};
 use drydock_dashboard::screens::fleet::{Fleet, Machine, Room, Zone};
+use drydock_dashboard::screens::history::{Deployment, History};
 use drydock_dashboard::screens::logs::Stream;
 use drydock_dashboard::screens::map::{Application, Tile};
 use drydock_dashboard::screens::now::{Brief, Now};
-use drydock_dashboard::screens::resources::{Resource, Resources};
-use drydock_dashboard::screens::service::{Group, Revision, Route, Service};
+use drydock_dashboard::screens::resources::{Links, Neighbours, Resource, Resources};
+use drydock_dashboard::screens::search::{LogGroup, Search};
+use drydock_dashboard::screens::service::{Group, Route, Service};
 use drydock_dashboard::screens::task::Task;
 use drydock_dashboard::screens::{Phase, Square, Squares};
-use drydock_dashboard::{Address, Beside, Page, Screen, Status, View};
+use drydock_dashboard::{Address, Beside, Obstacle, Page, Screen, Status, View};
 use drydock_proto::control::{ExplainServiceResponse, Finding, LogLine};
 use drydock_proto::ecs::DeploymentRolloutState;
 use drydock_state::query::component::{Component, Condition};
@@ -90,7 +92,12 @@ fn component(text: &str) -> Component {
 }
 
 fn charts(text: &str) -> Charts {
-    let charts = vec![Chart { title: "CPU", unit: " %", values: vec![Some(0.0), Some(50.0), None, Some(2.55)] }];
+    let charts = vec![Chart {
+        title: "CPU",
+        unit: " %",
+        values: vec![Some(0.0), Some(50.0), None, Some(2.55)],
+        latest: Some(2.55),
+    }];
     Charts {
         from: 0,
         until: NOW,
@@ -133,6 +140,45 @@ fn now(text: &str) -> Now {
     }
 }
 
+fn history(text: &str) -> History {
+    let deployment = |number, obstacle| Deployment {
+        number,
+        definition: format!("{text}:{number}"),
+        status: Status(Condition::Idle, "succeeded".to_owned()),
+        obstacle,
+        ..Deployment::default()
+    };
+    let current = Deployment {
+        is_current: true,
+        status: Status(Condition::Changing, "in progress".to_owned()),
+        differences: Some(between(&json!({ "image": "before" }), &json!({ "image": text }))),
+        ..deployment(4, Some(Obstacle::Unavailable))
+    };
+    let deployments = vec![
+        current,
+        Deployment { differences: Some(Vec::new()), reason: Some(text.to_owned()), ..deployment(3, None) },
+        deployment(2, Some(Obstacle::Deregistered)),
+        Deployment { is_first: true, duration_ms: Some(8_000), ..deployment(1, None) },
+    ];
+    History { deployments, all_deployments: 4 }
+}
+
+fn links(text: &str) -> Links {
+    let callers = Neighbours { shown: vec![Tile { kind: "Queue", name: text.to_owned(), ..Tile::default() }], all: 2 };
+    Links { callers, ..Links::default() }
+}
+
+fn search(text: &str) -> Search {
+    let region = "us-east-1".to_owned();
+    let group = |writers| LogGroup {
+        region: region.clone(),
+        name: text.repeat(writers),
+        functions: vec![text.to_owned(); writers],
+    };
+    let groups = vec![group(1), group(2)];
+    Search { region, clusters: Vec::new(), tasks: vec![message(task(text))], groups, is_partial: true }
+}
+
 fn service(text: &str) -> Service {
     let square = |phase, is_old| Square { phase, is_old };
     let kinds = vec![(square(Phase::Running, true), 2), (square(Phase::Starting, false), 1)];
@@ -147,8 +193,8 @@ fn service(text: &str) -> Service {
         rule: message(json!({ "Conditions": [{ "Field": "path-pattern", "Values": [format!("/{text}")] }] })),
         groups: vec![group(9), group(1)],
     };
-    let differences = Some(between(&json!({ "image": "before" }), &json!({ "image": text })));
-    let (definition, status) = (format!("{text}:2"), "IN_PROGRESS".to_owned());
+    let local_override = message(json!({ "image": text, "command": ["private"], "environment": { text: "private" },
+        "mounts": [{ "source": "/private", "target": text }] }));
     Service {
         explained: failing(text),
         squares: Squares { kinds, tasks: vec![TASK.to_owned(); 3], bounds: Some((2, 4)) },
@@ -156,20 +202,15 @@ fn service(text: &str) -> Service {
         nearby_failures: vec![finding(text, "WOULD_FAIL_ON_AWS")],
         charts: charts(text),
         images: text.to_owned(),
-        tasks: vec![message(task(text))],
+        tasks: vec![(message(task(text)), None)],
         all_tasks: 4,
         events: vec![message(
             json!({ "id": "1", "createdAt": 3_590, "message": format!("(service web) said {text}") }),
         )],
-        revisions: vec![Revision {
-            id: 2,
-            definition,
-            created_at: timestamp(NOW),
-            status,
-            is_target: true,
-            differences,
-        }],
-        worked_before: Some(format!("{text}:1")),
+        history: history(text),
+        worked_before: Some((1, format!("{text}:1"))),
+        overrides: [(text.to_owned(), local_override)].into(),
+        links: links(text),
         tags: message(json!([{ "key": text, "value": text }])),
     }
 }
@@ -224,18 +265,24 @@ pub(crate) fn page_in(region: &str, screen: Screen, text: &str) -> Page {
             ),
             service: Some(text.to_owned()),
             has_failed: true,
+            stop_cause: None,
             tags: message(json!([{ "key": text, "value": text }])),
         })),
         Screen::Logs => View::Logs(Box::new(Stream {
             tasks: vec![message(task(text))],
             all_tasks: 1,
             revisions: vec![text.to_owned()],
+            deployments: vec![("2".to_owned(), text.to_owned())],
         })),
+        Screen::Search => View::Search(Box::new(search(text))),
         Screen::Events => View::Events(Box::new(events(text))),
         Screen::Resources(category) => {
-            let neighbours = vec![(text.to_owned(), Address::default())];
-            let shown =
-                vec![Resource { component: component(text), neighbours, charts: charts(text), ..Resource::default() }];
+            let shown = vec![Resource {
+                component: component(text),
+                links: links(text),
+                charts: charts(text),
+                ..Resource::default()
+            }];
             View::Resources(Box::new(Resources { category, shown, matching: 1 }))
         }
         Screen::Fleet => View::Fleet(Box::new(fleet(text))),

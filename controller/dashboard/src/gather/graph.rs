@@ -9,13 +9,16 @@ use drydock_state::query::{Node, Survey, Topology};
 use drydock_words::findings::{concerns, is_failure, resources};
 
 use super::metrics::Meter;
-use super::{Concerns, PageContext, Service, traffic};
+use super::{Concerns, PageContext, Service, functions, traffic};
 use crate::address::Address;
 use crate::limits::{APPLICATIONS_MAX, NEIGHBOURS_MAX, RESOURCES_MAX, TILES_MAX};
 use crate::parts::{Place, running};
 use crate::screens::map::{Application, Tile};
-use crate::screens::resources::{Resource, Resources};
+use crate::screens::resources::{Links, Neighbours, Resource, Resources};
 use crate::trouble::Status;
+
+/// The findings about connections that security groups don't allow.
+const MISSING_RULES: [&str; 2] = ["missing-ingress-rule", "missing-egress-rule"];
 
 pub(super) struct Graph<'a> {
     sight: PageContext<'a>,
@@ -31,11 +34,13 @@ pub(super) struct Graph<'a> {
 
 impl<'a> Graph<'a> {
     pub(super) fn of(sight: &PageContext<'a>, survey: &Survey<'_>) -> Self {
-        let topology = survey.topology(sight.now);
+        let services = sight.services(&survey.clusters());
+        let mut topology = survey.topology(sight.now);
+        topology.links.extend(functions::links(sight, &topology.components, &services));
         let components = topology.components.iter().enumerate();
         let mut nodes: BTreeMap<String, Node> =
             components.map(|(at, component)| (component.arn.clone(), Node::Component(at))).collect();
-        for (cluster, row) in sight.services(&survey.clusters()) {
+        for (cluster, row) in services {
             nodes.insert(sight.within(cluster.id).query().arns(cluster).service(&row.name), Node::Service(row.key));
         }
         let mut graph = Self {
@@ -59,6 +64,14 @@ impl<'a> Graph<'a> {
 
     /// Findings are ranked, so the first finding about a node gives its badge.
     fn mark(&mut self, finding: &Finding, nodes: &BTreeMap<String, Node>) {
+        let links =
+            finding.links.iter().filter_map(|link| Some((*nodes.get(&link.source)?, *nodes.get(&link.target)?)));
+        // Services often share all their variables. A connection that is neither allowed nor attempted isn't a call.
+        if finding.verdict() == Verdict::Hint && MISSING_RULES.contains(&finding.name.as_str()) {
+            for link in links.clone().filter(|(from, _)| matches!(from, Node::Service(_))) {
+                self.topology.links.remove(&link);
+            }
+        }
         let Some(status) = Status::of_finding(finding) else { return };
         for node in resources(finding).filter_map(|resource| nodes.get(&resource.id)) {
             match *node {
@@ -77,8 +90,6 @@ impl<'a> Graph<'a> {
                 }
             }
         }
-        let links =
-            finding.links.iter().filter_map(|link| Some((*nodes.get(&link.source)?, *nodes.get(&link.target)?)));
         self.broken.extend(links.filter(|(from, to)| from != to));
     }
 
@@ -121,8 +132,13 @@ impl<'a> Graph<'a> {
             }
             Node::Component(at) => {
                 let one = &self.topology.components[at];
+                let listeners = match one.category {
+                    Category::LoadBalancer => traffic::listeners(&sight.in_region(&one.region), &one.arn),
+                    _ => Vec::new(),
+                };
                 Tile {
                     page: Address::of_component(one),
+                    entrance: listeners.into_iter().min_by_key(|route| route.listener.port()),
                     kind: one.kind,
                     summary: one.summary.clone(),
                     traffic: Meter::of_component(sight, one).traffic(),
@@ -134,6 +150,18 @@ impl<'a> Graph<'a> {
 
     fn around(&self, node: Node) -> impl Iterator<Item = Node> {
         self.neighbours.get(&node).into_iter().flatten().copied()
+    }
+
+    pub(super) fn links(&self, node: Node) -> Links {
+        let neighbours = |nodes: Vec<Node>| Neighbours {
+            shown: nodes.iter().take(NEIGHBOURS_MAX).map(|node| self.tile(*node)).collect(),
+            all: nodes.len(),
+        };
+        let links = &self.topology.links;
+        Links {
+            callers: neighbours(self.around(node).filter(|other| links.contains(&(*other, node))).collect()),
+            callees: neighbours(self.around(node).filter(|other| links.contains(&(node, *other))).collect()),
+        }
     }
 
     /// Services, their neighbours, and the components behind those components, such as dead-letter queues.
@@ -170,7 +198,7 @@ impl<'a> Graph<'a> {
         let mapped: BTreeSet<&Node> = all.iter().flat_map(|(.., nodes)| nodes).collect();
         let others = self.components(address).filter(|(node, one)| {
             address.cluster.is_empty()
-                && !matches!(one.category, Category::Schedule | Category::Stack)
+                && (!matches!(one.category, Category::Schedule | Category::Stack) || self.neighbours.contains_key(node))
                 && one.name.contains(&address.text)
                 && !mapped.contains(node)
         });
@@ -229,17 +257,11 @@ impl<'a> Graph<'a> {
             let query = drydock_state::query::Query::at(sight.state, sight.scope, sight.now);
             let rules = if category == Category::LoadBalancer { traffic::rules(sight, &one.arn) } else { Vec::new() };
             Resource {
-                neighbours: self
-                    .around(*node)
-                    .take(NEIGHBOURS_MAX)
-                    .map(|node| self.tile(node))
-                    .map(|tile| (tile.name, tile.page))
-                    .collect(),
-                charts: Meter::of_component(&self.sight, one).charts(),
+                links: self.links(*node),
+                charts: Meter::of_component(&self.sight, one).charts(address.minutes),
                 flows: sight.state.ask(|service| service.flows(&query, &one.arn)).unwrap_or_default(),
                 all_routes: rules.len(),
                 routes: traffic::with_targets(sight, rules),
-                all_neighbours: self.around(*node).count(),
                 component: (*one).clone(),
             }
         });

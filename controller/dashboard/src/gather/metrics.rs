@@ -3,11 +3,13 @@
 use drydock_state::balancing::arns::dimension;
 use drydock_state::query::component::{Category, Component};
 
-use super::{PageContext, Service};
-use crate::limits::CHART_MINUTES;
+use super::{PageContext, Periods, Service};
+use crate::limits::{CHART_POINTS_MAX, MARKS_MAX};
 use crate::screens::charts::{Chart, Charts, Mark};
 
 const BALANCERS: &str = "AWS/ApplicationELB";
+/// The latest minute may have no datapoint yet.
+const PRESENT: Periods = Periods::latest_minutes(2);
 
 type Values = Vec<Option<f64>>;
 
@@ -59,27 +61,28 @@ impl<'a> Meter<'a> {
         }
     }
 
-    fn values(&self, metrics: &[&str], statistic: &str, minutes: u64) -> Values {
+    fn values(&self, metrics: &[&str], statistic: &str, periods: Periods) -> Values {
         let PageContext { explains, scope, .. } = self.sight;
         let each = self.sets.iter().flat_map(|set| {
-            metrics.iter().map(move |metric| explains.metric(scope, [self.namespace, metric, statistic], set, minutes))
+            metrics.iter().map(move |metric| explains.metric(scope, [self.namespace, metric, statistic], set, periods))
         });
         let add =
             |(one, other): (Option<f64>, Option<f64>)| one.into_iter().chain(other).reduce(|sum, value| sum + value);
         each.reduce(|sums, values| sums.into_iter().zip(values).map(add).collect()).unwrap_or_default()
     }
 
-    fn rates(&self, metrics: &[&str], minutes: u64) -> Values {
-        self.values(metrics, "Sum", minutes)
+    fn rates(&self, metrics: &[&str], periods: Periods) -> Values {
+        let minutes = f64::from(u32::try_from(periods.minutes).unwrap_or(u32::MAX));
+        self.values(metrics, "Sum", periods)
             .into_iter()
-            .map(|sum| Some(sum? * 1e3 / f64::from(minute_ms(&self.sight))))
+            .map(|sum| Some(sum? * 1e3 / f64::from(minute_ms(&self.sight)) / minutes))
             .collect()
     }
 
-    fn requests_and_errors(&self, minutes: u64) -> [Values; 2] {
+    fn requests_and_errors(&self, periods: Periods) -> [Values; 2] {
         let (requests, errors) = (
-            self.rates(&["RequestCount"], minutes),
-            self.rates(&["HTTPCode_Target_5XX_Count", "HTTPCode_ELB_5XX_Count"], minutes),
+            self.rates(&["RequestCount"], periods),
+            self.rates(&["HTTPCode_Target_5XX_Count", "HTTPCode_ELB_5XX_Count"], periods),
         );
         // Errors are only reported when there are any.
         let errors =
@@ -88,20 +91,34 @@ impl<'a> Meter<'a> {
     }
 
     pub(super) fn latest(&self, metric: &str) -> Option<f64> {
-        self.values(&[metric], "Average", 2).into_iter().flatten().next_back()
+        self.values(&[metric], "Average", PRESENT).into_iter().flatten().next_back()
     }
 
     /// The requests and the errors a second in the latest minute.
     pub(super) fn traffic(&self) -> Option<[f64; 2]> {
-        let [requests, errors] = self.requests_and_errors(1);
+        let [requests, errors] = self.requests_and_errors(Periods::latest_minutes(1));
         Some([(*requests.first()?)?, (*errors.first()?)?])
     }
 
-    pub(super) fn charts(&self) -> Charts {
-        let chart = |title, unit, values| Chart { title, unit, values };
-        let level = |title, unit, metric| chart(title, unit, self.values(&[metric], "Average", CHART_MINUTES));
-        let rate = |title, metric| chart(title, "/s", self.rates(&[metric], CHART_MINUTES));
-        let charts = match self.namespace {
+    /// `range` is in real minutes. Without it, each point covers one of CloudWatch's minutes.
+    pub(super) fn charts(&self, range: Option<u64>) -> Charts {
+        let minute = u64::from(minute_ms(&self.sight));
+        let all_minutes = range.map_or(CHART_POINTS_MAX, |range| (range * 60_000).div_ceil(minute));
+        let minutes = all_minutes.div_ceil(CHART_POINTS_MAX).max(1);
+        let periods = Periods { count: all_minutes.div_ceil(minutes), minutes };
+        let mut charts = self.series(periods);
+        for (chart, present) in charts.iter_mut().zip(self.series(PRESENT)) {
+            chart.latest = present.values.into_iter().flatten().next_back();
+        }
+        let until = self.sight.now / minute * minute;
+        Charts { from: until.saturating_sub(periods.count * minutes * minute), until, charts, marks: Vec::new() }
+    }
+
+    fn series(&self, periods: Periods) -> Vec<Chart> {
+        let chart = |title, unit, values| Chart { title, unit, values, latest: None };
+        let level = |title, unit, metric| chart(title, unit, self.values(&[metric], "Average", periods));
+        let rate = |title, metric| chart(title, "/s", self.rates(&[metric], periods));
+        match self.namespace {
             "AWS/ECS" => vec![
                 level("CPU", " %", "CPUUtilization"),
                 level("Memory", " %", "MemoryUtilization"),
@@ -113,7 +130,7 @@ impl<'a> Meter<'a> {
                 rate("Deleted", "NumberOfMessagesDeleted"),
             ],
             "AWS/Lambda" => {
-                let dollars = self.rates(&["EstimatedCharges"], CHART_MINUTES).into_iter();
+                let dollars = self.rates(&["EstimatedCharges"], periods).into_iter();
                 vec![
                     rate("Invocations", "Invocations"),
                     rate("Errors", "Errors"),
@@ -123,9 +140,9 @@ impl<'a> Meter<'a> {
             }
             "AWS/NetworkELB" => vec![rate("New connections", "NewFlowCount"), rate("Bytes", "ProcessedBytes")],
             BALANCERS if !self.sets.is_empty() => {
-                let [requests, errors] = self.requests_and_errors(CHART_MINUTES);
-                let [seconds, counts] = ["Sum", "SampleCount"]
-                    .map(|statistic| self.values(&["TargetResponseTime"], statistic, CHART_MINUTES));
+                let [requests, errors] = self.requests_and_errors(periods);
+                let [seconds, counts] =
+                    ["Sum", "SampleCount"].map(|statistic| self.values(&["TargetResponseTime"], statistic, periods));
                 let latency =
                     seconds.into_iter().zip(counts).map(|(seconds, count)| Some(seconds? * 1e3 / count?)).collect();
                 vec![
@@ -135,16 +152,13 @@ impl<'a> Meter<'a> {
                 ]
             }
             _ => Vec::new(),
-        };
-        let minute = u64::from(minute_ms(&self.sight));
-        let until = self.sight.now / minute * minute;
-        Charts { from: until.saturating_sub(CHART_MINUTES * minute), until, charts, marks: Vec::new() }
+        }
     }
 }
 
-pub(super) fn of_service(sight: &PageContext<'_>, service @ (cluster, row): Service<'_>) -> Charts {
-    let mut all = Meter::of_tasks(sight, service).charts();
-    all.charts.extend(Meter::of_requests(sight, service).charts().charts);
+pub(super) fn of_service(sight: &PageContext<'_>, service @ (cluster, row): Service<'_>, range: Option<u64>) -> Charts {
+    let mut all = Meter::of_tasks(sight, service).charts(range);
+    all.charts.extend(Meter::of_requests(sight, service).charts(range).charts);
     let deployments = sight.state.deployments(row.key).map(|one| (one.created_at, one.target_revision));
     let deployments = deployments.chain(sight.state.task_sets(row.key).map(|set| (set.created_at, set.revision)));
     let deployments = deployments.map(|(at, revision)| Mark {
@@ -156,5 +170,6 @@ pub(super) fn of_service(sight: &PageContext<'_>, service @ (cluster, row): Serv
     let scaling = scaling.into_iter().map(|(at, text)| Mark { at, is_deployment: false, text });
     all.marks = deployments.chain(scaling).filter(|mark| mark.at >= all.from).collect();
     all.marks.sort_by_key(|mark| mark.at);
+    all.marks.drain(..all.marks.len().saturating_sub(MARKS_MAX));
     all
 }

@@ -2,20 +2,23 @@
 
 mod events;
 mod fleet;
+mod functions;
 mod graph;
+mod history;
 mod metrics;
 mod now;
+mod search;
 mod service;
 mod traffic;
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_model::status::{ServiceStatus, StopCode};
-use drydock_proto::control::{ExplainServiceResponse, ExplainTaskResponse, Finding};
+use drydock_proto::control::{ExplainServiceResponse, ExplainTaskResponse, Finding, LocalProject};
 use drydock_proto::ecs::ContainerDefinition;
 use drydock_state::query::{Query, Survey};
 use drydock_state::row::{ClusterRow, ServiceRow, TaskRow};
@@ -45,11 +48,59 @@ pub trait Explains {
     /// The ranked findings of all regions.
     fn findings(&self) -> &[Finding];
 
-    /// The latest minutes of a CloudWatch metric, from the oldest. `names` are the namespace, the metric and the statistic.
-    fn metric(&self, scope: &Scope, names: [&str; 3], dimensions: &[(&str, String)], minutes: u64) -> Vec<Option<f64>>;
+    /// The latest periods of a CloudWatch metric, from the oldest. `names` are the namespace, the metric and the statistic.
+    fn metric(
+        &self,
+        scope: &Scope,
+        names: [&str; 3],
+        dimensions: &[(&str, String)],
+        periods: Periods,
+    ) -> Vec<Option<f64>>;
 
     /// The times and the descriptions of a service's scaling activities.
     fn scaling(&self, scope: &Scope, resource_id: &str) -> Vec<(Millis, String)>;
+}
+
+/// Consecutive periods that end with the latest complete minute.
+#[derive(Debug, Clone, Copy)]
+pub struct Periods {
+    /// The number of periods.
+    pub count: u64,
+    /// The length of each period in CloudWatch's minutes, which `--fast` shortens.
+    pub minutes: u64,
+}
+
+impl Periods {
+    /// Periods of one minute.
+    #[must_use]
+    pub const fn latest_minutes(count: u64) -> Self {
+        Self { count, minutes: 1 }
+    }
+}
+
+/// Reads the documents whose types belong to other crates, from the same state.
+pub trait Inventory {
+    /// The functions of a region.
+    fn functions(&self, scope: &Scope) -> Vec<Function>;
+
+    /// A function's variables, if it has any and the visitor may read them.
+    fn variables(&self, scope: &Scope, function: &Function) -> Option<BTreeMap<String, String>>;
+
+    /// The projects of `drydock dev`.
+    fn local_projects(&self) -> Vec<LocalProject>;
+}
+
+/// A Lambda function.
+#[derive(Debug, Clone)]
+pub struct Function {
+    /// Its name.
+    pub name: String,
+    /// Its ARN, without a qualifier.
+    pub arn: String,
+    /// The name of its log group, which may not exist yet.
+    pub log_group: String,
+    /// The queues of its enabled event source mappings.
+    pub queue_arns: Vec<String>,
 }
 
 /// What there is to see.
@@ -63,6 +114,8 @@ pub struct PageContext<'a> {
     pub now: Millis,
     /// Says why.
     pub explains: &'a dyn Explains,
+    /// Knows functions and projects.
+    pub inventory: &'a dyn Inventory,
 }
 
 /// What the page at an address shows.
@@ -75,6 +128,7 @@ pub fn gather(sight: &PageContext<'_>, address: &Address) -> Result<View, Refusa
         Screen::Service => View::Service(Box::new(service::service(sight, address)?)),
         Screen::Task => View::Task(Box::new(task(sight, address)?)),
         Screen::Logs => View::Logs(Box::new(service::logs(sight, address)?)),
+        Screen::Search => View::Search(Box::new(search::search(sight, address)?)),
         Screen::Events => View::Events(Box::new(events::events(sight, address)?)),
         Screen::Resources(category) => View::Resources(Box::new(
             graph::Graph::of(sight, &Survey::new(sight.state, sight.scope)).resources(address, category),
@@ -99,8 +153,14 @@ fn task(sight: &PageContext<'_>, address: &Address) -> Result<Task, Refusal> {
         explained: sight.explains.of_task(sight.scope, &cluster.name, &row.key.to_string()).map_err(missing)?,
         service: service.map(|service| service.name.to_string()),
         has_failed: has_failed(row),
+        stop_cause: row.stop_cause,
         tags: row.tags.to_vec(),
     })
+}
+
+/// Whether a task can have a log.
+fn has_run(task: &TaskRow) -> bool {
+    task.containers.iter().any(|container| container.runtime_id.is_some())
 }
 
 fn ended_at(task: &TaskRow) -> Millis {
@@ -146,6 +206,11 @@ impl<'a> PageContext<'a> {
     fn within(&self, cluster: ClusterId) -> Self {
         let scope = self.state.cluster(cluster).and_then(|cluster| self.state.scope(cluster.scope));
         Self { scope: scope.map_or(self.scope, |scope| &**scope), ..*self }
+    }
+
+    /// The account's regions.
+    fn scopes(&self) -> impl Iterator<Item = &'a Scope> {
+        self.state.scopes().filter(|scope| scope.account == self.scope.account).map(|scope| -> &Scope { scope })
     }
 
     fn in_region(&self, region: &str) -> Self {

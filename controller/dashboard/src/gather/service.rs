@@ -2,25 +2,24 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
+use drydock_model::local;
 use drydock_model::status::HealthStatus;
-use drydock_proto::ecs::{ServiceEvent, ServiceRevision};
+use drydock_proto::control::LocalOverride;
+use drydock_proto::ecs::ServiceEvent;
 use drydock_reconcile::service::rolling::{lower_bound, upper_bound};
-use drydock_state::query::{Arns, Survey, timestamp};
-use drydock_state::row::{ClusterRow, RevisionRow, ServiceRow, TargetRow, TaskRow};
-use drydock_words::difference::{between, made_from};
-use serde_json::{Value, json};
+use drydock_state::query::{Arns, Node, Survey, timestamp};
+use drydock_state::row::{ClusterRow, ServiceRow, TargetRow, TaskRow};
 
 use super::graph::Graph;
-use super::{PageContext, no_service, traffic};
+use super::{PageContext, has_run, history, no_service, traffic};
 use crate::address::Address;
-use crate::limits::{LOG_TASKS_MAX, REVISIONS_MAX, SERVICE_EVENTS_MAX, SQUARES_MAX, TASKS_MAX};
+use crate::limits::{LOG_TASKS_MAX, SERVICE_EVENTS_MAX, SQUARES_MAX, TASKS_MAX};
 use crate::page::Refusal;
-use crate::parts::count;
-use crate::rollback;
+use crate::parts::{count, when};
+use crate::rollback::Rollbacks;
 use crate::screens::logs::Stream;
-use crate::screens::service::{Revision, Service};
+use crate::screens::service::Service;
 use crate::screens::{Phase, Square, Squares};
 
 pub(super) fn service(sight: &PageContext<'_>, address: &Address) -> Result<Service, Refusal> {
@@ -36,18 +35,23 @@ pub(super) fn service(sight: &PageContext<'_>, address: &Address) -> Result<Serv
         message: Some(event.message.to_string()),
     });
     let graph = Graph::of(sight, &Survey::new(state, sight.scope));
+    let rollbacks = Rollbacks { sight, cluster, service: row };
     Ok(Service {
         nearby_failures: graph.failures_around((cluster, row)),
         squares: squares(sight, cluster, row),
         routes: traffic::with_targets(sight, traffic::Rules::default().of_service(sight, row)),
-        charts: super::metrics::of_service(sight, (cluster, row)),
+        charts: super::metrics::of_service(sight, (cluster, row), address.minutes),
         images: sight.images(row),
-        tasks: tasks.map(|task| sight.query().render_task(task)).collect(),
+        tasks: tasks.map(|task| (sight.query().render_task(task), task.stop_cause)).collect(),
         all_tasks: usize::try_from(counts.pending + counts.running + counts.stopping + counts.stopped)
             .unwrap_or_default(),
         events: events.collect(),
-        revisions: revisions(sight, row),
-        worked_before: rollback::offered(sight, cluster, row),
+        history: history::history(&rollbacks),
+        worked_before: rollbacks
+            .suggested()
+            .map(|target| (target.key.number, sight.definition(row.key, target.target_revision))),
+        overrides: overrides(sight, row),
+        links: graph.links(Node::Service(row.key)),
         tags: row.document.tags.clone(),
         explained,
     })
@@ -81,40 +85,29 @@ fn squares(sight: &PageContext<'_>, cluster: &ClusterRow, row: &ServiceRow) -> S
     }
 }
 
-fn revisions(sight: &PageContext<'_>, service: &ServiceRow) -> Vec<Revision> {
-    let rows: Vec<_> = sight.state.revisions(service.key).rev().take(REVISIONS_MAX + 1).collect();
-    let documents: Vec<Option<Value>> = rows.iter().map(|row| document(sight, row)).collect();
-    let revision = |(at, row): (usize, &&Arc<RevisionRow>)| {
-        let deployment = sight.state.deployments(service.key).rev().find(|one| one.target_revision == row.key.number);
-        let earlier = documents.get(at + 1).and_then(Option::as_ref);
-        Revision {
-            id: row.id,
-            definition: row.definition.to_string(),
-            created_at: timestamp(row.created_at),
-            status: deployment.map(|one| one.status.to_string()).unwrap_or_default(),
-            is_target: row.key.number == service.target_revision,
-            differences: earlier.zip(documents[at].as_ref()).map(|(earlier, this)| between(earlier, this)),
-        }
+/// The changes that `drydock dev` makes to the service's new tasks, by container.
+fn overrides(sight: &PageContext<'_>, row: &ServiceRow) -> BTreeMap<String, LocalOverride> {
+    let revision = sight.state.revision(row.target_key());
+    let Some(definition) = revision.and_then(|revision| sight.state.definition(&revision.definition)) else {
+        return BTreeMap::new();
     };
-    rows.iter().enumerate().take(REVISIONS_MAX).map(revision).collect()
-}
-
-/// All that a revision's tasks are made from; `None` where its task definition is gone.
-fn document(sight: &PageContext<'_>, row: &RevisionRow) -> Option<Value> {
-    let definition = sight.state.definition(&row.definition)?;
-    // Its images are those of the task definition.
-    let mut service = json!(ServiceRevision { container_images: Vec::new(), ..(*row.document).clone() });
-    service["networkConfiguration"] = json!(row.launch.network_configuration);
-    service["platformVersion"] = json!(row.launch.platform_version);
-    service["enableExecuteCommand"] = json!(row.launch.enable_execute_command);
-    Some(made_from(&definition.document, service))
+    let projects = sight.inventory.local_projects();
+    let rules = local::owners(&projects, definition.document.family()).into_iter().flat_map(|project| &project.rules);
+    let mut overrides = local::overrides(rules, &definition.document, Some(&*row.name));
+    overrides.retain(|_, change| *change != LocalOverride::default());
+    overrides
 }
 
 pub(super) fn logs(sight: &PageContext<'_>, address: &Address) -> Result<Stream, Refusal> {
     let (state, (_, row)) = (sight.state, sight.service(address)?);
     let all = state.live_tasks_of(row.key).chain(state.stopped_tasks_of(row.key));
-    let mut tasks: Vec<_> = all.filter(|task| task.containers.iter().any(|one| one.runtime_id.is_some())).collect();
+    let mut tasks: Vec<_> = all.filter(|task| has_run(task)).collect();
     let definitions: BTreeSet<_> = tasks.iter().map(|task| &task.definition).collect();
+    let deployments: BTreeSet<u64> =
+        tasks.iter().filter_map(|task| Some(task.service?.deployment)).chain(address.deployment).collect();
+    if let Some(number) = address.deployment {
+        tasks.retain(|task| task.service.is_some_and(|owner| owner.deployment == number));
+    }
     if !address.revision.is_empty() {
         let chosen = definitions.iter().find(|definition| definition.to_string() == address.revision);
         tasks.retain(|task| chosen.is_some_and(|chosen| **chosen == task.definition));
@@ -131,6 +124,17 @@ pub(super) fn logs(sight: &PageContext<'_>, address: &Address) -> Result<Stream,
     Ok(Stream {
         tasks: shown.map(|task| sight.query().render_task(task)).collect(),
         all_tasks,
+        deployments: deployments.into_iter().rev().filter_map(|number| deployment_option(sight, row, number)).collect(),
         revisions: definitions.iter().rev().map(ToString::to_string).collect(),
     })
+}
+
+/// The value and the label of a deployment or a task set in a filter.
+fn deployment_option(sight: &PageContext<'_>, service: &ServiceRow, number: u64) -> Option<(String, String)> {
+    let (revision, created_at) = match sight.state.deployment(service.key.deployment(number)) {
+        Some(row) => (row.target_revision, row.created_at),
+        None => sight.state.task_set(service.key.task_set(number)).map(|row| (row.revision, row.created_at))?,
+    };
+    let time = when(Some(&timestamp(created_at)), Some(&timestamp(sight.now)));
+    Some((number.to_string(), format!("{}, {time}", sight.definition(service.key, revision))))
 }

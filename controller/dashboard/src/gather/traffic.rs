@@ -55,21 +55,22 @@ impl Rules {
     }
 }
 
+/// A route for each listener of a load balancer, still without a rule.
+pub(super) fn listeners(sight: &PageContext<'_>, arn: &str) -> Vec<Route> {
+    let request = DescribeLoadBalancersInput { load_balancer_arns: vec![arn.to_owned()], ..Default::default() };
+    let mut balancers = read::<DescribeLoadBalancersOutput>(sight, "DescribeLoadBalancers", &request).load_balancers;
+    let Some(balancer) = balancers.pop() else { return Vec::new() };
+    let request = DescribeListenersInput { load_balancer_arn: Some(arn.to_owned()), ..Default::default() };
+    let listeners = read::<DescribeListenersOutput>(sight, "DescribeListeners", &request).listeners;
+    listeners.into_iter().map(|listener| Route { balancer: balancer.clone(), listener, ..Route::default() }).collect()
+}
+
 pub(super) fn rules(sight: &PageContext<'_>, arn: &str) -> Vec<Route> {
-    let (request, mut routes) =
-        (DescribeLoadBalancersInput { load_balancer_arns: vec![arn.to_owned()], ..Default::default() }, Vec::new());
-    for balancer in read::<DescribeLoadBalancersOutput>(sight, "DescribeLoadBalancers", &request).load_balancers {
-        let request = DescribeListenersInput { load_balancer_arn: Some(arn.to_owned()), ..Default::default() };
-        for listener in read::<DescribeListenersOutput>(sight, "DescribeListeners", &request).listeners {
-            let request = DescribeRulesInput { listener_arn: listener.listener_arn.clone(), ..Default::default() };
-            let rules = read::<DescribeRulesOutput>(sight, "DescribeRules", &request).rules.into_iter();
-            routes.extend(rules.map(|rule| Route {
-                balancer: balancer.clone(),
-                listener: listener.clone(),
-                groups: Vec::new(),
-                rule,
-            }));
-        }
+    let mut routes = Vec::new();
+    for route in listeners(sight, arn) {
+        let request = DescribeRulesInput { listener_arn: route.listener.listener_arn.clone(), ..Default::default() };
+        let rules = read::<DescribeRulesOutput>(sight, "DescribeRules", &request).rules;
+        routes.extend(rules.into_iter().map(|rule| Route { rule, ..route.clone() }));
     }
     routes
 }

@@ -2,13 +2,20 @@
 
 use drydock_state::Millis;
 use drydock_state::query::timestamp;
+use drydock_words::short::duration;
 use maud::{Markup, Render, html};
 
-use crate::parts::time_of_day;
+use crate::address::Address;
+use crate::parts::{ago, time_of_day, when};
 
 /// The size of a drawing, which is stretched to the room that it has.
 const WIDTH: u64 = 600;
 const HEIGHT: f64 = 100.0;
+const MINUTE_MS: Millis = 60_000;
+const DAY_MS: Millis = 1_440 * MINUTE_MS;
+/// The ranges that a page offers, in minutes.
+const RANGES: [(u64, &str); 6] =
+    [(3, "3 min"), (15, "15 min"), (60, "1 h"), (360, "6 h"), (1_440, "1 d"), (10_080, "7 d")];
 
 /// One metric.
 #[derive(Debug, Clone, Default)]
@@ -19,6 +26,8 @@ pub struct Chart {
     pub unit: &'static str,
     /// One value for each period, from the oldest.
     pub values: Vec<Option<f64>>,
+    /// The present value, which doesn't depend on the range.
+    pub latest: Option<f64>,
 }
 
 /// Something that happened to a service.
@@ -70,14 +79,41 @@ impl Chart {
 }
 
 impl Charts {
+    /// The links that change the range of a page's charts.
+    pub(crate) fn ranges(&self, address: &Address) -> Markup {
+        let span = self.until - self.from;
+        let points = self.charts.first().map_or(0, |chart| chart.values.len() as u64);
+        html! {
+            nav #ranges .tabs aria-label="Range of the charts" {
+                @if let Some(period) = span.checked_div(points) { span .soft { "Averages over " (duration(period)) } }
+                @for (minutes, label) in RANGES {
+                    @let page = Address { minutes: Some(minutes), ..address.clone() };
+                    a href=(page.href()) aria-current=[(minutes * MINUTE_MS == span).then_some("true")] { (label) }
+                }
+            }
+        }
+    }
+
+    /// The labels at both ends of the time axis.
+    fn axis(&self) -> [String; 2] {
+        if self.until - self.from >= DAY_MS {
+            return [ago(Some(&timestamp(self.from)), Some(&timestamp(self.until))), "now".to_owned()];
+        }
+        [self.from, self.until].map(|at| format!("{:.5}", time_of_day(&timestamp(at))))
+    }
+
+    fn describe(&self, mark: &Mark) -> String {
+        format!("{} {}", when(Some(&timestamp(mark.at)), Some(&timestamp(self.until))), mark.text)
+    }
+
     fn chart(&self, chart: &Chart) -> Markup {
         let peak = chart.values.iter().flatten().copied().reduce(f64::max);
-        let latest = chart.values.iter().rev().take(2).find_map(|value| Some(figure((*value)?, chart.unit)));
+        let latest = chart.latest.map(|value| figure(value, chart.unit));
         // A few percent must not look like a full task.
         let (line, area) =
             chart.paths(peak.unwrap_or_default().max(if chart.unit == " %" { 20.0 } else { 1.0 }) * 1.15);
         let peak = peak.map(|peak| format!("peak {}", figure(peak, chart.unit))).unwrap_or_default();
-        let [from, until] = [self.from, self.until].map(|at| format!("{:.5}", time_of_day(&timestamp(at))));
+        let [from, until] = self.axis();
         html! {
             figure .chart aria-label=(chart.title) {
                 figcaption { (chart.title) " " @if let Some(latest) = latest { b { (latest) } } @else { span { "no data" } } }
@@ -86,7 +122,7 @@ impl Charts {
                     path .line d=(line) {}
                     @for mark in &self.marks {
                         @let x = (mark.at.saturating_sub(self.from) * WIDTH / (self.until - self.from).max(1)).min(WIDTH);
-                        path .mark .scaled[!mark.is_deployment] d={ "M" (x) " 0V" (HEIGHT) } { title { (time_of_day(&timestamp(mark.at))) " " (mark.text) } }
+                        path .mark .scaled[!mark.is_deployment] d={ "M" (x) " 0V" (HEIGHT) } { title { (self.describe(mark)) } }
                     }
                 }
                 div .axis { span { (from) } " " span { (peak) } " " span { (until) } }
@@ -101,7 +137,7 @@ impl Render for Charts {
             @if !self.charts.is_empty() { div .charts { @for chart in &self.charts { (self.chart(chart)) } } }
             @if !self.marks.is_empty() {
                 ul .legend aria-label="Latest marks on the charts" { @for mark in &self.marks[self.marks.len().saturating_sub(4)..] {
-                    li { i .mark .scaled[!mark.is_deployment] {} (time_of_day(&timestamp(mark.at))) " " (mark.text) }
+                    li { i .mark .scaled[!mark.is_deployment] {} (self.describe(mark)) }
                 } }
             }
         }

@@ -120,7 +120,7 @@ impl Events {
                             }
                         } }
                     }
-                    (more(self.all_events, self.events.len(), "events"))
+                    (more(self.all_events, self.events.len(), "event"))
                 }
             }
             (parts::commands(&commands))
@@ -163,7 +163,7 @@ impl Events {
                         @for at in [from, from.midpoint(to), to] { span { (when(Some(&timestamp(at)), Some(&now))) } }
                     } }
                 }
-                (more(self.all_lanes, self.lanes.len(), "services"))
+                (more(self.all_lanes, self.lanes.len(), "service"))
             }
         }
     }

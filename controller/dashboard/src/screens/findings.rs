@@ -6,8 +6,8 @@ use drydock_words::findings::{SERVICE, counts, details, dismissal, is_failure, l
 use maud::{Markup, html};
 
 use crate::address::{Address, Screen};
-use crate::limits::FINDINGS_MAX;
-use crate::parts::{Place, more, shell_word};
+use crate::limits::{FINDINGS_MAX, FINDINGS_UNFOLDED_MAX};
+use crate::parts::{Place, more_with_hint, shell_word};
 use crate::trouble::Status;
 
 /// The page that shows a resource, if there is one.
@@ -68,8 +68,16 @@ fn card(finding: &Finding, own_region: &str, log: &Markup) -> Markup {
 pub(crate) fn failures(findings: &[Finding], own_region: &str, mut log: impl FnMut(&Finding) -> Markup) -> Markup {
     let failures: Vec<_> = findings.iter().filter(|finding| is_failure(finding)).collect();
     html! {
-        @for finding in failures.iter().take(FINDINGS_MAX) { (card(finding, own_region, &log(finding))) }
-        (more(failures.len(), FINDINGS_MAX, "failures, which `drydock check` lists"))
+        @for (rank, finding) in failures.iter().take(FINDINGS_MAX).enumerate() {
+            @let whole = card(finding, own_region, &log(finding));
+            @if rank < FINDINGS_UNFOLDED_MAX { (whole) } @else {
+                details .brief .problem .bad data-at=(dismissal(finding)) {
+                    summary { b { (subject(finding)) } " " span .bad { (label(finding.verdict())) } " " (finding.cause) }
+                    (whole)
+                }
+            }
+        }
+        (more_with_hint(failures.len(), FINDINGS_MAX, "failure", ", which `drydock check` lists"))
     }
 }
 
@@ -81,7 +89,7 @@ pub(crate) fn notes(findings: &[Finding], own_region: &str) -> Markup {
             details #notes .more {
                 summary { "Other findings: " (counts(&notes)) }
                 @for finding in notes.iter().take(FINDINGS_MAX) { (card(finding, own_region, &html! {})) }
-                (more(notes.len(), FINDINGS_MAX, "findings, which `drydock check` lists"))
+                (more_with_hint(notes.len(), FINDINGS_MAX, "finding", ", which `drydock check` lists"))
             }
         }
     }

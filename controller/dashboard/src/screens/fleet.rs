@@ -11,7 +11,7 @@ use maud::{Markup, html};
 use super::now::placed;
 use crate::address::{Address, Screen};
 use crate::limits::COMMANDS_MAX;
-use crate::parts::{self, Place, bars, count, more};
+use crate::parts::{self, Place, bars, count, more, more_with_hint};
 
 /// What it shows.
 #[derive(Debug, Clone, Default)]
@@ -104,7 +104,7 @@ impl Fleet {
             }
             @if self.has_shared_hosts { p .soft { "This includes the machines of other clusters that run its Fargate tasks." } }
             div .zones { @for zone in &self.zones { (zone.render(usages)) } }
-            (more(self.machines, self.zones.iter().map(|zone| zone.all_machines).sum(), "machines in other zones"))
+            (more_with_hint(self.machines, self.zones.iter().map(|zone| zone.all_machines).sum(), "machine", " in other zones"))
             (parts::commands(&commands))
         };
         ("Fleet".to_owned(), main)
@@ -133,7 +133,7 @@ impl Fleet {
             } } }
             @for answer in &self.waiting { @if let Some(task) = &answer.task {
                 div .card .problem .bad {
-                    h3 { "Task " (Place::of(task.task_arn(), &self.region).task_link(task.task_arn())) " waits for a machine" }
+                    h3 { "Task " (Place::of(task.task_arn(), &self.region).task_link(task.task_arn())) " is waiting for a machine" }
                     @for placement in answer.waits.iter().filter_map(|wait| wait.placement.as_ref()) { (why(placement)) }
                 }
             } }
@@ -153,7 +153,7 @@ impl Zone {
                     (percent(self.memory)) " % of the memory are reserved."
                 }
                 ul .machines { @for machine in &self.machines { (machine.render(usages.of.get(&machine.id))) } }
-                (more(self.all_machines, self.machines.len(), "machines"))
+                (more(self.all_machines, self.machines.len(), "machine"))
             }
         }
     }

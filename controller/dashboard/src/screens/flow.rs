@@ -77,7 +77,7 @@ pub(super) fn render(flow: &Flow) -> Markup {
                     }
                 }
             }
-            (more(flow.states.len(), states.len(), "states"))
+            (more(flow.states.len(), states.len(), "state"))
         }
     }
 }

@@ -2,11 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use maud::{Markup, Render, html};
+use drydock_proto::control::ListenerPlace;
+use drydock_words::address::url;
+use maud::{Markup, html};
 
 use super::charts::figure;
+use super::service::Route;
 use crate::address::Address;
-use crate::parts::more;
+use crate::parts::more_with_hint;
 use crate::trouble::Status;
 
 /// The heights of a tile and of a link that passes through a column, with their margins. The style sheet has the same pixels.
@@ -28,6 +31,8 @@ pub struct Tile {
     pub status: Status,
     /// Such as `2 of 2 tasks`.
     pub summary: String,
+    /// A load balancer's first listener. Its URL replaces the summary, because only the edges know its real port.
+    pub entrance: Option<Route>,
     /// Requests and errors a second.
     pub traffic: Option<[f64; 2]>,
     /// The positions of the tiles that it calls.
@@ -146,7 +151,9 @@ impl Layout {
 }
 
 impl Application {
-    fn tile(&self, tile: &Tile) -> Markup {
+    fn tile(&self, tile: &Tile, places: &[ListenerPlace]) -> Markup {
+        let address = tile.entrance.as_ref().map(|route| url(&route.balancer, &route.listener, &route.rule, places));
+        let summary = address.as_ref().unwrap_or(&tile.summary);
         let describe = |at: &usize| {
             let mark = if tile.unreachable.contains(at) { " (broken)" } else { "" };
             format!("{} {}{mark}", self.tiles[*at].kind.to_lowercase(), self.tiles[*at].name)
@@ -155,7 +162,7 @@ impl Application {
         html! {
             li data-at=(tile.name) { a class={ "tile " (tile.status.class()) } href=(tile.page.href()) {
                 span .kind { (tile.kind) } " " b title=(tile.name) { (tile.name) } " "
-                span .summary { (tile.summary) } " "
+                span .summary title=(summary) { (summary) } " "
                 span .foot {
                     (tile.status) " "
                     @match tile.traffic {
@@ -168,10 +175,8 @@ impl Application {
             } }
         }
     }
-}
 
-impl Render for Application {
-    fn render(&self) -> Markup {
+    pub(crate) fn render(&self, places: &[ListenerPlace]) -> Markup {
         let layout = Layout::of(&self.tiles);
         let loose = self.tiles.iter().enumerate().filter(|(at, _)| !layout.column_of.contains_key(at));
         html! {
@@ -183,14 +188,14 @@ impl Render for Application {
                             (layout.links())
                             @for (column, tiles) in layout.columns.iter().enumerate() {
                                 ul { @for tile in tiles {
-                                    @if layout.is_tile((column, *tile)) { (self.tile(&self.tiles[*tile])) } @else { li .lane aria-hidden="true" {} }
+                                    @if layout.is_tile((column, *tile)) { (self.tile(&self.tiles[*tile], places)) } @else { li .lane aria-hidden="true" {} }
                                 } }
                             }
                         }
                     }
-                    @if layout.column_of.len() < self.tiles.len() { ul .loose { @for (_, tile) in loose { (self.tile(tile)) } } }
+                    @if layout.column_of.len() < self.tiles.len() { ul .loose { @for (_, tile) in loose { (self.tile(tile, places)) } } }
                 }
-                (more(self.all_tiles, self.tiles.len(), "services and resources. Use the filter to find them"))
+                (more_with_hint(self.all_tiles, self.tiles.len(), "resource", ". Use the filter to find them"))
             }
         }
     }

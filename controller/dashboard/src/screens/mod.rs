@@ -6,10 +6,13 @@ pub mod events;
 mod findings;
 pub mod fleet;
 mod flow;
+pub mod history;
 pub mod logs;
 pub mod map;
 pub mod now;
+mod overrides;
 pub mod resources;
+pub mod search;
 pub mod service;
 pub mod task;
 

@@ -22,7 +22,7 @@ use crate::address::{Address, Screen, cluster_in};
 use crate::limits::COMMANDS_MAX;
 use crate::logs::Wish;
 use crate::page::Beside;
-use crate::parts::{self, Place, ago, bars, count, excerpt, head, more, sentences};
+use crate::parts::{self, Place, ago, bars, count, excerpt, head, more, more_with_hint, sentences};
 use crate::trouble::{self, Status, is_failing};
 
 /// Said on every page while it is so.
@@ -171,8 +171,8 @@ impl Now {
             }
             @if problems > 0 { section #problems aria-label="Problems" { @for card in &outages { (card) } (self.failure_cards(beside)) } }
             (findings::notes(&self.findings, &self.region))
-            @for application in &self.applications { (application) }
-            (more(self.all_applications, self.applications.len(), "maps. Use the filter to find them"))
+            @for application in &self.applications { (application.render(&beside.places)) }
+            (more_with_hint(self.all_applications, self.applications.len(), "map", ". Use the filter to find them"))
             @if !deploying.is_empty() {
                 section #deploying { h2 { "Deployments in progress" } @for answer in &deploying { (deployment(answer, &self.region)) } }
             }
@@ -273,7 +273,7 @@ impl Now {
                         (head(&["Service", "Status", "Tasks", "CPU", "Memory", "URL", "Image", "Age"]))
                         tbody { @for service in &self.services { (self.row(service, beside)) } }
                     }
-                    (more(self.matching, self.services.len(), "services"))
+                    (more(self.matching, self.services.len(), "service"))
                 }
             }
         }

@@ -8,6 +8,7 @@ use drydock_words::address::with_published_urls;
 use maud::{Markup, html};
 
 use super::charts::Charts;
+use super::map::Tile;
 use super::service::Route;
 use crate::address::{Address, Screen};
 use crate::page::Beside;
@@ -19,10 +20,8 @@ use crate::trouble::Status;
 pub struct Resource {
     /// Its description.
     pub component: Component,
-    /// The names and the pages of the services and resources that it is linked to.
-    pub neighbours: Vec<(String, Address)>,
-    /// Their number before some were left out.
-    pub all_neighbours: usize,
+    /// The services and resources that it is linked to.
+    pub links: Links,
     /// Its metrics.
     pub charts: Charts,
     /// The latest executions of a state machine.
@@ -31,6 +30,43 @@ pub struct Resource {
     pub routes: Vec<Route>,
     /// The number of its rules before some were left out.
     pub all_routes: usize,
+}
+
+/// The links of a service or a resource.
+#[derive(Debug, Clone, Default)]
+pub struct Links {
+    /// The services and resources that use or trigger it.
+    pub callers: Neighbours,
+    /// The services and resources that it connects to.
+    pub callees: Neighbours,
+}
+
+/// The other ends of the links in one direction.
+#[derive(Debug, Clone, Default)]
+pub struct Neighbours {
+    /// The first neighbours.
+    pub shown: Vec<Tile>,
+    /// Their number before some were left out.
+    pub all: usize,
+}
+
+impl Links {
+    pub(crate) fn facts(&self, callers_label: &str) -> Markup {
+        html! { (self.callers.fact(callers_label)) (self.callees.fact("Connects to")) }
+    }
+}
+
+impl Neighbours {
+    fn fact(&self, label: &str) -> Markup {
+        let list = html! {
+            @for (position, tile) in self.shown.iter().enumerate() {
+                @if position > 0 { ", " }
+                span .soft { (tile.kind) } " " a href=(tile.page.href()) { (tile.name) }
+            }
+            (more(self.all, self.shown.len(), "connection"))
+        };
+        html! { @if !self.shown.is_empty() { (parts::fact(label, list)) } }
+    }
 }
 
 /// The resources of one category.
@@ -61,11 +97,14 @@ impl Resources {
             self.shown.iter().map(|one| if is_regional { &*one.component.region } else { "" }).collect();
         let commands: Vec<_> =
             regions.into_iter().filter_map(|region| Some(Place { region, cluster: "" }.typed(words?))).collect();
+        let minutes = address.minutes.map(|minutes| minutes.to_string()).unwrap_or_default();
+        let charted = self.shown.iter().find(|resource| !resource.charts.charts.is_empty());
         let main = html! {
-            header { h1 { (title) } (parts::filter(address.screen, &[], &parts::text_field("Name", &address.text))) }
+            header { h1 { (title) } (parts::filter(address.screen, &[("minutes", &minutes)], &parts::text_field("Name", &address.text))) }
+            @if let Some(resource) = charted { (resource.charts.ranges(address)) }
             @if self.shown.is_empty() { p .empty { "There are no " (plural) @if !address.text.is_empty() { " with this name" } "." } }
             @for resource in &self.shown { (resource.render(beside)) }
-            (more(self.matching, self.shown.len(), plural))
+            (more(self.matching, self.shown.len(), "resource"))
             (parts::commands(&commands))
         };
         (title.to_owned(), main)
@@ -81,6 +120,8 @@ impl Resource {
             task: one.task.clone(),
             ..Address::of(Screen::Task)
         };
+        let is_function = one.arn.contains(":function:");
+        let logs = Address { region: one.region.clone(), function: one.name.clone(), ..Address::of(Screen::Search) };
         html! {
             section .card data-at=(one.name) {
                 h2 { (one.name) " " (status) " " span .soft { (one.kind) " in " (one.region) } }
@@ -90,17 +131,13 @@ impl Resource {
                         (parts::fact(label, excerpt(&with_published_urls(value, &beside.places))))
                     }
                     @if !one.task.is_empty() { (parts::fact("Server", html! { a href=(task.href()) { "Task and log" } })) }
-                    @if !self.neighbours.is_empty() {
-                        (parts::fact("Connected to", html! { @for (at, (name, page)) in self.neighbours.iter().enumerate() {
-                            @if at > 0 { ", " } a href=(page.href()) { (name) }
-                        } }))
-                    }
+                    @if is_function { (parts::fact("Logs", html! { a href=(logs.href()) { "Open the log" } })) }
+                    (self.links.facts(if is_function { "Triggered by" } else { "Used by" }))
                 }
-                (more(self.all_neighbours, self.neighbours.len(), "connections"))
                 (self.charts)
                 @for flow in &self.flows { (super::flow::render(flow)) }
                 @for route in &self.routes { (route.render(&beside.places)) }
-                (more(self.all_routes, self.routes.len(), "rules"))
+                (more(self.all_routes, self.routes.len(), "rule"))
             }
         }
     }

@@ -1,25 +1,28 @@
-//! *Service*: its deployment as it moves, what failed, its traffic, tasks, events and revisions, and its buttons.
+//! *Service*: its problems, deployments, charts, traffic, tasks and events, and its buttons.
+
+use std::collections::BTreeMap;
 
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
-use drydock_proto::control::{ExplainServiceResponse, Finding, ListenerPlace};
+use drydock_model::status::StopCause;
+use drydock_proto::control::{ExplainServiceResponse, Finding, ListenerPlace, LocalOverride};
 use drydock_proto::ecs::{self, HealthStatus, SchedulingStrategy, ServiceDeploymentRollbackMonitorsStatus};
 use drydock_proto::elasticloadbalancingv2::{ActionTypeEnum, Listener, LoadBalancer, Rule};
 use drydock_state::query::component::Condition;
 use drydock_words::address::{Targets, name_in, share, url};
-use drydock_words::difference::Difference;
-use drydock_words::failure::{cause, in_short};
+use drydock_words::failure::cause;
 use drydock_words::findings::is_failure;
-use drydock_words::service::{deployment_lines, given_up, wait_lines, what_failed};
-use drydock_words::short::{name_of, spelling};
+use drydock_words::service::{deployment_lines, wait_lines, what_failed};
+use drydock_words::short::{name_of, spelling, times};
 use drydock_words::{fit, typed};
 use maud::{Markup, html};
-use prost_types::Timestamp;
 
 use super::charts::Charts;
+use super::history::{History, rollback_fields};
 use super::now::whose;
-use super::{Squares, findings};
+use super::resources::Links;
+use super::task::stop_reason;
+use super::{Squares, findings, overrides};
 use crate::address::{Address, Screen, region_in};
-use crate::limits::DIFFERENCES_MAX;
 use crate::page::Beside;
 use crate::parts::{self, bars, button, excerpt, fact, head, more, sentences, when};
 use crate::trouble::{self, Status};
@@ -39,16 +42,20 @@ pub struct Service {
     pub images: String,
     /// The rules of load balancers that lead to it.
     pub routes: Vec<Route>,
-    /// The newest of its tasks: first those that haven't stopped.
-    pub tasks: Vec<ecs::Task>,
+    /// The newest of its tasks, with the causes of their stops: first those that haven't stopped.
+    pub tasks: Vec<(ecs::Task, Option<StopCause>)>,
     /// How many it has in all.
     pub all_tasks: usize,
     /// The newest first.
     pub events: Vec<ecs::ServiceEvent>,
-    /// The newest first.
-    pub revisions: Vec<Revision>,
-    /// The task definition that worked before, as `family:revision`.
-    pub worked_before: Option<String>,
+    /// Its deployments.
+    pub history: History,
+    /// The number and the task definition of the deployment that worked before.
+    pub worked_before: Option<(u64, String)>,
+    /// The local overrides of its containers, by their names.
+    pub overrides: BTreeMap<String, LocalOverride>,
+    /// The services and resources that it is linked to.
+    pub links: Links,
     /// Its tags.
     pub tags: Vec<ecs::Tag>,
 }
@@ -77,23 +84,6 @@ pub struct Group {
     pub targets: Targets,
 }
 
-/// What a service's tasks were made from for a time.
-#[derive(Debug, Clone, Default)]
-pub struct Revision {
-    /// The id in its ARN.
-    pub id: u64,
-    /// `family:revision`.
-    pub definition: String,
-    /// When it was made.
-    pub created_at: Timestamp,
-    /// Of the last deployment that went to it, as ECS spells it.
-    pub status: String,
-    /// The service goes to it, or is at it.
-    pub is_target: bool,
-    /// From the one before; absent where that isn't known.
-    pub differences: Option<Vec<Difference>>,
-}
-
 impl Service {
     pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Markup) {
         let (cluster, name) = whose(&self.explained);
@@ -102,7 +92,7 @@ impl Service {
         let (title, status) = (parts::service_name(cluster, name), Status::of_service(&self.explained));
         let is_failing = trouble::is_failing(&self.explained);
         let region = region_in(service.service_arn());
-        let shown = [&self.explained.findings[..], &self.nearby_failures].concat();
+        let shown = &self.explained.findings;
         let mut log = is_failing.then(|| self.failure(cluster, beside));
         let main = html! {
             (parts::service_tabs(cluster, name, Screen::Service))
@@ -111,22 +101,20 @@ impl Service {
                 @if service.status() == "ACTIVE" { (self.buttons(address, &service)) }
             }
             @if shown.iter().any(is_failure) {
-                section #problem aria-label="Problems" { (findings::failures(&shown, region, |_| log.take().unwrap_or_default())) }
+                section #problem aria-label="Problems" { (findings::failures(shown, region, |_| log.take().unwrap_or_default())) }
             }
-            (findings::notes(&shown, region))
-            dl .card .facts {
-                @if let Some(route) = self.routes.first() { (fact("URL", route.link(&beside.places))) }
-                (fact("Image", html! { code { (excerpt(&self.images)) } }))
-                (fact("Task definition", name_of(service.task_definition())))
-                (fact("Cluster", cluster))
-                (fact("Region", region_in(service.service_arn())))
-                (fact("Created", parts::ago(service.created_at.as_ref(), self.explained.now.as_ref())))
+            @if !self.nearby_failures.is_empty() {
+                details #nearby .more {
+                    summary { span .bad { (times(parts::count(self.nearby_failures.len()), "problem")) " in linked resources" } }
+                    (findings::failures(&self.nearby_failures, region, |_| html! {}))
+                }
             }
-            section #metrics aria-label="Metrics" { (self.charts) }
-            (self.deployment())
-            @if let [heading, reasons @ ..] = drydock_words::scaling::lines(&self.explained).as_slice() {
-                section #scaling { h2 { (heading.trim_end_matches(':')) } div .card { (sentences(reasons.iter().map(String::as_str))) } }
+            (findings::notes(shown, region))
+            div #summary .columns {
+                (self.history.render(address, self.explained.now.as_ref(), &self.progress()))
+                div { (overrides::render(&self.overrides)) (self.details(&service, beside)) }
             }
+            section #metrics { div .heading { h2 { "Metrics" } (self.charts.ranges(address)) } (self.charts) }
             @if let Some(why) = self.explained.last_failure.as_ref().filter(|_| !is_failing).and_then(cause) {
                 section #earlier { h2 { "Earlier failure" } div .card { p { (excerpt(&why)) } (self.failure(cluster, beside)) } }
             }
@@ -135,19 +123,37 @@ impl Service {
             }
             (self.task_table())
             (self.event_table())
-            section #revisions {
-                h2 { "Revisions" }
-                @for revision in &self.revisions { (revision.render(self.explained.now.as_ref())) }
-            }
             (tags(&self.tags))
             (self.commands(cluster, name))
         };
         (title, main)
     }
 
+    fn details(&self, service: &ecs::Service, beside: &Beside) -> Markup {
+        html! {
+            section #details {
+                h2 { "Details" }
+                div .card {
+                    dl .facts {
+                        @if let Some(route) = self.routes.first() { (fact("URL", route.link(&beside.places))) }
+                        (fact("Image", html! { code { (excerpt(&self.images)) } }))
+                        (fact("Task definition", name_of(service.task_definition())))
+                        (fact("Cluster", whose(&self.explained).0))
+                        (fact("Region", region_in(service.service_arn())))
+                        (fact("Created", parts::ago(service.created_at.as_ref(), self.explained.now.as_ref())))
+                        (self.links.facts("Used by"))
+                    }
+                    @if let [heading, reasons @ ..] = drydock_words::scaling::lines(&self.explained).as_slice() {
+                        details #scaling .more { summary { (heading.trim_end_matches(':')) } (sentences(reasons.iter().map(String::as_str))) }
+                    }
+                }
+            }
+        }
+    }
+
     fn commands(&self, cluster: &str, name: &str) -> Markup {
         let traffic = (!self.routes.is_empty()).then_some("service traffic ");
-        let has_stopped = self.tasks.iter().any(|task| task.desired_status() == "STOPPED");
+        let has_stopped = self.tasks.iter().any(|(task, _)| task.desired_status() == "STOPPED");
         let stopped = has_stopped.then_some("task list --desired-status=STOPPED --service=");
         let all =
             [Some("service describe "), traffic, Some("task list --service="), stopped, Some("service revisions ")];
@@ -173,16 +179,15 @@ impl Service {
                     (button(address, "Rehearse", "r", "rehearse", &rehearse))
                     (button(address, "Redeploy", "d", "redeploy", &redeploy))
                 }
-                @if let Some(to) = &self.worked_before {
-                    @let fields = html! { input type="hidden" name="to" value=(to); p { "Rolls back to " (to) ", which worked before." } };
-                    (button(address, "Roll back", "b", "roll-back", &fields))
+                @if let Some((number, definition)) = &self.worked_before {
+                    (button(address, "Roll back", "b", "roll-back", &rollback_fields(*number, definition)))
                 }
                 @if has_count && service.desired_count() > 0 { (button(address, "Stop", "x", "stop", &stop)) }
             }
         }
     }
 
-    fn deployment(&self) -> Markup {
+    fn progress(&self) -> Markup {
         let answer = &self.explained;
         let is_moving = trouble::is_deploying(answer);
         let under = answer.deployment.as_ref().and_then(|deployment| deployment.service_deployment.as_ref());
@@ -191,23 +196,15 @@ impl Service {
             breaker.filter(|one| is_moving && one.status() == ServiceDeploymentRollbackMonitorsStatus::Monitoring);
         let (lines, waits) = (deployment_lines(answer), wait_lines(answer));
         html! {
-            section #deployment {
-                h2 { "Deployment" }
-                figure {
-                    @if let Some(deployment) = &answer.deployment {
-                        @let state = spelling::<ecs::DeploymentRolloutState>(Some(deployment.rollout_state));
-                        figcaption title=[lines.first()] { (deployment.task_definition) " " span .soft { (in_words(&state)) } }
-                    }
-                    (self.squares.render(is_moving))
-                    (sentences(lines.iter().skip(1).map(|line| line.trim_start())))
-                    @if let Some(breaker) = breaker {
-                        (bars(breaker.threshold().unsigned_abs().into(), &[("failed", 0, breaker.failure_count().unsigned_abs().into())]))
-                    }
-                    @if let Some(line) = given_up(answer) { p { (line) } }
-                    @if !waits.is_empty() {
-                        h3 { @if answer.steady { "Notes" } @else { "Waiting for" } }
-                        (sentences(waits.iter().map(String::as_str)))
-                    }
+            div #progress {
+                (self.squares.render(is_moving))
+                (sentences(lines.iter().skip(1).map(|line| line.trim_start())))
+                @if let Some(breaker) = breaker {
+                    (bars(breaker.threshold().unsigned_abs().into(), &[("failed", 0, breaker.failure_count().unsigned_abs().into())]))
+                }
+                @if !waits.is_empty() {
+                    h3 { @if answer.steady { "Notes" } @else { "Waiting for" } }
+                    (sentences(waits.iter().map(String::as_str)))
                 }
             }
         }
@@ -239,18 +236,18 @@ impl Service {
                 @if self.tasks.is_empty() { p .soft { "The service has no tasks." } } @else {
                     table {
                         (head(&["Task", "Status", "Task definition", "Zone", "Created", "Stopped because"]))
-                        tbody { @for task in &self.tasks {
+                        tbody { @for (task, stop_cause) in &self.tasks {
                             tr id={ "task-" (name_of(task.task_arn())) } {
                                 td { (parts::task_link(task.task_arn())) }
                                 td { (lifecycle(task.last_status(), task.health_status)) }
                                 td .name { (name_of(task.task_definition_arn())) }
                                 td .time { (task.availability_zone()) }
                                 td .time data-head="created" { (when(task.created_at.as_ref(), self.explained.now.as_ref())) }
-                                td .wide { (excerpt(&in_short(task.stopped_reason(), &task.containers))) }
+                                td .wide { (stop_reason(task, *stop_cause)) }
                             }
                         } }
                     }
-                    (more(self.all_tasks, self.tasks.len(), "tasks"))
+                    (more(self.all_tasks, self.tasks.len(), "task"))
                 }
             }
         }
@@ -258,8 +255,8 @@ impl Service {
 
     fn event_table(&self) -> Markup {
         html! {
-            section #events {
-                h2 { "Events" }
+            details #events .more {
+                summary { "Latest events" }
                 table {
                     (head(&["Time", "Event"]))
                     tbody { @for event in &self.events {
@@ -330,34 +327,6 @@ impl Route {
                         }
                     } }
                 } }
-            }
-        }
-    }
-}
-
-impl Revision {
-    fn render(&self, now: Option<&Timestamp>) -> Markup {
-        html! {
-            div .card id={ "revision-" (self.id) } {
-                h3 {
-                    (self.definition) " "
-                    span .soft { (when(Some(&self.created_at), now)) " " (in_words(&self.status)) @if self.is_target { " (current)" } }
-                }
-                @match &self.differences {
-                    None => { p .soft { "This is the oldest stored revision." } },
-                    Some(differences) if differences.is_empty() => { p .soft { "Nothing differs from the previous revision." } },
-                    Some(differences) => {
-                        ul .differences { @for one in differences.iter().take(DIFFERENCES_MAX) {
-                            li {
-                                code { (excerpt(&one.path)) } " "
-                                @if let Some(before) = &one.before { del { (excerpt(before)) } } @else { span .soft { "new" } }
-                                " → "
-                                @if let Some(after) = &one.after { ins { (excerpt(after)) } } @else { span .soft { "removed" } }
-                            }
-                        } }
-                        (more(differences.len(), DIFFERENCES_MAX, "differences"))
-                    },
-                }
             }
         }
     }

@@ -1,5 +1,6 @@
 //! *Task*: why it stopped, its line of time, its containers, and its log beside them.
 
+use drydock_model::status::StopCause;
 use drydock_proto::control::ExplainTaskResponse;
 use drydock_proto::ecs::{self, Container};
 use drydock_state::query::component::Condition;
@@ -26,6 +27,8 @@ pub struct Task {
     pub service: Option<String>,
     /// It couldn't be started, crashed, or failed its health checks.
     pub has_failed: bool,
+    /// Why the controllers stopped it.
+    pub stop_cause: Option<StopCause>,
     /// Its tags.
     pub tags: Vec<ecs::Tag>,
 }
@@ -38,7 +41,7 @@ impl Task {
     pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Markup) {
         let task = self.explained.task.clone().unwrap_or_default();
         let (cluster, id) = (cluster_in(task.task_arn()), short_id(task.task_arn()));
-        let why = excerpt(&in_short(task.stopped_reason(), &task.containers));
+        let why = stop_reason(&task, self.stop_cause);
         let status = if self.has_failed {
             Status::new(Condition::Failing, "failed")
         } else {
@@ -107,6 +110,17 @@ impl Task {
                 (parts::one_log(beside.logs.get(wish.as_ref()), empty))
             }
         }
+    }
+}
+
+/// Why a task stopped. ECS's own reason says "Scaling activity" for several different causes.
+pub(super) fn stop_reason(task: &ecs::Task, cause: Option<StopCause>) -> String {
+    match cause {
+        Some(StopCause::Deployment) => "A deployment replaced the task".to_owned(),
+        Some(StopCause::ScaledIn) => "The service scaled in".to_owned(),
+        Some(StopCause::ServiceDeleted) => "The service was deleted".to_owned(),
+        Some(StopCause::Service) => "The service moved the task, to balance zones or to meet a constraint".to_owned(),
+        _ => excerpt(&in_short(task.stopped_reason(), &task.containers)),
     }
 }
 

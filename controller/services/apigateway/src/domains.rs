@@ -209,7 +209,10 @@ pub(crate) fn components(query: &Query<'_>) -> Vec<Component> {
             components.push(Component {
                 kind: "API domain",
                 status: "active".to_owned(),
-                summary: format!("{} mappings", gateway.mounts.len()),
+                summary: match gateway.mounts.len() {
+                    1 => "1 mapping".to_owned(),
+                    count => format!("{count} mappings"),
+                },
                 facts: vec![("URL", gateways::url(&gateway))],
                 sends_to: gateway.mounts.into_iter().map(|mount| mount.gateway_arn).collect(),
                 name: gateway.id,

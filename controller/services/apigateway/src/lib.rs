@@ -58,7 +58,9 @@ impl Integration for Apis {
                     .stages
                     .iter()
                     .map(|stage| format!("{}/{}", gateways::url(&gateway), stage.name.replace("$default", "")));
-                let routes = gateway.stages.iter().flat_map(|stage| &stage.routes);
+                let routes = || drydock_state::balancing::gateways::routes(&gateway);
+                let authorizers =
+                    routes().filter_map(|route| Some(route.authorizer.as_ref()?.function.as_ref()?.arn.clone()));
                 let stages = records.names_under(records.kind(publishing::STAGE), &gateway.id);
                 let mut settings = stages.iter().filter_map(|name| records.get(name)).flat_map(|stage| stage.members);
                 let wants_logs = settings.any(|(name, _)| name.eq_ignore_ascii_case("AccessLogSettings"));
@@ -67,15 +69,16 @@ impl Integration for Apis {
                     kind,
                     name: text(&api.members, name).to_owned(),
                     status: if gateway.stages.is_empty() { "not deployed" } else { "active" }.to_owned(),
-                    summary: format!("{} routes", routes.count()),
+                    summary: match gateway.stages.iter().flat_map(|stage| &stage.routes).count() {
+                        1 => "1 route".to_owned(),
+                        count => format!("{count} routes"),
+                    },
                     facts: vec![
                         ("Id", gateway.id.clone()),
                         ("URL", urls.collect::<Vec<_>>().join(", ")),
                         ("Logs", logs.to_owned()),
                     ],
-                    sends_to: drydock_state::balancing::gateways::routes(&gateway)
-                        .filter_map(backends::receiver)
-                        .collect(),
+                    sends_to: routes().filter_map(backends::receiver).chain(authorizers).collect(),
                     arn: gateway.arn,
                     ..Component::default()
                 })

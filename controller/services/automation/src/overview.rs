@@ -100,11 +100,23 @@ pub(crate) fn components(&Query { state, scope, now, .. }: &Query<'_>) -> Vec<Co
                 status: status.to_owned(),
                 problem,
                 facts,
+                summary: fields["ScheduleExpression"].as_str().unwrap_or(fields.text("EventBusName")).to_owned(),
+                sends_to: target_arns(state, scope, prefix, &key, &fields),
                 ..Component::default()
             });
         }
     }
     all
+}
+
+fn target_arns(state: &State, scope: &Scope, prefix: &str, key: &str, fields: &Value) -> Vec<String> {
+    match prefix {
+        SCHEDULES => vec![fields["Target"].text("Arn").to_owned()],
+        RULES => {
+            load_all(state, scope, &targets_of(key)).iter().map(|(_, target)| target.text("Arn").to_owned()).collect()
+        }
+        _ => Vec::new(),
+    }
 }
 
 fn summary(state: &State, scope: &Scope, prefix: &str, key: &str, fields: &Value) -> String {

@@ -9,11 +9,15 @@ use drydock_state::balancing::arns::dimension;
 use drydock_state::query::catalog::Reference;
 use drydock_state::query::component::Component;
 
+use crate::functions::{function_of, is_for_function};
+
 pub(crate) fn components(query: &Query<'_>) -> Vec<Component> {
     let mut groups = BTreeMap::<String, Vec<String>>::new();
     for group in query.state.documents::<TargetGroup>(query.scope, "") {
+        let arn = group.target_group_arn();
+        let function = if is_for_function(&group) { function_of(query.state, query.scope, arn) } else { None };
         for balancer in &group.load_balancer_arns {
-            groups.entry(balancer.clone()).or_default().push(group.target_group_arn().to_owned());
+            groups.entry(balancer.clone()).or_default().push(function.as_deref().unwrap_or(arn).to_owned());
         }
     }
     let component = |balancer: LoadBalancer| {

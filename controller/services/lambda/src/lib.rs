@@ -10,7 +10,7 @@ mod functions;
 pub mod layers;
 mod mappings;
 mod names;
-mod overview;
+pub mod overview;
 mod permissions;
 pub mod pool;
 pub mod provision;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use drydock_kit::Query;
+use drydock_kit::{Query, Scope, State};
 use drydock_state::query::catalog::Reference;
 use drydock_state::query::component::{Component, Condition};
 
@@ -10,6 +10,46 @@ use crate::names::Name;
 use crate::proto::lambda::FunctionUrlConfig;
 use crate::proto::state::{LambdaFunction, LambdaMapping};
 use crate::{destinations, events, mappings, pool, runtimes};
+
+/// Where a function gets messages from, and where its output goes.
+#[derive(Debug, Clone)]
+pub struct Wiring {
+    /// The function's name.
+    pub name: String,
+    /// The function's ARN, without a qualifier.
+    pub arn: String,
+    /// The log group of `$LATEST`.
+    pub log_group: String,
+    /// The queues of the enabled mappings of all versions.
+    pub queue_arns: Vec<String>,
+}
+
+/// The wiring of each function in a region.
+#[must_use]
+pub fn wirings(state: &State, scope: &Scope) -> Vec<Wiring> {
+    let mut queues = BTreeMap::<String, Vec<String>>::new();
+    for mapping in state.documents::<LambdaMapping>(scope, "").into_iter().filter_map(|mapping| mapping.configuration) {
+        if let Ok(name) = Name::parse(scope, mapping.function_arn(), None)
+            && mapping.state() == mappings::ENABLED
+        {
+            queues.entry(name.function.to_owned()).or_default().push(mapping.event_source_arn().to_owned());
+        }
+    }
+    let wiring = |function: LambdaFunction| {
+        let name = Name { scope, function: &function.name, qualifier: None };
+        let log_group = name.version(state).ok()?.configuration?.logging_config?.log_group?;
+        let queue_arns = queues.remove(name.function).unwrap_or_default();
+        Some(Wiring { arn: name.arn(), name: function.name, log_group, queue_arns })
+    };
+    state.documents(scope, "").into_iter().filter_map(wiring).collect()
+}
+
+/// The ARNs of a function's aliases and versions.
+fn qualified_arns(state: &State, name: Name<'_>) -> Vec<Reference> {
+    let aliases = name.aliases(state).into_iter().filter_map(|alias| alias.alias_arn);
+    let versions = name.versions(state).into_iter().filter_map(|version| version.configuration?.version);
+    aliases.chain(versions.map(|version| name.with(&version).arn())).map(Reference::Arn).collect()
+}
 
 pub(crate) fn components(&Query { state, scope, .. }: &Query<'_>) -> Vec<Component> {
     let mut queues = BTreeMap::<String, Vec<String>>::new();
@@ -44,7 +84,7 @@ pub(crate) fn components(&Query { state, scope, .. }: &Query<'_>) -> Vec<Compone
                 ("Waiting events", backlog.events.to_string()),
                 ("Dropped events", dropped.unwrap_or_default()),
             ],
-            references: name.aliases(state).iter().map(|alias| Reference::Arn(alias.alias_arn().to_owned())).collect(),
+            references: qualified_arns(state, name),
             sends_to: receivers.filter(|arn| !arn.is_empty()).collect(),
             ..Component::default()
         })

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use drydock_kit::Query;
 use drydock_kit::resources::{items, text};
 use drydock_kit::table::{Record, Records, rows, template};
+use drydock_model::arn::partition;
 use drydock_state::query::component::{Component, Condition, Flow, FlowState};
 use serde_json::Value;
 
@@ -44,6 +45,15 @@ fn problem(query: &Query<'_>, own: &WorkflowExecution) -> String {
     format!("{} {cause:.1000}", result.error).trim().to_owned()
 }
 
+/// A state may name a function without its ARN.
+fn function_arn(query: &Query<'_>, name: String) -> String {
+    if name.is_empty() || name.starts_with("arn:") {
+        return name;
+    }
+    let scope = query.scope;
+    format!("arn:{}:lambda:{}:{}:function:{name}", partition(&scope.region), scope.region, scope.account)
+}
+
 pub(crate) fn components(query: &Query<'_>) -> Vec<Component> {
     let component = |Record { members, .. }: Record| {
         let arn = rows::text(&members, "stateMachineArn");
@@ -52,7 +62,12 @@ pub(crate) fn components(query: &Query<'_>) -> Vec<Component> {
         let root: Value = rows::text(&members, "definition").parse().unwrap_or_default();
         let states = Definition::of(&root).states;
         let named = states.iter().flat_map(|state| {
-            [&state.body["Resource"], &state.body["Parameters"]["FunctionName"], &state.body["Parameters"]["TopicArn"]]
+            let parameters = &state.body["Parameters"];
+            [
+                text(&state.body["Resource"]),
+                function_arn(query, text(&parameters["FunctionName"])),
+                text(&parameters["TopicArn"]),
+            ]
         });
         let wants_logs = !matches!(template::text(&members, "loggingConfiguration.level"), "" | "OFF");
         Component {
@@ -62,12 +77,15 @@ pub(crate) fn components(query: &Query<'_>) -> Vec<Component> {
             // One failed execution doesn't make the application unhealthy.
             condition: if condition == Condition::Failing { Condition::Warning } else { condition },
             status,
-            summary: format!("{} states", states.len()),
+            summary: match states.len() {
+                1 => "1 state".to_owned(),
+                count => format!("{count} states"),
+            },
             facts: Vec::from_iter(
                 wants_logs.then(|| ("Logs", "None. The logging settings are only stored.".to_owned())),
             ),
             problem: latest.map(|own| problem(query, &own)).unwrap_or_default(),
-            sends_to: named.map(text).filter(|arn| arn.starts_with("arn:") && !arn.contains(":::")).collect(),
+            sends_to: named.filter(|arn| arn.starts_with("arn:") && !arn.contains(":::")).collect(),
             ..Component::default()
         }
     };

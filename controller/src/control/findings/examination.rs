@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use drydock_check::live::{self, Facts};
 use drydock_check::{Account, Draft, Report, dismissal, evidence, network};
-use drydock_dashboard::Explains as _;
+use drydock_dashboard::{Explains as _, Periods};
 use drydock_kit::{Millis, Query, Scope, State};
 use drydock_proto::agent::Evidence;
 use drydock_proto::control::{ExplainServiceRequest, Finding, MissingRule, ServiceProblem};
@@ -178,8 +178,12 @@ impl Modelled {
 fn mostly_fails(explainer: &Explainer<'_>, balancer: &Component) -> bool {
     let dimensions = [("LoadBalancer", dimension(&balancer.arn).to_owned())];
     let sums = |metric| {
-        let minutes =
-            explainer.metric(explainer.scope, ["AWS/ApplicationELB", metric, "Sum"], &dimensions, ERROR_MINUTES);
+        let minutes = explainer.metric(
+            explainer.scope,
+            ["AWS/ApplicationELB", metric, "Sum"],
+            &dimensions,
+            Periods::latest_minutes(ERROR_MINUTES),
+        );
         // A minute without such responses has no datapoint.
         minutes.into_iter().map(Option::unwrap_or_default)
     };

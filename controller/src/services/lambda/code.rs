@@ -170,9 +170,18 @@ pub(super) fn seal_variables(
 /// Gives the functions in a response their variables.
 pub(super) fn open_variables(host: &dyn Host, state: &State, scope: &Scope, response: &mut Response) {
     for configuration in configurations(response).into_iter().flatten() {
-        provision::open_variables(configuration, |name| {
-            let (_, version) = Query::new(state, scope).secret_version(name, None, None)?;
-            secrets::open(host.vault(), scope, version)
-        });
+        open_configuration(host, state, scope, configuration);
     }
+}
+
+pub(super) fn open_configuration(
+    host: &dyn Host,
+    state: &State,
+    scope: &Scope,
+    configuration: &mut FunctionConfiguration,
+) {
+    provision::open_variables(configuration, |name| {
+        let (_, version) = Query::new(state, scope).secret_version(name, None, None)?;
+        secrets::open(host.vault(), scope, version)
+    });
 }

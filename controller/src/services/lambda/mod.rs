@@ -4,6 +4,7 @@
 pub(crate) mod agents;
 mod code;
 pub(crate) mod lifecycle;
+pub(crate) mod overview;
 mod pollers;
 mod spans;
 mod usage;

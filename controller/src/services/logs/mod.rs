@@ -25,8 +25,8 @@ pub(super) struct Logs {
     tails: live_tail::Quota,
 }
 
-/// FilterLogEvents for a query or a live tail, whose caller is already authorized.
-async fn search(
+/// FilterLogEvents for a query, a live tail or the dashboard, whose caller is already authorized.
+pub(crate) async fn search(
     host: &dyn Host,
     scope: &Scope,
     request: FilterLogEventsRequest,

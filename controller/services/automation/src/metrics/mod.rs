@@ -189,13 +189,20 @@ impl Metrics {
         is_known && !requests.is_empty() && requests.iter().chain(in_flight).all(|point| point.sum == 0.0)
     }
 
-    /// A statistic of a metric in each of the latest complete minutes, from the oldest.
+    /// A statistic for `count` periods of `minutes` each, from the oldest. They end with the latest complete minute.
     #[must_use]
-    pub fn minutes(&self, query: &Query<'_>, name: &Name<'_>, statistic: &str, count: u64) -> Vec<Option<f64>> {
+    pub fn periods(
+        &self,
+        query: &Query<'_>,
+        name: &Name<'_>,
+        statistic: &str,
+        count: u64,
+        minutes: u64,
+    ) -> Vec<Option<f64>> {
         let minute = shortened(query.state, 60);
         let series = self.store.get(&Source::new(query.scope, name.namespace, &name.dimensions), name.metric);
-        let starts = (1..=count).rev().map(|age| (query.now / 1_000 / minute).saturating_sub(age) * minute);
-        starts.map(|start| queries::statistic(statistic, series?.within(start..start + minute))).collect()
+        let starts = (1..=count).rev().map(|age| (query.now / 1_000 / minute).saturating_sub(age * minutes) * minute);
+        starts.map(|start| queries::statistic(statistic, series?.within(start..start + minutes * minute))).collect()
     }
 
     /// The metrics that have data in the latest complete minute.

@@ -1,6 +1,7 @@
 //! The dashboard's door: which requests are for it, who may see it, its headers, and its buttons. What pages say is
 //! [`drydock_dashboard`]'s; [`viewer`] renders them, and [`live`] keeps open ones current.
 
+mod inventory;
 mod live;
 mod login;
 mod rehearsal;
@@ -118,14 +119,14 @@ async fn of_page(port: &Port, asked: DashboardRequest, address: Address, caller:
     match asked {
         DashboardRequest::Changes(_) => {
             let ended = login::ended(port.clone(), request.into_parts().0);
-            let response = port.streams.open(Viewer::new(Arc::clone(&port.core), address));
+            let response = port.streams.open(Viewer::new(Arc::clone(&port.core), address, caller.rights));
             response.map(|body| Body::from_stream(body.into_data_stream().take_until(ended)))
         }
         DashboardRequest::Button(_) => match press(port, &address, caller, request).await {
             Ok(response) => response,
             Err(refusal) => shown(port, &Page::refused(&address, &refusal, true), false),
         },
-        _ => shown(port, &Viewer::new(Arc::clone(&port.core), address).look().await.page, true),
+        _ => shown(port, &Viewer::new(Arc::clone(&port.core), address, caller.rights).look().await.page, true),
     }
 }
 
@@ -148,7 +149,9 @@ async fn press(port: &Port, address: &Address, caller: Caller, request: Request)
         });
     }
     let scope = viewer::scope_of(core, address);
-    let operation = match viewer::seen(core, &scope, None, |sight| action::write(sight, address, &form))? {
+    let operation = match viewer::seen(core, &scope, &caller.rights, None, |sight| {
+        action::write(sight, address, &form)
+    })? {
         Write::UpdateService(request) => Operation::UpdateService(request),
         Write::StopServiceDeployment(request) => Operation::StopServiceDeployment(request),
         Write::StopTask(request) => Operation::StopTask(request),

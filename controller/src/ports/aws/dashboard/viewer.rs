@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use drydock_automation::metrics::Name;
-use drydock_dashboard::logs::Reading;
-use drydock_dashboard::{Address, Beside, Explains, Page, PageContext, Refusal, Screen, View, gather};
+use drydock_dashboard::logs::{LogRequest, Reading};
+use drydock_dashboard::{Address, Beside, Explains, Page, PageContext, Periods, Refusal, Screen, View, gather};
 use drydock_kit::{Millis, Query};
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
@@ -14,20 +14,22 @@ use drydock_proto::agent::{Usages, UsagesWanted};
 use drydock_proto::control::{
     ExplainServiceRequest, ExplainServiceResponse, ExplainTaskRequest, ExplainTaskResponse, Finding,
 };
-use futures_util::StreamExt as _;
-use futures_util::future::join_all;
+use futures_util::{StreamExt as _, stream};
 use tonic::Status;
 
+use super::inventory::VisibleInventory;
 use crate::control::explain::Explainer;
 use crate::control::findings::{Examination, Reader};
 use crate::core::Core;
-use crate::limits::{DASHBOARD_LOG_COST, DASHBOARD_LOG_MAX};
+use crate::limits::{DASHBOARD_LOG_COST, DASHBOARD_LOG_MAX, DASHBOARD_LOG_READS_MAX};
 use crate::ports::grpc::{edges, logs};
+use crate::requests::caller::Rights;
 
 /// Somebody who looks at a page.
 pub(super) struct Viewer {
     core: Arc<Core>,
     address: Address,
+    rights: Rights,
     beside: Beside,
     /// Only the first rendering is for somebody who has just asked.
     reader: Reader,
@@ -62,12 +64,14 @@ impl Explains for Explainer<'_> {
         scope: &Scope,
         [namespace, metric, statistic]: [&str; 3],
         dimensions: &[(&str, String)],
-        minutes: u64,
+        periods: Periods,
     ) -> Vec<Option<f64>> {
         let dimensions = dimensions.iter().map(|(name, value)| (*name, value.as_str())).collect();
         let (query, name) =
             (Query::at(self.state, scope, self.now), Name { namespace, metric, dimensions, ..Name::default() });
-        self.cloudwatch.map(|metrics| metrics.read().minutes(&query, &name, statistic, minutes)).unwrap_or_default()
+        self.cloudwatch
+            .map(|metrics| metrics.read().periods(&query, &name, statistic, periods.count, periods.minutes))
+            .unwrap_or_default()
     }
 
     fn scaling(&self, scope: &Scope, resource_id: &str) -> Vec<(Millis, String)> {
@@ -85,6 +89,7 @@ pub(super) fn scope_of(core: &Core, address: &Address) -> Scope {
 pub(super) fn seen<T>(
     core: &Core,
     scope: &Scope,
+    rights: &Rights,
     examination: Option<&Examination>,
     look: impl FnOnce(&PageContext<'_>) -> Result<T, Refusal>,
 ) -> Result<T, Refusal> {
@@ -95,21 +100,23 @@ pub(super) fn seen<T>(
         state: &version.state,
         scope,
         now,
+        inventory: &VisibleInventory { host: core, state: &version.state, rights },
         explains: &Explainer::new(&version, scope, now, &core.services.cloudwatch).with(examination),
     })
 }
 
 impl Viewer {
-    pub(super) fn new(core: Arc<Core>, address: Address) -> Self {
-        Self { core, address, beside: Beside::default(), reader: Reader::Person }
+    pub(super) fn new(core: Arc<Core>, address: Address, rights: Rights) -> Self {
+        Self { core, address, rights, beside: Beside::default(), reader: Reader::Person }
     }
 
     /// The page as it is now.
     pub(super) async fn look(&mut self) -> Look {
         let (core, address) = (Arc::clone(&self.core), self.address.clone());
+        let rights = self.rights.clone();
         let reader = std::mem::replace(&mut self.reader, Reader::Poller);
         let examination = match address.screen {
-            Screen::Logs | Screen::Events | Screen::Fleet => None,
+            Screen::Logs | Screen::Search | Screen::Events | Screen::Fleet => None,
             _ => match core.findings(reader).await {
                 Ok(examination) => Some(examination),
                 Err(error) => {
@@ -124,7 +131,9 @@ impl Viewer {
         let gathered = tokio::task::spawn_blocking(move || {
             let begun = Instant::now();
             (
-                seen(&core, &scope_of(&core, &address), examination.as_deref(), |sight| gather(sight, &address)),
+                seen(&core, &scope_of(&core, &address), &rights, examination.as_deref(), |sight| {
+                    gather(sight, &address)
+                }),
                 begun.elapsed(),
             )
         });
@@ -148,8 +157,10 @@ impl Viewer {
         let readings = self.beside.logs.readings(view.wishes(&self.address));
         let cost = DASHBOARD_LOG_COST.saturating_mul(u32::try_from(readings.len()).unwrap_or(u32::MAX));
         let wanted = UsagesWanted { ids: view.machines() };
+        let deadline = tokio::time::Instant::now() + DASHBOARD_LOG_MAX;
+        let reads = stream::iter(readings).map(|reading| read(core, reading, is_leaderless, deadline));
         let (readings, status, (edges, machines_without_edge), usages) = tokio::join!(
-            join_all(readings.into_iter().map(|reading| read(core, reading, is_leaderless))),
+            reads.buffer_unordered(DASHBOARD_LOG_READS_MAX).collect::<Vec<_>>(),
             async { if view.shows_controllers() { core.status().await } else { Default::default() } },
             async { if view.shows_edges() { edges::with_gaps(core).await } else { Default::default() } },
             async { if wanted.ids.is_empty() || is_leaderless { None } else { usages(core, &wanted).await } },
@@ -169,23 +180,36 @@ async fn usages(core: &Arc<Core>, wanted: &UsagesWanted) -> Option<Usages> {
     tokio::time::timeout(DASHBOARD_LOG_MAX, Box::pin(core.membership("Usages", wanted))).await.ok()?.ok()
 }
 
-async fn read(core: &Arc<Core>, mut reading: Reading, is_leaderless: bool) -> Reading {
+/// Every role may read all logs, so the visitor needs no further permission.
+async fn read(core: &Arc<Core>, mut reading: Reading, is_leaderless: bool, deadline: tokio::time::Instant) -> Reading {
     let all = async {
         if is_leaderless {
             return Err(Status::unavailable("the controllers have no leader"));
         }
         let scope = Scope { region: reading.region().to_owned(), account: core.scope.account.clone() };
-        let mut lines = logs::get_logs(core, scope, reading.request()).await?;
-        while let Some(line) = lines.next().await {
-            reading.push(line?);
+        let now = core.clock.wall_ms();
+        match reading.request(now) {
+            LogRequest::Task(request) => {
+                let mut lines = logs::get_logs(core, scope, request).await?;
+                while let Some(line) = lines.next().await {
+                    reading.push(line?);
+                }
+            }
+            LogRequest::Group(request) => {
+                let page = crate::services::logs::search(core.host(), &scope, request).await?;
+                reading.push_events(&page.events, now);
+                if !page.searched_log_streams.is_empty() {
+                    reading.note_gap("an agent that has some of the lines isn't responding".to_owned());
+                }
+            }
         }
         Ok(())
     };
-    match tokio::time::timeout(DASHBOARD_LOG_MAX, Box::pin(all)).await {
+    match tokio::time::timeout_at(deadline, Box::pin(all)).await {
         Ok(Ok(())) => {}
         // What follows a semicolon is advice for the command line.
         Ok(Err(status)) => reading.fail(status.message().split(';').next().unwrap_or_default().to_owned()),
-        Err(_) => reading.fail("its agent didn't send it in time".to_owned()),
+        Err(_) => reading.fail("the agent didn't respond in time".to_owned()),
     }
     reading
 }

@@ -2,6 +2,8 @@
 //! die; without Chromium that is skipped. With `DRYDOCK_TEST_PICTURES` it leaves pictures in that folder. Who may see pages and
 //! press buttons is asked without a browser.
 
+mod application;
+
 use std::path::Path;
 
 use anyhow::{Context as _, Result, ensure};
@@ -87,6 +89,7 @@ async fn tour(browser: &mut Browser, site: &str, during: &str, [logs, events, no
     let screens = [
         ("l", "logs", logs),
         ("v", "events", events),
+        ("g", "search", logs),
         ("f", "fleet", "CPU units reserved"),
         ("a", "balancers", "blue"),
         ("t", "databases", "no databases"),
@@ -139,13 +142,13 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
     // It stays under way for as long as anybody looks.
     deploy(&ecs, "shop:2", &json!({ "drydock.sim/start-ms": "170000" })).await?;
     let moving = ["3 old, running", "new, starting", "minimum 3", "maximum 9", "counted 0 of 3"];
-    browser.shows("#deployment", &moving).await?;
+    browser.shows("#progress", &moving).await?;
     let difference = "containerDefinitions[app].image shop:1 → shop:2";
     its_command_shows(&mut browser, &cluster, &[difference, &url, "100 %"], "registeredAt").await?;
     tour(&mut browser, &site, "rolling", ["app: line 1", "has started", "web is deploying"]).await?;
     browser.go_by(&["s"]).await?;
     browser.go_by(&["b", "Enter"]).await?;
-    browser.shows("#revisions", &["rollback "]).await?;
+    browser.shows(".deployment .badge", &["roll"]).await?;
     ensure!(ecs.service("web").await?.task_definition().ends_with("web:1"));
 
     let crashes = json!({ "drydock.sim/run-for-ms": "50", "drydock.sim/exit-code": "3" });
@@ -180,7 +183,7 @@ async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<(
     browser.shows("#controllers", &["leader"]).await?;
     browser.open(&format!("{site}{WEB}")).await?;
     browser.go_by(&["+", "4", "Enter"]).await?;
-    browser.shows("#deployment", &["minimum 4"]).await?;
+    browser.shows("#progress", &["minimum 4"]).await?;
     // Without a majority it says so.
     cluster.controllers[third].kill()?;
     browser.shows("#leaderless", &["have no leader"]).await?;
@@ -206,7 +209,7 @@ async fn hostile_texts_and_no_place(browser: &mut Browser, ecs: &Ecs, site: &str
     ecs.register(&json!({ "family": "big", "containerDefinitions": [big] })).await?;
     ecs.create_service("big", "big", 1).await?;
     browser.go_by(&["f"]).await?;
-    browser.shows("#unplaced", &["No instance takes 1 task", "too few CPU units left"]).await?;
+    browser.shows("#unplaced", &["too few CPU units left"]).await?;
     inspect(browser, "unplaced-fleet").await?;
 
     // They come while the page is open.
@@ -267,7 +270,7 @@ async fn only_its_own_pages_press_buttons_and_aws_keeps_its_paths() -> Result<()
         (&format!("GET {WEB}&do=stop"), &[&own], "", 200),
         (&post, &[&own], "do=scale&count=-1", 400),
         (&post, &[&own], "do=scale&count=99999999", 400),
-        (&post, &[&own], "do=roll-back&to=none:1", 400),
+        (&post, &[&own], "do=roll-back&deployment=999", 400),
         (&post, &[&own], "do=delete", 400),
         (&post, &[&own], "do=rehearse&to=web.json", 400),
     ] {
@@ -286,8 +289,13 @@ async fn only_its_own_pages_press_buttons_and_aws_keeps_its_paths() -> Result<()
     let task_definition = Some(ecs.register(&web("web", "shop:2")).await?);
     ecs.update_service("web", UpdateServiceRequest { task_definition, ..Default::default() }).await?;
     ecs.stable("web").await?;
-    ensure!(aws_port::get(address, WEB)?.body.contains(r#"name="to" value="web:1""#));
-    ensure!(press(&post, "do=roll-back&to=web%3A1").await?.task_definition().ends_with("web:1"));
+    let page = aws_port::get(address, WEB)?.body;
+    let offered = page.split_once(r#"name="deployment" value=""#).and_then(|(_, rest)| rest.split('"').next());
+    let rollback = format!("do=roll-back&deployment={}", offered.context("no rollback")?);
+    ensure!(press(&post, &rollback).await?.task_definition().ends_with("web:1"));
+    assert_eq!(ask(address, &post, &[&own], &rollback).await?.status, 400);
+    let page = aws_port::get(address, WEB)?.body;
+    ensure!(page.contains("A deployment replaced the task") && !page.contains("Scaling activity"), "{page}");
     let task = ecs.tasks_of("web").await?[0].task_arn().to_owned();
     press(&format!("POST /_drydock/task?task={task}"), "do=stop").await?;
     assert_eq!(ecs.reaches(&task, "STOPPED").await?.stopped_reason(), "Stopped in the dashboard");
@@ -301,6 +309,7 @@ async fn only_its_own_pages_press_buttons_and_aws_keeps_its_paths() -> Result<()
     printed(&["cluster", "create", "other"])?;
     ensure!(printed(&["service", "timeline", "web", "--all-clusters"])?.contains("default/web  "));
     printed(&["task-definition", "deregister", "web:2"])?;
+    ensure!(aws_port::get(address, WEB)?.body.contains("its task definition was deregistered"));
     done(address, "DeleteTaskDefinitions", &json!({ "taskDefinitions": ["web:2"] }))?;
     ensure!(printed(&["service", "revisions", "web"])?.contains("web:1 (current)"));
     printed(&["service", "delete", "web"])?;

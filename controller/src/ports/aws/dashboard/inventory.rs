@@ -1,0 +1,40 @@
+//! Gives pages the documents of other crates, within the visitor's rights.
+
+use std::collections::BTreeMap;
+
+use drydock_access::permissions::Permission;
+use drydock_access::{local_projects, roles};
+use drydock_dashboard::{Function, Inventory};
+use drydock_model::arn::Scope;
+use drydock_proto::control::LocalProject;
+use drydock_state::State;
+
+use crate::requests::caller::Rights;
+use crate::services::{Host, lambda};
+
+pub(super) struct VisibleInventory<'a> {
+    pub(super) host: &'a dyn Host,
+    pub(super) state: &'a State,
+    pub(super) rights: &'a Rights,
+}
+
+impl Inventory for VisibleInventory<'_> {
+    fn functions(&self, scope: &Scope) -> Vec<Function> {
+        lambda::overview::functions(self.state, scope)
+    }
+
+    fn variables(&self, scope: &Scope, function: &Function) -> Option<BTreeMap<String, String>> {
+        // `authorize` would add a refusal to the audit trail at each rendering.
+        let permission = Permission::on("lambda:GetFunctionConfiguration", &function.arn);
+        let is_allowed = match self.rights {
+            Rights::All => true,
+            Rights::User(user) => roles::objection(user, &permission).is_none(),
+            _ => false,
+        };
+        if is_allowed { lambda::overview::variables(self.host, self.state, scope, &function.name) } else { None }
+    }
+
+    fn local_projects(&self) -> Vec<LocalProject> {
+        local_projects::list(self.state)
+    }
+}
