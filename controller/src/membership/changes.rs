@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use drydock_access::dismissals::{DISMISS, RESTORE};
+use drydock_access::local_projects;
 use drydock_consensus::membership::MemberChange;
 use drydock_consensus::{ConfError, RaftId, TransferError};
 use drydock_proto::agent::UsagesWanted;
@@ -100,7 +101,9 @@ impl Core {
                 Ok(RemoveControllerResponse { controllers: self.controllers() }.encode_to_vec())
             }
             "ChangeAccess" => Ok(self.change_access_here(caller, Message::decode(body)?).await?.encode_to_vec()),
-            DISMISS | RESTORE => Ok(self.change_dismissal_here(caller, method, body).await?.encode_to_vec()),
+            DISMISS | RESTORE | local_projects::PUT | local_projects::DELETE => {
+                Ok(self.write_document_here(caller, method, body).await?.encode_to_vec())
+            }
             "InterruptTask" => {
                 let task = self.interrupt_task(InterruptTaskRequest::decode(body)?).await?;
                 Ok(InterruptTaskResponse { task: Some(task) }.encode_to_vec())

@@ -51,14 +51,14 @@ impl Core {
         catch(work).inspect_err(|_| self.metrics.incidents.note_panic("a check")).ok()
     }
 
-    /// Stores or removes an encoded dismissal as the leader, and returns the index in the log.
-    pub(crate) async fn change_dismissal_here(
+    /// Stores or removes a dismissal or a local project as the leader, and returns the index in the log.
+    pub(crate) async fn write_document_here(
         &self,
         caller: &Caller,
         write: &str,
-        dismissal: &[u8],
+        request: &[u8],
     ) -> Result<u64, ApiError> {
-        let command = Command::Call(Call { operation: write.to_owned(), request: dismissal.to_vec() });
+        let command = Command::Call(Call { operation: write.to_owned(), request: request.to_vec() });
         let proposed = self.propose_for(self.stamp(self.leaderships.now().term), caller.clone(), command).await?;
         if let Outcome::Refused(error) = proposed.outcome { Err(error.into()) } else { Ok(proposed.index) }
     }
