@@ -308,11 +308,7 @@ fn advice(exception: &str, message: &str) -> Option<&'static str> {
             "only new tasks can have exec enabled: for a service use `drydock service update SERVICE --enable-execute-command \
              --force-new-deployment --wait`, otherwise `drydock task run --enable-execute-command`",
         ),
-        (
-            "InvalidParameterException",
-            "No Container Instances",
-            "for Fargate, add --launch-type FARGATE; for EC2, start an agent in this cluster: `drydock agent --help`",
-        ),
+        ("InvalidParameterException", "No Container Instances", "add --launch-type FARGATE, or run `drydock agent`"),
         ("ThrottlingException", "", "the control plane is busy; try again in a moment"),
     ];
     let fits = |(name, part, _): &&(&str, &str, &str)| *name == exception && message.contains(part);

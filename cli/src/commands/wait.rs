@@ -57,6 +57,16 @@ enum Stage {
     Going(String),
 }
 
+impl Stage {
+    fn words(&self) -> &str {
+        match self {
+            Self::Going(what) => what,
+            Self::Done => "done",
+            Self::Failed(_) => "failed",
+        }
+    }
+}
+
 /// Waits until the deployment that is PRIMARY in `service` has ended well.
 ///
 /// # Errors
@@ -146,13 +156,9 @@ async fn ended(context: &Context, service: &Service, wait: Wait) -> Result<Servi
         };
         let news = news(&now, &mut seen, live.room().is_some());
         let stage = stage(&now, &wanted);
-        let waits = match &stage {
-            Stage::Going(what) => what.clone(),
-            Stage::Done => "done".to_owned(),
-            Stage::Failed(_) => "failed".to_owned(),
-        };
+        let waits = stage.words();
         let told = now.deployments.iter().filter(|one| live.room().is_none() || !is_past(one, &wanted));
-        let mut block = block(told, &waits, start.elapsed(), live.room());
+        let mut block = block(told, waits, start.elapsed(), live.room());
         // A wait that ends now tells by its error what it waits for.
         let is_late = Instant::now() >= deadline;
         let goes_on = matches!(stage, Stage::Going(_)) && !is_late;
