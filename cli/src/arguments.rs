@@ -8,13 +8,13 @@ use clap::{Arg, Args, CommandFactory as _, FromArgMatches as _, Parser, Subcomma
 use crate::commands::locate::Subject;
 use crate::commands::{
     account_setting, attribute, audit, automation, capacity_provider, check, cluster, container_instance, controller,
-    database, discover, edge, events, exec, listener, load_balancer, logs, names, parameter, secret, service,
+    database, discover, edge, events, exec, listener, load_balancer, logs, names, parameter, ps, run, secret, service,
     service_deployment, stack, target_group, task, task_definition, task_set, token, trust, user,
 };
 use crate::hello;
 use crate::output::{Format, help};
 use crate::processes::{AgentFlags, ControllerFlags, EdgeFlags};
-use crate::{ci, simulate, up};
+use crate::{ci, compose, dev, simulate, up};
 
 /// Where the controllers of `drydock up` listen, as far as three.
 pub const ENDPOINT_DEFAULT: &str = "127.0.0.1:7700,127.0.0.1:7710,127.0.0.1:7720";
@@ -161,8 +161,25 @@ impl Options {
 /// What to do.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Starts controllers and container instances on this machine, and runs until Ctrl-C.
+    /// Builds and deploys the project in this folder, follows its logs, and updates it when you save a file.
+    ///
+    /// Starts a cluster if none is running. The stack's tools get made-up credentials and a state of their own.
+    Dev(dev::Arguments),
+    /// Proposes a drydock.yaml for the project in this folder.
+    Init(dev::init::Arguments),
+    /// Converts Compose files to CloudFormation templates for Fargate.
+    #[command(subcommand)]
+    Compose(compose::Verb),
+    /// Starts controllers and container instances on this machine, and runs until Ctrl-C or, with -d, in the background.
     Up(Box<up::Arguments>),
+    /// Stops the cluster of `drydock up` or `drydock dev`. Its data is kept, unless you add --volumes.
+    Down(up::down::Arguments),
+    /// Lists the services, standalone tasks, databases and functions, with their states and URLs.
+    Ps(ps::Arguments),
+    /// Runs a command in a new task with a service's settings.
+    ///
+    /// Exits with the command's exit code.
+    Run(run::Arguments),
     /// Tests a deployment in a temporary cluster, and reports the result.
     ///
     /// Exit codes: 0 all checks passed; 2 invalid command line or file; 4 a check failed.
@@ -288,7 +305,7 @@ pub enum Command {
     /// Exit codes: 0 all expectations were met; 1 an expectation failed; 2 invalid scenario; 3 the scenario needs a live cluster, and none
     /// was reachable.
     Simulate(Box<simulate::Arguments>),
-    /// Shows the output of a task's containers.
+    /// Shows the logs of services, task families, functions and tasks, or of everything.
     Logs(logs::Arguments),
     /// Runs a command or a shell in a task's container.
     ///

@@ -10,6 +10,7 @@ pub mod aws_flags;
 pub mod ci;
 pub mod client;
 pub mod commands;
+pub mod compose;
 pub mod dev;
 pub mod failure;
 pub mod hello;
@@ -101,6 +102,10 @@ pub fn run(cli: Cli) -> Result<(), Failure> {
         }),
         Command::Ci { verb: None, arguments } => processes::on_one_thread(ci::run(*arguments, screen(&options))),
         Command::Up(arguments) => processes::on_one_thread(up::run(*arguments, screen(&options))),
+        Command::Down(arguments) => processes::on_one_thread(up::down::run(arguments, screen(&options))),
+        Command::Dev(arguments) => processes::on_one_thread(dev::run(arguments, &options, screen(&options))),
+        Command::Init(arguments) => dev::init::run(&arguments, &screen(&options)),
+        Command::Compose(verb) => compose::run(verb, &screen(&options)),
         Command::Simulate(arguments) if !arguments.is_live() => simulate::run(&arguments, &screen(&options)),
         Command::Check(arguments) if arguments.is_offline() => {
             // The client only carries the region, and never connects.
@@ -171,6 +176,8 @@ async fn carry_out(context: Context, command: Command) -> Result<(), Failure> {
         Command::Events(arguments) => commands::events::run(&context, arguments).await,
         Command::Exec(arguments) => commands::exec::run(&context, arguments).await,
         Command::Forward(arguments) => Box::pin(commands::forward::run(&context, arguments)).await,
+        Command::Ps(arguments) => commands::ps::run(&context, arguments).await,
+        Command::Run(arguments) => Box::pin(commands::run::run(&context, arguments)).await,
         Command::Logs(arguments) => commands::logs::run(&context, arguments).await,
         // The other commands ask no controller: `run` has carried them out.
         _ => Ok(()),

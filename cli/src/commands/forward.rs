@@ -52,14 +52,10 @@ struct Destination {
 /// # Errors
 /// The destination doesn't exist or doesn't run, the user lacks the right, or the local port is taken.
 pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
-    let mut stop = std::pin::pin!(stop_signal());
+    let stop = stop_signal();
     let name = &arguments.name;
-    let service = name.strip_prefix("service/").unwrap_or(name);
-    let is_database = service == name && database::server(context, name).await?.is_some();
-    let context = &locate(context.clone(), (!is_database).then(|| Subject::task_or_service(service))).await?.context;
-    // Tasks are replaced, so each connection looks for the current one.
-    let find = async || find_destination(context, service, is_database, arguments.remote_port).await;
-    let first = find().await?;
+    let route = Route::to(context, name, arguments.remote_port).await?;
+    let first = route.destination().await?;
     // A missing right would otherwise show only as a client's broken connection.
     first.probe().await?;
 
@@ -74,19 +70,48 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
         .screen
         .answer_line(&summary, || format!("{address} leads to port {} of {name} until Ctrl-C", first.port))?;
 
-    let mut connections = FuturesUnordered::new();
-    loop {
-        tokio::select! {
-            accepted = listener.accept(), if connections.len() < CONNECTIONS_MAX => {
-                let (client, _) = accepted.map_err(Failure::system("can't accept a connection"))?;
-                connections.push(Box::pin(async { find().await?.relay(client).await }));
-            }
-            Some(outcome) = connections.next() => {
-                if let Err(failure) = outcome {
-                    context.screen.note(&format!("a connection failed: {failure}"));
+    tokio::select! {
+        failure = route.serve(listener) => Err(failure),
+        () = stop => Ok(()),
+    }
+}
+
+/// The way to a database, a cache, a service or a task.
+pub(crate) struct Route {
+    context: Context,
+    name: String,
+    pub(crate) is_database: bool,
+    remote_port: Option<u16>,
+}
+
+impl Route {
+    pub(crate) async fn to(context: &Context, name: &str, remote_port: Option<u16>) -> Result<Self, Failure> {
+        let service = name.strip_prefix("service/").unwrap_or(name);
+        let is_database = service == name && database::server(context, name).await?.is_some();
+        let context = locate(context.clone(), (!is_database).then(|| Subject::task_or_service(service))).await?.context;
+        Ok(Self { context, name: service.to_owned(), is_database, remote_port })
+    }
+
+    /// Tasks are replaced, so each connection looks for the current one.
+    async fn destination(&self) -> Result<Destination, Failure> {
+        find_destination(&self.context, &self.name, self.is_database, self.remote_port).await
+    }
+
+    /// Relays the listener's connections until it fails.
+    pub(crate) async fn serve(&self, listener: TcpListener) -> Failure {
+        let mut connections = FuturesUnordered::new();
+        loop {
+            tokio::select! {
+                accepted = listener.accept(), if connections.len() < CONNECTIONS_MAX => match accepted {
+                    Ok((client, _)) => connections.push(Box::pin(async { self.destination().await?.relay(client).await })),
+                    Err(error) => return Failure::system("can't accept a connection")(error),
+                },
+                Some(outcome) = connections.next() => {
+                    if let Err(failure) = outcome {
+                        self.context.screen.note(&format!("a connection to {} failed: {failure}", self.name));
+                    }
                 }
             }
-            () = &mut stop => return Ok(()),
         }
     }
 }

@@ -1,0 +1,174 @@
+//! Brings the images and the cluster's overrides up to date, one build at a time, and replaces the tasks that are outdated.
+
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use drydock_proto::control::{LocalOverride, LocalRule};
+use tokio::sync::Notify;
+
+use super::changes::{Change, Files};
+use super::images::{self, Repository};
+use super::plan::Image;
+use super::session::Session;
+use crate::failure::Failure;
+
+/// Copied files are put into the image once nothing was saved for this long, so that the application reloads on an idle machine.
+const COPY_SETTLING: Duration = Duration::from_secs(1);
+
+/// The work that saved files have caused.
+#[derive(Default)]
+pub(super) struct Backlog {
+    by_image: RefCell<BTreeMap<String, Update>>,
+    has_new_plan: Cell<bool>,
+    arrival: Notify,
+}
+
+struct Update {
+    change: Change,
+    /// The ARNs of the tasks that have the whole change already.
+    current_tasks: BTreeSet<String>,
+}
+
+impl Backlog {
+    pub(super) fn add(&self, image: &Image, change: Change, current_tasks: BTreeSet<String>) {
+        let mut by_image = self.by_image.borrow_mut();
+        if let Some(update) = by_image.get_mut(&image.name) {
+            update.change.merge(change);
+            update.current_tasks.retain(|arn| current_tasks.contains(arn));
+        } else {
+            by_image.insert(image.name.clone(), Update { change, current_tasks });
+        }
+        self.arrival.notify_one();
+    }
+
+    pub(super) fn add_plan(&self) {
+        self.has_new_plan.set(true);
+        self.arrival.notify_one();
+    }
+
+    fn is_urgent(&self) -> bool {
+        self.has_new_plan.get() || self.by_image.borrow().values().any(|update| update.current_tasks.is_empty())
+    }
+}
+
+/// The latest version of an image.
+struct Version {
+    image: Image,
+    /// The result of the last build from the Dockerfile.
+    base: String,
+    /// The files that were synchronized since then.
+    files: Files,
+    /// The base with those files.
+    name: String,
+    /// The last update has failed, so the next one must make up for it.
+    is_behind: bool,
+}
+
+pub(super) struct Builder<'a> {
+    session: &'a Session,
+    versions: BTreeMap<String, Version>,
+}
+
+impl<'a> Builder<'a> {
+    pub(super) const fn new(session: &'a Session) -> Self {
+        Self { session, versions: BTreeMap::new() }
+    }
+
+    /// Never returns.
+    pub(super) async fn run(mut self) {
+        let session = self.session;
+        let backlog = &session.backlog;
+        loop {
+            backlog.arrival.notified().await;
+            while !backlog.is_urgent() && tokio::time::timeout(COPY_SETTLING, backlog.arrival.notified()).await.is_ok() {}
+            if backlog.has_new_plan.take() {
+                if let Err(failure) = self.apply_plan().await {
+                    session.report(Err(failure));
+                    // The next saved file may correct the build.
+                    backlog.has_new_plan.set(true);
+                    continue;
+                }
+                session.deployment_request.notify_one();
+            }
+            for (name, update) in backlog.by_image.take() {
+                if let Err(failure) = self.apply_update(&name, update).await {
+                    session.report(Err(failure));
+                    session.say(&format!("the previous version of {name} keeps running"));
+                }
+            }
+        }
+    }
+
+    /// Builds the images that are new or have new settings, and applies the plan's overrides.
+    pub(super) async fn apply_plan(&mut self) -> Result<(), Failure> {
+        let session = self.session;
+        let plan = session.plan();
+        self.versions.retain(|_, version| plan.images.contains(&version.image));
+        if let Some(docker) = &session.docker {
+            for image in &plan.images {
+                if !self.versions.contains_key(&image.name) {
+                    let base = Repository::of(docker, &plan.name, image).build(&session.console).await?;
+                    let version = Version { image: image.clone(), name: base.clone(), base, files: Files::new(), is_behind: false };
+                    self.versions.insert(image.name.clone(), version);
+                }
+            }
+        }
+        self.publish(&BTreeSet::new(), &[]).await
+    }
+
+    async fn apply_update(&mut self, name: &str, update: Update) -> Result<(), Failure> {
+        let session = self.session;
+        // A newer plan may have dropped the image.
+        let Some((docker, version)) = session.docker.as_ref().zip(self.versions.get_mut(name)) else { return Ok(()) };
+        let Update { change, mut current_tasks } = update;
+        let was_behind = std::mem::replace(&mut version.is_behind, true);
+        if was_behind {
+            current_tasks.clear();
+        }
+        version.files.extend(change.files);
+        let repository = Repository::of(docker, &session.plan().name, &version.image);
+        if change.needs_build || was_behind || !images::can_add(&version.files) {
+            version.base = repository.build(&session.console).await?;
+            version.files.clear();
+            version.name.clone_from(&version.base);
+        } else if !version.files.is_empty() {
+            version.name = repository.add_files(&version.base, &version.files, &session.console).await?;
+        }
+        version.is_behind = false;
+        let restarts = if change.needs_restart { version.image.users.clone() } else { Vec::new() };
+        self.publish(&current_tasks, &restarts).await
+    }
+
+    fn rules(&self) -> Vec<LocalRule> {
+        let plan = self.session.plan();
+        let mut rules = Vec::new();
+        for version in plan.images.iter().filter_map(|image| self.versions.get(&image.name)) {
+            let change = LocalOverride { image: version.name.clone(), ..Default::default() };
+            rules.extend(version.image.users.iter().map(|user| LocalRule { change: Some(change.clone()), ..user.clone() }));
+        }
+        rules.extend(plan.rules.iter().cloned());
+        rules
+    }
+
+    /// Stores the overrides, and redeploys the services for which they have changed, or which `restarts` selects.
+    async fn publish(&self, current_tasks: &BTreeSet<String>, restarts: &[LocalRule]) -> Result<(), Failure> {
+        let session = self.session;
+        let rules = self.rules();
+        let previous = session.record.update(|project| project.rules.clone_from(&rules)).await?;
+        for service in session.services.list(&previous).await? {
+            let has_changed = service.overrides(&rules) != service.overrides(&previous.rules);
+            if has_changed || !service.containers(restarts).is_empty() {
+                session.services.redeploy(service, current_tasks).await?;
+            }
+        }
+        if let Some(docker) = &session.docker {
+            // A task that is just starting still needs the previous image.
+            let changes = rules.iter().chain(&previous.rules).filter_map(|rule| rule.change.as_ref());
+            let mut needed: Vec<&str> = changes.map(|change| change.image.as_str()).collect();
+            needed.extend(self.versions.values().map(|version| version.base.as_str()));
+            images::remove_others(docker, &previous.name, &needed).await?;
+        }
+        Ok(())
+    }
+}
