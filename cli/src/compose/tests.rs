@@ -150,7 +150,10 @@ fn a_service_s_user_owns_the_volumes_that_it_writes() {
     let containers = outcome.containers("DbTask");
     let helper = &containers[1];
     assert_eq!(containers[0]["DependsOn"][0]["ContainerName"], helper["Name"]);
-    assert_eq!(json!([helper["Image"], helper["EntryPoint"], helper["Command"]]), json!(["db", ["chown", "postgres"], ["/db"]]));
+    assert_eq!(
+        json!([helper["Image"], helper["EntryPoint"], helper["Command"]]),
+        json!(["db", ["chown", "postgres"], ["/db"]])
+    );
 }
 
 #[test]

@@ -88,7 +88,8 @@ impl ImageRules {
             Dockerfile::Usual | Dockerfile::Inline(_) => image.context.join("Dockerfile"),
         };
         let ignore_files = [dockerfile.with_added_extension("dockerignore"), image.context.join(".dockerignore")];
-        let invalid = |error| Failure::Usage(format!("the image {} has an invalid ignore pattern: {error}", image.name));
+        let invalid =
+            |error| Failure::Usage(format!("the image {} has an invalid ignore pattern: {error}", image.name));
         let context_patterns = Patterns::parse(read_first(&ignore_files)?.lines()).map_err(invalid)?;
         let watch_patterns = image.watch.iter().map(|rule| Patterns::parse(rule.ignore.iter().map(String::as_str)));
         let watch_patterns = watch_patterns.collect::<Result<_, _>>().map_err(invalid)?;
@@ -100,7 +101,8 @@ impl ImageRules {
             return Change { needs_build: true, ..Change::default() };
         }
         let rules = self.image.watch.iter().zip(&self.watch_patterns);
-        let candidates = rules.filter_map(|(rule, patterns)| Some((rule, patterns, path.strip_prefix(&rule.path).ok()?)));
+        let candidates =
+            rules.filter_map(|(rule, patterns)| Some((rule, patterns, path.strip_prefix(&rule.path).ok()?)));
         let Some((rule, patterns, rest)) = candidates.min_by_key(|(_, _, rest)| rest.components().count()) else {
             let needs_build = path.starts_with(&self.image.context) && !is_mounted && !self.is_excluded(path);
             return Change { needs_build, ..Change::default() };
@@ -120,7 +122,9 @@ impl ImageRules {
         match &rule.action {
             Action::Rebuild => Change { needs_build: true, ..Change::default() },
             Action::Sync(target) => Change { files: files_below(target), ..Change::default() },
-            Action::SyncAndRestart(target) => Change { files: files_below(target), needs_restart: true, ..Change::default() },
+            Action::SyncAndRestart(target) => {
+                Change { files: files_below(target), needs_restart: true, ..Change::default() }
+            }
             Action::Restart => Change { needs_restart: true, ..Change::default() },
             Action::Ignore => Change::default(),
         }
@@ -162,7 +166,11 @@ mod tests {
             rule("data/settings", Action::Restart),
             rule("mounted", Action::Ignore),
         ];
-        let mount = |path: &str, read_only| LocalMount { source: folder.join(path).display().to_string(), target: "/m".to_owned(), read_only };
+        let mount = |path: &str, read_only| LocalMount {
+            source: folder.join(path).display().to_string(),
+            target: "/m".to_owned(),
+            read_only,
+        };
         let mounts = vec![mount("data", false), mount("shared", true), LocalMount::default()];
         Plan {
             name: "shop".to_owned(),
@@ -170,7 +178,10 @@ mod tests {
             sources: vec![folder.join("drydock.yaml")],
             stack: Stack::Converted(Converted::default()),
             images: vec![Image { context: folder.to_owned(), watch, ..Image::default() }],
-            rules: vec![LocalRule { change: Some(LocalOverride { mounts, ..Default::default() }), ..Default::default() }],
+            rules: vec![LocalRule {
+                change: Some(LocalOverride { mounts, ..Default::default() }),
+                ..Default::default()
+            }],
             ports: Vec::new(),
             setup: Vec::new(),
             notes: Vec::new(),
@@ -203,7 +214,8 @@ mod tests {
             assert_eq!(words.join(" "), expected, "{names}");
             assert_eq!(change.is_empty(), expected.is_empty(), "{names}");
         }
-        let sources = ["drydock.yaml", "Dockerfile.dockerignore", "main.go"].map(|name| rules.is_source(&folder.path().join(name)));
+        let sources = ["drydock.yaml", "Dockerfile.dockerignore", "main.go"]
+            .map(|name| rules.is_source(&folder.path().join(name)));
         assert_eq!(sources, [true, true, false]);
     }
 }

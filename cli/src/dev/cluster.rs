@@ -17,7 +17,8 @@ pub(super) async fn connect(options: &Options, runtime: Runtime, screen: Screen)
     let mut client = Client::of(options)?;
     if options.endpoint.is_none() {
         // Credentials name their controllers, and those may run somebody's real services.
-        let is_local = |address: &&String| address.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_loopback());
+        let is_local =
+            |address: &&String| address.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_loopback());
         if let Some(address) = client.addresses().iter().find(|address| !is_local(address)) {
             return Err(Failure::Usage(format!(
                 "your credentials lead to the cluster at {address}, which may not be for development: name a cluster with --endpoint"
@@ -50,9 +51,12 @@ pub(super) async fn engine(context: &Context) -> Result<Option<Docker>, Failure>
     let request = ListContainerInstancesRequest { cluster: context.in_cluster(), ..Default::default() };
     let arns = client.ask(Kind::Read, request).await?.container_instance_arns;
     let (instances, _) = pages::instances(&client, &context.cluster, &arns).await?;
-    let versions = instances.iter().filter(|instance| instance.agent_connected()).filter_map(|instance| instance.version_info.as_ref());
-    let engines: Vec<&str> = versions.map(|version| version.docker_version()).collect();
-    if !engines.is_empty() && engines.iter().all(|engine| engine.contains("simulated")) {
+    let versions = instances
+        .iter()
+        .filter(|instance| instance.agent_connected())
+        .filter_map(|instance| instance.version_info.as_ref());
+    let engines: Vec<_> = versions.map(|version| &version.docker_version).collect();
+    if !engines.is_empty() && engines.iter().all(|engine| engine.is_none()) {
         context.screen.note("note: this cluster simulates its containers, so no image is built and no port is opened");
         return Ok(None);
     }

@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 use drydock_proto::control::CheckRequest;
 use drydock_words::findings::{Detail, counts, lines, printable};
 
+use super::images;
 use super::ports::{self, OpenPort};
 use super::services::{LOOK_PAUSE, Service};
 use super::session::Session;
 use super::stack::{self, Site};
-use super::images;
 use crate::commands::{check, run, service_traffic};
 use crate::failure::Failure;
 use crate::output::print;
@@ -118,10 +118,13 @@ impl<'a> Deployer<'a> {
         session.record.update(|project| project.is_deploying = true).await?;
         let deployed = Box::pin(stack::deploy(&session.plan().stack, &site(session))).await?;
         session.services.set_deployed(&deployed.services);
-        let previous = session.record.update(|project| {
-            project.is_deploying = false;
-            project.families.clone_from(&deployed.families);
-        }).await?;
+        let previous = session
+            .record
+            .update(|project| {
+                project.is_deploying = false;
+                project.families.clone_from(&deployed.families);
+            })
+            .await?;
         session.families.send_replace(deployed.families);
         self.outputs = deployed.outputs;
 
@@ -130,7 +133,10 @@ impl<'a> Deployer<'a> {
         for service in services {
             // An interrupted deployment has left this service without its overrides.
             let was_unclaimed = !previous.families.iter().any(|family| family == service.definition.family());
-            if was_unclaimed && !service.was_created_after(session.services.start) && !service.overrides(&previous.rules).is_empty() {
+            if was_unclaimed
+                && !service.was_created_after(session.services.start)
+                && !service.overrides(&previous.rules).is_empty()
+            {
                 session.services.redeploy(service, &BTreeSet::new()).await?;
             }
         }
@@ -150,7 +156,12 @@ impl<'a> Deployer<'a> {
         }
         for service in services.iter().filter(|_| !subjects.is_empty()) {
             for container in &service.definition.container_definitions {
-                self.session.say(&format!("  service {} has the container {} with the image {}", service.name(), container.name(), container.image()));
+                self.session.say(&format!(
+                    "  service {} has the container {} with the image {}",
+                    service.name(),
+                    container.name(),
+                    container.image()
+                ));
             }
         }
     }
@@ -164,11 +175,13 @@ impl<'a> Deployer<'a> {
         let services = self.services().await?;
         for step in &plan.setup {
             let command = step.command.join(" ");
-            let unknown = || Failure::Usage(format!("the set-up needs the service {}, which the stack lacks", step.service));
+            let unknown =
+                || Failure::Usage(format!("the set-up needs the service {}, which the stack lacks", step.service));
             let service = services.iter().find(|service| service.is_named(&step.service)).ok_or_else(unknown)?;
             session.say(&format!("setting up: {command}"));
             let outcome = Box::pin(run::borrow_service(&service.context, service.name(), &step.command)).await;
-            outcome.map_err(|failure| Failure::Wait(format!("the set-up command `{command}` has failed: {failure}")))?;
+            outcome
+                .map_err(|failure| Failure::Wait(format!("the set-up command `{command}` has failed: {failure}")))?;
         }
         session.record.update(|project| project.is_set_up = true).await.map(drop)
     }
@@ -180,7 +193,8 @@ impl<'a> Deployer<'a> {
         loop {
             let mut names = Vec::new();
             for service in self.services().await? {
-                let is_changing = self.session.services.is_rolling_out(&service) || (goal == Goal::Steady && service.is_deploying());
+                let is_changing =
+                    self.session.services.is_rolling_out(&service) || (goal == Goal::Steady && service.is_deploying());
                 if is_changing || !service.is_serving(&BTreeSet::new()).await? {
                     names.push(service.name().to_owned());
                 }
@@ -210,13 +224,21 @@ impl<'a> Deployer<'a> {
             }
         }
         rows.dedup();
-        rows.extend(self.open_ports.iter().map(|open| (format!("{}:{}", open.port.service, open.port.remote), open.address.to_string())));
+        rows.extend(
+            self.open_ports
+                .iter()
+                .map(|open| (format!("{}:{}", open.port.service, open.port.remote), open.address.to_string())),
+        );
         rows.extend(self.outputs.iter().map(|(name, value)| (format!("output {name}"), printable(value))));
 
         let findings = check::ask(&context.client, CheckRequest::default()).await?.ok_or_else(check::too_old)?.findings;
         let mut text = vec![String::new()];
         text.extend(lines(&findings, Detail::Brief));
-        text.push(if findings.is_empty() { "No findings.".to_owned() } else { format!("Findings: {}.", counts(&findings)) });
+        text.push(if findings.is_empty() {
+            "No findings.".to_owned()
+        } else {
+            format!("Findings: {}.", counts(&findings))
+        });
         text.push(String::new());
         let width = rows.iter().map(|(label, _)| label.len()).max().unwrap_or(0);
         text.extend(rows.iter().map(|(label, value)| format!("{label:width$}  {value}")));

@@ -46,7 +46,8 @@ pub(super) fn can_add(files: &Files) -> bool {
 
 impl<'a> Repository<'a> {
     pub(super) fn of(docker: &'a Docker, project: &str, image: &'a Image) -> Self {
-        let words: Vec<&str> = image.name.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
+        let words: Vec<&str> =
+            image.name.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
         let label = if words.is_empty() { "image".to_owned() } else { words.join("-").to_ascii_lowercase() };
         Self { docker, image, name: format!("{NAMESPACE}/{project}/{label}") }
     }
@@ -77,7 +78,8 @@ impl<'a> Repository<'a> {
         let failure = || Failure::system("can't collect the changed files");
         let scratch = tempfile::tempdir().map_err(failure())?;
         std::fs::write(scratch.path().join("files.tar"), sync::pack(files)?.archive).map_err(failure())?;
-        std::fs::write(scratch.path().join("Dockerfile"), format!("FROM {base}\nADD files.tar /\n")).map_err(failure())?;
+        std::fs::write(scratch.path().join("Dockerfile"), format!("FROM {base}\nADD files.tar /\n"))
+            .map_err(failure())?;
         let mut command = self.command(scratch.path());
         command.args(self.image.build_options.iter().filter(|option| option.starts_with("--platform=")));
         self.finish(command, console).await

@@ -59,7 +59,9 @@ pub struct Arguments {
 /// The project's files are wrong, its tools can't be isolated, or the first build or deployment fails.
 pub async fn run(arguments: Arguments, options: &Options, screen: Screen) -> Result<(), Failure> {
     if !screen.is_for_people() {
-        return Err(Failure::Usage("`drydock dev` prints only text: use `drydock ps` or `drydock check` for JSON".to_owned()));
+        return Err(Failure::Usage(
+            "`drydock dev` prints only text: use `drydock ps` or `drydock check` for JSON".to_owned(),
+        ));
     }
     let plan = project::read(arguments.file.as_deref())?;
     let context = cluster::connect(options, arguments.runtime, screen).await?;

@@ -28,8 +28,10 @@ pub(super) struct OpenPort {
 pub(super) async fn update(session: &Session, services: &[Service], open_ports: &mut Vec<OpenPort>) {
     let plan = session.plan();
     let find = |port: &Port| services.iter().find(|service| service.is_named(&port.service));
-    let destination = |port: &Port| find(port).map_or_else(|| port.service.clone(), |service| format!("service/{}", service.name()));
-    let is_outdated = |open: &mut OpenPort| !plan.ports.contains(&open.port) || open.destination != destination(&open.port);
+    let destination =
+        |port: &Port| find(port).map_or_else(|| port.service.clone(), |service| format!("service/{}", service.name()));
+    let is_outdated =
+        |open: &mut OpenPort| !plan.ports.contains(&open.port) || open.destination != destination(&open.port);
     for open in open_ports.extract_if(.., is_outdated) {
         open.server.abort();
         // The number is free once the task has ended.
@@ -43,18 +45,32 @@ pub(super) async fn update(session: &Session, services: &[Service], open_ports: 
     }
 }
 
-async fn open(session: &Session, port: &Port, service: Option<&Service>, destination: String) -> Result<OpenPort, Failure> {
+async fn open(
+    session: &Session,
+    port: &Port,
+    service: Option<&Service>,
+    destination: String,
+) -> Result<OpenPort, Failure> {
     let context = service.map_or(&session.context, |service| &service.context);
     let route = Route::to(context, &destination, Some(port.remote)).await?;
     if service.is_none() && !route.is_database {
-        return Err(Failure::Usage(format!("port {} isn't opened: the stack has no service or database {destination}", port.local)));
+        return Err(Failure::Usage(format!(
+            "port {} isn't opened: the stack has no service or database {destination}",
+            port.local
+        )));
     }
     let substitute = if port.local < UNPRIVILEGED_MIN { port.local + SUBSTITUTE_OFFSET } else { 0 };
     let candidates = [port.local, substitute, 0].map(|number| SocketAddr::from((Ipv4Addr::LOCALHOST, number)));
-    let listener = TcpListener::bind(candidates.as_slice()).await.map_err(Failure::system("can't open a local port"))?;
+    let listener =
+        TcpListener::bind(candidates.as_slice()).await.map_err(Failure::system("can't open a local port"))?;
     let address = listener.local_addr().map_err(Failure::system("can't open a local port"))?;
     if port.local != 0 && port.local != address.port() {
-        session.say(&format!("note: port {} is taken or needs root, so {} gets port {}", port.local, port.service, address.port()));
+        session.say(&format!(
+            "note: port {} is taken or needs root, so {} gets port {}",
+            port.local,
+            port.service,
+            address.port()
+        ));
     }
     let screen = session.context.screen;
     let server = tokio::task::spawn_local(async move {

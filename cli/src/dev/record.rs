@@ -4,7 +4,9 @@ use std::fs::{DirBuilder, File, TryLockError};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
-use drydock_proto::control::{DeleteLocalProjectRequest, ListLocalProjectsRequest, LocalProject, PutLocalProjectRequest};
+use drydock_proto::control::{
+    DeleteLocalProjectRequest, ListLocalProjectsRequest, LocalProject, PutLocalProjectRequest,
+};
 use tokio::sync::Mutex;
 
 use super::plan::Plan;
@@ -23,8 +25,11 @@ pub(super) struct Record {
 }
 
 async fn find(client: &Client, name: &str) -> Result<Option<LocalProject>, Failure> {
-    let response = client.ask(Kind::Read, ListLocalProjectsRequest {}).await.map(Some).or_else(Failure::unless_unimplemented)?;
-    let response = response.ok_or_else(|| Failure::Other("the running cluster is too old for `drydock dev`: stop or upgrade it".to_owned()))?;
+    let response =
+        client.ask(Kind::Read, ListLocalProjectsRequest {}).await.map(Some).or_else(Failure::unless_unimplemented)?;
+    let response = response.ok_or_else(|| {
+        Failure::Other("the running cluster is too old for `drydock dev`: stop or upgrade it".to_owned())
+    })?;
     Ok(response.projects.into_iter().find(|project| project.name == name))
 }
 
@@ -49,12 +54,18 @@ impl Record {
 
     /// Keeps a second command from changing the project, until the file is dropped.
     pub(super) fn claim(&self) -> Result<File, Failure> {
-        lock(&self.state_folder.with_file_name("dev.lock"), "another `drydock dev` is running this project: stop it first")
+        lock(
+            &self.state_folder.with_file_name("dev.lock"),
+            "another `drydock dev` is running this project: stop it first",
+        )
     }
 
     /// Keeps `--plan` and a deployment from using the state folder at the same time.
     pub(super) fn lock_state(&self) -> Result<File, Failure> {
-        lock(&self.state_folder.join("tools.lock"), "another `drydock dev` is planning or deploying this project: try again afterwards")
+        lock(
+            &self.state_folder.join("tools.lock"),
+            "another `drydock dev` is planning or deploying this project: try again afterwards",
+        )
     }
 
     pub(super) async fn get(&self) -> LocalProject {
@@ -93,7 +104,8 @@ impl Record {
     }
 
     pub(super) fn remove_state(&self) -> Result<(), Failure> {
-        std::fs::remove_dir_all(&self.state_folder).map_err(Failure::system(format!("can't remove {}", self.state_folder.display())))
+        std::fs::remove_dir_all(&self.state_folder)
+            .map_err(Failure::system(format!("can't remove {}", self.state_folder.display())))
     }
 }
 

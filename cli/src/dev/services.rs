@@ -8,8 +8,8 @@ use std::time::{Duration, Instant, SystemTime};
 use drydock_model::local;
 use drydock_proto::control::{LocalOverride, LocalProject, LocalRule, LocateRequest, Location};
 use drydock_proto::ecs::{
-    self, DeploymentControllerType, DeploymentRolloutState, DeploymentStrategy, DescribeTaskDefinitionRequest, ListTasksRequest,
-    StopTaskRequest, Task, TaskDefinition, UpdateServiceRequest,
+    self, DeploymentControllerType, DeploymentRolloutState, DeploymentStrategy, DescribeTaskDefinitionRequest,
+    ListTasksRequest, StopTaskRequest, Task, TaskDefinition, UpdateServiceRequest,
 };
 use drydock_proto::elasticloadbalancingv2::{TargetDescription, TargetHealthStateEnum};
 use drydock_words::address::target_groups;
@@ -37,7 +37,9 @@ impl Service {
     /// `None` if the service is gone, or has nothing to run.
     async fn read(context: Context, name: &str) -> Result<Option<Self>, Failure> {
         let (mut descriptions, _) = pages::services(&context.client, &context.cluster, &[name.to_owned()]).await?;
-        let Some(description) = descriptions.pop().filter(|service| service.status() == "ACTIVE") else { return Ok(None) };
+        let Some(description) = descriptions.pop().filter(|service| service.status() == "ACTIVE") else {
+            return Ok(None);
+        };
         let of_task_set = description.task_sets.first().and_then(|set| set.task_definition.as_ref());
         let Some(arn) = description.task_definition.as_ref().or(of_task_set) else { return Ok(None) };
         let request = DescribeTaskDefinitionRequest { task_definition: Some(arn.clone()), ..Default::default() };
@@ -75,14 +77,21 @@ impl Service {
     pub(super) fn is_deploying(&self) -> bool {
         self.description.deployments.iter().any(|deployment| {
             deployment.status() == "PRIMARY"
-                && matches!(deployment.rollout_state(), DeploymentRolloutState::InProgress | DeploymentRolloutState::Failed)
+                && matches!(
+                    deployment.rollout_state(),
+                    DeploymentRolloutState::InProgress | DeploymentRolloutState::Failed
+                )
         })
     }
 
     /// The tasks that aren't stopping.
     pub(super) async fn tasks(&self) -> Result<Vec<Task>, Failure> {
         let context = &self.context;
-        let request = ListTasksRequest { cluster: context.in_cluster(), service_name: Some(self.name().to_owned()), ..Default::default() };
+        let request = ListTasksRequest {
+            cluster: context.in_cluster(),
+            service_name: Some(self.name().to_owned()),
+            ..Default::default()
+        };
         let arns = pages::task_arns(&context.client, request).await?;
         Ok(pages::tasks(&context.client, &context.cluster, &arns).await?.0)
     }
@@ -100,7 +109,9 @@ impl Service {
             let mut healthy_targets = Vec::new();
             for group in &groups {
                 let mut targets = target_group::health(&self.context, group).await?.target_health_descriptions;
-                targets.retain(|target| target.target_health.as_ref().is_some_and(|health| health.state() == TargetHealthStateEnum::Healthy));
+                targets.retain(|target| {
+                    target.target_health.as_ref().is_some_and(|health| health.state() == TargetHealthStateEnum::Healthy)
+                });
                 healthy_targets.extend(targets.into_iter().filter_map(|target| target.target));
             }
             tasks.retain(|task| healthy_targets.iter().any(|target| leads_to(target, task)));
@@ -112,7 +123,9 @@ impl Service {
         let controller = self.description.deployment_controller.as_ref();
         let configuration = self.description.deployment_configuration.as_ref();
         controller.is_none_or(|controller| controller.r#type() == DeploymentControllerType::Ecs)
-            && configuration.is_none_or(|settings| matches!(settings.strategy(), DeploymentStrategy::Unspecified | DeploymentStrategy::Rolling))
+            && configuration.is_none_or(|settings| {
+                matches!(settings.strategy(), DeploymentStrategy::Unspecified | DeploymentStrategy::Rolling)
+            })
     }
 
     async fn stop(&self, arns: &BTreeSet<String>) -> Result<(), Failure> {
@@ -172,7 +185,12 @@ impl Services {
     pub(super) fn set_deployed(&self, arns: &[String]) {
         let location = |arn: &String| {
             let mut names = arn.rsplit('/').map(str::to_owned);
-            Some(Location { region: arn.split(':').nth(3)?.to_owned(), service: names.next()?, cluster: names.next()?, ..Default::default() })
+            Some(Location {
+                region: arn.split(':').nth(3)?.to_owned(),
+                service: names.next()?,
+                cluster: names.next()?,
+                ..Default::default()
+            })
         };
         self.locations.replace(Some(arns.iter().filter_map(location).collect()));
     }
@@ -191,7 +209,9 @@ impl Services {
     }
 
     async fn read(&self, locations: &[Location]) -> Result<Vec<Service>, Failure> {
-        let reads = locations.iter().map(async |location| Service::read(self.context.at(location, "")?, &location.service).await);
+        let reads = locations
+            .iter()
+            .map(async |location| Service::read(self.context.at(location, "")?, &location.service).await);
         Ok(try_join_all(reads).await?.into_iter().flatten().collect())
     }
 
@@ -235,7 +255,9 @@ impl Services {
                         continue;
                     }
                     let name = rollout.service.name();
-                    console.line(&format!("the new version of {name} still isn't ready: see `drydock service explain {name}`"));
+                    console.line(&format!(
+                        "the new version of {name} still isn't ready: see `drydock service explain {name}`"
+                    ));
                 }
                 self.rollouts.borrow_mut().retain(|_, other| !Rc::ptr_eq(other, &rollout));
             }

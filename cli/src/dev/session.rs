@@ -41,7 +41,13 @@ pub(super) struct Session {
 }
 
 impl Session {
-    pub(super) fn new(context: Context, docker: Option<Docker>, record: Record, plan: Plan, project_file: Option<PathBuf>) -> Self {
+    pub(super) fn new(
+        context: Context,
+        docker: Option<Docker>,
+        record: Record,
+        plan: Plan,
+        project_file: Option<PathBuf>,
+    ) -> Self {
         Self {
             console: Console::new(&context.screen),
             services: Services::new(context.clone()),

@@ -41,7 +41,9 @@ pub(super) fn pack(files: &Files) -> Result<Parcel, Failure> {
     for (target, source) in files {
         match append(&mut builder, source, target.strip_prefix("/").unwrap_or(target)) {
             Ok(()) => {}
-            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => removals.push(target.display().to_string()),
+            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
+                removals.push(target.display().to_string())
+            }
             Err(error) => return Err(Failure::system(format!("can't read {}", source.display()))(error)),
         }
     }
@@ -91,7 +93,8 @@ pub(super) async fn copy(session: &Session, docker: &Docker, image: &Image, chan
                     current_tasks.extend(tasks.iter().map(|task| task.task_arn().to_owned()));
                     session.say(&format!("synchronized {} to {}", describe(&change.files), service.name()));
                 }
-                Err(failure) => session.say(&format!("{} is redeployed, because the files can't be copied: {failure}", service.name())),
+                Err(failure) => session
+                    .say(&format!("{} is redeployed, because the files can't be copied: {failure}", service.name())),
             }
         }
         Ok(())
@@ -111,7 +114,9 @@ async fn copy_to_task(docker: &Docker, task: &Task, names: &BTreeSet<String>, pa
     let containers = task.containers.iter().filter(|container| names.contains(container.name()));
     for container in containers.filter(|container| container.last_status() != "STOPPED") {
         let copying = copy_to_container(docker, container.runtime_id(), parcel);
-        tokio::time::timeout(COPY_MAX, copying).await.map_err(|_| Failure::Other("Docker doesn't respond".to_owned()))??;
+        tokio::time::timeout(COPY_MAX, copying)
+            .await
+            .map_err(|_| Failure::Other("Docker doesn't respond".to_owned()))??;
     }
     Ok(())
 }
@@ -119,9 +124,12 @@ async fn copy_to_task(docker: &Docker, task: &Task, names: &BTreeSet<String>, pa
 async fn copy_to_container(docker: &Docker, id: &str, parcel: &Parcel) -> Result<(), Failure> {
     if !parcel.removals.is_empty() {
         let command = ["rm", "-rf", "--"].into_iter().chain(parcel.removals.iter().map(String::as_str)).collect();
-        let options = CreateExecOptions { cmd: Some(command), user: Some("0"), attach_stdout: Some(true), ..Default::default() };
+        let options =
+            CreateExecOptions { cmd: Some(command), user: Some("0"), attach_stdout: Some(true), ..Default::default() };
         let exec = docker.create_exec(id, options).await.map_err(engine_failure)?;
-        if let StartExecResults::Attached { output, .. } = docker.start_exec(&exec.id, None).await.map_err(engine_failure)? {
+        if let StartExecResults::Attached { output, .. } =
+            docker.start_exec(&exec.id, None).await.map_err(engine_failure)?
+        {
             // The output ends when the command does.
             output.count().await;
         }
@@ -130,7 +138,10 @@ async fn copy_to_container(docker: &Docker, id: &str, parcel: &Parcel) -> Result
         }
     }
     let options = UploadToContainerOptionsBuilder::default().path("/").build();
-    docker.upload_to_container(id, Some(options), bollard::body_full(parcel.archive.clone())).await.map_err(engine_failure)
+    docker
+        .upload_to_container(id, Some(options), bollard::body_full(parcel.archive.clone()))
+        .await
+        .map_err(engine_failure)
 }
 
 #[cfg(test)]
@@ -144,12 +155,17 @@ mod tests {
         std::fs::write(folder.path().join("file"), "text").unwrap();
         std::fs::create_dir(folder.path().join("folder")).unwrap();
         std::os::unix::fs::symlink("file", folder.path().join("link")).unwrap();
-        let files = ["file", "folder", "gone", "link"].map(|name| (Path::new("/app").join(name), folder.path().join(name)));
+        let files =
+            ["file", "folder", "gone", "link"].map(|name| (Path::new("/app").join(name), folder.path().join(name)));
 
         let parcel = pack(&files.into()).unwrap();
         let mut archive = tar::Archive::new(&*parcel.archive);
         let entries = archive.entries().unwrap().map(Result::unwrap);
-        let listing: Vec<_> = entries.map(|entry| format!("{} {:?} {}", entry.path().unwrap().display(), entry.header().entry_type(), entry.size())).collect();
+        let listing: Vec<_> = entries
+            .map(|entry| {
+                format!("{} {:?} {}", entry.path().unwrap().display(), entry.header().entry_type(), entry.size())
+            })
+            .collect();
         assert_eq!(listing, ["app/file Regular 4", "app/link Symlink 0"]);
         assert_eq!(parcel.removals, ["/app/gone"]);
     }

@@ -81,7 +81,9 @@ impl<'a> Builder<'a> {
         let backlog = &session.backlog;
         loop {
             backlog.arrival.notified().await;
-            while !backlog.is_urgent() && tokio::time::timeout(COPY_SETTLING, backlog.arrival.notified()).await.is_ok() {}
+            while !backlog.is_urgent() && tokio::time::timeout(COPY_SETTLING, backlog.arrival.notified()).await.is_ok()
+            {
+            }
             if backlog.has_new_plan.take() {
                 if let Err(failure) = self.apply_plan().await {
                     session.report(Err(failure));
@@ -109,7 +111,13 @@ impl<'a> Builder<'a> {
             for image in &plan.images {
                 if !self.versions.contains_key(&image.name) {
                     let base = Repository::of(docker, &plan.name, image).build(&session.console).await?;
-                    let version = Version { image: image.clone(), name: base.clone(), base, files: Files::new(), is_behind: false };
+                    let version = Version {
+                        image: image.clone(),
+                        name: base.clone(),
+                        base,
+                        files: Files::new(),
+                        is_behind: false,
+                    };
                     self.versions.insert(image.name.clone(), version);
                 }
             }
@@ -145,7 +153,9 @@ impl<'a> Builder<'a> {
         let mut rules = Vec::new();
         for version in plan.images.iter().filter_map(|image| self.versions.get(&image.name)) {
             let change = LocalOverride { image: version.name.clone(), ..Default::default() };
-            rules.extend(version.image.users.iter().map(|user| LocalRule { change: Some(change.clone()), ..user.clone() }));
+            rules.extend(
+                version.image.users.iter().map(|user| LocalRule { change: Some(change.clone()), ..user.clone() }),
+            );
         }
         rules.extend(plan.rules.iter().cloned());
         rules

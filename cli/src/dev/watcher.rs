@@ -57,7 +57,8 @@ impl Watcher {
         };
         // Builds read every file, which must not count as a change.
         let config = Config::default().with_event_kinds(EventKindMask::CORE);
-        let system = RecommendedWatcher::new(handler, config).map_err(|error| Failure::Other(format!("can't watch files: {error}")))?;
+        let system = RecommendedWatcher::new(handler, config)
+            .map_err(|error| Failure::Other(format!("can't watch files: {error}")))?;
         Ok(Self { system, events, has_lost_events, roots: BTreeSet::new() })
     }
 
@@ -112,7 +113,9 @@ impl Watcher {
             if NEEDS_WATCH_PER_FOLDER {
                 self.watch(&folder, RecursiveMode::NonRecursive)?;
             }
-            for entry in folder.read_dir().into_iter().flatten().flatten().filter(|entry| !has_ignored_name(&entry.path())) {
+            for entry in
+                folder.read_dir().into_iter().flatten().flatten().filter(|entry| !has_ignored_name(&entry.path()))
+            {
                 if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
                     folders.push(entry.path());
                 } else {
@@ -138,19 +141,23 @@ impl Watcher {
         while let Some(event) = next_event.take() {
             batch.is_incomplete |= event.need_rescan();
             let is_metadata = matches!(event.kind, EventKind::Modify(ModifyKind::Metadata(_)));
-            for path in event.paths.into_iter().filter(|path| self.is_covered(path) && !(is_metadata && path.is_dir())) {
+            for path in event.paths.into_iter().filter(|path| self.is_covered(path) && !(is_metadata && path.is_dir()))
+            {
                 first_events.entry(path).or_insert(event.kind);
                 last_change = Instant::now();
             }
             if start.elapsed() < BATCH_MAX {
-                next_event = tokio::time::timeout_at((last_change + SILENCE).into(), self.events.recv()).await.ok().flatten();
+                next_event =
+                    tokio::time::timeout_at((last_change + SILENCE).into(), self.events.recv()).await.ok().flatten();
             }
         }
         batch.is_incomplete |= self.has_lost_events.swap(false, Ordering::Relaxed);
         for (path, first_event) in first_events {
             match path.symlink_metadata() {
                 // A new folder may have been filled before it was watched.
-                Ok(metadata) if metadata.is_dir() => batch.trouble = self.walk(&path, &mut batch.paths).err().or(batch.trouble),
+                Ok(metadata) if metadata.is_dir() => {
+                    batch.trouble = self.walk(&path, &mut batch.paths).err().or(batch.trouble)
+                }
                 // A temporary file has come and gone.
                 Err(_) if first_event.is_create() => {}
                 _ => drop(batch.paths.insert(path)),

@@ -31,6 +31,7 @@ mod database_machines;
 mod databases;
 mod definitions;
 mod deployments;
+mod dev;
 mod discovery;
 mod documents;
 mod drivers;

@@ -189,7 +189,9 @@ fn may_exit(project: &Project, member: &Member<'_>) -> bool {
     match service.restart_condition() {
         _ if is_server => false,
         Some("no" | "none") if !has_clients => true,
-        None | Some("no" | "none" | "on-failure") => words.any(|word| ONE_SHOT_WORDS.iter().any(|start| word.starts_with(start))),
+        None | Some("no" | "none" | "on-failure") => {
+            words.any(|word| ONE_SHOT_WORDS.iter().any(|start| word.starts_with(start)))
+        }
         Some(_) => false,
     }
 }

@@ -4,10 +4,10 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
+use super::container::log_configuration;
 use super::foundation::ZONES;
 use super::ports::tcp_rule;
 use super::service::Parts;
-use super::container::log_configuration;
 use super::tasks::{Member, ecs_name};
 use super::template::Section::Volumes;
 use super::template::reference;
@@ -120,7 +120,12 @@ impl Conversion<'_> {
 
     /// Adds a container that gives a service's named volumes to its `user`, and returns that container's name. PostgreSQL, for one,
     /// refuses a folder that it doesn't own, and only the image knows the id of a user's name.
-    pub(super) fn own_volumes(&mut self, member: &Member<'_>, parts: &mut Parts<'_>, points: &[Value]) -> Option<String> {
+    pub(super) fn own_volumes(
+        &mut self,
+        member: &Member<'_>,
+        parts: &mut Parts<'_>,
+        points: &[Value],
+    ) -> Option<String> {
         let user = member.service.user.as_ref()?;
         let user_name = user.split(':').next()?;
         let writable: Vec<&Value> = points.iter().filter(|point| point["ReadOnly"].is_null()).collect();

@@ -73,7 +73,8 @@ fn images_are_followed_through_modules_and_templates() {
           acme-frontend: client  # guessed from the names
           acme-orders: { build: ., dockerfile: docker/orders.Dockerfile }  # guessed from the names
           # IMAGE: { build: client, dockerfile: Dockerfile.dev }  # no image clearly belongs to it
-    "##]].assert_eq(&proposed(&folder));
+    "##]]
+    .assert_eq(&proposed(&folder));
     let files = Files::find(&folder.path);
     folder.write("infra/prod/prod.tfvars", "zones = []");
     assert_eq!(propose(&Files::find(&folder.path), Some(Path::new("./infra/prod/"))).unwrap().missing, ["zones"]);
@@ -126,7 +127,8 @@ Resources:
           local-api: { build: "a, b", target: one }  # guessed from the names
           # search: FOLDER  # no Dockerfile clearly belongs to it
           mailer: { build: "a, b", containers: [mailer], target: two }  # guessed from the names
-    "##]].assert_eq(&proposed(&folder));
+    "##]]
+    .assert_eq(&proposed(&folder));
 }
 
 #[test]
@@ -148,7 +150,8 @@ fn the_containers_of_a_cdk_app_are_found_in_its_code() {
           jobs: { build: jobs, containers: [jobs] }  # guessed from the names
           first: { build: site, services: ["*First*"], containers: [web] }  # guessed from the names
           second: { build: admin, services: ["*Second*"], containers: [web] }  # guessed from the names
-    "#]].assert_eq(&proposed(&folder));
+    "#]]
+    .assert_eq(&proposed(&folder));
 }
 
 #[test]
@@ -157,7 +160,8 @@ fn a_compose_file_wins_over_a_stack_without_containers() {
     expect![[r#"
         # Other stacks, for `drydock init --force --stack PATH`: compose.dev.yaml, dns
         compose: [compose.yaml, compose.override.yaml]
-    "#]].assert_eq(&proposed(&Folder::with(&names.map(|name| (name, "")))));
+    "#]]
+    .assert_eq(&proposed(&Folder::with(&names.map(|name| (name, "")))));
 }
 
 #[test]
@@ -198,7 +202,8 @@ fn circles_end_and_files_outside_the_project_are_not_read() {
         # The stack's images, and the folders that build them.
         images:
           web: { build: ., services: [web] }  # guessed, because no other image needs a build
-    "#]].assert_eq(&proposed(&folder));
+    "#]]
+    .assert_eq(&proposed(&folder));
 }
 
 #[test]

@@ -154,7 +154,10 @@ async fn terraform_user() -> Result<Option<User>> {
         return Ok(None);
     };
     let user = User::new(Some(MADE_UP_KEYS)).await?;
-    user.write(".terraformrc", &format!("provider_installation {{\nfilesystem_mirror {{\npath = {mirror:?}\n}}\n}}\n"))?;
+    user.write(
+        ".terraformrc",
+        &format!("provider_installation {{\nfilesystem_mirror {{\npath = {mirror:?}\n}}\n}}\n"),
+    )?;
     user.write("shop/drydock.yaml", "terraform: infra\n")?;
     user.write("shop/infra/main.tf", ROOT_MODULE)?;
     user.write("shop/infra/zzz_override.tf.json", r#"{"terraform": {"backend": {"http": {"address": "DECOY_URL"}}}}"#)?;

@@ -101,3 +101,16 @@ async fn the_examples_are_applied_and_used_through_one_port() -> Result<()> {
         .finish_with_script(&python, &format!("examples.py {image} '{}'", mirror.display()), Reach::PublishedPort)
         .await
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dev_follows_saved_files() -> Result<()> {
+    let Some(python) = python("boto3") else { return Ok(()) };
+    let Some(laptop) = Laptop::start().await? else { return Ok(()) };
+    laptop.finish_with_script(&python, "saved_files.py", Reach::Laptop).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn dev_follows_saved_files_through_one_port() -> Result<()> {
+    run("saved_files.py image", Reach::PublishedPort).await
+}

@@ -1,0 +1,5 @@
+//! The daily loop: projects, their tools, and the commands around them. `laptops` tests saved files.
+
+mod commands;
+mod compose;
+mod isolation;
