@@ -27,7 +27,7 @@ use tokio::task::LocalSet;
 
 use crate::arguments::Options;
 use crate::failure::{EXIT_INTERRUPTED, Failure};
-use crate::output::Screen;
+use crate::output::{Format, Screen};
 use crate::processes::stop_signal;
 use crate::up::Runtime;
 use record::Record;
@@ -58,7 +58,7 @@ pub struct Arguments {
 /// # Errors
 /// The project's files are wrong, its tools can't be isolated, or the first build or deployment fails.
 pub async fn run(arguments: Arguments, options: &Options, screen: Screen) -> Result<(), Failure> {
-    if !screen.is_for_people() {
+    if screen.format != Format::Table {
         return Err(Failure::Usage(
             "`drydock dev` prints only text: use `drydock ps` or `drydock check` for JSON".to_owned(),
         ));
