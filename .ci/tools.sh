@@ -20,6 +20,8 @@ opentofu_packages=(opentofu=1.11 terraform-provider-aws=6.46)
 prometheus=target/prometheus
 # AWS's session-manager-plugin.
 session_plugin=target/session-plugin
+# A current Docker Compose.
+compose=target/compose
 # The Debian package is installed here. It has this machine's release, whose glibc the program was linked with.
 debian_root=target/debian-root
 # The image with the engines of databases and caches.
@@ -182,6 +184,11 @@ install_session_plugin() {
         micromamba create --quiet --yes --prefix "$PWD/$session_plugin" --override-channels --channel conda-forge aws-session-manager-plugin=1.2
 }
 
+install_compose() {
+    [ -x "$compose/bin/docker-compose" ] ||
+        micromamba create --quiet --yes --prefix "$PWD/$compose" --override-channels --channel conda-forge docker-compose=5
+}
+
 install_packages() {
     need_package chromium chromium
     need_package tcpdump tcpdump
@@ -191,7 +198,7 @@ install_packages() {
 
 # Tries each installation, even after another one has failed.
 install_clients() {
-    local installs=(install_plugin_tools) install status=0
+    local installs=(install_plugin_tools install_compose) install status=0
     if $full; then installs+=(install_packages install_deploy_tools install_cdk install_cdk_command install_sam install_debian_root install_engines install_current_docker install_go_client install_opentofu install_prometheus install_session_plugin); fi
     mkdir -p target
     for install in "${installs[@]}"; do

@@ -16,16 +16,20 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-ROUNDS = 9
+ROUNDS = 7
 WAIT_SECONDS_MAX = 120
 POLL_SECONDS = 0.02
 # Both tools clean up after an update, which must not slow the next round.
-REST_SECONDS = 5
+REST_SECONDS = 3
 DOCKERFILE = """FROM scratch
 COPY busybox /
 COPY www /www
 COPY rebuilt /www/rebuilt
 CMD ["/busybox", "httpd", "-f", "-h", "/www"]
+"""
+PROJECT = """cloudformation: site.yaml
+images: { site: { build: ., watch: [{ path: www, action: sync, target: /www }] } }
+services: { web: { ports: ["8101:80"] } }
 """
 COMPOSE = """services:
   web:
@@ -52,22 +56,25 @@ def await_page(address: str, name: str, text: str) -> None:
     raise TimeoutError(address)
 
 
-@contextlib.contextmanager
-def application(folder: Path, port: int, command: list[str], cleanup: list[str]) -> Iterator[None]:
-    """Create the application, and run it with the command."""
+def create(folder: Path, files: dict[str, str]) -> None:
+    """Write the application, and the files that describe it."""
     (folder / "www").mkdir(parents=True)
     shutil.copy("/bin/busybox", folder)
-    (folder / "Dockerfile").write_text(DOCKERFILE)
-    (folder / "compose.yaml").write_text(COMPOSE.replace("PORT", str(port)))
-    for name in ["rebuilt", "www/synchronized", "www/index.html"]:
-        (folder / name).write_text("first")
+    pages = dict.fromkeys(["rebuilt", "www/synchronized", "www/index.html"], "first")
+    for name, text in (pages | files | {"Dockerfile": DOCKERFILE}).items():
+        (folder / name).write_text(text)
+
+
+@contextlib.contextmanager
+def running(folder: Path, port: int, command: list[str]) -> Iterator[str]:
+    """Run the application, and yield its address."""
+    address = f"127.0.0.1:{port}"
     with subprocess.Popen(command, cwd=folder, stdout=sys.stderr) as process:
         try:
-            await_page(f"127.0.0.1:{port}", "rebuilt", "first")
-            yield
+            await_page(address, "rebuilt", "first")
+            yield address
         finally:
             process.terminate()
-            subprocess.run(cleanup, cwd=folder, stdout=sys.stderr, check=True)
 
 
 def measure(file: Path, address: str) -> float:
@@ -82,20 +89,28 @@ def measure(file: Path, address: str) -> float:
 def main(program: str, scratch: Path) -> None:
     """Alternate between both tools, and print the medians."""
     os.environ["XDG_DATA_HOME"] = str(scratch / "data")
-    with (
-        application(scratch / "ours", 8101, [program, "dev"], [program, "down", "--volumes"]),
-        application(scratch / "theirs", 8102, ["docker", "compose", "up", "--watch"], ["docker", "compose", "down"]),
-    ):
-        balancer = subprocess.check_output([program, "service", "open", "web"], text=True).strip().split("://")[1]
+    site = (Path(__file__).parents[1] / "clients/laptop/site.yaml").read_text()
+    create(scratch / "template", {"drydock.yaml": PROJECT, "site.yaml": site.split("  Worker:")[0]})
+    create(scratch / "converted", {"compose.yaml": COMPOSE.replace("PORT", "8102")})
+    create(scratch / "compose", {"compose.yaml": COMPOSE.replace("PORT", "8103")})
+    with contextlib.ExitStack() as stack:
+        stack.callback(subprocess.run, [program, "down"], stdout=sys.stderr)
+        stack.enter_context(running(scratch / "template", 8101, [program, "dev"]))
+        balancer = subprocess.check_output([program, "service", "open", "web"], text=True)
+        addresses = {
+            "template": balancer.strip().removeprefix("http://"),
+            "converted": stack.enter_context(running(scratch / "converted", 8102, [program, "dev"])),
+            "compose": stack.enter_context(running(scratch / "compose", 8103, ["docker", "compose", "up", "--watch"])),
+        }
         for name in ["rebuilt", "www/synchronized"]:
-            drydock_times = []
-            compose_times = []
+            times: dict[str, list[float]] = {variant: [] for variant in addresses}
             for _ in range(ROUNDS):
-                drydock_times.append(measure(scratch / "ours" / name, balancer))
-                compose_times.append(measure(scratch / "theirs" / name, "127.0.0.1:8102"))
-            drydock = statistics.median(drydock_times)
-            compose = statistics.median(compose_times)
-            sys.stdout.write(f"{name}: Drydock {drydock:.2f} s, Compose {compose:.2f} s, {drydock / compose:.2f}\n")
+                for variant, address in addresses.items():
+                    times[variant].append(measure(scratch / variant / name, address))
+            for variant, seconds in times.items():
+                median = statistics.median(seconds)
+                ratio = median / statistics.median(times["compose"])
+                sys.stdout.write(f"{name}, {variant}: {median:.2f} s, {ratio:.2f} times Compose's time\n")
 
 
 if __name__ == "__main__":
