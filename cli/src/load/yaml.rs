@@ -22,11 +22,12 @@ pub fn parse(text: &str) -> Result<Node, Complaint> {
     serde_saphyr::from_str_with_options::<Node>(text, options()).map_err(|error| malformed(&error))
 }
 
-/// As [`parse`], but a value that would lose its spelling, such as the version `1.10` or the account `012345678901`, is a string.
+/// As [`parse`], but a value that would lose its spelling, such as the version `1.10` or the account `012345678901`, is a string. Below
+/// the key `typed_key`, `True` and `FALSE` remain booleans.
 ///
 /// # Errors
 /// As [`parse`].
-pub fn parse_verbatim(text: &str) -> Result<Node, Complaint> {
+pub fn parse_verbatim(text: &str, typed_key: &str) -> Result<Node, Complaint> {
     let mut options = options();
     // A commit's id such as `12e4567` looks like a number that overflows.
     options.non_finite_float_policy = serde_saphyr::NonFiniteFloatPolicy::PassThrough;
@@ -34,7 +35,7 @@ pub fn parse_verbatim(text: &str) -> Result<Node, Complaint> {
         serde_saphyr::from_str_with_options(text, options.clone()).map_err(|error| malformed(&error))?;
     if matches!(root.value, Value::Object(_) | Value::List(_)) {
         serde_saphyr::with_deserializer_from_str_with_options(text, options, |from| {
-            Spelling(&mut root.value).deserialize(from)
+            Spelling { value: &mut root.value, typed_key, keeps_booleans: false }.deserialize(from)
         })
         .map_err(|error| malformed(&error))?;
     }
@@ -55,19 +56,24 @@ fn malformed(error: &serde_saphyr::Error) -> Complaint {
 }
 
 /// A second pass over a document. The library gives a scalar's spelling only to a reader that already knows that a scalar is next.
-struct Spelling<'a>(&'a mut Value);
+struct Spelling<'a> {
+    value: &'a mut Value,
+    typed_key: &'a str,
+    keeps_booleans: bool,
+}
 
 impl<'de> DeserializeSeed<'de> for Spelling<'_> {
     type Value = ();
 
     fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<(), D::Error> {
-        match self.0 {
+        match self.value {
             Value::List(_) | Value::Object(_) => from.deserialize_any(self),
             Value::Null | Value::Text(_) => IgnoredAny::deserialize(from).map(drop),
+            Value::Bool(_) if self.keeps_booleans => IgnoredAny::deserialize(from).map(drop),
             Value::Bool(_) | Value::Integer(_) | Value::Float(_) => {
                 let spelling = String::deserialize(from)?;
-                if self.0.scalar_text().as_ref() != Some(&spelling) {
-                    *self.0 = Value::Text(spelling);
+                if self.value.scalar_text().as_ref() != Some(&spelling) {
+                    *self.value = Value::Text(spelling);
                 }
                 Ok(())
             }
@@ -83,19 +89,20 @@ impl<'de> Visitor<'de> for Spelling<'_> {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut access: A) -> Result<(), A::Error> {
-        if let Value::List(items) = self.0 {
+        if let Value::List(items) = self.value {
             for item in items {
-                access.next_element_seed(Spelling(&mut item.value))?;
+                access.next_element_seed(Spelling { value: &mut item.value, ..self })?;
             }
         }
         IgnoredAny.visit_seq(access).map(drop)
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<(), A::Error> {
-        if let Value::Object(members) = self.0 {
+        if let Value::Object(members) = self.value {
             for member in members {
                 access.next_key::<String>()?;
-                access.next_value_seed(Spelling(&mut member.node.value))?;
+                let keeps_booleans = self.keeps_booleans || member.name == self.typed_key;
+                access.next_value_seed(Spelling { value: &mut member.node.value, keeps_booleans, ..self })?;
             }
         }
         IgnoredAny.visit_map(access).map(drop)

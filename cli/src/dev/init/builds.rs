@@ -12,6 +12,24 @@ use crate::load::{deserialize, yaml};
 
 /// Further Dockerfiles, which lie deeper, aren't looked at.
 const DOCKERFILES_MAX: usize = 200;
+/// Further stages of a Dockerfile aren't looked at.
+const STAGES_MAX: usize = 20;
+/// Words for Dockerfiles and stages that ECS rarely runs.
+const SECONDARY: &[&str] = &[
+    "dev",
+    "development",
+    "local",
+    "debug",
+    "test",
+    "tests",
+    "e2e",
+    "ci",
+    "lint",
+    "jenkins",
+    "lambda",
+    "docs",
+    "examples",
+];
 
 #[derive(Clone)]
 pub(super) struct Build {
@@ -44,7 +62,7 @@ pub(super) fn find(files: &Files) -> Vec<Build> {
             continue;
         }
         let Some(instructions) = files.text(dockerfile) else { continue };
-        builds.push(Build {
+        let build = Build {
             dockerfile: dockerfile.clone(),
             context: uses
                 .first()
@@ -52,24 +70,20 @@ pub(super) fn find(files: &Files) -> Vec<Build> {
             target: None,
             aliases: uses.iter().map(|hint| hint.aliases.as_str()).collect::<Vec<_>>().join(" "),
             is_secondary: false,
-        });
+        };
+        let stages = final_stages(&instructions);
+        if stages.len() > 1 {
+            builds.extend(stages.into_iter().map(|stage| Build {
+                target: Some(stage.clone()),
+                aliases: stage,
+                ..build.clone()
+            }));
+        } else {
+            builds.push(build);
+        }
     }
     for build in &mut builds {
-        let marks = [
-            "dev",
-            "development",
-            "local",
-            "debug",
-            "test",
-            "tests",
-            "e2e",
-            "ci",
-            "jenkins",
-            "lambda",
-            "docs",
-            "examples",
-        ];
-        build.is_secondary = has_word(&files.relative(&build.dockerfile), &marks);
+        build.is_secondary = has_word(&files.relative(&build.dockerfile), SECONDARY);
     }
     // Beside a file for production, the plain Dockerfile is for development.
     builds.sort_by_key(|build| {
@@ -124,4 +138,24 @@ fn copied_paths(line: &str) -> Vec<&str> {
         }
         _ => Vec::new(),
     }
+}
+
+/// The stages that no other stage uses, each of which is probably a program. There are none if the last stage has no name.
+fn final_stages(instructions: &str) -> Vec<String> {
+    let mut stages: Vec<String> = Vec::new();
+    for line in instructions.to_lowercase().lines() {
+        let words: Vec<&str> = line.split([' ', '\t', '=', ',']).filter(|word| !word.is_empty()).collect();
+        if words.iter().any(|word| ["from", "--from"].contains(word)) && !line.trim_start().starts_with('#') {
+            stages.retain(|stage| !words.contains(&stage.as_str()));
+        }
+        match words[..] {
+            ["from", .., "as", name] if has_word(name, SECONDARY) || stages.len() == STAGES_MAX => {}
+            ["from", .., "as", name] => stages.push(name.to_owned()),
+            ["from", ..] => stages.clear(),
+            _ => {}
+        }
+    }
+    // The last stage is Docker's default, so it is preferred.
+    stages.reverse();
+    stages
 }

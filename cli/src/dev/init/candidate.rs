@@ -7,8 +7,7 @@ use super::has_word;
 use super::inputs::Input;
 
 /// Words for environments other than production, the most suitable first.
-pub(super) const ENVIRONMENTS: [&str; 8] =
-    ["local", "dev", "development", "sandbox", "test", "staging", "stage", "stg"];
+const ENVIRONMENTS: [&str; 8] = ["local", "dev", "development", "sandbox", "test", "staging", "stage", "stg"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {

@@ -18,12 +18,15 @@ struct Patterns {
     container: Regex,
     name: Regex,
     image: Regex,
+    /// An expression inside a string.
+    interpolation: Regex,
 }
 
 impl Patterns {
     fn new() -> Result<Self, regex::Error> {
-        let literal = r#"\s*(?:id=|jsii\.String\()?(?:["'](?<literal>[\w./:@-]+)["']\s*[,)}])?"#;
+        let literal = r#"\s*(?:id=|jsii\.String\()?(?:[f$]?["'`](?<literal>[\w.${}-]+)["'`]\s*[,)}])?"#;
         Ok(Self {
+            interpolation: Regex::new(r"\$?\{[^}]*\}")?,
             service: Regex::new(r"(?:Fargate|Ec2)Service")?,
             task: Regex::new(&format!(
                 r"(?:(?:Fargate|Ec2)Service|TaskDefinition)(?:\.Builder\.create)?\(\s*\w+,{literal}"
@@ -67,7 +70,10 @@ fn app(files: &Files, folder: &Path, patterns: &Patterns) -> Candidate {
 }
 
 fn containers(code: &str, patterns: &Patterns) -> Vec<Container> {
-    let literal = |found: &Captures<'_>| found.name("literal").map_or(UNKNOWN, |text| text.as_str()).to_owned();
+    let literal = |found: &Captures<'_>| {
+        let text = found.name("literal").map_or(UNKNOWN, |text| text.as_str());
+        patterns.interpolation.replace_all(text, UNKNOWN).into_owned()
+    };
     let mut containers = Vec::new();
     let mut rest = code;
     let mut family = UNKNOWN.to_owned();

@@ -61,6 +61,7 @@ pub(super) fn make_up(name: &str) -> Option<String> {
         | ["app" | "application" | "project" | "service" | "container", "name"]
         | ["name", "prefix"] => "app",
         [.., "profile"] if !has(&["instance"]) => "default",
+        [.., "bucket"] | [.., "bucket", "name"] => return Some(words.join("-")),
         [.., "email"] => "dev@example.com",
         _ => return None,
     };

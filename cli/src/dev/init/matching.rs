@@ -15,7 +15,7 @@ use crate::dev::project::is_pattern;
 /// Further containers aren't matched.
 const CONTAINERS_MAX: usize = 200;
 /// Words that say nothing about which program is meant.
-const FILLERS: [&str; 17] = [
+const FILLERS: [&str; 19] = [
     "dockerfile",
     "containerfile",
     "src",
@@ -30,7 +30,9 @@ const FILLERS: [&str; 17] = [
     "this",
     "dev",
     "local",
+    "development",
     "prod",
+    "production",
     "test",
     "default",
 ];
@@ -88,9 +90,16 @@ pub(super) struct Match {
 
 pub(super) fn find(files: &Files, stack: &Candidate, builds: &[Build]) -> Vec<Match> {
     let mut images = images(stack);
+    let path_words: Vec<_> = builds.iter().map(|build| telling_words(&files.relative(&build.dockerfile))).collect();
     let mut pairs = Vec::new();
     for (build_index, build) in builds.iter().enumerate() {
-        let build_words = telling_words(&format!("{} {}", files.relative(&build.dockerfile), build.aliases));
+        let mut build_words = path_words[build_index].clone();
+        // What Compose calls `Dockerfile.dev` also holds for `Dockerfile.prod`.
+        for (variant, variant_words) in builds.iter().zip(&path_words) {
+            if *variant_words == path_words[build_index] && variant.target == build.target {
+                build_words.extend(telling_words(&variant.aliases));
+            }
+        }
         for (image_index, image) in images.iter().enumerate() {
             let points = likeness(image, &build_words, &images);
             if points > 0 {
@@ -112,14 +121,19 @@ pub(super) fn find(files: &Files, stack: &Candidate, builds: &[Build]) -> Vec<Ma
     let leftover = unused.iter().find(|index| contexts.len() == 1 || builds[**index].context == files.root);
     let mut unmatched: Vec<&mut Match> = images.iter_mut().filter(|image| image.build.is_none()).collect();
     if let ([image], Some(index)) = (&mut unmatched[..], leftover) {
-        image.build = Some((*index, "guessed, because no other image needs a build"));
+        image.build = Some((*index, "guessed by elimination"));
     }
     images
 }
 
+/// The words that may name a program, shortened so that `orders` and `orderservice` are equal.
 fn telling_words(text: &str) -> BTreeSet<String> {
     let is_telling = |word: &String| !FILLERS.contains(&word.as_str()) && !IMAGE_WORDS.contains(&word.as_str());
-    words(text).into_iter().filter(is_telling).map(|word| word.trim_end_matches('s').to_owned()).collect()
+    words(text)
+        .into_iter()
+        .filter(is_telling)
+        .map(|word| word.trim_end_matches("service").trim_end_matches('s').to_owned())
+        .collect()
 }
 
 /// A word that all of several images have, such as the project's name, counts for nothing.

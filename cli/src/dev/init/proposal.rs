@@ -85,7 +85,10 @@ impl Proposal {
                     String::new()
                 }
             };
-            let remark: String = input.comment.chars().take(REMARK_CHARS_MAX).collect();
+            let mut remark: String = input.comment.chars().take(REMARK_CHARS_MAX).collect();
+            if remark != input.comment {
+                remark.push('…');
+            }
             self.line(&format!("    {}:{value}  # {remark}", quoted(&input.name)));
         }
     }

@@ -58,7 +58,7 @@ fn terraform_project() -> Folder {
 fn images_are_followed_through_modules_and_templates() {
     let folder = terraform_project();
     folder.write("infra/prod/main.tf", ROOT_MODULE);
-    folder.write("compose.yaml", "services: {}");
+    folder.write("compose.yaml", "services: { frontend: { build: { context: client, dockerfile: Dockerfile.dev } } }");
     expect![[r##"
         # Other stacks, for `drydock init --force --stack PATH`: infra/prod, compose.yaml
         terraform:
@@ -138,7 +138,7 @@ fn the_containers_of_a_cdk_app_are_found_in_its_code() {
         // task.addContainer('old', {});
         new ApplicationLoadBalancedFargateService(this, 'Second', { taskImageOptions: { image: ContainerImage.fromAsset('../admin') } });";
     let python = r#"
-        task.add_container("Id", container_name="jobs", image=ecs.ContainerImage.from_ecr_repository(repository))
+        task.add_container("Id", container_name=f"{prefix}-jobs", image=ecs.ContainerImage.from_ecr_repository(repository))
         task.add_container("Cache", image=ecs.ContainerImage.from_registry("redis"))"#;
     let folder = Folder::with(&[("cdk/cdk.json", "{}"), ("cdk/a.ts", typescript), ("cdk/b.py", python)]);
     ["site", "admin", "jobs"].iter().for_each(|name| folder.write(&format!("{name}/Dockerfile"), ""));
@@ -147,7 +147,7 @@ fn the_containers_of_a_cdk_app_are_found_in_its_code() {
 
         # The stack's images, and the folders that build them.
         images:
-          jobs: { build: jobs, containers: [jobs] }  # guessed from the names
+          jobs: { build: jobs, containers: ["*-jobs"] }  # guessed from the names
           first: { build: site, services: ["*First*"], containers: [web] }  # guessed from the names
           second: { build: admin, services: ["*Second*"], containers: [web] }  # guessed from the names
     "#]]
@@ -201,7 +201,7 @@ fn circles_end_and_files_outside_the_project_are_not_read() {
 
         # The stack's images, and the folders that build them.
         images:
-          web: { build: ., services: [web] }  # guessed, because no other image needs a build
+          web: { build: ., services: [web] }  # guessed by elimination
     "#]]
     .assert_eq(&proposed(&folder));
 }
@@ -214,4 +214,21 @@ fn a_damaged_stack_still_gives_a_readable_file() {
         folder.write("stack.yaml", &template);
         assert!(proposed(&folder).contains("\nimages:\n"), "{module}");
     }
+}
+
+#[test]
+fn the_final_stages_of_a_dockerfile_build_different_images() {
+    let module = r#"
+        variable "port" {}
+        resource "aws_ecr_repository" "a" { name = "orders" }
+        resource "aws_ecr_repository" "b" { name = "mail" }"#;
+    let dockerfile = "FROM go AS base\nFROM base AS test\nFROM base AS mail\nFROM base AS orderservice";
+    let text =
+        proposed(&Folder::with(&[("main.tf", module), ("vars.tfvars", "port = 80"), ("Dockerfile", dockerfile)]));
+    assert!(
+        text.contains("mail: { build: ., target: mail }")
+            && text.contains("orders: { build: ., target: orderservice }"),
+        "{text}"
+    );
+    assert!(text.contains("production: vars.tfvars") && !text.contains("IMAGE"), "{text}");
 }

@@ -6,7 +6,7 @@ use crate::load::tree::{Member, Node, Value};
 use crate::load::{Complaint, yaml};
 
 pub(super) fn parse(text: &str, shell: Shell<'_>) -> Result<Node, Complaint> {
-    let mut root = yaml::parse_verbatim(text)?;
+    let mut root = yaml::parse_verbatim(text, "variables")?;
     match &mut root.value {
         Value::Null => {
             return Err(Complaint::at(root.at, "the file is empty").hint("`drydock init --force` proposes its content"));

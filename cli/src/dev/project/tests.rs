@@ -75,7 +75,7 @@ fn shop() -> Folder {
 }
 
 const FULL: &str = r#"name: shop
-terraform: { folder: infra, variables: { count: 2, zones: [a], account: 012345678901 }, var_files: dev.tfvars }
+terraform: { folder: infra, variables: { count: 2, flags: [TRUE], account: 012345678901 }, var_files: dev.tfvars }
 images:
   orders: app
   api:
@@ -102,7 +102,7 @@ fn every_field_reaches_the_plan() {
     let path = |name: &str| folder.path.join(name);
     let plan = folder.plan(FULL).unwrap();
     let Stack::Terraform(module) = &plan.stack else { panic!("{plan:?}") };
-    assert_eq!(json!(module.variables), json!({ "count": 2, "zones": ["a"], "account": "012345678901" }));
+    assert_eq!(json!(module.variables), json!({ "count": 2, "flags": [true], "account": "012345678901" }));
     assert_eq!(module.var_files, [path("dev.tfvars")]);
     let [api, orders] = &plan.images[..] else { panic!("{plan:?}") };
     assert_eq!(api.users, [LocalRule { service: "api".into(), only_main: true, ..Default::default() }]);

@@ -90,6 +90,16 @@ async fn the_manuals_recipes_work() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full"]
 async fn the_examples_are_applied_and_used_through_one_port() -> Result<()> {
+    run_with_terraform("examples.py", Reach::PublishedPort).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_new_user_runs_the_shop_with_init_and_dev() -> Result<()> {
+    run_with_terraform("new_user.py", Reach::Laptop).await
+}
+
+async fn run_with_terraform(script: &str, reach: Reach) -> Result<()> {
     let Some((python, image)) = python("boto3").zip(engines::image()) else { return Ok(()) };
     let Some(mirror) = aws_clients::provider_mirror().filter(|_| crate::is_installed("terraform")) else {
         drydock_tests::skipped("it needs Terraform with a mirror of providers");
@@ -97,9 +107,7 @@ async fn the_examples_are_applied_and_used_through_one_port() -> Result<()> {
     };
     let Some(laptop) = Laptop::with_image().await? else { return Ok(()) };
     laptop.load(&image)?;
-    laptop
-        .finish_with_script(&python, &format!("examples.py {image} '{}'", mirror.display()), Reach::PublishedPort)
-        .await
+    laptop.finish_with_script(&python, &format!("{script} {image} '{}'", mirror.display()), reach).await
 }
 
 #[tokio::test(flavor = "multi_thread")]

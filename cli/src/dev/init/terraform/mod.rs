@@ -90,6 +90,12 @@ fn root_module(evaluator: &Evaluator<'_>, folder: &Path) -> Candidate {
         values.insert(name.to_owned(), input.value.clone().unwrap_or_else(|| UNKNOWN.into()));
         stack.inputs.push(input);
     }
+    if stack.extra_file.is_none() && !optional.is_empty() && stack.inputs.iter().any(|input| input.value.is_none()) {
+        let names = super::proposal::listed(optional.iter().map(|path| files.relative(path)));
+        stack
+            .warnings
+            .push(format!("In place of `variables`, `var_files` can name a file that isn't for production: {names}"));
+    }
     containers::collect(evaluator, &Scope::root(folder, &values), &mut stack);
     stack
 }
