@@ -100,6 +100,7 @@ impl Route {
     /// Relays the listener's connections until it fails.
     pub(crate) async fn serve(&self, listener: TcpListener) -> Failure {
         let mut connections = FuturesUnordered::new();
+        let mut last_reason = None;
         loop {
             tokio::select! {
                 accepted = listener.accept(), if connections.len() < CONNECTIONS_MAX => match accepted {
@@ -107,9 +108,12 @@ impl Route {
                     Err(error) => return Failure::system("can't accept a connection")(error),
                 },
                 Some(outcome) = connections.next() => {
-                    if let Err(failure) = outcome {
-                        self.context.screen.note(&format!("a connection to {} failed: {failure}", self.name));
+                    // A debugger retries several times a second.
+                    let reason = outcome.err().map(|failure| failure.to_string());
+                    if let Some(text) = reason.as_ref().filter(|_| reason != last_reason) {
+                        self.context.screen.note(&format!("a connection to {} failed: {text}", self.name));
                     }
+                    last_reason = reason;
                 }
             }
         }

@@ -21,7 +21,7 @@ images:
   site: { build: app, watch: [{ path: app/www, action: sync, target: /www }] }
 services:
   web: { environment: { MODE: local } }
-  worker: { command: "busybox httpd -f -p 127.0.0.1:9229 -h /www", ports: [9229], volumes: ["./data:/www/data"] }
+  worker: { command: "busybox httpd -f -p 9229 -h /www", ports: [9229], volumes: ["./data:/www/data"] }
 setup:
   - { service: worker, command: [sh, -c, "echo seeded >>/www/data/seeds"] }
 """
