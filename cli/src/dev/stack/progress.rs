@@ -11,7 +11,7 @@ const NAMES_MAX: usize = 3;
 
 pub(super) struct Progress {
     screen: Screen,
-    /// What happens while no resource is in progress.
+    /// What happens before the first resource is changed.
     activity: &'static str,
     start: Instant,
     last_report: Instant,
@@ -26,6 +26,8 @@ impl Progress {
     }
 
     pub(super) fn begin(&mut self, resource: &str) {
+        // A replacement is a deletion and then a creation.
+        self.finished.remove(resource);
         self.pending.insert(resource.to_owned());
     }
 
@@ -43,7 +45,10 @@ impl Progress {
 
     fn summary(&self) -> String {
         if self.pending.is_empty() {
-            return format!("still {}", self.activity);
+            return match self.finished.len() {
+                0 => format!("still {}", self.activity),
+                count => format!("{count} done"),
+            };
         }
         let names: Vec<&str> = self.pending.iter().take(NAMES_MAX).map(String::as_str).collect();
         let rest = match self.pending.len() - names.len() {

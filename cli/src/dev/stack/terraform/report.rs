@@ -22,7 +22,11 @@ const SLOW_TYPES: [&str; 6] = [
     "aws_elasticache_replication_group",
 ];
 /// A part of an error, and the advice for it.
-const ADVICE: [(&str, &str); 4] = [
+const ADVICE: [(&str, &str); 5] = [
+    (
+        "checksums previously recorded",
+        "The stack's lock file may lack this platform. `terraform providers lock` adds it.",
+    ),
     (
         "No value for required variable",
         "Set the variables in drydock.yaml, or as TF_VAR_NAME. Made-up keys and secrets will do.",

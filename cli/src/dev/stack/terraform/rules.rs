@@ -27,7 +27,7 @@ const PROVIDER_SETTINGS: [&str; 7] =
 const TERRAFORM_SETTINGS: [&str; 4] = ["experiments", "provider_meta", "required_providers", "required_version"];
 const PASSIVE_BLOCKS: [&str; 9] =
     ["check", "locals", "module", "moved", "output", "provider", "removed", "terraform", "variable"];
-pub(super) const ENDINGS: [&str; 4] = [".tf", ".tf.json", ".tofu", ".tofu.json"];
+const ENDINGS: [&str; 4] = [".tf", ".tf.json", ".tofu", ".tofu.json"];
 
 /// A file and a line.
 pub(super) type Place = (PathBuf, usize);
@@ -53,6 +53,12 @@ pub(super) struct Module {
 
 pub(super) fn is_configuration(path: &Path) -> bool {
     files::has_ending(path, &ENDINGS) && !files::name(path).starts_with('.')
+}
+
+pub(super) fn configuration_files(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
+    let mut paths = files::list(folder).map_err(|error| wrong(folder, error))?;
+    paths.retain(|path| is_configuration(path) && path.is_file());
+    Ok(paths)
 }
 
 /// Takes a source such as `hashicorp/aws`, with or without its registry.
@@ -100,10 +106,8 @@ impl Module {
     /// Reads a folder, and changes nothing in it. The edited module writes files only below `mirror`.
     pub(super) fn read(folder: &Path, mirror: &Path) -> Result<Self, Failure> {
         let mut module = Self::default();
-        for file in files::list(folder).map_err(|error| wrong(folder, error))? {
-            if is_configuration(&file) && file.is_file() {
-                module.add_file(&file, &read(&file)?, mirror)?;
-            }
+        for file in configuration_files(folder)? {
+            module.add_file(&file, &read(&file)?, mirror)?;
         }
         Ok(module)
     }

@@ -50,6 +50,11 @@ fn read_paths(text: &str) -> impl Iterator<Item = &str> {
 
 impl Survey {
     pub(super) fn of(stack: &Terraform) -> Result<Self, Failure> {
+        // The edited texts are only searched, so the mirror's place doesn't matter.
+        Self::walk(stack, |folder| Module::read(folder, Path::new("")))
+    }
+
+    fn walk(stack: &Terraform, read_module: fn(&Path) -> Result<Module, Failure>) -> Result<Self, Failure> {
         let root = stack.folder.canonicalize().map_err(|error| wrong(&stack.folder, error))?;
         let mut modules = BTreeMap::new();
         let mut folders = vec![root.clone()];
@@ -60,8 +65,7 @@ impl Survey {
             if modules.contains_key(&folder) {
                 continue;
             }
-            // These texts are only searched, so the mirror's place doesn't matter.
-            let module = Module::read(&folder, Path::new(""))?;
+            let module = read_module(&folder)?;
             if folder == root && module.texts.is_empty() {
                 return Err(wrong(&root, "the folder has no Terraform files"));
             }
@@ -121,6 +125,19 @@ impl Survey {
     }
 }
 
+/// Finds a module's texts and local sources without parsing, because this runs for every saved file of the application.
+fn skim(folder: &Path) -> Result<Module, Failure> {
+    let mut module = Module::default();
+    for file in rules::configuration_files(folder)? {
+        let text = read(&file)?;
+        let values = text.split("source").skip(1).map(|rest| rest.trim_start_matches([' ', '\t', '=', ':', '"']));
+        let paths = values.map(leading_path).filter(|path| path.starts_with('.') && folder.join(path).is_dir());
+        module.local_sources.extend(paths.map(str::to_owned));
+        module.texts.insert(file, text);
+    }
+    Ok(module)
+}
+
 fn is_automatic_variables(file: &Path) -> bool {
     let name = files::name(file);
     let stem = VARIABLE_ENDINGS.iter().find_map(|ending| name.strip_suffix(ending));
@@ -135,7 +152,7 @@ pub(in crate::dev::stack) fn is_input(stack: &Terraform, changed: &Path) -> bool
     let folder = changed.with_file_name("").canonicalize();
     let file = folder.map_or_else(|_| changed.to_owned(), |folder| folder.join(&*files::name(changed)));
     stack.var_files.iter().any(|var_file| var_file == changed)
-        || match Survey::of(stack) {
+        || match Survey::walk(stack, skim) {
             Ok(survey) => survey.reads(&file),
             // The deployment shows the error.
             Err(_) => rules::is_configuration(changed),
