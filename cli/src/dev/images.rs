@@ -23,6 +23,8 @@ use crate::up::console::Console;
 const NAMESPACE: &str = "drydock-dev";
 /// A build that takes longer shows its output. A quicker one shows it only if it fails.
 const QUIET_TIME: Duration = Duration::from_secs(3);
+/// The same for adding synchronized files, which the running containers already have.
+const BACKGROUND_QUIET_TIME: Duration = Duration::from_secs(60);
 /// The lines that are held back in that time. Earlier ones are dropped.
 const HELD_LINES_MAX: usize = 200;
 /// A longer line of output is split.
@@ -70,11 +72,13 @@ impl<'a> Repository<'a> {
             }
         }
         command.args(&self.image.build_options);
-        self.finish(command, console).await
+        self.finish(command, QUIET_TIME, console).await
     }
 
     /// Puts synchronized files on top of a version, so that later tasks have them too. No step of the Dockerfile runs.
     pub(super) async fn add_files(&self, base: &str, files: &Files, console: &Console) -> Result<String, Failure> {
+        // If the base was pruned, the builder would look for it in a public registry.
+        self.docker.inspect_image(base).await.map_err(engine_failure)?;
         let failure = || Failure::system("can't collect the changed files");
         let scratch = tempfile::tempdir().map_err(failure())?;
         std::fs::write(scratch.path().join("files.tar"), sync::pack(files)?.archive).map_err(failure())?;
@@ -82,7 +86,7 @@ impl<'a> Repository<'a> {
             .map_err(failure())?;
         let mut command = self.command(scratch.path());
         command.args(self.image.build_options.iter().filter(|option| option.starts_with("--platform=")));
-        self.finish(command, console).await
+        self.finish(command, BACKGROUND_QUIET_TIME, console).await
     }
 
     fn command(&self, context: &Path) -> Command {
@@ -94,9 +98,9 @@ impl<'a> Repository<'a> {
         command
     }
 
-    async fn finish(&self, command: Command, console: &Console) -> Result<String, Failure> {
+    async fn finish(&self, command: Command, quiet_time: Duration, console: &Console) -> Result<String, Failure> {
         let label = &self.image.name;
-        let status = run(command, &|line| console.line(&format!("build {label} | {line}"))).await;
+        let status = run(command, quiet_time, &|line| console.line(&format!("build {label} | {line}"))).await;
         if !status.map_err(Failure::system("can't run the command docker"))?.success() {
             return Err(Failure::Other(format!("the build of {label} has failed")));
         }
@@ -109,13 +113,13 @@ impl<'a> Repository<'a> {
     }
 }
 
-async fn run(mut command: Command, show: &dyn Fn(&str)) -> io::Result<ExitStatus> {
+async fn run(mut command: Command, quiet_time: Duration, show: &dyn Fn(&str)) -> io::Result<ExitStatus> {
     let (reader, writer) = io::pipe()?;
     let mut child = command.stdout(writer.try_clone()?).stderr(writer).spawn()?;
     // The command holds the pipe's other end open.
     drop(command);
     let mut output = BufReader::new(pipe::Receiver::from_owned_fd(reader.into())?);
-    let quiet_end = Instant::now() + QUIET_TIME;
+    let quiet_end = Instant::now() + quiet_time;
     let mut is_quiet = true;
     let mut held_lines = VecDeque::new();
     let mut line = Vec::new();

@@ -1,5 +1,6 @@
 """`drydock dev` follows saved files. With the argument `image`, the cluster runs in a container behind one port."""
 
+import json
 import os
 import pathlib
 import shutil
@@ -12,6 +13,7 @@ IN_CONTAINER = "image" in sys.argv
 LOG = pathlib.Path("/run/dev.log")
 DEBUGGER = "http://127.0.0.1:9229"
 DOCKERFILE = f"""FROM {BUSYBOX}
+COPY --from={BUSYBOX} /bin/busybox /bin/rm
 COPY www /www
 COPY version /www/version
 CMD ["sh", "-c", "echo mode $MODE | busybox tee /www/mode; exec busybox httpd -f -h /www"]
@@ -39,7 +41,7 @@ def await_line(text):
 
 
 def web_task():
-    return run(PROGRAM, "task", "list", "--service=web", "-o", "json").split('"taskArn": "')[1].split('"')[0]
+    return json.loads(run(PROGRAM, "task", "list", "--service=web", "-o", "json"))["taskArns"][0]
 
 
 def overrides_apply_and_are_no_drift():
