@@ -79,7 +79,9 @@ fn complete_legacy(document: &mut Value, compose: &Compose<'_>, source: &Source,
     let mut variables = compose.variables(&["COMPOSE_PROJECT_NAME", "COMPOSE_PROFILES"])?;
     let folder_name = folder.file_name().map(|name| name.to_string_lossy().into_owned());
     if let Some(name) = variables.remove("COMPOSE_PROJECT_NAME").or(folder_name) {
-        document["name"] = name.into();
+        // Later versions drop these characters, and an upgrade of Compose must not rename the stack.
+        document["name"] =
+            name.replace(|letter: char| !letter.is_ascii_alphanumeric() && !"-_".contains(letter), "").into();
     }
     let active: Vec<&str> = match variables.get("COMPOSE_PROFILES") {
         Some(list) if source.profiles.is_empty() => list.split(',').map(str::trim).collect(),

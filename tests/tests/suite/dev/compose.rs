@@ -102,7 +102,7 @@ fn dev_deploys_a_project_whose_services_have_their_short_names() -> Result<()> {
         let run = |line: &str| project.run(&format!("{line} --endpoint 127.0.0.1:{port}"))?.ok();
         run("dev --once")?;
         let events = run("stack events my-shop -o json")?;
-        let vpc = events.split('"').find(|word| word.starts_with("vpc-") && !word.contains('|'));
+        let vpc = events.split(['"', '\\']).find(|word| word.starts_with("vpc-") && !word.contains('|'));
         run(&format!("discover database --vpc {}", vpc.ok_or_else(|| anyhow::anyhow!("no VPC in {events}"))?))
     };
     let records = look_up_alias();
