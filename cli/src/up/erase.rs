@@ -15,6 +15,11 @@ pub(super) fn remove_data(folder: &Path) -> Result<(), Failure> {
     if !folder.join(LOCK_FILE).is_file() || !folder.join(LAYOUT_FILE).is_file() {
         return Ok(());
     }
+    // `efs` is also a common name for a Terraform module.
+    let file_systems = folder.join(EFS);
+    if file_systems.is_dir() && !file_systems.is_symlink() {
+        entries(&file_systems)?.iter().filter(|path| is_of_file_systems(path)).try_for_each(|path| remove(path))?;
+    }
     let mut paths = entries(folder)?;
     paths.retain(|path| is_data(folder, path));
     // A process's folder sorts before the configuration file by which it is recognized.
@@ -56,13 +61,21 @@ fn is_process(name: &str) -> bool {
 
 fn is_data(folder: &Path, path: &Path) -> bool {
     match split_name(path) {
-        Some((EFS, "")) => true,
+        Some((EFS, "")) => path.is_symlink() || path.read_dir().is_ok_and(|mut rest| rest.next().is_none()),
         Some(("https", "")) => path.join(ROOT_FILE).exists(),
         Some((name, suffix)) if is_process(name) => {
             let has_known_suffix = matches!(suffix, "" | "json" | "new") || is_numbered(suffix, "lost-");
             has_known_suffix && folder.join(format!("{name}.json")).exists()
         }
         _ => path.ends_with(SECRETS_KEY),
+    }
+}
+
+fn is_of_file_systems(path: &Path) -> bool {
+    match split_name(path) {
+        Some((name, "")) => name.starts_with("fs-"),
+        Some(("", name)) => matches!(name, "drydock" | "adoption"),
+        _ => false,
     }
 }
 
@@ -91,6 +104,14 @@ mod tests {
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
             std::fs::write(path, "").unwrap();
         }
+    }
+
+    #[test]
+    fn a_module_named_efs_survives() {
+        let folder = tempfile::tempdir().unwrap();
+        create(folder.path(), &[LOCK_FILE, LAYOUT_FILE, "efs/main.tf", "efs/fs-1/a", "efs/.drydock/id"]);
+        remove_data(folder.path()).unwrap();
+        assert_eq!(entries(&folder.path().join(EFS)).unwrap(), [folder.path().join("efs/main.tf")]);
     }
 
     #[test]
