@@ -177,7 +177,10 @@ async fn carry_out(context: Context, command: Command) -> Result<(), Failure> {
         Command::Exec(arguments) => commands::exec::run(&context, arguments).await,
         Command::Forward(arguments) => Box::pin(commands::forward::run(&context, arguments)).await,
         Command::Ps(arguments) => commands::ps::run(&context, arguments).await,
-        Command::Run(arguments) => Box::pin(commands::run::run(&context, arguments)).await,
+        Command::Run(arguments) => {
+            dev::unfinished::await_updates().await?;
+            Box::pin(commands::run::run(&context, arguments)).await
+        }
         Command::Logs(arguments) => commands::logs::run(&context, arguments).await,
         // The other commands ask no controller: `run` has carried them out.
         _ => Ok(()),

@@ -3,11 +3,10 @@
 use std::net::SocketAddr;
 
 use bollard::Docker;
-use drydock_proto::ecs::ListContainerInstancesRequest;
 
 use crate::arguments::{CLUSTER_DEFAULT, Options};
-use crate::client::{Client, Kind};
-use crate::commands::{Context, pages};
+use crate::client::Client;
+use crate::commands::Context;
 use crate::failure::Failure;
 use crate::output::Screen;
 use crate::up::console::Console;
@@ -47,16 +46,7 @@ async fn start(runtime: Runtime, screen: &Screen) -> Result<(), Failure> {
 
 /// `None` if the cluster simulates its containers.
 pub(super) async fn engine(context: &Context) -> Result<Option<Docker>, Failure> {
-    let client = context.client.in_region(None)?;
-    let request = ListContainerInstancesRequest { cluster: context.in_cluster(), ..Default::default() };
-    let arns = client.ask(Kind::Read, request).await?.container_instance_arns;
-    let (instances, _) = pages::instances(&client, &context.cluster, &arns).await?;
-    let versions = instances
-        .iter()
-        .filter(|instance| instance.agent_connected())
-        .filter_map(|instance| instance.version_info.as_ref());
-    let engines: Vec<_> = versions.map(|version| &version.docker_version).collect();
-    if !engines.is_empty() && engines.iter().all(|engine| engine.is_none()) {
+    if super::stack::simulates_containers(context).await? {
         context.screen.note("note: this cluster simulates its containers, so no image is built and no port is opened");
         return Ok(None);
     }

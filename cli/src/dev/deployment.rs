@@ -7,6 +7,7 @@ use drydock_proto::control::CheckRequest;
 use drydock_words::findings::{Detail, counts, lines, printable};
 
 use super::images;
+use super::plan::Stack;
 use super::ports::{self, OpenPort};
 use super::services::{LOOK_PAUSE, Service};
 use super::session::Session;
@@ -83,28 +84,33 @@ impl<'a> Deployer<'a> {
         outcome
     }
 
-    /// Returns only if the first deployment fails.
+    /// Returns only if the first deployment can't begin. If resources or tasks fail, the user can correct a file and carry on.
     pub(super) async fn run(mut self) -> Result<(), Failure> {
         let session = self.session;
-        self.deploy().await?;
+        let mut is_first = true;
         loop {
-            session.report(self.set_up().await);
+            // A template's deployment waits for crashing services, and continues in the cluster. Terraform is better left to finish.
+            let can_interrupt = !matches!(session.plan().stack, Stack::Terraform(_));
+            let outcome = tokio::select! {
+                outcome = self.deploy() => outcome,
+                () = session.deployment_request.notified(), if can_interrupt => continue,
+            };
+            if std::mem::take(&mut is_first) && !matches!(outcome, Ok(()) | Err(Failure::Wait(_))) {
+                return outcome;
+            }
             if session.docker.is_some() {
                 ports::update(session, &self.services().await?, &mut self.open_ports).await;
             }
-            tokio::select! {
-                outcome = self.await_services(Goal::Serving) => {
-                    session.report(self.summarize().await.and(outcome));
-                    session.say("Watching for changes. Ctrl-C ends this command, and leaves the application running.");
-                    session.deployment_request.notified().await;
+            if outcome.is_ok() {
+                session.report(self.set_up().await);
+                tokio::select! {
+                    wait = self.await_services(Goal::Serving) => session.report(self.summarize().await.and(wait)),
+                    () = session.deployment_request.notified() => continue,
                 }
-                () = session.deployment_request.notified() => {}
             }
-            while let Err(failure) = self.deploy().await {
-                session.report(Err(failure));
-                session.report(session.record.end_deployment().await);
-                session.deployment_request.notified().await;
-            }
+            session.report(outcome);
+            session.say("Watching for changes. Ctrl-C ends this command, and leaves the application running.");
+            session.deployment_request.notified().await;
         }
     }
 

@@ -17,6 +17,7 @@ mod services;
 mod session;
 pub mod stack;
 mod sync;
+pub(crate) mod unfinished;
 mod updates;
 mod watcher;
 
@@ -63,7 +64,7 @@ pub async fn run(arguments: Arguments, options: &Options, screen: Screen) -> Res
             "`drydock dev` prints only text: use `drydock ps` or `drydock check` for JSON".to_owned(),
         ));
     }
-    let plan = project::read(arguments.file.as_deref())?;
+    let plan = project::read(arguments.file.as_deref())?.without_aws_folders();
     let context = cluster::connect(options, arguments.runtime, screen).await?;
     let record = Record::open(&context.client, &plan).await?;
     let _claim = (!arguments.plan).then(|| record.claim()).transpose()?;

@@ -28,6 +28,19 @@ pub struct Plan {
     pub notes: Vec<String>,
 }
 
+impl Plan {
+    /// Leaves out mounts of `~/.aws`, through which an application would reach a real account.
+    pub(super) fn without_aws_folders(mut self) -> Self {
+        for change in self.rules.iter_mut().filter_map(|rule| rule.change.as_mut()) {
+            for mount in change.mounts.extract_if(.., |mount| mount.source.split('/').any(|name| name == ".aws")) {
+                self.notes.push(format!("{} isn't mounted, because it may have real credentials.", mount.source));
+            }
+        }
+        self.notes.dedup();
+        self
+    }
+}
+
 /// The definition of the infrastructure.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Stack {

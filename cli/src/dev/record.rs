@@ -24,6 +24,10 @@ pub(super) struct Record {
     pub(super) state_folder: PathBuf,
 }
 
+pub(super) fn projects_folder() -> Result<PathBuf, Failure> {
+    Ok(layout::default_path()?.with_file_name("dev"))
+}
+
 async fn find(client: &Client, name: &str) -> Result<Option<LocalProject>, Failure> {
     let response =
         client.ask(Kind::Read, ListLocalProjectsRequest {}).await.map(Some).or_else(Failure::unless_unimplemented)?;
@@ -48,7 +52,7 @@ impl Record {
             Some(project) => LocalProject { folder, ..project },
             None => LocalProject { name: plan.name.clone(), folder, state_id: client_token()?, ..Default::default() },
         };
-        let state_folder = layout::default_path()?.with_file_name("dev").join(&plan.name).join(&project.state_id);
+        let state_folder = projects_folder()?.join(&plan.name).join(&project.state_id);
         Ok(Self { client: client.clone(), project: Mutex::new(project), was_stored, state_folder })
     }
 
@@ -66,6 +70,10 @@ impl Record {
             &self.state_folder.join("tools.lock"),
             "another `drydock dev` is planning or deploying this project: try again afterwards",
         )
+    }
+
+    pub(super) fn marker_path(&self) -> PathBuf {
+        self.state_folder.with_file_name(super::unfinished::FILE_NAME)
     }
 
     pub(super) async fn get(&self) -> LocalProject {

@@ -96,7 +96,7 @@ impl Session {
             outcome = Box::pin(Deployer::new(self).run()) => outcome,
             outcome = Box::pin(self.observe()) => outcome,
             () = Box::pin(builder.run()) => Ok(()),
-            () = Box::pin(self.follow_files(watcher, rules)) => Ok(()),
+            outcome = Box::pin(self.follow_files(watcher, rules)) => outcome,
         }
     }
 
@@ -104,7 +104,7 @@ impl Session {
         self.plan().notes.iter().for_each(|note| self.say(&format!("note: {note}")));
         self.families.send_replace(self.record.get().await.families);
         let mut builder = Builder::new(self);
-        builder.apply_plan().await?;
+        builder.start().await?;
         Ok(builder)
     }
 
@@ -129,7 +129,7 @@ impl Session {
         }
     }
 
-    async fn follow_files(&self, mut watcher: Watcher, mut rules: Rules) {
+    async fn follow_files(&self, mut watcher: Watcher, mut rules: Rules) -> Result<(), Failure> {
         loop {
             let batch = watcher.next().await;
             self.report(batch.trouble.map_or(Ok(()), Err));
@@ -144,8 +144,9 @@ impl Session {
             for (image, mut change) in rules.classify(&batch.paths) {
                 change.needs_build |= batch.is_incomplete;
                 if !change.is_empty() {
+                    let marker = self.backlog.mark(self.record.marker_path())?;
                     let current_tasks = sync::copy(self, docker, image, &change).await;
-                    self.backlog.add(image, change, current_tasks);
+                    self.backlog.add(image, change, current_tasks, marker);
                 }
             }
         }
@@ -154,7 +155,7 @@ impl Session {
     /// The previous plan stays in force if the new one has a mistake.
     fn reload(&self, watcher: &mut Watcher, rules: &mut Rules) -> Result<(), Failure> {
         let previous = self.plan();
-        let plan = project::read(self.project_file.as_deref())?;
+        let plan = project::read(self.project_file.as_deref())?.without_aws_folders();
         if plan.name != previous.name {
             return Err(Failure::Usage("the project's name has changed: start `drydock dev` again".to_owned()));
         }

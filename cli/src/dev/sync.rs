@@ -78,7 +78,6 @@ pub(super) async fn copy(session: &Session, docker: &Docker, image: &Image, chan
         return current_tasks;
     }
     let copying = async {
-        let parcel = pack(&change.files)?;
         for service in session.services.list(&session.record.get().await).await? {
             let containers = service.containers(&image.users);
             if containers.is_empty() {
@@ -86,7 +85,8 @@ pub(super) async fn copy(session: &Session, docker: &Docker, image: &Image, chan
             }
             let mut tasks = service.tasks().await?;
             tasks.retain(|task| task.last_status() == "RUNNING");
-            let outcomes = join_all(tasks.iter().map(|task| copy_to_task(docker, task, &containers, &parcel))).await;
+            let outcomes =
+                join_all(tasks.iter().map(|task| copy_to_task(docker, task, &containers, &change.files))).await;
             match outcomes.into_iter().collect::<Result<(), Failure>>() {
                 Ok(()) if tasks.is_empty() => {}
                 Ok(()) => {
@@ -110,10 +110,10 @@ fn describe(files: &Files) -> String {
     }
 }
 
-async fn copy_to_task(docker: &Docker, task: &Task, names: &BTreeSet<String>, parcel: &Parcel) -> Result<(), Failure> {
+async fn copy_to_task(docker: &Docker, task: &Task, names: &BTreeSet<String>, files: &Files) -> Result<(), Failure> {
     let containers = task.containers.iter().filter(|container| names.contains(container.name()));
     for container in containers.filter(|container| container.last_status() != "STOPPED") {
-        let copying = copy_to_container(docker, container.runtime_id(), parcel);
+        let copying = copy_to_container(docker, container.runtime_id(), files);
         tokio::time::timeout(COPY_MAX, copying)
             .await
             .map_err(|_| Failure::Other("Docker doesn't respond".to_owned()))??;
@@ -121,7 +121,21 @@ async fn copy_to_task(docker: &Docker, task: &Task, names: &BTreeSet<String>, pa
     Ok(())
 }
 
-async fn copy_to_container(docker: &Docker, id: &str, parcel: &Parcel) -> Result<(), Failure> {
+async fn copy_to_container(docker: &Docker, id: &str, files: &Files) -> Result<(), Failure> {
+    // Writing through a bind mount would give the user's own files to root, and removing a folder above one would delete them.
+    let mounts = docker.inspect_container(id, None).await.map_err(engine_failure)?.mounts.into_iter().flatten();
+    let bound_paths: Vec<String> = mounts
+        .filter(|mount| mount.name.as_ref().is_none_or(String::is_empty))
+        .filter_map(|mount| mount.destination)
+        .collect();
+    let mut files = files.clone();
+    files.retain(|target, _| !bound_paths.iter().any(|bound| target.starts_with(bound)));
+    if let Some(bound) =
+        bound_paths.iter().find(|bound| files.keys().any(|target| Path::new(bound).starts_with(target)))
+    {
+        return Err(Failure::Other(format!("{bound} is mounted")));
+    }
+    let parcel = pack(&files)?;
     if !parcel.removals.is_empty() {
         let command = ["rm", "-rf", "--"].into_iter().chain(parcel.removals.iter().map(String::as_str)).collect();
         let options =
@@ -138,10 +152,7 @@ async fn copy_to_container(docker: &Docker, id: &str, parcel: &Parcel) -> Result
         }
     }
     let options = UploadToContainerOptionsBuilder::default().path("/").build();
-    docker
-        .upload_to_container(id, Some(options), bollard::body_full(parcel.archive.clone()))
-        .await
-        .map_err(engine_failure)
+    docker.upload_to_container(id, Some(options), bollard::body_full(parcel.archive)).await.map_err(engine_failure)
 }
 
 #[cfg(test)]

@@ -72,6 +72,9 @@ impl Watcher {
             Stack::Cdk(app) => Some(app.folder.clone()),
             Stack::Converted(_) => None,
         });
+        if let Stack::Terraform(terraform) = &plan.stack {
+            roots.extend(terraform.var_files.iter().cloned());
+        }
         for image in &plan.images {
             roots.insert(image.context.clone());
             roots.extend(image.watch.iter().map(|rule| rule.path.clone()));

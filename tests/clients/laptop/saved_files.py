@@ -22,8 +22,8 @@ PROJECT = """cloudformation: site.yaml
 images:
   site: { build: app, watch: [{ path: app/www, action: sync, target: /www }] }
 services:
-  web: { environment: { MODE: local } }
-  worker: { command: "busybox httpd -f -p 9229 -h /www", ports: [9229], volumes: ["./data:/www/data"] }
+  web: { environment: { MODE: local, AWS_ACCESS_KEY_ID: AKIADECOY, AWS_SECRET_ACCESS_KEY: DECOY, AWS_PROFILE: DECOY }, volumes: ["./.aws:/.aws"] }
+  worker: { command: "busybox httpd -f -p 9229 -h /www", ports: [9229], volumes: ["./data:/www/data", "./app/www/mounted:/www/mounted"] }
 setup:
   - { service: worker, command: [sh, -c, "echo seeded >>/www/data/seeds"] }
 """
@@ -57,7 +57,11 @@ def files_are_synchronized_and_reach_later_tasks():
     task = web_task()
     save("app/www/new folder/page", "synchronized")
     until(lambda: curl(f"{web}/new%20folder/page") == curl(f"{DEBUGGER}/new%20folder/page") == "synchronized")
-    until(lambda: run(PROGRAM, "run", "web", "--", "busybox", "cat", "/www/new folder/page") == "synchronized")
+    output = run(PROGRAM, "run", "web", "--", "sh", "-c", "busybox cat /www/new*/page /.aws/*; busybox env")
+    assert "synchronized" in output and "AWS_ENDPOINT_URL=" in output and "DECOY" not in output, output
+    save("app/www/mounted/page", "mine")
+    await_line("synchronized /www/mounted/page to worker")
+    assert pathlib.Path("app/www/mounted/page").stat().st_uid == 1000
     shutil.rmtree("app/www/new folder")
     until(lambda: status(f"{web}/new%20folder/page") == 404)
     assert web_task() == task
@@ -89,11 +93,16 @@ else:
 save("site/drydock.yaml", PROJECT)
 os.chdir("site")
 shutil.copy(pathlib.Path(__file__).with_name("site.yaml"), ".")
-for name, text in {"app/Dockerfile": DOCKERFILE, "app/version": "1", "app/www/index.html": "", "data/seeds": ""}.items():
+for name, text in {"app/Dockerfile": DOCKERFILE + "CMD echo crashing; exit 1", "app/version": "1", "app/www/index.html": "", "data/seeds": ""}.items():
     save(name, text)
+save(".aws/credentials", "DECOY")
+save("app/www/mounted/page", "")
+os.chown("app/www/mounted/page", 1000, 1000)
 
 with LOG.open("w") as log, subprocess.Popen([PROGRAM, "dev"], stdout=log, stderr=log) as dev:
     try:
+        await_line("| crashing")
+        save("app/Dockerfile", DOCKERFILE)
         await_line("Watching for changes")
         web = run(PROGRAM, "service", "open", "web")
         assert web in LOG.read_text()

@@ -90,6 +90,10 @@ pub fn adapt_tasks(state: &State, assignments: &mut [AssignedTask]) {
         let overrides = local::overrides(rules, &definition.document, local::service_of_group(&assignment.group));
         assignment.image_digests.retain(|name, _| overrides.get(name).is_none_or(|change| change.image.is_empty()));
         assignment.local_overrides = overrides;
+        // Even an empty override tells the agent to keep the container away from real accounts.
+        for container in &definition.document.container_definitions {
+            assignment.local_overrides.entry(container.name().to_owned()).or_default();
+        }
         assignment.registry_drain_s = 0;
         for target in &mut assignment.targets {
             target.deregistration_delay_s = 0;

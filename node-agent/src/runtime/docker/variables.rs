@@ -48,12 +48,15 @@ pub(super) async fn tell_defaults(
         let url = port.url_for(&spec.task, runtime.helper.is_some())?;
         Some(Aws {
             url: published_url.unwrap_or(url),
-            is_for_all: port.is_for_all(),
+            is_for_all: port.is_for_all() || spec.local_override().is_some(),
             is_default: port.is_default() && runtime.credentials.file.is_none(),
         })
     });
     let image = connection::inspect_image(&runtime.docker, body.image.as_deref().unwrap_or_default()).await.ok();
     let of_image = image.and_then(|image| image.config?.env).unwrap_or_default();
+    if spec.local_override().is_some() {
+        withhold_real_credentials(body.env.get_or_insert_default(), &of_image);
+    }
     let set = body.env.iter().flatten().chain(&of_image);
     let names: Vec<&str> = set.map(|one| one.split_once('=').map_or(one.as_str(), |(name, _)| name)).collect();
     let mut more = defaults(&names, spec.definition(), spec.task.task_arn().split(':').nth(3), aws.as_ref());
@@ -70,6 +73,23 @@ pub(super) async fn tell_defaults(
     }
     body.env.get_or_insert_default().extend(more);
     Ok(())
+}
+
+/// Removes AWS's own keys and the selection of a profile from a container of `drydock dev`. Other keys stay, because they may be for a
+/// server such as MinIO.
+fn withhold_real_credentials(variables: &mut Vec<String>, of_image: &[String]) {
+    let is_real_key = |variable: &String| {
+        variable.starts_with("AWS_ACCESS_KEY_ID=AKIA") || variable.starts_with("AWS_ACCESS_KEY_ID=ASIA")
+    };
+    let has_real_key = variables.iter().chain(of_image).any(is_real_key);
+    variables.retain(|variable| match variable.split_once('=') {
+        Some(("AWS_ACCESS_KEY_ID" | "AWS_SECRET_ACCESS_KEY" | "AWS_SESSION_TOKEN", _)) => !has_real_key,
+        Some((name, _)) => !OWN_CREDENTIALS.contains(&name),
+        None => true,
+    });
+    if of_image.iter().any(is_real_key) {
+        variables.extend(MADE_UP_KEYS.map(|(name, value)| format!("{name}={value}")));
+    }
 }
 
 /// The variables that are added to those with these names.
