@@ -71,7 +71,8 @@ impl Conversion<'_> {
             "DeploymentConfiguration": {
                 "MinimumHealthyPercent": if is_exclusive { 0 } else { 100 },
                 "MaximumPercent": if is_exclusive { 100 } else { 200 },
-                "DeploymentCircuitBreaker": { "Enable": true, "Rollback": false },
+                // Under `drydock dev`, one crashing service must not roll back the others.
+                "DeploymentCircuitBreaker": { "Enable": self.target == Target::Aws, "Rollback": false },
             },
             "AvailabilityZoneRebalancing": is_exclusive.then_some("DISABLED"),
             // The agent of ECS Exec writes into the container.
