@@ -22,6 +22,7 @@ use super::{Context, flags, tables};
 use crate::client::{Kind, client_token};
 use crate::failure::Failure;
 use crate::output::Table;
+use crate::output::reminder::Reminder;
 
 pub(crate) const SERVICE: &str = drydock_cloudformation::PACKAGE;
 /// The operations that compile a template, and the time after which they fail.
@@ -122,6 +123,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         Verb::Delete { stack } => {
             let found =
                 find(context, &stack).await?.ok_or(Failure::Missing { noun: "stack".to_owned(), name: stack })?;
+            let _reminder = Reminder::start("the stack to be deleted");
             delete(context, &found, &mut EventLines(context.screen)).await
         }
     }
@@ -209,6 +211,7 @@ async fn deploy(wanted: &Wanted, rehearse: Option<Option<&PathBuf>>, no_rollback
             changes::withdraw(wanted, &proposed).await?;
             return Err(failure);
         }
+        let _reminder = Reminder::start(format!("the stack {}", wanted.name));
         execute(context, &proposed, no_rollback, &mut observer).await?
     } else {
         find(context, &wanted.name).await?.unwrap_or_default()
