@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use drydock_proto::control::CheckRequest;
-use drydock_words::findings::{Detail, counts, lines, printable};
+use drydock_words::findings::{Detail, counts, is_failure, lines, printable};
 
 use super::images;
 use super::plan::Stack;
@@ -237,7 +237,12 @@ impl<'a> Deployer<'a> {
         );
         rows.extend(self.outputs.iter().map(|(name, value)| (format!("output {name}"), printable(value))));
 
-        let findings = check::ask(&context.client, CheckRequest::default()).await?.ok_or_else(check::too_old)?.findings;
+        let mut findings =
+            check::ask(&context.client, CheckRequest::default()).await?.ok_or_else(check::too_old)?.findings;
+        if !self.session.plan().images.is_empty() {
+            // Local images are never pushed. A task that really lacks its image has a finding of its own.
+            findings.retain(|finding| finding.name != "missing-image" || is_failure(finding));
+        }
         let mut text = vec![String::new()];
         text.extend(lines(&findings, Detail::Brief));
         text.push(if findings.is_empty() {

@@ -100,7 +100,7 @@ impl<'a> Repository<'a> {
 
     async fn finish(&self, command: Command, quiet_time: Duration, console: &Console) -> Result<String, Failure> {
         let label = &self.image.name;
-        let status = run(command, quiet_time, &|line| console.line(&format!("build {label} | {line}"))).await;
+        let status = run(command, quiet_time, &|line| console.text(&format!("build {label} | {line}\n"))).await;
         if !status.map_err(Failure::system("can't run the command docker"))?.success() {
             return Err(Failure::Other(format!("the build of {label} has failed")));
         }

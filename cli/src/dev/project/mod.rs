@@ -62,6 +62,9 @@ fn read_file(path: &Path) -> Result<Plan, Failure> {
         return read_compose(&folder, vec![file]);
     }
     let (name, text) = read_text(path)?;
+    if !self::file_name(path).contains("drydock") && has_compose_services(&text) {
+        return read_compose(&folder, vec![file]);
+    }
     let mut plan = from_text(&name, &text, &folder, &|name| std::env::var(name).ok())?;
     plan.sources.insert(0, file);
     Ok(plan)
@@ -80,6 +83,13 @@ fn read_compose(folder: &Path, files: Vec<PathBuf>) -> Result<Plan, Failure> {
 pub(super) fn is_compose_file(path: &Path) -> bool {
     let name = file_name(path);
     name.contains("compose") && !name.contains("drydock") && (name.ends_with(".yaml") || name.ends_with(".yml"))
+}
+
+/// Both kinds of file have `services`, but only a project file names a stack.
+fn has_compose_services(text: &str) -> bool {
+    let keys: Vec<&str> = text.lines().filter_map(|line| Some(line.split_once(':')?.0)).collect();
+    keys.contains(&"services")
+        && !["terraform", "cloudformation", "cdk", "compose"].iter().any(|key| keys.contains(key))
 }
 
 pub(super) fn first_file(folder: &Path, names: &[&str]) -> Option<PathBuf> {
