@@ -109,7 +109,7 @@ mod tests {
     #[test]
     fn a_module_named_efs_survives() {
         let folder = tempfile::tempdir().unwrap();
-        create(folder.path(), &[LOCK_FILE, LAYOUT_FILE, "efs/main.tf", "efs/fs-1/a", "efs/.drydock/id"]);
+        create(folder.path(), &[LOCK_FILE, LAYOUT_FILE, "logs/up.log", "efs/main.tf", "efs/fs-1/a", "efs/.drydock/id"]);
         remove_data(folder.path()).unwrap();
         assert_eq!(entries(&folder.path().join(EFS)).unwrap(), [folder.path().join("efs/main.tf")]);
     }

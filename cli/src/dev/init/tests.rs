@@ -134,7 +134,8 @@ Resources:
 #[test]
 fn the_containers_of_a_cdk_app_are_found_in_its_code() {
     let typescript = r"
-        new ApplicationLoadBalancedFargateService(this, 'First', { taskImageOptions: { image: ContainerImage.fromAsset('../site') } }); // task.addContainer('old', {});
+        new ApplicationLoadBalancedFargateService(this, 'First', { taskImageOptions: { image: ContainerImage.fromAsset('../site') } });
+        // task.addContainer('old', {})
         new ApplicationLoadBalancedFargateService(this, 'Second', { taskImageOptions: { image: ContainerImage.fromAsset('../admin') } });";
     let python = r#"
         task.add_container("Id", container_name=f"{prefix}-jobs", image=ecs.ContainerImage.from_ecr_repository(repository))
