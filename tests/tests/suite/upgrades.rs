@@ -191,6 +191,8 @@ fn take_commands(release: &Release) -> Result<()> {
     let is_optional = |line: &str| {
         line.strip_suffix('>').and_then(|line| line.split_once(" <")).is_some_and(|(command, name)| {
             let help = Run::of(Command::new(drydock_tests::binary()).args(command.split(' ')).arg("--help"));
+            // `logs` still takes tasks, but its help calls them names, because it takes services and functions too.
+            let name = if (command, name) == ("logs", "TASK") { "NAME" } else { name };
             help.is_ok_and(|help| help.stdout.contains(&format!("[{name}]")))
         })
     };
