@@ -3,7 +3,7 @@
 use drydock_ec2::proto::machines::ListMachinesRequest;
 use serde_json::json;
 
-use super::driver::{Cloud, requiring, starting_together};
+use super::driver::{Cloud, requiring};
 
 fn cloud() -> Cloud {
     let mut cloud = Cloud::new();
@@ -22,7 +22,6 @@ fn assert_problem(cloud: &mut Cloud, expected: &str) {
 fn a_service_is_spread_although_its_agents_register_one_by_one() {
     let mut cloud = cloud();
     cloud.registers_agents = false;
-    cloud.define("web", starting_together());
     cloud.serve("web", "pool", 3);
     cloud.pass(2);
     for machine in cloud.world.call(&ListMachinesRequest {}).unwrap().machines {
@@ -36,6 +35,17 @@ fn a_service_is_spread_although_its_agents_register_one_by_one() {
     cloud.pass(400);
     assert_eq!(cloud.world.log.len(), entries, "a settled fleet writes nothing");
     assert_eq!((cloud.launched.len(), cloud.instances().len()), (3, 3));
+}
+
+#[test]
+fn a_new_service_gets_at_most_one_machine_in_each_zone_before_its_first_task_runs() {
+    for (tasks, machines) in [(1, 1), (2, 2), (3, 3), (40, 3)] {
+        let mut cloud = cloud();
+        cloud.registers_agents = false;
+        cloud.serve("web", "pool", tasks);
+        cloud.pass(4);
+        assert_eq!(cloud.world.call(&ListMachinesRequest {}).unwrap().machines.len(), machines, "{tasks} tasks");
+    }
 }
 
 #[test]

@@ -111,6 +111,12 @@ impl Launches {
                 add_draft(view, &offers, &mut drafts, Draft { machine, demands: vec![demand] });
                 budget -= 1;
             }
+            // Without machines in the other zones, the tasks that follow would all fill the machine of the first.
+            for _ in 0..tasks_held_back(view, demand) {
+                let Some(choice) = choices.iter().find(|choice| !spread.contains_key(&choice.zone)) else { break };
+                spread.insert(choice.zone.clone(), 1);
+                add_draft(view, &offers, &mut drafts, Draft { machine: choice.clone(), demands: vec![demand] });
+            }
         }
         self.machines = drafts.into_iter().take(room).map(|draft| draft.machine).collect();
         Ok(())
@@ -139,6 +145,17 @@ fn choices(view: &View<'_>, offers: &[&Offer], demand: &Demand<'_>) -> Result<Ve
     }
     choices.sort_by_cached_key(|choice| view.hosts.iter().filter(|host| host.machine.zone == choice.zone).count());
     if choices.is_empty() { Err(why_no_type(view, demand)) } else { Ok(choices) }
+}
+
+/// How many tasks of a service will follow its first task, which starts alone to resolve the digests of its images.
+fn tasks_held_back(view: &View<'_>, demand: &Demand<'_>) -> u32 {
+    let state = view.query.state;
+    let [task] = demand.tasks[..] else { return 0 };
+    let Some(service) = task.service.and_then(|owner| state.service(owner.service)) else { return 0 };
+    let revision = task.revision_key().and_then(|key| state.revision(key));
+    let is_resolving = revision.is_some_and(|revision| revision.is_unresolved(&demand.definition.document));
+    let is_first = is_resolving && tasks_by_zone(view, task).is_empty();
+    if is_first { service.desired_count.saturating_sub(1) } else { 0 }
 }
 
 /// Counts the tasks of the same deployment that will stay where they are.
