@@ -113,9 +113,6 @@ pub fn adapt_definition(
         platform.cpu_architecture = None;
         changes.push("left out runtimePlatform.cpuArchitecture: no machine here has that processor".to_owned().into());
     }
-    if request.enable_fault_injection.take_if(|enabled| *enabled).is_some() {
-        changes.push(unsupported("enableFaultInjection"));
-    }
     refresh_empty_lists(request);
     changes
 }
