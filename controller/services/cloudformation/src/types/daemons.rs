@@ -4,7 +4,7 @@ use drydock_kit::resources::{ResourceType, Run, Step, Stop};
 use drydock_proto::ecs::{self, DaemonDeploymentStatus};
 use serde_json::{Value, json};
 
-use super::ecs::{STABLE_MAX_MS, as_json, call, call_for, given_up, read, remove, retag, tags};
+use super::ecs::{STABLE_MAX_MS, as_json, call, call_for, given_up, is_gone, read, remove, retag, tags};
 
 /// The properties of a daemon that an update can change.
 const SETTINGS: &str = "CapacityProviderArns Critical DaemonTaskDefinitionArn DeploymentConfiguration EnableECSManagedTags \
@@ -78,7 +78,7 @@ fn delete_daemon(run: &Run<'_>) -> Step {
     if describe(run).is_ok_and(|daemon| daemon.status() == ecs::DaemonStatus::Active) {
         remove(run, "DeleteDaemon", json!({ "daemonArn": run.id() }))?;
     }
-    run.wait_until(describe(run).is_err(), STABLE_MAX_MS, "the daemon's tasks to stop")
+    run.wait_until(is_gone(describe(run))?, STABLE_MAX_MS, "the daemon's tasks to stop")
 }
 
 fn describe(run: &Run<'_>) -> Step<ecs::DaemonDetail> {

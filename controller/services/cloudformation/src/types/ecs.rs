@@ -65,6 +65,15 @@ pub(super) fn read<R: Operation>(run: &Run<'_>, request: &R) -> Step<R::Answer> 
     R::Answer::decode(&*bytes).map_err(|error| Stop::failed(error.to_string()))
 }
 
+/// Whether a read has found its resource missing. Any other failure of the read fails the step.
+pub(super) fn is_gone<T>(result: Step<T>) -> Step<bool> {
+    match result {
+        Ok(_) => Ok(false),
+        Err(Stop::Failed(refusal)) if drydock_kit::resources::is_missing(&refusal) => Ok(true),
+        Err(stop) => Err(stop),
+    }
+}
+
 /// Fails a resource whose deployment or update ECS has given up.
 pub(super) fn given_up(reason: &str) -> Stop {
     Stop::Failed(Refusal { exception: "GeneralServiceException".to_owned(), message: reason.to_owned() })

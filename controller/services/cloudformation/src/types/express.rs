@@ -4,7 +4,7 @@ use drydock_kit::resources::{ResourceType, Run, Step, Stop, Wave, entries};
 use drydock_proto::ecs;
 use serde_json::{Value, json};
 
-use super::ecs::{STABLE_MAX_MS, as_json, await_service, call, call_for, read, remove, retag, service, tags};
+use super::ecs::{STABLE_MAX_MS, as_json, await_service, call, call_for, is_gone, read, remove, retag, service, tags};
 
 /// The properties that an update can change.
 const SETTINGS: &str = "Cpu ExecutionRoleArn HealthCheckPath Memory NetworkConfiguration PrimaryContainer ScalingTarget \
@@ -57,7 +57,7 @@ fn restore_defaults(run: &Run<'_>, request: &mut Value) {
 
 fn delete(run: &Run<'_>) -> Step {
     remove(run, "DeleteExpressGatewayService", json!({ "serviceArn": run.id() }))?;
-    run.wait_until(describe(run).is_err(), STABLE_MAX_MS, "the service's resources to be removed")
+    run.wait_until(is_gone(describe(run))?, STABLE_MAX_MS, "the service's resources to be removed")
 }
 
 /// The service, unless its deletion is complete.

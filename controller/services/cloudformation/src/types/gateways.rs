@@ -5,7 +5,7 @@ use drydock_proto::ecs;
 use drydock_state::row::ServiceRow;
 use serde_json::{Value, json};
 
-use super::ecs::{STABLE_MAX_MS, as_json, call, call_for, given_up, read, remove, retag, tags};
+use super::ecs::{STABLE_MAX_MS, as_json, call, call_for, given_up, is_gone, read, remove, retag, tags};
 
 /// The properties of a gateway that an update can change.
 const SETTINGS: &str = "Configuration DeletionProtection InfrastructureRoleArn PropagateTags";
@@ -86,7 +86,7 @@ fn put_association(run: &Run<'_>) -> Step {
 
 fn delete_association(run: &Run<'_>) -> Step {
     call(run, "DisassociateGatewayFromCluster", &run.request("Gateway Cluster", Value::Null))?;
-    run.wait_until(read_association(run).is_err(), STABLE_MAX_MS, "the cluster's services to leave the gateway")
+    run.wait_until(is_gone(read_association(run))?, STABLE_MAX_MS, "the cluster's services to leave the gateway")
 }
 
 fn read_association(run: &Run<'_>) -> Step<Value> {
