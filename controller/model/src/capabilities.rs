@@ -8,6 +8,9 @@
 /// Minor versions of Docker's API (1.x) that attributes speak of.
 pub const DOCKER_API_MINORS: std::ops::RangeInclusive<u8> = 17..=44;
 
+/// The version of Amazon's agent in the recommended image. Only the leader compares versions, so a release may raise this one.
+pub const ECS_AGENT_VERSION: [u32; 3] = [1, 95, 0];
+
 /// Log drivers that ECS knows.
 pub const LOG_DRIVERS: [&str; 8] =
     ["awsfirelens", "awslogs", "fluentd", "gelf", "journald", "json-file", "splunk", "syslog"];

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use drydock_model::capabilities::ECS_AGENT_VERSION;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests::container_instances as requests;
 use drydock_model::status::InstanceStatus;
@@ -17,8 +18,6 @@ use crate::row::InstanceRow;
 
 /// The attribute of an instance whose update is pending. A registration replaces the attributes, and so ends the update.
 pub(crate) const PENDING_UPDATE: &str = "ecs.agent-update-pending";
-/// The version of Amazon's agent in the recommended image. Only the leader compares versions, so a release may raise this one.
-const CURRENT_VERSION: [u32; 3] = [1, 95, 0];
 
 impl<'a> Query<'a> {
     /// The command for an UpdateContainerAgent.
@@ -33,7 +32,7 @@ impl<'a> Query<'a> {
         }
         let version: Result<Vec<u32>, _> =
             row.info.agent_version.trim_start_matches('v').split('.').map(str::parse).collect();
-        let is_outdated = version.is_ok_and(|numbers| numbers[..] < CURRENT_VERSION[..]);
+        let is_outdated = version.is_ok_and(|numbers| numbers[..] < ECS_AGENT_VERSION[..]);
         if !is_outdated || !row.is_registered_by_api() {
             let message =
                 "There is no update available for the container agent: it is updated by whoever installed it.";

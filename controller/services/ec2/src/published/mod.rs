@@ -85,9 +85,10 @@ fn parameters_of(scope: &Scope, image: &Image, path: &str) -> Vec<(String, Strin
             (format!("{path}/image_version"), catalog::BOTTLEROCKET.to_owned()),
         ];
     }
+    let agent_version = drydock_model::capabilities::ECS_AGENT_VERSION.map(|number| number.to_string()).join(".");
     let metadata = json!({
         "image_id": id, "image_name": image.name, "image_version": catalog::RELEASE, "os": image.system, "schema_version": 1,
-        "ecs_agent_version": "1.95.0", "ecs_runtime_version": "Docker version 25.0.8",
+        "ecs_agent_version": agent_version, "ecs_runtime_version": "Docker version 25.0.8",
     });
     let fields = drydock_kit::resources::entries(&metadata);
     let fields = fields.map(|(field, value)| (format!("{path}/{field}"), drydock_kit::resources::text(value)));
