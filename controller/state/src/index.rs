@@ -43,6 +43,11 @@ impl<K: Ord + Clone + std::fmt::Debug> Groups<K> {
         }
     }
 
+    /// The groups from this one on.
+    pub(crate) fn groups_from(&self, first: K) -> impl Iterator<Item = &K> {
+        self.0.range(first..).map(|(group, _)| group)
+    }
+
     /// Those of a group, by id.
     pub(crate) fn of(&self, group: &K) -> impl DoubleEndedIterator<Item = TaskId> + use<'_, K> {
         self.0.get(group).into_iter().flat_map(OrdSet::iter).copied()

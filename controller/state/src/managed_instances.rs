@@ -67,6 +67,13 @@ impl State {
         (provider.document.cluster() == &*cluster.name).then_some(provider)
     }
 
+    /// The tasks of all daemons of a cluster, by family.
+    pub(crate) fn daemon_tasks(&self, cluster: ClusterId) -> impl Iterator<Item = &Arc<TaskRow>> {
+        let groups = self.index.tasks_by_family.groups_from((cluster, DAEMON_PREFIX.into()));
+        let families = groups.take_while(move |(owner, family)| *owner == cluster && family.starts_with(DAEMON_PREFIX));
+        families.flat_map(move |(_, family)| self.tasks_of_family(cluster, family))
+    }
+
     /// Whether a task that finds no instance of a provider waits for one.
     #[must_use]
     pub fn launches_instances(&self, cluster: ClusterId, provider: &str) -> bool {

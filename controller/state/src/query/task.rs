@@ -101,6 +101,9 @@ impl<'a> Query<'a> {
         if let Some(family) = request.family.as_deref() {
             return Ok(by_id(state.tasks_of_family(cluster.id, family).collect()));
         }
+        if !request.daemon_name().is_empty() {
+            return Ok(by_id(state.daemon_tasks(cluster.id).collect()));
+        }
         Ok(Box::new(state.tasks_in(cluster.id, after.unwrap_or(0)..=u128::MAX)))
     }
 
