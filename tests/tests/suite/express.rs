@@ -1,4 +1,4 @@
-//! An Express service on Docker, under `drydock up --like-aws`, as a client on the machine reaches it.
+//! Express services and gateways on Docker, under `drydock up --like-aws`, as a client on the machine reaches them.
 
 use std::process::Command;
 
@@ -124,6 +124,43 @@ async fn a_good_update_is_deployed_and_error_responses_roll_a_bad_one_back() -> 
             answers(url, "two").await?;
         }
         Ok(())
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_gateway_sends_each_host_name_to_its_own_service() -> Result<()> {
+    with_service(async |up, express_url| {
+        up.drydock(&["gateway", "create", "front"])?;
+        up.drydock(&["gateway", "associate", "front"])?;
+        let subnets = describe(up)?["activeConfigurations"][0]["networkConfiguration"]["subnets"].take();
+        let names = ["catalog", "orders"];
+        for name in names {
+            let container = json!({
+                "name": "app", "image": IMAGE, "command": ["sh", "-c", script(Some(name))], "stopTimeout": 2,
+                "portMappings": [{ "name": "http", "containerPort": 8080 }],
+            });
+            let definition = json!({
+                "family": name, "requiresCompatibilities": ["FARGATE"], "networkMode": "awsvpc", "cpu": "256", "memory": "512",
+                "containerDefinitions": [container],
+            });
+            done(&up.aws, "RegisterTaskDefinition", &definition)?;
+            let service = json!({
+                "serviceName": name, "taskDefinition": name, "desiredCount": 1, "launchType": "FARGATE",
+                "networkConfiguration": { "awsvpcConfiguration": { "subnets": subnets, "assignPublicIp": "ENABLED" } },
+                "gatewayConnectors": [{ "portName": "http", "healthCheck": { "healthCheckPath": "/" } }],
+            });
+            done(&up.aws, "CreateService", &service)?;
+        }
+        let routes = up.drydock(&["gateway", "describe", "front"])?;
+        for name in names {
+            let route = routes.lines().find(|line| line.starts_with(name));
+            let url = route.and_then(|line| line.split_whitespace().last()).with_context(|| routes.clone())?;
+            answers(&format!("{url}/page"), name).await?;
+        }
+        answers(express_url, "one").await?;
+        false_alarms::ensure_none(&mut up.command())
     })
     .await
 }
