@@ -18,8 +18,9 @@ pub const CREATED_TAG: &str = "AmazonECSCreated";
 pub const MANAGED_TAG: &str = "AmazonECSManaged";
 
 const DEFAULT_TYPE: &str = "gp3";
-const GP3_IOPS: RangeInclusive<i32> = 3_000..=16_000;
-const GP3_THROUGHPUT_MIB_S: RangeInclusive<i32> = 125..=1_000;
+/// The ranges are those of EC2's CreateVolume, to which ECS passes the fields. ECS's own documentation lists lower maximums.
+const GP3_IOPS: RangeInclusive<i32> = 3_000..=80_000;
+const GP3_THROUGHPUT_MIB_S: RangeInclusive<i32> = 125..=2_000;
 const INITIALIZATION_MIB_S: RangeInclusive<i32> = 100..=300;
 /// The longest id of a key or a snapshot.
 const ID_CHARS_MAX: usize = 2_048;
@@ -149,8 +150,10 @@ fn check_source(volume: &TaskManagedEbsVolumeConfiguration) -> Result<(), AwsErr
 fn check_type(volume: &TaskManagedEbsVolumeConfiguration) -> Result<(), AwsError> {
     let volume_type = volume.volume_type();
     let sizes_gib = match volume_type {
-        "gp2" | "gp3" => 1..=16_384,
-        "io1" | "io2" => 4..=16_384,
+        "gp2" => 1..=16_384,
+        "gp3" => 1..=65_536,
+        "io1" => 4..=16_384,
+        "io2" => 4..=65_536,
         "st1" | "sc1" => 125..=16_384,
         "standard" => 1..=1_024,
         _ => return refuse("volumeType should be one of [gp2,gp3,io1,io2,st1,sc1,standard]"),

@@ -167,6 +167,7 @@ fn wrong_configurations_are_refused() {
         (json!({ "volumeType": "io1" }), "iops"),
         (json!({ "volumeType": "standard", "iops": 100 }), "iops"),
         (json!({ "iops": 2_999 }), "iops"),
+        (json!({ "sizeInGiB": 65_536, "throughput": 2_000, "iops": 80_001 }), "iops"),
         (json!({ "volumeType": "gp2", "throughput": 125 }), "throughput"),
         (json!({ "volumeInitializationRate": 100 }), "snapshotId"),
         (json!({ "filesystemType": "ntfs" }), "filesystemType"),
