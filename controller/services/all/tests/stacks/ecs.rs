@@ -55,6 +55,12 @@ fn hook_details_are_parsed_and_a_task_set_follows_its_tags() {
     }
 }
 
+#[track_caller]
+fn assert_no_drift(account: &mut Cloud) {
+    let drift = account.done("DetectStackResourceDrift", json!({ "StackName": "app", "LogicalResourceId": "Web" }));
+    assert_eq!(drift["StackResourceDrift"]["StackResourceDriftStatus"], "IN_SYNC", "{drift}");
+}
+
 const EXPRESS: &str = r"
 Parameters:
   Size: { Type: String }
@@ -67,9 +73,9 @@ Resources:
       ServiceName: web
       ExecutionRoleArn: !Sub arn:aws:iam::${AWS::AccountId}:role/execution
       InfrastructureRoleArn: !Sub arn:aws:iam::${AWS::AccountId}:role/infrastructure
-      PrimaryContainer: { Image: web }
+      PrimaryContainer: { Image: web, ContainerPort: !If [IsLarge, 8080, !Ref AWS::NoValue] }
       NetworkConfiguration: { Subnets: [subnet-0a1b2c3d, subnet-1a1b2c3d] }
-      Memory: !If [IsLarge, '1024', !Ref AWS::NoValue]
+      Memory: !If [IsLarge, 1 GB, !Ref AWS::NoValue]
       ScalingTarget: { MinTaskCount: 0, MaxTaskCount: !If [IsLarge, 30, !Ref AWS::NoValue] }
 Outputs:
   Arn: { Value: !Ref Web }
@@ -83,8 +89,8 @@ fn an_express_service_has_its_attributes_and_returns_to_its_defaults() {
     let balancers = |account: &mut Cloud| {
         done(&mut account.world, "elasticloadbalancingv2:DescribeLoadBalancers", json!({}))["LoadBalancers"].take()
     };
-    for (operation, size, memory, task_count) in
-        [("CreateStack", "large", "1024", 30), ("UpdateStack", "small", "512", 20)]
+    for (operation, size, memory, task_count, port) in
+        [("CreateStack", "large", "1024", 30, 8080), ("UpdateStack", "small", "512", 20, 80)]
     {
         let stack = account.run(operation, Cloud::request("app", EXPRESS, &[("Size", size)]));
         assert!(stack["StackStatus"].to_string().contains("ATE_COMPLETE"), "{:#?}", account.events(&stack["StackId"]));
@@ -95,6 +101,8 @@ fn an_express_service_has_its_attributes_and_returns_to_its_defaults() {
         );
         let configuration = &response["service"]["activeConfigurations"][0];
         assert_eq!(configuration["memory"], memory);
+        assert_eq!(configuration["primaryContainer"]["containerPort"], port);
+        assert_no_drift(&mut account);
         assert_eq!(configuration["scalingTarget"]["maxTaskCount"], task_count);
         assert_eq!(configuration["ingressPaths"][0]["endpoint"], output(&stack, "Endpoint"));
         assert_eq!(balancers(&mut account)[0]["LoadBalancerArn"], output(&stack, "Balancer"));
@@ -135,12 +143,50 @@ fn what_a_gateway_adds_to_a_service_is_no_drift() {
     let stack = account.run("CreateStack", Cloud::request("app", CONNECTED, &[]));
     assert_eq!(stack["StackStatus"], "CREATE_COMPLETE", "{:#?}", account.events(&stack["StackId"]));
     let resource = json!({ "StackName": "app", "LogicalResourceId": "Web" });
-    let drift = account.done("DetectStackResourceDrift", resource.clone());
-    assert_eq!(drift["StackResourceDrift"]["StackResourceDriftStatus"], "IN_SYNC", "{drift}");
+    assert_no_drift(&mut account);
 
     let network =
         json!({ "awsvpcConfiguration": { "subnets": ["subnet-0a1b2c3d"], "securityGroups": ["sg-1", "sg-2"] } });
     done(&mut account.world, "ecs:UpdateService", json!({ "service": "web", "networkConfiguration": network }));
     let drift = account.done("DetectStackResourceDrift", resource);
     assert_eq!(drift["StackResourceDrift"]["StackResourceDriftStatus"], "MODIFIED", "{drift}");
+}
+
+#[test]
+fn the_default_security_group_of_a_connected_service_is_no_drift() {
+    let mut account = Cloud::new();
+    account.run("CreateStack", Cloud::request("app", &CONNECTED.replace("[sg-1]", "[]"), &[]));
+    assert_no_drift(&mut account);
+}
+
+const PROVIDER: &str = r"
+Resources:
+  Pool:
+    Type: AWS::ECS::CapacityProvider
+    Properties:
+      Name: pool
+      ClusterName: default
+      ManagedInstancesProvider:
+        InfrastructureRoleArn: !Sub arn:aws:iam::${AWS::AccountId}:role/infrastructure
+        InstanceLaunchTemplate:
+          Ec2InstanceProfileArn: !Sub arn:aws:iam::${AWS::AccountId}:instance-profile/instances
+          NetworkConfiguration: { Subnets: [subnet-0a1b2c3d], SecurityGroups: [sg-1] }
+#          InstanceRequirements: { VCpuCount: { Min: 8 }, MemoryMiB: { Min: 0 } }
+#        InfrastructureOptimization: { ScaleInAfter: -1 }
+";
+
+#[test]
+fn a_provider_loses_the_settings_that_its_template_drops() {
+    let mut account = Cloud::new();
+    for (operation, template, vcpus, keeps_instances) in
+        [("CreateStack", PROVIDER.replace('#', ""), 8, true), ("UpdateStack", PROVIDER.to_owned(), 0, false)]
+    {
+        let stack = account.run(operation, Cloud::request("app", &template, &[]));
+        assert!(stack["StackStatus"].to_string().contains("ATE_COMPLETE"), "{:#?}", account.events(&stack["StackId"]));
+        let response =
+            done(&mut account.world, "ecs:DescribeCapacityProviders", json!({ "capacityProviders": ["pool"] }));
+        let provider = &response["capacityProviders"][0]["managedInstancesProvider"];
+        assert_eq!(provider["instanceLaunchTemplate"]["instanceRequirements"]["vCpuCount"]["min"], vcpus);
+        assert_eq!(provider["infrastructureOptimization"]["scaleInAfter"] == -1, keeps_instances);
+    }
 }

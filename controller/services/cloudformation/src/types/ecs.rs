@@ -197,8 +197,22 @@ fn put_provider(run: &Run<'_>) -> Step {
             )));
         }
     }
+    if let Some(provider) = request.get_mut("ManagedInstancesProvider") {
+        restore_provider_defaults(&run.before["ManagedInstancesProvider"], provider);
+    }
     call(run, "UpdateCapacityProvider", &request)?;
     retag(run, &run.arn("ecs", &format!("capacity-provider/{name}")).into())
+}
+
+fn restore_provider_defaults(before: &Value, provider: &mut Value) {
+    let defaults = json!({ "AutoRepairConfiguration": {}, "InfrastructureOptimization": {}, "PropagateTags": "NONE" });
+    reset_dropped(defaults, before, provider);
+    if let Some(template) = provider.get_mut("InstanceLaunchTemplate") {
+        let defaults = json!({
+            "InstanceRequirements": { "VCpuCount": { "Min": 0 }, "MemoryMiB": { "Min": 0 } }, "Monitoring": "BASIC",
+        });
+        reset_dropped(defaults, &before["InstanceLaunchTemplate"], template);
+    }
 }
 
 fn delete_provider(run: &Run<'_>) -> Step {
@@ -268,13 +282,23 @@ fn put_service(run: &Run<'_>) -> Step {
     await_service(run)
 }
 
+/// An update keeps the settings that it leaves out, so `request` must reset those that the template had `before` and has dropped.
+pub(super) fn reset_dropped(defaults: Value, before: &Value, request: &mut Value) {
+    let Some(settings) = request.as_object_mut() else { return };
+    for (name, default) in set(defaults) {
+        if !before[&name].is_null() {
+            settings.entry(name).or_insert(default);
+        }
+    }
+}
+
 /// UpdateService keeps the settings that a request leaves out, so the request must reset those that the template has dropped.
 fn restore_defaults(run: &Run<'_>, request: &mut Value) {
     let (maximum, minimum) = if run.get("SchedulingStrategy") == "DAEMON" { (100, 0) } else { (200, 100) };
     let defaults = json!({
         "EnableECSManagedTags": false, "EnableExecuteCommand": false, "HealthCheckGracePeriodSeconds": 0, "LoadBalancers": [],
         "PlacementConstraints": [], "PlacementStrategies": [], "PropagateTags": "NONE", "ServiceConnectConfiguration": { "Enabled": false },
-        "ServiceRegistries": [], "VolumeConfigurations": [], "GatewayConnectors": [],
+        "ServiceRegistries": [], "VolumeConfigurations": [], "GatewayConnectors": [], "DeploymentController": { "Type": "ECS" },
     });
     let deployments = json!({
         "Alarms": { "AlarmNames": [], "Enable": false, "Rollback": false }, "DeploymentCircuitBreaker": { "Enable": false, "Rollback": false },

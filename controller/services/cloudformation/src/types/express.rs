@@ -1,10 +1,13 @@
 //! `AWS::ECS::ExpressGatewayService`.
 
-use drydock_kit::resources::{ResourceType, Run, Step, Stop, Wave, entries};
+use drydock_kit::resources::{ResourceType, Run, Step, Stop, Wave, text};
+use drydock_model::task_size::{parse_cpu, parse_memory};
 use drydock_proto::ecs;
 use serde_json::{Value, json};
 
-use super::ecs::{STABLE_MAX_MS, as_json, await_service, call, call_for, is_gone, read, remove, retag, service, tags};
+use super::ecs::{
+    STABLE_MAX_MS, as_json, await_service, call, call_for, is_gone, read, remove, reset_dropped, retag, service, tags,
+};
 
 /// The properties that an update can change.
 const SETTINGS: &str = "Cpu ExecutionRoleArn HealthCheckPath Memory NetworkConfiguration PrimaryContainer ScalingTarget \
@@ -34,24 +37,22 @@ fn put(run: &Run<'_>) -> Step {
     await_service(run)
 }
 
-/// An update keeps the settings that it leaves out, so the request must reset those that the template has dropped.
 fn restore_defaults(run: &Run<'_>, request: &mut Value) {
-    let of_service = json!({ "HealthCheckPath": "/ping" });
-    let of_definition = if run.has("TaskDefinitionArn") {
-        Value::Null
-    } else {
-        json!({ "Cpu": "256", "Memory": "512", "TaskRoleArn": "" })
-    };
-    for (property, default) in entries(&of_service).chain(entries(&of_definition)) {
-        if !run.has(property) && !run.before[property].is_null() {
-            request[property] = default.clone();
-        }
+    let before = run.before;
+    reset_dropped(
+        json!({ "HealthCheckPath": "/ping", "NetworkConfiguration": {}, "ScalingTarget": {} }),
+        before,
+        request,
+    );
+    if !run.has("TaskDefinitionArn") {
+        reset_dropped(json!({ "Cpu": "256", "Memory": "512", "TaskRoleArn": "" }), before, request);
     }
-    let scaling = json!({ "MinTaskCount": 1, "MaxTaskCount": 20, "AutoScalingMetric": "AVERAGE_CPU", "AutoScalingTargetValue": 60 });
-    for (field, default) in entries(&scaling) {
-        if run.get("ScalingTarget")[field].is_null() && !run.before["ScalingTarget"][field].is_null() {
-            request["ScalingTarget"][field] = default.clone();
-        }
+    if let Some(container) = request.get_mut("PrimaryContainer") {
+        reset_dropped(json!({ "ContainerPort": 80 }), &before["PrimaryContainer"], container);
+    }
+    if let Some(target) = request.get_mut("ScalingTarget") {
+        let defaults = json!({ "MinTaskCount": 1, "MaxTaskCount": 20, "AutoScalingMetric": "AVERAGE_CPU", "AutoScalingTargetValue": 60 });
+        reset_dropped(defaults, &before["ScalingTarget"], target);
     }
 }
 
@@ -81,6 +82,13 @@ fn read_properties(run: &Run<'_>) -> Step<Value> {
     let resources = run.query.state.ask(|service| service.managed_resources(&run.query, target));
 
     let mut properties = as_json(configuration);
+    // ECS returns `1 vCPU` as `1024`, which isn't drift.
+    if parse_cpu(&text(run.get("Cpu"))) == parse_cpu(configuration.cpu()) {
+        properties["cpu"] = run.get("Cpu").clone();
+    }
+    if parse_memory(&text(run.get("Memory"))) == parse_memory(configuration.memory()) {
+        properties["memory"] = run.get("Memory").clone();
+    }
     properties["Endpoint"] = json!(configuration.ingress_paths.first().map(ecs::IngressPathSummary::endpoint));
     properties["ActiveConfigurations"] = as_json(&express.active_configurations);
     properties["Status"] = json!({ "StatusCode": as_json(&express.status)["statusCode"] });

@@ -1,11 +1,11 @@
 //! `AWS::ECS::Gateway` and `AWS::ECS::GatewayClusterAssociations`.
 
-use drydock_kit::resources::{ResourceType, Run, Step, Stop, entries, text};
+use drydock_kit::resources::{ResourceType, Run, Step, Stop, items, text};
 use drydock_proto::ecs;
 use drydock_state::row::ServiceRow;
 use serde_json::{Value, json};
 
-use super::ecs::{STABLE_MAX_MS, as_json, call, call_for, given_up, is_gone, read, remove, retag, tags};
+use super::ecs::{STABLE_MAX_MS, as_json, call, call_for, given_up, is_gone, read, remove, reset_dropped, retag, tags};
 
 /// The properties of a gateway that an update can change.
 const SETTINGS: &str = "Configuration DeletionProtection InfrastructureRoleArn PropagateTags";
@@ -45,14 +45,9 @@ fn put_gateway(run: &Run<'_>) -> Step {
     retag(run, &run.id().into())
 }
 
-/// An update keeps the settings that it leaves out, so the request must reset those that the template has dropped.
 fn restore_defaults(before: &Value, after: &mut Value) {
     let defaults = json!({ "AccessLogs": {}, "HttpDesync": "defensive", "MaxAlbCount": 10, "TestTrafficRules": {}, "WebACLArn": "" });
-    for (field, default) in entries(&defaults) {
-        if after.get(field).is_none() && before.get(field).is_some() {
-            after[field] = default.clone();
-        }
-    }
+    reset_dropped(defaults, before, after);
     let group = "/NetworkConfiguration/InboundSecurityGroup";
     if after.pointer(group).is_none() && before.pointer(group).is_some() {
         after["NetworkConfiguration"] = json!({ "InboundSecurityGroup": "" });
@@ -100,7 +95,7 @@ fn read_association(run: &Run<'_>) -> Step<Value> {
     Ok(json!({ "ClusterArn": association.cluster_arn, "GatewayArn": association.gateway_arn, "Status": status }))
 }
 
-/// A service without the load balancers and the security group that its gateways have added, which aren't drift.
+/// A service without the load balancers and the security groups that its gateways have added, which aren't drift.
 pub(super) fn without_routes(run: &Run<'_>, row: &ServiceRow) -> Step<ecs::Service> {
     let state = run.query.state;
     let mut service = run.query.render_service(row);
@@ -116,6 +111,11 @@ pub(super) fn without_routes(run: &Run<'_>, row: &ServiceRow) -> Step<ecs::Servi
         let Some(network) = network else { continue };
         for balancer in route.resources.iter().flat_map(|resources| &resources.host_shared_alb) {
             network.security_groups.retain(|group| !balancer.service_security_group_arn().ends_with(group.as_str()));
+        }
+        let named_groups = items(&run.get("NetworkConfiguration")["AwsvpcConfiguration"]["SecurityGroups"]);
+        if let Some(subnet) = network.subnets.first().filter(|_| named_groups.is_empty()) {
+            let default_group = state.default_group_of(&state.vpc_of(subnet));
+            network.security_groups.retain(|group| *group != default_group);
         }
     }
     Ok(service)
