@@ -264,7 +264,8 @@ fn updated_network(
         for route in &ingress.routes {
             let keeps_access = network::are_public(apply.state, &vpc.subnets) == route.is_public;
             require(keeps_access, "An Express service cannot move between public and private subnets.")?;
-            balancers::covers_zones(apply.state, apply.scope, &route.balancer_arn, &vpc.subnets)?;
+            let is_reachable = balancers::covers_zones(apply.state, apply.scope, &route.balancer_arn, &vpc.subnets)?;
+            require(is_reachable, "The subnets must be in the Availability Zones of the service's load balancer.")?;
         }
     }
     Ok(ecs::NetworkConfiguration { awsvpc_configuration: Some(vpc) })
