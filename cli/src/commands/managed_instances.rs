@@ -151,6 +151,8 @@ impl ManagedFlags {
         if !self.instance_type.is_empty() {
             let requirements = requirements(template);
             requirements.allowed_instance_types.clone_from(&self.instance_type);
+            // A provider can have only one of the two lists.
+            requirements.excluded_instance_types.clear();
             // AWS excludes these kinds by default, even if the list names them.
             requirements.burstable_performance.get_or_insert(BurstablePerformance::Included.into());
             requirements.bare_metal.get_or_insert(BareMetal::Included.into());

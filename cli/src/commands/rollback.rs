@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use drydock_proto::ecs::{
-    DescribeServiceRevisionsRequest, ListServiceDeploymentsRequest, Service, ServiceDeployment, ServiceDeploymentBrief,
-    ServiceDeploymentStatus, ServiceRevision, StopServiceDeploymentRequest, StopServiceDeploymentStopType,
-    UpdateExpressGatewayServiceRequest, UpdateServiceRequest, UpdateServiceResponse,
+    DescribeServiceRevisionsRequest, ExpressGatewayServiceNetworkConfiguration, ListServiceDeploymentsRequest, Service,
+    ServiceDeployment, ServiceDeploymentBrief, ServiceDeploymentStatus, ServiceRevision, StopServiceDeploymentRequest,
+    StopServiceDeploymentStopType, UpdateExpressGatewayServiceRequest, UpdateServiceRequest, UpdateServiceResponse,
 };
 use drydock_words::rollback::{before, express_path, restore};
 
@@ -112,7 +112,13 @@ async fn to_last_good(context: &Context, service: Service, wait: Wait) -> Result
         (from, to) => format!("{name} is rolling back from {from} to {to}"),
     });
     if let Some(path) = express_path(&present, to) {
+        let network = request.network_configuration.and_then(|network| network.awsvpc_configuration);
+        let network_configuration = network.map(|network| ExpressGatewayServiceNetworkConfiguration {
+            subnets: network.subnets,
+            security_groups: network.security_groups,
+        });
         let request = UpdateExpressGatewayServiceRequest {
+            network_configuration,
             service_arn: service.service_arn,
             task_definition_arn: request.task_definition,
             health_check_path: Some(path),
