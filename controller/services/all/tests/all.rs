@@ -13,6 +13,7 @@ mod fargate;
 mod file_systems;
 mod gateways;
 mod generated;
+mod handovers;
 mod managed_instances;
 mod managed_providers;
 mod messages;

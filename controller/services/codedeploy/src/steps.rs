@@ -75,10 +75,10 @@ pub(super) fn service_key(row: &CodeDeployment) -> ServiceKey {
 }
 
 fn active(state: &State, key: ServiceKey) -> Option<&Arc<ServiceRow>> {
-    state.service(key).filter(|row| row.status == ServiceStatus::Active)
+    state.service(key).filter(|row| row.status == ServiceStatus::Active && row.is_code_deploy())
 }
 
-/// The service of a deployment, while it is there.
+/// The service of a deployment, while it exists and has CodeDeploy as its controller.
 pub(super) fn service<'a>(state: &'a State, row: &CodeDeployment) -> Option<&'a Arc<ServiceRow>> {
     active(state, service_key(row))
 }

@@ -433,3 +433,21 @@ fn a_batch_read_has_each_group_as_the_single_read_has_it() {
     let refusal = ask(world, "BatchGetDeploymentGroups", &batch(json!(vec!["web"; 101]))).unwrap_err();
     assert!(refusal.starts_with("BatchLimitExceededException"), "{refusal}");
 }
+
+#[test]
+fn a_service_cannot_leave_while_it_has_a_replacement_task_set() {
+    let mut stage = Stage::new(json!({}));
+    let handover = json!({ "service": "web", "deploymentController": { "type": "ECS" } });
+    let handover = || Command::UpdateService(Box::new(serde_json::from_value(handover.clone()).unwrap()));
+    stage.deploy(json!({})).unwrap();
+    stage.go();
+    assert!(matches!(stage.world.apply(handover()), Outcome::Refused(_)));
+    stage.steady();
+    stage.wait(6);
+
+    let id = stage.deploy(json!({})).unwrap();
+    assert!(matches!(stage.world.apply(handover()), Outcome::Service(_)));
+    stage.go();
+    assert_eq!(stage.status(&id), "Failed");
+    assert_eq!(stage.sets(), []);
+}

@@ -79,7 +79,7 @@ impl Apply<'_> {
         let revision = service.key.revision(self.next_number());
         let deployment = service.key.deployment(self.next_number());
         self.put_revision(revision, config);
-        let row = self.new_deployment(deployment, revision.number, sources, config);
+        let row = self.new_deployment(deployment, revision.number, sources, &config.document);
         let row = self.state.put_deployment(row);
         self.shift_traffic(&row);
         service.primary_deployment = deployment.number;
@@ -114,14 +114,14 @@ impl Apply<'_> {
         self.state.counters.deployments
     }
 
-    fn new_deployment(
+    pub(super) fn new_deployment(
         &mut self,
         key: DeploymentKey,
         target_revision: u64,
         source_revisions: Arc<[u64]>,
-        config: &Config,
+        service: &ecs::Service,
     ) -> DeploymentRow {
-        let configuration = config.document.deployment_configuration.clone().unwrap_or_default();
+        let configuration = service.deployment_configuration.clone().unwrap_or_default();
         let breaker = is_monitored(&configuration);
         let id = self.ids.deployment_number();
         let started_by = DeploymentRow::started_by_of(id);

@@ -29,7 +29,7 @@ pub(super) enum Blueprint {
 /// A service without tasks of its own.
 pub(super) struct External {
     desired_count: u32,
-    document: ecs::Service,
+    pub(super) document: ecs::Service,
 }
 
 impl Blueprint {
@@ -78,25 +78,6 @@ impl External {
         let desired_count = request.desired_count.and_then(|count| u32::try_from(count).ok()).unwrap_or_default();
         Self { desired_count, document }
     }
-}
-
-/// A service keeps the controller that it was created with.
-pub(super) fn check_controller(row: &ServiceRow, request: &ecs::UpdateServiceRequest) -> Result<(), AwsError> {
-    let Some(asked) = &request.deployment_controller else { return Ok(()) };
-    if row.is_external() && !requests::is_external(Some(asked)) && row.primary_deployment == 0 {
-        return Err(AwsError::invalid_parameter(
-            "Updating the deployment controller requires a primary taskset in the service. Please ensure your service has \
-             a primary taskset and try again.",
-        ));
-    }
-    if requests::is_external(Some(asked)) != row.is_external()
-        || requests::is_code_deploy(Some(asked)) != row.is_code_deploy()
-    {
-        return Err(AwsError::unsupported(
-            "deploymentController isn't supported: a service keeps the controller that it was created with.",
-        ));
-    }
-    Ok(())
 }
 
 /// The percentages that a request gives, with those that stay.

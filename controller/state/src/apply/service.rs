@@ -1,6 +1,7 @@
 //! CreateService, UpdateService, DeleteService (rule 2.3).
 
 mod connectors;
+mod handover;
 
 use std::sync::Arc;
 
@@ -13,7 +14,7 @@ use drydock_proto::ecs;
 use prost::Message as _;
 
 use self::connectors::{Requester, check_connectors, check_express_update};
-use super::external_service::{Blueprint, External, check_controller};
+use super::external_service::{Blueprint, External};
 use super::run_task::token_of;
 use super::service_config::{Config, launch_type_of, sets_connectors};
 use super::{Answer, Apply, Fail};
@@ -207,7 +208,9 @@ impl Apply<'_> {
         if row.status != ServiceStatus::Active {
             return Err(AwsError::service_not_active().into());
         }
-        check_controller(&row, request)?;
+        if handover::changes_controller(&row, request) {
+            return self.hand_over(&row, request);
+        }
         check_connectors(&request.gateway_connectors, row.document.deployment_controller.as_ref())?;
         if requester == Requester::Client {
             check_express_update(&row, request)?;

@@ -30,7 +30,7 @@ pub(super) struct Config {
     pub(super) revision: ecs::ServiceRevision,
 }
 
-fn default_deployment(strategy: ecs::SchedulingStrategy) -> ecs::DeploymentConfiguration {
+pub(super) fn default_deployment(strategy: ecs::SchedulingStrategy) -> ecs::DeploymentConfiguration {
     let (minimum, maximum) = match strategy {
         ecs::SchedulingStrategy::Daemon => (daemon::MINIMUM_HEALTHY_PERCENT, daemon::MAXIMUM_PERCENT),
         _ => (MINIMUM_HEALTHY_PERCENT, MAXIMUM_PERCENT),
@@ -50,7 +50,7 @@ fn default_deployment(strategy: ecs::SchedulingStrategy) -> ecs::DeploymentConfi
 }
 
 /// Members that are given replace those that are there.
-fn merge_deployment(into: &mut ecs::DeploymentConfiguration, given: &ecs::DeploymentConfiguration) {
+pub(super) fn merge_deployment(into: &mut ecs::DeploymentConfiguration, given: &ecs::DeploymentConfiguration) {
     fn set<T: Clone>(into: &mut Option<T>, given: &Option<T>) {
         if given.is_some() {
             into.clone_from(given);
