@@ -15,23 +15,19 @@ pub(crate) fn reconcile(desk: &mut Desk<'_>, key: TaskKey) -> bool {
     if desk.left() == 0 {
         return false;
     }
-    match place(desk, task) {
-        Ok(instance) => desk.changes.push(Change::BindTask(BindTask { task: key, instance })),
-        Err(why) if task.deadline.is_some_and(|at| at <= desk.now) => {
-            let reason = format!("TaskFailedToStart: {}", reason(desk, task, &why));
-            let code = StopCode::TaskFailedToStart;
-            desk.end(key, Change::StopTask(StopTask { task: key, code, reason, cause: None }));
-        }
-        Err(_) => {}
+    let turn = desk.turn();
+    let ask = ask(desk.view, task);
+    let is_overdue = task.deadline.is_some_and(|at| at <= desk.now);
+    let fleet = desk.fleet(task.key.cluster, task.launch.launch_type);
+    if let Some(instance) = Placer::new(&ask, fleet).try_place(fleet, turn) {
+        desk.changes.push(Change::BindTask(BindTask { task: key, instance }));
+    } else if is_overdue {
+        let why = fleet.explain(&ask);
+        let reason = format!("TaskFailedToStart: {}", reason(desk, task, &why));
+        let code = StopCode::TaskFailedToStart;
+        desk.end(key, Change::StopTask(StopTask { task: key, code, reason, cause: None }));
     }
     true
-}
-
-fn place(desk: &mut Desk<'_>, task: &TaskRow) -> Result<u128, Unplaced> {
-    let (view, turn) = (desk.view, desk.turn());
-    let ask = ask(view, task);
-    let fleet = desk.fleet(task.key.cluster, task.launch.launch_type);
-    Placer::new(&ask, fleet).place(fleet, turn)
 }
 
 /// What a waiting task asks, with the constraints and strategies of its service, or of its RunTask.

@@ -148,6 +148,11 @@ impl<'f> Placer<'f> {
         if let Some(why) = &self.failed {
             return Err(why.clone());
         }
+        self.try_place(fleet, turn).ok_or_else(|| self.failed.insert(fleet.explain(self.ask)).clone())
+    }
+
+    /// Like [`Self::place`], but without the explanation, which visits every instance.
+    pub(crate) fn try_place(&mut self, fleet: &mut Fleet<'_>, turn: u128) -> Option<u128> {
         let chosen = loop {
             self.pass_over();
             self.catch_up(fleet);
@@ -158,12 +163,7 @@ impl<'f> Placer<'f> {
             }
         };
         // `choose` saw that it fits.
-        let chosen = chosen.filter(|id| fleet.take(*id, self.ask).is_ok());
-        chosen.ok_or_else(|| {
-            let why = fleet.explain(self.ask);
-            self.failed = Some(why.clone());
-            why
-        })
+        chosen.filter(|id| fleet.take(*id, self.ask).is_ok())
     }
 
     /// Whether an instance that has less left than when it was chosen would be chosen all the same.
