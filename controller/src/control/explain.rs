@@ -7,12 +7,13 @@ use std::sync::Arc;
 
 use drydock_access::denials;
 use drydock_model::arn::Scope;
+use drydock_model::ebs;
 use drydock_model::error::AwsError;
 use drydock_model::ids::deployment_id;
 use drydock_model::requests;
 use drydock_proto::Operation as _;
 use drydock_proto::control::{self, TaskWaitKind, WaitKind};
-use drydock_proto::ecs::LaunchType;
+use drydock_proto::ecs::{self, LaunchType};
 use drydock_reconcile::place::Unplaced;
 use drydock_reconcile::{Cause, Decider, Dependency, Ending, Leaver, Shortage, TaskFailure, TaskWait, Wait};
 use drydock_services::machines_api::{DescribeManagedFleetRequest, ManagedFleet};
@@ -215,6 +216,7 @@ impl<'a> Explainer<'a> {
         let cluster = self.query().cluster(request.cluster.as_deref())?;
         let found = drydock_reconcile::explain_run_task(self.state, self.scope, &request, seed);
         let found = found.ok_or_else(|| AwsError::client("TaskDefinition not found."))?;
+        self.check_volumes(cluster, &request)?;
         let waits = Waits { state: self.state, scope: self.scope, now: self.now, cluster };
         Ok(control::ExplainRunTaskResponse {
             applied_index: self.index,
@@ -222,6 +224,17 @@ impl<'a> Explainer<'a> {
             unplaced: found.unplaced,
             placement: found.why.as_ref().map(|why| waits.placement(why, &found.lacks)),
         })
+    }
+
+    /// Placement doesn't look at EBS volumes, but RunTask refuses wrong ones.
+    fn check_volumes(&self, cluster: &ClusterRow, request: &ecs::RunTaskRequest) -> Result<(), AwsError> {
+        let task_definition = request.task_definition.clone();
+        let lookup = ecs::DescribeTaskDefinitionRequest { task_definition, ..Default::default() };
+        let definition = self.query().describe_task_definition(&lookup)?.task_definition;
+        let definition = definition.ok_or_else(AwsError::no_definition)?;
+        let launch_type = request.launch_type.map(|_| request.launch_type());
+        let capacity = self.state.capacity_for(cluster, launch_type, &request.capacity_provider_strategy)?;
+        ebs::check(&request.volume_configurations, &definition, capacity.launch_type, ebs::Starter::Request)
     }
 }
 

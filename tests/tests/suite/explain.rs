@@ -51,6 +51,8 @@ async fn a_task_without_a_place_is_explained_by_any_controller() -> Result<()> {
     let ran = cluster.command(&["task", "run", "big", "--count", "2", "--dry-run"])?;
     assert_eq!(ran.code, 1);
     assert!(ran.stdout.contains("No instance would take 2 tasks."), "{}", ran.stdout);
+    let ran = cluster.command(&["task", "run", "big", "--ebs-volume", "absent,size=1", "--dry-run"])?;
+    assert!(ran.stdout.is_empty() && ran.stderr.to_lowercase().contains("volume"), "{}{}", ran.stdout, ran.stderr);
     let ran = cluster.command(&["task", "run", "big"])?;
     assert!(ran.stderr.contains("2 of 2 instances ruled out by RESOURCE:CPU"), "{}", ran.stderr);
 
