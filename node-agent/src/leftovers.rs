@@ -67,6 +67,12 @@ impl Dead {
     }
 }
 
+/// Whether an agent runs on this data folder.
+#[must_use]
+pub fn is_in_use(folder: &Path) -> bool {
+    matches!(DataDir::open(folder), Err(AgentError::InUse(_)))
+}
+
 /// Removes the containers alone that the agents of these data folders left, and gives their names: what is in volumes stays for the
 /// next start.
 ///

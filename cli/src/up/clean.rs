@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use bollard::Docker;
 use bollard::query_parameters::RemoveImageOptionsBuilder;
-use drydock_node_agent::AgentError;
 use drydock_node_agent::leftovers::{self, Removed};
 
 use super::console::Console;
@@ -92,18 +91,19 @@ fn is_set_aside(folder: &Path) -> bool {
 /// Removes what is left in Docker, as soon as no agent runs any more.
 async fn once_ended(docker: &Docker, agents: &[PathBuf], console: &Console) -> Result<Removed, Failure> {
     let _reminder = Reminder::start("the leftovers to be removed");
-    let (deadline, mut told) = (Instant::now() + AGENTS_MAX, false);
-    loop {
-        match leftovers::remove(docker, agents).await {
-            Ok(removed) => return Ok(removed),
-            Err(AgentError::InUse(folder)) if Instant::now() < deadline => {
-                if !told {
-                    console.line(&format!("waiting for the agent of {}, which is ending", folder.display()));
-                    told = true;
-                }
-                tokio::time::sleep(AGENTS_LOOK).await;
-            }
-            Err(error) => return Err(Failure::Other(error.to_string())),
+    await_agents(agents, console).await;
+    leftovers::remove(docker, agents).await.map_err(|error| Failure::Other(error.to_string()))
+}
+
+/// Waits for the agents of a run that was killed. Whoever needs the folder of an agent that outlasts the wait reports that.
+pub(super) async fn await_agents(folders: &[PathBuf], console: &Console) {
+    let deadline = Instant::now() + AGENTS_MAX;
+    for folder in folders {
+        if leftovers::is_in_use(folder) {
+            console.line(&format!("waiting for the agent of {}, which is ending", folder.display()));
+        }
+        while leftovers::is_in_use(folder) && Instant::now() < deadline {
+            tokio::time::sleep(AGENTS_LOOK).await;
         }
     }
 }

@@ -470,6 +470,7 @@ async fn work(
     let start = Instant::now();
     let layout = children.layout().clone();
     children.wait_for_ports(console).await?;
+    clean::await_agents(&clean::agents(children.folder())?, console).await;
     children.start_controllers()?;
     let client = Client::new(&layout.api_addresses().join(","), false)?;
     let mut status = children.or_dead(ready::leader(&layout, || children.lost())).await?;

@@ -140,3 +140,25 @@ async fn a_run_is_never_cleaned_away() -> Result<()> {
     ensure!(ended.success(), "{ended}");
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn up_waits_for_an_agent_that_still_has_its_folder() -> Result<()> {
+    let _stage = Stage::share(false).await?;
+    let folder = TempDir::with_prefix_in("clean-", stage::scratch())?;
+    let data = folder.path().join("data");
+    let flags =
+        ["--runtime", "simulated", "--controllers", "1", "--instances", "1", "--api-port", "0", "--aws-port", "0"];
+    Run::of(up(&data, &flags).arg("--once"))?.ok()?;
+    let lock = std::fs::File::open(data.join("agent-1/lock"))?;
+    lock.lock()?;
+    let running = Process::start("up", up(&data, &flags), &data.with_extension("log"))?;
+    let says = async |text: &str| {
+        ensure!(running.output().contains(text), "{}", running.output());
+        Ok(())
+    };
+    wait::holds("up waits", crate::stacks::WAIT, async || says("waiting for the agent of").await).await?;
+    lock.unlock()?;
+    wait::holds("up is ready", crate::stacks::WAIT, async || says("Ctrl-C").await).await?;
+    ensure!(!running.output().contains("died"), "{}", running.output());
+    running.terminate(crate::stacks::WAIT).await.map(drop)
+}
