@@ -461,6 +461,7 @@ impl Children {
             arguments: [kind, "--config", &path_text(&file)?, "--exit-with-parent"].map(str::to_owned).into(),
             log: self.folder.join("logs").join(format!("{name}.log")),
             grace,
+            is_disposable: super::machines::is_id(name),
         })
     }
 

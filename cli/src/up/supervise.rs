@@ -22,6 +22,8 @@ const RESTART_MIN: Duration = Duration::from_millis(100);
 const RESTART_MAX: Duration = Duration::from_secs(5);
 /// A child that ran this long has recovered: the next wait is the shortest again.
 const RECOVERED: Duration = Duration::from_secs(10);
+/// How much earlier than `up` a machine's agent may learn that the machine has ended.
+const DISMISSAL_MAX: Duration = Duration::from_secs(30);
 /// Bytes of a child's log at which it is cut: the log moves to `….log.1`, whose predecessor is lost.
 const LOG_BYTES_MAX: u64 = 16 * 1024 * 1024;
 /// How often the logs' sizes are looked at.
@@ -42,6 +44,14 @@ pub struct Program {
     pub log: PathBuf,
     /// How long it may take to end after it was asked; then it is killed.
     pub grace: Duration,
+    /// Whether it is the agent of a fleet's machine, which normally ends because the cluster has deregistered it.
+    pub is_disposable: bool,
+}
+
+impl Program {
+    fn is_dismissed(&self, exit_code: Option<i32>) -> bool {
+        self.is_disposable && exit_code == Some(i32::from(EXIT_FOR_GOOD))
+    }
 }
 
 /// Something that happened to a child, for people.
@@ -212,7 +222,11 @@ async fn keep(
         if removed || code == Some(i32::from(EXIT_FOR_GOOD)) {
             past.removed.store(removed, Ordering::Relaxed);
             past.ended_for_good.store(true, Ordering::Relaxed);
-            notify(format!("ended for good: {}", last_line(&program.log)));
+            let is_expected =
+                program.is_dismissed(code) && tokio::time::timeout(DISMISSAL_MAX, asked(&mut stopped)).await.is_ok();
+            if !is_expected {
+                notify(format!("ended for good: {}", last_line(&program.log)));
+            }
             return asked(&mut stopped).await;
         }
         if started.elapsed() > RECOVERED {
@@ -236,7 +250,7 @@ async fn asked(stopped: &mut watch::Receiver<bool>) {
 /// Waits for a child that saw the end of its stdin.
 async fn end(program: &Program, mut running: Child, notify: impl Fn(String)) {
     match tokio::time::timeout(program.grace, running.wait()).await {
-        Ok(Ok(status)) if !status.success() => {
+        Ok(Ok(status)) if !status.success() && !program.is_dismissed(status.code()) => {
             notify(format!("ended badly ({}); log: {}", ending(status), program.log.display()))
         }
         Ok(_) => {}

@@ -59,6 +59,9 @@ async fn instances_follow_a_service(runtime: &str) -> Result<()> {
     })
     .await?;
     assert_eq!(running.output().matches("of the capacity provider pool joins").count(), 2);
+    for complaint in ["ended badly", "ended for good"] {
+        ensure!(!running.output().contains(complaint), "{}", running.output());
+    }
     assert_eq!(pids(&up.folder.join("i-"))?, []);
     running.terminate(SETTLE_MAX).await.map(drop)
 }
