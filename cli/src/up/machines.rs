@@ -25,6 +25,8 @@ const PATIENCE: Duration = Duration::from_secs(1);
 pub struct Machines {
     /// Those that have a folder: started in this run, or left by an earlier one.
     known: BTreeSet<String>,
+    /// The managed instances of earlier runs. Their daemons have stopped, and start only on new instances, so they are replaced.
+    retired: BTreeSet<String>,
     /// The last trouble that was told; it is told once.
     told: String,
     /// Whether a request failed during the last look.
@@ -38,7 +40,8 @@ impl Machines {
         let entries = std::fs::read_dir(children.folder()).into_iter().flatten().flatten();
         let names =
             entries.filter(|entry| entry.path().is_dir()).filter_map(|entry| entry.file_name().into_string().ok());
-        Self { known: names.filter(|name| is_id(name)).collect(), told: String::new(), has_failed: false }
+        let known = names.filter(|name| is_id(name)).collect();
+        Self { known, retired: BTreeSet::new(), told: String::new(), has_failed: false }
     }
 
     /// Whether a look is needed although the cluster hasn't changed: an agent may have ended, or something must be tried again.
@@ -71,8 +74,14 @@ impl Machines {
         self.has_failed = listed.is_err();
         let Ok(regions) = listed else { return };
         let all = || regions.iter().flat_map(|(_, listed)| &listed.machines);
+        for machine in all().filter(|machine| machine.is_managed() && !machine.is_pending) {
+            let id = &machine.instance_id;
+            if self.known.contains(id) && !children.machines.contains_key(id) {
+                self.retired.insert(id.clone());
+            }
+        }
         let mut ended = Vec::new();
-        for id in self.known.iter().filter(|id| !all().any(|one| one.instance_id == **id && !one.cluster.is_empty())) {
+        for id in self.known.iter().filter(|id| !all().any(|one| one.instance_id == **id && self.should_run(one))) {
             match children.machines.get(id) {
                 Some(agent) if !agent.has_ended() => agent.ask_to_end(),
                 _ => ended.push(id.clone()),
@@ -121,7 +130,11 @@ impl Machines {
         started
     }
 
-    /// Starts a machine's agent, unless it runs or has no cluster to join yet.
+    fn should_run(&self, machine: &Machine) -> bool {
+        !machine.cluster.is_empty() && !self.retired.contains(&machine.instance_id)
+    }
+
+    /// Starts a machine's agent, unless it runs or shouldn't run.
     fn start(
         &mut self,
         children: &mut Children,
@@ -130,7 +143,7 @@ impl Machines {
         console: &Console,
     ) -> Result<(), Failure> {
         let id = &machine.instance_id;
-        if machine.cluster.is_empty() || children.machines.contains_key(id) {
+        if !self.should_run(machine) || children.machines.contains_key(id) {
             return Ok(());
         }
         if children.machines.len() >= AGENTS_MAX {

@@ -62,8 +62,8 @@ async fn shared_instance(up: &Up) -> Result<Value> {
 async fn a_daemon_is_deployed(runtime: &str) -> Result<()> {
     let _stage = Stage::share(runtime == "docker").await?;
     let folder = TempDir::with_prefix_in("daemons-", stage::scratch())?;
-    let (up, running) =
-        Up::start(folder.path(), &["--runtime", runtime, "--controllers", "1", "--instances", "0"]).await?;
+    let flags = ["--runtime", runtime, "--controllers", "1", "--instances", "0"];
+    let (up, running) = Up::start(folder.path(), &flags).await?;
     let settings = json!({
         "infrastructureRoleArn": "arn:aws:iam::000000000000:role/infrastructure",
         "instanceLaunchTemplate": {
@@ -98,7 +98,18 @@ async fn a_daemon_is_deployed(runtime: &str) -> Result<()> {
     }
     let update = deploy(&up, "UpdateDaemon", daemon.clone(), &container(SLEEP))?;
     reaches(&up, &update, "SUCCESSFUL").await?;
-    assert_ne!(shared_instance(&up).await?, first_instance);
+    let second_instance = shared_instance(&up).await?;
+    assert_ne!(second_instance, first_instance);
+
+    running.terminate(SETTLE_MAX).await?;
+    std::fs::remove_file(up.folder.with_extension("log"))?;
+    let (up, running) = Up::start(folder.path(), &flags).await?;
+    wait::holds("the restart has replaced the instance", SETTLE_MAX, async || {
+        ensure!(shared_instance(&up).await? != second_instance);
+        Ok(())
+    })
+    .await?;
+    assert_eq!(running.output().matches("of the capacity provider pool joins").count(), 1, "{}", running.output());
 
     done(&up.aws, "DeleteService", &json!({ "service": "web", "force": true }))?;
     reaches(&up, &done(&up.aws, "DeleteDaemon", &daemon)?, "SUCCESSFUL").await?;
