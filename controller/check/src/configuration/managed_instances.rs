@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use drydock_ec2::managed::lacks_instance_type;
+use drydock_ec2::managed::{lacks_instance_type, unknown_instance_type};
 use drydock_model::resources::needs;
 
 use super::services::chosen_zones;
@@ -33,6 +33,10 @@ pub(super) fn examine(account: &Account<'_>, report: &mut Report) -> Result<(), 
     for provider in &providers {
         let workloads = account.workloads()?.iter();
         let tenants = workloads.filter(|workload| workload.providers.contains(&provider.resource.name));
+        if let Some(pattern) = unknown_instance_type(provider.template) {
+            let cause = format!("No instance type that Drydock knows matches {pattern}, which may be misspelt or new.");
+            report.add(NO_INSTANCE_TYPE.not_checked(provider.resource.clone(), cause));
+        }
         if let Some(reason) = lacks_instance_type(provider.settings, None) {
             let draft = NO_INSTANCE_TYPE
                 .would_fail(provider.resource.clone(), "No instance type meets the provider's instanceRequirements.")

@@ -17,7 +17,7 @@ mod view;
 pub(crate) mod writes;
 
 use drydock_kit::{ClockShift, Document, Keys, Millis};
-pub use requirements::lacks_instance_type;
+pub use requirements::{lacks_instance_type, unknown_instance_type};
 
 use crate::proto::state::{FleetMachine, FleetPhase, ProviderFleet};
 

@@ -191,8 +191,13 @@ pub fn lacks_instance_type(
             format!("No {architecture} instance type that meets the requirements has {}.", size_in_words(needs))
         }
     };
-    // A name that the catalogue lacks may belong to a newer type.
+    unknown_instance_type(template).is_none().then_some(reason)
+}
+
+/// An entry of `allowedInstanceTypes` that the catalogue lacks. It may be a mistake, or belong to a newer type.
+#[must_use]
+pub fn unknown_instance_type(template: &ecs::InstanceLaunchTemplate) -> Option<&str> {
     let catalogue = InstanceType::all();
-    let mut patterns = template.instance_requirements.iter().flat_map(|wanted| &wanted.allowed_instance_types);
-    patterns.all(|pattern| catalogue.iter().any(|facts| wildcard::matches(pattern, &facts.name))).then_some(reason)
+    let patterns = template.instance_requirements.iter().flat_map(|wanted| &wanted.allowed_instance_types);
+    patterns.map(String::as_str).find(|pattern| !catalogue.iter().any(|facts| wildcard::matches(pattern, &facts.name)))
 }
