@@ -322,6 +322,8 @@ fn missing(service: &Service, primary: &Deployment, desired: i32, running: i32) 
         format!("its tasks to count as healthy, and {old} older tasks to stop")
     } else if old > 0 {
         format!("{old} older tasks to stop")
+    } else if extra == 1 {
+        "1 task to stop".to_owned()
     } else if extra > 0 {
         format!("{extra} tasks to stop")
     } else {

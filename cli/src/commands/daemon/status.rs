@@ -69,6 +69,10 @@ pub(super) fn progress(deployment: &DaemonDeployment) -> String {
     let old: i32 = sources.iter().map(|revision| revision.total_running_instance_count()).sum();
     let draining: i32 = sources.iter().chain(targets).map(|revision| revision.total_draining_instance_count()).sum();
     let status = spelling::<DaemonDeploymentStatus>(deployment.status);
+    if deployment.finished_at.is_some() {
+        // The numbers are those at the deployment's end, and would be taken for the present ones.
+        return status;
+    }
     format!("{status} (instances: {new} new, {old} old, {draining} draining)")
 }
 

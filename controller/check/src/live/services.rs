@@ -2,6 +2,7 @@
 
 use drydock_model::status::HealthStatus;
 use drydock_proto::control::{ExplainServiceResponse, FindingResource, TaskFailure, Verdict, WaitKind};
+use drydock_proto::ecs::ResourceManagementType;
 use drydock_state::row::{ServiceRow, TaskRow};
 use drydock_words::failure::failed_checks;
 use drydock_words::placement::placement_lines;
@@ -9,7 +10,7 @@ use drydock_words::service::given_up;
 use drydock_words::short::{millis, name_of, sentence, short_id, tasks};
 use drydock_words::trouble::{FAILURE_COUNTS_S, Trouble};
 
-use super::rules::{AGENT_DISCONNECTED, DEPLOYMENT_STUCK, SERVICES_NOT_EXAMINED, TASK_NOT_PLACED};
+use super::rules::{AGENT_DISCONNECTED, DEPLOYMENT_STUCK, HEALTH_CHECK_STATUS, SERVICES_NOT_EXAMINED, TASK_NOT_PLACED};
 use super::stopped::{Causes, Diagnosis, EXITED};
 use super::{Facts, List, platform, services_in};
 use crate::Account;
@@ -122,8 +123,13 @@ fn report(
     let Some(diagnosis) = diagnose(list.account, row, trouble) else { return };
     let Some(clause) = trouble.describe(answer) else { return };
     let cause = sentence(&format!("Service {} {clause}", row.name));
-    let mut draft =
-        diagnosis.rule.found(verdict, resource.clone(), cause).symptom(diagnosis.symptom).fix(diagnosis.fix);
+    let is_express = row.document.resource_management_type() == ResourceManagementType::Ecs;
+    let fix = if is_express && diagnosis.rule.name == HEALTH_CHECK_STATUS.name {
+        "Set the Express service's healthCheckPath to a path that succeeds.".to_owned()
+    } else {
+        diagnosis.fix
+    };
+    let mut draft = diagnosis.rule.found(verdict, resource.clone(), cause).symptom(diagnosis.symptom).fix(fix);
     match trouble {
         Trouble::Unplaced(count, placement) => {
             let mut lines = placement_lines(placement);

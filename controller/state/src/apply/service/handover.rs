@@ -58,6 +58,9 @@ impl Apply<'_> {
         if service.is_daemon() {
             return Err(AwsError::invalid_parameter("A DAEMON service needs the ECS deployment controller."));
         }
+        if service.document.resource_management_type() == ecs::ResourceManagementType::Ecs {
+            return Err(AwsError::invalid_parameter("An Express service needs the ECS deployment controller."));
+        }
         if self.is_between_revisions(service) {
             return Err(AwsError::invalid_parameter(
                 "The deployment controller cannot be updated until the service's deployment has completed or was rolled back.",
