@@ -125,8 +125,6 @@ async fn a_simulated_daemon_starts_first_and_is_updated() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full"]
 async fn a_daemon_on_docker_is_rolled_back_and_updated() -> Result<()> {
-    if engine()?.is_none() {
-        return Ok(());
-    }
+    let Some(_engine) = engine()? else { return Ok(()) };
     a_daemon_is_deployed("docker").await
 }

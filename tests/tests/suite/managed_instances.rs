@@ -74,8 +74,6 @@ async fn simulated_instances_come_and_go_with_their_tasks() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full"]
 async fn instances_on_docker_come_and_go_with_their_tasks() -> Result<()> {
-    if engine()?.is_none() {
-        return Ok(());
-    }
+    let Some(_engine) = engine()? else { return Ok(()) };
     instances_follow_a_service("docker").await
 }
