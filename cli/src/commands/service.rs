@@ -14,14 +14,12 @@ use drydock_proto::ecs::{
 use drydock_words::fit;
 use drydock_words::service::goes_on;
 
-use super::express::flags::ExpressFlags;
 use super::locate::{self, Subject};
 use super::service_flags::UpdateFlags;
-use super::task_definition::DefinitionFile;
 use super::volume_flags::VolumeFlags;
 use super::{
-    Context, explain, express, flags, interrupt, logs, open, pages, rollback, service_create, service_description,
-    service_images, service_revisions, service_traffic, timeline, wait,
+    Context, explain, express, flags, interrupt, logs, open, pages, rollback, service_create, service_deploy,
+    service_description, service_revisions, service_traffic, timeline, wait,
 };
 use crate::client::{Kind, client_token};
 use crate::failure::Failure;
@@ -30,7 +28,6 @@ use crate::load::{Loaded, Rules, Source, load};
 use crate::output::live::Progress;
 use crate::output::words::{age, clock, name_of, now, number, spelling, text};
 use crate::output::{Format, Room, Table};
-use crate::simulate::{self, Next};
 
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
@@ -58,30 +55,7 @@ pub enum Verb {
         wait: Wait,
     },
     /// Deploys a registered task definition, or registers and deploys a file. Without either, redeploys the current task definition.
-    #[command(mut_group("ExpressFlags", |group| group.conflicts_with_all(["task_definition", "file", "images", "rehearse"])))]
-    Deploy {
-        /// Name or ARN.
-        service: String,
-        /// FAMILY (its latest revision), FAMILY:REVISION or ARN.
-        #[arg(short, long, conflicts_with = "file")]
-        task_definition: Option<String>,
-        /// A task definition to register first (JSON or YAML, `-` is stdin).
-        #[arg(short, long, value_name = "FILE")]
-        file: Option<PathBuf>,
-        /// An imagedefinitions.json, as CodePipeline takes it. Registers and deploys the current task definition with these images.
-        #[arg(long, value_name = "FILE", conflicts_with_all = ["file", "task_definition"])]
-        images: Option<PathBuf>,
-        /// Rehearses the deployment in virtual time first. If an expectation fails, asks for confirmation on a terminal, and otherwise
-        /// exits with code 1 and changes nothing. A scenario can add its own expectations.
-        #[arg(long, value_name = "SCENARIO", require_equals = true)]
-        rehearse: Option<Option<PathBuf>>,
-        /// Whether to wait.
-        #[command(flatten)]
-        wait: Wait,
-        /// The changes to an Express service.
-        #[command(flatten)]
-        express: Box<ExpressFlags>,
-    },
+    Deploy(Box<service_deploy::Arguments>),
     /// Rolls back to the last successful service revision, or to the given task definition.
     Rollback {
         /// Name or ARN.
@@ -171,8 +145,8 @@ impl Verb {
             Self::Update { service, .. } => Subject::service(service.as_ref()),
             Self::Describe { services } => Subject::service(services.first().filter(|_| services.len() == 1)),
             Self::Delete { service, .. } => Subject::service(service).deleted(),
-            Self::Deploy { service, .. }
-            | Self::Rollback { service, .. }
+            Self::Deploy(arguments) => Subject::service(&arguments.service),
+            Self::Rollback { service, .. }
             | Self::Open { service }
             | Self::Scale { service, .. }
             | Self::Explain { service }
@@ -216,24 +190,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             let rules = |request: &_| rules::update_service(request).err().map(|error| error.message);
             update(context, request, wait, "updated").await.map_err(|failure| placed(failure, source.as_ref(), rules))
         }
-        Verb::Deploy { service, express, wait, .. } if !express.is_empty() => {
-            Box::pin(express::deploy(context, &service, *express, wait)).await
-        }
-        Verb::Deploy { service, task_definition, file, images, rehearse, wait, express: _ } => {
-            let file = match images {
-                Some(images) => Some(service_images::next_definition(context, &service, &images).await?.into()),
-                None => file.map(|file| DefinitionFile::read(context, &file)).transpose()?,
-            };
-            if let Some(scenario) = rehearse {
-                let next = match (&file, &task_definition) {
-                    (Some(file), _) => Next::Read(Box::new(file.checked()?)),
-                    (None, Some(name)) => Next::Registered(name.clone()),
-                    (None, None) => Next::Same,
-                };
-                Box::pin(simulate::before_deployment(context, name_of(&service), next, scenario)).await?;
-            }
-            deploy(context, service, task_definition, file, wait).await
-        }
+        Verb::Deploy(arguments) => Box::pin(service_deploy::run(context, *arguments)).await,
         Verb::Rollback { service, to, wait } => rollback::run(context, service, to, wait).await,
         Verb::Scale { service, count, wait } => {
             let request = UpdateServiceRequest {
@@ -364,37 +321,6 @@ pub async fn update(context: &Context, request: UpdateServiceRequest, wait: Wait
 pub(super) async fn waited(context: &Context, service: &Service, wait: Wait) -> Result<Service, Failure> {
     let ended = Box::pin(wait::service(context, service, wait));
     interrupt::unless(context, ended, || goes_on(service)).await
-}
-
-async fn deploy(
-    context: &Context,
-    service: String,
-    task_definition: Option<String>,
-    file: Option<DefinitionFile>,
-    wait: Wait,
-) -> Result<(), Failure> {
-    let task_definition = match file {
-        Some(file) => {
-            let registered = file.register(context).await?.task_definition.unwrap_or_default();
-            context.screen.note(&format!("registered {}", super::task_definition::short_name(&registered)));
-            registered.task_definition_arn
-        }
-        None => task_definition,
-    };
-    // The same definition again is no change to ECS; whoever says `deploy` wants new tasks.
-    let request = UpdateServiceRequest {
-        cluster: context.in_cluster(),
-        service: Some(service),
-        force_new_deployment: Some(true),
-        task_definition,
-        ..Default::default()
-    };
-    if wait.wait {
-        return update(context, request, wait, "deployed").await;
-    }
-    let name = name_of(request.service()).to_owned();
-    let response = context.client.ask(Kind::Once, request).await?;
-    context.screen.answer_line(&response, || started_deploying(context, &name, response.service.as_ref()))
 }
 
 /// The service's counts are still those of the old tasks, and would look like a success.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use drydock_proto::control::ListenerPlace;
 use drydock_proto::ecs::Service;
-use drydock_proto::elasticloadbalancingv2::Rule;
+use drydock_proto::elasticloadbalancingv2::{Listener, Rule};
 use drydock_words::address::{Targets, leads_to, name_in, share, target_groups, url};
 use serde::Serialize;
 
@@ -17,7 +17,8 @@ use crate::output::Table;
 pub struct Route {
     /// Where it answers, as people type it.
     pub address: String,
-    rule: Rule,
+    pub(super) rule: Rule,
+    pub(super) listener: Listener,
 }
 
 /// A target group of a route.
@@ -41,7 +42,7 @@ struct Share {
 /// As [`routes`].
 pub async fn run(context: &Context, service: &str) -> Result<(), Failure> {
     let mut shares = Vec::new();
-    for Route { address, rule } in routes(context, service).await? {
+    for Route { address, rule, .. } in routes(context, service).await? {
         let forwards = rule.actions.iter().filter_map(|action| action.forward_config.as_ref());
         let groups = forwards.flat_map(|forward| &forward.target_groups);
         let groups: Vec<_> =
@@ -109,7 +110,11 @@ pub(super) async fn routes_to(
         for listener in balancers::listeners(context, owner.load_balancer_arn()).await? {
             for rule in balancers::rules(context, listener.listener_arn()).await? {
                 if leads_to(&rule, group) && seen.insert(rule.rule_arn().to_owned()) {
-                    routes.push(Route { address: url(&owner, &listener, &rule, places), rule });
+                    routes.push(Route {
+                        address: url(&owner, &listener, &rule, places),
+                        rule,
+                        listener: listener.clone(),
+                    });
                 }
             }
         }

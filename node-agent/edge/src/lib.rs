@@ -25,6 +25,7 @@ mod open_files;
 mod outside;
 mod patience;
 mod ports;
+pub mod probe;
 mod proxy_protocol;
 mod relay;
 mod serving;

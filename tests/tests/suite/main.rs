@@ -71,6 +71,7 @@ mod operations;
 mod order;
 mod overlay;
 mod pagination;
+mod probes;
 mod pushes;
 mod recorded;
 mod recovery;

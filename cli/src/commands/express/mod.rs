@@ -11,6 +11,7 @@ use drydock_proto::ecs::{
 };
 use serde::Serialize;
 
+use super::probe::Probe;
 use super::service::{Wait, service_line, started_deploying, waited};
 use super::service_flags::CreateFlags;
 use super::{Context, explain, open, roles, run, wait};
@@ -132,7 +133,13 @@ async fn configuration(context: &Context, service: &Service) -> Result<ExpressGa
 }
 
 /// Deploys the current configuration with the flags applied.
-pub(super) async fn deploy(context: &Context, name: &str, express: ExpressFlags, options: Wait) -> Result<(), Failure> {
+pub(super) async fn deploy(
+    context: &Context,
+    name: &str,
+    express: ExpressFlags,
+    options: Wait,
+    probe: Option<Probe>,
+) -> Result<(), Failure> {
     let service = run::find_service(context, name).await?;
     if !is_express(&service) {
         return Err(Failure::Usage(format!(
@@ -153,7 +160,12 @@ pub(super) async fn deploy(context: &Context, name: &str, express: ExpressFlags,
         cpu_architecture: express.architecture,
         ..Default::default()
     };
-    Box::pin(update(context, name, request, options, "deployed")).await
+    let Some(probe) = probe else { return Box::pin(update(context, name, request, options, "deployed")).await };
+    let start = async {
+        context.client.ask(Kind::Once, request).await?;
+        run::find_service(context, name).await
+    };
+    Box::pin(probe.around(context, Box::pin(start), options)).await
 }
 
 /// Sends an update, which always starts a deployment. `done` is the verb for its success.

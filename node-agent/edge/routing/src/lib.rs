@@ -22,6 +22,7 @@ pub mod group;
 pub mod headers;
 pub mod limits;
 pub mod listener;
+pub mod lookup;
 pub mod proxy_log;
 pub mod refusal;
 pub mod request;

@@ -14,7 +14,7 @@ use tokio_rustls::TlsConnector;
 use super::PROVIDER;
 use crate::link::Failed;
 
-static HTTP1: LazyLock<Option<TlsConnector>> = LazyLock::new(|| connector(&[b"http/1.1"]));
+pub(crate) static HTTP1: LazyLock<Option<TlsConnector>> = LazyLock::new(|| connector(&[b"http/1.1"]));
 static HTTP2: LazyLock<Option<TlsConnector>> = LazyLock::new(|| connector(&[b"h2"]));
 static OTHERS: LazyLock<Option<TlsConnector>> = LazyLock::new(|| connector(&[]));
 
