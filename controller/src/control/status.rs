@@ -6,7 +6,7 @@ use std::sync::Arc;
 use drydock_consensus::{RaftId, Role};
 use drydock_kit::table;
 use drydock_leader::keys::Keys;
-use drydock_proto::control::{Controller, ControllerRole, ServiceProblem, StatusResponse};
+use drydock_proto::control::{ClusterDelays, Controller, ControllerRole, ServiceProblem, StatusResponse};
 use drydock_proto::raft::{IdentifyRequest, IdentifyResponse, SecretsKeys};
 
 use crate::access::automation;
@@ -102,6 +102,18 @@ impl Core {
             can_go_back: self.can_go_back(),
             time_ahead_ms: self.clock.off().1,
             recorded_resources: u32::try_from(table::count(&self.view.now().state)).unwrap_or(u32::MAX),
+            delays: Some(self.delays()),
+        }
+    }
+
+    fn delays(&self) -> ClusterDelays {
+        let version = self.view.now();
+        let settings = version.state.settings();
+        ClusterDelays {
+            fast: settings.waits_divisor > 1,
+            healthy_after_ms: settings.healthy_after_ms,
+            instance_lost_after_ms: settings.instance_lost_after_ms,
+            end_drains_early: settings.end_drains_early,
         }
     }
 
