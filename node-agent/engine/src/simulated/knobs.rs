@@ -26,7 +26,11 @@
 //! | `memory-mib` | the memory that it uses | 0 |
 //!
 //! Each is a Docker label `drydock.sim/KNOB` of the container definition, or a setting of a [`StageRow`] of the agent's
-//! configuration. A time may be a range, `100-500`: which value it is follows from the task, the container and the knob.
+//! configuration. A time may be a range, `100-500`: which value it is follows from the task, the container and the knob. It may also be
+//! a list of times and ranges, `100,100,400-500`, of which each task draws one.
+//!
+//! If one row has both `healthy-after-ms` and `ready-after-ms`, the first is for the container's health check, and the second for
+//! those of target groups.
 
 use std::collections::BTreeMap;
 
@@ -175,11 +179,20 @@ impl Knobs {
         let definition = spec.definition();
         let mut knobs = Self::default();
         let family = spec.task.definition.family();
-        let from_table = stages.iter().filter(|row| row.is_for(family, definition)).flat_map(|row| &row.set);
-        let all = from_table.map(|(knob, value)| (knob.as_str(), value)).chain(labels(definition));
+        let key = |knob| [spec.task.task_arn(), spec.name(), knob];
         let mut has_http_status = false;
-        for (knob, value) in all {
-            knobs.set(knob, value, &[spec.task.task_arn(), spec.name(), knob])?;
+        for row in stages.iter().filter(|row| row.is_for(family, definition)) {
+            for (knob, value) in &row.set {
+                knobs.set(knob, value, &key(knob.as_str()))?;
+                has_http_status |= knob == "http-status";
+            }
+            // `ready-after-ms` replaces this knob of earlier rows, but not that of its own row.
+            if let Some((knob, value)) = row.set.get_key_value("healthy-after-ms") {
+                knobs.healthy_after_ms = Some(pick(knob, value, &key(knob.as_str()))?);
+            }
+        }
+        for (knob, value) in labels(definition) {
+            knobs.set(knob, value, &key(knob))?;
             has_http_status |= knob == "http-status";
         }
         if has_http_status {
@@ -250,7 +263,8 @@ impl Knobs {
                 let status = status.ok_or_else(|| BadKnob::Value { knob: knob.into(), value: value.into(), takes })?;
                 if knob == "http-status" { self.http_status = status } else { self.check_status = Some(status) }
             }
-            "http-delay-ms" => self.http_delay_ms = time()?,
+            // Controllers read this label too, and know no lists.
+            "http-delay-ms" => self.http_delay_ms = pick_in_range(knob, value, key)?,
             "http-body" => self.http_body = Some(value.to_owned()),
             "log-every-ms" => self.log_every_ms = Some(time()?.max(1)),
             _ => return Err(BadKnob::Unknown(knob.to_owned())),
@@ -264,8 +278,23 @@ fn labels(definition: &ContainerDefinition) -> impl Iterator<Item = (&str, &Stri
     definition.docker_labels.iter().filter_map(|(label, value)| Some((label.strip_prefix(LABEL_PREFIX)?, value)))
 }
 
-/// `250`, or a value of `100-500` chosen by the key.
+/// Draws a time from a list of times and ranges. The key begins with the task.
 fn pick(knob: &str, value: &str, key: &[&str]) -> Result<Millis, BadKnob> {
+    if !value.contains(',') {
+        return pick_in_range(knob, value, key);
+    }
+    let entries: Vec<&str> = value.split(',').collect();
+    for entry in &entries {
+        pick_in_range(knob, entry, &[])?;
+    }
+    // A task takes the same place in every list, so that it is slow for both its container's check and its load balancer's.
+    let [.., high, low] = hash(key.get(..1).unwrap_or(key)).to_le_bytes();
+    let place = (usize::from(u16::from_be_bytes([high, low])) * entries.len()) >> u16::BITS;
+    pick_in_range(knob, entries[place], key)
+}
+
+/// `250`, or a value of `100-500` chosen by the key.
+fn pick_in_range(knob: &str, value: &str, key: &[&str]) -> Result<Millis, BadKnob> {
     let bad = || BadKnob::Value {
         knob: knob.into(),
         value: value.into(),
@@ -315,6 +344,21 @@ mod tests {
         assert_eq!(pick("k", "100-500", &["a", "b"]), pick("k", "100-500", &["a", "b"]));
         for bad in ["", "soon", "5-1", "-3", "99999999999"] {
             assert!(pick("k", bad, &[]).is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn a_task_draws_the_same_place_from_every_list() {
+        let mut slow_tasks = 0;
+        for number in 0..400 {
+            let task = format!("task-{number}");
+            let start = pick("start", "1,1,1,9", &[&task, "start"]).unwrap();
+            assert_eq!(pick("stop", "10, 10, 10, 90-90", &[&task, "stop"]), Ok(start * 10));
+            slow_tasks += u32::from(start == 9);
+        }
+        assert!((70..130).contains(&slow_tasks), "{slow_tasks}");
+        for list in ["1,", ",1", "1,soon", "5-1,1"] {
+            assert!(pick("start", list, &[]).is_err(), "{list}");
         }
     }
 

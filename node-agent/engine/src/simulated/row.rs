@@ -190,7 +190,7 @@ impl Row {
         if self.knobs.http_delay_ms >= u64::from(check.timeout_s) * 1_000 {
             return Answer::TimedOut;
         }
-        let ready = self.knobs.healthy_after_ms.or(self.knobs.ready_after_ms);
+        let ready = self.knobs.ready_after_ms.or(self.knobs.healthy_after_ms);
         let warms_up = ready.is_some() && !reached(ready);
         let runs = self.observe(now).state == ObservedState::Running;
         if !runs || warms_up || reached(self.knobs.unhealthy_after_ms) {
