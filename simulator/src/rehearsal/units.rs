@@ -1,9 +1,15 @@
 //! Times and money as people write them: `90s`, `1h30m`, `2s-4s`, `$0.0416`. No floats.
 
+mod prediction;
+mod times;
+
 use std::fmt;
 
 use serde::de::{self, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+pub use self::prediction::Prediction;
+pub use self::times::Times;
 
 /// Milliseconds in each unit of time, the longest first.
 const UNITS: [(&str, u64); 4] = [("h", 3_600_000), ("m", 60_000), ("s", 1_000), ("ms", 1)];
@@ -198,6 +204,11 @@ impl Serialize for SpanRange {
         let (low, high) = (self.0.written(), self.1.written());
         to.serialize_str(&if low == high { low } else { format!("{low}-{high}") })
     }
+}
+
+/// A time as a scenario has it.
+pub(super) fn span_as_written<S: Serializer>(time: &Option<Span>, to: S) -> Result<S::Ok, S::Error> {
+    time.map(Span::written).serialize(to)
 }
 
 /// An amount as a scenario has it.
