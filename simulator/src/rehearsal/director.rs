@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use drydock_model::billing::SECONDS_MIN;
-use drydock_proto::ecs::{CreateClusterRequest, NetworkMode};
+use drydock_proto::ecs::{CreateClusterRequest, NetworkMode, RegisterTaskDefinitionRequest};
 use drydock_state::row::{FAST_DIVISOR, LifecycleStage, Names, ServiceRow, Settings, Subnet};
 use drydock_state::{Command, DeploymentKey, Outcome, State};
 
@@ -356,13 +356,17 @@ impl<'a> Director<'a> {
             return Ok(name.clone());
         }
         let request = self.materials.definitions.get(file).cloned().ok_or_else(|| format!("{file} isn't read"))?;
+        let name = self.register_revision(file, request)?;
+        self.registered.insert(file.to_owned(), name.clone());
+        Ok(name)
+    }
+
+    fn register_revision(&mut self, file: &str, request: RegisterTaskDefinitionRequest) -> Result<String, String> {
         let outcome = self.ask(Command::RegisterTaskDefinition(Box::new(request)));
         let Outcome::Definition(row) = outcome.map_err(|why| format!("{file}: {why}"))? else {
             return Err(format!("{file}: unexpected response to RegisterTaskDefinition"));
         };
-        let name = row.key.to_string();
-        self.registered.insert(file.to_owned(), name.clone());
-        Ok(name)
+        Ok(row.key.to_string())
     }
 
     // --- The play ------------------------------------------------------------------------------------------------

@@ -1,5 +1,6 @@
 //! What a scenario says, as its file has it: shapes alone. What goes with what is [`super::check`]'s business.
 
+mod hazard;
 mod image;
 mod managed;
 mod scaling;
@@ -9,6 +10,7 @@ use std::collections::BTreeMap;
 use drydock_proto::ecs::{CreateServiceRequest, UpdateServiceRequest};
 use serde::{Deserialize, Serialize};
 
+pub use self::hazard::{Hazard, HazardKind};
 pub use self::image::Image;
 pub use self::managed::{Daemon, DeployDaemon, ManagedProvider};
 pub use self::scaling::{Scaling, WeekTime};
@@ -73,6 +75,12 @@ pub struct Scenario {
     /// What must hold.
     #[serde(default)]
     pub expect: Vec<Expectation>,
+    /// The problems that a live cluster's evidence predicts for the deployments.
+    #[serde(default)]
+    pub hazards: Vec<Hazard>,
+    /// What the evidence doesn't cover, as clauses.
+    #[serde(default)]
+    pub unchecked: Vec<String>,
 }
 
 /// Settings of the controllers, as their flags of these names have them. What isn't said is as in ECS.

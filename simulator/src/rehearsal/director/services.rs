@@ -18,7 +18,10 @@ impl Director<'_> {
         let name = Some(deploy.service.as_str());
         let (at, path) = (self.at(), format!("{}.deploy", self.place));
         self.place = format!("{path}.task_definition");
-        let definition = deploy.task_definition.as_ref().map(|file| self.register(file)).transpose();
+        let definition = match self.scenario.failing_definition(deploy, self.materials) {
+            Some(failing) => self.register_revision(&deploy.service, failing).map(Some),
+            None => deploy.task_definition.as_ref().map(|file| self.register(file)).transpose(),
+        };
         let definition = match definition {
             Ok(definition) => definition,
             Err(why) => return self.refuse(at, name, why),
