@@ -31,10 +31,19 @@ pub struct Actions {
 }
 
 impl Actions {
+    /// The services that the flags name.
+    pub(super) fn services(&self) -> Vec<String> {
+        let names = self.assignments().map(|text| text.split_once('=').map_or(text.as_str(), |(service, _)| service));
+        names.map(str::to_owned).collect()
+    }
+
+    fn assignments(&self) -> impl Iterator<Item = &String> {
+        self.deploy.iter().chain(self.scale.iter().map(|(service, _)| service))
+    }
+
     /// The first service that is named decides which cluster is rehearsed.
     pub(crate) fn subject(&self) -> Subject<'_> {
-        let mut services = self.deploy.iter().chain(self.scale.iter().map(|(service, _)| service));
-        services.next().map_or(Subject::CLUSTER, |text| Subject::assigned(text))
+        self.assignments().next().map_or(Subject::CLUSTER, |text| Subject::assigned(text))
     }
 }
 

@@ -53,5 +53,6 @@ fn target_group(connector: &GatewayConnector) -> TargetGroup {
         timeout_seconds: check.and_then(|check| check.health_check_timeout_seconds),
         healthy_threshold: check.and_then(|check| check.healthy_threshold_count),
         unhealthy_threshold: check.and_then(|check| check.unhealthy_threshold_count),
+        network: false,
     }
 }

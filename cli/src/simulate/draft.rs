@@ -31,6 +31,8 @@ pub(super) struct Draft {
     pub(super) source: Option<Source>,
     /// The events that the command line adds to the file's, each with the words that it has there.
     pub(super) events: Vec<(String, Value)>,
+    /// The file's deployments that flags have changed, by the index of their event.
+    pub(super) changed_deploys: std::collections::BTreeMap<usize, Value>,
     /// What is expected of these, where the file expects nothing.
     pub(super) expect: Vec<Value>,
     /// Nobody says how long it lasts.

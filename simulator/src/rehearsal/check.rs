@@ -342,7 +342,7 @@ impl<'a> Check<'a> {
         }
         if let Some(deploy) = &event.deploy {
             self.service(&format!("{path}.deploy"), &deploy.service);
-            if deploy.task_definition.is_none() && deploy.request.is_none() {
+            if deploy.task_definition.is_none() && deploy.request.is_none() && deploy.target_groups.is_empty() {
                 self.fault(format!("{path}.deploy"), "specify task_definition, request or both");
             }
             let mut request = deploy.request.clone().unwrap_or_default();

@@ -1,6 +1,6 @@
 //! A load or a number of requests a second, which may be a fraction.
 
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// A rate in thousandths, so that a rehearsal computes with whole numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
@@ -24,6 +24,16 @@ impl Rate {
     /// The rate times a number, rounded up so that a small load never looks like none.
     pub(crate) const fn times(self, factor: u64) -> u64 {
         self.thousandths.saturating_mul(factor).div_ceil(1_000)
+    }
+}
+
+impl Serialize for Rate {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let whole = self.thousandths / 1_000;
+        match self.thousandths % 1_000 {
+            0 => to.serialize_u64(whole),
+            fraction => to.serialize_f64(format!("{whole}.{fraction:03}").parse().map_err(serde::ser::Error::custom)?),
+        }
     }
 }
 

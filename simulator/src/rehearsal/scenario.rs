@@ -1,19 +1,23 @@
 //! What a scenario says, as its file has it: shapes alone. What goes with what is [`super::check`]'s business.
 
+mod deployed;
 mod hazard;
 mod image;
 mod managed;
 mod scaling;
+mod target_group;
 
 use std::collections::BTreeMap;
 
 use drydock_proto::ecs::{CreateServiceRequest, UpdateServiceRequest};
 use serde::{Deserialize, Serialize};
 
+pub use self::deployed::Deployed;
 pub use self::hazard::{Hazard, HazardKind};
 pub use self::image::Image;
 pub use self::managed::{Daemon, DeployDaemon, ManagedProvider};
 pub use self::scaling::{Scaling, WeekTime};
+pub use self::target_group::{TargetGroup, TargetGroupChange};
 use super::rate::Rate;
 use super::units::{Dollars, Span};
 
@@ -93,22 +97,6 @@ pub struct Settings {
     pub healthy_after: Option<Span>,
     /// The tasks of an instance that is disconnected are given up after.
     pub instance_lost_after: Option<Span>,
-}
-
-/// A target group, in ELB's seconds and counts. What isn't said is ELB's default.
-#[derive(Debug, Clone, Copy, Default, Deserialize, Serialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct TargetGroup {
-    /// How long a target drains.
-    pub deregistration_delay_seconds: Option<i32>,
-    /// Between two checks.
-    pub interval_seconds: Option<i32>,
-    /// How long a check waits for its answer.
-    pub timeout_seconds: Option<i32>,
-    /// Checks in a row that make an unhealthy target healthy.
-    pub healthy_threshold: Option<i32>,
-    /// Checks in a row that make a target unhealthy.
-    pub unhealthy_threshold: Option<i32>,
 }
 
 /// How a rehearsal begins.
@@ -207,7 +195,7 @@ pub struct Load {
 }
 
 /// Requests that users send to a service.
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Requests {
     /// Which.
@@ -263,15 +251,20 @@ pub struct Event {
 }
 
 /// Another task definition, or other settings, for a service.
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Deploy {
     /// Whose.
     pub service: String,
     /// A task definition's file, relative to the scenario's.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub task_definition: Option<String>,
     /// An UpdateService beside it.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub request: Option<UpdateServiceRequest>,
+    /// Changes to the service's target groups, by ARN. They are made just before the service is updated.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub target_groups: BTreeMap<String, TargetGroupChange>,
 }
 
 /// Another desired count.

@@ -67,6 +67,7 @@ use quotas::*;
 use rules::*;
 use tags::*;
 pub(crate) use target_group_attributes::attributes_of as attributes_of_target_group;
+pub use target_group_attributes::target_group_attribute_keys;
 use target_group_attributes::*;
 use target_groups::*;
 pub(crate) use targets::targets_of;

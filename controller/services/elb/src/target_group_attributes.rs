@@ -77,6 +77,11 @@ const ALL: &[Attribute<TargetGroup>] = &[
 
 const OF_FUNCTIONS: &[Attribute<TargetGroup>] = &[("lambda.multi_value_headers.enabled", Switch, |_| Some("false"))];
 
+/// The keys of the attributes of target groups whose targets aren't functions.
+pub fn target_group_attribute_keys() -> impl Iterator<Item = &'static str> {
+    ALL.iter().map(|(key, ..)| *key)
+}
+
 fn is_http(group: &TargetGroup) -> bool {
     matches!(group.protocol(), ProtocolEnum::Http | ProtocolEnum::Https)
 }

@@ -11,6 +11,7 @@ use prost::Message;
 
 use super::Director;
 use crate::EPOCH_MS;
+use crate::rehearsal::scenario::{TargetGroup, TargetGroupChange};
 use crate::rehearsal::{DEREGISTRATION_DELAY, scope};
 
 /// Where ELB's operations are.
@@ -29,6 +30,37 @@ pub(super) struct Balancers {
     rules: BTreeMap<String, String>,
     load_balancer: String,
     listeners: usize,
+    /// The twins of the groups that were changed, by the scenario's ARNs.
+    twins: BTreeMap<String, Twin>,
+}
+
+/// A target group without targets, on which ELB validates changes. The group that has the targets can't do that: it always uses HTTP,
+/// and simulated containers know nothing about the application's paths and status codes.
+#[derive(Debug, Clone)]
+struct Twin {
+    arn: String,
+    settings: TargetGroup,
+}
+
+/// The nearest settings that an HTTP group accepts. Unlike a TCP group, it needs a timeout that is shorter than the interval.
+fn over_http(settings: TargetGroup) -> TargetGroup {
+    if !settings.network {
+        return settings;
+    }
+    let timeout = settings.timeout().min(settings.interval().saturating_sub(1));
+    TargetGroup { timeout_seconds: Some(timeout), network: false, ..settings }
+}
+
+fn change_to(settings: TargetGroup) -> TargetGroupChange {
+    let request = elb::ModifyTargetGroupInput {
+        health_check_interval_seconds: settings.interval_seconds,
+        health_check_timeout_seconds: settings.timeout_seconds,
+        healthy_threshold_count: settings.healthy_threshold,
+        unhealthy_threshold_count: settings.unhealthy_threshold,
+        ..Default::default()
+    };
+    let delay = settings.deregistration_delay_seconds.map(|delay| (DEREGISTRATION_DELAY.to_owned(), delay.to_string()));
+    TargetGroupChange { request, attributes: delay.into_iter().collect() }
 }
 
 impl Director<'_> {
@@ -75,14 +107,28 @@ impl Director<'_> {
         }
         let by_address = network == NetworkMode::Awsvpc;
         let kind = if by_address { elb::TargetTypeEnum::Ip } else { elb::TargetTypeEnum::Instance };
-        let like = self.scenario.target_groups.get(named).copied().unwrap_or_default();
+        let settings = self.scenario.target_groups.get(named).copied().unwrap_or_default();
+        let name = format!("rehearsed-{}", self.balancers.groups.len());
+        let arn = self.create_target_group(name, kind, over_http(settings))?;
+        self.balancers.groups.insert(named.to_owned(), arn.clone());
+        Ok(arn)
+    }
+
+    fn create_target_group(
+        &mut self,
+        name: String,
+        kind: elb::TargetTypeEnum,
+        settings: TargetGroup,
+    ) -> Result<String, String> {
+        let protocol = if settings.network { elb::ProtocolEnum::Tcp } else { elb::ProtocolEnum::Http };
         let request = elb::CreateTargetGroupInput {
-            health_check_interval_seconds: like.interval_seconds,
-            health_check_timeout_seconds: like.timeout_seconds,
-            healthy_threshold_count: like.healthy_threshold,
-            unhealthy_threshold_count: like.unhealthy_threshold,
-            name: Some(format!("rehearsed-{}", self.balancers.groups.len())),
-            protocol: Some(elb::ProtocolEnum::Http.into()),
+            health_check_protocol: Some(elb::ProtocolEnum::Http.into()),
+            health_check_interval_seconds: settings.interval_seconds,
+            health_check_timeout_seconds: Some(settings.timeout()),
+            healthy_threshold_count: settings.healthy_threshold,
+            unhealthy_threshold_count: settings.unhealthy_threshold,
+            name: Some(name),
+            protocol: Some(protocol.into()),
             port: Some(80),
             vpc_id: Some("vpc-1".to_owned()),
             target_type: Some(kind.into()),
@@ -90,14 +136,44 @@ impl Director<'_> {
         };
         let made: elb::CreateTargetGroupOutput = self.call("CreateTargetGroup", &request)?;
         let arn = made.target_groups.into_iter().next().and_then(|group| group.target_group_arn).unwrap_or_default();
-        if let Some(delay) = like.deregistration_delay_seconds {
-            let (key, value) = (Some(DEREGISTRATION_DELAY.to_owned()), Some(delay.to_string()));
-            let (target_group_arn, attributes) = (Some(arn.clone()), vec![elb::TargetGroupAttribute { key, value }]);
-            let request = elb::ModifyTargetGroupAttributesInput { target_group_arn, attributes };
-            let _: elb::ModifyTargetGroupAttributesOutput = self.call("ModifyTargetGroupAttributes", &request)?;
-        }
-        self.balancers.groups.insert(named.to_owned(), arn.clone());
+        self.set_attributes(&arn, change_to(settings).attributes)?;
         Ok(arn)
+    }
+
+    /// Validates a change to one of the scenario's target groups, and applies the settings that a rehearsal models.
+    pub(super) fn change_target_group(&mut self, named: &str, change: &TargetGroupChange) -> Result<(), String> {
+        let arn = self.balancers.groups.get(named).cloned();
+        let arn = arn.ok_or_else(|| format!("no service uses the target group {named}"))?;
+        if !self.balancers.twins.contains_key(named) {
+            let settings = self.scenario.target_groups.get(named).copied().unwrap_or_default();
+            let name = format!("twin-{}", self.balancers.twins.len());
+            let arn = self.create_target_group(name, elb::TargetTypeEnum::Ip, settings)?;
+            self.balancers.twins.insert(named.to_owned(), Twin { arn, settings });
+        }
+        let twin = self.balancers.twins[named].clone();
+        self.modify_target_group(&twin.arn, change.clone())?;
+        let settings = twin.settings.after(change);
+        self.balancers.twins.insert(named.to_owned(), Twin { settings, ..twin });
+        self.modify_target_group(&arn, change_to(over_http(settings)))
+    }
+
+    fn modify_target_group(&mut self, arn: &str, change: TargetGroupChange) -> Result<(), String> {
+        let request = elb::ModifyTargetGroupInput { target_group_arn: Some(arn.to_owned()), ..change.request };
+        let _: elb::ModifyTargetGroupOutput = self.call("ModifyTargetGroup", &request)?;
+        self.set_attributes(arn, change.attributes)
+    }
+
+    fn set_attributes(&mut self, arn: &str, attributes: BTreeMap<String, String>) -> Result<(), String> {
+        if attributes.is_empty() {
+            return Ok(());
+        }
+        let attribute = |(key, value)| elb::TargetGroupAttribute { key: Some(key), value: Some(value) };
+        let request = elb::ModifyTargetGroupAttributesInput {
+            target_group_arn: Some(arn.to_owned()),
+            attributes: attributes.into_iter().map(attribute).collect(),
+        };
+        let _: elb::ModifyTargetGroupAttributesOutput = self.call("ModifyTargetGroupAttributes", &request)?;
+        Ok(())
     }
 
     /// A listener whose traffic goes to the first of these groups. Gives the ARN of its rule.

@@ -37,6 +37,12 @@ impl Director<'_> {
                 return self.refuse(at, name, why);
             }
         }
+        for (arn, change) in &deploy.target_groups {
+            if let Err(why) = self.change_target_group(arn, change) {
+                self.place = format!("{path}.target_groups");
+                return self.refuse(at, name, why);
+            }
+        }
         request.cluster = Some(CLUSTER.to_owned());
         request.service = Some(deploy.service.clone());
         // That of a request is one that is registered already.
