@@ -55,7 +55,7 @@ impl Remote {
         }
     }
 
-    fn is_revoked(&self, core: &Core) -> bool {
+    pub(crate) fn is_revoked(&self, core: &Core) -> bool {
         let is_gone = |id: &String| {
             if id.is_empty() { core.is_closed() } else { users::by_key(&core.view.now().state, id).is_none() }
         };

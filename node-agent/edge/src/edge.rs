@@ -6,11 +6,11 @@ use std::sync::{Arc, Mutex};
 use arc_swap::{ArcSwap, ArcSwapOption};
 use drydock_routing::gateway::Usage;
 use drydock_routing::{Balancer, Routes};
-use tonic::transport::Channel;
 
 use crate::access_log::AccessLog;
 use crate::config::Config;
 use crate::http::authorizers::Authorizers;
+use crate::http::invoker::Invoker;
 use crate::keep_alive::Closures;
 use crate::link::Link;
 use crate::spans::Recorder;
@@ -30,7 +30,7 @@ pub(crate) struct Edge {
     pub(crate) head_bytes: Arc<AtomicUsize>,
     pub(crate) waiting_room: WaitingRoom,
     /// The connection to the controller of the latest session, which runs the functions.
-    pub(crate) controller: ArcSwapOption<Channel>,
+    pub(crate) controller: ArcSwapOption<Invoker>,
     /// Bytes of the requests that are being read for functions, or wait for them.
     pub(crate) event_bytes: Arc<AtomicUsize>,
     pub(crate) gateway_usage: Mutex<Usage>,

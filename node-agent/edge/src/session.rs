@@ -13,6 +13,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::{Channel, Endpoint};
 
 use crate::edge::Edge;
+use crate::http::invoker::Invoker;
 use crate::serving::{News, Report};
 use crate::traffic::{Reporter, until_next_report};
 use crate::{admission, clock};
@@ -97,7 +98,7 @@ async fn attend(
     let (mut tables, first) = opened.map_err(|status| refusal(&status))?;
     let first = first.ok_or("the stream ended before a table")?;
     *held = true;
-    edge.controller.store(Some(Arc::new(channel)));
+    edge.controller.store(Some(Arc::new(Invoker::new(address.to_owned(), channel))));
     tracing::info!(%address, number = first.number, "a controller sends tables");
     let take =
         async |table: Table| news.send(News::Table(Box::new(table))).await.map_err(|_| "the edge ends".to_owned());
@@ -157,7 +158,7 @@ fn refusal(status: &tonic::Status) -> String {
     }
 }
 
-async fn connect(address: &str) -> Result<Channel, String> {
+pub(crate) async fn connect(address: &str) -> Result<Channel, String> {
     let uri = if address.contains("://") { address.to_owned() } else { format!("http://{address}") };
     let endpoint = Endpoint::from_shared(uri).map_err(|error| error.to_string())?;
     let endpoint = endpoint

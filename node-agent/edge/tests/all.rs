@@ -8,6 +8,7 @@ mod encrypted;
 mod failover;
 mod forwarding;
 mod http2;
+mod invocations;
 mod listeners;
 mod machines;
 mod sidecar;

@@ -1,11 +1,12 @@
 //! Where edges come: each gets the table of load balancers, and then its changes.
 
+mod invocations;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use drydock_access::{Trust, members};
 use drydock_elb::routing;
-use drydock_lambda::proto::lambda::InvocationRequest;
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{DescribeEdgesRequest, Edge};
 use drydock_proto::edge::edge_control_server::EdgeControl;
@@ -18,6 +19,7 @@ use drydock_proto::raft::Measurements;
 use drydock_state::balancing::gateways;
 use futures_util::future::join_all;
 use futures_util::stream::{BoxStream, StreamExt as _};
+use invocations::InvocationStream;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
@@ -43,6 +45,7 @@ pub(crate) struct EdgeApi {
 #[tonic::async_trait]
 impl EdgeControl for EdgeApi {
     type SessionStream = BoxStream<'static, Result<Table, Status>>;
+    type InvokeFunctionsStream = BoxStream<'static, Result<InvokeFunctionResponse, Status>>;
 
     async fn session(&self, request: Request<Streaming<EdgeMessage>>) -> Result<Response<Self::SessionStream>, Status> {
         self.core.takes_part()?;
@@ -79,42 +82,18 @@ impl EdgeControl for EdgeApi {
         &self,
         request: Request<InvokeFunctionRequest>,
     ) -> Result<Response<InvokeFunctionResponse>, Status> {
-        let InvokeFunctionRequest { source_arn, function_arn, payload, request_id, trace_header } =
-            request.into_inner();
-        let scope = routing::scope_of_function(&self.core.view.now().state, &source_arn, &function_arn);
-        let scope =
-            scope.ok_or_else(|| Status::permission_denied("no gateway or target group leads to this function"))?;
-        let api_id = source_arn.rsplit(':').next().filter(|_| source_arn.contains(":execute-api:"));
-        let source = api_id.unwrap_or(&source_arn);
-        if let Some(message) =
-            self.core.services.like_aws.denial(&self.core.view.now().state, &scope, source, &function_arn)
-        {
-            return Ok(Response::new(InvokeFunctionResponse {
-                payload: message.into(),
-                has_failed: true,
-                is_throttled: false,
-            }));
-        }
-        let request = InvocationRequest {
-            function_name: Some(function_arn),
-            payload: Some(payload),
-            request_id: Some(request_id)
-                .filter(|id| id.len() == 36 && id.bytes().all(|byte| byte == b'-' || byte.is_ascii_hexdigit())),
-            trace_header: Some(trace_header),
-            ..InvocationRequest::default()
-        };
-        Ok(Response::new(match Box::pin(crate::services::lambda::invoke(self.core.host(), request, &scope)).await {
-            Ok(response) => InvokeFunctionResponse {
-                has_failed: response.function_error.is_some(),
-                payload: response.payload.unwrap_or_default(),
-                is_throttled: false,
-            },
-            Err(error) => InvokeFunctionResponse {
-                payload: error.to_string().into(),
-                has_failed: true,
-                is_throttled: error.is_throttled(),
-            },
-        }))
+        invocations::invoke(&self.core, request.into_inner()).await.map(Response::new)
+    }
+
+    async fn invoke_functions(
+        &self,
+        request: Request<Streaming<InvokeFunctionRequest>>,
+    ) -> Result<Response<Self::InvokeFunctionsStream>, Status> {
+        let remote =
+            request.extensions().get().cloned().ok_or_else(|| Status::internal("the connection is unknown"))?;
+        let requests = request.into_inner();
+        let stream = InvocationStream { core: Arc::clone(&self.core), remote, requests, stop: self.stop.clone() };
+        Ok(Response::new(stream.responses()))
     }
 }
 

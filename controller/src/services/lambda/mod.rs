@@ -3,6 +3,7 @@
 
 pub(crate) mod agents;
 mod code;
+pub(crate) mod edges;
 pub(crate) mod lifecycle;
 pub(crate) mod overview;
 mod pollers;

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use drydock_proto::edge::edge_control_client::EdgeControlClient;
 use drydock_proto::edge::{GetSigningKeysRequest, InvokeFunctionRequest};
 use drydock_routing::gateway::{Call, Challenge, Inquiry, KeySet, Problem, Ruling, Rulings, Token, request_id};
 use drydock_routing::{Listener, Request};
@@ -100,9 +99,9 @@ async fn keys_for(client: &Client, token: &Token) -> Option<Arc<KeySet>> {
 }
 
 async fn fetch_keys(client: &Client, issuer: &str) -> Result<KeySet, String> {
-    let channel = client.edge.controller.load_full().ok_or("no controller is connected")?;
+    let controller = client.edge.controller.load_full().ok_or("no controller is connected")?;
     let request = GetSigningKeysRequest { issuer: issuer.to_owned() };
-    let response = EdgeControlClient::new((*channel).clone()).get_signing_keys(request).await;
+    let response = controller.client().get_signing_keys(request).await;
     let document = response.map_err(|status| status.message().to_owned())?.into_inner().key_set;
     KeySet::read(&document).ok_or_else(|| "the key set is malformed".to_owned())
 }

@@ -4,8 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use drydock_model::lambda::{EVENT_BYTES_MAX, MESSAGE_BYTES_MAX};
-use drydock_proto::edge::edge_control_client::EdgeControlClient;
+use drydock_model::lambda::EVENT_BYTES_MAX;
 use drydock_proto::edge::{InvokeFunctionRequest, InvokeFunctionResponse};
 use drydock_routing::gateway::{Problem, balancer_event, request_id, response_of};
 use drydock_routing::headers::TRACE_ID;
@@ -76,10 +75,9 @@ pub(super) async fn run(
         return Err(Problem::TooLarge);
     }
     call.trace_header = headers.get(TRACE_ID).and_then(|value| value.to_str().ok()).unwrap_or_default().to_owned();
-    let (channel, function) =
-        (client.edge.controller.load_full().ok_or(Problem::Unavailable)?, call.function_arn.clone());
-    let mut controller = EdgeControlClient::new((*channel).clone()).max_decoding_message_size(MESSAGE_BYTES_MAX);
-    match controller.invoke_function(call).await.map(tonic::Response::into_inner) {
+    let invoker = client.edge.controller.load_full().ok_or(Problem::Unavailable)?;
+    let function = call.function_arn.clone();
+    match invoker.invoke(call).await {
         Ok(response) if response.is_throttled => Err(Problem::Unavailable),
         Ok(response) if response.has_failed => {
             tracing::debug!(function, error = %String::from_utf8_lossy(&response.payload), "a function has failed");

@@ -8,6 +8,7 @@ mod framing;
 mod functions;
 mod gateway;
 pub(crate) mod heads;
+pub(crate) mod invoker;
 pub(crate) mod raw_path;
 pub(crate) mod record;
 pub(crate) mod upgrade;

@@ -1,6 +1,7 @@
 //! A controller that sends the tables that a test makes, an edge that gets them, and clients and servers of plain bytes.
 
 pub(crate) mod client;
+pub(crate) mod functions;
 pub(crate) mod server;
 pub(crate) mod tables;
 
@@ -52,11 +53,13 @@ pub(crate) struct Controller {
     tables: watch::Sender<Table>,
     served: watch::Sender<Served>,
     checked: watch::Sender<Checked>,
+    pub(crate) function: functions::Function,
 }
 
 #[tonic::async_trait]
 impl EdgeControl for Controller {
     type SessionStream = BoxStream<'static, Result<Table, Status>>;
+    type InvokeFunctionsStream = functions::Responses;
 
     async fn get_signing_keys(
         &self,
@@ -84,7 +87,14 @@ impl EdgeControl for Controller {
         &self,
         _: Request<InvokeFunctionRequest>,
     ) -> Result<Response<InvokeFunctionResponse>, Status> {
-        Err(Status::unimplemented("This controller has no functions."))
+        self.function.invoke("call").map(Response::new)
+    }
+
+    async fn invoke_functions(
+        &self,
+        request: Request<Streaming<InvokeFunctionRequest>>,
+    ) -> Result<Response<Self::InvokeFunctionsStream>, Status> {
+        self.function.serve(request.into_inner()).map(Response::new)
     }
 }
 
@@ -125,6 +135,7 @@ impl World {
             tables: watch::Sender::new(table),
             served: watch::Sender::default(),
             checked: watch::Sender::default(),
+            function: functions::Function::default(),
         };
         let service = EdgeControlServer::new(controller.clone());
         let serving = Server::builder().add_service(service).serve_with_incoming(TcpListenerStream::new(listener));
