@@ -1,11 +1,16 @@
 //! Instances in the order of what they have left, persistent: a version costs nothing to keep, and a change copies the
 //! path to it alone.
 //!
-//! A treap: a search tree by key, a heap by a hash of the id, so that its shape depends on its content and not on how
-//! that came about. Each node knows the most CPU and the most memory of any instance below it; a search goes down only
-//! where both suffice. About log(n) steps for each of its operations.
+//! It is a B-tree, because every task that starts or stops moves its instance, and wide nodes keep that to a few cache misses. Each node
+//! knows the most CPU and the most memory of any instance below it, and a search descends only where both suffice. Every operation takes
+//! about log(n) steps. The tree's shape depends on the order of changes, so no result may depend on the shape.
 
 use std::sync::Arc;
+
+/// A node with more children is split.
+const CHILDREN_MAX: usize = 16;
+/// A node with fewer children is merged with a sibling.
+const CHILDREN_MIN: usize = 4;
 
 /// What an instance has left, as far as the tree looks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
@@ -39,184 +44,207 @@ pub struct Spot {
     pub id: u128,
 }
 
-#[derive(Debug, Clone, PartialEq)]
+/// One instance (a leaf), or the summary of its children. All leaves are at the same depth.
+#[derive(Debug, Clone, Default)]
 struct Node {
-    spot: Spot,
-    room: Room,
+    /// The greatest spot of this subtree.
+    last: Spot,
     /// The most that any spot of this subtree has.
     most: Room,
     size: usize,
-    weight: u64,
-    left: Link,
-    right: Link,
-}
-
-type Link = Option<Arc<Node>>;
-
-/// Spots in order.
-#[derive(Debug, Clone, PartialEq, Default)]
-pub struct Tree {
-    root: Link,
-}
-
-/// Mixes an id: the heap's order. Ids may be given by whoever tests.
-const fn weight(id: u128) -> u64 {
-    #[allow(clippy::cast_possible_truncation, reason = "both halves are used")]
-    let mut z = (id as u64) ^ ((id >> 64) as u64).rotate_left(32);
-    z = z.wrapping_add(0x9e37_79b9_7f4a_7c15);
-    z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    z ^ (z >> 31)
-}
-
-fn size(link: &Link) -> usize {
-    link.as_ref().map_or(0, |node| node.size)
+    children: Option<Arc<Vec<Node>>>,
 }
 
 impl Node {
-    fn new(spot: Spot, room: Room) -> Self {
-        Self { spot, room, most: room, size: 1, weight: weight(spot.id), left: None, right: None }
+    fn parent_of(children: Vec<Self>) -> Self {
+        let mut node = Self { children: Some(Arc::new(children)), ..Self::default() };
+        node.summarize();
+        node
     }
 
-    fn sum_up(&mut self) {
-        self.size = 1 + size(&self.left) + size(&self.right);
-        self.most = [&self.left, &self.right].into_iter().flatten().fold(self.room, |most, node| most.max(node.most));
+    const fn is_leaf(&self) -> bool {
+        self.children.is_none()
     }
 
-    fn is_above(&self, other: &Self) -> bool {
-        (self.weight, self.spot) > (other.weight, other.spot)
+    fn children(&self) -> &[Self] {
+        self.children.as_deref().map_or(&[], Vec::as_slice)
     }
-}
 
-fn insert(link: &mut Link, mut new: Node) {
-    match link {
-        None => *link = Some(Arc::new(new)),
-        Some(node) if new.is_above(node) => {
-            (new.left, new.right) = split(link.take(), new.spot);
-            new.sum_up();
-            *link = Some(Arc::new(new));
-        }
-        Some(node) => {
-            let node = Arc::make_mut(node);
-            insert(if new.spot < node.spot { &mut node.left } else { &mut node.right }, new);
-            node.sum_up();
+    fn children_mut(&mut self) -> &mut Vec<Self> {
+        Arc::make_mut(self.children.get_or_insert_default())
+    }
+
+    fn summarize(&mut self) {
+        self.size = self.children().iter().map(|child| child.size).sum();
+        self.most = self.children().iter().fold(Room::default(), |most, child| most.max(child.most));
+        if let Some(last) = self.children().last().map(|child| child.last) {
+            self.last = last;
         }
     }
-}
 
-/// The spots below one, and those above it.
-fn split(link: Link, at: Spot) -> (Link, Link) {
-    let Some(mut node) = link else { return (None, None) };
-    let inner = Arc::make_mut(&mut node);
-    if inner.spot < at {
-        let (left, right) = split(inner.right.take(), at);
-        inner.right = left;
-        inner.sum_up();
-        (Some(node), right)
-    } else {
-        let (left, right) = split(inner.left.take(), at);
-        inner.left = right;
-        inner.sum_up();
-        (left, Some(node))
+    /// The number of children that lie entirely before a spot.
+    fn children_before(&self, spot: Spot) -> usize {
+        self.children().iter().take_while(|child| child.last < spot).count()
     }
-}
 
-/// One tree of two, all of whose spots are in order.
-fn join(left: Link, right: Link) -> Link {
-    match (left, right) {
-        (None, other) | (other, None) => other,
-        (Some(mut left), Some(mut right)) => {
-            if left.is_above(&right) {
-                let inner = Arc::make_mut(&mut left);
-                inner.right = join(inner.right.take(), Some(right));
-                inner.sum_up();
-                Some(left)
+    /// Moves the upper half of too many children to a new sibling.
+    fn split_if_overfull(&mut self) -> Option<Self> {
+        let count = self.children().len();
+        if count <= CHILDREN_MAX {
+            return None;
+        }
+        let sibling = Self::parent_of(self.children_mut().split_off(count / 2));
+        self.summarize();
+        Some(sibling)
+    }
+
+    /// Returns the new sibling if this node was split.
+    fn insert(&mut self, spot: Spot, room: Room) -> Option<Self> {
+        self.last = self.last.max(spot);
+        self.most = self.most.max(room);
+        self.size += 1;
+        let position = self.children_before(spot);
+        let children = self.children_mut();
+        if children.first().is_none_or(Self::is_leaf) {
+            children.insert(position, Self { last: spot, most: room, size: 1, children: None });
+        } else {
+            let position = position.min(children.len() - 1);
+            let sibling = children[position].insert(spot, room)?;
+            children.insert(position + 1, sibling);
+        }
+        self.split_if_overfull()
+    }
+
+    fn remove(&mut self, spot: Spot) {
+        let position = self.children_before(spot);
+        let children = self.children_mut();
+        let Some(child) = children.get_mut(position) else { return };
+        if !child.is_leaf() {
+            child.remove(spot);
+            if child.children().len() < CHILDREN_MIN {
+                merge_with_next(children, position.saturating_sub(1));
+            }
+        } else if child.last == spot {
+            children.remove(position);
+        }
+        self.summarize();
+    }
+
+    fn first(&self, span: (Spot, Spot), needs: Room, accepts: &mut dyn FnMut(Spot) -> bool) -> Option<Spot> {
+        let (from, to) = span;
+        for child in &self.children()[self.children_before(from)..] {
+            let found = if !child.most.holds(needs) {
+                None
+            } else if child.is_leaf() {
+                (child.last <= to && accepts(child.last)).then_some(child.last)
             } else {
-                let inner = Arc::make_mut(&mut right);
-                inner.left = join(Some(left), inner.left.take());
-                inner.sum_up();
-                Some(right)
+                child.first(span, needs, accepts)
+            };
+            if found.is_some() || child.last >= to {
+                return found;
+            }
+        }
+        None
+    }
+
+    fn for_each(&self, visit: &mut dyn FnMut(Spot, Room)) {
+        for child in self.children() {
+            if child.is_leaf() {
+                visit(child.last, child.most);
+            } else {
+                child.for_each(visit);
             }
         }
     }
 }
 
-fn remove(link: &mut Link, spot: Spot) {
-    let Some(node) = link else { return };
-    let inner = Arc::make_mut(node);
-    if inner.spot == spot {
-        *link = join(inner.left.take(), inner.right.take());
-        return;
+/// Every inner node has a sibling, because a root with a single inner child is replaced by that child.
+fn merge_with_next(siblings: &mut Vec<Node>, position: usize) {
+    let next = siblings.remove(position + 1);
+    let node = &mut siblings[position];
+    node.children_mut().extend_from_slice(next.children());
+    node.summarize();
+    if let Some(upper_half) = node.split_if_overfull() {
+        siblings.insert(position + 1, upper_half);
     }
-    remove(if spot < inner.spot { &mut inner.left } else { &mut inner.right }, spot);
-    inner.sum_up();
+}
+
+/// Spots in order.
+#[derive(Debug, Clone, Default)]
+pub struct Tree {
+    /// The root is never an instance itself, even when it has no children.
+    root: Node,
+}
+
+impl PartialEq for Tree {
+    fn eq(&self, other: &Self) -> bool {
+        let contents = |tree: &Self| {
+            let mut spots = Vec::with_capacity(tree.len());
+            tree.for_each(&mut |spot, room| spots.push((spot, room)));
+            spots
+        };
+        contents(self) == contents(other)
+    }
 }
 
 impl Tree {
     /// How many there are.
     #[must_use]
-    pub fn len(&self) -> usize {
-        size(&self.root)
+    pub const fn len(&self) -> usize {
+        self.root.size
     }
 
     /// Whether there is none.
     #[must_use]
     pub const fn is_empty(&self) -> bool {
-        self.root.is_none()
+        self.root.size == 0
     }
 
     /// Puts a spot in, which isn't there yet.
     pub fn insert(&mut self, spot: Spot, room: Room) {
-        insert(&mut self.root, Node::new(spot, room));
+        if let Some(sibling) = self.root.insert(spot, room) {
+            self.root = Node::parent_of(vec![std::mem::take(&mut self.root), sibling]);
+        }
     }
 
     /// Takes a spot out, if it is there.
     pub fn remove(&mut self, spot: Spot) {
-        if self.contains(spot) {
-            remove(&mut self.root, spot);
+        self.root.remove(spot);
+        if let [child] = self.root.children()
+            && !child.is_leaf()
+        {
+            self.root = child.clone();
         }
-    }
-
-    fn contains(&self, spot: Spot) -> bool {
-        let mut link = &self.root;
-        while let Some(node) = link {
-            match spot.cmp(&node.spot) {
-                std::cmp::Ordering::Equal => return true,
-                std::cmp::Ordering::Less => link = &node.left,
-                std::cmp::Ordering::Greater => link = &node.right,
-            }
-        }
-        false
     }
 
     /// How many spots are before one.
     #[must_use]
     pub fn rank(&self, spot: Spot) -> usize {
-        let (mut link, mut before) = (&self.root, 0);
-        while let Some(node) = link {
-            if node.spot < spot {
-                before += 1 + size(&node.left);
-                link = &node.right;
+        let mut rank = 0;
+        let mut nodes = self.root.children();
+        while let Some((node, later)) = nodes.split_first() {
+            if node.last < spot {
+                rank += node.size;
+                nodes = later;
             } else {
-                link = &node.left;
+                nodes = node.children();
             }
         }
-        before
+        rank
     }
 
     /// The spot that has so many before it.
     #[must_use]
     pub fn nth(&self, mut rank: usize) -> Option<Spot> {
-        let mut link = &self.root;
-        while let Some(node) = link {
-            let left = size(&node.left);
-            match rank.cmp(&left) {
-                std::cmp::Ordering::Equal => return Some(node.spot),
-                std::cmp::Ordering::Less => link = &node.left,
-                std::cmp::Ordering::Greater => {
-                    rank -= left + 1;
-                    link = &node.right;
-                }
+        let mut nodes = self.root.children();
+        while let Some((node, later)) = nodes.split_first() {
+            if node.size <= rank {
+                rank -= node.size;
+                nodes = later;
+            } else if node.is_leaf() {
+                return Some(node.last);
+            } else {
+                nodes = node.children();
             }
         }
         None
@@ -224,38 +252,13 @@ impl Tree {
 
     /// The first spot within `span` (both ends count) that has room and that `accepts` takes.
     pub fn first(&self, span: (Spot, Spot), needs: Room, accepts: &mut dyn FnMut(Spot) -> bool) -> Option<Spot> {
-        first(self.root.as_ref(), span, needs, accepts)
+        self.root.first(span, needs, accepts)
     }
 
     /// Visits the spots in order.
     pub fn for_each(&self, visit: &mut dyn FnMut(Spot, Room)) {
-        fn walk(link: &Link, visit: &mut dyn FnMut(Spot, Room)) {
-            let Some(node) = link else { return };
-            walk(&node.left, visit);
-            visit(node.spot, node.room);
-            walk(&node.right, visit);
-        }
-        walk(&self.root, visit);
+        self.root.for_each(visit);
     }
-}
-
-fn first(
-    link: Option<&Arc<Node>>,
-    (from, to): (Spot, Spot),
-    needs: Room,
-    accepts: &mut dyn FnMut(Spot) -> bool,
-) -> Option<Spot> {
-    let node = link.filter(|node| node.most.holds(needs))?;
-    let span = (from, to);
-    if from < node.spot
-        && let Some(found) = first(node.left.as_ref(), span, needs, accepts)
-    {
-        return Some(found);
-    }
-    if from <= node.spot && node.spot <= to && node.room.holds(needs) && accepts(node.spot) {
-        return Some(node.spot);
-    }
-    if node.spot < to { first(node.right.as_ref(), span, needs, accepts) } else { None }
 }
 
 #[cfg(test)]
@@ -263,7 +266,7 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use proptest::prelude::*;
 
-    use super::{Room, Spot, Tree};
+    use super::{CHILDREN_MAX, CHILDREN_MIN, Node, Room, Spot, Tree};
 
     fn spot((first, second, id): (u32, u32, u128)) -> (Spot, Room) {
         (Spot { first, second, id }, Room { cpu: first, memory_mib: second })
@@ -277,7 +280,7 @@ mod tests {
         /// The tree is a sorted list, whatever was put in and taken out, and in whatever order.
         #[test]
         fn as_a_sorted_list(
-            steps in prop::collection::vec((any_spot(), any::<bool>()), 0..60),
+            steps in prop::collection::vec((any_spot(), any::<bool>()), 0..300),
             (from, to) in (any_spot(), any_spot()),
             needs in (0_u32..6, 0_u32..6),
             odd: bool,
@@ -307,6 +310,44 @@ mod tests {
             }
             prop_assert_eq!(again, tree);
         }
+    }
+
+    /// Checks the widths and summaries below a node, and returns its height.
+    fn checked_height(node: &Node) -> usize {
+        let mut heights = Vec::new();
+        for child in node.children().iter().filter(|child| !child.is_leaf()) {
+            assert!((CHILDREN_MIN..=CHILDREN_MAX).contains(&child.children().len()));
+            let recomputed = Node::parent_of(child.children().to_vec());
+            assert_eq!((child.last, child.most, child.size), (recomputed.last, recomputed.most, recomputed.size));
+            heights.push(checked_height(child));
+        }
+        heights.dedup();
+        assert!(heights.len() <= 1, "{heights:?}");
+        1 + heights.iter().sum::<usize>()
+    }
+
+    #[test]
+    fn a_large_tree_stays_balanced_while_it_grows_and_empties() {
+        let shuffled = |factor: u32| {
+            let numbers = (0..1_000).map(move |step| step * factor % 1_000);
+            numbers.map(|number: u32| spot((number % 7, number % 11, number.into())))
+        };
+        let mut tree = Tree::default();
+        for (spot, room) in shuffled(37) {
+            tree.insert(spot, room);
+            checked_height(&tree.root);
+        }
+        assert_eq!(checked_height(&tree.root), 3);
+        let full = tree.clone();
+        for (spot, room) in shuffled(91) {
+            assert_eq!(tree.nth(tree.rank(spot)), Some(spot));
+            assert_eq!(tree.first((spot, spot), room, &mut |_| true), Some(spot));
+            tree.remove(spot);
+            assert_eq!(tree.first((spot, spot), room, &mut |_| true), None);
+            checked_height(&tree.root);
+        }
+        assert_eq!(tree, Tree::default());
+        assert_ne!(tree, full);
     }
 
     #[test]
