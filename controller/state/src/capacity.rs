@@ -11,7 +11,7 @@ use drydock_model::requests::capacity_providers::{is_scaled, none_to_use};
 use drydock_proto::ecs::{CapacityProviderStrategyItem, LaunchType};
 
 use crate::command::SCHEMA_KEPT_DATA;
-use crate::key::{CapacityProviderKey, ClusterId, Millis, ScalingKey, ScopeId, TaskId, TaskKey};
+use crate::key::{CapacityProviderKey, ClusterId, Millis, ScalingKey, ScopeId, TaskId};
 use crate::row::{CapacityProviderRow, ClusterRow, ScalingRow, TaskRow};
 use crate::tables::State;
 
@@ -114,15 +114,12 @@ impl State {
     /// The tasks of a cluster that wait for an instance, the oldest first.
     pub fn waiting_tasks(&self, cluster: ClusterId) -> impl Iterator<Item = &Arc<TaskRow>> {
         let range = (cluster, Millis::MIN, TaskId::MIN)..=(cluster, Millis::MAX, TaskId::MAX);
-        self.index.waiting.range(range).filter_map(move |(_, _, id)| self.tasks.get(&TaskKey { cluster, id: id.0 }))
+        self.index.waiting.range(range).filter_map(move |(_, _, id)| self.tasks.get(&(cluster, *id)))
     }
 
     /// The waiting tasks of all clusters.
     pub fn all_waiting_tasks(&self) -> impl Iterator<Item = &Arc<TaskRow>> {
-        self.index
-            .waiting
-            .iter()
-            .filter_map(|(cluster, _, id)| self.tasks.get(&TaskKey { cluster: *cluster, id: id.0 }))
+        self.index.waiting.iter().filter_map(|(cluster, _, id)| self.tasks.get(&(*cluster, *id)))
     }
 
     /// How many tasks of a cluster wait.

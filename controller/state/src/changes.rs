@@ -13,8 +13,7 @@ impl State {
     pub fn changed_machines<'a>(&'a self, earlier: &'a Self) -> impl Iterator<Item = InstanceKey> {
         let place =
             |row: &InstanceRow| (machine_of(row), address_of(row), row.status, row.info.ec2_instance_id.clone());
-        let changed = self.instances.changed_since(&earlier.instances).copied();
-        changed.filter(move |key| {
+        self.changed_instance_rows(earlier).filter(move |key| {
             self.instance(*key).map(|row| place(row)) != earlier.instance(*key).map(|row| place(row))
         })
     }
@@ -23,6 +22,16 @@ impl State {
     #[must_use]
     pub fn changed_tasks(&self, earlier: &Self) -> BTreeSet<TaskKey> {
         let moved = self.changed_machines(earlier).flat_map(|key| self.live_tasks_on(key)).map(|task| task.key);
-        self.tasks.changed_since(&earlier.tasks).copied().chain(moved).collect()
+        self.changed_task_rows(earlier).chain(moved).collect()
+    }
+
+    /// The tasks whose rows were added, changed or removed.
+    pub fn changed_task_rows<'a>(&'a self, earlier: &'a Self) -> impl Iterator<Item = TaskKey> {
+        self.tasks.changed_since(&earlier.tasks).map(|(cluster, id)| TaskKey { cluster: *cluster, id: id.digits() })
+    }
+
+    /// The instances whose rows were added, changed or removed.
+    pub fn changed_instance_rows<'a>(&'a self, earlier: &'a Self) -> impl Iterator<Item = InstanceKey> {
+        self.instances.changed_since(&earlier.instances).copied()
     }
 }

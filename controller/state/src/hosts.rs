@@ -11,7 +11,7 @@ use drydock_model::resources::Needs;
 use drydock_proto::ecs::LaunchType;
 
 use crate::command::{SCHEMA_CALLS, SCHEMA_KEPT_DATA};
-use crate::key::{ClusterId, InstanceKey, ScopeId, TaskId, TaskKey};
+use crate::key::{ClusterId, InstanceKey, ScopeId, TaskId};
 use crate::row::{InstanceRow, TaskLaunch, TaskRow};
 use crate::tables::State;
 
@@ -116,11 +116,12 @@ impl State {
     /// The task with an id among those of an instance, whichever cluster it was started in.
     #[must_use]
     pub fn task_on(&self, instance: InstanceKey, id: u128) -> Option<&Arc<TaskRow>> {
-        let own = self.tasks.get(&TaskKey { cluster: instance.cluster, id });
+        let id = TaskId::from_digits(id);
+        let own = self.tasks.get(&(instance.cluster, id));
         own.filter(|row| row.instance_key() == Some(instance)).or_else(|| {
-            let place = |stopped| self.index.tasks_by_instance.get(&(instance, stopped))?.0.get(&TaskId(id));
+            let place = |stopped| self.index.tasks_by_instance.get(&(instance, stopped))?.0.get(&id);
             let cluster = place(false).or_else(|| place(true))?.cluster;
-            self.tasks.get(&TaskKey { cluster, id })
+            self.tasks.get(&(cluster, id))
         })
     }
 }

@@ -16,6 +16,21 @@ use crate::network::Network;
 use crate::posts::Posts;
 use crate::security_groups::{Member, SecurityGroups};
 
+/// Changes a key's value, which starts as the default. Unlike [`OrdMap::entry`], this searches only once for a key that exists.
+pub(crate) fn upsert<K: Ord + Clone, V: Clone + Default, T>(
+    map: &mut OrdMap<K, V>,
+    key: K,
+    change: impl FnOnce(&mut V) -> T,
+) -> T {
+    if let Some(value) = map.get_mut(&key) {
+        return change(value);
+    }
+    let mut value = V::default();
+    let result = change(&mut value);
+    map.insert(key, value);
+    result
+}
+
 /// Tasks by what they have in common.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Groups<K: Ord>(OrdMap<K, OrdSet<TaskId>>);
@@ -29,7 +44,7 @@ impl<K: Ord> Default for Groups<K> {
 impl<K: Ord + Clone + std::fmt::Debug> Groups<K> {
     /// Puts some in: at least one, as a group without tasks has no entry.
     pub(crate) fn extend(&mut self, group: K, ids: &[TaskId]) {
-        self.0.entry(group).or_default().extend(ids.iter().copied());
+        upsert(&mut self.0, group, |members| members.extend(ids.iter().copied()));
     }
 
     /// Takes one out, where it is in.

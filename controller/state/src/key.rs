@@ -29,11 +29,13 @@ pub struct TaskKey {
 
 /// An id's upper and lower half.
 #[allow(clippy::cast_possible_truncation, reason = "the halves are what is wanted")]
+#[inline]
 pub(crate) const fn split(id: u128) -> (u64, u64) {
     ((id >> 64) as u64, id as u64)
 }
 
 /// The id with these halves.
+#[inline]
 pub(crate) fn join(high: u64, low: u64) -> u128 {
     (u128::from(high) << 64) | u128::from(low)
 }
@@ -42,30 +44,43 @@ pub(crate) fn join(high: u64, low: u64) -> u128 {
 /// index, and a version of the state that readers hold costs a few nodes instead of one for each task.
 ///
 /// The digits show none of that. They are a random half, and the log's index under a mask that the first half gives.
+/// This type holds the index without the mask, because a search compares an id dozens of times.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct TaskId(pub u128);
+pub struct TaskId {
+    index: u64,
+    random: u64,
+}
 
 impl TaskId {
     /// The first and the last of all.
-    pub const MIN: Self = Self(0);
+    pub const MIN: Self = Self::from_digits(0);
     /// See [`Self::MIN`].
-    pub const MAX: Self = Self(u128::MAX);
+    pub const MAX: Self = Self::from_digits(u128::MAX);
 
     /// An id of an entry of the log; of `random`, the first 64 bits count.
     #[must_use]
-    pub fn new(index: u64, random: u128) -> Self {
-        let (half, _) = split(random);
-        Self(join(half, index ^ Self::mask(half)))
+    pub const fn new(index: u64, random: u128) -> Self {
+        Self { index, random: split(random).0 }
     }
 
-    /// The order: the log's index, then the random half.
-    const fn age(self) -> (u64, u64) {
-        let (half, rest) = split(self.0);
-        (rest ^ Self::mask(half), half)
+    /// The id that has these digits in its ARN.
+    #[inline]
+    #[must_use]
+    pub const fn from_digits(digits: u128) -> Self {
+        let (random, masked_index) = split(digits);
+        Self { index: masked_index ^ Self::mask(random), random }
+    }
+
+    /// The digits of the task's ARN.
+    #[inline]
+    #[must_use]
+    pub fn digits(self) -> u128 {
+        join(self.random, self.index ^ Self::mask(self.random))
     }
 
     /// Mixes 64 bits (the finalizer of SplitMix64). None and all of them give 0, so that the least and the greatest number are
     /// the least and the greatest id.
+    #[inline]
     const fn mask(half: u64) -> u64 {
         let mut bits = if half < !half { half } else { !half };
         bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -75,24 +90,37 @@ impl TaskId {
 }
 
 impl Ord for TaskId {
+    #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
-        self.age().cmp(&other.age())
+        join(self.index, self.random).cmp(&join(other.index, other.random))
     }
 }
 
 impl PartialOrd for TaskId {
+    #[inline]
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
+impl TaskKey {
+    /// A key with the same order that is cheaper to compare, for large maps.
+    #[inline]
+    #[must_use]
+    pub const fn sort_key(self) -> (ClusterId, TaskId) {
+        (self.cluster, TaskId::from_digits(self.id))
+    }
+}
+
 impl Ord for TaskKey {
+    #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
-        self.cluster.cmp(&other.cluster).then_with(|| TaskId(self.id).cmp(&TaskId(other.id)))
+        self.sort_key().cmp(&other.sort_key())
     }
 }
 
 impl PartialOrd for TaskKey {
+    #[inline]
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }

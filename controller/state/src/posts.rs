@@ -34,6 +34,12 @@ impl Post {
 pub struct Posts(pub(crate) OrdMap<TaskId, Post>);
 
 impl Posts {
+    /// The number of tasks.
+    #[must_use]
+    pub fn count(&self) -> usize {
+        self.0.len()
+    }
+
     /// All of them, the oldest first.
     pub fn keys(&self) -> impl Iterator<Item = TaskKey> {
         self.0.iter().map(key)
@@ -54,5 +60,5 @@ impl Posts {
 }
 
 fn key((id, post): (&TaskId, &Post)) -> TaskKey {
-    TaskKey { cluster: post.cluster, id: id.0 }
+    TaskKey { cluster: post.cluster, id: id.digits() }
 }

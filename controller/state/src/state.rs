@@ -13,7 +13,7 @@ use crate::command::{SCHEMA, SCHEMA_FIRST_RELEASE};
 use crate::index::{ClusterCounts, TaskCounts};
 use crate::key::{
     ClusterId, DefinitionKey, DeploymentKey, FamilyKey, InstanceKey, Key, Millis, RevisionKey, ScalingKey, ScopeId,
-    ServiceKey, TaskKey, TaskSetKey, TokenKey,
+    ServiceKey, TaskId, TaskKey, TaskSetKey, TokenKey,
 };
 use crate::posts::Posts;
 use crate::row::{
@@ -331,7 +331,7 @@ impl State {
     /// A task of any status.
     #[must_use]
     pub fn task(&self, key: TaskKey) -> Option<&Arc<TaskRow>> {
-        self.tasks.get(&key)
+        self.tasks.get(&key.sort_key())
     }
 
     /// The tasks of a cluster by id, STOPPED ones too, the oldest first.
@@ -339,14 +339,14 @@ impl State {
         self.tasks_in(cluster, IDS)
     }
 
-    /// The tasks of a cluster with ids in a range, as [`crate::TaskId`] sorts them.
+    /// The tasks of a cluster with ids in a range, as [`TaskId`] sorts them.
     pub fn tasks_in(
         &self,
         cluster: ClusterId,
         ids: RangeInclusive<u128>,
     ) -> impl DoubleEndedIterator<Item = &Arc<TaskRow>> {
         let (from, to) = ids.into_inner();
-        self.tasks.range(TaskKey { cluster, id: from }..=TaskKey { cluster, id: to })
+        self.tasks.range((cluster, TaskId::from_digits(from))..=(cluster, TaskId::from_digits(to)))
     }
 
     /// All tasks.
@@ -382,29 +382,34 @@ impl State {
         stopped: bool,
     ) -> impl DoubleEndedIterator<Item = &Arc<TaskRow>> {
         let found = self.index.tasks_by_instance.get(&(key, stopped)).into_iter().flat_map(|posts| posts.0.iter());
-        found.filter_map(|(id, post)| self.tasks.get(&TaskKey { cluster: post.cluster, id: id.0 }))
+        found.filter_map(|(id, post)| self.tasks.get(&(post.cluster, *id)))
     }
 
     /// The tasks of a service that aren't STOPPED, by id.
     pub fn live_tasks_of(&self, key: ServiceKey) -> impl DoubleEndedIterator<Item = &Arc<TaskRow>> {
-        self.index.tasks_by_service.of(&(key, false)).filter_map(move |id| self.tasks.get(&key.task(id.0)))
+        self.tasks_of_service(key, false)
     }
 
     /// The STOPPED tasks of a service, by id.
     pub fn stopped_tasks_of(&self, key: ServiceKey) -> impl DoubleEndedIterator<Item = &Arc<TaskRow>> {
-        self.index.tasks_by_service.of(&(key, true)).filter_map(move |id| self.tasks.get(&key.task(id.0)))
+        self.tasks_of_service(key, true)
+    }
+
+    fn tasks_of_service(&self, key: ServiceKey, stopped: bool) -> impl DoubleEndedIterator<Item = &Arc<TaskRow>> {
+        let mut cursor = self.tasks.cursor();
+        self.index.tasks_by_service.of(&(key, stopped)).filter_map(move |id| cursor.get(&(key.cluster, id)))
     }
 
     /// The tasks of a cluster whose definition is of a family, by id.
     pub fn tasks_of_family(&self, cluster: ClusterId, family: &str) -> impl DoubleEndedIterator<Item = &Arc<TaskRow>> {
         let ids = self.index.tasks_by_family.of(&(cluster, Arc::from(family)));
-        ids.filter_map(move |id| self.tasks.get(&TaskKey { cluster, id: id.0 }))
+        ids.filter_map(move |id| self.tasks.get(&(cluster, id)))
     }
 
     /// The tasks of a cluster with that `startedBy`, by id.
     pub fn tasks_started_by(&self, cluster: ClusterId, by: &str) -> impl DoubleEndedIterator<Item = &Arc<TaskRow>> {
         let ids = self.index.tasks_by_started_by.of(&(cluster, Arc::from(by)));
-        ids.filter_map(move |id| self.tasks.get(&TaskKey { cluster, id: id.0 }))
+        ids.filter_map(move |id| self.tasks.get(&(cluster, id)))
     }
 
     /// An account setting that somebody has set.

@@ -10,11 +10,18 @@ use std::ops::RangeBounds;
 use std::sync::Arc;
 
 use imbl::OrdMap;
-use imbl::ordmap::DiffItem;
+use imbl::ordmap::{DiffItem, RangedIter};
+use imbl::shared_ptr::DefaultSharedPtr;
 use prost::Message as _;
 use siphasher::sip::SipHasher13;
 
 use crate::codec::WireRow;
+
+/// The initial size of the buffer for a row's encoding. It holds a usual task or instance, and grows for larger rows.
+const ENCODING_BYTES: usize = 1024;
+
+/// The rows that a [`Cursor`] visits before it searches from the root, which costs about as much.
+const CURSOR_STEPS_MAX: usize = 8;
 
 /// What a table holds.
 pub(crate) trait Row: WireRow + Clone + Debug + PartialEq {
@@ -31,7 +38,9 @@ pub(crate) trait Row: WireRow + Clone + Debug + PartialEq {
 
     /// Its digest, with that of those parts.
     fn digest(&self, fixed: u64) -> u64 {
-        let live = self.to_wire_live().encode_to_vec();
+        // `encode_to_vec` would walk the message twice, first to measure it.
+        let mut live = Vec::with_capacity(ENCODING_BYTES);
+        self.to_wire_live().encode_raw(&mut live);
         digest_of_all(Self::TABLE, [&live, &fixed.to_le_bytes(), &self.digest_of_parts().to_le_bytes()])
     }
 }
@@ -48,11 +57,20 @@ fn digest_of_all<const N: usize>(domain: u8, parts: [&[u8]; N]) -> u64 {
     hasher.finish()
 }
 
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone)]
 struct Slot<R> {
     row: Arc<R>,
     digest: u64,
     fixed: u64,
+}
+
+/// Two versions of a table share most of their rows, and a changed row has another digest, so a comparison seldom reads a row.
+impl<R: PartialEq> PartialEq for Slot<R> {
+    fn eq(&self, other: &Self) -> bool {
+        self.digest == other.digest
+            && self.fixed == other.fixed
+            && (Arc::ptr_eq(&self.row, &other.row) || self.row == other.row)
+    }
 }
 
 /// Rows by key.
@@ -71,6 +89,10 @@ impl<R: Row> Default for Table<R> {
 impl<R: Row> Table<R> {
     pub(crate) fn get(&self, key: &R::Key) -> Option<&Arc<R>> {
         self.rows.get(key).map(|slot| &slot.row)
+    }
+
+    pub(crate) const fn cursor(&self) -> Cursor<'_, R> {
+        Cursor { table: self, following: None }
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -99,8 +121,15 @@ impl<R: Row> Table<R> {
     /// Puts a row in its place; returns the one that was there.
     pub(crate) fn put(&mut self, row: Arc<R>) -> Option<Arc<R>> {
         let key = row.key();
-        let earlier = R::HAS_FIXED.then(|| self.rows.get(&key)).flatten().filter(|slot| row.shares_fixed(&slot.row));
-        let fixed = earlier.map_or_else(|| row.fixed_digest(), |slot| slot.fixed);
+        if R::HAS_FIXED
+            && let Some(slot) = self.rows.get_mut(&key)
+        {
+            let fixed = if row.shares_fixed(&slot.row) { slot.fixed } else { row.fixed_digest() };
+            let digest = row.digest(fixed);
+            self.digest = self.digest.wrapping_sub(slot.digest).wrapping_add(digest);
+            return Some(std::mem::replace(slot, Slot { row, digest, fixed }).row);
+        }
+        let fixed = row.fixed_digest();
         let digest = row.digest(fixed);
         self.digest = self.digest.wrapping_add(digest);
         let old = self.rows.insert(key, Slot { row, digest, fixed })?;
@@ -113,6 +142,29 @@ impl<R: Row> Table<R> {
         let old = self.rows.remove(key)?;
         self.digest = self.digest.wrapping_sub(old.digest);
         Some(old.row)
+    }
+}
+
+type Slots<'a, R> = RangedIter<'a, <R as Row>::Key, Slot<R>, DefaultSharedPtr>;
+
+/// Finds rows in any order, and needs no search for a row that closely follows the previous one. Tasks that were started together are
+/// such neighbours.
+pub(crate) struct Cursor<'a, R: Row> {
+    table: &'a Table<R>,
+    following: Option<Slots<'a, R>>,
+}
+
+impl<'a, R: Row> Cursor<'a, R> {
+    pub(crate) fn get(&mut self, key: &R::Key) -> Option<&'a Arc<R>> {
+        if let Some(following) = &mut self.following
+            && let Some((found, slot)) = following.take(CURSOR_STEPS_MAX).find(|(candidate, _)| *candidate >= key)
+            && found == key
+        {
+            return Some(&slot.row);
+        }
+        let following = self.following.insert(self.table.rows.range(key.clone()..));
+        let (found, slot) = following.next()?;
+        (found == key).then_some(&slot.row)
     }
 }
 
@@ -133,7 +185,7 @@ mod rows {
     use super::Row;
     use crate::key::{
         CapacityProviderKey, ClusterId, DefinitionKey, DeploymentKey, DocumentKey, FamilyKey, InstanceKey, LogGroupKey,
-        LogStreamKey, ParameterKey, RevisionKey, ScalingKey, SecretKey, ServiceKey, SubnetKey, TaskKey, TaskSetKey,
+        LogStreamKey, ParameterKey, RevisionKey, ScalingKey, SecretKey, ServiceKey, SubnetKey, TaskId, TaskSetKey,
         TokenKey,
     };
     use crate::row::{
@@ -153,7 +205,7 @@ mod rows {
     row!(ServiceEventsRow, ServiceKey, |row| row.key);
     row!(DeploymentRow, DeploymentKey, |row| row.key);
     row!(RevisionRow, RevisionKey, |row| row.key);
-    row!(TaskRow, TaskKey, |row| row.key);
+    row!(TaskRow, (ClusterId, TaskId), |row| row.key.sort_key());
     row!(TaskSetRow, TaskSetKey, |row| row.key);
     row!(TokenRow, TokenKey, |row| row.key.clone());
     row!(CapacityProviderRow, CapacityProviderKey, |row| row.key.clone());

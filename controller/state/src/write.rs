@@ -8,7 +8,7 @@ use drydock_model::arn::Scope;
 use drydock_model::status::{InstanceStatus, ServiceStatus};
 use imbl::OrdMap;
 
-use crate::index::ClusterCounts;
+use crate::index::{ClusterCounts, upsert};
 use crate::key::{
     CapacityProviderKey, ClusterId, DefinitionKey, DeploymentKey, InstanceKey, Key, Millis, RevisionKey, ScalingKey,
     ScopeId, SecretKey, ServiceKey, TaskSetKey, TokenKey,
@@ -167,16 +167,11 @@ impl State {
     }
 
     fn use_definition(&mut self, key: &DefinitionKey, by: i64) {
-        let uses = self.definition_uses(key).saturating_add_signed(by);
-        if uses == 0 {
-            self.index.definition_uses.remove(key);
-        } else {
-            self.index.definition_uses.insert(key.clone(), uses);
-        }
+        count(&mut self.index.definition_uses, key, |uses| *uses = uses.saturating_add_signed(by));
     }
 
     fn count_cluster(&mut self, id: ClusterId, change: impl FnOnce(&mut ClusterCounts)) {
-        count(&mut self.index.cluster_counts, id, change);
+        count(&mut self.index.cluster_counts, &id, change);
     }
 
     pub(crate) fn put_instance(&mut self, row: InstanceRow) -> Arc<InstanceRow> {
@@ -193,11 +188,11 @@ impl State {
             });
         }
         // A token is an instance's until it is INACTIVE: then the same machine may join anew.
-        let token = (row.key.cluster, Arc::clone(&row.info.token));
+        let token = || (row.key.cluster, Arc::clone(&row.info.token));
         if row.status == InstanceStatus::Inactive {
-            self.forget_token(&token, row.key.id);
+            self.forget_token(&token(), row.key.id);
         } else if old.as_deref().is_none_or(|old| old.status == InstanceStatus::Inactive) {
-            self.index.instance_tokens.insert(token, row.key.id);
+            self.index.instance_tokens.insert(token(), row.key.id);
         }
         let key = || Key::Instance(row.key);
         self.move_deadlines(key, old.as_deref().map(instance_deadlines), Some(instance_deadlines(&row)));
@@ -356,15 +351,15 @@ fn registered(row: &InstanceRow) -> u32 {
 /// Changes a count; one that is all zero has no entry.
 fn count<K: Ord + Clone, C: Default + Copy + PartialEq>(
     counts: &mut OrdMap<K, C>,
-    key: K,
+    key: &K,
     change: impl FnOnce(&mut C),
 ) {
-    let mut value = counts.get(&key).copied().unwrap_or_default();
-    change(&mut value);
-    if value == C::default() {
-        counts.remove(&key);
-    } else {
-        counts.insert(key, value);
+    let is_zero = upsert(counts, key.clone(), |value| {
+        change(value);
+        *value == C::default()
+    });
+    if is_zero {
+        counts.remove(key);
     }
 }
 

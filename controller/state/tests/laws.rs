@@ -209,6 +209,17 @@ fn check_task_sets(world: &World) {
     }
 }
 
+/// The index finds the same tasks of a service as a scan of the table, in both directions.
+fn check_tasks_of_services(state: &State) {
+    for service in state.all_services() {
+        let tasks = state.all_tasks().filter(|task| task.service.is_some_and(|owner| owner.service == service.key));
+        let (stopped, live): (Vec<_>, Vec<_>) = tasks.partition(|task| task.is_stopped());
+        assert!(state.live_tasks_of(service.key).eq(live.iter().copied()));
+        assert!(state.live_tasks_of(service.key).rev().eq(live.iter().rev().copied()));
+        assert!(state.stopped_tasks_of(service.key).eq(stopped));
+    }
+}
+
 /// Nothing of a task goes back.
 fn check_forward(old: &TaskRow, new: &TaskRow) {
     assert!(new.last_status >= old.last_status && new.desired_status >= old.desired_status);
@@ -313,6 +324,7 @@ fn run(ops: &[(usize, usize, usize)]) -> World {
         check_task_sets(&world);
         check_addresses(&world);
         check_census(&world);
+        check_tasks_of_services(&world.state);
     }
     world
 }

@@ -159,7 +159,7 @@ impl Apply<'_> {
     pub(super) fn new_task_key(&mut self, cluster: ClusterId) -> TaskKey {
         loop {
             let bits = self.ids.bits();
-            let id = if self.schema < SCHEMA_AGED_IDS { bits } else { TaskId::new(self.index, bits).0 };
+            let id = if self.schema < SCHEMA_AGED_IDS { bits } else { TaskId::new(self.index, bits).digits() };
             let key = TaskKey { cluster, id };
             if self.state.task(key).is_none() {
                 return key;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 
 use super::ClassId;
+use crate::index::upsert;
 
 /// The tasks of all groups of a cluster. Each group has maps of its own: there may be a million entries in them, and without the
 /// group's name in it an entry takes no comparison of texts, and no counting of references where it is copied.
@@ -100,9 +101,11 @@ impl Groups {
     }
 
     fn with(&mut self, name: &Arc<str>, change: impl FnOnce(&mut Group)) {
-        let group = self.0.entry(Arc::clone(name)).or_default();
-        change(group);
-        if group.hosts.is_empty() {
+        let is_empty = upsert(&mut self.0, Arc::clone(name), |group| {
+            change(group);
+            group.hosts.is_empty()
+        });
+        if is_empty {
             self.0.remove(name);
         }
     }

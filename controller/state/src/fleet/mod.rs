@@ -391,7 +391,7 @@ impl State {
         for (id, from, to) in seated {
             let on = InstanceKey { id, ..key };
             let tasks = self.index.tasks_by_instance.get(&(on, false)).into_iter().flat_map(Posts::keys);
-            let rows = tasks.filter_map(|key| self.tasks.get(&key));
+            let rows = tasks.filter_map(|key| self.tasks.get(&key.sort_key()));
             let groups: std::collections::BTreeSet<Arc<str>> =
                 rows.filter(|row| row.counts_for_placement()).map(|row| row.placement_group()).collect();
             for group in groups {

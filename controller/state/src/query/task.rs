@@ -54,7 +54,7 @@ impl<'a> Query<'a> {
         let desired = if request.desired_status.is_some() { request.desired_status() } else { LISTED };
         let launch_type = request.launch_type.map(|_| request.launch_type());
         let rows = rows.filter(move |row| {
-            after.is_none_or(|after| TaskId(row.key.id) > TaskId(after))
+            after.is_none_or(|after| TaskId::from_digits(row.key.id) > TaskId::from_digits(after))
                 && matches_desired(row, desired)
                 && launch_type.is_none_or(|of| row.launch.launch_type == of)
                 && request.family.as_deref().is_none_or(|family| *row.definition.family == *family)

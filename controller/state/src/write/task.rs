@@ -5,10 +5,10 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use super::{Deadlines, count};
-use crate::index::TaskCounts;
+use crate::index::{TaskCounts, upsert};
 use crate::key::{InstanceKey, Key, ServiceKey, TaskId, TaskKey};
 use crate::posts::Post;
-use crate::row::TaskRow;
+use crate::row::{TargetRow, TaskRow};
 use crate::tables::State;
 
 fn task_deadlines(row: &TaskRow) -> Deadlines {
@@ -18,6 +18,13 @@ fn task_deadlines(row: &TaskRow) -> Deadlines {
 /// Where it is filed under its service.
 fn place_in_service(row: &TaskRow) -> Option<(ServiceKey, bool)> {
     Some((row.service?.service, row.is_stopped()))
+}
+
+fn live_targets(row: Option<&TaskRow>) -> &[TargetRow] {
+    match row {
+        Some(row) if !row.is_stopped() => &row.targets,
+        _ => &[],
+    }
 }
 
 /// Whether two tasks are in the same counts, and are found by the same texts.
@@ -51,7 +58,7 @@ impl State {
             self.count_with_owners(first, |counts| {
                 alike.iter().for_each(|row| Tally::change(counts, None, Some(Tally::of(row))));
             });
-            let ids: Vec<TaskId> = alike.iter().map(|row| TaskId(row.key.id)).collect();
+            let ids: Vec<TaskId> = alike.iter().map(|row| TaskId::from_digits(row.key.id)).collect();
             if let Some(place) = place_in_service(first) {
                 self.index.tasks_by_service.extend(place, &ids);
             }
@@ -62,17 +69,17 @@ impl State {
         for neighbours in rows.chunk_by(|one, next| place(one) == place(next)) {
             let Some(place) = neighbours.first().and_then(|row| place(row)) else { continue };
             neighbours.iter().for_each(|row| self.count_in_group(None, Some(row)));
-            count(&mut self.index.instance_counts, place.0, |counts| {
+            count(&mut self.index.instance_counts, &place.0, |counts| {
                 let shown = neighbours.iter().filter(|row| row.is_shown_on_instance());
                 shown.for_each(|row| Tally::change(counts, None, Some(Tally::of(row))));
             });
             let posts = self.index.tasks_by_instance.entry(place).or_default();
-            posts.0.extend(neighbours.iter().map(|row| (TaskId(row.key.id), Post::of(row))));
+            posts.0.extend(neighbours.iter().map(|row| (TaskId::from_digits(row.key.id), Post::of(row))));
         }
     }
 
     pub(crate) fn remove_task(&mut self, key: TaskKey) {
-        if let Some(old) = self.tasks.remove(&key) {
+        if let Some(old) = self.tasks.remove(&key.sort_key()) {
             self.reindex_task(key, Some(&old), None);
         }
     }
@@ -91,7 +98,7 @@ impl State {
         if old.map(TaskRow::is_stopped) == new.map(TaskRow::is_stopped) {
             return;
         }
-        let id = TaskId(key.id);
+        let id = TaskId::from_digits(key.id);
         if let Some(place) = old.and_then(place_in_service) {
             self.index.tasks_by_service.remove(&place, id);
         }
@@ -116,17 +123,15 @@ impl State {
     }
 
     fn index_targets(&mut self, key: TaskKey, old: Option<&TaskRow>, new: Option<&TaskRow>) {
-        let live = |row: Option<&TaskRow>| {
-            row.filter(|row| !row.is_stopped()).map(|row| Arc::clone(&row.targets)).unwrap_or_default()
-        };
-        let (old, new) = (live(old), live(new));
-        if Arc::ptr_eq(&old, &new) {
+        let old = live_targets(old);
+        let new = live_targets(new);
+        if old.iter().map(|target| &target.group).eq(new.iter().map(|target| &target.group)) {
             return;
         }
-        for target in &*old {
+        for target in old {
             self.index.targets.remove(&(Arc::clone(&target.group), key));
         }
-        for target in &*new {
+        for target in new {
             self.index.targets.insert((Arc::clone(&target.group), key));
         }
     }
@@ -137,13 +142,13 @@ impl State {
         if let Some(row) = new.or(old).filter(|row| before != after && row.is_shown_on_instance())
             && let Some(instance) = row.instance_key()
         {
-            count(&mut self.index.instance_counts, instance, |counts| Tally::change(counts, before, after));
+            count(&mut self.index.instance_counts, &instance, |counts| Tally::change(counts, before, after));
         }
         let moved = old.map(TaskRow::is_stopped) != new.map(TaskRow::is_stopped);
         if let Some(row) = old.filter(|_| moved)
             && let Some(instance) = row.instance_key()
         {
-            self.leave_instance((instance, row.is_stopped()), TaskId(key.id));
+            self.leave_instance((instance, row.is_stopped()), TaskId::from_digits(key.id));
         }
         let turned = old.map(Post::of) != new.map(Post::of);
         if let Some(row) = new.filter(|_| moved || turned) {
@@ -154,8 +159,9 @@ impl State {
     /// Files a task under its instance, with where it should go.
     fn post(&mut self, row: &TaskRow) {
         if let Some(instance) = row.instance_key() {
-            let posts = self.index.tasks_by_instance.entry((instance, row.is_stopped())).or_default();
-            posts.0.insert(TaskId(row.key.id), Post::of(row));
+            upsert(&mut self.index.tasks_by_instance, (instance, row.is_stopped()), |posts| {
+                posts.0.insert(TaskId::from_digits(row.key.id), Post::of(row));
+            });
         }
     }
 
@@ -177,7 +183,7 @@ impl State {
     }
 
     fn index_waiting(&mut self, key: TaskKey, old: Option<&TaskRow>, new: Option<&TaskRow>) {
-        let place = |row: &TaskRow| (key.cluster, row.times.created_at, TaskId(key.id));
+        let place = |row: &TaskRow| (key.cluster, row.times.created_at, TaskId::from_digits(key.id));
         match (old, new) {
             (Some(old), Some(new)) if place(old) != place(new) => {
                 self.index.waiting.remove(&place(old));
@@ -185,11 +191,11 @@ impl State {
             }
             (Some(row), None) => {
                 self.index.waiting.remove(&place(row));
-                count(&mut self.index.waiting_counts, key.cluster, |count| *count = count.saturating_sub(1));
+                count(&mut self.index.waiting_counts, &key.cluster, |count| *count = count.saturating_sub(1));
             }
             (None, Some(row)) => {
                 self.index.waiting.insert(place(row));
-                count(&mut self.index.waiting_counts, key.cluster, |count| *count += 1);
+                count(&mut self.index.waiting_counts, &key.cluster, |count| *count += 1);
             }
             _ => {}
         }
@@ -218,8 +224,8 @@ impl State {
     fn count_with_owners(&mut self, row: &TaskRow, change: impl Fn(&mut TaskCounts)) {
         self.count_cluster(row.key.cluster, |counts| change(&mut counts.tasks));
         if let Some(owner) = row.service {
-            count(&mut self.index.service_counts, owner.service, &change);
-            count(&mut self.index.deployment_counts, owner.service.deployment(owner.deployment), &change);
+            count(&mut self.index.service_counts, &owner.service, &change);
+            count(&mut self.index.deployment_counts, &owner.service.deployment(owner.deployment), &change);
         }
     }
 }
