@@ -34,6 +34,7 @@ fn repeats(earlier: &Fact, later: &Fact) -> bool {
         }
         (Fact::Listening(_), Fact::Listening(_))
         | (Fact::MemoryAtLimit(_), Fact::MemoryAtLimit(_))
+        | (Fact::Profile(_), Fact::Profile(_))
         | (Fact::Image(_), Fact::Image(_)) => true,
         _ => earlier == later,
     }

@@ -2,6 +2,7 @@
 //! ports, are only read when the leader asks and before a container is stopped, so an idle agent does nothing.
 
 pub(crate) mod processes;
+mod profile;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -11,7 +11,7 @@ use drydock_proto::agent::observation::Fact;
 use drydock_proto::agent::{Listening, ListeningSocket, MemoryAtLimit};
 use serde::{Deserialize, Serialize};
 
-use super::Witness;
+use super::{Witness, profile};
 use crate::helper::Process;
 
 /// Bytes of a file that are read. The kernel lists listening sockets before all others.
@@ -30,6 +30,9 @@ pub(crate) struct Surveyed {
     pub(crate) task_id: String,
     pub(crate) name: String,
     pub(crate) process: Process,
+    /// Whether Docker stops it with SIGTERM. An image may name another signal, and agents of earlier releases don't say.
+    #[serde(default)]
+    pub(crate) gets_sigterm: bool,
 }
 
 /// Notes the ports and the memory of containers, and blocks meanwhile.
@@ -42,12 +45,13 @@ pub(crate) fn survey(containers: &[Surveyed], witness: &Witness) -> io::Result<(
 }
 
 fn survey_container(container: &Surveyed, witness: &Witness) -> io::Result<()> {
-    let Surveyed { task_id, name, process } = container;
+    let Surveyed { task_id, name, process, gets_sigterm } = container;
     let folder = PathBuf::from(format!("/proc/{}", process.pid));
     if !read(&folder.join("cgroup"))?.contains(&process.container) {
         return Err(io::Error::other("the process isn't the container's"));
     }
     witness.note(task_id, name, Fact::Listening(listening(&folder)?));
+    witness.note(task_id, name, Fact::Profile(profile::of(&folder, *gets_sigterm)));
     let is_full = |memory: &MemoryAtLimit| memory.used_bytes >= memory.limit_bytes / 100 * MEMORY_FULL_PERCENT;
     match memory(&folder.join("root/sys/fs/cgroup")).filter(is_full) {
         Some(memory) => witness.note(task_id, name, Fact::MemoryAtLimit(memory)),
@@ -57,7 +61,7 @@ fn survey_container(container: &Surveyed, witness: &Witness) -> io::Result<()> {
 }
 
 /// A container may control the file, so reading it is bounded and never waits.
-fn read(path: &Path) -> io::Result<String> {
+pub(super) fn read(path: &Path) -> io::Result<String> {
     let nonblocking = rustix::fs::OFlags::NONBLOCK.bits().cast_signed();
     let mut bytes = Vec::new();
     OpenOptions::new().read(true).custom_flags(nonblocking).open(path)?.take(FILE_BYTES_MAX).read_to_end(&mut bytes)?;
@@ -120,7 +124,7 @@ fn may_bind_low_ports(process: &Path) -> bool {
     permitted.is_some_and(|capabilities| capabilities & CAP_NET_BIND_SERVICE != 0)
 }
 
-fn value_of<'a>(lines: &'a str, name: &str) -> Option<&'a str> {
+pub(super) fn value_of<'a>(lines: &'a str, name: &str) -> Option<&'a str> {
     lines.lines().find_map(|line| line.strip_prefix(name)).map(str::trim)
 }
 

@@ -44,6 +44,7 @@ pub(super) struct Container {
     image_id: String,
     /// Its command assigns HOSTNAME, which Fargate can't undo.
     assigns_hostname: bool,
+    gets_sigterm: bool,
     /// Only the container that holds the namespace of a task with Service Connect has them.
     aliases: Option<Vec<String>>,
     image: Arc<OnceLock<ImageFacts>>,
@@ -56,6 +57,7 @@ impl Container {
         let host_names = hosts.filter_map(|entry| Some(entry.split_once(':')?.0.to_owned()));
         let has_aliases =
             labels.contains_key(service_connect::LABEL) && crate::endpoint::pid_of_owner(details).is_some();
+        let stop_signal = details.config.as_ref()?.stop_signal.as_deref();
         Some(Self {
             id: details.id.clone()?,
             task_id: short_name(labels.get(LABEL_TASK)?).to_owned(),
@@ -64,6 +66,7 @@ impl Container {
             is_managed: labels.get(LABEL_CLUSTER).is_some_and(|cluster| cluster == drydock_model::managed::CLUSTER),
             image_id: details.image.clone()?,
             assigns_hostname: details.args.iter().flatten().any(|argument| argument.contains("HOSTNAME=")),
+            gets_sigterm: matches!(stop_signal, None | Some("" | "SIGTERM" | "TERM" | "15")),
             aliases: has_aliases.then(|| host_names.collect()),
             image: Arc::default(),
         })
@@ -71,7 +74,12 @@ impl Container {
 
     fn surveyed(&self) -> Option<Surveyed> {
         let process = Process { container: self.id.clone(), pid: self.pid.filter(|_| self.name != PAUSE_CONTAINER)? };
-        Some(Surveyed { task_id: self.task_id.clone(), name: self.name.clone(), process })
+        Some(Surveyed {
+            task_id: self.task_id.clone(),
+            name: self.name.clone(),
+            process,
+            gets_sigterm: self.gets_sigterm,
+        })
     }
 }
 
