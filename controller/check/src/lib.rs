@@ -6,6 +6,7 @@ mod architecture;
 pub mod automation;
 pub mod configuration;
 mod databases;
+pub mod deployment;
 pub mod dismissal;
 pub mod enforcement;
 pub mod evidence;

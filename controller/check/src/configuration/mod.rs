@@ -9,6 +9,7 @@ mod services;
 mod task_requests;
 
 pub use containers::{first_unprivileged_port, privileged_port};
+pub(crate) use references::image_refusal;
 
 use crate::{Account, Report, Rule, Unreadable};
 

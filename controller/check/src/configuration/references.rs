@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 
 use crate::live::MISSING_SECRET_KEY;
 use crate::needs::{self, Needed, Registry, Repository};
-use crate::{Account, Draft, Report, Rule, Starter, Verdict, Workload, describe, is_placeholder};
+use crate::{Account, Draft, Report, Rule, Starter, Unreadable, Verdict, Workload, describe, is_placeholder};
 
 const SECRET_TYPE: &str = "AWS::SecretsManager::Secret";
 const NO_SECRET: &str = "Tasks stop with \"ResourceInitializationError: unable to pull secrets or registry auth\".";
@@ -65,6 +65,17 @@ pub(super) fn examine(account: &Account<'_>, workload: &Workload<'_>, report: &m
             report.add(draft.affects(&workload.resource));
         }
     }
+}
+
+/// Why ECR can't describe an image. `None` if it can, or if the image can't be looked up in this region.
+pub(crate) fn image_refusal(account: &Account<'_>, repository: &Repository<'_>) -> Option<Unreadable> {
+    let Repository { scope, name, version, .. } = repository;
+    if scope != account.query.scope || is_placeholder(version) {
+        return None;
+    }
+    let field = if version.starts_with("sha256:") { "imageDigest" } else { "imageTag" };
+    let request = json!({ "repositoryName": name, "imageIds": [{ field: version }] });
+    account.read::<IgnoredAny>("ecr:DescribeImages", &request).err()
 }
 
 impl References<'_, '_> {
@@ -194,18 +205,12 @@ impl References<'_, '_> {
 
     /// A hint, because a pipeline usually pushes the image after the stack has created its repository.
     fn image(&self, repository: &Repository<'_>) -> Option<Draft> {
-        let Repository { scope, name, arn, version } = repository;
+        let Repository { name, arn, version, .. } = repository;
         let wants_tasks = !matches!(self.workload.starter, Starter::Service(service, _) if service.desired_count == 0);
-        if !wants_tasks
-            || scope != self.account.query.scope
-            || is_placeholder(version)
-            || self.account.is_incomplete(arn)
-        {
+        if !wants_tasks || self.account.is_incomplete(arn) {
             return None;
         }
-        let field = if version.starts_with("sha256:") { "imageDigest" } else { "imageTag" };
-        let request = json!({ "repositoryName": name, "imageIds": [{ field: version }] });
-        let refusal = self.account.read::<IgnoredAny>("ecr:DescribeImages", &request).err()?;
+        let refusal = image_refusal(self.account, repository)?;
         refusal.is("ImageNotFoundException").then(|| {
             let resource = self.account.resource("AWS::ECR::Repository", arn, name);
             MISSING_IMAGE

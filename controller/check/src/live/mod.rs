@@ -18,8 +18,9 @@ use drydock_words::findings::SERVICE;
 pub use inventory::count_resources;
 use list::List;
 pub use platform::interrupted;
-pub(crate) use rules::{MISSING_SECRET_KEY, RULES};
+pub(crate) use rules::{MISSING_SECRET_KEY, RULES, SECRET_UNAVAILABLE, TASK_START_FAILED};
 pub use selection::{ids_of_task, select};
+pub(crate) use stopped::explains_failed_start;
 
 use crate::{Account, Report, Verdict};
 

@@ -46,7 +46,7 @@ pub(crate) const MISSING_SECRET_KEY: Rule = Rule {
     meaning: "A secret lacks the JSON key that a container asks for.",
     aws_errors: &["did not contain json key"],
 };
-pub(super) const SECRET_UNAVAILABLE: Rule = Rule {
+pub(crate) const SECRET_UNAVAILABLE: Rule = Rule {
     name: "secret-unavailable",
     meaning: "Tasks don't start, because a secret or a parameter can't be read.",
     aws_errors: &["unable to pull secrets or registry auth"],
@@ -61,7 +61,7 @@ pub(super) const NO_FREE_ADDRESS: Rule = Rule {
     meaning: "Tasks don't start, because their subnet has no free address.",
     aws_errors: &["InsufficientFreeAddressesInSubnet"],
 };
-pub(super) const TASK_START_FAILED: Rule = Rule {
+pub(crate) const TASK_START_FAILED: Rule = Rule {
     name: "task-start-failed",
     meaning: "Tasks fail before their containers run.",
     aws_errors: &["CannotStartContainerError", "CannotCreateContainerError"],

@@ -89,6 +89,11 @@ impl Causes {
     }
 }
 
+/// Whether a finding can explain the denial or the failed connection in the `stoppedReason` of the resource `victim`.
+pub(crate) fn explains_failed_start(finding: &Finding, victim: &str, reason: &str) -> bool {
+    Causes::NONE.refined_by(reason).include(finding, victim)
+}
+
 /// A kind of failure, with the advice for it.
 pub(super) struct Diagnosis {
     pub(super) rule: &'static Rule,

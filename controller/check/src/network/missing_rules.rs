@@ -44,6 +44,12 @@ pub fn missing_rules_of_task(account: &Account<'_>, task: &TaskRow) -> Vec<Missi
     find().unwrap_or_default()
 }
 
+/// Whether the tasks' security groups are certain to drop a load balancer's packets on Drydock.
+pub(crate) fn drops_balancer_traffic(account: &Account<'_>, workload: &Workload<'_>) -> bool {
+    let rules = Model::of(account).and_then(|model| of_balancers(model, &Placement::of(model, workload)?));
+    rules.is_ok_and(|rules| !rules.is_empty())
+}
+
 fn rule(model: Model<'_, '_>, sender: Option<&Party>, receiver: &Party, traffic: Traffic) -> MissingRule {
     let named = |id: &String| NamedGroup {
         id: id.clone(),

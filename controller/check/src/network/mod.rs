@@ -23,6 +23,7 @@ use drydock_proto::control::MissingRule;
 use fault::{Fault, Faults};
 use inventory::Inventory;
 use layout::Layout;
+pub(crate) use missing_rules::drops_balancer_traffic;
 pub use missing_rules::{missing_rules, missing_rules_of_task};
 use model::Model;
 pub use observed::{dropped, unresolved};

@@ -95,6 +95,7 @@ impl Role {
             | "Locate"
             | "Survey"
             | "Check"
+            | "CheckDeployment"
             | "CheckPath"
             | "GetNames"
             | "DescribeTrust"

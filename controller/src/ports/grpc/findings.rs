@@ -4,13 +4,15 @@ use std::sync::Arc;
 
 use drydock_access::dismissals::{self, DISMISS, DISMISSALS_MAX, RESTORE};
 use drydock_access::permissions::Permission;
-use drydock_check::{Account, dismissal, live, network};
+use drydock_access::roles;
+use drydock_check::{Account, deployment, dismissal, live, network};
 use drydock_kit::{AwsError, ExceptionName, Query, SCHEMA_KEPT_DATA};
 use drydock_proto::control::findings_server::Findings;
 use drydock_proto::control::{
-    CheckPathRequest, CheckPathResponse, CheckRequest, CheckResponse, DismissFindingRequest, Dismissal,
-    DismissalChanged, RestoreFindingRequest,
+    CheckDeploymentRequest, CheckDeploymentResponse, CheckPathRequest, CheckPathResponse, CheckRequest, CheckResponse,
+    DismissFindingRequest, Dismissal, DismissalChanged, RestoreFindingRequest,
 };
+use drydock_requests::stores::Cipher;
 use drydock_words::findings::resources;
 use prost::Message as _;
 use tonic::{Request, Response, Status};
@@ -18,8 +20,10 @@ use tonic::{Request, Response, Status};
 use crate::access::guard;
 use crate::control::findings::{Examination, Reader};
 use crate::core::Core;
+use crate::leader::evidence;
 use crate::limits::{AUDIT_TEXT_CHARS_MAX, FINDINGS_BYTES_MAX, FINDINGS_MAX, OWN_WRITE_WAIT_MAX};
 use crate::membership::upgrade::UPGRADE_FIRST;
+use crate::requests::caller::Rights;
 use crate::requests::context::{Freshness, named_scope, with_index};
 use crate::requests::errors::ApiError;
 
@@ -62,6 +66,25 @@ impl Findings for FindingsApi {
             .core
             .contained(move |_| network::path(&Account::new(Query::new(&version.state, &scope)), request.get_ref()));
         Ok(with_index(following.await?.map_err(ApiError::from)?, index))
+    }
+
+    async fn check_deployment(&self, request: Request<CheckDeploymentRequest>) -> Reply<CheckDeploymentResponse> {
+        let version = self.core.version(Freshness::of(request.metadata())?).await?;
+        let scope = named_scope(request.metadata(), &self.core.scope)?.unwrap_or_else(|| self.core.scope.clone());
+        // Whoever may deploy can learn from a failed task whether a secret has a key. A reader can't.
+        let may_learn_keys = match &guard::caller(&request)?.rights {
+            Rights::User(user) => roles::objection(user, &Permission::on("ecs:RegisterTaskDefinition", "*")).is_none(),
+            rights => *rights == Rights::All,
+        };
+        let evidence = evidence::gather(&self.core).await;
+        let index = version.index;
+        let request = Box::new(request.into_inner());
+        let examining = self.core.contained(move |core| {
+            let vault: &dyn Cipher = core.host().vault();
+            let query = Query::at(&version.state, &scope, core.clock.now_ms());
+            deployment::examine(query, *request, &evidence, may_learn_keys.then_some(vault))
+        });
+        Ok(with_index(examining.await?.map_err(ApiError::from)?, index))
     }
 
     async fn dismiss_finding(&self, request: Request<DismissFindingRequest>) -> Reply<DismissalChanged> {

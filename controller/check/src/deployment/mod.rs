@@ -1,0 +1,146 @@
+//! Examines a deployment before it happens. The requests are applied to a copy of the state, so the usual rules see the new revision.
+
+mod contents;
+mod effects;
+
+use std::sync::Arc;
+
+use drydock_kit::{AwsError, Outcome, Query, State, refused};
+use drydock_proto::agent::Evidence;
+use drydock_proto::agent::observation::Fact;
+use drydock_proto::control::{CheckDeploymentRequest, CheckDeploymentResponse, ObservedContainer};
+use drydock_proto::ecs::{RegisterTaskDefinitionRequest, UpdateServiceRequest};
+use drydock_requests::stores::Cipher;
+use drydock_requests::{Request, answer, references};
+use drydock_state::command::SCHEMA;
+use drydock_state::row::ServiceRow;
+use drydock_state::{Envelope, TaskKey};
+use drydock_words::findings::concerns;
+
+use crate::{Account, Finding, Workload, dismissal, locate};
+
+/// Entries of each list in a response. Further entries are left out.
+const ENTRIES_MAX: usize = 1_000;
+
+/// Without a `vault`, the JSON keys of secrets are listed as not checked.
+///
+/// # Errors
+/// The request has no update, or the service has no task definition.
+pub fn examine(
+    query: Query<'_>,
+    request: CheckDeploymentRequest,
+    evidence: &Evidence,
+    vault: Option<&dyn Cipher>,
+) -> Result<CheckDeploymentResponse, AwsError> {
+    let update = request.update.ok_or_else(|| AwsError::invalid_parameter("The request must have an update."))?;
+    let mut state = query.state.clone();
+    let service = match deploy(&mut state, &query, request.task_definition, update) {
+        Ok(service) => service,
+        Err(error) => return Ok(CheckDeploymentResponse { refusal: error.to_string(), ..Default::default() }),
+    };
+    let account = Account::new(Query::at(&state, query.scope, query.now));
+    let workload = workload_of(&account, &service)
+        .ok_or_else(|| AwsError::invalid_parameter("The service has no task definition of its own."))?;
+
+    let mut report = crate::examine(&account);
+    contents::examine(&account, &workload, vault, &mut report);
+    let mut findings = report.into_findings();
+    findings.retain(|finding| {
+        concerns(finding, &workload.resource.id)
+            || concerns(finding, &workload.definition_resource.id)
+            || finding.name == crate::UNREADABLE.name
+    });
+    let mut response = effects::classify(&account, &workload, findings);
+
+    // A stack knows only the registered revision, whose dismissals the new revision inherits.
+    let current = query.state.service(service.key).and_then(|service| workload_of(&account, service));
+    let dismissed_names = dismissed_names(&account, current.as_ref().unwrap_or(&workload));
+    for findings in [&mut response.start_failures, &mut response.target_failures, &mut response.findings] {
+        mark_dismissed(&account, findings);
+        findings.retain(|finding| {
+            let is_of_definition =
+                finding.resource.iter().any(|resource| resource.id == workload.definition_resource.id);
+            !(finding.dismissed || (is_of_definition && dismissed_names.contains(&finding.name)))
+        });
+        findings.truncate(ENTRIES_MAX);
+    }
+    response.dismissed_names = dismissed_names;
+    response.missing_images = contents::missing_images(&account, &workload);
+    response.containers = observed_containers(query.state, &service, evidence);
+    Ok(response)
+}
+
+fn deploy(
+    state: &mut State,
+    query: &Query<'_>,
+    definition: Option<RegisterTaskDefinitionRequest>,
+    mut update: UpdateServiceRequest,
+) -> Result<Arc<ServiceRow>, AwsError> {
+    let unexpected = || refused("InternalFailure", "The outcome doesn't answer the request.");
+    if let Some(definition) = definition {
+        let outcome = apply(state, query, Request::RegisterTaskDefinition(Box::new(definition)))?;
+        let Outcome::Definition(row) = outcome else { return Err(unexpected()) };
+        update.task_definition = Some(row.key.to_string());
+    }
+    match apply(state, query, Request::UpdateService(Box::new(update)))? {
+        Outcome::Service(service) => Ok(service),
+        _ => Err(unexpected()),
+    }
+}
+
+fn apply(state: &mut State, query: &Query<'_>, request: Request) -> Result<Outcome, AwsError> {
+    references::check(&request, query.scope)?;
+    answer::check(&request)?;
+    let index = state.applied_index() + 1;
+    let envelope = Envelope {
+        epoch: state.applied_term(),
+        now_ms: query.now,
+        seed: index.into(),
+        schema: SCHEMA,
+        scope: query.scope.clone(),
+        caller: format!("arn:aws:iam::{}:root", query.scope.account),
+        command: answer::command(state, query.scope, request, index.into())?,
+    };
+    let applied = state.apply(index, envelope.epoch, &envelope);
+    match applied.map_err(|halt| refused("InternalFailure", halt.to_string()))?.outcome {
+        Outcome::Refused(error) => Err(error),
+        outcome => Ok(outcome),
+    }
+}
+
+fn workload_of<'a>(account: &Account<'a>, service: &'a ServiceRow) -> Option<Workload<'a>> {
+    let revision = account.query.state.revision(service.key.revision(service.target_revision))?;
+    Workload::of_revision(account, service, revision)
+}
+
+fn mark_dismissed(account: &Account<'_>, findings: &mut [Finding]) {
+    locate(account, findings);
+    dismissal::apply(&drydock_access::dismissals::list(account.query.state), findings);
+}
+
+/// The kinds of findings that would be dismissed if they were about the workload's task definition.
+fn dismissed_names(account: &Account<'_>, workload: &Workload<'_>) -> Vec<String> {
+    let mut samples: Vec<Finding> =
+        crate::rules().map(|rule| rule.hint(workload.definition_resource.clone(), rule.meaning).0).collect();
+    mark_dismissed(account, &mut samples);
+    samples.into_iter().filter(|sample| sample.dismissed).map(|sample| sample.name).collect()
+}
+
+fn observed_containers(state: &State, service: &ServiceRow, evidence: &Evidence) -> Vec<ObservedContainer> {
+    let mut of_service = Vec::new();
+    let mut of_others = Vec::new();
+    for observation in &evidence.observations {
+        let Some(Fact::Profile(profile)) = &observation.fact else { continue };
+        let Ok(id) = u128::from_str_radix(&observation.task_id, 16) else { continue };
+        let Some(task) = state.task(TaskKey { cluster: service.key.cluster, id }) else { continue };
+        let is_of_service = task.service.is_some_and(|owner| owner.service == service.key);
+        let list = if is_of_service { &mut of_service } else { &mut of_others };
+        list.push(ObservedContainer {
+            task_id: observation.task_id.clone(),
+            name: observation.container.clone(),
+            working_set_bytes: profile.working_set_bytes,
+            ignores_sigterm: profile.ignores_sigterm,
+        });
+    }
+    of_service.into_iter().chain(of_others).take(ENTRIES_MAX).collect()
+}
