@@ -72,9 +72,7 @@ fn check_text(what: &str, text: &str, min: usize, max: usize) -> Result<(), AwsE
     if !(min..=max).contains(&text.chars().count()) {
         return wrong(format!("it must have {min} to {max} characters."));
     }
-    let is_allowed =
-        |c: char| matches!(c, 'a'..='z' | 'A'..='Z' | '0'..='9' | ' ') || "_.:/=+-@".contains(c) || c.is_alphanumeric();
-    if !text.chars().all(is_allowed) {
+    if !has_valid_characters(text) {
         return Err(AwsError::invalid_parameter(
             "Some tags contain invalid characters. Valid characters: UTF-8 letters, spaces, numbers and _ . / = + - : @.",
         ));
@@ -85,11 +83,29 @@ fn check_text(what: &str, text: &str, min: usize, max: usize) -> Result<(), AwsE
     Ok(())
 }
 
+fn has_valid_characters(text: &str) -> bool {
+    // Every replica checks every tag. Without an early exit, the compiler can check many bytes at a time.
+    let is_plain = text.bytes().fold(true, |is_plain, byte| is_plain & is_plain_byte(byte));
+    is_plain || text.chars().all(|letter| letter.is_alphanumeric() || " _.:/=+-@".contains(letter))
+}
+
+/// Whether the byte is an ASCII letter, a digit, a space or one of `-./:_`.
+fn is_plain_byte(byte: u8) -> bool {
+    (byte | 0x20).is_ascii_lowercase() | (b'-'..=b':').contains(&byte) | (byte == b' ') | (byte == b'_')
+}
+
 #[cfg(test)]
 mod tests {
     use drydock_proto::ecs::Tag;
 
-    use super::check;
+    use super::{check, has_valid_characters};
+
+    #[test]
+    fn the_valid_ascii_characters_are_those_of_ecs() {
+        let valid: String = ('\0'..='\x7f').filter(|letter| has_valid_characters(&format!("a{letter}z"))).collect();
+        assert_eq!(valid, " +-./0123456789:=@ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz");
+        assert!(!has_valid_characters("5 €"));
+    }
 
     // rule: 2.7/tags
     #[test]
