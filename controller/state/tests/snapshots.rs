@@ -1,6 +1,6 @@
 //! Snapshots: what is written is read, whole or not at all.
 
-use drydock_state::{ImportError, State};
+use drydock_state::{Command, ImportError, State};
 use drydock_world::World;
 use drydock_world::script::step;
 
@@ -59,4 +59,15 @@ fn chunks_are_bounded() {
     let world = filled();
     let sizes: Vec<usize> = world.state.export().map(|chunk| chunk.len()).collect();
     assert!(sizes.iter().all(|size| *size < drydock_state::CHUNK_BYTES * 2), "{sizes:?}");
+}
+
+#[test]
+fn an_instance_keeps_its_agent_hash() {
+    let mut world = World::default();
+    world.cluster("default");
+    let request = r#"{"versionInfo": {"agentHash": "4023248"}, "totalResources": [
+        {"name": "CPU", "type": "INTEGER", "integerValue": 1024}, {"name": "MEMORY", "type": "INTEGER", "integerValue": 1024}]}"#;
+    world.apply(Command::RegisterContainerInstance(serde_json::from_str(request).unwrap()));
+    let imported = State::import(world.state.export()).unwrap();
+    assert_eq!(imported.all_instances().next().unwrap().info.agent_hash.as_deref(), Some("4023248"));
 }

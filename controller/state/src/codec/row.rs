@@ -195,6 +195,7 @@ impl WireRow for InstanceRow {
             put_attributes: fixed.put_attributes,
             serves: fixed.serves,
             capacity_provider: fixed.capacity_provider,
+            agent_hash: fixed.agent_hash,
             tags: fixed.tags,
             ..self.to_wire_live()
         }
