@@ -1,7 +1,9 @@
 //! What tasks would have cost on Fargate (rule 2.2): the bill of one, and what all of a service or a cluster
 //! used, of which the collected ones are kept in a row. Pure functions of the state and a time.
 
-use drydock_model::billing::{self, Bill, Rate, STORAGE_FREE_GIB, Usage};
+use std::sync::Arc;
+
+use drydock_model::billing::{self, Amount, Bill, Rate, STORAGE_FREE_GIB, Usage};
 use drydock_model::fargate;
 use drydock_proto::ecs::{CpuArchitecture, LaunchType};
 
@@ -18,9 +20,15 @@ const SPOT: &str = "FARGATE_SPOT";
 /// isn't of launch type FARGATE has the smallest size that holds it.
 #[must_use]
 pub fn bill(row: &TaskRow, definition: &DefinitionRow, now: Millis) -> Option<Bill> {
-    let from = begun(row)?;
-    let until = row.times.stopped_at.unwrap_or(now);
-    bill_of_launch(&row.launch, definition, row.capacity_provider.as_deref() == Some(SPOT), until.saturating_sub(from))
+    bill_of_launch(&row.launch, definition, is_spot(row), billed_ms(row, now)?)
+}
+
+fn is_spot(row: &TaskRow) -> bool {
+    row.capacity_provider.as_deref() == Some(SPOT)
+}
+
+fn billed_ms(row: &TaskRow, now: Millis) -> Option<Millis> {
+    Some(row.times.stopped_at.unwrap_or(now).saturating_sub(begun(row)?))
 }
 
 /// The bill of a task that is launched in this way and runs for `duration`.
@@ -69,19 +77,41 @@ pub fn usage_of_task(state: &State, row: &TaskRow, now: Millis) -> Usage {
 #[must_use]
 pub fn usage_of_service(state: &State, key: ServiceKey, now: Millis) -> Usage {
     let tasks = state.live_tasks_of(key).chain(state.stopped_tasks_of(key));
-    with_collected(state, CostKey::Service(key), tasks.map(|row| usage_of_task(state, row, now)))
+    with_collected(state, CostKey::Service(key), tasks, now)
 }
 
 /// What all tasks of a cluster used until now, those that were collected too. Looks at each task that is kept.
 #[must_use]
 pub fn usage_of_cluster(state: &State, id: ClusterId, now: Millis) -> Usage {
-    with_collected(state, CostKey::Cluster(id), state.tasks(id).map(|row| usage_of_task(state, row, now)))
+    with_collected(state, CostKey::Cluster(id), state.tasks(id), now)
 }
 
-fn with_collected(state: &State, key: CostKey, tasks: impl Iterator<Item = Usage>) -> Usage {
+fn with_collected<'a>(
+    state: &State,
+    key: CostKey,
+    tasks: impl Iterator<Item = &'a Arc<TaskRow>>,
+    now: Millis,
+) -> Usage {
     let mut sum = state.collected(key).cloned().unwrap_or_default();
-    tasks.for_each(|usage| sum.add(&usage));
+    let mut billed = tasks.filter_map(|row| Some((row, billing::seconds(billed_ms(row, now)?)))).peekable();
+    // Finding a task's Fargate size is the expensive part, and tasks that were started together have the same size.
+    while let Some((first, mut seconds)) = billed.next() {
+        let mut count = 1;
+        while let Some((_, more_seconds)) = billed.next_if(|(next, _)| have_same_price(first, next)) {
+            count += 1;
+            seconds = seconds.saturating_add(more_seconds);
+        }
+        if let Some(bill) = state.definition(&first.definition).and_then(|definition| bill(first, definition, now)) {
+            let usage = Bill { seconds, ..bill }.usage();
+            let amounts = usage.amounts().map(|(rate, amount)| (rate, Amount { tasks: count, ..amount }));
+            sum.add(&amounts.collect());
+        }
+    }
     sum
+}
+
+fn have_same_price(task: &TaskRow, other: &TaskRow) -> bool {
+    Arc::ptr_eq(&task.launch, &other.launch) && task.definition == other.definition && is_spot(task) == is_spot(other)
 }
 
 /// What an hour of the tasks that run now costs, in nano-dollars.
