@@ -12,10 +12,9 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use imbl::ordmap::{DiffItem, RangedIter};
 use imbl::shared_ptr::DefaultSharedPtr;
-use prost::Message as _;
 use siphasher::sip::SipHasher13;
 
-use crate::codec::WireRow;
+use crate::codec::EncodedRow;
 
 /// The initial size of the buffer for a row's encoding. It holds a usual task or instance, and grows for larger rows.
 const ENCODING_BYTES: usize = 1024;
@@ -24,7 +23,7 @@ const ENCODING_BYTES: usize = 1024;
 const CURSOR_STEPS_MAX: usize = 8;
 
 /// What a table holds.
-pub(crate) trait Row: WireRow + Clone + Debug + PartialEq {
+pub(crate) trait Row: EncodedRow + Clone + Debug + PartialEq {
     /// Where it is found.
     type Key: Ord + Clone + Debug;
 
@@ -33,14 +32,13 @@ pub(crate) trait Row: WireRow + Clone + Debug + PartialEq {
 
     /// The digest of its large parts that seldom change; 0 where it has none.
     fn fixed_digest(&self) -> u64 {
-        self.to_wire_fixed().map_or(0, |fixed| digest_of(Self::TABLE, &fixed.encode_to_vec()))
+        self.encode_fixed().map_or(0, |fixed| digest_of(Self::TABLE, &fixed))
     }
 
     /// Its digest, with that of those parts.
     fn digest(&self, fixed: u64) -> u64 {
-        // `encode_to_vec` would walk the message twice, first to measure it.
         let mut live = Vec::with_capacity(ENCODING_BYTES);
-        self.to_wire_live().encode_raw(&mut live);
+        self.encode_live(&mut live);
         digest_of_all(Self::TABLE, [&live, &fixed.to_le_bytes(), &self.digest_of_parts().to_le_bytes()])
     }
 }

@@ -10,7 +10,7 @@ use drydock_proto::state as wire;
 use imbl::OrdMap;
 use prost::Message as _;
 
-use crate::codec::{Bad, FromWire as _, Launches};
+use crate::codec::{Bad, Fields, FromWire as _, Launches};
 use crate::index::Indices;
 use crate::key::ScopeId;
 use crate::row::{
@@ -33,8 +33,7 @@ fn feed<'a, R: Row>(table: &'a Table<R>, one: &wire::Rows) -> Feed<'a> {
     Box::new(move |chunk| {
         let Some(row) = rows.next() else { return false };
         chunk.extend_from_slice(&key);
-        // Fails only for want of room, and a vector grows.
-        let _ = row.to_wire().encode_length_delimited(chunk);
+        Fields(chunk).length_delimited(|fields| R::encode(row, fields.0));
         true
     })
 }

@@ -22,6 +22,7 @@ mod services;
 mod snapshots;
 mod stores;
 mod tags;
+mod task_encoding;
 mod task_sets;
 
 // What nobody outside the library sees, with the laws that stand beside it.

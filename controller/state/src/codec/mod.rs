@@ -5,6 +5,8 @@ mod account_row;
 mod capacity;
 mod command;
 mod document;
+mod encoded;
+mod fields;
 mod log;
 mod parameter;
 mod parts;
@@ -20,8 +22,10 @@ use drydock_proto::state as wire;
 use prost::Message as _;
 
 pub(crate) use account_row::{from_names, names};
+pub(crate) use encoded::EncodedRow;
+pub(crate) use fields::Fields;
 pub(crate) use parts::{from_settings, settings};
-pub(crate) use row::{FromWire, WireRow};
+pub(crate) use row::FromWire;
 pub(crate) use task_row::Launches;
 
 use crate::command::{ENVELOPE_BYTES_MAX, Envelope, SCHEMA};

@@ -1,4 +1,7 @@
 //! Encoding of task rows. What a service's task shares with its revision, service and deployment isn't written again.
+//!
+//! A task is encoded at each change and for each snapshot, so its fields are written directly, by their numbers in `snapshot.proto`.
+//! `tests/task_encoding.rs` compares the bytes with those of the generated message.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -9,81 +12,131 @@ use drydock_proto::{ecs, state as wire};
 use prost::Message as _;
 
 use super::Bad;
+use super::encoded::EncodedRow;
+use super::fields::Fields;
 use super::parts::{
-    attachment, binding, boxed, code, definition_key, from_attachment, from_binding, from_definition_key, from_id,
-    from_interface, from_needs, from_task_key, id, interface, need, needs, task_key, text,
+    attachment, binding, boxed, code, from_attachment, from_binding, from_definition_key, from_id, from_interface,
+    from_needs, from_task_key, interface, need, needs, text,
 };
-use super::row::WireRow;
 use super::target::{from_target, target};
-use crate::key::{ClusterId, DefinitionKey, ServiceKey};
+use crate::key::{ClusterId, DefinitionKey, ServiceKey, split};
 use crate::row::{ContainerRow, TaskLaunch, TaskOwner, TaskRow, TaskTimes, list};
 use crate::tables::State;
 use crate::texts::Texts;
 
-impl WireRow for TaskRow {
-    type Wire = wire::TaskRow;
+impl EncodedRow for TaskRow {
     const TABLE: u8 = 9;
     const HAS_FIXED: bool = true;
 
-    fn to_wire(&self) -> wire::TaskRow {
-        let mut row = self.to_wire_live();
-        row.launch = self.service.is_none().then(|| Box::new(launch(&self.launch)));
-        row
+    fn encode(&self, buffer: &mut Vec<u8>) {
+        let fields = &mut Fields(buffer);
+        write_identity(fields, self);
+        write_launch(fields, self);
+        write_placement(fields, self);
+        write_status(fields, self);
     }
 
-    fn to_wire_fixed(&self) -> Option<wire::TaskRow> {
-        let own = self.service.is_none().then(|| Box::new(launch(&self.launch)))?;
-        Some(wire::TaskRow { launch: Some(own), ..wire::TaskRow::default() })
+    fn encode_live(&self, buffer: &mut Vec<u8>) {
+        let fields = &mut Fields(buffer);
+        write_identity(fields, self);
+        write_placement(fields, self);
+        write_status(fields, self);
+    }
+
+    fn encode_fixed(&self) -> Option<Vec<u8>> {
+        let mut buffer = Vec::new();
+        write_launch(&mut Fields(&mut buffer), self);
+        (!buffer.is_empty()).then_some(buffer)
     }
 
     fn shares_fixed(&self, earlier: &Self) -> bool {
         Arc::ptr_eq(&self.launch, &earlier.launch)
     }
+}
 
-    fn to_wire_live(&self) -> wire::TaskRow {
-        let own = self.service.is_none();
-        wire::TaskRow {
-            key: Some(task_key(self.key)),
-            version: self.version,
-            definition: Some(definition_key(&self.definition)),
-            launch: None,
-            service: self.service.map(|owner| owner.service.number),
-            deployment: self.service.map_or(0, |owner| owner.deployment),
-            revision: self.service.map_or(0, |owner| owner.revision),
-            group: if own { self.group.to_string() } else { String::new() },
-            started_by: if own { text(self.started_by.as_deref()) } else { None },
-            capacity_provider: text(self.capacity_provider.as_deref()),
-            instance: self.instance.map(id),
-            hosted_by: self.hosted_by.map(|cluster| cluster.0),
-            availability_zone: text(self.availability_zone.as_deref()),
-            gpus: self.gpus().iter().map(ToString::to_string).collect(),
-            last_status: self.last_status.code(),
-            desired_status: self.desired_status.code(),
-            health: self.health.code(),
-            health_since: self.health_since,
-            stop_code: self.stop_code.map(StopCode::code),
-            stopped_reason: self.stopped_reason.as_deref().cloned(),
-            stop_cause: self.stop_cause.map(StopCause::code),
-            report_sequence: self.report_sequence,
-            created_at: self.times.created_at,
-            connectivity_at: self.times.connectivity_at,
-            pull_started_at: self.times.pull_started_at,
-            pull_stopped_at: self.times.pull_stopped_at,
-            started_at: self.times.started_at,
-            stopping_at: self.times.stopping_at,
-            execution_stopped_at: self.times.execution_stopped_at,
-            stopped_at: self.times.stopped_at,
-            status_since: self.times.status_since,
-            containers: self.containers.iter().map(container).collect(),
-            attachments: self.attachments.iter().map(attachment).collect(),
-            deadline: self.deadline,
-            protected_until: self.protected_until,
-            is_unreserved: self.is_unreserved,
-            private_ipv4: self.private_ipv4.map(Ipv4Addr::to_bits),
-            tags: self.tags.to_vec(),
-            targets: self.targets.iter().map(target).collect(),
-        }
+fn write_identity(fields: &mut Fields<'_>, row: &TaskRow) {
+    fields.nested(1, |key| {
+        let (high, low) = split(row.key.id);
+        key.integer(1, row.key.cluster.0);
+        key.fixed64(2, high);
+        key.fixed64(3, low);
+    });
+    fields.integer(2, row.version);
+    fields.nested(3, |definition| {
+        definition.integer(1, row.definition.scope.0);
+        definition.string(2, &row.definition.family);
+        definition.integer(3, row.definition.revision);
+    });
+}
+
+fn write_launch(fields: &mut Fields<'_>, row: &TaskRow) {
+    if row.service.is_none() {
+        fields.message(4, &launch(&row.launch));
     }
+}
+
+fn write_placement(fields: &mut Fields<'_>, row: &TaskRow) {
+    if let Some(owner) = row.service {
+        fields.optional_integer(5, Some(owner.service.number));
+        fields.integer(6, owner.deployment);
+        fields.integer(7, owner.revision);
+    } else {
+        fields.string(8, &row.group);
+        fields.optional_string(9, row.started_by.as_deref());
+    }
+    if let Some((high, low)) = row.instance.map(split) {
+        fields.nested(10, |instance| {
+            instance.fixed64(1, high);
+            instance.fixed64(2, low);
+        });
+    }
+    fields.optional_string(11, row.availability_zone.as_deref());
+    for gpu in row.gpus() {
+        fields.optional_string(12, Some(&**gpu));
+    }
+}
+
+fn write_status(fields: &mut Fields<'_>, row: &TaskRow) {
+    fields.integer(13, row.last_status.code());
+    fields.integer(14, row.desired_status.code());
+    fields.integer(15, row.health.code());
+    fields.optional_integer(16, row.health_since);
+    fields.optional_integer(17, row.stop_code.map(StopCode::code));
+    fields.optional_string(18, row.stopped_reason.as_deref().map(String::as_str));
+    fields.integer(19, row.report_sequence);
+    fields.integer(20, row.times.created_at);
+    fields.optional_integer(21, row.times.connectivity_at);
+    fields.optional_integer(22, row.times.pull_started_at);
+    fields.optional_integer(23, row.times.pull_stopped_at);
+    fields.optional_integer(24, row.times.started_at);
+    fields.optional_integer(25, row.times.stopping_at);
+    fields.optional_integer(26, row.times.execution_stopped_at);
+    fields.optional_integer(27, row.times.stopped_at);
+    fields.integer(28, row.times.status_since);
+    row.containers.iter().for_each(|container| fields.nested(29, |fields| write_container(fields, container)));
+    row.attachments.iter().for_each(|row| fields.message(30, &attachment(row)));
+    fields.optional_integer(31, row.deadline);
+    row.tags.iter().for_each(|tag| fields.message(32, tag));
+    fields.optional_integer(40, row.protected_until);
+    fields.optional_string(41, row.capacity_provider.as_deref());
+    fields.optional_integer(42, row.hosted_by.map(|cluster| cluster.0));
+    fields.optional_fixed32(43, row.private_ipv4.map(Ipv4Addr::to_bits));
+    fields.optional_integer(44, row.stop_cause.map(StopCause::code));
+    row.targets.iter().for_each(|row| fields.message(45, &target(row)));
+    fields.integer(46, row.is_unreserved);
+}
+
+fn write_container(fields: &mut Fields<'_>, row: &ContainerRow) {
+    fields.integer(1, row.last_status.code());
+    // Protobuf extends the sign of an `int32` to 64 bits.
+    fields.optional_integer(2, row.exit_code.map(|code| i64::from(code).cast_unsigned()));
+    fields.optional_string(3, row.reason.as_deref());
+    fields.optional_string(4, row.runtime_id.as_deref());
+    fields.optional_string(5, row.image_digest.as_deref());
+    fields.integer(6, row.health.code());
+    row.network_bindings.iter().for_each(|row| fields.message(7, &binding(row)));
+    row.network_interfaces.iter().for_each(|row| fields.message(8, &interface(row)));
+    fields.integer(9, row.restart_count);
 }
 
 /// What decoded tasks share, so that a state costs no more memory after an import than before the export.
@@ -236,20 +289,6 @@ pub(super) fn from_launch(launch: wire::TaskLaunch) -> Result<TaskLaunch, Bad> {
         placement_strategy: launch.placement_strategy,
         volume_configurations: launch.volume_configurations,
     })
-}
-
-fn container(row: &ContainerRow) -> wire::Container {
-    wire::Container {
-        last_status: row.last_status.code(),
-        exit_code: row.exit_code,
-        reason: text(row.reason.as_deref()),
-        runtime_id: text(row.runtime_id.as_deref()),
-        image_digest: text(row.image_digest.as_deref()),
-        health: row.health.code(),
-        network_bindings: row.network_bindings.iter().map(binding).collect(),
-        network_interfaces: row.network_interfaces.iter().map(interface).collect(),
-        restart_count: row.restart_count,
-    }
 }
 
 fn from_container(row: wire::Container, texts: &mut Texts) -> Result<ContainerRow, Bad> {
