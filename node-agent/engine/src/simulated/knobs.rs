@@ -273,6 +273,20 @@ impl Knobs {
     }
 }
 
+/// How long after its start a task's container begins to respond, as [`Knobs::read`] draws it. `None` if it responds at once.
+#[must_use]
+pub fn ready_after_ms(
+    stages: &[StageRow],
+    family: &str,
+    container: &ContainerDefinition,
+    task_arn: &str,
+) -> Option<Millis> {
+    let from_table = stages.iter().filter(|row| row.is_for(family, container)).flat_map(|row| &row.set);
+    let knobs = from_table.map(|(knob, value)| (knob.as_str(), value)).chain(labels(container));
+    let (knob, value) = knobs.filter(|(knob, _)| matches!(*knob, "healthy-after-ms" | "ready-after-ms")).last()?;
+    pick(knob, value, &[task_arn, container.name(), knob]).ok()
+}
+
 /// Knobs among the labels of a container.
 fn labels(definition: &ContainerDefinition) -> impl Iterator<Item = (&str, &String)> {
     definition.docker_labels.iter().filter_map(|(label, value)| Some((label.strip_prefix(LABEL_PREFIX)?, value)))
