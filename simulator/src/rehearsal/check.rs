@@ -159,14 +159,11 @@ impl<'a> Check<'a> {
 
     fn images(&mut self) {
         for (at, image) in self.scenario.images.iter().enumerate() {
-            if let (Some(healthy), Some(unhealthy)) = (image.healthy_after, image.unhealthy_after)
-                && unhealthy.0 < healthy.1
+            if let (Some(healthy), Some(unhealthy)) = (&image.healthy_after, image.unhealthy_after)
+                && unhealthy.0 < healthy.bounds().1
             {
                 let never = "this time could come before healthy_after: omit healthy_after if the container never becomes healthy";
                 self.fault(format!("images[{at}].unhealthy_after"), never);
-            }
-            if image.healthy_after.is_some() && image.ready_after.is_some() {
-                self.fault(format!("images[{at}].ready_after"), "specify either ready_after or healthy_after");
             }
             if let Err(bad) = Knobs::check(&[image.stage()]) {
                 self.fault(format!("images[{at}]"), bad.to_string());

@@ -7,7 +7,7 @@ use drydock_proto::ecs::{LoadBalancer, NetworkConfiguration};
 use super::fleet::price;
 use super::pace::{AFTER_CHECK_MS, interval};
 use super::scenario::{Image, ManagedProvider, Scenario, Serves};
-use super::units::SpanRange;
+use super::units::{SpanRange, Times};
 use super::{Materials, request_of};
 
 /// All that is to be told, in the scenario's order.
@@ -49,7 +49,7 @@ pub(crate) fn notes(scenario: &Scenario, materials: &Materials) -> Vec<String> {
 
 /// Whether it says that a container gets healthy at a time at which its check doesn't run.
 fn is_between_checks(image: &Image, materials: &Materials) -> bool {
-    let Some(SpanRange(earliest, _)) = image.healthy_after else { return false };
+    let Some(SpanRange(earliest, _)) = image.healthy_after.as_ref().map(Times::bounds) else { return false };
     let stage = image.stage();
     materials.definitions.values().any(|definition| {
         let its = definition.container_definitions.iter().filter(|one| stage.is_for(definition.family(), one));

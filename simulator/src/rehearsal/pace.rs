@@ -5,20 +5,24 @@
 //! another one to end or be healthy: that is the other one's.
 
 mod failing;
+pub mod hazards;
+mod lesson;
 mod memory;
 mod ready;
+mod recent;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use drydock_engine::simulated::knobs::LABEL_PREFIX;
-use drydock_engine::{is_essential, repository, stop_timeout_ms};
-use drydock_model::task_definition::{HEALTH_INTERVAL, HEALTH_RETRIES, has_health_check, validate_registration};
+use drydock_engine::{is_essential, repository};
+use drydock_model::task_definition::{HEALTH_INTERVAL, has_health_check, validate_registration};
+use drydock_proto::control::ClusterDelays;
 use drydock_proto::ecs::{ContainerCondition, ContainerDefinition, RegisterTaskDefinitionRequest as Definition};
 use drydock_state::row::{FAST_DIVISOR, Settings};
 
+use self::lesson::Lesson;
+use self::memory::Life;
 pub use self::memory::Memory;
-use self::memory::{Life, range};
-use self::ready::{TargetCheck, ready_after};
+use self::ready::TargetCheck;
 use super::scenario::{Image, Scenario};
 use super::units::{Span, SpanRange};
 use super::{Materials, request_of};
@@ -30,7 +34,7 @@ const SETTING_STEP_MS: u64 = 500;
 
 /// Adds what `memory` shows to the materials, and to the scenario's settings where it has none.
 pub fn learn(memory: &Memory, scenario: &mut Scenario, materials: &mut Materials) {
-    let lives = memory.lives();
+    let lives = memory.lives(scenario, materials);
     let mut notes = settings(memory, &lives, scenario);
     // Of definitions that no entry can tell apart, the one that is deployed last counts: its tasks are those that start.
     let mut plays: BTreeMap<(&str, &str, &str), (usize, Play<'_>)> = BTreeMap::new();
@@ -67,10 +71,34 @@ pub fn is_among(repositories: &BTreeSet<&str>, image: &str) -> bool {
     repositories.contains(repository(image))
 }
 
-/// No answer tells the controllers' settings; one of them shows in how soon deployments without checks were completed.
+/// Copies the delays that the controllers report.
+fn copy_delays(delays: ClusterDelays, scenario: &mut Scenario) -> Option<String> {
+    let defaults = Settings::default();
+    let changed = |time: u64, default: u64| (time != default).then_some(Span(time));
+    scenario.settings.instance_lost_after = changed(delays.instance_lost_after_ms, defaults.instance_lost_after_ms);
+    if !delays.fast {
+        scenario.settings.healthy_after = changed(delays.healthy_after_ms, defaults.healthy_after_ms);
+        return None;
+    }
+    scenario.settings.healthy_after = Some(Span(delays.healthy_after_ms));
+    // With shortened periods, a policy would see a twentieth of a load's requests.
+    scenario.settings.fast = !scenario.is_monitored() || scenario.load.is_empty();
+    Some(if scenario.settings.fast {
+        format!("the cluster runs with --fast, which divides deregistration delays and other waits by {FAST_DIVISOR}")
+    } else {
+        "the cluster runs with --fast, but scaling policies and alarms are rehearsed with ECS's own delays".to_owned()
+    })
+}
+
+/// Older controllers don't report their delays. One of them shows in how soon deployments without checks were completed.
 fn settings(memory: &Memory, lives: &[Life<'_>], scenario: &mut Scenario) -> Vec<String> {
-    if scenario.settings != Default::default() {
+    if scenario.settings != Default::default() || memory.is_aws {
         return Vec::new();
+    }
+    if let Some(delays) = memory.delays {
+        let drains = "the cluster ends drains early, but a rehearsal waits for the whole deregistration delay";
+        let drains = delays.end_drains_early.then(|| drains.to_owned());
+        return copy_delays(delays, scenario).into_iter().chain(drains).collect();
     }
     let of_ecs = Settings::default().healthy_after_ms;
     let seen = memory.healthy_unchecked(lives).map(|ms| ms / SETTING_STEP_MS * SETTING_STEP_MS);
@@ -156,154 +184,10 @@ pub(super) fn interval(container: &ContainerDefinition) -> Option<u64> {
     Some(ms(check.interval.unwrap_or(HEALTH_INTERVAL)))
 }
 
-/// Checks run a little late. Where the last try that a container has was the one that passed, a later time would make it UNHEALTHY.
-fn in_time(container: &ContainerDefinition, healthy: u64) -> u64 {
-    let Some((check, every)) = container.health_check.as_ref().zip(interval(container)) else { return healthy };
-    let retries = u64::try_from(check.retries.unwrap_or(HEALTH_RETRIES)).unwrap_or_default();
-    let last = every.max(ms(check.start_period())) + every * retries.saturating_sub(1);
-    if healthy < last + every { healthy.min(last) } else { healthy }
-}
-
 fn ms(seconds: i32) -> u64 {
     u64::try_from(seconds).unwrap_or_default() * 1_000
 }
 
 const fn exactly(ms: u64) -> SpanRange {
     SpanRange(Span(ms), Span(ms))
-}
-
-/// What is learnt of one definition.
-struct Lesson<'a> {
-    play: &'a Play<'a>,
-    /// The tasks that are most like its own, the newest first.
-    alike: Vec<&'a Life<'a>>,
-    /// Whether the scenario or a label says when it is healthy: a learnt time beside that could undo it.
-    health_is_said: bool,
-    main: Image,
-    others: Vec<Image>,
-    known: Vec<String>,
-    unknown: Vec<String>,
-    /// ARNs of the tasks that it is learnt from, and their images.
-    sources: BTreeMap<&'a str, &'a str>,
-}
-
-impl<'a> Lesson<'a> {
-    fn new(play: &'a Play<'a>, scenario: &Scenario, lives: &'a [Life<'a>]) -> Self {
-        let (main, family) = (play.main, play.definition.family());
-        let related =
-            |life: &&Life<'_>| life.has_started() && repository(life.main.image()) == repository(main.image());
-        let mut alike: Vec<&Life<'_>> = lives.iter().filter(related).collect();
-        // One image is often several programs.
-        prefer(&mut alike, |life| (&life.main.entry_point, &life.main.command) == (&main.entry_point, &main.command));
-        prefer(&mut alike, |life| life.definition.family() == family);
-        let speaks = |one: &&Image| one.healthy_after.or(one.ready_after).or(one.unhealthy_after).is_some();
-        let health_is_said = scenario.images.iter().filter(speaks).any(|one| one.stage().is_for(family, main))
-            || ["healthy", "ready", "unhealthy"]
-                .iter()
-                .any(|knob| main.docker_labels.contains_key(&format!("{LABEL_PREFIX}{knob}-after-ms")));
-        let (known, unknown, others, sources) = Default::default();
-        Self { play, alike, health_is_said, main: play.entry(main), others, known, unknown, sources }
-    }
-
-    /// The times of a stage: those of the image itself where there are any, else those of its other tags.
-    fn stage(&mut self, time: impl Fn(&Life<'a>) -> Option<u64>) -> Option<SpanRange> {
-        let image = self.play.main.image();
-        let of = |own: bool| {
-            let lives = self.alike.iter().filter(move |life| (life.main.image() == image) == own);
-            lives.filter_map(|life| Some((*life, time(life)?))).take(memory::TIMES_MAX).collect::<Vec<_>>()
-        };
-        let found = Some(of(true)).filter(|own| !own.is_empty()).unwrap_or_else(|| of(false));
-        self.sources.extend(found.iter().map(|(life, _)| (life.task.task_arn(), life.main.image())));
-        range(found.into_iter().map(|(_, time)| time).collect())
-    }
-
-    fn tell(&mut self, found: Option<SpanRange>, known: &str, unknown: &str) -> Option<SpanRange> {
-        match found {
-            Some(time) => self.known.push(format!("{known} {}", time.in_words())),
-            None => self.unknown.push(unknown.to_owned()),
-        }
-        found
-    }
-
-    fn learn(&mut self, lives: &[Life<'_>]) {
-        self.start(lives);
-        if !self.health_is_said {
-            self.health();
-        }
-        let (stop, timeout) = (self.stage(Life::stop), exactly(stop_timeout_ms(self.play.main)));
-        let unknown = format!("stop time (assuming its stopTimeout, {})", timeout.in_words());
-        self.main.stop = self.tell(stop, "stops in", &unknown).or(Some(timeout));
-    }
-
-    fn start(&mut self, lives: &[Life<'_>]) {
-        let unknown = "start time (assuming 0 s)";
-        let awaited = awaited(self.play.definition);
-        if awaited.is_empty() {
-            let pull = self.stage(|life| life.first_pull);
-            self.main.pull = self.tell(pull, "is pulled in", "pull time (assuming 0 s)");
-            let start = self.stage(|life| Some(life.provisioning() + life.start_alone(lives)?));
-            self.main.start = self.tell(start, "starts in", unknown);
-            return;
-        }
-        let start = self.stage(Life::start);
-        let mut wait = self.tell(start, "is pulled and starts, including its dependencies, in", unknown);
-        for (container, for_health) in awaited {
-            let (entry, time) = (self.play.entry(container), wait.take().or(Some(exactly(0))));
-            self.others.push(if for_health {
-                Image { healthy_after: time, ..entry }
-            } else {
-                Image { exits_after: time, ..entry }
-            });
-        }
-    }
-
-    fn health(&mut self) {
-        let (own, target) = (interval(self.play.main), self.play.target);
-        if own.is_none() && target.is_none() {
-            return;
-        }
-        let unknown = "time to become healthy (assuming the first check passes)";
-        let same_check = |life: &Life<'_>| {
-            life.healthy(false).filter(|_| interval(life.main) == own).map(|time| in_time(life.main, time))
-        };
-        if let Some(time) = target.is_none().then(|| self.stage(same_check)).flatten() {
-            self.main.healthy_after = self.tell(Some(time), "is healthy after", unknown);
-            return;
-        }
-        // The checks differ from those that were seen, or a load balancer checks it too.
-        let ready =
-            self.stage(|life| ready_after(life.healthy(false).zip(life.healthy(true))?, interval(life.main), target));
-        self.main.ready_after = self.tell(ready, "is ready, as far as its checks show, after", unknown);
-    }
-
-    fn notes(&self) -> Vec<String> {
-        let (image, family) = (self.play.main.image(), self.play.definition.family());
-        let unknown = self.unknown.join("; ");
-        if self.known.is_empty() {
-            return vec![format!("no measurements for {image} in {family}: {unknown}")];
-        }
-        let others: BTreeSet<&str> = self.sources.values().copied().filter(|other| *other != image).collect();
-        let others = Vec::from_iter(others).join(", ");
-        let has_run = self.sources.values().any(|source| *source == image);
-        let tasks = if self.sources.len() == 1 { "1 task".to_owned() } else { format!("{} tasks", self.sources.len()) };
-        let known = self.known.join(", ");
-        let known = match (has_run, others.is_empty()) {
-            (true, true) => format!("{image} in {family} {known} ({tasks})"),
-            (true, false) => format!("{image} in {family} {known} ({tasks}, some of {others})"),
-            (false, _) => format!("{image} in {family} uses the timings of {others}: it {known} ({tasks})"),
-        };
-        let is_new = !self.alike.iter().any(|life| self.play.is_of(life.definition));
-        let works =
-            is_new.then(|| "whether it works (assuming so; no task has run with this configuration)".to_owned());
-        let unknown = works.into_iter().chain(self.unknown.clone()).collect::<Vec<_>>().join("; ");
-        let unknown = (!unknown.is_empty()).then(|| format!("unknown for {image} in {family}: {unknown}"));
-        [known].into_iter().chain(unknown).collect()
-    }
-}
-
-/// Keeps only those that are so, where any is.
-fn prefer(lives: &mut Vec<&Life<'_>>, is: impl Fn(&Life<'_>) -> bool) {
-    if lives.iter().any(|life| is(life)) {
-        lives.retain(|life| is(life));
-    }
 }

@@ -5,6 +5,7 @@ use drydock_engine::millis;
 use drydock_proto::ecs::{HealthStatus, TaskStopCode};
 
 use super::memory::{Life, between, range};
+use super::ready::{Readiness, readiness};
 use super::{Play, exactly};
 use crate::rehearsal::scenario::Image;
 
@@ -56,10 +57,25 @@ fn exits(lives: &[&Life<'_>], now_ms: u64, entry: &Image) -> Option<(String, Ima
 
 fn unhealthy(lives: &[&Life<'_>], now_ms: u64, entry: &Image) -> Option<(String, Image)> {
     let count = lifetimes(lives, now_ms, |life| life.was_unhealthy())?.len();
-    let is_well =
-        |life: &&Life<'_>| life.healthy(false).is_some() || life.task.health_status() == HealthStatus::Healthy;
-    let failed = Image { healthy_after: None, ready_after: None, unhealthy_after: Some(exactly(0)), ..entry.clone() };
+    if were_stopped_too_early(lives, entry) {
+        return None;
+    }
+    let is_well = |life: &&Life<'_>| life.was_ready() || life.task.health_status() == HealthStatus::Healthy;
+    let failed = Image {
+        healthy_after: None,
+        ready_after: None,
+        ready_within: None,
+        unhealthy_after: Some(exactly(0)),
+        ..entry.clone()
+    };
     (!lives.iter().any(is_well)).then(|| (format!("has failed its health checks ({count} tasks)"), failed))
+}
+
+/// Whether similar tasks have needed more time than any of these got, so that a longer grace period may cure them.
+fn were_stopped_too_early(lives: &[&Life<'_>], entry: &Image) -> bool {
+    let Some(needed) = entry.ready_after.as_ref().filter(|_| entry.ready_within.is_some()) else { return false };
+    let mut failed = lives.iter().filter(|life| life.was_unhealthy());
+    failed.all(|life| matches!(readiness(life), Some(Readiness::NotBefore(bound)) if bound <= needed.bounds().1.0))
 }
 
 fn no_start(lives: &[&Life<'_>], entry: &Image) -> Option<(String, Image)> {

@@ -3,7 +3,7 @@
 use drydock_engine::simulated::knobs::StageRow;
 use serde::{Deserialize, Serialize};
 
-use crate::rehearsal::units::SpanRange;
+use crate::rehearsal::units::{Span, SpanRange, Times, span_as_written};
 
 /// What containers of an image do. What isn't said is as in docs/guides/simulator.md.
 #[derive(Debug, Clone, Default, Deserialize, Serialize)]
@@ -16,11 +16,11 @@ pub struct Image {
     /// Only containers of this name.
     pub container: Option<String>,
     /// A pull takes so long, on a machine that hasn't the image and pulls no other.
-    pub pull: Option<SpanRange>,
+    pub pull: Option<Times>,
     /// It can't be pulled, with this text.
     pub pull_error: Option<String>,
     /// A start takes so long, on a machine that starts nothing else.
-    pub start: Option<SpanRange>,
+    pub start: Option<Times>,
     /// It can't be started, with this text.
     pub start_error: Option<String>,
     /// It exits by itself after.
@@ -30,13 +30,16 @@ pub struct Image {
     /// It is killed for want of memory after.
     pub out_of_memory_after: Option<SpanRange>,
     /// Its health check says HEALTHY after.
-    pub healthy_after: Option<SpanRange>,
-    /// It answers after; its checks see that at their next turn.
-    pub ready_after: Option<SpanRange>,
+    pub healthy_after: Option<Times>,
+    /// It answers after; its checks see that at their next turn. Beside `healthy_after`, only target groups' checks use it.
+    pub ready_after: Option<Times>,
+    /// The time within which every observed task was ready. It isn't simulated, but tuned settings leave room for it.
+    #[serde(serialize_with = "span_as_written")]
+    pub ready_within: Option<Span>,
     /// Its health check says UNHEALTHY after.
     pub unhealthy_after: Option<SpanRange>,
     /// It takes so long to exit after SIGTERM.
-    pub stop: Option<SpanRange>,
+    pub stop: Option<Times>,
     /// It answers so many percent of its requests with an error.
     pub errors: Option<u8>,
 }
@@ -46,23 +49,21 @@ impl Image {
     #[must_use]
     pub fn stage(&self) -> StageRow {
         let times = [
-            ("pull-ms", self.pull),
-            ("start-ms", self.start),
-            ("run-for-ms", self.exits_after),
-            ("kill-after-ms", self.out_of_memory_after),
-            ("healthy-after-ms", self.healthy_after),
-            ("ready-after-ms", self.ready_after),
-            ("unhealthy-after-ms", self.unhealthy_after),
-            ("stop-ms", self.stop),
+            ("pull-ms", self.pull.as_ref().map(Times::knob)),
+            ("start-ms", self.start.as_ref().map(Times::knob)),
+            ("run-for-ms", self.exits_after.map(SpanRange::knob)),
+            ("kill-after-ms", self.out_of_memory_after.map(SpanRange::knob)),
+            ("healthy-after-ms", self.healthy_after.as_ref().map(Times::knob)),
+            ("ready-after-ms", self.ready_after.as_ref().map(Times::knob)),
+            ("unhealthy-after-ms", self.unhealthy_after.map(SpanRange::knob)),
+            ("stop-ms", self.stop.as_ref().map(Times::knob)),
         ];
         let texts = [
             ("pull-error", self.pull_error.clone()),
             ("start-error", self.start_error.clone()),
             ("exit-code", self.exit_code.map(|code| code.to_string())),
         ];
-        let times = times.into_iter().filter_map(|(knob, time)| Some((knob, time?.knob())));
-        let texts = texts.into_iter().filter_map(|(knob, text)| Some((knob, text?)));
-        let set = times.chain(texts).map(|(knob, value)| (knob.to_owned(), value)).collect();
+        let set = times.into_iter().chain(texts).filter_map(|(knob, value)| Some((knob.to_owned(), value?))).collect();
         StageRow { image: self.image.clone(), set, family: self.family.clone(), container: self.container.clone() }
     }
 }
