@@ -20,8 +20,8 @@ use drydock_proto::agent::{FunctionCall, FunctionOutcome, FunctionResult, Welcom
 use drydock_tls::HttpsServer;
 use files::Files;
 pub(crate) use files::{Prepared, unpack};
-use tokio::io::AsyncReadExt as _;
-use tokio::net::{UnixListener, UnixStream};
+use frames::Connection;
+use tokio::net::UnixListener;
 use tokio::sync::watch;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -33,7 +33,7 @@ pub(crate) const SOCKET_FOLDER: &str = "/var/drydock/agent";
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// The connection of each runner, by its task's id. An invocation holds the connection's lock.
-type Runners = watch::Sender<BTreeMap<String, Arc<tokio::sync::Mutex<UnixStream>>>>;
+type Runners = watch::Sender<BTreeMap<String, Arc<tokio::sync::Mutex<Connection>>>>;
 
 /// One agent's environments.
 #[derive(Debug)]
@@ -126,7 +126,7 @@ fn bind(folder: &Path) -> io::Result<UnixListener> {
 
 async fn accept(listener: UnixListener, task_id: String, runners: Runners) {
     loop {
-        if let Ok((stream, _)) = listener.accept().await {
+        if let Ok(stream) = listener.accept().await.and_then(|(stream, _)| Connection::new(stream)) {
             runners.send_modify(|runners| drop(runners.insert(task_id.clone(), Arc::new(stream.into()))));
         }
         tokio::time::sleep(ACCEPT_PAUSE).await;
@@ -141,10 +141,10 @@ async fn invoke(runners: &Runners, call: FunctionCall) -> FunctionResult {
         None => ended(failure),
         Some((runner, mut stream)) => {
             let exchange = async {
-                frames::write(&mut stream, &call).await?;
-                stream.read_u8().await?;
+                stream.write(&call).await?;
+                stream.read_acceptance().await?;
                 failure = FunctionOutcome::Unspecified;
-                frames::read::<FunctionResult>(&mut stream).await
+                stream.read::<FunctionResult>().await
             };
             let result = tokio::time::timeout(Duration::from_secs(call.patience_seconds.into()), exchange).await;
             result.ok().and_then(Result::ok).unwrap_or_else(|| {

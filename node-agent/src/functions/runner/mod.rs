@@ -19,11 +19,11 @@ use log::{Log, Output};
 pub(crate) use runtime::role_keys;
 use runtime::{Failure, Runtime, Starter};
 use segments::Daemon;
-use tokio::io::AsyncWriteExt as _;
 use tokio::net::UnixStream;
 use tokio::time::Instant;
 
-use super::{SOCKET_FOLDER, frames};
+use super::SOCKET_FOLDER;
+use super::frames::Connection;
 
 /// The addresses of the Runtime API and of the X-Ray daemon.
 const ADDRESSES: [&str; 2] = ["127.0.0.1:9001", "127.0.0.1:2000"];
@@ -67,9 +67,9 @@ pub async fn run(command: Vec<OsString>, shutdown: impl Future<Output = ()>) -> 
             () = tokio::time::sleep(Duration::from_secs(IDLE_SECONDS_MAX.into())) => break,
             next = next_call(connection.take()) => next,
         };
-        if stream.write_u8(0).await.is_ok() {
+        if stream.write_acceptance().await.is_ok() {
             let result = runner.invoke(&call).await;
-            connection = frames::write(&mut stream, &result).await.ok().map(|()| stream);
+            connection = stream.write(&result).await.ok().map(|()| stream);
         }
     }
     if let Some(runtime) = runner.runtime.take() {
@@ -80,13 +80,14 @@ pub async fn run(command: Vec<OsString>, shutdown: impl Future<Output = ()>) -> 
 }
 
 /// Waits for an invocation, and connects again whenever the agent restarts.
-async fn next_call(mut connection: Option<UnixStream>) -> (UnixStream, FunctionCall) {
+async fn next_call(mut connection: Option<Connection>) -> (Connection, FunctionCall) {
     loop {
         if connection.is_none() {
-            connection = UnixStream::connect(Path::new(SOCKET_FOLDER).join("socket")).await.ok();
+            connection =
+                UnixStream::connect(Path::new(SOCKET_FOLDER).join("socket")).await.and_then(Connection::new).ok();
         }
         if let Some(mut stream) = connection.take()
-            && let Ok(call) = frames::read(&mut stream).await
+            && let Ok(call) = stream.read().await
         {
             return (stream, call);
         }
@@ -273,6 +274,7 @@ while True:
             ),
             "{log}"
         );
+        assert!(!cfg!(target_os = "linux") || !log.contains("Max Memory Used: 0 MB"), "{log}");
         assert!(log.contains("\tMemory Size: 128 MB\t") && log.contains("\tInit Duration: "), "{log}");
         let (_, second, log) = invoke(&mut runner, "again").await;
         assert!(second[0] == first[0] && !log.contains("Init Duration") && !log.contains("hello"), "{second} {log}");

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::fs::File;
 use std::io;
 use std::net::SocketAddr;
+use std::os::unix::fs::FileExt as _;
 use std::os::unix::process::ExitStatusExt as _;
 use std::path::Path;
 use std::process::{ExitStatus, Stdio};
@@ -35,6 +37,8 @@ const ENDPOINT: &str = "169.254.170.2";
 const KEYS_WAIT_MAX: Duration = Duration::from_secs(2);
 /// As on AWS, a runtime with an internal extension has this long after SIGTERM, and is then killed.
 const SHUTDOWN_MAX: Duration = Duration::from_millis(500);
+/// Bytes that are read of a process's status file. The figures for memory are near its beginning.
+const STATUS_BYTES: usize = 4_096;
 
 /// Why a runtime is of no further use.
 pub(super) enum Failure {
@@ -58,6 +62,8 @@ pub(super) struct Starter {
 pub(super) struct Runtime {
     child: Child,
     group: Option<Pid>,
+    /// The status file of the first process. It stays open, because every invocation reads it.
+    status: Option<File>,
     requests: Requests,
     /// The runtime's open request for the next event.
     waiting: Option<Responder>,
@@ -134,7 +140,8 @@ impl Starter {
             let child =
                 command.stdin(Stdio::null()).stdout(log.writer()?).stderr(log.writer()?).process_group(0).spawn()?;
             let group = child.id().and_then(|id| Pid::from_raw(id.try_into().ok()?));
-            Ok(Runtime { child, group, requests, waiting: None, extensions, _api: api })
+            let status = child.id().and_then(|id| File::open(format!("/proc/{id}/status")).ok());
+            Ok(Runtime { child, group, status, requests, waiting: None, extensions, _api: api })
         };
         spawn().map_err(|error| {
             Failure::Broken("Runtime.InvalidEntrypoint", format!("{} can't be started: {error}", program[0].display()))
@@ -260,16 +267,15 @@ impl Runtime {
 
     /// The most memory that the runtime's first process has used, or 0 once that process has exited.
     pub(super) fn peak_memory_mib(&self) -> u64 {
-        let status = self
-            .child
-            .id()
-            .and_then(|id| std::fs::read_to_string(format!("/proc/{id}/status")).ok())
-            .unwrap_or_default();
-        let kib = status
-            .lines()
-            .find_map(|line| line.strip_prefix("VmHWM:")?.trim().trim_end_matches(" kB").parse::<u64>().ok());
-        kib.unwrap_or_default().div_ceil(1_024)
+        self.status.as_ref().and_then(peak_memory_kib).map_or(0, |kib| kib.div_ceil(1_024))
     }
+}
+
+fn peak_memory_kib(status: &File) -> Option<u64> {
+    let mut bytes = [0; STATUS_BYTES];
+    let length = status.read_at(&mut bytes, 0).ok()?;
+    let figure = bytes[..length].split(|byte| *byte == b'\n').find_map(|line| line.strip_prefix(b"VmHWM:"))?;
+    str::from_utf8(figure).ok()?.trim().trim_end_matches(" kB").parse().ok()
 }
 
 impl Drop for Runtime {
