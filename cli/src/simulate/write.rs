@@ -1,4 +1,6 @@
-//! Writes a draft as a scenario that needs no cluster, with its task definitions as files beside it.
+//! Writes a draft as a scenario that needs no cluster, with its task definitions as files beside it. The values of variables are omitted.
+
+mod redact;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -12,6 +14,7 @@ use super::draft::Draft;
 use crate::failure::Failure;
 use crate::load::Source;
 use crate::output::{Format, document};
+use redact::{redact, redacted};
 
 /// Members of a scenario that come first, and those that come last: what people change is at its ends.
 const FIRST: [&str; 3] = ["title", "until", "seed"];
@@ -35,12 +38,12 @@ pub(super) fn scenario(draft: &Draft, seed: u64, file: &Path) -> Result<(), Fail
         let revision = revisions.entry(definition.family()).or_default();
         *revision += 1;
         let beside = format!("{stem}.{}-{revision}.json", definition.family());
-        put(&file.with_file_name(&beside), document(definition, Format::Json)?)?;
+        put(&file.with_file_name(&beside), document(&redacted(definition)?, Format::Json)?)?;
         files.insert(name, beside);
     }
     for (number, (name, definition)) in (1..).zip(&draft.materials.daemon_definitions) {
         let beside = format!("{stem}.daemon.{number}.json");
-        put(&file.with_file_name(&beside), document(definition, Format::Json)?)?;
+        put(&file.with_file_name(&beside), document(&redacted(definition)?, Format::Json)?)?;
         files.insert(name, beside);
     }
     let mut members = members(draft, &files);
@@ -78,7 +81,13 @@ fn members(draft: &Draft, files: &BTreeMap<&String, String>) -> Map<String, Valu
     let images: Vec<Value> = materials.images.iter().map(plain).chain(list("images")).collect();
     let expect: Vec<Value> = list("expect").into_iter().chain(draft.expect.clone()).collect();
     let mut events: Vec<Value> =
-        list("events").into_iter().chain(draft.events.iter().map(|(_, event)| plain(event))).collect();
+        list("events").into_iter().chain(draft.events.iter().map(|(_, event)| event.clone())).collect();
+    for (index, deploy) in &draft.changed_deploys {
+        if let Some(event) = events.get_mut(*index) {
+            event["deploy"] = deploy.clone();
+        }
+    }
+    events.iter_mut().filter_map(|event| event.pointer_mut("/deploy/request")).for_each(redact);
     for pointer in ["/deploy/task_definition", "/deploy_daemon/task_definition"] {
         for name in events.iter_mut().filter_map(|event| event.pointer_mut(pointer)) {
             *name = json!(name.as_str().and_then(|name| files.get(&name.to_owned())));
@@ -97,6 +106,7 @@ fn members(draft: &Draft, files: &BTreeMap<&String, String>) -> Map<String, Valu
             &json!({ "name": name, "desired_count": count, "task_definition": files.get(&service.task_definition) }),
         );
         written["request"] = json!(request);
+        redact(&mut written["request"]);
         for (name, part) in [("scaling", json!(service.scaling)), ("alarms", json!(service.alarms))] {
             if says_something(&part) {
                 written[name] = part;
@@ -125,6 +135,9 @@ fn members(draft: &Draft, files: &BTreeMap<&String, String>) -> Map<String, Valu
         ("daemons", daemons.collect()),
         ("services", services.collect()),
         ("images", images.into()),
+        ("requests", scenario.requests.iter().map(plain).collect()),
+        ("hazards", scenario.hazards.iter().map(plain).collect()),
+        ("unchecked", json!(scenario.unchecked)),
         ("events", events.into()),
         ("expect", expect.into()),
     ];
