@@ -63,9 +63,12 @@ pub fn read_from(words: impl IntoIterator<Item = std::ffi::OsString>) -> Result<
     let mut cli = Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut Cli::command()))?;
     // clap would show what the environment says as a part of each command's usage.
     let said = Options::of_environment();
-    cli.options.endpoint = cli.options.endpoint.or(said.endpoint);
     cli.options.cluster = cli.options.cluster.or(said.cluster);
-    cli.options.region = cli.options.region.or(said.region);
+    // The AWS CLI has variables of its own for these.
+    if !matches!(&cli.command, Command::Simulate(arguments) if arguments.from_aws) {
+        cli.options.endpoint = cli.options.endpoint.or(said.endpoint);
+        cli.options.region = cli.options.region.or(said.region);
+    }
     Ok(cli)
 }
 

@@ -83,6 +83,22 @@ pub enum Failure {
     /// The connection broke after the request was sent, and sending it again could do it twice.
     #[error("no response arrived, and the request may or may not have been carried out: {0}")]
     Uncertain(String),
+    /// AWS refused a call of the AWS CLI.
+    #[error("{message}")]
+    AwsRefused {
+        /// AWS's name for the error.
+        exception: String,
+        /// The call, the exception and AWS's text.
+        message: String,
+    },
+    /// The AWS CLI can't run, has no valid credentials, or got no response.
+    #[error("{message}")]
+    AwsUnavailable {
+        /// The call and the CLI's text.
+        message: String,
+        /// What to do about it.
+        hint: Option<&'static str>,
+    },
     /// What was waited for failed or didn't come in time.
     #[error("{0}")]
     Wait(String),
@@ -150,6 +166,12 @@ impl Failure {
         }
     }
 
+    /// Whether a controller or AWS responded with this exception.
+    #[must_use]
+    pub fn is_exception(&self, name: &str) -> bool {
+        matches!(self, Failure::Ecs { exception, .. } | Failure::AwsRefused { exception, .. } if exception == name)
+    }
+
     /// Whether the user lacks a permission.
     #[must_use]
     pub fn is_denial(&self) -> bool {
@@ -187,12 +209,16 @@ impl Failure {
             Failure::OutputClosed => 0,
             Failure::Ended(code) => *code,
             Failure::Usage(_) | Failure::File(_) => EXIT_USAGE,
-            Failure::Unreachable { .. } | Failure::Unavailable(_) | Failure::Uncertain(_) => EXIT_UNREACHABLE,
+            Failure::Unreachable { .. }
+            | Failure::Unavailable(_)
+            | Failure::Uncertain(_)
+            | Failure::AwsUnavailable { .. } => EXIT_UNREACHABLE,
             Failure::Wait(_) => EXIT_WAIT,
             Failure::ForGood(_) | Failure::Lost(_) => EXIT_FOR_GOOD,
             Failure::Removed(_) => EXIT_REMOVED,
             Failure::Ecs { .. }
             | Failure::EcsInFile(_)
+            | Failure::AwsRefused { .. }
             | Failure::Refused { .. }
             | Failure::Partly(_)
             | Failure::Missing { .. }
@@ -214,6 +240,10 @@ impl Failure {
         let text = match self {
             Failure::Ecs { exception, message } => return advice(exception, message).map(str::to_owned),
             Failure::Elsewhere { hint, .. } => hint.as_str(),
+            Failure::AwsUnavailable { hint, .. } => (*hint)?,
+            Failure::AwsRefused { exception, .. } if exception.starts_with("AccessDenied") => {
+                "docs/guides/from-aws.md has the IAM policy that a rehearsal needs"
+            }
             Failure::Missing { noun, .. } => {
                 let stopped = if noun == "task" { ", with --desired-status STOPPED the stopped ones" } else { "" };
                 let elsewhere = if noun == "cluster" { "" } else { "; --cluster names another cluster" };

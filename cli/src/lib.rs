@@ -106,6 +106,9 @@ pub fn run(cli: Cli) -> Result<(), Failure> {
         Command::Dev(arguments) => processes::on_one_thread(dev::run(arguments, &options, screen(&options))),
         Command::Init(arguments) => dev::init::run(&arguments, &screen(&options)),
         Command::Compose(verb) => compose::run(verb, &screen(&options)),
+        Command::Simulate(arguments) if arguments.from_aws => {
+            processes::on_one_thread(simulate::run_from_aws(&arguments, &options, &screen(&options)))
+        }
         Command::Simulate(arguments) if !arguments.is_live() => simulate::run(&arguments, &screen(&options)),
         Command::Check(arguments) if arguments.is_offline() => {
             // The client only carries the region, and never connects.

@@ -10,13 +10,13 @@ use crate::client::{Client, Kind};
 use crate::failure::Failure;
 
 /// Items of one page, and of one Describe of tasks, instances or clusters.
-const PAGE: usize = 100;
+pub(crate) const PAGE: usize = 100;
 /// Services of one DescribeServices.
-const SERVICES_A_CALL: usize = 10;
+pub(crate) const SERVICES_A_CALL: usize = 10;
 /// Pages of one list; then it is refused. 10,000 items are ECS's largest quota.
 const PAGES_MAX: usize = 1_000;
 
-fn page_size() -> Option<i32> {
+pub(crate) fn page_size() -> Option<i32> {
     i32::try_from(PAGE).ok()
 }
 

@@ -94,7 +94,11 @@ pub(super) fn which(given: &str, scenario: &Scenario, live: Option<&Live>) -> Re
     };
     let start = name_of(given);
     let starts_so = |arn: &str| !start.is_empty() && name_of(arn).starts_with(start);
-    let found: Vec<_> = live.named.iter().filter(|(_, one)| starts_so(one.container_instance_arn())).collect();
+    let found: Vec<_> = live
+        .named
+        .iter()
+        .filter(|(_, one)| starts_so(one.container_instance_arn()) || one.ec2_instance_id.as_deref() == Some(given))
+        .collect();
     match found[..] {
         [(name, _)] => Ok(json!({ "instance": name })),
         [] => {

@@ -4,11 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_model::capacity::is_fargate;
-use drydock_proto::ecs::CpuArchitecture;
+use drydock_model::deployment::strategy;
+use drydock_proto::ecs::{CpuArchitecture, CreateServiceRequest, DeploymentStrategy};
 use drydock_simulator::rehearsal::scenario::{InstanceGroup, Scenario, Serves};
 use drydock_simulator::rehearsal::{ARCHITECTURE, ARM64, Materials, complete_providers, request_of, scope};
 
 use super::connectors;
+use super::live::{Live, drop_hardware_needs};
 use crate::load::account::{Resource, adapt_definition, adapt_service, is_on_fargate};
 
 /// CPU units of an assumed Fargate host: 4,096 vCPUs, a little more than AWS's default quota for a whole region.
@@ -16,13 +18,20 @@ const HOST_CPU: u32 = 4_096 * 1_024;
 /// Its memory in MiB: 8 GiB for each vCPU, the most that a Fargate task can have.
 const HOST_MEMORY_MIB: u32 = HOST_CPU * 8;
 
-/// `has_real_instances` says that the instances are those of a live cluster, which would lack a missing architecture too.
-pub(super) fn adapt(scenario: &mut Scenario, materials: &mut Materials, has_real_instances: bool) {
+pub(super) fn adapt(scenario: &mut Scenario, materials: &mut Materials, live: Option<&Live>) {
+    // A live cluster would lack a missing architecture too.
+    let has_real_instances = live.is_some_and(|live| !live.named.is_empty());
+    let is_on_aws = live.is_some_and(|live| live.is_on_aws);
+    if is_on_aws {
+        drop_hardware_needs(scenario, materials);
+    }
     connectors::replace(scenario, materials);
-    services(scenario, materials);
+    services(scenario, materials, is_on_aws);
     complete_providers(scenario, materials);
     let uses_fargate = scenario.services.iter().any(|service| is_on_fargate(&request_of(service, materials)));
-    if uses_fargate && scenario.instances.is_empty() {
+    // On AWS, Fargate has room beside a cluster's own instances.
+    let lacks_hosts = scenario.instances.iter().all(|group| is_on_aws && group.serves == Some(Serves::Ec2));
+    if uses_fargate && lacks_hosts {
         assume_hosts(scenario, materials);
     }
     let has = |architecture: CpuArchitecture| {
@@ -42,7 +51,7 @@ pub(super) fn adapt(scenario: &mut Scenario, materials: &mut Materials, has_real
     }
 }
 
-fn services(scenario: &mut Scenario, materials: &mut Materials) {
+fn services(scenario: &mut Scenario, materials: &mut Materials, is_on_aws: bool) {
     let alarms: Vec<_> = scenario
         .services
         .iter()
@@ -67,8 +76,21 @@ fn services(scenario: &mut Scenario, materials: &mut Materials) {
         let of_file = service.file.as_ref().and_then(|file| materials.services.get_mut(file));
         let Some(request) = service.request.as_mut().or(of_file) else { continue };
         let changes = adapt_service(request, &mut exists);
+        if is_on_aws {
+            drop_idle_bake_time(request);
+        }
         let name = service.name.as_deref().unwrap_or(request.service_name());
         materials.notes.extend(changes.iter().map(|change| format!("service {name}: {}", change.text)));
+    }
+}
+
+/// A rolling deployment bakes only while alarms watch it, and CreateService refuses a bake time without them.
+fn drop_idle_bake_time(request: &mut CreateServiceRequest) {
+    if let Some(configuration) = &mut request.deployment_configuration
+        && strategy(configuration) == DeploymentStrategy::Rolling
+        && !configuration.alarms.as_ref().is_some_and(|alarms| alarms.enable())
+    {
+        configuration.bake_time_in_minutes = None;
     }
 }
 

@@ -12,9 +12,10 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::actions::{self, Actions, Next};
-use super::live::{self, Live};
+use super::aws::references;
+use super::live::{self, Live, Subjects};
+use super::origin::Origin;
 use super::{adapt, images, materials, memory};
-use crate::commands::Context;
 use crate::failure::Failure;
 use crate::load::request::SCENARIO;
 use crate::load::{Loaded, Source, load};
@@ -82,20 +83,26 @@ impl Draft {
     /// Puts the cluster of the command on the stage, with its pace, and adds what the command line says.
     pub(super) async fn on_cluster(
         mut self,
-        context: &Context,
+        origin: Origin<'_>,
         actions: &Actions,
         mut deployments: Vec<Deployment>,
     ) -> Result<Self, Failure> {
-        let live = live::read(context).await?;
+        let whole_cluster = self.source.is_some() || !actions.lose.is_empty() || !actions.drain.is_empty();
+        let live = live::read(origin, Subjects { services: actions.services(), whole_cluster }).await?;
         live.put_into(&mut self.scenario, &mut self.materials).map_err(Failure::Usage)?;
         for (_, _, next) in &mut deployments {
             if let Next::Registered(name) = next {
-                *next = Next::Read(Box::new(live::definition(context, name).await?));
+                *next = Next::Read(Box::new(live::definition(origin, name).await?));
             }
         }
         self = self.with(actions, deployments, Some(&live))?;
-        let memory = memory::read(context, &live, &self.materials).await?;
+        let memory = memory::read(origin, &live, &self.materials).await?;
         learn(&memory, &mut self.scenario, &mut self.materials);
+        if let Origin::Aws(aws) = origin {
+            let hazards = references::hazards(aws, &self.scenario, &self.materials).await;
+            self.scenario.hazards.extend(hazards);
+            self.scenario.unchecked.extend(aws.unchecked());
+        }
         images::ask(&live, &memory.tasks, &self.scenario, &mut self.materials).await;
         Ok(self)
     }
@@ -122,7 +129,7 @@ impl Draft {
             self.events.push((words, actions::deployment(&service, name.as_deref())));
         }
         self.is_live = live.is_some();
-        adapt::adapt(&mut self.scenario, &mut self.materials, live.is_some_and(|live| !live.named.is_empty()));
+        adapt::adapt(&mut self.scenario, &mut self.materials, live);
         for (service, count) in &actions.scale {
             let what = json!({ "service": service, "desired_count": count });
             self.events.push((format!("--scale {service}={count}"), actions::event("scale", &what)));

@@ -1,28 +1,49 @@
 //! The beginning of a rehearsal from a live cluster: its ACTIVE instances whose agents are connected, its services, what these
-//! run, and where their subnets lie, as the controllers tell. Reads from the controllers; changes nothing.
+//! run, and where their subnets lie, as Drydock or AWS describes them. Changes nothing.
+
+mod aws_capacity;
+mod aws_services;
+mod trial;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_model::capacity::is_fargate;
 use drydock_proto::ecs::{
-    ContainerInstance, ContainerInstanceStatus, CreateServiceRequest, ListServicesRequest, LoadBalancer,
+    ContainerInstance, CreateServiceRequest, DescribeTaskDefinitionRequest, LoadBalancer,
     RegisterTaskDefinitionRequest, SchedulingStrategy, Service,
 };
-use drydock_proto::elasticloadbalancingv2::DescribeTargetGroupAttributesInput;
+use drydock_proto::elasticloadbalancingv2::{
+    DescribeTargetGroupAttributesInput, DescribeTargetGroupsInput, ProtocolEnum,
+};
 use drydock_simulator::rehearsal::scenario::{self, Begin, InstanceGroup, Scenario, Serves, TargetGroup};
 use drydock_simulator::rehearsal::{ARCHITECTURE, ARM64, DEREGISTRATION_DELAY, Materials};
+use futures_util::future::{try_join3, try_join4};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::managed::Managed;
+use super::origin::{Origin, in_parallel};
 use super::policies::Policies;
-use crate::client::Kind;
-use crate::commands::{Context, balancers, names, pages, task_definition};
 use crate::failure::Failure;
 use crate::load::Shape;
 use crate::load::account::is_on_fargate;
 use crate::load::request::{SERVICE, TASK_DEFINITION, from_text};
 use crate::output::{Format, document};
+pub(super) use aws_services::drop_hardware_needs;
+
+/// The attribute that names an instance's zone.
+const ZONE: &str = "ecs.availability-zone";
+/// ELB's limit on the ARNs of one DescribeTargetGroups.
+const TARGET_GROUPS_A_CALL: usize = 20;
+
+/// What the command line wants rehearsed.
+#[derive(Debug, Default)]
+pub(super) struct Subjects {
+    /// The services that it names.
+    pub(super) services: Vec<String>,
+    /// Whether an outage or a scenario file may concern the other services too.
+    pub(super) whole_cluster: bool,
+}
 
 /// What a cluster holds.
 #[derive(Debug, Default)]
@@ -42,69 +63,99 @@ pub(super) struct Live {
     target_groups: BTreeMap<String, TargetGroup>,
     policies: Policies,
     managed: Managed,
+    pub(super) is_on_aws: bool,
+    subjects: Subjects,
+    /// Why each of these services on AWS can't be copied.
+    left_out: BTreeMap<String, String>,
+    notes: Vec<String>,
 }
 
 /// Reads the cluster of the command.
 ///
 /// # Errors
 /// Those of the calls.
-pub(super) async fn read(context: &Context) -> Result<Live, Failure> {
-    let (client, cluster) = (&context.client, context.cluster.as_str());
-    let mut live = Live::default();
-    let (found, _) = pages::clusters(client, &[cluster.to_owned()]).await?;
-    if let Some(description) = found.first() {
-        live.managed = Managed::read(client, description).await?;
-    }
-    let providers = found.into_iter().flat_map(|cluster| cluster.capacity_providers);
+pub(super) async fn read(origin: Origin<'_>, subjects: Subjects) -> Result<Live, Failure> {
+    let cluster = origin.cluster().await?;
+    let lists = try_join3(Managed::read(origin, cluster.as_ref()), origin.active_instances(), origin.services());
+    let (managed, mut instances, mut services) = Box::pin(lists).await?;
+    let mut live = Live { managed, subjects, is_on_aws: matches!(origin, Origin::Aws(_)), ..Live::default() };
+    let providers = cluster.into_iter().flat_map(|cluster| cluster.capacity_providers);
     live.capacity_providers = providers.filter(|name| is_fargate(name)).collect();
-    let active = Some(ContainerInstanceStatus::Active);
-    let arns = pages::instance_arns(client, cluster, active, None).await?;
-    let (instances, _) = pages::instances(client, cluster, &arns).await?;
+    if live.is_on_aws {
+        instances.iter_mut().for_each(aws_capacity::add_attributes);
+        services.iter_mut().for_each(aws_services::take_task_set);
+    }
     // What ECS has given up for now isn't there, whatever its status says.
     let connected = instances.iter().filter(|instance| instance.agent_connected());
     // The rehearsal's providers launch instances of their own.
     (live.instances, live.named) = groups(connected.filter(|instance| !live.managed.owns(instance)));
-    let request = ListServicesRequest { cluster: context.in_cluster(), ..Default::default() };
-    let arns = pages::service_arns(client, request).await?;
-    let (services, _) = pages::services(client, cluster, &arns).await?;
     // One with an EXTERNAL controller has no task definition: its task sets are somebody else's to make.
-    let is_taken = |service: &Service| service.status.as_deref() == Some("ACTIVE") && service.task_definition.is_some();
-    live.described = services.into_iter().filter(is_taken).collect();
-    for mut service in live.described.clone() {
-        if service.scheduling_strategy == Some(SchedulingStrategy::Daemon.into()) {
-            // It follows from the instances.
-            service.desired_count = None;
-        }
-        let name = service.service_name.clone().unwrap_or_default();
-        let mut request: CreateServiceRequest = again(&name, &service, SERVICE)?;
-        request.cluster = None;
-        if let Some(primary) = service.deployments.iter().find(|deployment| deployment.status() == "PRIMARY") {
-            request.volume_configurations.clone_from(&primary.volume_configurations);
-        }
-        live.services.push(request);
-    }
+    services.retain(|service| service.status() == "ACTIVE" && service.task_definition.is_some());
+    live.services = services.iter().map(creation_request).collect::<Result<_, _>>()?;
     live.services.sort_by(|a, b| a.service_name.cmp(&b.service_name));
-    let names: BTreeSet<String> = live.services.iter().filter_map(|request| request.task_definition.clone()).collect();
-    for arn in names {
-        live.definitions.insert(arn.clone(), definition(context, &arn).await?);
+    live.described = services;
+    if let Origin::Aws(aws) = origin {
+        live.drop_unrelated_services();
+        live.replace_aws_features(aws);
+        live.assign_instances();
+        live.add_spare_instances(aws).await;
     }
-    live.subnets = subnets(context, &live).await?;
-    live.target_groups = target_groups(context, &live.services).await?;
-    live.policies = Policies::read(context).await.or_else(Failure::unless_unimplemented)?;
+    Box::pin(read_details(origin, &mut live)).await?;
+    if let Origin::Aws(aws) = origin {
+        live.assume_zones(aws);
+    }
     Ok(live)
+}
+
+fn creation_request(service: &Service) -> Result<CreateServiceRequest, Failure> {
+    let mut request: CreateServiceRequest = again(service.service_name(), service, SERVICE)?;
+    request.cluster = None;
+    if service.scheduling_strategy() == SchedulingStrategy::Daemon {
+        // It follows from the instances.
+        request.desired_count = None;
+    }
+    if let Some(primary) = service.deployments.iter().find(|deployment| deployment.status() == "PRIMARY") {
+        request.volume_configurations.clone_from(&primary.volume_configurations);
+    }
+    Ok(request)
+}
+
+/// Reads what the services refer to.
+async fn read_details(origin: Origin<'_>, live: &mut Live) -> Result<(), Failure> {
+    let arns: BTreeSet<&str> = live.services.iter().map(CreateServiceRequest::task_definition).collect();
+    let definitions = in_parallel(arns.into_iter().map(|arn| async move { Ok((arn, definition(origin, arn).await)) }));
+    let groups = target_groups(origin, &live.services);
+    let policies = Policies::read(origin, &live.services);
+    let (definitions, groups, policies, zones) =
+        try_join4(definitions, groups, policies, subnets(origin, live)).await?;
+    for (arn, definition) in definitions {
+        if let Err(Failure::AwsRefused { message, .. }) = &definition {
+            let users = live.services.iter().filter(|service| service.task_definition() == arn);
+            live.left_out.extend(users.map(|service| (service.service_name().to_owned(), message.clone())));
+        } else {
+            live.definitions.insert(arn.to_owned(), definition?);
+        }
+    }
+    live.target_groups = groups;
+    live.policies = policies;
+    live.subnets = zones;
+    Ok(())
 }
 
 /// A registered task definition, as the request that would lead to it.
 ///
 /// # Errors
 /// Those of the call.
-pub(super) async fn definition(context: &Context, name: &str) -> Result<RegisterTaskDefinitionRequest, Failure> {
-    again(name, &task_definition::found(context, name.to_owned()).await?, TASK_DEFINITION)
+pub(super) async fn definition(origin: Origin<'_>, name: &str) -> Result<RegisterTaskDefinitionRequest, Failure> {
+    let request = DescribeTaskDefinitionRequest { task_definition: Some(name.to_owned()), ..Default::default() };
+    let definition = origin.ask(request).await?.task_definition;
+    let definition = definition.ok_or_else(|| Failure::Other(format!("the description of {name} is empty")))?;
+    again(name, &definition, TASK_DEFINITION)
 }
 
 /// How the targets of the services are checked, and how long they drain.
 async fn target_groups(
-    context: &Context,
+    origin: Origin<'_>,
     services: &[CreateServiceRequest],
 ) -> Result<BTreeMap<String, TargetGroup>, Failure> {
     let balancers = services.iter().flat_map(|service| &service.load_balancers);
@@ -112,41 +163,42 @@ async fn target_groups(
         |balancer: &LoadBalancer| balancer.advanced_configuration.as_ref()?.alternate_target_group_arn.clone();
     let arns: BTreeSet<String> =
         balancers.flat_map(|balancer| [balancer.target_group_arn.clone(), alternate(balancer)]).flatten().collect();
-    let mut found = BTreeMap::new();
-    for arn in arns {
-        let request = DescribeTargetGroupAttributesInput { target_group_arn: Some(arn.clone()) };
-        let attributes = context.client.ask(Kind::Read, request).await?.attributes;
-        let delay = attributes.iter().find(|attribute| attribute.key() == DEREGISTRATION_DELAY);
-        let group = balancers::target_groups(context, Some(&arn)).await?.pop().unwrap_or_default();
-        // A rehearsal's groups check by HTTP, whose timeout must be shorter than the interval. That of TCP need not be.
-        let longest_timeout = group.health_check_interval_seconds.map_or(i32::MAX, |interval| interval - 1);
-        let like = TargetGroup {
-            deregistration_delay_seconds: delay.and_then(|delay| delay.value().parse().ok()),
-            interval_seconds: group.health_check_interval_seconds,
-            timeout_seconds: group.health_check_timeout_seconds.map(|timeout| timeout.min(longest_timeout)),
-            healthy_threshold: group.healthy_threshold_count,
-            unhealthy_threshold: group.unhealthy_threshold_count,
-        };
-        found.insert(arn, like);
+    let calls = arns.into_iter().map(|arn| async move {
+        let response = origin.ask(DescribeTargetGroupAttributesInput { target_group_arn: Some(arn.clone()) }).await;
+        // A deleted group would make a whole batch of descriptions fail.
+        let exists = !response.as_ref().is_err_and(|failure| failure.is_exception("TargetGroupNotFound"));
+        let response = origin.optional("deregistration delays, for which the default is assumed", response)?;
+        let mut attributes = response.into_iter().flat_map(|response| response.attributes);
+        let delay = attributes.find(|attribute| attribute.key() == DEREGISTRATION_DELAY);
+        let deregistration_delay_seconds = delay.and_then(|delay| delay.value().parse().ok());
+        Ok(exists.then(|| (arn, TargetGroup { deregistration_delay_seconds, ..TargetGroup::default() })))
+    });
+    let mut copies: BTreeMap<String, TargetGroup> = in_parallel(calls).await?.into_iter().flatten().collect();
+    let arns: Vec<String> = copies.keys().cloned().collect();
+    let calls = arns.chunks(TARGET_GROUPS_A_CALL).map(|arns| async move {
+        let request = DescribeTargetGroupsInput { target_group_arns: arns.to_vec(), ..Default::default() };
+        origin.optional("target groups' health checks, for which the defaults are assumed", origin.ask(request).await)
+    });
+    for group in in_parallel(calls).await?.into_iter().flatten().flat_map(|response| response.target_groups) {
+        let Some(copy) = copies.get_mut(group.target_group_arn()) else { continue };
+        copy.network = !matches!(group.protocol(), ProtocolEnum::Http | ProtocolEnum::Https);
+        copy.interval_seconds = group.health_check_interval_seconds;
+        copy.timeout_seconds = group.health_check_timeout_seconds;
+        copy.healthy_threshold = group.healthy_threshold_count;
+        copy.unhealthy_threshold = group.unhealthy_threshold_count;
     }
-    Ok(found)
+    Ok(copies)
 }
 
 /// Where the subnets lie that services and providers name, as far as that is known.
-async fn subnets(context: &Context, live: &Live) -> Result<BTreeMap<String, String>, Failure> {
+async fn subnets(origin: Origin<'_>, live: &Live) -> Result<BTreeMap<String, String>, Failure> {
     let networks = live.services.iter().filter_map(|service| service.network_configuration.as_ref());
     let networks = networks.filter_map(|network| network.awsvpc_configuration.as_ref());
     let mut named: BTreeSet<&String> = networks.flat_map(|network| &network.subnets).collect();
     for provider in &live.managed.providers {
         named.extend(provider.subnets());
     }
-    if named.is_empty() {
-        return Ok(BTreeMap::new());
-    }
-    let answer = names::get(&context.client).await?;
-    let described = answer.names.map(|names| names.subnets).unwrap_or_default();
-    let known = answer.assigned_subnets.into_iter().chain(described);
-    Ok(known.filter(|one| named.contains(&one.id)).map(|one| (one.id, one.availability_zone)).collect())
+    origin.zones(&named).await
 }
 
 /// An answer as the request that would lead to it.
@@ -171,7 +223,7 @@ fn groups<'a>(
             let found = instance.attributes.iter().find(|attribute| attribute.name.as_deref() == Some(name));
             found.and_then(|attribute| attribute.value.clone())
         };
-        let zone = attribute("ecs.availability-zone").unwrap_or_default();
+        let zone = attribute(ZONE).unwrap_or_default();
         // Those that begin so are the agent's own, and every pretended agent has them.
         let is_agents = |name: &str| name.starts_with("ecs.") || name.starts_with("com.amazonaws.ecs.capability.");
         let is_arm = |name: &str, value: &str| (name, value) == (ARCHITECTURE, ARM64);
@@ -210,9 +262,11 @@ impl Live {
     pub(super) fn put_into(&self, scenario: &mut Scenario, materials: &mut Materials) -> Result<(), String> {
         let hosts = std::mem::take(&mut scenario.instances);
         if hosts.iter().any(|group| group.serves != Some(Serves::Fargate)) || !scenario.services.is_empty() {
-            return Err("with --from-cluster, instances and services come from the cluster: remove them from the \
-                        scenario, except for instances with `serves: FARGATE`"
-                .to_owned());
+            let flag = if self.is_on_aws { "--from-aws" } else { "--from-cluster" };
+            return Err(format!(
+                "with {flag}, instances and services come from the cluster: remove them from the scenario, except for \
+                 instances with `serves: FARGATE`"
+            ));
         }
         let mut instances = self.instances.clone();
         if !hosts.is_empty() {
@@ -246,6 +300,7 @@ impl Live {
             let described = self.described.iter().find(|service| service.service_name() == name);
             // Without a load, the policies have nothing to follow, and a load with `most` sets the count itself.
             let has_load = scenario.load.iter().any(|load| load.service == name && load.most.is_none());
+            let has_traffic = scenario.load.iter().any(|load| load.service == name);
             let scaling = described.and_then(|service| self.policies.scaling(service));
             if scaling.is_some() && !has_load {
                 materials
@@ -259,10 +314,11 @@ impl Live {
                 request: None,
                 desired_count: None,
                 scaling: scaling.filter(|_| has_load),
-                alarms: described.map(|service| self.policies.alarms(service)).unwrap_or_default(),
+                alarms: described.map(|service| self.policies.alarms(service, has_traffic)).unwrap_or_default(),
             });
             materials.services.insert(name, request);
         }
-        Ok(())
+        materials.notes.extend(self.notes.clone());
+        if self.is_on_aws { self.drop_refused(scenario, materials) } else { Ok(()) }
     }
 }

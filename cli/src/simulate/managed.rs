@@ -1,4 +1,4 @@
-//! Copies the Managed Instances providers and the daemons of a live cluster into a rehearsal. Reads from the controllers; changes nothing.
+//! Copies the Managed Instances providers and the daemons of a live cluster into a rehearsal. Changes nothing.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,8 @@ use drydock_simulator::rehearsal::Materials;
 use drydock_simulator::rehearsal::scenario::{Daemon, ManagedProvider, Scenario};
 
 use super::live::again;
-use crate::client::{Client, Kind};
+use super::origin::{Origin, in_parallel};
+use crate::commands::pages;
 use crate::failure::Failure;
 use crate::load::Shape;
 use crate::load::request::DAEMON_TASK_DEFINITION;
@@ -19,6 +20,8 @@ const PROVIDER: Shape = Shape { wrapper: "managedInstancesProvider", read_only: 
 #[derive(Debug, Default)]
 pub(super) struct Managed {
     pub(super) providers: Vec<ManagedProvider>,
+    /// The cluster's other providers, by name.
+    pub(super) auto_scaling: BTreeMap<String, ecs::AutoScalingGroupProvider>,
     daemons: Vec<Daemon>,
     /// By ARN.
     definitions: BTreeMap<String, RegisterDaemonTaskDefinitionRequest>,
@@ -26,45 +29,51 @@ pub(super) struct Managed {
 }
 
 impl Managed {
-    pub(super) async fn read(client: &Client, cluster: &ecs::Cluster) -> Result<Self, Failure> {
+    pub(super) async fn read(origin: Origin<'_>, cluster: Option<&ecs::Cluster>) -> Result<Self, Failure> {
         let mut managed = Self::default();
-        for name in cluster.capacity_providers.iter().filter(|name| !is_fargate(name)) {
+        let Some(cluster) = cluster else { return Ok(managed) };
+        let calls = cluster.capacity_providers.iter().filter(|name| !is_fargate(name)).map(|name| async move {
             let request =
                 ecs::DescribeCapacityProvidersRequest { capacity_providers: vec![name.clone()], ..Default::default() };
-            let provider = client.ask(Kind::Read, request).await?.capacity_providers.pop();
-            if let Some(configuration) = provider.and_then(|provider| provider.managed_instances_provider) {
-                let request = Some(again(name, &configuration, PROVIDER)?);
-                managed.providers.push(ManagedProvider { name: name.clone(), boot: None, request });
+            origin.optional("the scaling of capacity providers", origin.ask(request).await)
+        });
+        for provider in in_parallel(calls).await?.into_iter().flatten().flat_map(|response| response.capacity_providers)
+        {
+            let name = provider.name().to_owned();
+            if let Some(configuration) = provider.managed_instances_provider {
+                let request = Some(again(&name, &configuration, PROVIDER)?);
+                managed.providers.push(ManagedProvider { name, boot: None, request });
+            } else if let Some(configuration) = provider.auto_scaling_group_provider {
+                managed.auto_scaling.insert(name, configuration);
             }
         }
         // Daemons need such a provider, so controllers of a release without daemons are never asked for them.
         if managed.providers.is_empty() {
             return Ok(managed);
         }
-        let mut request = ecs::ListDaemonsRequest { cluster_arn: cluster.cluster_arn.clone(), ..Default::default() };
-        loop {
-            let page = client.ask(Kind::Read, request.clone()).await?;
-            for summary in &page.daemon_summaries_list {
-                if summary.status() == DaemonStatus::Active {
-                    managed.read_daemon(client, summary.daemon_arn()).await?;
-                }
-            }
-            request.next_token = page.next_token;
-            if request.next_token.is_none() {
-                return Ok(managed);
+        let summaries = pages::all(async |next_token| {
+            let request =
+                ecs::ListDaemonsRequest { cluster_arn: cluster.cluster_arn.clone(), next_token, ..Default::default() };
+            let page = origin.ask(request).await?;
+            Ok((page.daemon_summaries_list, page.next_token))
+        });
+        for summary in origin.optional("daemons", summaries.await)?.iter().flatten() {
+            if summary.status() == DaemonStatus::Active {
+                origin.optional("daemons", managed.read_daemon(origin, summary.daemon_arn()).await)?;
             }
         }
+        Ok(managed)
     }
 
     /// Adds a daemon with the revision that a new instance would get.
-    async fn read_daemon(&mut self, client: &Client, arn: &str) -> Result<(), Failure> {
+    async fn read_daemon(&mut self, origin: Origin<'_>, arn: &str) -> Result<(), Failure> {
         let name = short_name(arn);
         let missing = |part: &str| Failure::Other(format!("the daemon {name} has no {part}"));
         let request = ecs::DescribeDaemonRequest { daemon_arn: Some(arn.to_owned()) };
-        let daemon = client.ask(Kind::Read, request).await?.daemon.ok_or_else(|| missing("description"))?;
+        let daemon = origin.ask(request).await?.daemon.ok_or_else(|| missing("description"))?;
         let request =
             ecs::DescribeDaemonDeploymentsRequest { daemon_deployment_arns: vec![daemon.deployment_arn().to_owned()] };
-        let deployment = client.ask(Kind::Read, request).await?.daemon_deployments.pop();
+        let deployment = origin.ask(request).await?.daemon_deployments.pop();
         let deployment = deployment.ok_or_else(|| missing("deployment"))?;
         let wanted = wanted_revision(&deployment);
         let Some(current) = daemon.current_revisions.iter().find(|revision| Some(revision.arn()) == wanted) else {
@@ -72,12 +81,11 @@ impl Managed {
             return Ok(());
         };
         let request = ecs::DescribeDaemonRevisionsRequest { daemon_revision_arns: vec![current.arn().to_owned()] };
-        let revision =
-            client.ask(Kind::Read, request).await?.daemon_revisions.pop().ok_or_else(|| missing("revision"))?;
+        let revision = origin.ask(request).await?.daemon_revisions.pop().ok_or_else(|| missing("revision"))?;
         let task_definition = revision.daemon_task_definition_arn().to_owned();
         let request =
             ecs::DescribeDaemonTaskDefinitionRequest { daemon_task_definition: Some(task_definition.clone()) };
-        let definition = client.ask(Kind::Read, request).await?.daemon_task_definition;
+        let definition = origin.ask(request).await?.daemon_task_definition;
         let definition = definition.ok_or_else(|| missing("task definition"))?;
         self.definitions.insert(task_definition.clone(), again(name, &definition, DAEMON_TASK_DEFINITION)?);
         let mut deployment_configuration = deployment.deployment_configuration.clone();

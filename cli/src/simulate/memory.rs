@@ -3,14 +3,15 @@
 
 use drydock_proto::control::WatchEventsRequest;
 use drydock_proto::control::event::Detail;
-use drydock_proto::ecs::{DesiredStatus, ListTasksRequest, Task};
+use drydock_proto::ecs::Task;
 use drydock_simulator::rehearsal::Materials;
 use drydock_simulator::rehearsal::pace::{Memory, is_among, repositories};
 
 use super::live::{self, Live};
+use super::origin::{Origin, in_parallel};
+use crate::commands::Context;
 use crate::commands::controller::status;
 use crate::commands::events::{DetailType, Events, Next, SILENCE};
-use crate::commands::{Context, pages};
 use crate::failure::Failure;
 use crate::output::words::now;
 
@@ -23,53 +24,47 @@ const DEFINITIONS_MAX: usize = 200;
 ///
 /// # Errors
 /// Those of the calls.
-pub(super) async fn read(context: &Context, live: &Live, materials: &Materials) -> Result<Memory, Failure> {
+pub(super) async fn read(origin: Origin<'_>, live: &Live, materials: &Materials) -> Result<Memory, Failure> {
     let mut memory = Memory::default();
     memory.now_ms = u64::try_from(now() + 1).unwrap_or_default() * 1_000;
     memory.services.clone_from(&live.described);
     let cpu = |one: &_| live::resource(one, "CPU");
     memory.cpu = live.named.values().map(|one| (one.container_instance_arn().to_owned(), cpu(one))).collect();
-    memory.tasks = tasks(context).await?;
+    memory.tasks = origin.optional("the times of tasks", origin.tasks(TASKS_MAX).await)?.unwrap_or_default();
+    memory.tasks.sort_by_key(|task| std::cmp::Reverse(task.created_at.map(|at| (at.seconds, at.nanos))));
     let repositories = repositories(materials);
     let is_related = |task: &&Task| task.containers.iter().any(|one| is_among(&repositories, one.image()));
-    let mut asked = std::collections::BTreeSet::new();
+    let mut unknown = std::collections::BTreeSet::new();
     for arn in memory.tasks.iter().filter(is_related).map(Task::task_definition_arn) {
-        let definition = match materials.definitions.get(arn) {
-            Some(known) => known.clone(),
-            None if asked.len() >= DEFINITIONS_MAX || !asked.insert(arn) => continue,
-            None => match live::definition(context, arn).await {
-                // It was deleted since.
-                Err(Failure::Ecs { .. }) => continue,
-                read => read?,
-            },
-        };
-        memory.definitions.insert(arn.to_owned(), definition);
+        if let Some(known) = materials.definitions.get(arn) {
+            memory.definitions.entry(arn.to_owned()).or_insert_with(|| known.clone());
+        } else if unknown.len() < DEFINITIONS_MAX {
+            unknown.insert(arn.to_owned());
+        }
     }
-    if !memory.definitions.is_empty() {
-        hear(context, &mut memory).await?;
+    let calls = unknown.into_iter().map(|arn| async move {
+        match live::definition(origin, &arn).await {
+            // It was deleted since.
+            Err(Failure::Ecs { .. } | Failure::AwsRefused { .. }) => Ok(None),
+            result => Ok(Some((arn, result?))),
+        }
+    });
+    memory.definitions.extend(in_parallel(calls).await?.into_iter().flatten());
+    match origin {
+        Origin::Drydock(context) => {
+            let status = status(context).await?;
+            memory.delays = status.delays;
+            if !memory.definitions.is_empty() {
+                hear(context, status.applied_index, &mut memory).await?;
+            }
+        }
+        Origin::Aws(_) => memory.is_aws = true,
     }
     Ok(memory)
 }
 
-/// The newest first.
-async fn tasks(context: &Context) -> Result<Vec<Task>, Failure> {
-    let mut arns = std::collections::BTreeSet::new();
-    for desired in [DesiredStatus::Running, DesiredStatus::Stopped] {
-        let request = ListTasksRequest {
-            cluster: context.in_cluster(),
-            desired_status: Some(desired.into()),
-            ..Default::default()
-        };
-        arns.extend(pages::task_arns(&context.client, request).await?.into_iter().take(TASKS_MAX));
-    }
-    let (mut tasks, _) = pages::tasks(&context.client, &context.cluster, &Vec::from_iter(arns)).await?;
-    tasks.sort_by_key(|task| std::cmp::Reverse(task.created_at.map(|at| (at.seconds, at.nanos))));
-    Ok(tasks)
-}
-
-/// All events of tasks that the controller has kept until now.
-async fn hear(context: &Context, memory: &mut Memory) -> Result<(), Failure> {
-    let until = status(context).await?.applied_index;
+/// All events of tasks that the controller has kept, up to the log entry `until`.
+async fn hear(context: &Context, until: u64, memory: &mut Memory) -> Result<(), Failure> {
     let detail_types = vec![DetailType::Task.spelling()];
     let wishes = WatchEventsRequest { cluster: context.in_cluster(), detail_types, ..Default::default() };
     let mut events = Events::new(&context.client, wishes, Some(0));

@@ -3,6 +3,7 @@
 
 mod actions;
 mod adapt;
+mod aws;
 mod connectors;
 mod draft;
 mod fleets;
@@ -12,6 +13,7 @@ mod managed;
 mod materials;
 mod memory;
 mod numbers;
+mod origin;
 mod play;
 mod policies;
 mod report;
@@ -30,13 +32,16 @@ use drydock_simulator::rehearsal::futures::SEEDS_MAX;
 use drydock_simulator::rehearsal::units::Span;
 use drydock_words::fit;
 
+use crate::arguments::Options;
 use crate::commands::Context;
 use crate::failure::{EXIT_REFUSED, Failure};
 use crate::output::{Format, Screen, print};
 pub use actions::Actions;
 pub(crate) use actions::Next;
+use aws::Aws;
 use draft::Draft;
 pub(crate) use materials::check_definition;
+use origin::Origin;
 use play::{Played, play};
 use story::Told;
 
@@ -53,6 +58,9 @@ pub struct Arguments {
     /// Takes the instances, services and task timings from the live cluster instead of the scenario.
     #[arg(long, group = "what")]
     pub from_cluster: bool,
+    /// Reads the cluster from AWS through your AWS CLI, with Describe and List calls only (see docs/guides/from-aws.md).
+    #[arg(long, group = "what", conflicts_with = "from_cluster")]
+    pub from_aws: bool,
     /// What happens at the beginning.
     #[command(flatten)]
     pub actions: Actions,
@@ -68,7 +76,8 @@ pub struct Arguments {
     /// Writes a self-contained HTML report with plots.
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
-    /// Saves the rehearsal as a scenario that needs no cluster, with its task definitions beside it.
+    /// Saves the rehearsal as a scenario that needs no cluster, with its task definitions beside it. The values of variables are
+    /// omitted.
     #[arg(long, value_name = "FILE")]
     pub write: Option<PathBuf>,
 }
@@ -92,8 +101,24 @@ fn span(text: &str) -> Result<Span, String> {
 pub async fn run_from_cluster(arguments: &Arguments, context: &Context) -> Result<(), Failure> {
     let draft = Draft::read(arguments.scenario.as_deref(), arguments.until)?;
     let deployments = draft::deployments(&arguments.actions)?;
-    let draft = Box::pin(draft.on_cluster(context, &arguments.actions, deployments)).await.map_err(refused)?;
+    let draft =
+        Box::pin(draft.on_cluster(Origin::Drydock(context), &arguments.actions, deployments)).await.map_err(refused)?;
     tell(arguments, draft, &context.screen)
+}
+
+/// Rehearses on a cluster of the user's AWS account.
+///
+/// # Errors
+/// Those of [`run`], and of the AWS CLI.
+pub async fn run_from_aws(arguments: &Arguments, options: &Options, screen: &Screen) -> Result<(), Failure> {
+    let draft = Draft::read(arguments.scenario.as_deref(), arguments.until)?;
+    let deployments = draft::deployments(&arguments.actions)?;
+    let aws = Aws::open(options, screen).await.map_err(refused)?;
+    let draft =
+        Box::pin(draft.on_cluster(Origin::Aws(&aws), &arguments.actions, deployments)).await.map_err(refused)?;
+    // This ends the reports of its progress.
+    drop(aws);
+    tell(arguments, draft, screen)
 }
 
 /// What ECS refuses ends as a wrong scenario does: no expectation is broken by it.
@@ -123,7 +148,7 @@ pub(crate) async fn before_deployment(
 ) -> Result<(), Failure> {
     let deployments = vec![(format!("the deployment to {service}"), service.to_owned(), next)];
     let draft = Draft::read(scenario.as_deref(), None)?;
-    let draft = draft.on_cluster(context, &Actions::default(), deployments).await.map_err(refused)?;
+    let draft = draft.on_cluster(Origin::Drydock(context), &Actions::default(), deployments).await.map_err(refused)?;
     // Meanwhile this thread must go on answering the controller, or the connection is gone when the deployment needs it.
     let screen = context.screen;
     let decided = tokio::task::spawn_blocking(move || decide(draft, &screen)).await;

@@ -1,10 +1,12 @@
 //! Copies the scaling policies and the alarms of a live cluster's services into a rehearsal.
 
-use drydock_proto::ecs::Service;
+use drydock_model::arn::short_name;
+use drydock_proto::ecs::{CreateServiceRequest, Service};
 use drydock_simulator::rehearsal::scenario::Scaling;
+use futures_util::future::try_join;
 use serde_json::{Map, Value, json};
 
-use crate::commands::{Context, tables};
+use super::origin::{Call, Origin};
 use crate::failure::Failure;
 
 /// The fields of responses that a scenario's requests don't have, beside those that start with `State`.
@@ -36,19 +38,33 @@ fn as_request(described: &Value) -> Map<String, Value> {
 }
 
 fn is_for(resource: &Value, service: &Service) -> bool {
-    resource["ResourceId"].as_str() == service.service_arn().rsplit(':').next()
+    // The ARNs of old services don't name their cluster.
+    resource["ResourceId"]
+        == format!("service/{}/{}", short_name(service.cluster_arn()), service.service_name()).as_str()
 }
 
 impl Policies {
-    pub(super) async fn read(context: &Context) -> Result<Self, Failure> {
-        let (client, ecs) = (&context.client, || json!({ "ServiceNamespace": "ecs" }));
-        let list = |operation, field| tables::all(client, "application-autoscaling", operation, ecs(), field);
-        Ok(Self {
-            targets: list("DescribeScalableTargets", "ScalableTargets").await?,
-            policies: list("DescribeScalingPolicies", "ScalingPolicies").await?,
-            actions: list("DescribeScheduledActions", "ScheduledActions").await?,
-            alarms: tables::all(client, "cloudwatch", "DescribeAlarms", json!({}), "MetricAlarms").await?,
-        })
+    pub(super) async fn read(origin: Origin<'_>, services: &[CreateServiceRequest]) -> Result<Self, Failure> {
+        let list = |part: &'static str, call: Call, request: Value, field: &'static str| async move {
+            let items = origin.list(call, request, field).await.or_else(Failure::unless_unimplemented);
+            origin.optional(part, items).map(Option::unwrap_or_default)
+        };
+        let scaling = |call, field| list("auto scaling", call, json!({ "ServiceNamespace": "ecs" }), field);
+        let mut found = Self { targets: scaling(Call::SCALABLE_TARGETS, "ScalableTargets").await?, ..Self::default() };
+        if !found.targets.is_empty() {
+            let policies = scaling(Call::SCALING_POLICIES, "ScalingPolicies");
+            let actions = scaling(Call::SCHEDULED_ACTIONS, "ScheduledActions");
+            (found.policies, found.actions) = Box::pin(try_join(policies, actions)).await?;
+        }
+        // An account can have thousands of alarms.
+        let mut watched =
+            services.iter().filter_map(|service| service.deployment_configuration.as_ref()?.alarms.as_ref());
+        if watched.any(|alarms| !alarms.alarm_names.is_empty())
+            || found.policies.iter().any(|policy| policy["PolicyType"] == "StepScaling")
+        {
+            found.alarms = list("alarms", Call::ALARMS, json!({}), "MetricAlarms").await?;
+        }
+        Ok(found)
     }
 
     pub(super) fn scaling(&self, service: &Service) -> Option<Scaling> {
@@ -67,7 +83,7 @@ impl Policies {
     }
 
     /// The alarms of the service's deployments and step scaling policies. Target tracking creates its alarms again.
-    pub(super) fn alarms(&self, service: &Service) -> Vec<Map<String, Value>> {
+    pub(super) fn alarms(&self, service: &Service, has_traffic: bool) -> Vec<Map<String, Value>> {
         let of_deployments = service
             .deployment_configuration
             .iter()
@@ -83,6 +99,13 @@ impl Policies {
             actions.any(|action| arns.contains(&action))
                 || of_deployments.clone().any(|name| alarm["AlarmName"] == **name)
         };
-        self.alarms.iter().filter(is_used).map(as_request).collect()
+        let mut alarms: Vec<_> = self.alarms.iter().filter(is_used).map(as_request).collect();
+        if !has_traffic {
+            // The data is missing only in the rehearsal, which must not roll a deployment back for that.
+            for alarm in &mut alarms {
+                alarm.retain(|field, value| field != "TreatMissingData" || value.as_str() != Some("breaching"));
+            }
+        }
+        alarms
     }
 }
