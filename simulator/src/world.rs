@@ -147,7 +147,13 @@ pub struct World {
 
 /// Snapshots so often that every night has some.
 fn config() -> Config {
-    Config { snapshot_every_entries: 200, trailing_entries: 30, entry_cache_bytes: 64 * 1024, ..Config::default() }
+    Config {
+        snapshot_every_entries: 200,
+        snapshot_log_factor: 1,
+        trailing_entries: 30,
+        entry_cache_bytes: 64 * 1024,
+        ..Config::default()
+    }
 }
 
 impl World {

@@ -14,6 +14,8 @@ pub const PROPOSALS_IN_FLIGHT_MAX: usize = 4_096;
 /// batch: so batches grow with the load, and each shares one append, one sync and one message to each peer. Two, so that
 /// the disks have the next batch while the answers to the last are on their way.
 pub const BATCHES_IN_FLIGHT_MAX: usize = 2;
+/// Proposals that are always worth a batch of their own. Fewer wait until they are as many as those in flight, or until those are committed.
+pub const FULL_BATCH_PROPOSALS: usize = 128;
 /// Reads that wait for a read index, at most. One more is refused with `Overloaded`.
 pub const READS_WAITING_MAX: usize = 16_384;
 /// Slots of the channel into the driver thread. Full: proposals and reads are refused with `Overloaded`, raft
@@ -61,6 +63,9 @@ pub struct Config {
     pub heartbeat_ticks: usize,
     /// Entries applied since the last snapshot that make one due. Default 10,000.
     pub snapshot_every_entries: u64,
+    /// A snapshot that is due by its entries waits until they are this many times as large as the last snapshot, but not beyond ten
+    /// times `snapshot_every_entries`. Default 4, so that such snapshots take a fifth of the bytes written.
+    pub snapshot_log_factor: u64,
     /// Bytes of entries applied since the last snapshot that make one due, or more where the state is large
     /// ([`SNAPSHOT_PER_LOG`]). Default 24 MiB: a controller that starts applies them again, which takes some seconds.
     pub snapshot_every_bytes: u64,
@@ -90,6 +95,7 @@ impl Default for Config {
             election_ticks: 10,
             heartbeat_ticks: 2,
             snapshot_every_entries: 10_000,
+            snapshot_log_factor: 4,
             snapshot_every_bytes: 24 * 1024 * 1024,
             trailing_entries: 1_000,
             entry_cache_bytes: 4 * 1024 * 1024,

@@ -9,7 +9,8 @@ use super::reads::Read;
 use super::waiters::{Kind, Waiter};
 use super::{Core, Resolved, Tag};
 use crate::config::{
-    BATCHES_IN_FLIGHT_MAX, COMMAND_BYTES_MAX, PROPOSALS_IN_FLIGHT_MAX, READS_WAITING_MAX, UNCOMMITTED_BYTES_MAX,
+    BATCHES_IN_FLIGHT_MAX, COMMAND_BYTES_MAX, FULL_BATCH_PROPOSALS, PROPOSALS_IN_FLIGHT_MAX, READS_WAITING_MAX,
+    UNCOMMITTED_BYTES_MAX,
 };
 use crate::error::{ConfError, ProposeError, ReadError};
 use crate::state_machine::StateMachine;
@@ -64,10 +65,23 @@ impl<S: StateMachine> Core<S> {
         Ok(())
     }
 
-    /// Whether a proposal would be appended, or refused, at the next turn; else it would wait for a batch that is under
-    /// way, and whoever has proposals may as well keep them until the next turn.
+    /// The number of proposals that are worth feeding now, or `None` if any number would have to wait for a commit. The caller may keep
+    /// fewer until the next input or tick.
+    ///
+    /// Each batch costs every replica a sync and several wake-ups. A second batch therefore starts only when it is as large as the one
+    /// in flight, which delays nobody while there are one or two clients.
     #[must_use]
-    pub fn wants_proposals(&self) -> bool {
+    pub fn proposals_wanted(&self) -> Option<usize> {
+        if !self.has_room_for_batch() {
+            return None;
+        }
+        let committed = self.raw.raft.raft_log.committed;
+        let in_flight = self.proposals.batches.back().map_or(0, |last| last.saturating_sub(committed));
+        Some(usize::try_from(in_flight).unwrap_or(usize::MAX).clamp(1, FULL_BATCH_PROPOSALS))
+    }
+
+    /// Whether a proposal would be appended, or refused, at the next turn.
+    fn has_room_for_batch(&self) -> bool {
         !self.leads() || self.batches_in_flight() < BATCHES_IN_FLIGHT_MAX
     }
 
@@ -101,7 +115,7 @@ impl<S: StateMachine> Core<S> {
     pub(super) fn flush_proposals(&mut self) {
         let committed = self.raw.raft.raft_log.committed;
         self.proposals.batches.retain(|last| *last > committed);
-        if self.wants_proposals() {
+        if self.has_room_for_batch() {
             self.append_proposals();
         }
     }

@@ -28,7 +28,8 @@ pub(super) struct Outgoing {
 /// than the log since then is not written out again and again: its size delays the next one, up to ten times the number of
 /// entries, or [`SNAPSHOT_PER_LOG`].
 fn is_due(config: &Config, entries: u64, bytes: u64, size: u64) -> bool {
-    let worthwhile = bytes >= size || entries >= config.snapshot_every_entries * 10;
+    let worthwhile =
+        bytes >= size.saturating_mul(config.snapshot_log_factor) || entries >= config.snapshot_every_entries * 10;
     (entries >= config.snapshot_every_entries && worthwhile)
         || bytes >= config.snapshot_every_bytes.max(size / SNAPSHOT_PER_LOG)
 }
@@ -186,7 +187,8 @@ mod tests {
         let cases = [
             (9_999, MIB, 0, false),
             (10_000, MIB, 0, true),
-            (10_000, MIB, 2 * MIB, false),
+            (10_000, 8 * MIB - 1, 2 * MIB, false),
+            (10_000, 8 * MIB, 2 * MIB, true),
             (100_000, MIB, 2 * MIB, true),
             (100, 24 * MIB - 1, 0, false),
             (100, 24 * MIB, 144 * MIB, true),

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
 
+use bytes::Bytes;
 use crossbeam_channel::{Receiver, Select, Sender, bounded};
 use protobuf::Message as _;
 use raft::eraftpb::{Message, MessageType};
@@ -190,7 +191,7 @@ impl<S: StateMachine, P: Peers> Driver<S, P> {
     /// Takes the proposals that wait, if the core wants them; else blocks until the next input, or the next tick that isn't quiet. Then takes
     /// all inputs that wait, up to the bound. Returns the number of quiet ticks that passed before the inputs.
     fn wait(&mut self) -> Result<u32, Fatal> {
-        let took = self.core.wants_proposals() && self.take_proposals()?;
+        let took = self.take_batch()?;
         let quiet = u32::try_from(self.core.quiet_ticks()).unwrap_or_default();
         let patience = if took { Instant::now() } else { self.ticked + self.config.tick * (quiet + 1) };
         // `recv_deadline` spins and yields before and after it sleeps, which is a tenth of what an idle controller does.
@@ -210,15 +211,23 @@ impl<S: StateMachine, P: Peers> Driver<S, P> {
             next = if taken < INPUTS_PER_LOOP_MAX { self.commands.try_recv().ok() } else { None };
         }
         // A commit may just have made room for the next batch.
-        if !took && self.core.wants_proposals() {
-            self.take_proposals()?;
+        if !took {
+            self.take_batch()?;
         }
         Ok(slept)
     }
 
-    /// Feeds all proposals that wait; `false`: there are none, and the next one wakes this thread.
-    fn take_proposals(&mut self) -> Result<bool, Fatal> {
-        let proposals = self.intake.take();
+    /// Feeds the proposals that wait, if they are worth a batch. Returns whether they were.
+    fn take_batch(&mut self) -> Result<bool, Fatal> {
+        match self.core.proposals_wanted() {
+            Some(minimum) => self.take_proposals(minimum),
+            None => Ok(false),
+        }
+    }
+
+    /// Feeds all proposals that wait. Returns `false` if they are fewer than `minimum`; this thread is then woken when there are enough.
+    fn take_proposals(&mut self, minimum: usize) -> Result<bool, Fatal> {
+        let proposals = self.intake.take(minimum);
         let some = !proposals.is_empty();
         for Proposal { payload, reply } in proposals {
             let tag = self.waiting.add(Waiter::Propose(reply));
@@ -229,11 +238,13 @@ impl<S: StateMachine, P: Peers> Driver<S, P> {
 
     fn take(&mut self, command: Command) -> Result<(), Fatal> {
         let input = match command {
-            Command::Proposals => return self.take_proposals().map(drop),
+            Command::Proposals => return self.take_proposals(1).map(drop),
             Command::Read { reply } => Input::Read { tag: self.waiting.add(Waiter::Read(reply)) },
             Command::Step { message } => {
                 self.shared.release(message.len());
-                match Message::parse_from_bytes(&message) {
+                // The entries share the message's buffer, so it must have no spare capacity that the cache's bound would miss.
+                let buffer = Bytes::from(message.into_boxed_slice());
+                match Message::parse_from_carllerche_bytes(&buffer) {
                     Ok(message) => Input::Step(message),
                     Err(error) => {
                         tracing::warn!(%error, "a peer's message can't be read; dropped");
@@ -265,7 +276,7 @@ impl<S: StateMachine, P: Peers> Driver<S, P> {
             return Ok(slept > 0);
         }
         self.ticked += self.config.tick * ticks;
-        self.take_proposals()?;
+        self.take_proposals(1)?;
         self.core.tick(u64::from(ticks).min(self.config.ticks_per_turn_max() - u64::from(slept)));
         Ok(true)
     }

@@ -22,8 +22,8 @@ pub(super) struct Intake<O>(Mutex<Waiting<O>>);
 struct Waiting<O> {
     proposals: Vec<Proposal<O>>,
     bytes: usize,
-    /// The driver looked, found nothing, and wants to be woken by the next one.
-    wanted: bool,
+    /// The driver found too few proposals, and wants to be woken when there are this many.
+    wanted: Option<usize>,
     /// The driver has ended.
     closed: bool,
 }
@@ -40,7 +40,7 @@ pub(super) enum Pushed<O> {
 
 impl<O> Default for Intake<O> {
     fn default() -> Self {
-        Self(Mutex::new(Waiting { proposals: Vec::new(), bytes: 0, wanted: false, closed: false }))
+        Self(Mutex::new(Waiting { proposals: Vec::new(), bytes: 0, wanted: None, closed: false }))
     }
 }
 
@@ -69,13 +69,18 @@ impl<O> Intake<O> {
         }
         waiting.bytes += payload.len();
         waiting.proposals.push(Proposal { payload, reply });
-        if std::mem::take(&mut waiting.wanted) { Pushed::Wake } else { Pushed::Waits }
+        let count = waiting.proposals.len();
+        if waiting.wanted.take_if(|wanted| count >= *wanted).is_some() { Pushed::Wake } else { Pushed::Waits }
     }
 
-    /// All that wait, in their order. If there are none, the next one will wake the driver.
-    pub(super) fn take(&self) -> Vec<Proposal<O>> {
+    /// All proposals in their order, or none if they are fewer than `minimum`. The one that completes that number then wakes the driver.
+    pub(super) fn take(&self, minimum: usize) -> Vec<Proposal<O>> {
         let mut waiting = self.lock();
-        waiting.wanted = waiting.proposals.is_empty();
+        if waiting.proposals.len() < minimum {
+            waiting.wanted = Some(minimum);
+            return Vec::new();
+        }
+        waiting.wanted = None;
         waiting.bytes = 0;
         std::mem::take(&mut waiting.proposals)
     }
@@ -109,12 +114,23 @@ mod tests {
     fn only_a_driver_that_found_nothing_is_woken_and_only_once() {
         let intake = Intake::default();
         assert_eq!(push(&intake, 1), "waits");
-        assert_eq!(intake.take().len(), 1);
+        assert_eq!(intake.take(1).len(), 1);
         // It found something, and will look again by itself.
         assert_eq!(push(&intake, 1), "waits");
-        assert_eq!(intake.take().len(), 1);
-        assert_eq!(intake.take().len(), 0);
+        assert_eq!(intake.take(1).len(), 1);
+        assert_eq!(intake.take(1).len(), 0);
         assert_eq!([push(&intake, 1), push(&intake, 1)], ["wake", "waits"]);
+    }
+
+    #[test]
+    fn too_few_proposals_stay_until_they_are_enough_or_the_driver_asks_for_fewer() {
+        let intake = Intake::default();
+        push(&intake, 1);
+        assert_eq!(intake.take(3).len(), 0);
+        assert_eq!([push(&intake, 1), push(&intake, 1), push(&intake, 1)], ["waits", "wake", "waits"]);
+        assert_eq!(intake.take(5).len(), 0);
+        assert_eq!(intake.take(4).len(), 4);
+        assert!((0..5).all(|_| push(&intake, 1) == "waits"), "the driver no longer waits for five");
     }
 
     #[test]
@@ -122,12 +138,12 @@ mod tests {
         let intake = Intake::default();
         assert_eq!(push(&intake, INPUT_BYTES_QUEUED_MAX), "waits");
         assert_eq!(push(&intake, 1), "overloaded");
-        intake.take();
+        intake.take(1);
         for _ in 0..PROPOSALS_IN_FLIGHT_MAX {
             assert_eq!(push(&intake, 1), "waits");
         }
         assert_eq!(push(&intake, 1), "overloaded");
-        intake.take();
+        intake.take(1);
         let (tell, told) = std::sync::mpsc::channel();
         let reply = Reply::new(move |result: Result<Applied<()>, ProposeError>| {
             let _ = tell.send(result.err());

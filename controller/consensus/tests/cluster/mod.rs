@@ -11,6 +11,7 @@
     unreachable_pub
 )]
 
+mod batches;
 mod checks;
 mod members;
 mod replica;

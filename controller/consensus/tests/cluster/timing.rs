@@ -7,7 +7,7 @@ use super::seeds;
 use super::world::{Faults, World};
 
 /// An idle cluster, with its leader and a follower.
-fn idle(seed: u64, config: Config) -> (World, RaftId, RaftId) {
+pub fn idle(seed: u64, config: Config) -> (World, RaftId, RaftId) {
     let mut world = World::new(seed, 3, 0, config, Faults::none());
     world.run_until(5_000, "a leader", |world| world.leader().is_some());
     world.run(1_000);

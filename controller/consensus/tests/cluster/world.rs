@@ -114,6 +114,7 @@ pub struct World {
 pub fn small() -> Config {
     Config {
         snapshot_every_entries: 60,
+        snapshot_log_factor: 1,
         trailing_entries: 10,
         entry_cache_bytes: 600,
         promote_gap_entries: 8,
