@@ -18,6 +18,7 @@ use drydock_state::{Command, DeploymentKey, Outcome, State};
 use self::balancers::Balancers;
 use self::daemons::Daemons;
 use self::monitoring::Monitoring;
+use super::behaviour::Behaviours;
 use super::check::Fault;
 use super::fleet::Fleet;
 use super::notes::notes;
@@ -26,6 +27,7 @@ use super::record::{Costs, Kind, Record, Sample};
 use super::scenario::{Begin, Crash, Scenario};
 use super::script::{Act, DueLook, Script};
 use super::summary::Tally;
+use super::symptoms::Symptoms;
 use super::units::{Dollars, Span};
 use super::users::Users;
 use super::verdict::Judge;
@@ -72,6 +74,7 @@ pub(crate) struct Director<'a> {
     judge: Judge<'a>,
     tally: Tally,
     users: Users<'a>,
+    symptoms: Symptoms<'a>,
     balancers: Balancers,
     monitoring: Monitoring,
     daemons: Daemons,
@@ -119,7 +122,8 @@ impl<'a> Director<'a> {
             observer: Observer::default(),
             judge: Judge::new(scenario),
             tally: Tally::default(),
-            users: Users::of(scenario),
+            users: Users::of(scenario, materials),
+            symptoms: Symptoms::new(Behaviours::of(scenario, materials)),
             balancers: Balancers::default(),
             daemons: Daemons::default(),
             fleet_problems: BTreeMap::new(),
@@ -412,19 +416,22 @@ impl<'a> Director<'a> {
         }
         self.world.sound()?;
         let costs = self.samples.last().map(|sample| sample.costs).unwrap_or_default();
+        let managed_instances = self.managed_instances(self.scenario.until).collect();
+        let traffic = self.users.close(self.scenario.until);
         let mut record = Record {
             title: self.scenario.title.clone(),
             seed: self.seed,
             until: self.scenario.until,
             lines: Vec::new(),
             lines_left_out: 0,
-            managed_instances: self.managed_instances(self.scenario.until).collect(),
+            managed_instances,
             samples: self.samples,
             deployments: Vec::new(),
             unsteady: Vec::new(),
             began_unsteady,
             summary: Vec::new(),
-            requests: self.users.close(self.scenario.until),
+            requests: traffic.requests,
+            facts: self.symptoms.close(&self.seen, EPOCH_MS + self.begun + until, traffic.losses),
             costs,
             refused: self.refused,
             verdicts: Vec::new(),
@@ -461,6 +468,8 @@ impl<'a> Director<'a> {
                 self.seen = entry.state.clone();
                 self.tell_of_daemons(at);
                 self.observer.ends(at, &entry.state, &entry.dirty);
+                self.symptoms.see(&entry.state, &entry.dirty);
+                self.users.note_changes(&entry.state, &entry.dirty);
                 self.tally.count_changed(&entry.state, &entry.dirty, &dark);
                 self.look(at, &dark);
                 self.show(at, false);

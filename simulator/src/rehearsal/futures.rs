@@ -1,11 +1,12 @@
 //! What many seeds make of one scenario: the different ways in which each service fares, and how often each expectation holds. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
 use super::check::Fault;
-use super::record::{Kind, Record, Summary, Unsteady, Verdict};
+use super::facts::Facts;
+use super::record::{DeploymentRecord, Kind, Line, Record, Summary, Unsteady, Verdict};
 use super::units::Span;
 
 /// Most seeds of one rehearsal.
@@ -20,10 +21,20 @@ const QUIET_MS: u64 = 10_000;
 /// What is kept of one seed's record.
 #[derive(Debug, Clone)]
 pub struct Ending {
-    seed: u64,
+    /// The seed.
+    pub seed: u64,
     /// With what happened to each, in words.
     services: Vec<(Summary, Vec<String>)>,
-    verdicts: Vec<Verdict>,
+    /// The result of each expectation.
+    pub verdicts: Vec<Verdict>,
+    /// The deployments that were in progress.
+    pub deployments: Vec<DeploymentRecord>,
+    /// The lines about the deployments of daemons.
+    pub daemon_lines: Vec<Line>,
+    /// The material for a diagnosis, by service.
+    pub facts: BTreeMap<String, Facts>,
+    /// The services that weren't in steady state at the beginning, and that no event names.
+    pub unsteady_before: BTreeSet<String>,
     /// What the scenario wanted done and wasn't.
     pub refused: Vec<Fault>,
     /// Whether a longer rehearsal would show no more of what the script did.
@@ -108,8 +119,22 @@ impl Ending {
             seed: record.seed,
             services: record.summary.iter().map(marked).collect(),
             verdicts: record.verdicts.clone(),
+            deployments: record.deployments.clone(),
+            daemon_lines: record.lines.iter().filter(|line| line.kind == Kind::Daemon).cloned().collect(),
+            facts: record.facts.clone(),
+            unsteady_before: record
+                .unsteady
+                .iter()
+                .filter(|time| is_left(time))
+                .map(|time| time.service.clone())
+                .collect(),
             refused: record.refused.clone(),
         }
+    }
+
+    /// The numbers of each service.
+    pub fn summaries(&self) -> impl Iterator<Item = &Summary> {
+        self.services.iter().map(|(summary, _)| summary)
     }
 }
 

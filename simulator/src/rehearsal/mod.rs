@@ -8,9 +8,11 @@
 //!
 //! One seed and one scenario give one record, byte for byte.
 
+mod behaviour;
 pub mod check;
 mod director;
 pub mod estimate;
+pub mod facts;
 mod fleet;
 pub mod futures;
 mod notes;
@@ -23,6 +25,7 @@ mod record;
 pub mod scenario;
 mod script;
 mod summary;
+mod symptoms;
 pub mod units;
 mod users;
 mod verdict;

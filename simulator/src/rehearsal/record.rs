@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::check::Fault;
+use super::facts::Facts;
 use super::units::{Dollars, Span};
 
 /// All of it.
@@ -42,6 +43,9 @@ pub struct Record {
     pub refused: Vec<Fault>,
     /// What came of each expectation.
     pub verdicts: Vec<Verdict>,
+    /// The material for a diagnosis, by service.
+    #[serde(skip)]
+    pub facts: BTreeMap<String, Facts>,
 }
 
 /// What a line is about.
@@ -269,6 +273,20 @@ pub enum Failure {
     Error,
     /// The tasks got more than they take.
     TooMany,
+    /// No target was healthy, so they went to a task that was still starting.
+    NotReady,
+    /// They were in flight when their target's deregistration delay ended.
+    Cut,
+    /// They were in flight when their container's `stopTimeout` ended.
+    Killed,
+}
+
+impl Failure {
+    /// Whether no task could have answered.
+    #[must_use]
+    pub const fn is_outage(self) -> bool {
+        matches!(self, Self::NoTask | Self::NotReady)
+    }
 }
 
 impl Requested {

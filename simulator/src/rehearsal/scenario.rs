@@ -204,6 +204,8 @@ pub struct Requests {
     pub a_second: Option<Rate>,
     /// How long one takes. 100ms where nothing is said.
     pub takes: Option<Span>,
+    /// How long the slowest requests take. The default is `takes`.
+    pub longest: Option<Span>,
 }
 
 /// A point of a load.
