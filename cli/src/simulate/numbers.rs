@@ -1,13 +1,36 @@
 //! The numbers of a rehearsal in words: those of one seed, and the futures of many. Pure.
 
 use drydock_simulator::rehearsal::futures::{Future, Odds, Prospect};
-use drydock_simulator::rehearsal::units::Span;
+use drydock_simulator::rehearsal::units::{Prediction, Span};
 use drydock_simulator::rehearsal::{Summary, Verdict};
 
 use super::text::lasting;
 
 /// Times below so many milliseconds are told with tenths.
 const TENTHS_BELOW_MS: u64 = 9_950;
+/// The verdict gives times below this many milliseconds with tenths, because rounding would distort a short range.
+const VERDICT_TENTHS_BELOW_MS: u64 = 20_000;
+
+/// A time in the unit of ECS's settings: `0.1 s`, `5 s`, `330 s`.
+pub(super) fn seconds(time: Span) -> String {
+    format!("{} s", figure(time))
+}
+
+/// `9.6 to 13.2 s (median 11.4 s)`.
+pub(super) fn predicted(prediction: Prediction) -> String {
+    format!("{} to {} (median {})", figure(prediction.low), seconds(prediction.high), seconds(prediction.median))
+}
+
+fn figure(time: Span) -> String {
+    let tenths = (time.0 + 50) / 100;
+    if tenths == 0 && time.0 > 0 {
+        format!("0.{:03}", time.0)
+    } else if time.0 < VERDICT_TENTHS_BELOW_MS && !tenths.is_multiple_of(10) {
+        format!("{}.{}", tenths / 10, tenths % 10)
+    } else {
+        ((time.0 + 500) / 1_000).to_string()
+    }
+}
 
 /// `web: steady after 11 s; 6 to 12 running, 6 to 7 healthy`.
 pub(super) fn of_one(seen: &Summary) -> String {

@@ -12,6 +12,7 @@ use serde::Serialize;
 use super::draft::{Draft, LENGTHS};
 use super::story::{self, Told};
 use super::text::lasting;
+use super::verdict::Verdict;
 use super::waits::{WaitedFor, Waits};
 use crate::failure::Failure;
 use crate::output::Screen;
@@ -19,11 +20,14 @@ use crate::output::reminder::Reminder;
 
 /// A rehearsal that takes longer than this, in milliseconds, says so before it begins.
 const TOLD_FROM_MS: u64 = 5_000;
+/// The seeds that give a useful range of durations.
+const RANGE_SEEDS: u32 = 10;
 
 /// What came of a rehearsal: all of it with the first seed, and the futures where there were more.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Played {
+    pub(super) verdict: Verdict,
     #[serde(flatten)]
     pub(super) record: Record,
     pub(super) waited_for: Vec<WaitedFor>,
@@ -31,29 +35,37 @@ pub(super) struct Played {
     pub(super) futures: Option<Futures>,
     #[serde(skip)]
     pub(super) story: Vec<Told>,
+    /// Whether the expectations are the defaults, so that the verdict decides the exit code too.
+    #[serde(skip)]
+    pub(super) has_default_expectations: bool,
+    /// Whether the user left the number of seeds open.
+    #[serde(skip)]
+    pub(super) has_default_seeds: bool,
 }
 
 impl Played {
-    /// That expectations didn't hold, with any seed, in words.
+    /// Why the rehearsal ends with exit code 1, if it does.
     pub(super) fn broken(&self) -> Option<String> {
         let broken = match &self.futures {
             Some(futures) => futures.verdicts.iter().filter(|odds| !odds.verdict.held).count(),
             None => self.record.verdicts.iter().filter(|verdict| !verdict.held).count(),
         };
         match broken {
-            0 => None,
+            0 => (self.has_default_expectations && !self.verdict.passed).then(|| "a problem was found".to_owned()),
             1 => Some("an expectation wasn't met".to_owned()),
             many => Some(format!("{many} expectations weren't met")),
         }
     }
 }
 
-/// Plays it with so many `seeds` from the first on. One that is open-ended has its length then.
+/// Plays a draft with consecutive seeds. Without a count, they are enough for a range, unless one run takes a second or more. An open-ended
+/// draft has its length afterwards.
 ///
 /// # Errors
 /// It can't be played.
-pub(super) fn play(draft: &mut Draft, first: u64, seeds: u32, screen: &Screen) -> Result<Played, Failure> {
+pub(super) fn play(draft: &mut Draft, first: u64, seed_count: Option<u32>, screen: &Screen) -> Result<Played, Failure> {
     let Estimate { tasks, instances, time, memory_mib, .. } = estimate(&draft.scenario, &draft.materials);
+    let mut seeds = seed_count.unwrap_or(if time == Span(0) { RANGE_SEEDS } else { 1 });
     if time.0 * u64::from(seeds) >= TOLD_FROM_MS {
         let time = lasting(Span(time.0 * u64::from(seeds)));
         screen.note(&format!(
@@ -75,6 +87,10 @@ pub(super) fn play(draft: &mut Draft, first: u64, seeds: u32, screen: &Screen) -
         if goes_on(&endings) {
             continue;
         }
+        // A deployment that never ends has no range, and each of its runs simulates hours of failing tasks.
+        if seed_count.is_none() && draft.open_ended && endings.iter().any(|ending| !ending.is_over) {
+            seeds = 1;
+        }
         let others: Vec<u64> = (1..u64::from(seeds)).map(|more| first.wrapping_add(more)).collect();
         endings.extend(all(draft, &others, memory_mib)?);
         if goes_on(&endings) {
@@ -87,7 +103,17 @@ pub(super) fn play(draft: &mut Draft, first: u64, seeds: u32, screen: &Screen) -
         }
         let (waited_for, failures) = waits.into_all();
         let (story, futures) = (story::of(&record, &failures), (seeds > 1).then(|| Futures::of(&endings)));
-        return Ok(Played { record, waited_for, futures, story });
+        let verdict = Verdict::of(&draft.scenario, &endings);
+        let has_default_expectations = !draft.expect.is_empty();
+        return Ok(Played {
+            verdict,
+            record,
+            waited_for,
+            futures,
+            story,
+            has_default_expectations,
+            has_default_seeds: seed_count.is_none(),
+        });
     }
 }
 

@@ -1,4 +1,4 @@
-//! What happened in a rehearsal and why, in sentences: what its report begins with, and what a terminal shows last. Pure.
+//! What happened in a rehearsal and why, in sentences, for its report and the end of its timeline. Pure.
 
 use std::collections::BTreeMap;
 
@@ -47,7 +47,7 @@ pub(super) fn of(record: &Record, failures: &Failures) -> Vec<Told> {
         .chain(requests)
         .chain(scaling(record))
         .chain(deployments)
-        .chain(daemons(record))
+        .chain(daemons(&record.lines))
         .chain(unsteady)
         .map(told)
         .collect();
@@ -106,9 +106,9 @@ fn scaling(record: &Record) -> impl Iterator<Item = (bool, String)> {
 }
 
 /// A sentence for the last status of each daemon deployment. Its lines have the form `TITLE: STATUS[: REASON]`.
-fn daemons(record: &Record) -> impl Iterator<Item = (bool, String)> {
+pub(super) fn daemons(lines: &[Line]) -> impl Iterator<Item = (bool, String)> {
     let mut last_statuses = BTreeMap::new();
-    for line in record.lines.iter().filter(|line| line.kind == Kind::Daemon) {
+    for line in lines.iter().filter(|line| line.kind == Kind::Daemon) {
         last_statuses.extend(line.text.split_once(": ").map(|(title, status)| (title, (line.at, status))));
     }
     last_statuses.into_iter().map(|(title, (at, status))| {
@@ -130,6 +130,9 @@ fn requests(seen: &Requested) -> (bool, String) {
             Failure::Gone => "because their task had stopped or its machine had lost power",
             Failure::Error => "with an application error",
             Failure::TooMany => "because the tasks were overloaded",
+            Failure::NotReady => "because their task wasn't ready",
+            Failure::Cut => "because they outlasted the deregistration delay",
+            Failure::Killed => "because they outlasted the stopTimeout",
         };
         if reasons.len() == 1 { why.to_owned() } else { format!("{} {why}", grouped(**count)) }
     });
@@ -141,7 +144,7 @@ fn requests(seen: &Requested) -> (bool, String) {
 }
 
 /// `2,430,000`.
-fn grouped(number: u64) -> String {
+pub(super) fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let comma = |at: usize| at > 0 && (digits.len() - at).is_multiple_of(3);
     digits.char_indices().flat_map(|(at, digit)| comma(at).then_some(',').into_iter().chain([digit])).collect()
@@ -236,6 +239,7 @@ mod tests {
             costs: Costs::default(),
             refused: Vec::new(),
             verdicts: Vec::new(),
+            facts: std::collections::BTreeMap::new(),
         };
         let told: Vec<String> = of(&record, &Failures::new()).into_iter().map(|told| told.text).collect();
         assert_eq!(

@@ -1,15 +1,82 @@
-//! A rehearsal for people who read it in a terminal: the timeline, the sums, the verdicts.
+//! A rehearsal as text: the verdict, and then either its notes or its timeline, the sums and the expectations.
 
 use drydock_simulator::rehearsal::futures::Futures;
 use drydock_simulator::rehearsal::units::Span;
 use drydock_simulator::rehearsal::{Kind, Record};
+use drydock_words::fit::short_ids;
 
+use super::play::Played;
 use super::story::Told;
 use super::{fleets, numbers};
+use crate::failure::Failure;
+use crate::output::{Screen, print};
+
+/// The notes that are shown without the timeline. The rest are counted.
+const NOTES_MAX: usize = 8;
+
+/// Prints a rehearsal. Unless a flag decides, only a pipe gets the timeline, because scripts search it.
+pub(super) fn show(played: &Played, screen: &Screen, wants_timeline: Option<bool>) -> Result<(), Failure> {
+    let Played { record, story, futures, .. } = played;
+    if !wants_timeline.unwrap_or(!screen.is_for_people()) {
+        return screen.text(&short_form(played));
+    }
+    if screen.is_for_people() {
+        return screen.text(&short_ids(&format!(
+            "{}\n{}",
+            verdict(played),
+            for_people(record, story, futures.as_ref())
+        )));
+    }
+    // A script that didn't ask for several seeds searches the results of one, unless those would hide a failure.
+    let adds_failure = |futures: &Futures| {
+        futures.verdicts.iter().zip(&record.verdicts).any(|(all, first)| first.held && !all.verdict.held)
+    };
+    let futures = futures.as_ref().filter(|futures| !played.has_default_seeds || adds_failure(futures));
+    print(&format!("{}\n{}", verdict(played), timeline(record, futures)))
+}
+
+/// The text that precedes a real deployment.
+#[must_use]
+pub(super) fn in_short(played: &Played) -> String {
+    let hint = "\nhint: to rehearse the fix, pass its flags to drydock simulate --deploy\n";
+    short_form(played) + if played.verdict.suggests_flags() { hint } else { "" }
+}
+
+fn verdict(played: &Played) -> String {
+    let details: String = played.verdict.details.iter().map(|line| format!("- {line}\n")).collect();
+    let is_tolerated = !played.verdict.passed && played.broken().is_none() && played.record.refused.is_empty();
+    let remark = if is_tolerated { "- No expectation of the scenario failed, so the exit code is 0.\n" } else { "" };
+    format!("{}\n{details}{remark}", played.verdict.sentence)
+}
+
+/// The verdict with its assumptions and numbers.
+fn short_form(played: &Played) -> String {
+    let futures = played.futures.as_ref();
+    // The cost only has a meaning over the length that a scenario has chosen.
+    let numbers =
+        if played.has_default_expectations { results(&played.record, futures) } else { sums(&played.record, futures) };
+    verdict(played) + &short_ids(&short_times(&(notes(&played.record) + &numbers)))
+}
+
+/// The notes, beginning with those that mention a deployed service or its family.
+fn notes(record: &Record) -> String {
+    let is_deployed = |word: &str| {
+        record.deployments.iter().any(|row| row.service == word || row.task_definition.split(':').next() == Some(word))
+    };
+    let mut notes: Vec<&str> =
+        record.lines.iter().filter(|line| line.kind == Kind::Note).map(|line| line.text.as_str()).collect();
+    notes.sort_by_cached_key(|note| !note.split([' ', ':']).any(is_deployed));
+    let shown: String = notes.iter().take(NOTES_MAX).map(|note| format!("note: {note}\n")).collect();
+    match notes.len() {
+        0 => shown,
+        1..=NOTES_MAX => format!("\n{shown}"),
+        count => format!("\n{shown}… and {} more, which drydock simulate --timeline shows\n", count - NOTES_MAX),
+    }
+}
 
 /// For whoever reads it on a terminal: in short, and behind the timeline what happened and why.
 #[must_use]
-pub(super) fn for_people(record: &Record, story: &[Told], futures: Option<&Futures>) -> String {
+fn for_people(record: &Record, story: &[Told], futures: Option<&Futures>) -> String {
     let story: String = story.iter().map(|told| format!("- {}\n", told.text)).collect();
     // What stands behind the times begins in one column.
     let width = record.lines.iter().map(|line| clock(line.at).len()).max().unwrap_or_default();
@@ -19,7 +86,7 @@ pub(super) fn for_people(record: &Record, story: &[Told], futures: Option<&Futur
 
 /// All of it, as programs may search it.
 #[must_use]
-pub(super) fn timeline(record: &Record, futures: Option<&Futures>) -> String {
+fn timeline(record: &Record, futures: Option<&Futures>) -> String {
     let unsteady = record.unsteady.iter().filter(|time| !super::story::is_routine_scaling(record, time)).map(|time| {
         let until = match time.until {
             Some(until) => format!("until {until}"),
@@ -33,14 +100,6 @@ pub(super) fn timeline(record: &Record, futures: Option<&Futures>) -> String {
         .map(|seen| format!("\n{} of {} requests to {} failed", seen.all_failed(), seen.sent, seen.service));
     let told: String = unsteady.chain(requests).collect();
     format!("{}{told}{}", lines(record, |at| at.to_string()), sums(record, futures))
-}
-
-/// Without the timeline: what is assumed, what went wrong, and what comes of it.
-#[must_use]
-pub(super) fn in_short(record: &Record, story: &[Told], futures: Option<&Futures>) -> String {
-    let notes = record.lines.iter().filter(|line| line.kind == Kind::Note).map(|line| format!("note: {}\n", line.text));
-    let wrong = story.iter().filter(|told| told.wrong).map(|told| format!("- {}\n", told.text));
-    short_times(&format!("{}{}", notes.chain(wrong).collect::<String>(), results(record, futures)))
 }
 
 /// `2:30`, `1:02:30`, with tenths where there are some.

@@ -6,9 +6,10 @@ mod sections;
 use drydock_simulator::rehearsal::units::Span;
 use drydock_simulator::rehearsal::{Kind, Record};
 
+use super::numbers;
+use super::play::Played;
 use super::story::Told;
 use super::text::clock;
-use super::waits::WaitedFor;
 use plot::{Frame, Mark, escaped};
 
 /// Marks of the script on plots; later ones are told by the list of events alone.
@@ -23,8 +24,11 @@ const MARKS_SIDE_BY_SIDE: u64 = 120;
 /// The page's look, light and dark.
 const STYLE: &str = include_str!("style.css");
 
-/// The whole page.
-pub(super) fn page(record: &Record, waits: &[WaitedFor], story: &[Told]) -> String {
+/// The whole page. The verdict covers all seeds, and the rest shows the first.
+pub(super) fn page(played: &Played) -> String {
+    let record = &played.record;
+    let summaries = record.summary.iter().map(|summary| Told { wrong: false, text: numbers::of_one(summary) + "." });
+    let story: Vec<Told> = played.story.iter().cloned().chain(summaries).collect();
     let title = escaped(record.title.as_deref().unwrap_or("A rehearsal"));
     let (from, until) = eventful(record);
     let frame = Frame::new(from, until, marks(record));
@@ -34,7 +38,8 @@ pub(super) fn page(record: &Record, waits: &[WaitedFor], story: &[Told]) -> Stri
         clock(record.until),
         record.seed,
     );
-    body.push_str(&sections::happened(story));
+    body.push_str(&sections::verdict(&played.verdict));
+    body.push_str(&sections::happened(&story));
     body.push_str(&sections::verdicts(record));
     body.push_str(&sections::script(&frame));
     body.push_str(&sections::requests(record, &frame));
@@ -42,7 +47,7 @@ pub(super) fn page(record: &Record, waits: &[WaitedFor], story: &[Told]) -> Stri
     body.push_str(&sections::zones(record, &frame));
     body.push_str(&sections::managed_instances(record, &frame));
     body.push_str(&sections::steady(record, &frame));
-    body.push_str(&sections::deployments(record, waits, &frame));
+    body.push_str(&sections::deployments(record, &played.waited_for, &frame));
     body.push_str(&sections::costs(record, &frame));
     body.push_str(&sections::events(record));
     format!(

@@ -10,6 +10,7 @@ use super::plot::{Frame, Row, Series, Shape, escaped};
 use crate::simulate::fleets;
 use crate::simulate::story::Told;
 use crate::simulate::text::{between, clock, lasting, short_times, word};
+use crate::simulate::verdict::Verdict;
 use crate::simulate::waits::WaitedFor;
 
 /// Nano-dollars of a dollar.
@@ -74,7 +75,15 @@ fn duration(time: Span) -> String {
 /// Of more than so much the beginning only counts.
 const TOLD_MAX: usize = 12;
 
-/// What happened, and why: what somebody wants to know who opens the page.
+/// The verdict, with its further lines.
+pub(super) fn verdict(verdict: &Verdict) -> String {
+    let class = if verdict.passed { "held" } else { "broken" };
+    let items: String = verdict.details.iter().map(|line| format!("<li>{}</li>", escaped(line))).collect();
+    let list = if items.is_empty() { items } else { format!("<ul class=\"happened\">{items}</ul>") };
+    format!("<h2>Verdict</h2><p class=\"{class}\">{}</p>{list}", escaped(&verdict.sentence))
+}
+
+/// What happened with the first seed, and why.
 pub(super) fn happened(story: &[Told]) -> String {
     let line = |told: &Told| {
         let class = if told.wrong { " class=\"wrong\"" } else { "" };
