@@ -10,8 +10,9 @@ use drydock_model::registry::is_ecr;
 use drydock_node_agent::runtime::docker::stored_login;
 use drydock_proto::ecs::{ContainerDefinition, Task};
 use drydock_simulator::rehearsal::Materials;
+use drydock_simulator::rehearsal::pace::hazards::SIMULATED_ID_CHARS;
 use drydock_simulator::rehearsal::scenario::{Image, Scenario};
-use drydock_simulator::rehearsal::units::{Span, SpanRange};
+use drydock_simulator::rehearsal::units::Span;
 use futures_util::future::join_all;
 
 use super::live::Live;
@@ -25,8 +26,6 @@ const REFUSAL: Span = Span(20);
 const CANNOT_PULL: &str = "CannotPullContainerError: ";
 /// Containers of the cluster that are looked for in this machine's Docker.
 const LOOKS_MAX: usize = 20;
-/// The length of a simulated container's id. Docker's are twice as long.
-const SIMULATED_ID_CHARS: usize = 32;
 
 /// What is found out.
 enum Answer {
@@ -39,8 +38,14 @@ enum Answer {
 }
 
 /// Notes of each image that is deployed and doesn't run now whether it is there; one that isn't can't be pulled in the rehearsal.
-/// `tasks` are those that the cluster remembers, the newest first.
-pub(super) async fn ask(live: &Live, tasks: &[Task], scenario: &Scenario, materials: &mut Materials) {
+/// `tasks` are those that the cluster remembers, the newest first. Drydock's own registry lacks the images in `unpushed`.
+pub(super) async fn ask(
+    live: &Live,
+    tasks: &[Task],
+    unpushed: &[String],
+    scenario: &mut Scenario,
+    materials: &mut Materials,
+) {
     let running = tasks.iter().filter(|task| task.last_status() == "RUNNING").flat_map(|task| &task.containers);
     let running: BTreeSet<&str> = running.map(|container| container.image()).collect();
     let deployed = scenario.events.iter().filter_map(|event| event.deploy.as_ref()?.task_definition.as_ref());
@@ -53,7 +58,8 @@ pub(super) async fn ask(live: &Live, tasks: &[Task], scenario: &Scenario, materi
     if new.is_empty() {
         return;
     }
-    let docker = if may_use_docker(live, tasks) {
+    let needs_images = may_use_docker(live, tasks);
+    let docker = if needs_images {
         engine().await.map_err(|why| format!("Docker isn't available on this machine ({why})"))
     } else {
         Err("the cluster's containers are simulated and need no image".to_owned())
@@ -65,15 +71,21 @@ pub(super) async fn ask(live: &Live, tasks: &[Task], scenario: &Scenario, materi
     let answers = join_all(new.values().map(|container| of_docker(docker.as_ref(), is_ours, container)));
     for (image, answer) in new.keys().zip(answers.await) {
         let answer = match answer {
+            Answer::Unknown(_) if needs_images && unpushed.contains(image) => {
+                Answer::Missing("the cluster's registry doesn't have it", format!("{image}: not found"))
+            }
             Answer::Unknown(why) => remembered(image, tasks).unwrap_or(Answer::Unknown(why)),
             known => known,
         };
         materials.notes.push(match answer {
             Answer::There(who) => format!("{image} is available: {who}"),
-            Answer::Unknown(why) => format!("{image} is assumed to be available: {why}"),
+            Answer::Unknown(why) => {
+                scenario.unchecked.push(format!("whether the image {image} exists ({why})"));
+                format!("{image} is assumed to be available: {why}")
+            }
             Answer::Missing(who, error) => {
                 let note = format!("{image} isn't available: {who} ({error})");
-                let (image, pull) = (image.clone(), Some(SpanRange(REFUSAL, REFUSAL)));
+                let (image, pull) = (image.clone(), Some(REFUSAL.into()));
                 materials.images.push(Image { image, pull, pull_error: Some(error), ..Image::default() });
                 note
             }
