@@ -3,6 +3,7 @@
 
 mod configuration;
 mod databases;
+mod deployment;
 mod evidence;
 mod like_aws;
 mod live;

@@ -1,5 +1,7 @@
 //! Mistakes that only running tasks show, on Docker: `drydock check` names each with its cause, and says nothing about correct services.
 
+mod rehearsals;
+
 use std::process::Command;
 use std::time::Duration;
 
