@@ -7,13 +7,43 @@ use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
 use drydock_proto::control::LookupEventsRequest;
+use serde::Deserialize;
 
-use super::{Event, Waiting};
+use super::lines::Lines;
 use crate::limits::{AUDIT_FILE_BYTES_MAX, AUDIT_FILES_MAX};
 
 /// Files are read backwards in parts of this size.
 const PART_BYTES: usize = 64 * 1_024;
-const USUAL_LINE_BYTES: usize = 640;
+
+/// The fields of a line that searches need.
+#[derive(Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct Event {
+    user_identity: Identity,
+    resources: Vec<Resource>,
+    #[serde(rename = "eventID")]
+    event_id: String,
+    additional_event_data: Details,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct Identity {
+    user_name: String,
+}
+
+#[derive(Debug, Deserialize)]
+struct Resource {
+    #[serde(rename = "ARN")]
+    arn: String,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct Details {
+    time_ms: u64,
+    log_index: Option<u64>,
+}
 
 #[derive(Debug)]
 pub(super) struct Files {
@@ -32,24 +62,15 @@ impl Files {
         Self { folder: folder.to_owned(), replayed: None, has_failed: false }
     }
 
-    pub(super) fn append(&mut self, events: &[Waiting]) {
+    pub(super) fn append(&mut self, events: &mut Lines) {
         let last_index =
             || newest_first(&self.folder).find_map(|line| parse(&line)?.additional_event_data.log_index).unwrap_or(0);
         let replayed = *self.replayed.get_or_insert_with(last_index);
-        let mut bytes = Vec::with_capacity(events.len() * USUAL_LINE_BYTES);
-        for same_second in events.chunk_by(|one, next| one.second() == next.second()) {
-            let time = same_second.first().map(Waiting::time).unwrap_or_default();
-            for event in same_second.iter().filter(|event| event.details.log_index.is_none_or(|index| index > replayed))
-            {
-                // Texts and numbers always serialize.
-                drop(serde_json::to_writer(&mut bytes, &event.event(&time)));
-                bytes.push(b'\n');
-            }
-        }
-        if bytes.is_empty() {
+        events.remove_entries_through(replayed);
+        if events.count() == 0 {
             return;
         }
-        let written = self.write(&bytes);
+        let written = self.write(events.bytes());
         if let (false, Err(error)) = (std::mem::replace(&mut self.has_failed, written.is_err()), written) {
             tracing::error!(%error, "the audit trail can't be written");
         }
@@ -72,7 +93,7 @@ impl Files {
     }
 }
 
-fn parse(line: &str) -> Option<Event<'static>> {
+fn parse(line: &str) -> Option<Event> {
     serde_json::from_str(line).ok()
 }
 
@@ -135,10 +156,11 @@ mod tests {
     use drydock_proto::state::AuditedEnvelope;
 
     use super::*;
-    use crate::access::audit::Details;
+    use crate::access::audit::lines::Facts;
 
-    fn entries(indices: std::ops::RangeInclusive<u64>) -> Vec<Waiting> {
-        let entry = |index: u64| {
+    fn entries(indices: std::ops::RangeInclusive<u64>) -> Lines {
+        let mut lines = Lines::default();
+        for index in indices {
             let origin = Origin {
                 action: "ecs:UpdateService".into(),
                 resource: if index == 7 { "stack/web/*".into() } else { format!("service/é{}", index % 20) },
@@ -150,14 +172,9 @@ mod tests {
                 origin: Some(origin),
                 ..Default::default()
             };
-            Waiting {
-                request,
-                id: index.into(),
-                error_code: None,
-                details: Details { log_index: Some(index), ..Details::default() },
-            }
-        };
-        indices.map(entry).collect()
+            lines.push(&request, Facts { id: index.into(), log_index: Some(index), ..Facts::default() });
+        }
+        lines
     }
 
     #[test]
@@ -165,10 +182,10 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let (folder, current) = (folder.path(), path(folder.path(), 0));
         let open = || File::options().append(true).open(&current).unwrap();
-        Files::within(folder).append(&entries(1..=500));
+        Files::within(folder).append(&mut entries(1..=500));
         open().write_all(b"{\"eventVer").unwrap();
         let mut files = Files::within(folder);
-        files.append(&entries(400..=900));
+        files.append(&mut entries(400..=900));
         let found = |user: &str, resource: &str, max_age_seconds, limit| {
             let wanted =
                 LookupEventsRequest { user: user.into(), resource: resource.into(), max_age_seconds, limit, own: true };
@@ -182,7 +199,7 @@ mod tests {
         assert_eq!(found("", "web", 0, 10), [7]);
         assert!(found("an", "", 0, 10).is_empty());
         open().set_len(AUDIT_FILE_BYTES_MAX).unwrap();
-        (901..=902).for_each(|index| files.append(&entries(index..=index)));
+        (901..=902).for_each(|index| files.append(&mut entries(index..=index)));
         assert_eq!(std::fs::read_to_string(&current).unwrap().lines().count(), 1);
         assert_eq!(found("", "", 0, 2), [902, 901]);
     }
