@@ -497,6 +497,8 @@ pub const API_KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(10);
 pub const PEER_CONCURRENT_STREAMS_MAX: u32 = 8_000;
 /// Requests under way at a clean stop have so long to end; then their connections are closed.
 pub const STOP_GRACE: Duration = Duration::from_secs(2);
+/// The pause after a gRPC port couldn't accept a connection, as when the process is out of files.
+pub const GRPC_ACCEPT_RETRY: Duration = Duration::from_millis(10);
 /// Worker threads of the runtime: one for each core of a small machine.
 pub const RUNTIME_WORKERS: usize = 2;
 /// Threads for what may block (opening disks, reading snapshots). More work waits.

@@ -41,6 +41,12 @@ static AWS_SERVICES: LazyLock<BTreeSet<&str>> = LazyLock::new(|| {
     drydock_requests::paths(&drydock_services::ALL).into_iter().map(|path| path.trim_matches('/')).collect()
 });
 
+/// Whether a path belongs to the gRPC form of one of AWS's services.
+pub(crate) fn is_of_aws_service(path: &str) -> bool {
+    let names = path.strip_prefix('/').and_then(|names| names.split_once('/'));
+    names.is_some_and(|(service, _)| AWS_SERVICES.contains(service))
+}
+
 /// The caller that the guard has admitted.
 pub(crate) fn caller<T>(request: &tonic::Request<T>) -> Result<Caller, Status> {
     request.extensions().get().cloned().ok_or_else(|| Status::unauthenticated(NO_CREDENTIALS))

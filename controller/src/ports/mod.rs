@@ -5,4 +5,5 @@ pub(crate) mod browsers;
 pub(crate) mod files;
 pub(crate) mod grpc;
 pub(crate) mod health;
+mod http2;
 pub(crate) mod server;

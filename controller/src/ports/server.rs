@@ -20,9 +20,9 @@ use drydock_services::ALL;
 use futures_util::TryStreamExt as _;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
-use tonic::transport::Server;
+use tonic::service::Routes;
 use tonic::transport::server::TcpIncoming;
-use tower::layer::layer_fn;
+use tower::Layer as _;
 
 use crate::access::connections;
 use crate::access::guard::Guard;
@@ -46,9 +46,19 @@ use crate::ports::grpc::edges::EdgeApi;
 use crate::ports::grpc::findings::FindingsApi;
 use crate::ports::grpc::functions::FunctionsApi;
 use crate::ports::grpc::local_projects::LocalProjectsApi;
-use crate::ports::grpc::operations::Operations;
+use crate::ports::grpc::operations::{Operations, is_ecs_write};
 use crate::ports::grpc::store::StoreApi;
 use crate::ports::health;
+use crate::ports::http2::Server;
+
+const API_SERVER: Server = Server {
+    stream_window_bytes: API_WINDOW_BYTES,
+    connection_window_bytes: API_WINDOW_BYTES * 4,
+    streams_max: API_CONCURRENT_STREAMS_MAX,
+    keepalive_interval: API_KEEPALIVE_INTERVAL,
+    keepalive_timeout: API_KEEPALIVE_TIMEOUT,
+    is_brief: is_ecs_write,
+};
 
 /// The services of the API port beside AWS's.
 const OWN_SERVICES: [&str; 13] = [
@@ -75,14 +85,6 @@ pub(crate) fn services() -> impl Iterator<Item = &'static str> {
 /// A port could not be served.
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
-    /// The listener failed.
-    #[error("serving the {port} port: {source}")]
-    Port {
-        /// `API` or `peer`.
-        port: &'static str,
-        /// Why.
-        source: tonic::transport::Error,
-    },
     /// The reflection service refused our own descriptors: a defect of the build.
     #[error("reflection: {0}")]
     Reflection(String),
@@ -116,7 +118,6 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
     let projects = LocalProjectsServer::new(LocalProjectsApi { core: Arc::clone(&core) })
         .max_decoding_message_size(API_MESSAGE_BYTES_MAX);
     let assets = AssetsServer::new(AssetsApi { core: Arc::clone(&core) });
-    let operations = Operations { core: Arc::clone(&core) };
     let control = ControlServer::new(ControlApi::new(Arc::clone(&core), stop.clone()))
         .max_decoding_message_size(API_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
@@ -148,16 +149,7 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
         services().fold(builder, tonic_reflection::server::Builder::with_service_name)
     };
     let refused = |error: tonic_reflection::server::Error| ServeError::Reflection(error.to_string());
-    let serving = Server::builder()
-        .initial_stream_window_size(API_WINDOW_BYTES)
-        .initial_connection_window_size(API_WINDOW_BYTES * 4)
-        .max_concurrent_streams(API_CONCURRENT_STREAMS_MAX)
-        .http2_keepalive_interval(Some(API_KEEPALIVE_INTERVAL))
-        .http2_keepalive_timeout(Some(API_KEEPALIVE_TIMEOUT))
-        .layer(no_pages)
-        .layer(layer_fn(move |services| Guard { core: Arc::clone(&core), is_peer_port: false, services }))
-        .add_routes(operations.routes())
-        .add_service(access)
+    let routes = Routes::new(access)
         .add_service(control)
         .add_service(assets)
         .add_service(findings)
@@ -170,9 +162,11 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
         .add_service(health_server)
         .add_service(reflection().build_v1().map_err(refused)?)
         .add_service(reflection().build_v1alpha().map_err(refused)?)
-        .serve_with_incoming_shutdown(clients, stop.cancelled_owned());
-    let (served, ()) = tokio::join!(serving, healthy);
-    served.map_err(|source| ServeError::Port { port: "API", source })
+        .prepare();
+    let services = Operations { core: Arc::clone(&core), other_services: routes };
+    let guarded = no_pages.layer(Guard { core, is_peer_port: false, services });
+    tokio::join!(API_SERVER.serve(clients, guarded, stop), healthy);
+    Ok(())
 }
 
 /// Serves the peers until the service's `stop`.
@@ -186,19 +180,19 @@ pub(crate) async fn serve_peers(
     let peer = PeerServer::new(service)
         .max_decoding_message_size(PEER_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(PEER_MESSAGE_BYTES_MAX);
-    Server::builder()
-        .initial_stream_window_size(PEER_WINDOW_BYTES)
-        .initial_connection_window_size(PEER_WINDOW_BYTES)
-        .max_concurrent_streams(PEER_CONCURRENT_STREAMS_MAX)
-        .http2_keepalive_interval(Some(if core.one_machine { ONE_MACHINE_KEEPALIVE } else { PEER_SERVED_KEEPALIVE }))
-        .http2_keepalive_timeout(Some(PEER_SERVED_KEEPALIVE))
-        .layer(NoPages(Arc::clone(&core.public_names)))
-        .layer(layer_fn(move |services| Guard { core: Arc::clone(&core), is_peer_port: true, services }))
-        .add_service(peer)
-        .add_service(blobs)
-        .serve_with_incoming_shutdown(peers, stop.cancelled_owned())
-        .await
-        .map_err(|source| ServeError::Port { port: "peer", source })
+    let server = Server {
+        stream_window_bytes: PEER_WINDOW_BYTES,
+        connection_window_bytes: PEER_WINDOW_BYTES,
+        streams_max: PEER_CONCURRENT_STREAMS_MAX,
+        keepalive_interval: if core.one_machine { ONE_MACHINE_KEEPALIVE } else { PEER_SERVED_KEEPALIVE },
+        keepalive_timeout: PEER_SERVED_KEEPALIVE,
+        // A forwarded write may be that of any service.
+        is_brief: |_| false,
+    };
+    let no_pages = NoPages(Arc::clone(&core.public_names));
+    let services = Routes::new(peer).add_service(blobs).prepare();
+    server.serve(peers, no_pages.layer(Guard { core, is_peer_port: true, services }), stop).await;
+    Ok(())
 }
 
 fn incoming(listener: TcpListener) -> TcpIncoming {

@@ -3,12 +3,13 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::task::{Context, Poll};
 
-use axum::body::Body as Taken;
 use bytes::Bytes;
 use drydock_proto::Encoded;
-use drydock_requests::{Request as Operation, entrance, paths};
+use drydock_requests::{Request as Operation, entrance};
 use drydock_services::ALL;
+use futures_util::future::BoxFuture;
 use http::{HeaderMap, HeaderValue};
 use tokio::time::Instant;
 use tonic::body::Body;
@@ -16,6 +17,7 @@ use tonic::metadata::MetadataMap;
 use tonic::server::Grpc;
 use tonic::service::Routes;
 use tonic::{Code, Request, Response, Status};
+use tower::{Service, ServiceExt as _};
 
 use crate::access::guard;
 use crate::core::Core;
@@ -28,39 +30,57 @@ use crate::requests::errors::{ApiError, EXCEPTION_KEY};
 use crate::requests::write::Answer;
 use crate::services::Client;
 
-/// Answers the operations of all services.
+/// Whether a path is that of one of ECS's own writes. Their work is small, unlike that of a long list or a template.
+pub(crate) fn is_ecs_write(path: &str) -> bool {
+    path.starts_with(Operation::PATH)
+        && matches!(Operation::decode(&ALL, path, &[]), Some(Ok(operation)) if operation.is_write())
+}
+
+/// Answers the operations of all of AWS's services. It stands before the router, which allocates several times for each request.
 #[derive(Clone)]
 pub(crate) struct Operations {
     pub(crate) core: Arc<Core>,
+    pub(crate) other_services: Routes,
 }
 
-impl Operations {
-    /// Where they are asked.
-    pub(crate) fn routes(self) -> Routes {
-        let serve = tower::service_fn(move |request: http::Request<Taken>| {
-            let operations = self.clone();
-            async move { Ok::<_, Infallible>(operations.serve(request).await) }
-        });
-        let mut routes = Routes::default();
-        let router = std::mem::take(routes.axum_router_mut());
-        *routes.axum_router_mut() = paths(&ALL)
-            .iter()
-            .fold(router, |router, path| router.route_service(&format!("{path}{{*operation}}"), serve.clone()));
-        routes
+impl Service<http::Request<Body>> for Operations {
+    type Response = http::Response<Body>;
+    type Error = Infallible;
+    type Future = BoxFuture<'static, Result<http::Response<Body>, Infallible>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
     }
 
-    async fn serve(self, request: http::Request<Taken>) -> http::Response<Body> {
+    fn call(&mut self, request: http::Request<Body>) -> Self::Future {
+        if guard::is_of_aws_service(request.uri().path()) {
+            Box::pin(Handler { core: Arc::clone(&self.core) }.serve(request))
+        } else {
+            Box::pin(self.other_services.clone().oneshot(request))
+        }
+    }
+}
+
+/// Answers one operation.
+#[derive(Clone)]
+struct Handler {
+    core: Arc<Core>,
+}
+
+impl Handler {
+    async fn serve(self, request: http::Request<Body>) -> Result<http::Response<Body>, Infallible> {
         let path: Arc<str> = request.uri().path().into();
         let call = tower::service_fn(move |request| {
-            let (operations, path) = (self.clone(), Arc::clone(&path));
-            async move { operations.call(&path, request).await }
+            let handler = self.clone();
+            let path = Arc::clone(&path);
+            async move { handler.call(&path, request).await }
         });
         let mut grpc = Grpc::new(Encoded)
             .max_decoding_message_size(API_MESSAGE_BYTES_MAX)
             .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
         let mut answer = grpc.unary(call, request).await;
         name_refusal(answer.headers_mut());
-        answer
+        Ok(answer)
     }
 
     async fn call(&self, path: &str, mut request: Request<Bytes>) -> Result<Response<Vec<u8>>, Status> {
@@ -101,10 +121,12 @@ impl Operations {
         let caller = &caller;
         if operation.is_write() {
             self.core.standstill.check_client(&self.core.clock, client)?;
-            // tonic drops the call of a client that has left.
+            // The server drops the call of a client that has left.
             return self.core.write_for_client(operation, Client::plain(caller)).await;
         }
-        self.core.read(operation, caller, Freshness::of(metadata)?).await
+        let freshness = Freshness::of(metadata)?;
+        // The box keeps a read's large future out of every write's.
+        Box::pin(self.core.read(operation, caller, freshness)).await
     }
 }
 
@@ -122,4 +144,17 @@ fn name_refusal(headers: &mut HeaderMap) {
         _ => return,
     };
     headers.insert(EXCEPTION_KEY, HeaderValue::from_static(exception));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_ecs_write;
+
+    #[test]
+    fn only_the_writes_of_ecs_are_brief() {
+        assert!(is_ecs_write("/drydock.ecs.v1.Ecs/UpdateService"));
+        for path in ["/drydock.ecs.v1.Ecs/ListTasks", "/drydock.ecs.v1.Ecs/", "/drydock.iam.v1.Iam/CreateRole", ""] {
+            assert!(!is_ecs_write(path), "{path}");
+        }
+    }
 }
