@@ -16,9 +16,22 @@ use crate::limits::AUDIT_TEXT_CHARS_MAX;
 use crate::requests::caller::{Caller, Rights};
 
 /// Like CloudTrail, the audit trail leaves out the traffic of applications.
-const DATA_EVENTS: &str = "dynamodb:DeleteItem dynamodb:PutItem ecr:UploadLayerPart events:PutEvents lambda:InvokeFunction \
-    logs:PutLogEvents s3:AbortMultipartUpload s3:DeleteObject s3:PutObject sns:Publish sqs:ChangeMessageVisibility sqs:DeleteMessage \
-    sqs:ReceiveMessage sqs:SendMessage";
+const DATA_EVENTS: [&str; 14] = [
+    "dynamodb:DeleteItem",
+    "dynamodb:PutItem",
+    "ecr:UploadLayerPart",
+    "events:PutEvents",
+    "lambda:InvokeFunction",
+    "logs:PutLogEvents",
+    "s3:AbortMultipartUpload",
+    "s3:DeleteObject",
+    "s3:PutObject",
+    "sns:Publish",
+    "sqs:ChangeMessageVisibility",
+    "sqs:DeleteMessage",
+    "sqs:ReceiveMessage",
+    "sqs:SendMessage",
+];
 /// These never enter the log, so the controller that is asked records them.
 const RECORDED_READS: &str = "ecs:ExecuteCommand secretsmanager:BatchGetSecretValue secretsmanager:GetSecretValue ssm:GetParameter* \
     ssm:StartSession ssm:TerminateSession";
@@ -39,8 +52,11 @@ impl Core {
         let (package, operation) = request.name();
         let signing = SIGNING.get(package).copied().unwrap_or(package);
         let action = permissions::action(signing, operation);
-        let is_recorded =
-            if request.is_write() { !is_among(&action, DATA_EVENTS) } else { is_among(&action, RECORDED_READS) };
+        let is_recorded = if request.is_write() {
+            !DATA_EVENTS.contains(&action.as_str())
+        } else {
+            is_among(&action, RECORDED_READS)
+        };
         if caller.rights == Rights::All && !is_recorded {
             return Ok(());
         }
@@ -82,7 +98,7 @@ impl Core {
         if let Some(why) = objection {
             return Err(self.refuse(caller, permission, &why));
         }
-        if !is_among(&permission.action, DATA_EVENTS) {
+        if !DATA_EVENTS.contains(&permission.action.as_str()) {
             describe(&mut caller.origin, permission);
         }
         if is_among(&permission.action, RECORDED_READS) {

@@ -143,7 +143,7 @@ impl Core {
         let since = command.since(&self.view.now().state);
         if self.next_schema() < since && self.can_finish_upgrade() {
             let by = if let Command::Call(call) = &command { &*call.operation } else { command.name() };
-            self.finish_upgrade_here(by).await?;
+            Box::pin(self.finish_upgrade_here(by)).await?;
         }
         let (tell, told) = oneshot::channel();
         {
@@ -165,7 +165,10 @@ impl Core {
             let mut payload = payload.map_err(|error| AwsError::client(error.to_string()))?;
             if schema >= SCHEMA_STRICTER && !caller.origin.action.is_empty() {
                 // Protobuf merges messages that follow each other.
-                payload.extend(AuditedEnvelope { origin: Some(caller.origin), ..Default::default() }.encode_to_vec());
+                let origin = AuditedEnvelope { origin: Some(caller.origin), ..Default::default() }.encode_to_vec();
+                // The log's cache keeps this buffer, so it must not double.
+                payload.reserve_exact(origin.len());
+                payload.extend(origin);
             }
             // The callback runs before the next batch is applied, so it sees the state that this entry's batch produced. A client that
             // left in the meantime isn't told.

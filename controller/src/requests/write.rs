@@ -1,5 +1,7 @@
 //! The path of a write (ARCHITECTURE §3): to the leader, once; decided, proposed, applied there; answered from the state as of
 //! its entry. Only what surely wasn't written is tried again.
+//!
+//! The futures of the rarer branches are boxed, because every write would otherwise allocate and copy room for them.
 
 use std::time::Duration;
 
@@ -73,7 +75,7 @@ impl Core {
                 {
                     ApiError::Unavailable(UPGRADE_FIRST.to_owned())
                 }
-                Some(Where::There(leader)) => match self.forward(leader, &request, caller).await {
+                Some(Where::There(leader)) => match Box::pin(self.forward(leader, &request, caller)).await {
                     Err(refused @ ApiError::Unavailable(_)) => refused,
                     // All tables share one rpc, so only its response shows that an older leader lacks the operation.
                     Err(error)
@@ -100,7 +102,7 @@ impl Core {
         }
         if caller.invocation.is_retry {
             // After it, all that an earlier leader got into the log is applied here.
-            let version = self.read_strong().await?;
+            let version = Box::pin(self.read_strong()).await?;
             if let Some(answer) = self.earlier_attempt(&version.state, request, caller)? {
                 return Ok(answer);
             }
@@ -111,7 +113,7 @@ impl Core {
             let stamp = self.stamp(term);
             let command = self.decide(request, caller, stamp.seed).await?;
             if self.can_finish_upgrade() && self.is_new(&stamp, caller, &command)? {
-                self.finish_upgrade_here(request.operation()).await?;
+                Box::pin(self.finish_upgrade_here(request.operation())).await?;
                 continue;
             }
             let (proposed, version) = self.propose_with_state(stamp, caller.clone(), command).await?;
@@ -137,7 +139,7 @@ impl Core {
         let decided = self.command(&self.view.now().state, request, caller, seed);
         match decided {
             // One that no longer leads doesn't know it at once: what its state lacks may be there.
-            Err(ApiError::Aws(_)) => self.command(&self.read_strong().await?.state, request, caller, seed),
+            Err(ApiError::Aws(_)) => self.command(&Box::pin(self.read_strong()).await?.state, request, caller, seed),
             decided => decided,
         }
     }
