@@ -196,13 +196,14 @@ impl Leader {
     }
 
     /// Rows changed; the state has seen it.
-    pub(crate) fn changed(&mut self, keys: BTreeSet<Key>, state: &State, now: Moment) {
+    pub(crate) fn changed(&mut self, mut keys: BTreeSet<Key>, state: &State, now: Moment) {
         for key in reconciler::concerned(state, &keys) {
             if let Some(conn) = self.fleet.session(key).copied() {
                 self.session(conn, Input::Changed, state, now);
             }
         }
-        self.reconciler.mark(keys.into_iter().filter(reconciler::matters).collect());
+        keys.retain(reconciler::matters);
+        self.reconciler.mark(keys);
     }
 
     /// Asks every part what it wants. Gives when to ask again.

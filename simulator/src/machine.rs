@@ -2,7 +2,7 @@
 //! told with the state that it led to.
 //!
 //! Two replicas apply each entry by themselves and have to agree. What it led to is then taken over by the others, and by
-//! whoever reads the log again: else that would be most of what a night costs.
+//! whoever reads the log again: else that would be most of what a night costs. In a rehearsal, only one replica applies an entry.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -127,7 +127,10 @@ impl Machine {
 
     /// The entry, where others have applied it to the very same state.
     fn known(&mut self, entry: &EntryRef<'_>) -> Option<Arc<Entry>> {
-        let Agreed { entry: known, before } = self.history().get(&entry.index)?.clone();
+        let agreed = self.history().get(&entry.index).cloned();
+        // A replica never goes back, and each remembered entry keeps a version of the state alive.
+        self.history = self.history.split_off(&entry.index);
+        let Agreed { entry: known, before } = agreed?;
         let same = (known.term, known.payload.as_slice()) == (entry.term, entry.payload);
         (same && before == (self.state.digest(), self.state.now())).then_some(known)
     }

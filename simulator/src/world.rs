@@ -490,7 +490,10 @@ impl World {
             Out::Applied(entry) => {
                 self.story.mix(entry.index ^ entry.state.digest());
                 if let Some(watch) = &mut self.watch {
-                    return watch.applied(self.now, &entry);
+                    if let Some(agreed) = watch.applied(self.now, &entry) {
+                        self.controllers.values().for_each(|controller| controller.agree(&agreed));
+                    }
+                    return;
                 }
                 let readable = match entry.outcome {
                     Outcome::ParameterPut(_) => self.can_read(&entry.state),

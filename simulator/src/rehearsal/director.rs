@@ -2,6 +2,7 @@
 
 mod balancers;
 mod daemons;
+mod events;
 mod machines;
 mod managed;
 mod monitoring;
@@ -20,11 +21,12 @@ use self::daemons::Daemons;
 use self::monitoring::Monitoring;
 use super::behaviour::Behaviours;
 use super::check::Fault;
+use super::counts::Counts;
 use super::fleet::Fleet;
 use super::notes::notes;
-use super::observer::{Dark, Observer, count, fargate, ordinal, zones};
+use super::observer::{Dark, Observer, fargate, ordinal, zones};
 use super::record::{Costs, Kind, Record, Sample};
-use super::scenario::{Begin, Crash, Scenario};
+use super::scenario::{Begin, Scenario};
 use super::script::{Act, DueLook, Script};
 use super::summary::Tally;
 use super::symptoms::Symptoms;
@@ -34,7 +36,7 @@ use super::verdict::Judge;
 use super::{CLUSTER, Look, Materials, Watch, request_of, request_path};
 use crate::EPOCH_MS;
 use crate::faults::Plan;
-use crate::world::{Event as WorldEvent, Time, World};
+use crate::world::{Time, World};
 
 /// By then all instances have joined, in milliseconds.
 const JOIN_MS_MAX: Time = 120_000;
@@ -69,10 +71,11 @@ pub(crate) struct Director<'a> {
     materials: &'a Materials,
     seed: u64,
     world: World,
-    fleet: Fleet,
+    pub(super) fleet: Fleet,
     observer: Observer,
     judge: Judge<'a>,
     tally: Tally,
+    counts: Counts,
     users: Users<'a>,
     symptoms: Symptoms<'a>,
     balancers: Balancers,
@@ -122,6 +125,7 @@ impl<'a> Director<'a> {
             observer: Observer::default(),
             judge: Judge::new(scenario),
             tally: Tally::default(),
+            counts: Counts::default(),
             users: Users::of(scenario, materials),
             symptoms: Symptoms::new(Behaviours::of(scenario, materials)),
             balancers: Balancers::default(),
@@ -150,7 +154,7 @@ impl<'a> Director<'a> {
     }
 
     /// The newest that is known: with the only controller away, what was looked at last.
-    fn state(&self) -> State {
+    pub(super) fn state(&self) -> State {
         let known = self.world.state().filter(|state| state.now() >= self.seen.now());
         known.cloned().unwrap_or_else(|| State::clone(&self.seen))
     }
@@ -260,8 +264,9 @@ impl<'a> Director<'a> {
         self.seen = newest.map_or_else(|| Arc::new(self.state()), |(_, entry)| entry.state.clone());
         self.follow_launcher();
         self.tell_of_daemons(Span(0));
-        self.observer.begin(&self.seen);
-        self.tally.count_all(&self.seen, &Dark::new());
+        self.counts.update(&self.seen, &Dark::new());
+        self.observer.begin(&self.seen, &self.counts);
+        self.tally.count_all(&self.seen, &self.counts);
         self.fargate_before = fargate(&self.seen, self.begun);
         self.leader = self.leads();
         for text in notes(self.scenario, self.materials) {
@@ -319,6 +324,7 @@ impl<'a> Director<'a> {
                 return Ok(true);
             }
             self.world.run(LOOK_EVERY_MS);
+            self.world.watch.iter_mut().for_each(Watch::keep_newest);
             self.world.sound()?;
         }
         Ok(false)
@@ -376,7 +382,12 @@ impl<'a> Director<'a> {
     // --- The play ------------------------------------------------------------------------------------------------
 
     /// From the beginning to the end.
-    pub(crate) fn play(mut self) -> Result<Record, Fault> {
+    pub(crate) fn play(self) -> Result<Record, Fault> {
+        self.play_until(|_, _| false)
+    }
+
+    /// Stops early at the first sample at which `is_decided` holds. The record then assumes that nothing more changes.
+    pub(crate) fn play_until(mut self, mut is_decided: impl FnMut(Span, &State) -> bool) -> Result<Record, Fault> {
         let until = self.scenario.until.0;
         let began_unsteady = self.seen.all_services().any(|row| !row.progress.steady);
         while let Some((at, act)) = self.script.next().filter(|(at, _)| *at <= until) {
@@ -391,6 +402,9 @@ impl<'a> Director<'a> {
             match act {
                 Act::Look(look) => {
                     self.look_as_of(look);
+                    if is_decided(look.at, &self.seen) {
+                        break;
+                    }
                     continue;
                 }
                 Act::Sample => {
@@ -411,7 +425,7 @@ impl<'a> Director<'a> {
             let (now, dark) = (self.at(), self.fleet.dark());
             self.look(now, &dark);
             if now.0 <= until {
-                self.tally.count_all(&self.seen, &dark);
+                self.tally.count_all(&self.seen, &self.counts);
             }
         }
         self.world.sound()?;
@@ -470,7 +484,8 @@ impl<'a> Director<'a> {
                 self.observer.ends(at, &entry.state, &entry.dirty);
                 self.symptoms.see(&entry.state, &entry.dirty);
                 self.users.note_changes(&entry.state, &entry.dirty);
-                self.tally.count_changed(&entry.state, &entry.dirty, &dark);
+                self.counts.update(&entry.state, &dark);
+                self.tally.count_changed(&entry.state, &entry.dirty, &self.counts);
                 self.look(at, &dark);
                 self.show(at, false);
             }
@@ -493,11 +508,12 @@ impl<'a> Director<'a> {
         if at > self.scenario.until {
             return;
         }
-        for event in self.observer.look(at, self.begun_ms(), &self.seen, dark) {
+        self.counts.update(&self.seen, dark);
+        for event in self.observer.look(at, self.begun_ms(), &self.seen, &self.counts) {
             self.judge.hear(&event);
             self.tally.hear(&event, &self.seen, self.begun_ms());
         }
-        self.judge.see(at, &self.seen, dark);
+        self.judge.see(at, &self.seen, &self.counts);
         self.users.look(at, &self.seen, dark);
     }
 
@@ -521,7 +537,7 @@ impl<'a> Director<'a> {
         }
         let (state, moment) = (&self.seen, self.begun + at.0);
         let sample = |row: &Arc<ServiceRow>| {
-            let mut sample = count(state, row, &dark);
+            let mut sample = self.counts.sample(row);
             self.tally.count(&row.name, &sample);
             self.users.fill(&row.name, &mut sample);
             (row.name.to_string(), sample)
@@ -549,47 +565,5 @@ impl<'a> Director<'a> {
                 (self.spectator)(&Look { at, now_ms, state, service, deployment });
             }
         }
-    }
-
-    fn event(&mut self, number: usize) {
-        let scenario = self.scenario;
-        let Some(event) = scenario.events.get(number) else { return };
-        self.place = format!("events[{number}]");
-        self.machines(event);
-        event.deploy.iter().for_each(|deploy| self.deploy(deploy));
-        event.deploy_daemon.iter().for_each(|deploy| self.deploy_daemon(deploy));
-        event.scale.iter().for_each(|scale| self.scale(scale));
-        event.reclaim_spot.iter().for_each(|reclaim| self.reclaim(reclaim));
-        event.interrupt_tasks.iter().for_each(|interrupt| self.interrupt(interrupt));
-        event.continue_deployment.iter().for_each(|go_on| self.continue_deployment(go_on));
-        event.crash_leader.iter().for_each(|crash| self.crash_leader(crash));
-        if let Some(group) = &event.add {
-            let count = group.count.unwrap_or(1);
-            let more =
-                if count == 1 { "1 more instance joins".to_owned() } else { format!("{count} more instances join") };
-            self.tell(None, format!("{more} in {}", group.zone));
-            (0..count).for_each(|_| self.join(group));
-        }
-    }
-
-    /// So many of them at most, by chance, in their order.
-    fn drawn<T: Ord>(&mut self, mut from: Vec<T>, count: Option<u32>) -> Vec<T> {
-        let count = count.map_or(from.len(), |count| usize::try_from(count).unwrap_or(usize::MAX));
-        while from.len() > count {
-            let all = u64::try_from(from.len()).unwrap_or(1);
-            let at = usize::try_from(self.world.random.below(all)).unwrap_or_default();
-            from.remove(at);
-        }
-        from
-    }
-
-    fn crash_leader(&mut self, crash: &Crash) {
-        let Some(id) = self.leads() else {
-            return self.tell(None, "nothing crashes: no controller leads now");
-        };
-        self.tell(None, format!("controller {id}, which leads, crashes"));
-        self.leader = None;
-        self.world.crash(id, 0);
-        self.world.at(crash.back_after.0, WorldEvent::Start(id));
     }
 }

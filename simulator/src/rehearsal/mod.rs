@@ -10,6 +10,7 @@
 
 mod behaviour;
 pub mod check;
+mod counts;
 mod director;
 pub mod estimate;
 pub mod facts;
@@ -26,6 +27,7 @@ pub mod scenario;
 mod script;
 mod summary;
 mod symptoms;
+pub mod tuning;
 pub mod units;
 mod users;
 mod verdict;
@@ -50,7 +52,7 @@ pub use record::{
 use scenario::{Image, Scenario, Service};
 use units::Span;
 
-use crate::machine::Entry;
+use crate::machine::{Agreed, Entry};
 use crate::world::Time;
 
 /// Longest rehearsal, in milliseconds: a week.
@@ -197,16 +199,24 @@ pub(crate) fn skip_functions(configuration: Option<&mut DeploymentConfiguration>
 /// What was committed and isn't looked at yet.
 #[derive(Debug, Default)]
 pub(crate) struct Watch {
-    newest: u64,
+    newest: Option<Arc<Entry>>,
     pub(crate) fresh: Vec<(Time, Arc<Entry>)>,
 }
 
 impl Watch {
-    /// A controller applied an entry; the first to do so tells.
-    pub(crate) fn applied(&mut self, now: Time, entry: &Arc<Entry>) {
-        if entry.index > self.newest {
-            self.newest = entry.index;
-            self.fresh.push((now, entry.clone()));
+    /// A controller applied an entry; the first to do so tells. Returns the result for the other controllers to take over, because a
+    /// rehearsal doesn't compare replicas.
+    pub(crate) fn applied(&mut self, now: Time, entry: &Arc<Entry>) -> Option<Agreed> {
+        if self.newest.as_ref().is_some_and(|newest| newest.index >= entry.index) {
+            return None;
         }
+        self.fresh.push((now, Arc::clone(entry)));
+        let previous = self.newest.replace(Arc::clone(entry))?;
+        Some(Agreed { entry: Arc::clone(entry), before: (previous.state.digest(), previous.state.now()) })
+    }
+
+    /// Frees the older states, which nobody reads before a rehearsal begins.
+    pub(crate) fn keep_newest(&mut self) {
+        self.fresh.drain(..self.fresh.len().saturating_sub(1));
     }
 }

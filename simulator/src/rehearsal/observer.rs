@@ -1,17 +1,17 @@
 //! Looks at every committed state: tells what is new in it, and counts.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use drydock_model::status::{DesiredStatus, StopCause, StopCode, TaskStatus};
-use drydock_state::row::{DeploymentRow, ServiceRow, TaskRow};
-use drydock_state::{InstanceKey, Key, State};
+use drydock_model::status::{StopCause, StopCode, TaskStatus};
+use drydock_state::row::{DeploymentRow, InstanceRow, ServiceRow, TaskRow};
+use drydock_state::{Key, State};
 
-use super::record::{DeploymentRecord, Kind, Line, ServiceSample, Unsteady, ZoneSample};
+use super::counts::Counts;
+use super::record::{DeploymentRecord, Kind, Line, Unsteady, ZoneSample};
 use super::units::{Dollars, Span};
 use super::{LINES_MAX, Record};
 use crate::EPOCH_MS;
-use crate::checks::decisions::{is_healthy, serving};
-use crate::checks::rules::{has_maximum, has_minimum};
 use crate::world::Time;
 
 /// Times out of steady state with less than so many milliseconds between them are one.
@@ -29,8 +29,8 @@ pub(crate) struct Observer {
     deployments: BTreeMap<(String, u64), (String, String)>,
     /// Why tasks stopped, in words: each reason is told once.
     ends: BTreeSet<String>,
-    /// Status and connection of each instance.
-    instances: BTreeMap<InstanceKey, (String, bool)>,
+    /// The state of the last look.
+    last_state: Arc<State>,
     /// Since when each service isn't in steady state.
     unsteady: BTreeMap<String, Span>,
     pub(crate) lines: Vec<Line>,
@@ -41,8 +41,8 @@ pub(crate) struct Observer {
 
 impl Observer {
     /// Takes a state as what was before the beginning: nothing of it is told.
-    pub(crate) fn begin(&mut self, state: &State) {
-        self.look(Span(0), 0, state, &Dark::new());
+    pub(crate) fn begin(&mut self, state: &Arc<State>, counts: &Counts) {
+        self.look(Span(0), 0, state, counts);
         self.lines.clear();
         self.left_out = 0;
         self.records.retain(|_, record| record.finished.is_none());
@@ -58,7 +58,7 @@ impl Observer {
     }
 
     /// A state is new. `begun_ms`: when the rehearsal began, by the cluster's clock. Returns the services' events that are new.
-    pub(crate) fn look(&mut self, at: Span, begun_ms: u64, state: &State, dark: &Dark) -> Vec<Line> {
+    pub(crate) fn look(&mut self, at: Span, begun_ms: u64, state: &Arc<State>, counts: &Counts) -> Vec<Line> {
         self.instances(at, state);
         let mut events = Vec::new();
         for service in state.all_services() {
@@ -66,7 +66,7 @@ impl Observer {
             for row in state.deployments(service.key) {
                 self.deployment(at, begun_ms, state, service, row);
             }
-            self.steady(at, service, is_steady(state, service, dark));
+            self.steady(at, service, counts.is_steady(service));
         }
         events
     }
@@ -130,16 +130,17 @@ impl Observer {
         }
     }
 
-    fn instances(&mut self, at: Span, state: &State) {
-        for row in state.all_instances() {
-            let status = if row.is_registering() { "REGISTERING" } else { row.status.as_str() };
-            let now = (status.to_owned(), row.agent_connected);
-            let before = self.instances.insert(row.key, now.clone());
-            if before.as_ref() == Some(&now) {
+    fn instances(&mut self, at: Span, state: &Arc<State>) {
+        let earlier = std::mem::replace(&mut self.last_state, Arc::clone(state));
+        for row in state.changed_instance_rows(&earlier).filter_map(|key| state.instance(key)) {
+            let status = status_of(row);
+            let is_same =
+                |old: &Arc<InstanceRow>| status_of(old) == status && old.agent_connected == row.agent_connected;
+            if earlier.instance(row.key).is_some_and(is_same) {
                 continue;
             }
-            let agent = if now.1 { "connected" } else { "not connected" };
-            let text = format!("instance {}: {}, its agent is {agent}", row.info.token, now.0);
+            let agent = if row.agent_connected { "connected" } else { "not connected" };
+            let text = format!("instance {}: {status}, its agent is {agent}", row.info.token);
             self.tell(at, Kind::Instance, None, text);
         }
     }
@@ -176,6 +177,10 @@ impl Observer {
     }
 }
 
+fn status_of(instance: &InstanceRow) -> &'static str {
+    if instance.is_registering() { "REGISTERING" } else { instance.status.as_str() }
+}
+
 /// Why a task has stopped, in ECS's words where they say it. None where its service scaled in, deployed or was deleted: the
 /// timeline tells that already, and it goes for most tasks.
 fn why(task: &TaskRow) -> Option<String> {
@@ -204,58 +209,17 @@ pub(crate) fn ordinal(state: &State, row: &DeploymentRow) -> u64 {
     u64::try_from(before).unwrap_or(u64::MAX) + 1
 }
 
-/// Whether a service is in steady state, and that is true: none of its tasks is on a machine without power.
-pub(crate) fn is_steady(state: &State, service: &ServiceRow, dark: &Dark) -> bool {
-    service.progress.steady && !state.live_tasks_of(service.key).any(|task| is_dark(state, task, dark))
-}
-
 pub(crate) fn is_dark(state: &State, task: &TaskRow, dark: &Dark) -> bool {
     let machine = || state.instance(task.instance_key()?);
     !dark.is_empty() && machine().is_some_and(|row| dark.contains(&*row.info.token))
 }
 
-/// How a service stands.
-pub(crate) fn count(state: &State, service: &ServiceRow, dark: &Dark) -> ServiceSample {
-    let share = |percent: u32| u64::from(service.desired_count) * u64::from(percent);
-    let number = |value: u64| u32::try_from(value).unwrap_or(u32::MAX);
-    let primary = state.deployment(service.key.deployment(service.primary_deployment));
-    // Of two revisions beside each other each may have as many, and clients reach one.
-    let has_sides = has_minimum(service) && !has_maximum(service) && service.completed_deployment.is_some();
-    let sides = if has_sides && primary.is_some_and(|row| !row.is_final()) { 2 } else { 1 };
-    let is_newest = |deployment: u64| deployment == service.primary_deployment;
-    // Before the newest has the traffic, all others may: one that was given up halfway still has tasks beside the last that
-    // was completed.
-    let newest_serves = serving(state, service).filter(|_| has_sides).map(is_newest);
-    let serves = |task: &TaskRow| {
-        newest_serves.is_none_or(|newest| task.service.is_some_and(|of| is_newest(of.deployment) == newest))
-    };
-    let mut found = ServiceSample {
-        desired: service.desired_count,
-        minimum: number(share(service.minimum_healthy_percent()).div_ceil(100)),
-        maximum: number(share(service.maximum_percent()) / 100 * sides),
-        ..ServiceSample::default()
-    };
-    for task in state.live_tasks_of(service.key) {
-        if task.desired_status == DesiredStatus::Stopped {
-            found.stopping += 1;
-        } else if task.last_status == TaskStatus::Running && is_dark(state, task, dark) {
-            found.lost += 1;
-        } else if task.last_status == TaskStatus::Running {
-            found.running += 1;
-            found.healthy += u32::from(serves(task) && is_healthy(state, state.now(), task));
-        } else {
-            found.pending += 1;
-        }
-    }
-    found
-}
-
 /// What the tasks cost by a moment, as Fargate bills them.
 pub(crate) fn fargate(state: &State, moment: Time) -> Dollars {
-    let clusters: BTreeSet<_> =
-        state.all_services().map(|row| row.key.cluster).chain(state.all_tasks().map(|row| row.key.cluster)).collect();
+    let scopes = state.scopes().filter_map(|scope| state.scope_id(scope));
+    let clusters = scopes.flat_map(|scope| state.clusters(scope, None));
     let usage = |id| drydock_state::billing::usage_of_cluster(state, id, EPOCH_MS + moment);
-    Dollars(clusters.into_iter().map(|id| usage(id).nano_dollars()).sum())
+    Dollars(clusters.map(|cluster| usage(cluster.id).nano_dollars()).sum())
 }
 
 /// How the zones stand.
@@ -263,7 +227,7 @@ pub(crate) fn zones(state: &State) -> BTreeMap<String, ZoneSample> {
     let mut zones: BTreeMap<String, ZoneSample> = BTreeMap::new();
     for row in state.all_instances() {
         let zone = zones.entry(row.availability_zone().map(ToString::to_string).unwrap_or_default()).or_default();
-        zone.tasks += u32::try_from(state.live_tasks_on(row.key).count()).unwrap_or(u32::MAX);
+        zone.tasks += u32::try_from(state.posts_on(row.key).count()).unwrap_or(u32::MAX);
         if row.agent_connected {
             zone.instances += 1;
             zone.cpu += u64::from(row.registered.cpu);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_state::{Key, State};
 
-use super::observer::{Dark, count};
+use super::counts::Counts;
 use super::record::{Line, Record, ServiceSample, Summary, Unsteady};
 use super::scenario::{Event, Scenario};
 use super::units::Span;
@@ -26,15 +26,15 @@ impl Tally {
         seen.healthy = (seen.healthy.0.min(healthy), seen.healthy.1.max(healthy));
     }
 
-    pub(crate) fn count_all(&mut self, state: &State, dark: &Dark) {
-        state.all_services().for_each(|row| self.count(&row.name, &count(state, row, dark)));
+    pub(crate) fn count_all(&mut self, state: &State, counts: &Counts) {
+        state.all_services().for_each(|row| self.count(&row.name, &counts.sample(row)));
     }
 
     /// Only those that an entry has touched: there may be very many.
-    pub(crate) fn count_changed(&mut self, state: &State, changed: &BTreeSet<Key>, dark: &Dark) {
+    pub(crate) fn count_changed(&mut self, state: &State, changed: &BTreeSet<Key>, counts: &Counts) {
         let services =
             changed.iter().filter_map(|key| if let Key::Service(key) = key { state.service(*key) } else { None });
-        services.for_each(|row| self.count(&row.name, &count(state, row, dark)));
+        services.for_each(|row| self.count(&row.name, &counts.sample(row)));
     }
 
     /// Hears of a service's event, in the state that has it. `begun_ms`: when the rehearsal began, by the cluster's clock.

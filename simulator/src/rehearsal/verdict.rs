@@ -3,8 +3,9 @@
 use drydock_state::State;
 use drydock_state::row::ServiceRow;
 
+use super::counts::Counts;
 use super::fleet::is_about;
-use super::observer::{Dark, count, is_steady, ordinal};
+use super::observer::ordinal;
 use super::record::{Costs, Line, Record, Requested, ServiceSample, Verdict};
 use super::scenario::{
     ExpectCost, ExpectCount, ExpectDeployment, ExpectEvent, ExpectNoTask, ExpectRequests, ExpectService, ExpectSteady,
@@ -53,22 +54,22 @@ impl<'a> Judge<'a> {
     }
 
     /// Looks at a state, as of a moment since the beginning.
-    pub(crate) fn see(&mut self, at: Span, state: &State, dark: &Dark) {
+    pub(crate) fn see(&mut self, at: Span, state: &State, counts: &Counts) {
         for (expected, track) in self.expect.iter().zip(&mut self.tracks) {
             if let Some(expected) = &expected.deployment {
                 track.deployment(expected, at, state);
             }
             if let Some(expected) = &expected.running_never_below {
-                track.bound(expected, at, (state, dark), |count, bound| count < bound);
+                track.bound(expected, at, (state, counts), |count, bound| count < bound);
             }
             if let Some(expected) = &expected.running_never_above {
-                track.bound(expected, at, (state, dark), |count, bound| count > bound);
+                track.bound(expected, at, (state, counts), |count, bound| count > bound);
             }
             if let Some(expected) = &expected.healthy_never_below_minimum {
-                track.healthy(expected, at, (state, dark));
+                track.healthy(expected, at, (state, counts));
             }
             if let Some(expected) = &expected.steady {
-                track.steady(expected, at, (state, dark));
+                track.steady(expected, at, (state, counts));
             }
             if let Some(expected) = &expected.no_task_on {
                 track.no_task(expected, at, self.until, state);
@@ -116,11 +117,17 @@ impl Track {
         self.stands = format!("deployment {} was {} ({})", ordinal(state, row), row.rollout_state.as_str(), row.status);
     }
 
-    fn sample(name: &str, (state, dark): (&State, &Dark)) -> ServiceSample {
-        find(state, name).map(|service| count(state, service, dark)).unwrap_or_default()
+    fn sample(name: &str, (state, counts): (&State, &Counts)) -> ServiceSample {
+        find(state, name).map(|service| counts.sample(service)).unwrap_or_default()
     }
 
-    fn bound(&mut self, expected: &ExpectCount, at: Span, seen: (&State, &Dark), is_beyond: impl Fn(u32, u32) -> bool) {
+    fn bound(
+        &mut self,
+        expected: &ExpectCount,
+        at: Span,
+        seen: (&State, &Counts),
+        is_beyond: impl Fn(u32, u32) -> bool,
+    ) {
         if !is_within(at, expected.from, expected.until) {
             return;
         }
@@ -134,7 +141,7 @@ impl Track {
         }
     }
 
-    fn healthy(&mut self, expected: &ExpectService, at: Span, seen: (&State, &Dark)) {
+    fn healthy(&mut self, expected: &ExpectService, at: Span, seen: (&State, &Counts)) {
         let ServiceSample { healthy, minimum, .. } = Self::sample(&expected.service, seen);
         // A scale-out raises the minimum at once: the tasks that it has yet to get aren't lost.
         let minimum = self.owed.map_or(minimum, |owed| minimum.min(owed.max(healthy)));
@@ -150,11 +157,11 @@ impl Track {
         }
     }
 
-    fn steady(&mut self, expected: &ExpectSteady, at: Span, (state, dark): (&State, &Dark)) {
+    fn steady(&mut self, expected: &ExpectSteady, at: Span, (state, counts): (&State, &Counts)) {
         if !is_within(at, None, expected.at) {
             return;
         }
-        if find(state, &expected.service).is_some_and(|service| is_steady(state, service, dark)) {
+        if find(state, &expected.service).is_some_and(|service| counts.is_steady(service)) {
             self.met.get_or_insert(at);
         } else {
             self.met = None;
@@ -173,7 +180,7 @@ impl Track {
                 continue;
             }
             self.met.get_or_insert(at);
-            let tasks = state.live_tasks_on(row.key).count();
+            let tasks = state.posts_on(row.key).count();
             if within && tasks > 0 {
                 self.broken.get_or_insert_with(|| format!("{tasks} on {} at {at}", row.info.token));
             }
