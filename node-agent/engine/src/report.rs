@@ -40,8 +40,11 @@ impl Last {
     fn new(report: &Report) -> Self {
         let stopped = report.last_status == TaskStatus::Stopped.as_str();
         let detached = report.attachments.first().is_some_and(|last| last.status() == DETACHED);
-        let content = Report { sequence: 0, ..report.clone() }.encode_to_vec().into();
-        Self { sequence: report.sequence, stopped, detached, content }
+        let content = match report.sequence {
+            0 => report.encode_to_vec(),
+            _ => Report { sequence: 0, ..report.clone() }.encode_to_vec(),
+        };
+        Self { sequence: report.sequence, stopped, detached, content: content.into() }
     }
 
     fn report(&self) -> Report {

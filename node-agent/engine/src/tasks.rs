@@ -10,17 +10,29 @@ use crate::task::Task;
 /// A task's name here: its ARN.
 pub(crate) type Name = Arc<str>;
 
+/// Numbers the tasks. A step finds its task about twenty times, and ARNs are slow to compare because they differ only at the end.
+type Serial = u64;
+
+#[derive(Debug)]
+struct Row {
+    name: Name,
+    task: Task,
+    filed: Filed,
+    /// The keys of this task in [`Tasks::runtime_ids`].
+    runtime_ids: Vec<String>,
+}
+
 /// All tasks of an instance.
 #[derive(Debug, Default)]
 pub(crate) struct Tasks {
     /// Boxed: a map's nodes have room for more rows than they hold.
-    rows: BTreeMap<Name, Box<Task>>,
-    /// Where each is filed.
-    filed: BTreeMap<Name, Filed>,
+    rows: BTreeMap<Serial, Box<Row>>,
+    serials: BTreeMap<Name, Serial>,
+    last_serial: Serial,
     /// Those that may have changed in this step.
-    edited: BTreeSet<Name>,
+    edited: BTreeMap<Name, Serial>,
     /// Those among them that aren't filed anew yet.
-    unfiled: BTreeSet<Name>,
+    unfiled: BTreeSet<Serial>,
     deadlines: BTreeSet<(Millis, Name)>,
     reports: BTreeSet<(Millis, Name)>,
     /// Stopped tasks whose containers are kept, by when they stopped.
@@ -35,81 +47,97 @@ pub(crate) struct Tasks {
 }
 
 /// Where a task is filed.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default)]
 struct Filed {
     deadline: Option<Millis>,
     report: Option<Millis>,
     kept: Option<Millis>,
     waiting: Option<u64>,
     unconfirmed: bool,
-    runtime_ids: Vec<String>,
 }
 
 impl Filed {
     /// Moments up to `now` have been dealt with, or the task is among the edited.
     fn of(task: &Task, now: Millis) -> Self {
-        let containers = task.containers.iter().chain([&task.pause]);
-        let runtime_ids = containers.filter_map(|container| container.runtime_id.clone());
         Self {
             deadline: task.deadlines().filter(|at| *at > now).min(),
             report: task.report.deadline().filter(|_| !task.orphan),
             kept: task.kept_since(),
             waiting: task.waits().then_some(task.arrived),
             unconfirmed: !task.in_manifest && !task.kept && !task.stopping() && !task.is_stopped(),
-            runtime_ids: runtime_ids.collect(),
         }
     }
 }
 
 impl Tasks {
+    /// Most steps concern one task, so the edited tasks are searched first.
+    fn serial(&self, task_arn: &str) -> Option<Serial> {
+        self.edited.get(task_arn).or_else(|| self.serials.get(task_arn)).copied()
+    }
+
     pub(crate) fn get(&self, task_arn: &str) -> Option<&Task> {
-        self.rows.get(task_arn).map(AsRef::as_ref)
+        self.rows.get(&self.serial(task_arn)?).map(|row| &row.task)
     }
 
     pub(crate) fn contains(&self, task_arn: &str) -> bool {
-        self.rows.contains_key(task_arn)
+        self.serials.contains_key(task_arn)
     }
 
+    /// All tasks, by ARN.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&Name, &Task)> {
-        self.rows.iter().map(|(name, task)| (name, &**task))
+        self.serials.iter().filter_map(|(name, serial)| Some((name, &self.rows.get(serial)?.task)))
     }
 
     pub(crate) fn values(&self) -> impl Iterator<Item = &Task> {
-        self.rows.values().map(AsRef::as_ref)
+        self.iter().map(|(_, task)| task)
     }
 
     /// A task to be changed.
     pub(crate) fn get_mut(&mut self, task_arn: &str) -> Option<&mut Task> {
-        let (name, _) = self.rows.get_key_value(task_arn)?;
-        let name = Arc::clone(name);
-        self.unfiled.insert(Arc::clone(&name));
-        let task = self.rows.get_mut(task_arn);
-        self.edited.insert(name);
-        task.map(AsMut::as_mut)
+        let serial = self.mark_edited(task_arn)?;
+        self.rows.get_mut(&serial).map(|row| &mut row.task)
     }
 
-    /// All of them, to be changed.
+    fn mark_edited(&mut self, task_arn: &str) -> Option<Serial> {
+        let serial = match self.edited.get(task_arn) {
+            Some(serial) => *serial,
+            None => {
+                let (name, serial) = self.serials.get_key_value(task_arn)?;
+                self.edited.insert(Arc::clone(name), *serial);
+                *serial
+            }
+        };
+        self.unfiled.insert(serial);
+        Some(serial)
+    }
+
+    /// All of them by ARN, to be changed.
     pub(crate) fn edit_all(&mut self) -> impl Iterator<Item = (&Name, &mut Task)> {
-        self.edited.extend(self.rows.keys().cloned());
-        self.unfiled.extend(self.rows.keys().cloned());
-        self.rows.iter_mut().map(|(name, task)| (name, &mut **task))
+        self.edited.clone_from(&self.serials);
+        self.unfiled.extend(self.rows.keys().copied());
+        let mut tasks: Vec<_> = self.rows.values_mut().map(|row| (&row.name, &mut row.task)).collect();
+        tasks.sort_unstable_by_key(|(name, _)| *name);
+        tasks.into_iter()
     }
 
     /// Puts a task under its ARN, where none is.
     pub(crate) fn insert(&mut self, task: Task) {
         let name: Name = Arc::from(task.arn());
         *self.definitions.entry(task.spec.assigned.task_definition_arn.clone()).or_default() += 1;
-        self.edited.insert(Arc::clone(&name));
-        self.unfiled.insert(Arc::clone(&name));
-        self.rows.insert(name, Box::new(task));
+        self.last_serial += 1;
+        self.serials.insert(Arc::clone(&name), self.last_serial);
+        self.mark_edited(&name);
+        let row = Row { name, task, filed: Filed::default(), runtime_ids: Vec::new() };
+        self.rows.insert(self.last_serial, Box::new(row));
     }
 
     pub(crate) fn remove(&mut self, task_arn: &str) -> Option<Task> {
-        let (name, task) = self.rows.remove_entry(task_arn)?;
-        let filed = self.filed.remove(&name).unwrap_or_default();
-        self.unfile(&name, &filed);
+        let serial = self.serials.remove(task_arn)?;
+        let Row { name, task, filed, runtime_ids } = *self.rows.remove(&serial)?;
+        self.refile(&name, filed, Filed::default());
+        forget_containers(&mut self.runtime_ids, &name, &runtime_ids);
         self.edited.remove(&name);
-        self.unfiled.remove(&name);
+        self.unfiled.remove(&serial);
         let definition = task.spec.assigned.task_definition_arn.as_str();
         if let Some(uses) = self.definitions.get_mut(definition) {
             *uses -= 1;
@@ -117,7 +145,7 @@ impl Tasks {
                 self.definitions.remove(definition);
             }
         }
-        Some(*task)
+        Some(task)
     }
 
     /// Whether a task names a task definition.
@@ -127,45 +155,40 @@ impl Tasks {
 
     /// Files anew what has changed.
     fn file(&mut self, now: Millis) {
-        for name in std::mem::take(&mut self.unfiled) {
-            let Some(task) = self.rows.get(&name) else { continue };
-            let new = Filed::of(task, now);
-            let old = self.filed.insert(Arc::clone(&name), new.clone()).unwrap_or_default();
-            if old == new {
-                continue;
+        while let Some(serial) = self.unfiled.pop_first() {
+            let Some(row) = self.rows.get_mut(&serial) else { continue };
+            let name = Arc::clone(&row.name);
+            if runtime_ids_of(&row.task).ne(&row.runtime_ids) {
+                forget_containers(&mut self.runtime_ids, &name, &row.runtime_ids);
+                row.runtime_ids = runtime_ids_of(&row.task).cloned().collect();
+                self.runtime_ids.extend(row.runtime_ids.iter().map(|id| (id.clone(), Arc::clone(&name))));
             }
-            self.unfile(&name, &old);
-            self.deadlines.extend(new.deadline.map(|at| (at, Arc::clone(&name))));
-            self.reports.extend(new.report.map(|at| (at, Arc::clone(&name))));
-            self.kept.extend(new.kept.map(|at| (at, Arc::clone(&name))));
-            self.waiting.extend(new.waiting.map(|arrived| (arrived, Arc::clone(&name))));
-            self.unconfirmed.extend(new.unconfirmed.then(|| Arc::clone(&name)));
-            self.runtime_ids.extend(new.runtime_ids.into_iter().map(|id| (id, Arc::clone(&name))));
+            let new = Filed::of(&row.task, now);
+            let old = std::mem::replace(&mut row.filed, new);
+            self.refile(&name, old, new);
         }
     }
 
-    fn unfile(&mut self, name: &Name, filed: &Filed) {
-        let at = |moment: Millis| (moment, Arc::clone(name));
-        filed.deadline.map(|moment| self.deadlines.remove(&at(moment)));
-        filed.report.map(|moment| self.reports.remove(&at(moment)));
-        filed.kept.map(|moment| self.kept.remove(&at(moment)));
-        filed.waiting.map(|arrived| self.waiting.remove(&at(arrived)));
-        self.unconfirmed.remove(name);
-        for id in &filed.runtime_ids {
-            if self.runtime_ids.get(id) == Some(name) {
-                self.runtime_ids.remove(id);
-            }
+    fn refile(&mut self, name: &Name, old: Filed, new: Filed) {
+        move_entry(&mut self.deadlines, name, old.deadline, new.deadline);
+        move_entry(&mut self.reports, name, old.report, new.report);
+        move_entry(&mut self.kept, name, old.kept, new.kept);
+        move_entry(&mut self.waiting, name, old.waiting, new.waiting);
+        if new.unconfirmed {
+            self.unconfirmed.insert(Arc::clone(name));
+        } else if old.unconfirmed {
+            self.unconfirmed.remove(name);
         }
     }
 
     /// Those that may have changed in this step, or whose time has come, by ARN.
     pub(crate) fn edited(&mut self, now: Millis) -> Vec<Name> {
-        while let Some((at, name)) = self.deadlines.first().cloned().filter(|(at, _)| *at <= now) {
-            self.deadlines.remove(&(at, Arc::clone(&name)));
-            self.unfiled.insert(Arc::clone(&name));
-            self.edited.insert(name);
+        while self.deadlines.first().is_some_and(|(at, _)| *at <= now)
+            && let Some((_, name)) = self.deadlines.pop_first()
+        {
+            self.mark_edited(&name);
         }
-        self.edited.iter().cloned().collect()
+        self.edited.keys().cloned().collect()
     }
 
     /// The step is over: what was edited is as it stays.
@@ -221,6 +244,30 @@ impl Tasks {
     /// When the first of the stopped tasks stopped whose containers are kept.
     pub(crate) fn first_kept(&self) -> Option<Millis> {
         self.kept.first().map(|(at, _)| *at)
+    }
+}
+
+fn runtime_ids_of(task: &Task) -> impl Iterator<Item = &String> {
+    task.containers.iter().chain([&task.pause]).filter_map(|container| container.runtime_id.as_ref())
+}
+
+fn forget_containers(owners: &mut BTreeMap<String, Name>, name: &Name, runtime_ids: &[String]) {
+    for id in runtime_ids {
+        if owners.get(id) == Some(name) {
+            owners.remove(id);
+        }
+    }
+}
+
+fn move_entry(index: &mut BTreeSet<(u64, Name)>, name: &Name, old: Option<u64>, new: Option<u64>) {
+    if old == new {
+        return;
+    }
+    if let Some(old) = old {
+        index.remove(&(old, Arc::clone(name)));
+    }
+    if let Some(new) = new {
+        index.insert((new, Arc::clone(name)));
     }
 }
 
