@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use drydock_model::status::InstanceStatus;
 use drydock_state::{Command, InstanceKey, Millis, State};
 
 use crate::limits::{
@@ -136,6 +137,10 @@ impl<H> Fleet<H> {
     /// Ends the sessions of instances that are disconnected by the state: their agents were heard of, or came back, while that was
     /// being proposed. They come back once more, and are connected by the state, too.
     fn end_contradicted(&mut self, state: &State) {
+        // This runs several times a second, and usually every instance is connected.
+        if InstanceStatus::ALL.iter().all(|status| state.census().instances(*status, false) == 0) {
+            return;
+        }
         let is_away = |key: &&InstanceKey| state.instance(**key).is_some_and(|row| !row.agent_connected);
         let away: Vec<InstanceKey> = self.open.keys().filter(is_away).copied().collect();
         for key in away {

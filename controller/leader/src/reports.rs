@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use drydock_proto::agent::{ReportAck, TaskSequence};
 use drydock_state::command::TaskReport;
-use drydock_state::{Command, InstanceKey, Outcome, TaskKey};
+use drydock_state::{ClusterId, Command, InstanceKey, Outcome, TaskId};
 
 use crate::limits::{
     REPORTS_BYTES_PER_COMMAND_MAX, REPORTS_PER_COMMAND_MAX, REPORTS_WAITING_MAX, REPORTS_WINDOW_MS, RETRY_OVERLOADED_MS,
@@ -35,8 +35,8 @@ pub type Acknowledgements = BTreeMap<(InstanceKey, u64), ReportAck>;
 /// The reports that wait, and those that are being committed.
 #[derive(Debug, Default)]
 pub struct Reports {
-    /// By task, and by the instance that reports it.
-    waiting: BTreeMap<(TaskKey, u128), Waiting>,
+    /// By task, and by the instance that reports it. Boxed, because the map moves its values around.
+    waiting: BTreeMap<((ClusterId, TaskId), u128), Box<Waiting>>,
     /// When the next command is due.
     due_at: Option<Moment>,
     under_way: Vec<Waiting>,
@@ -52,11 +52,11 @@ impl Reports {
     /// Adds a report; the last one of each task and instance stays, by its session and its sequence. At [`REPORTS_WAITING_MAX`] a
     /// further one is left out: its agent sends it again. Says whether it was added.
     pub fn add(&mut self, waiting: Waiting, now: Moment) -> bool {
-        let key = (waiting.report.task, waiting.report.instance);
+        let key = (waiting.report.task.sort_key(), waiting.report.instance);
         match self.waiting.get(&key) {
             Some(there) if there.age() >= waiting.age() => return false,
             None if self.waiting.len() >= REPORTS_WAITING_MAX => return false,
-            _ => drop(self.waiting.insert(key, waiting)),
+            _ => drop(self.waiting.insert(key, Box::new(waiting))),
         }
         self.due_at.get_or_insert(now + REPORTS_WINDOW_MS);
         true
@@ -107,7 +107,7 @@ impl Reports {
         while batch.len() < REPORTS_PER_COMMAND_MAX && bytes < REPORTS_BYTES_PER_COMMAND_MAX {
             let Some((_, waiting)) = self.waiting.pop_first() else { break };
             bytes += waiting.bytes;
-            batch.push(waiting);
+            batch.push(*waiting);
         }
         batch
     }
