@@ -2,7 +2,9 @@
 //! Then the leader crashes, a part of the tasks is replaced by a deployment, and a controller starts again with all of that.
 //! Machines, containers, disks and the network are simulated, which is said wherever a figure is printed.
 //!
-//! `cargo bench -p drydock-simulator --bench million -- [--instances N] [--tasks N] [--replaced N] [--seed N]`
+//! `cargo bench -p drydock-simulator --bench million -- [--instances N] [--tasks N] [--replaced N] [--seed N] [--beside PROGRAM]`
+//!
+//! `--beside` first runs another build of this benchmark with the same sizes, and compares the times until all tasks run.
 #![allow(
     clippy::print_stdout,
     clippy::cast_precision_loss,
@@ -11,6 +13,7 @@
     reason = "a benchmark reads the clock and prints, and its figures are for people"
 )]
 
+use std::process::{Command, Stdio};
 use std::time::Instant;
 
 use drydock_simulator::crowd::{Crowd, Standing};
@@ -30,10 +33,11 @@ struct Arguments {
     tasks: u64,
     replaced: u64,
     seed: u64,
+    beside: Option<String>,
 }
 
 fn arguments() -> Result<Arguments, String> {
-    let mut found = Arguments { instances: 10_000, tasks: 1_000_000, replaced: 100_000, seed: 1 };
+    let mut found = Arguments { instances: 10_000, tasks: 1_000_000, replaced: 100_000, seed: 1, beside: None };
     let mut given = std::env::args().skip(1);
     while let Some(flag) = given.next() {
         let mut value = || {
@@ -45,6 +49,7 @@ fn arguments() -> Result<Arguments, String> {
             "--tasks" => found.tasks = value()?,
             "--replaced" => found.replaced = value()?,
             "--seed" => found.seed = value()?,
+            "--beside" => found.beside = Some(given.next().ok_or("--beside needs a value")?),
             // What `cargo bench` puts in.
             "--bench" => {}
             other => return Err(format!("unknown argument {other}")),
@@ -99,8 +104,36 @@ fn first_again(seed: u64, instances: u64, tasks: u64) -> Result<f64, String> {
     Ok(rate)
 }
 
+/// The seconds that another build took until all tasks ran.
+struct Peer {
+    real_s: f64,
+    processor_s: f64,
+}
+
+fn run_peer(program: &str, arguments: &Arguments) -> Result<Peer, String> {
+    let Arguments { instances, tasks, replaced, seed, .. } = arguments;
+    let flags = format!("--instances {instances} --tasks {tasks} --replaced {replaced} --seed {seed}");
+    let output = Command::new(program).args(flags.split(' ')).stderr(Stdio::inherit()).output();
+    let output = output.map_err(|error| format!("{program}: {error}"))?;
+    let text = String::from_utf8_lossy(&output.stdout);
+    println!("{program}:\n{text}");
+    if !output.status.success() {
+        return Err(format!("{program} failed: {}", output.status));
+    }
+    read_peer(&text).ok_or_else(|| format!("{program} doesn't print the figures of this benchmark"))
+}
+
+fn read_peer(output: &str) -> Option<Peer> {
+    let leading_number = |text: &str| text.split(' ').next()?.parse::<f64>().ok();
+    let (steps, total) = output.split_once("from nothing: ")?;
+    let processor_s = steps.split("s real (").skip(1).map(leading_number).sum::<Option<f64>>()?;
+    Some(Peer { real_s: leading_number(total)?, processor_s })
+}
+
 fn main() -> Result<(), String> {
-    let Arguments { instances, tasks, replaced, seed } = arguments()?;
+    let arguments = arguments()?;
+    let peer = arguments.beside.as_deref().map(|program| run_peer(program, &arguments)).transpose()?;
+    let Arguments { instances, tasks, replaced, seed, .. } = arguments;
     println!("{instances} simulated instances, {tasks} simulated tasks, three controllers in one process, seed {seed}");
     let begun = start();
     let mut crowd = Crowd::new(seed, instances)?;
@@ -116,6 +149,11 @@ fn main() -> Result<(), String> {
         first.get_or_insert(last);
     }
     let (now, took, memory) = (crowd.standing(), begun.0.elapsed().as_secs_f64(), resident().0);
+    if let Some(peer) = peer {
+        let real = took / peer.real_s;
+        let processor = (processor_s() - begun.1) / peer.processor_s;
+        println!("beside the other build: {real:.2} times its real time, and {processor:.2} times its processor time");
+    }
     let again = first_again(seed, instances, tasks / PARTS)?;
     println!(
         "all {} simulated tasks RUNNING from nothing: {took:.1} s real, {:.1} s virtual, {:.0} placements a second; the last \
