@@ -81,6 +81,8 @@ impl Cluster {
             ("list_services", json!({ "serviceArns": ["web"] })),
             ("describe_services", json!({ "services": [service] })),
             ("describe_task_definition", json!({ "taskDefinition": definition("1") })),
+            ("register_task_definition", json!({ "taskDefinition": definition("2") })),
+            ("update_service", json!({ "service": service })),
             ("list_tasks", json!({ "taskArns": ["a"] })),
             ("describe_tasks", json!({ "tasks": tasks })),
             ("status", json!({ "appliedIndex": 99 })),
