@@ -194,7 +194,7 @@ impl<'g> Call<'g> {
         if inquiry.kind == Kind::Token {
             return json!({ "type": "TOKEN", "authorizationToken": token, "methodArn": arn });
         }
-        let (mut event, _) = self.event_fields(request, &[], inquiry.function.is_first_format);
+        let mut event = self.event_fields(request, &[], inquiry.function.is_first_format);
         if let Value::Object(fields) = &mut event {
             fields.remove("body");
             fields.remove("isBase64Encoded");

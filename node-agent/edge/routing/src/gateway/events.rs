@@ -1,5 +1,7 @@
 //! The events that functions get for HTTP requests.
 
+mod second;
+
 use std::collections::BTreeMap;
 
 use base64::Engine as _;
@@ -45,10 +47,6 @@ fn query_lists(query: &str) -> Lists {
 
 fn last_values(all: &Lists) -> Value {
     all.iter().map(|(name, values)| (name.clone(), json!(values.last()))).collect()
-}
-
-fn joined_values(all: &Lists) -> Value {
-    all.iter().map(|(name, values)| (name.clone(), values.join(","))).collect()
 }
 
 fn unless_empty(map: Value) -> Value {
@@ -103,14 +101,25 @@ impl Call<'_> {
     /// The event for the route's function, and the form that the function's response must have.
     #[must_use]
     pub fn event(&self, request: &Request<'_>, body: &[u8], is_first_format: bool) -> (Vec<u8>, Format) {
-        let (event, format) = self.event_fields(request, body, is_first_format);
-        (event.to_string().into_bytes(), format)
+        if !is_first_format {
+            return (second::Event::new(self, request, body).to_json(), Format::Second);
+        }
+        let format = Format::First(!self.gateway.is_rest() || self.is_binary(request.headers, ACCEPT));
+        (self.first_event(request, body).to_string().into_bytes(), format)
     }
 
-    pub(super) fn event_fields(&self, request: &Request<'_>, body: &[u8], is_first_format: bool) -> (Value, Format) {
+    pub(super) fn event_fields(&self, request: &Request<'_>, body: &[u8], is_first_format: bool) -> Value {
+        if is_first_format { self.first_event(request, body) } else { json!(second::Event::new(self, request, body)) }
+    }
+
+    fn account_id(&self) -> &str {
+        if self.gateway.row.kind() == GatewayKind::FunctionUrl { "anonymous" } else { &self.gateway.row.account }
+    }
+
+    fn first_event(&self, request: &Request<'_>, body: &[u8]) -> Value {
         let (row, domain) = (&self.gateway.row, header(request.headers, HOST));
         let context = json!({
-            "accountId": if row.kind() == GatewayKind::FunctionUrl { "anonymous" } else { &row.account }, "apiId": row.id,
+            "accountId": self.account_id(), "apiId": row.id,
             "domainName": domain, "domainPrefix": row.id, "requestId": self.id, "stage": self.stage.name,
         });
         let variables: Value = self.variables.iter().map(|(name, value)| (*name, decoded(value))).collect();
@@ -118,17 +127,11 @@ impl Call<'_> {
             "pathParameters": unless_empty(variables), "stageVariables": unless_empty(json!(self.stage.variables)),
             "requestContext": context,
         });
-        let format = if is_first_format {
-            self.fill_first(&mut event, request, body);
-            Format::First(!self.gateway.is_rest() || self.is_binary(request.headers, ACCEPT))
-        } else {
-            self.fill_second(&mut event, request, body);
-            Format::Second
-        };
+        self.fill_first(&mut event, request, body);
         if let Some(grant) = &self.grant {
-            event["requestContext"]["authorizer"] = grant.in_event(is_first_format);
+            event["requestContext"]["authorizer"] = grant.in_event(true);
         }
-        (event, format)
+        event
     }
 
     /// Such as `09/Apr/2015:12:34:56 +0000`.
@@ -175,34 +178,6 @@ impl Call<'_> {
         } else if !self.base_path.is_empty() {
             event["path"] = format!("/{}{}", self.base_path, self.path).into();
         }
-    }
-
-    /// In this format, a field without content is absent.
-    fn fill_second(&self, event: &mut Value, request: &Request<'_>, body: &[u8]) {
-        let ((path, query), (text, is_encoded)) = (target(request), encoded_body(request.headers, body));
-        let mut headers = header_lists(request.headers);
-        let lines = headers.remove("cookie").unwrap_or_default();
-        let cookies: Vec<&str> =
-            lines.iter().flat_map(|line| line.split(';')).map(str::trim).filter(|one| !one.is_empty()).collect();
-        let http = json!({
-            "method": request.method.as_str(), "path": decoded(&path), "protocol": "HTTP/1.1",
-            "sourceIp": request.source.to_canonical().to_string(), "userAgent": header(request.headers, USER_AGENT),
-        });
-        let key = self.route_key();
-        extend(
-            &mut event["requestContext"],
-            json!({ "http": http, "routeKey": key, "time": self.time(), "timeEpoch": self.at }),
-        );
-        extend(
-            event,
-            json!({
-                "version": "2.0", "routeKey": key, "rawPath": path, "rawQueryString": query,
-                "cookies": (!cookies.is_empty()).then_some(cookies), "headers": joined_values(&headers),
-                "queryStringParameters": unless_empty(joined_values(&query_lists(&query))),
-                "body": (!body.is_empty()).then_some(text), "isBase64Encoded": is_encoded,
-            }),
-        );
-        event.as_object_mut().into_iter().for_each(|fields| fields.retain(|_, value| !value.is_null()));
     }
 }
 
