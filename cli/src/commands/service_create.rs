@@ -15,7 +15,7 @@ use super::{Context, express};
 use crate::failure::Failure;
 
 /// The flags, and groups of flags, for what ECS decides in an Express service.
-const NOT_FOR_EXPRESS: [&str; 14] = [
+const NOT_FOR_EXPRESS: [&str; 15] = [
     "file",
     "task_definition",
     "launch_type",
@@ -23,6 +23,7 @@ const NOT_FOR_EXPRESS: [&str; 14] = [
     "scheduling_strategy",
     "deployment_controller",
     "assign_public_ip",
+    "health_check_grace_period",
     "gateway_port",
     "DeploymentFlags",
     "PlacementFlags",

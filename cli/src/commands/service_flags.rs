@@ -170,7 +170,7 @@ pub enum Breaker {
 }
 
 impl DeploymentFlags {
-    fn merge(&self, into: &mut Option<DeploymentConfiguration>) {
+    pub(crate) fn merge(&self, into: &mut Option<DeploymentConfiguration>) {
         let percents = self.minimum_healthy_percent.or(self.maximum_percent).or(self.bake_time).is_some();
         let others = self.circuit_breaker.is_some() || self.deployment_strategy.is_some();
         if !percents && !others && self.pause_at.is_empty() {
@@ -321,6 +321,9 @@ pub struct CreateFlags {
     /// The deployment controller. With EXTERNAL, you deploy through task sets, and the service has no task definition of its own.
     #[arg(long, value_enum, value_name = "CONTROLLER")]
     pub deployment_controller: Option<ControllerFlag>,
+    /// How long ECS ignores the failed health checks of a new task.
+    #[arg(long, value_name = "SECONDS")]
+    pub health_check_grace_period: Option<i32>,
     /// Network of the tasks.
     #[command(flatten)]
     pub network: NetworkFlags,
@@ -363,6 +366,8 @@ impl CreateFlags {
         into.deployment_controller =
             self.deployment_controller.map(ControllerFlag::controller).or(into.deployment_controller);
         into.network_configuration = self.network.configuration().or(into.network_configuration.take());
+        into.health_check_grace_period_seconds =
+            self.health_check_grace_period.or(into.health_check_grace_period_seconds);
         self.deployment.merge(&mut into.deployment_configuration);
         self.placement.merge(&mut into.placement_constraints, &mut into.placement_strategy);
         into.availability_zone_rebalancing = self.zones.rebalancing().or(into.availability_zone_rebalancing);
@@ -388,6 +393,9 @@ pub struct UpdateFlags {
     /// Replaces all tasks, even if nothing else changes.
     #[arg(long)]
     pub force_new_deployment: bool,
+    /// How long ECS ignores the failed health checks of a new task.
+    #[arg(long, value_name = "SECONDS")]
+    pub health_check_grace_period: Option<i32>,
     /// Network of the tasks.
     #[command(flatten)]
     pub network: NetworkFlags,
@@ -420,6 +428,8 @@ impl UpdateFlags {
         }
         into.force_new_deployment = self.force_new_deployment.then_some(true).or(into.force_new_deployment);
         into.network_configuration = self.network.configuration().or(into.network_configuration.take());
+        into.health_check_grace_period_seconds =
+            self.health_check_grace_period.or(into.health_check_grace_period_seconds);
         self.deployment.merge(&mut into.deployment_configuration);
         if !self.placement.placement_constraint.is_empty() {
             into.placement_constraints = Some(PlacementConstraintList { items: self.placement.placement_constraint });

@@ -9,6 +9,7 @@ use drydock_proto::elasticloadbalancingv2::{
     RegisterTargetsInput, Tag, TargetDescription, TargetGroup, TargetGroupAttribute, TargetHealthStateEnum,
     TargetTypeEnum,
 };
+use drydock_simulator::rehearsal::scenario::TargetGroupChange;
 use drydock_words::address::name_in;
 
 use super::load_balancer::replace;
@@ -17,8 +18,9 @@ use crate::client::Kind;
 use crate::failure::Failure;
 use crate::load::load;
 use crate::load::request::BALANCING;
-use crate::output::Table;
 use crate::output::words::{number, spelling};
+use crate::output::{Format, Table};
+use crate::simulate::{Operation, Setting};
 
 /// Where there is no load balancer whose VPC it could have.
 const VPC: &str = "vpc-0";
@@ -64,11 +66,11 @@ pub enum Verb {
         /// Name or ARN.
         name: String,
     },
-    /// Sets attributes, such as deregistration_delay.timeout_seconds=5.
+    /// Sets attributes, such as deregistration_delay.timeout_seconds=5, and health check settings, such as HealthyThresholdCount=2.
     Set {
         /// Name or ARN.
         name: String,
-        /// One or more attributes.
+        /// One or more attributes, or fields of ModifyTargetGroup.
         #[arg(required = true, value_name = "KEY=VALUE", value_parser = flags::pair)]
         attributes: Vec<(String, String)>,
     },
@@ -154,14 +156,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             context.screen.answer(&answer, || table(&answer.target_groups))
         }
         Verb::Describe { name } => describe(context, &name).await,
-        Verb::Set { name, attributes } => {
-            let target_group_arn = balancers::target_group(context, &name).await?.target_group_arn;
-            let pair = |(key, value)| TargetGroupAttribute { key: Some(key), value: Some(value) };
-            let attributes = attributes.into_iter().map(pair).collect();
-            let request = ModifyTargetGroupAttributesInput { target_group_arn, attributes };
-            let answer = context.client.ask(Kind::Idempotent, request).await?;
-            context.screen.answer_line(&answer, || format!("{name} is changed"))
-        }
+        Verb::Set { name, attributes } => set(context, &name, attributes).await,
         Verb::Register { name, mut targets, zone } => {
             targets.iter_mut().for_each(|target| target.availability_zone.clone_from(&zone));
             let target_group_arn = balancers::target_group(context, &name).await?.target_group_arn;
@@ -181,6 +176,33 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             context.screen.answer_line(&answer, || format!("{name} is deleted"))
         }
     }
+}
+
+async fn set(context: &Context, name: &str, pairs: Vec<(String, String)>) -> Result<(), Failure> {
+    let mut change = TargetGroupChange::default();
+    let mut attributes = Vec::new();
+    for (key, value) in pairs {
+        if Operation::of(&key) == Some(Operation::ModifyTargetGroup) {
+            Setting::new(&key, &value)
+                .and_then(|setting| setting.change_target_group(&mut change))
+                .map_err(Failure::Usage)?;
+        } else {
+            // The controllers decide which attributes exist.
+            attributes.push(TargetGroupAttribute { key: Some(key), value: Some(value) });
+        }
+    }
+    let target_group_arn = balancers::target_group(context, name).await?.target_group_arn;
+    if change != TargetGroupChange::default() {
+        change.request.target_group_arn.clone_from(&target_group_arn);
+        let answer = context.client.ask(Kind::Idempotent, change.request).await?;
+        context.screen.line(&format!("the health check of {name} is changed"))?;
+        if attributes.is_empty() {
+            return if context.screen.format == Format::Table { Ok(()) } else { context.screen.document(&answer) };
+        }
+    }
+    let request = ModifyTargetGroupAttributesInput { target_group_arn, attributes };
+    let answer = context.client.ask(Kind::Idempotent, request).await?;
+    context.screen.answer_line(&answer, || format!("{name} is changed"))
 }
 
 fn table(all: &[TargetGroup]) -> Table {

@@ -6,6 +6,7 @@ use drydock_simulator::rehearsal::scenario::Scenario;
 use serde_json::{Value, json};
 
 use super::live::Live;
+use super::settings::SettingFlags;
 use crate::commands::locate::Subject;
 use crate::output::words::name_of;
 
@@ -28,6 +29,11 @@ pub struct Actions {
     /// With --lose: only the agents go down, and their containers keep running.
     #[arg(long, requires = "lose")]
     pub agent_only: bool,
+    /// Searches for the settings with which a service deploys fastest without losing a request (see docs/guides/tuning.md).
+    #[arg(long, value_name = "SERVICE", group = "what", conflicts_with_all = ["scale", "drain", "lose", "until", "report", "timeline"])]
+    pub tune: Option<String>,
+    #[command(flatten)]
+    pub(super) settings: SettingFlags,
 }
 
 impl Actions {
@@ -38,7 +44,7 @@ impl Actions {
     }
 
     fn assignments(&self) -> impl Iterator<Item = &String> {
-        self.deploy.iter().chain(self.scale.iter().map(|(service, _)| service))
+        self.tune.iter().chain(&self.deploy).chain(self.scale.iter().map(|(service, _)| service))
     }
 
     /// The first service that is named decides which cluster is rehearsed.
@@ -71,7 +77,11 @@ pub(super) fn event(action: &str, what: &Value) -> Value {
 /// As `service deploy` does it: the same definition again gives new tasks, too.
 pub(super) fn deployment(service: &str, definition: Option<&str>) -> Value {
     let request = json!({ "forceNewDeployment": true });
-    event("deploy", &json!({ "service": service, "task_definition": definition, "request": request }))
+    let mut deploy = json!({ "service": service, "request": request });
+    if let Some(definition) = definition {
+        deploy["task_definition"] = json!(definition);
+    }
+    event("deploy", &deploy)
 }
 
 /// The instances that somebody means, as an event names them.
@@ -126,9 +136,13 @@ pub(super) fn expectations(scenario: &Scenario, services: &[String], live: Optio
     let (loses, drains) = (events.iter().any(|one| one.lose.is_some()), events.iter().any(|one| one.drain.is_some()));
     let mut expected = Vec::new();
     for service in services {
-        let deployed = events.iter().filter_map(|one| one.deploy.as_ref()).any(|one| one.service == *service);
+        let is_updated = scenario.deploys_of(service).next().is_some();
+        let deployed = scenario.deploys_of(service).any(|deploy| {
+            deploy.task_definition.is_some()
+                || deploy.request.as_ref().is_some_and(|request| request.force_new_deployment())
+        });
         let scaled = events.iter().filter_map(|one| one.scale.as_ref()).any(|one| one.service == *service);
-        if !(deployed || scaled || (loses || drains) && is_well(service)) {
+        if !(is_updated || scaled || (loses || drains) && is_well(service)) {
             continue;
         }
         if deployed {

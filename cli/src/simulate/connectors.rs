@@ -34,6 +34,11 @@ pub(super) fn replace(scenario: &mut Scenario, materials: &mut Materials) {
     }
 }
 
+/// Whether a target group is one that [`replace`] has made up.
+pub(super) fn is_substitute(arn: &str) -> bool {
+    arn.contains(":targetgroup/connector-") && arn.contains("/000000000000")
+}
+
 fn balancer_for(definition: &RegisterTaskDefinitionRequest, port: &str) -> Option<LoadBalancer> {
     definition.container_definitions.iter().find_map(|container| {
         let mapping = container.port_mappings.iter().find(|mapping| mapping.name() == port)?;

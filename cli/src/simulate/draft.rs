@@ -1,11 +1,13 @@
 //! A scenario on its way to the stage: from a file, the command line and a live cluster, each of which may be missing. Reads files
 //! and the cluster; changes nothing.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use drydock_proto::ecs::Service;
 use drydock_simulator::rehearsal::check::{Fault, check};
 use drydock_simulator::rehearsal::pace::learn;
-use drydock_simulator::rehearsal::scenario::Scenario;
+use drydock_simulator::rehearsal::scenario::{Deploy, Scenario};
 use drydock_simulator::rehearsal::units::Span;
 use drydock_simulator::rehearsal::{Materials, service_names};
 use serde::de::DeserializeOwned;
@@ -15,7 +17,7 @@ use super::actions::{self, Actions, Next};
 use super::aws::references;
 use super::live::{self, Live, Subjects};
 use super::origin::Origin;
-use super::{adapt, images, materials, memory};
+use super::{adapt, evidence, materials, memory, settings};
 use crate::failure::Failure;
 use crate::load::request::SCENARIO;
 use crate::load::{Loaded, Source, load};
@@ -33,9 +35,13 @@ pub(super) struct Draft {
     /// The events that the command line adds to the file's, each with the words that it has there.
     pub(super) events: Vec<(String, Value)>,
     /// The file's deployments that flags have changed, by the index of their event.
-    pub(super) changed_deploys: std::collections::BTreeMap<usize, Value>,
+    pub(super) changed_deploys: BTreeMap<usize, Value>,
     /// What is expected of these, where the file expects nothing.
     pub(super) expect: Vec<Value>,
+    /// The flags that have no effect, as clauses.
+    pub(super) warnings: BTreeSet<String>,
+    /// The services as a live cluster describes them.
+    pub(super) described: Vec<Service>,
     /// Nobody says how long it lasts.
     pub(super) open_ended: bool,
     /// The services are those of a live cluster, so the file has no place for their faults.
@@ -95,6 +101,7 @@ impl Draft {
                 *next = Next::Read(Box::new(live::definition(origin, name).await?));
             }
         }
+        let streams_in_file = self.scenario.requests.len();
         self = self.with(actions, deployments, Some(&live))?;
         let memory = memory::read(origin, &live, &self.materials).await?;
         learn(&memory, &mut self.scenario, &mut self.materials);
@@ -103,7 +110,15 @@ impl Draft {
             self.scenario.hazards.extend(hazards);
             self.scenario.unchecked.extend(aws.unchecked());
         }
-        images::ask(&live, &memory.tasks, &self.scenario, &mut self.materials).await;
+        // An observed rate replaces the default that --request-time has brought along.
+        let added_streams = self.scenario.requests.iter_mut().skip(streams_in_file);
+        let rates: Vec<_> = added_streams
+            .map(|stream| std::mem::replace(&mut stream.a_second, actions.settings.request_rate))
+            .collect();
+        Box::pin(evidence::gather(origin, &live, &memory, &mut self.scenario, &mut self.materials)).await;
+        for (stream, rate) in self.scenario.requests.iter_mut().skip(streams_in_file).zip(rates) {
+            stream.a_second = stream.a_second.or(rate);
+        }
         Ok(self)
     }
 
@@ -128,7 +143,11 @@ impl Draft {
             self.materials.definitions.extend(name.clone().zip(definition));
             self.events.push((words, actions::deployment(&service, name.as_deref())));
         }
+        if let Some(service) = &actions.tune {
+            self.deploy_tuned(service)?;
+        }
         self.is_live = live.is_some();
+        self.described = live.map_or_else(Vec::new, |live| live.described.clone());
         adapt::adapt(&mut self.scenario, &mut self.materials, live);
         for (service, count) in &actions.scale {
             let what = json!({ "service": service, "desired_count": count });
@@ -147,12 +166,40 @@ impl Draft {
         for (_, event) in &self.events {
             self.scenario.events.push(typed(event)?);
         }
+        settings::apply(&mut self, actions).map_err(Failure::Usage)?;
         if !self.events.is_empty() && self.scenario.expect.is_empty() {
             self.expect = actions::expectations(&self.scenario, &service_names(&self.scenario, &self.materials), live);
             self.scenario.expect = self.expect.iter().map(typed).collect::<Result<_, _>>()?;
         }
         let faults = check(&self.scenario, &self.materials);
         if faults.is_empty() { Ok(self) } else { Err(self.wrong(&faults)) }
+    }
+
+    /// Makes sure that the tuned service is deployed, and that the command line deploys no other service.
+    fn deploy_tuned(&mut self, service: &str) -> Result<(), Failure> {
+        if let Some((words, _)) = self.events.iter().find(|(_, event)| event["deploy"]["service"] != service) {
+            return Err(Failure::Usage(format!("{words}: with --tune {service}, only {service} can be deployed")));
+        }
+        if self.events.is_empty() && self.scenario.deploys_of(service).next().is_none() {
+            self.events.push((format!("--tune {service}"), actions::deployment(service, None)));
+        }
+        if self.open_ended {
+            // The search has its own limits. This length is for --write.
+            self.scenario.until = LENGTHS[2];
+        }
+        Ok(())
+    }
+
+    /// Replaces the deployment of an event, both in the scenario and in what --write saves.
+    pub(super) fn replace_deploy(&mut self, index: usize, deploy: Deploy) {
+        let in_file = self.scenario.events.len() - self.events.len();
+        match index.checked_sub(in_file) {
+            Some(position) => self.events[position].1["deploy"] = json!(deploy),
+            None => {
+                self.changed_deploys.insert(index, json!(deploy));
+            }
+        }
+        self.scenario.events[index].deploy = Some(deploy);
     }
 
     /// The name of the live cluster's service that a fault's path is about.
@@ -166,7 +213,11 @@ impl Draft {
         let of_file = self.scenario.events.len() - self.events.len();
         let words = |fault: &Fault| {
             let (number, _) = fault.path.strip_prefix("events[")?.split_once(']')?;
-            Some(&self.events.get(number.parse::<usize>().ok()?.checked_sub(of_file)?)?.0)
+            let index: usize = number.parse().ok()?;
+            if self.changed_deploys.contains_key(&index) {
+                return Some(format!("events[{index}] with the flags' settings"));
+            }
+            Some(self.events.get(index.checked_sub(of_file)?)?.0.clone())
         };
         let (mut lines, mut placed) = (Vec::new(), Vec::new());
         for fault in faults {

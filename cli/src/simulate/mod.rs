@@ -6,6 +6,7 @@ mod adapt;
 mod aws;
 mod connectors;
 mod draft;
+mod evidence;
 mod fleets;
 mod images;
 mod live;
@@ -17,8 +18,11 @@ mod origin;
 mod play;
 mod policies;
 mod report;
+mod settings;
 mod story;
 mod text;
+mod tune;
+mod verdict;
 mod waits;
 mod write;
 
@@ -27,26 +31,22 @@ use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, Args};
-use drydock_simulator::rehearsal::estimate::estimate;
 use drydock_simulator::rehearsal::futures::SEEDS_MAX;
 use drydock_simulator::rehearsal::units::Span;
-use drydock_words::fit;
 
 use crate::arguments::Options;
 use crate::commands::Context;
 use crate::failure::{EXIT_REFUSED, Failure};
-use crate::output::{Format, Screen, print};
+use crate::output::{Format, Screen};
 pub use actions::Actions;
 pub(crate) use actions::Next;
 use aws::Aws;
 use draft::Draft;
 pub(crate) use materials::check_definition;
 use origin::Origin;
-use play::{Played, play};
-use story::Told;
-
-/// Seeds with which a deployment is rehearsed before it is done, where one takes less than a second; else there is one.
-const SEEDS_BEFORE_DEPLOYMENT: u32 = 10;
+use play::play;
+use settings::SettingFlags;
+pub(crate) use settings::{Operation, Setting};
 
 /// What is rehearsed, and where it is told.
 #[derive(Debug, Clone, Args)]
@@ -61,18 +61,22 @@ pub struct Arguments {
     /// Reads the cluster from AWS through your AWS CLI, with Describe and List calls only (see docs/guides/from-aws.md).
     #[arg(long, group = "what", conflicts_with = "from_cluster")]
     pub from_aws: bool,
-    /// What happens at the beginning.
-    #[command(flatten)]
-    pub actions: Actions,
     /// The simulated duration, such as 90s or 1h30m [default: the scenario's duration, or until everything has finished]
     #[arg(long, value_name = "TIME", value_parser = span)]
     pub until: Option<Span>,
     /// The random seed. The same seed gives exactly the same output [default: the scenario's seed, or 1]
     #[arg(long, value_name = "NUMBER")]
     pub seed: Option<u64>,
-    /// Runs this many seeds, starting at --seed, and reports how often each outcome occurs. Expectations must be met in every run.
-    #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=i64::from(SEEDS_MAX)))]
-    pub seeds: u32,
+    /// Runs this many seeds, starting at --seed, and reports how often each outcome occurs. Expectations must be met in every run
+    /// [default: up to 10 for --tune and for a live cluster without --seed, otherwise 1]
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..=i64::from(SEEDS_MAX)))]
+    pub seeds: Option<u32>,
+    /// Prints the timeline after the verdict.
+    #[arg(long)]
+    pub timeline: bool,
+    /// Prints only the verdict, even into a pipe.
+    #[arg(long, conflicts_with = "timeline")]
+    pub no_timeline: bool,
     /// Writes a self-contained HTML report with plots.
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
@@ -80,6 +84,9 @@ pub struct Arguments {
     /// omitted.
     #[arg(long, value_name = "FILE")]
     pub write: Option<PathBuf>,
+    /// What happens at the beginning.
+    #[command(flatten)]
+    pub actions: Actions,
 }
 
 impl Arguments {
@@ -87,6 +94,12 @@ impl Arguments {
     #[must_use]
     pub const fn is_live(&self) -> bool {
         self.from_cluster || self.scenario.is_none()
+    }
+
+    /// `None` leaves the choice to the kind of output, because existing scripts read the timeline from a pipe.
+    fn wants_timeline(&self) -> Option<bool> {
+        let is_decided = self.timeline || self.no_timeline || self.from_aws || self.actions.settings.are_given();
+        is_decided.then_some(self.timeline)
     }
 }
 
@@ -144,11 +157,14 @@ pub(crate) async fn before_deployment(
     context: &Context,
     service: &str,
     next: Next,
+    settings: Vec<Setting>,
     scenario: Option<PathBuf>,
 ) -> Result<(), Failure> {
     let deployments = vec![(format!("the deployment to {service}"), service.to_owned(), next)];
+    let actions =
+        Actions { deploy: vec![service.to_owned()], settings: SettingFlags::of(settings), ..Actions::default() };
     let draft = Draft::read(scenario.as_deref(), None)?;
-    let draft = draft.on_cluster(Origin::Drydock(context), &Actions::default(), deployments).await.map_err(refused)?;
+    let draft = draft.on_cluster(Origin::Drydock(context), &actions, deployments).await.map_err(refused)?;
     // Meanwhile this thread must go on answering the controller, or the connection is gone when the deployment needs it.
     let screen = context.screen;
     let decided = tokio::task::spawn_blocking(move || decide(draft, &screen)).await;
@@ -156,10 +172,10 @@ pub(crate) async fn before_deployment(
 }
 
 fn decide(mut draft: Draft, screen: &Screen) -> Result<(), Failure> {
-    let is_quick = estimate(&draft.scenario, &draft.materials).time == Span(0);
-    let (seed, seeds) = (draft.scenario.seed.unwrap_or(1), if is_quick { SEEDS_BEFORE_DEPLOYMENT } else { 1 });
+    let seed = draft.scenario.seed.unwrap_or(1);
+    let seeds = play::seeds_for_range(&draft);
     let played = play(&mut draft, seed, seeds, screen)?;
-    screen.note(&fit::short_ids(&text::in_short(&played.record, &played.story, played.futures.as_ref())));
+    screen.note(&text::in_short(&played));
     if !played.record.refused.is_empty() {
         return Err(draft.wrong(&played.record.refused));
     }
@@ -196,34 +212,36 @@ fn tell(arguments: &Arguments, mut draft: Draft, screen: &Screen) -> Result<(), 
         try_out(file).map_err(|error| Failure::Usage(unwritten("scenario", file, &error)))?;
     }
     let seed = arguments.seed.or(draft.scenario.seed).unwrap_or(1);
-    let played = play(&mut draft, seed, arguments.seeds, screen)?;
-    let Played { record, futures, story, .. } = &played;
-    let report = arguments
-        .report
-        .as_ref()
-        .and_then(|file| std::fs::write(file, page(&played)).err().map(|error| unwritten("report", file, &error)));
+    for warning in &draft.warnings {
+        screen.note(&format!("warning: {warning}"));
+    }
+    if let Some(service) = &arguments.actions.tune {
+        arguments.write.iter().try_for_each(|file| write::scenario(&draft, seed, file))?;
+        return tune::run(arguments, &draft, service, seed, screen);
+    }
+    // A single seed is asked for to replay one run.
+    let wants_range = (arguments.is_live() || arguments.from_aws) && arguments.seed.or(draft.scenario.seed).is_none();
+    let seeds = arguments.seeds.unwrap_or_else(|| if wants_range { play::seeds_for_range(&draft) } else { 1 });
+    let played = play(&mut draft, seed, seeds, screen)?;
+    if arguments.actions.settings.are_given() && !played.record.refused.is_empty() {
+        return Err(draft.wrong(&played.record.refused));
+    }
+    let report = arguments.report.as_ref().and_then(|file| {
+        std::fs::write(file, report::page(&played)).err().map(|error| unwritten("report", file, &error))
+    });
     let written = arguments.write.as_ref().and_then(|file| write::scenario(&draft, seed, file).err());
     match screen.format {
-        Format::Table if screen.is_for_people() => {
-            screen.text(&fit::short_ids(&text::for_people(record, story, futures.as_ref())))?
-        }
-        Format::Table => print(&text::timeline(record, futures.as_ref()))?,
+        Format::Table => text::show(&played, screen, arguments.wants_timeline())?,
         _ => screen.document(&played)?,
     }
     // Verdicts on a play that wasn't the scenario's say little: this comes first.
-    let refused = Some(&record.refused).filter(|refused| !refused.is_empty()).map(|refused| draft.wrong(refused));
+    let refused =
+        Some(&played.record.refused).filter(|refused| !refused.is_empty()).map(|refused| draft.wrong(refused));
     let failed: Vec<String> = refused.iter().chain(&written).map(Failure::to_string).chain(report).collect();
     if !failed.is_empty() {
         return Err(Failure::Usage(failed.join("\n")));
     }
     played.broken().map_or(Ok(()), |broken| Err(Failure::Partly(broken)))
-}
-
-/// The report of the first seed, whose story ends with its numbers.
-fn page(played: &Played) -> String {
-    let numbers = played.record.summary.iter().map(|one| Told { wrong: false, text: numbers::of_one(one) + "." });
-    let story: Vec<Told> = played.story.iter().cloned().chain(numbers).collect();
-    report::page(&played.record, &played.waited_for, &story)
 }
 
 /// Whether a file can be written there, before a rehearsal that may take minutes. Leaves all as it was.

@@ -64,6 +64,7 @@ pub fn check(scenario: &Scenario, materials: &Materials) -> Vec<Fault> {
     check.memory(materials);
     check.loads();
     check.requests();
+    check.hazards();
     for (at, event) in scenario.events.iter().enumerate() {
         check.event(&format!("events[{at}]"), event);
     }
@@ -259,6 +260,15 @@ impl<'a> Check<'a> {
             scenario.images.iter().enumerate().filter(|(_, image)| image.errors.is_some_and(|errors| errors > 100))
         {
             self.fault(format!("images[{at}].errors"), "a percentage can't exceed 100");
+        }
+    }
+
+    fn hazards(&mut self) {
+        for (index, hazard) in self.scenario.hazards.iter().enumerate() {
+            if !(1..=self.scenario.deploys_of(&hazard.service).count()).contains(&hazard.deploy) {
+                let message = format!("{} has no such deploy event: correct or remove the hazard", hazard.service);
+                self.fault(format!("hazards[{index}].deploy"), message);
+            }
         }
     }
 

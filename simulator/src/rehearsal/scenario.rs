@@ -203,8 +203,10 @@ pub struct Requests {
     /// How many a second; as many as its load says where nothing is said.
     pub a_second: Option<Rate>,
     /// How long one takes. 100ms where nothing is said.
+    #[serde(serialize_with = "super::units::span_as_written")]
     pub takes: Option<Span>,
     /// How long the slowest requests take. The default is `takes`.
+    #[serde(serialize_with = "super::units::span_as_written")]
     pub longest: Option<Span>,
 }
 

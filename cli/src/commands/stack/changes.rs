@@ -77,7 +77,7 @@ pub(super) async fn withdraw(wanted: &Wanted, proposed: &Value) -> Result<(), Fa
     Ok(())
 }
 
-fn resource_changes(proposed: &Value) -> impl Iterator<Item = &Value> {
+pub(super) fn resource_changes(proposed: &Value) -> impl Iterator<Item = &Value> {
     items(&proposed["Changes"]).iter().map(|change| &change["ResourceChange"])
 }
 
@@ -88,7 +88,7 @@ pub(crate) fn unsupported_types(proposed: &Value) -> BTreeSet<String> {
     types.filter(|kind| !is_supported(&drydock_services::ALL, kind)).collect()
 }
 
-fn properties(change: &Value, context: &str) -> Value {
+pub(super) fn properties(change: &Value, context: &str) -> Value {
     serde_json::from_str::<Value>(&text(&change[context]))
         .map(|mut whole| whole["Properties"].take())
         .unwrap_or_default()
@@ -202,7 +202,8 @@ pub(super) async fn rehearse(context: &Context, proposed: &Value, scenario: Opti
         let arn = text(&service["PhysicalResourceId"]);
         let [name, cluster] = [0, 1].map(|at| arn.rsplit('/').nth(at).unwrap_or_default());
         let context = Context { cluster: cluster.to_owned(), cluster_is_named: true, ..context.clone() };
-        Box::pin(simulate::before_deployment(&context, name, next, scenario.cloned())).await?;
+        let settings = super::rehearsed_settings::of(proposed, service).map_err(Failure::Usage)?;
+        Box::pin(simulate::before_deployment(&context, name, next, settings, scenario.cloned())).await?;
         has_played = true;
     }
     if !has_played {

@@ -6,6 +6,7 @@ pub(crate) mod changes;
 mod findings;
 mod packaging;
 pub(crate) mod progress;
+mod rehearsed_settings;
 pub(crate) mod source;
 
 use std::path::PathBuf;

@@ -222,7 +222,8 @@ impl Director<'_> {
 
     fn call<Q: Message, A: Message + Default>(&mut self, operation: &str, request: &Q) -> Result<A, String> {
         let call = Call { operation: format!("{PATH}{operation}"), request: request.encode_to_vec() };
-        match self.ask(Command::Call(call))? {
+        let name_operation = |why: String| why.replacen("Call is refused", &format!("{operation} is refused"), 1);
+        match self.ask(Command::Call(call)).map_err(name_operation)? {
             Outcome::Answered(answer) => A::decode(&*answer).map_err(|error| error.to_string()),
             _ => Err(format!("{operation} returned an unexpected response")),
         }
