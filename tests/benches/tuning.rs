@@ -1,0 +1,101 @@
+//! A deployment on Docker with AWS's default settings, beside one with the settings that `drydock simulate --tune` prints. It takes
+//! about seven minutes, most of which is the default deregistration delay, and needs `jq`.
+//!
+//! `cargo bench -p drydock-tests --bench tuning`. `DRYDOCK_BIN` chooses another program.
+#![allow(clippy::print_stdout, reason = "a benchmark prints its results")]
+
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, Result, ensure};
+use drydock_tests::aws_port::done;
+use drydock_tests::balancer::{Balancer, answers, start_edge};
+use drydock_tests::cluster::{Cluster, Options, STOP_MAX};
+use drydock_tests::docker::{Engine, IMAGE};
+use drydock_tests::process::Run;
+use serde_json::{Value, json};
+
+/// AWS's default deregistration delay in seconds.
+const DEFAULT_DELAY_S: u32 = 300;
+/// A server that needs three seconds to start, and exits after SIGTERM.
+const SERVER: &str =
+    "trap 'exit 0' TERM; busybox sleep 3; echo served > /index.html; busybox httpd -f -p 80 -h / & wait";
+
+fn create_service(cluster: &Cluster, balancer: &Balancer) -> Result<()> {
+    let address = &cluster.controllers[0].aws_address;
+    let container = json!({
+        "name": "web", "image": IMAGE, "memory": 64, "command": ["sh", "-c", SERVER], "portMappings": [{ "containerPort": 80 }],
+        "healthCheck": { "command": ["CMD", "sh", "-c", "test -f /index.html"] },
+    });
+    let definition = json!({ "family": "web", "networkMode": "awsvpc", "containerDefinitions": [container] });
+    done(address, "RegisterTaskDefinition", &definition)?;
+    let service = json!({
+        "serviceName": "web", "taskDefinition": "web", "desiredCount": 2,
+        "loadBalancers": [balancer.of_service("web", 80, false)],
+        "networkConfiguration": { "awsvpcConfiguration": { "subnets": ["subnet-1", "subnet-2"] } },
+    });
+    done(address, "CreateService", &service)?;
+    settle(cluster)
+}
+
+fn settle(cluster: &Cluster) -> Result<()> {
+    cluster.run("service scale web 2 --wait").map(drop)
+}
+
+/// The command fails if a request does.
+fn deploy(cluster: &Cluster, settings: &str) -> Result<Duration> {
+    let start = Instant::now();
+    let output: Value = serde_json::from_str(&cluster.run("service deploy web --probe / -o json")?)?;
+    let time = start.elapsed();
+    let probe = &output["probe"];
+    println!("{settings} settings: {time:.1?}; {} of {} requests failed", probe["failed"], probe["sent"]);
+    Ok(time)
+}
+
+/// Runs a printed command in a shell, as a user would.
+fn paste(cluster: &Cluster, line: &str) -> Result<()> {
+    let client = cluster.client(&[]);
+    let mut shell = Command::new("sh");
+    shell.arg("-c").arg(format!("drydock() {{ \"$PROGRAM\" \"$@\"; }}; {line}"));
+    shell.env_clear().envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
+    shell.envs(client.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    shell.env("PROGRAM", client.get_program());
+    Run::of(&mut shell)?.ok().map(drop)
+}
+
+#[tokio::main]
+async fn main() -> Result<()> {
+    let engine = Engine::reach()?;
+    engine.need_image()?;
+    let options = Options {
+        controllers: 1,
+        instances: 1,
+        runtime: "docker",
+        docker_host: Some(engine.host()),
+        ..Options::default()
+    };
+    let cluster = Cluster::start(options).await?;
+    let balancer = Balancer::make(&cluster.apis()?, DEFAULT_DELAY_S).await?;
+    let edge = start_edge(&cluster)?;
+    create_service(&cluster, &balancer)?;
+    answers(&balancer.address).await?;
+    let before = deploy(&cluster, "Default")?;
+
+    let start = Instant::now();
+    let advice: Value = serde_json::from_str(&cluster.run("simulate --tune web -o json")?)?;
+    println!("The search took {:.1?}: {}", start.elapsed(), advice["summary"]);
+    for line in advice["commands"].as_array().context("the advice has no commands")? {
+        let line = line.as_str().context("a command isn't text")?;
+        println!("$ {line}");
+        paste(&cluster, line)?;
+    }
+    settle(&cluster)?;
+    let after = deploy(&cluster, "Tuned")?;
+    println!("Ratio: {:.2}", after.div_duration_f64(before));
+
+    cluster.run("service scale web 0 --wait")?;
+    edge.terminate(STOP_MAX).await?;
+    cluster.finish().await?;
+    ensure!(after <= before / 2, "the tuned deployment took more than half the time");
+    Ok(())
+}
