@@ -2,7 +2,7 @@
 //! that end in `\` or stand between single quotes, and what follows is its output.
 
 /// Pages whose commands the suite `documents` runs, from the first to the last, against a cluster of their own.
-pub const PAGES_RUN: [&str; 13] = [
+pub const PAGES_RUN: [&str; 14] = [
     "README.md",
     "docs/guides/ci.md",
     "docs/reference/cli.md",
@@ -13,6 +13,7 @@ pub const PAGES_RUN: [&str; 13] = [
     "docs/reference/names.md",
     "docs/services/networking.md",
     "docs/guides/simulator.md",
+    "docs/guides/rehearsing.md",
     "docs/services/secrets.md",
     "docs/guides/testing.md",
     "docs/guides/tutorial.md",

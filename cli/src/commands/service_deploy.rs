@@ -20,7 +20,7 @@ use crate::simulate::{self, Next};
 #[derive(Debug, Args)]
 #[command(mut_group("ExpressFlags", |group| group.conflicts_with_all(["task_definition", "file", "images", "rehearse"])))]
 #[command(group = ArgGroup::new("waiting").args(["wait", "probe"]).multiple(true))]
-#[command(mut_arg("timeout", requires_waiting), mut_arg("progress", requires_waiting))]
+#[command(mut_args(requires_waiting))]
 pub struct Arguments {
     /// Name or ARN.
     pub(super) service: String,
@@ -47,7 +47,10 @@ pub struct Arguments {
 
 /// Here a probe waits too, so the flags of the wait don't need `--wait`.
 fn requires_waiting(flag: Arg) -> Arg {
-    flag.requires(Resettable::Reset).requires("waiting")
+    match flag.get_id().as_str() {
+        "timeout" | "progress" => flag.requires(Resettable::Reset).requires("waiting"),
+        _ => flag,
+    }
 }
 
 pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
@@ -66,7 +69,7 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
             (None, Some(name)) => Next::Registered(name.clone()),
             (None, None) => Next::Same,
         };
-        Box::pin(simulate::before_deployment(context, name_of(&service), next, scenario)).await?;
+        Box::pin(simulate::before_deployment(context, name_of(&service), next, Vec::new(), scenario)).await?;
     }
     let start = Box::pin(start(context, &service, task_definition, file));
     if let Some(probe) = probe {
@@ -89,9 +92,9 @@ async fn start(
     mut task_definition: Option<String>,
     file: Option<DefinitionFile>,
 ) -> Result<Service, Failure> {
-    let incomplete = |field: &str| Failure::Other(format!("the controller's response has no {field}"));
     if let Some(file) = file {
-        let definition = file.register(context).await?.task_definition.ok_or_else(|| incomplete("task definition"))?;
+        let definition =
+            file.register(context).await?.task_definition.ok_or_else(|| Failure::incomplete("task definition"))?;
         context.screen.note(&format!("registered {}", short_name(&definition)));
         task_definition = definition.task_definition_arn;
     }
@@ -103,5 +106,5 @@ async fn start(
         task_definition,
         ..Default::default()
     };
-    context.client.ask(Kind::Once, request).await?.service.ok_or_else(|| incomplete("service"))
+    context.client.ask(Kind::Once, request).await?.service.ok_or_else(|| Failure::incomplete("service"))
 }

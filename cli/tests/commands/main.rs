@@ -4,6 +4,7 @@
 mod ci;
 mod explain;
 mod fake;
+mod from_aws;
 mod interrupts;
 mod loader;
 mod managed;
@@ -16,5 +17,8 @@ mod requests;
 mod settings;
 mod streams;
 mod task_sets;
+mod timings;
+mod tuning;
 mod up;
 mod verbs;
+mod verdicts;

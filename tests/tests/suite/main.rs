@@ -83,6 +83,7 @@ mod service_connect;
 mod sessions;
 mod shared_ports;
 mod simulate;
+mod simulate_from_aws;
 mod simulate_limits;
 mod simulate_managed;
 mod stack_answers;
