@@ -9,6 +9,7 @@ use bytes::{Buf as _, Bytes};
 use drydock_tls::Stream;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
+use crate::bursts::Pacer;
 use crate::gather;
 
 /// How the first bytes differ.
@@ -26,7 +27,14 @@ pub(crate) enum Edit {
 #[derive(Debug)]
 pub(crate) struct Edited {
     pub(crate) stream: Stream,
-    pub(crate) edit: Option<Box<Edit>>,
+    edit: Option<Box<Edit>>,
+    pacer: Pacer,
+}
+
+impl Edited {
+    pub(crate) fn new(stream: Stream, edit: Option<Edit>) -> Self {
+        Self { stream, edit: edit.map(Box::new), pacer: Pacer::default() }
+    }
 }
 
 impl AsyncRead for Edited {
@@ -38,14 +46,14 @@ impl AsyncRead for Edited {
                 buffer.put_slice(&bytes.split_to(bytes.len().min(buffer.remaining())));
                 Poll::Ready(Ok(()))
             }
-            _ => Pin::new(&mut self.stream).poll_read(cx, buffer),
+            _ => Pin::new(&mut self.stream).poll_read(cx, buffer).map_ok(|()| self.pacer.note_read()),
         }
     }
 }
 
 impl AsyncWrite for Edited {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<Result<usize>> {
-        let Self { stream, edit } = &mut *self;
+        let Self { stream, edit, .. } = &mut *self;
         match edit.as_deref_mut() {
             Some(Edit::Replace { masked, raw }) => {
                 if !bytes.starts_with(masked) {
@@ -78,7 +86,10 @@ impl AsyncWrite for Edited {
         match (&self.edit, slices.first()) {
             // hyper has the whole head of a request in its first slice.
             (Some(_), Some(first)) => self.poll_write(cx, first),
-            _ => gather::poll_write(Pin::new(&mut self.stream), cx, slices),
+            _ => {
+                ready!(self.pacer.poll_turn(cx));
+                gather::poll_write(Pin::new(&mut self.stream), cx, slices)
+            }
         }
     }
 

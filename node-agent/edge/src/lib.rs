@@ -6,6 +6,7 @@
 
 mod access_log;
 mod admission;
+mod bursts;
 mod checks;
 mod clock;
 pub mod config;
@@ -77,7 +78,8 @@ const FIRST_TABLE_MAX: Duration = Duration::from_secs(1);
 /// The system lacks the resources.
 pub fn runtime() -> std::io::Result<Runtime> {
     let has_one_processor = std::thread::available_parallelism().is_ok_and(|count| count.get() == 1);
-    if has_one_processor { Builder::new_current_thread() } else { Builder::new_multi_thread() }.enable_all().build()
+    let mut builder = if has_one_processor { Builder::new_current_thread() } else { Builder::new_multi_thread() };
+    builder.on_thread_unpark(bursts::note_idle_thread).enable_all().build()
 }
 
 /// Runs an edge until `shutdown` completes. Requests that are under way then may end.
