@@ -46,6 +46,8 @@ pub(super) struct Draft {
     pub(super) open_ended: bool,
     /// The services are those of a live cluster, so the file has no place for their faults.
     is_live: bool,
+    /// The cluster is on AWS, so `--write` omits the values of variables.
+    pub(super) is_from_aws: bool,
 }
 
 /// A deployment that the command line asks for: its words there, the service, and what that is to run.
@@ -147,6 +149,7 @@ impl Draft {
             self.deploy_tuned(service)?;
         }
         self.is_live = live.is_some();
+        self.is_from_aws = live.is_some_and(|live| live.is_on_aws);
         self.described = live.map_or_else(Vec::new, |live| live.described.clone());
         adapt::adapt(&mut self.scenario, &mut self.materials, live);
         for (service, count) in &actions.scale {

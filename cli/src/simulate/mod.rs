@@ -80,8 +80,8 @@ pub struct Arguments {
     /// Writes a self-contained HTML report with plots.
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
-    /// Saves the rehearsal as a scenario that needs no cluster, with its task definitions beside it. The values of variables are
-    /// omitted.
+    /// Saves the rehearsal as a scenario that needs no cluster, with its task definitions beside it. With --from-aws, the values of
+    /// variables are omitted.
     #[arg(long, value_name = "FILE")]
     pub write: Option<PathBuf>,
     /// What happens at the beginning.
