@@ -1,4 +1,4 @@
-//! Writes a draft as a scenario that needs no cluster, with its task definitions as files beside it. The values of variables are omitted.
+//! Writes a draft as a scenario that needs no cluster, with its task definitions as files beside it.
 
 mod redact;
 
@@ -8,6 +8,7 @@ use std::path::Path;
 use drydock_simulator::rehearsal::request_of;
 use drydock_simulator::rehearsal::scenario::Scenario;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use super::draft::Draft;
@@ -38,12 +39,12 @@ pub(super) fn scenario(draft: &Draft, seed: u64, file: &Path) -> Result<(), Fail
         let revision = revisions.entry(definition.family()).or_default();
         *revision += 1;
         let beside = format!("{stem}.{}-{revision}.json", definition.family());
-        put(&file.with_file_name(&beside), document(&redacted(definition)?, Format::Json)?)?;
+        put(&file.with_file_name(&beside), definition_text(draft, definition)?)?;
         files.insert(name, beside);
     }
     for (number, (name, definition)) in (1..).zip(&draft.materials.daemon_definitions) {
         let beside = format!("{stem}.daemon.{number}.json");
-        put(&file.with_file_name(&beside), document(&redacted(definition)?, Format::Json)?)?;
+        put(&file.with_file_name(&beside), definition_text(draft, definition)?)?;
         files.insert(name, beside);
     }
     let mut members = members(draft, &files);
@@ -61,6 +62,10 @@ pub(super) fn scenario(draft: &Draft, seed: u64, file: &Path) -> Result<(), Fail
         text += &format!("{apart}{}", document(&json!({ name: value }), Format::Yaml)?);
     }
     put(file, text)
+}
+
+fn definition_text(draft: &Draft, definition: &(impl Serialize + DeserializeOwned)) -> Result<String, Failure> {
+    if draft.is_from_aws { document(&redacted(definition)?, Format::Json) } else { document(definition, Format::Json) }
 }
 
 /// In the order in which they are registered.
@@ -87,7 +92,9 @@ fn members(draft: &Draft, files: &BTreeMap<&String, String>) -> Map<String, Valu
             event["deploy"] = deploy.clone();
         }
     }
-    events.iter_mut().filter_map(|event| event.pointer_mut("/deploy/request")).for_each(redact);
+    if draft.is_from_aws {
+        events.iter_mut().filter_map(|event| event.pointer_mut("/deploy/request")).for_each(redact);
+    }
     for pointer in ["/deploy/task_definition", "/deploy_daemon/task_definition"] {
         for name in events.iter_mut().filter_map(|event| event.pointer_mut(pointer)) {
             *name = json!(name.as_str().and_then(|name| files.get(&name.to_owned())));
@@ -106,7 +113,9 @@ fn members(draft: &Draft, files: &BTreeMap<&String, String>) -> Map<String, Valu
             &json!({ "name": name, "desired_count": count, "task_definition": files.get(&service.task_definition) }),
         );
         written["request"] = json!(request);
-        redact(&mut written["request"]);
+        if draft.is_from_aws {
+            redact(&mut written["request"]);
+        }
         for (name, part) in [("scaling", json!(service.scaling)), ("alarms", json!(service.alarms))] {
             if says_something(&part) {
                 written[name] = part;

@@ -125,6 +125,10 @@ fn no_value_is_printed_or_written_and_the_scenario_still_plays() {
         json!({ "deregistration_delay_seconds": 17, "interval_seconds": 10, "timeout_seconds": 10, "network": true });
     assert_eq!(account.json("next.json")["target_groups"][GROUP], expected);
     output(&mut account.command("next.json"), 0);
+    // Without --from-aws, scripts may register the written task definitions.
+    account.write("next.web-2.json", &account.read("next.web-2.json").replace("omitted", "hunter2"));
+    output(&mut account.command("next.json --write local.json"), 0);
+    assert_eq!(account.read("local.web-2.json"), account.read("next.web-2.json"));
 }
 
 fn service_names(scenario: &Value) -> Vec<&str> {

@@ -100,6 +100,10 @@ impl Account {
         std::fs::read_to_string(self.folder.path().join(file)).unwrap()
     }
 
+    pub(super) fn write(&self, file: &str, text: &str) {
+        std::fs::write(self.folder.path().join(file), text).unwrap();
+    }
+
     pub(super) fn json(&self, file: &str) -> Value {
         serde_json::from_str(&self.read(file)).unwrap()
     }
