@@ -53,6 +53,8 @@ impl Apply<'_> {
     pub(super) fn plan(&mut self, plan: &Plan) -> Answer {
         let (mut applied, mut dropped, mut created) = (0, Vec::new(), Vec::new());
         let mut moved = BTreeSet::new();
+        // A new task has two events: its own and its instance's.
+        self.events.reserve(2 * plan.changes.len());
         for (at, change) in plan.changes.iter().enumerate() {
             let made = if at < PLAN_CHANGES_MAX {
                 self.change(change, &mut created)

@@ -23,6 +23,7 @@ impl Apply<'_> {
     /// twice, or its agent forgot what it had sent: it is told from which sequence on it would be news.
     pub(super) fn report_statuses(&mut self, reports: &[TaskReport]) -> Answer {
         let mut answers = Vec::with_capacity(reports.len());
+        self.events.reserve(reports.len());
         for report in reports {
             // An agent's tasks may be of other clusters than its instance.
             let instance = InstanceKey { cluster: report.task.cluster, id: report.instance };
@@ -78,7 +79,8 @@ impl Apply<'_> {
         }
         self.note_registration(old, &row);
         let sequence = std::mem::replace(&mut row.report_sequence, old.report_sequence);
-        let is_silent = row == *old;
+        // Most reports change the status, which spares them the comparison of all fields.
+        let is_silent = row.last_status == old.last_status && row == *old;
         row.report_sequence = sequence;
         if is_silent {
             self.state.put_task(row);

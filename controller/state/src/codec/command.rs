@@ -9,8 +9,8 @@ use wire::envelope::Command as Wire;
 use super::account_row::{from_names, names};
 use super::parts::{
     any_key, attachment, available, binding, code, from_any_key, from_attachment, from_available, from_binding,
-    from_id, from_instance_key, from_interface, from_settings, from_task_key, id, instance_key, interface, need,
-    settings, task_key,
+    from_id, from_instance_key, from_interface, from_list, from_settings, from_task_key, id, instance_key, interface,
+    need, settings, task_key,
 };
 use super::target::{from_target, target};
 use super::{Bad, log, parameter, plan, secret};
@@ -131,9 +131,7 @@ pub(super) fn from_wire(command: Wire) -> Result<Command, Bad> {
         Wire::RegisterInstance(register) => Command::RegisterInstance(Box::new(from_register_instance(register)?)),
         Wire::InstanceConnected(key) => Command::InstanceConnected(from_instance_key(&key)),
         Wire::InstanceDisconnected(key) => Command::InstanceDisconnected(from_instance_key(&key)),
-        Wire::ReportStatuses(reports) => {
-            Command::ReportStatuses(reports.reports.into_iter().map(from_report).collect::<Result<_, _>>()?)
-        }
+        Wire::ReportStatuses(reports) => Command::ReportStatuses(from_list(reports.reports, from_report)?),
         Wire::Plan(plan) => Command::Plan(plan::from_wire(plan)?),
         Wire::Reap(reap) => Command::Reap(reap.keys.into_iter().map(from_any_key).collect::<Result<_, _>>()?),
         Wire::Checkpoint(check) => Command::Checkpoint { index: check.index, digest: check.digest },
@@ -273,7 +271,7 @@ fn from_report(report: wire::TaskReport) -> Result<TaskReport, Bad> {
             execution_stopped_at: report.execution_stopped_at,
             stopped_at: report.stopped_at,
         },
-        containers: report.containers.into_iter().map(from_container).collect::<Result<_, _>>()?,
+        containers: from_list(report.containers, from_container)?,
         attachments: report.attachments.into_iter().map(from_attachment).collect(),
         targets: report.targets.into_iter().map(from_target).collect::<Result<_, _>>()?,
     })

@@ -426,3 +426,12 @@ settings!(
     event_suppression_ms,
     task_provision_limit_ms,
 );
+
+/// Decodes a list into a vector of the right size. Collecting results would grow the vector step by step, to at least four items.
+pub(super) fn from_list<W, T>(items: Vec<W>, decode: impl Fn(W) -> Result<T, Bad>) -> Result<Vec<T>, Bad> {
+    let mut decoded = Vec::with_capacity(items.len());
+    for item in items {
+        decoded.push(decode(item)?);
+    }
+    Ok(decoded)
+}

@@ -8,9 +8,9 @@ use wire::change::Change as Wire;
 use super::Bad;
 use super::capacity::{from_set_scaling, set_scaling};
 use super::parts::{
-    code, deployment_key, ecs_enum, from_deployment_key, from_hook, from_id, from_instance_key, from_progress,
-    from_rollback, from_service_key, from_task_key, from_task_set_key, hook, id, instance_key, need, progress,
-    rollback, service_key, shared, task_key, task_set_key, text,
+    code, deployment_key, ecs_enum, from_deployment_key, from_hook, from_id, from_instance_key, from_list,
+    from_progress, from_rollback, from_service_key, from_task_key, from_task_set_key, hook, id, instance_key, need,
+    progress, rollback, service_key, shared, task_key, task_set_key, text,
 };
 use crate::event::Level;
 use crate::plan::{
@@ -24,7 +24,7 @@ pub(super) fn to_wire(plan: &Plan) -> wire::Plan {
 }
 
 pub(super) fn from_wire(plan: wire::Plan) -> Result<Plan, Bad> {
-    Ok(Plan { changes: plan.changes.into_iter().map(from_change).collect::<Result<_, _>>()? })
+    Ok(Plan { changes: from_list(plan.changes, from_change)? })
 }
 
 impl Change {
