@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use drydock_model::arn::Scope;
 use drydock_model::fargate::{ANY_SIZE, ZONE_LETTERS};
+use drydock_model::rebalancing::ZONE;
 use drydock_model::resources::Needs;
 use drydock_proto::ecs::LaunchType;
 
@@ -64,6 +65,14 @@ impl State {
         Some(moved(instance.availability_zone()?, self.region_of(instance.key.cluster), self.region_of(cluster)))
     }
 
+    /// One instance that stands for all that are in the same class, and so in the same zone. Its attributes are likely to be in the
+    /// processor's cache, and tasks that take their zone from it share one string.
+    pub(crate) fn example_of_zone(&self, key: InstanceKey) -> Option<&InstanceRow> {
+        let fleet = self.fleet(key.cluster).filter(|fleet| !fleet.is_personal(ZONE))?;
+        let id = fleet.class(fleet.class_of(key.id)?)?.example()?;
+        self.instance(InstanceKey { id, ..key }).map(AsRef::as_ref)
+    }
+
     /// Whether tasks of a launch type reserve no CPU and memory on a host.
     #[must_use]
     pub fn takes_any_size(&self, host: &InstanceRow, launch_type: LaunchType) -> bool {
@@ -119,7 +128,7 @@ impl State {
         let id = TaskId::from_digits(id);
         let own = self.tasks.get(&(instance.cluster, id));
         own.filter(|row| row.instance_key() == Some(instance)).or_else(|| {
-            let place = |stopped| self.index.tasks_by_instance.get(&(instance, stopped))?.0.get(&id);
+            let place = |stopped| self.index.tasks_by_instance.posts(instance, stopped)?.0.get(&id);
             let cluster = place(false).or_else(|| place(true))?.cluster;
             self.tasks.get(&(cluster, id))
         })

@@ -8,12 +8,12 @@ use imbl::{OrdMap, OrdSet};
 use crate::addresses::Addresses;
 use crate::census::Census;
 use crate::fleet::Fleet;
+use crate::instance_tasks::TasksByInstance;
 use crate::key::{
-    ClusterId, DefinitionKey, DeploymentKey, DocumentKey, InstanceKey, Key, Millis, RevisionKey, ScopeId, ServiceKey,
-    TaskId, TaskKey, TokenKey,
+    ClusterId, DefinitionKey, DeploymentKey, DocumentKey, Key, Millis, RevisionKey, ScopeId, ServiceKey, TaskId,
+    TaskKey, TokenKey,
 };
 use crate::network::Network;
-use crate::posts::Posts;
 use crate::security_groups::{Member, SecurityGroups};
 
 /// Changes a key's value, which starts as the default. Unlike [`OrdMap::entry`], this searches only once for a key that exists.
@@ -84,11 +84,11 @@ pub(crate) struct Indices {
     /// DAEMON services that are ACTIVE: an instance that joins concerns each of its cluster.
     pub(crate) daemon_services: OrdSet<ServiceKey>,
     pub(crate) instance_tokens: OrdMap<(ClusterId, Arc<str>), u128>,
+    pub(crate) tasks_by_instance: TasksByInstance,
     /// The `bool` is whether the tasks are STOPPED.
     ///
     /// Nested, as those that follow: there may be a million tasks, and each costs the room of its id alone. A node of ids is
     /// copied without counting references, too.
-    pub(crate) tasks_by_instance: OrdMap<(InstanceKey, bool), Posts>,
     pub(crate) tasks_by_service: Groups<(ServiceKey, bool)>,
     /// Tasks that wait for an instance of their capacity provider, the oldest first.
     pub(crate) waiting: OrdSet<(ClusterId, Millis, TaskId)>,
@@ -101,7 +101,6 @@ pub(crate) struct Indices {
     pub(crate) cluster_counts: OrdMap<ClusterId, ClusterCounts>,
     pub(crate) service_counts: OrdMap<ServiceKey, TaskCounts>,
     pub(crate) deployment_counts: OrdMap<DeploymentKey, TaskCounts>,
-    pub(crate) instance_counts: OrdMap<InstanceKey, TaskCounts>,
     pub(crate) fleets: OrdMap<ClusterId, Arc<Fleet>>,
     pub(crate) census: Census,
     pub(crate) addresses: Addresses,

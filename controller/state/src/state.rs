@@ -210,7 +210,7 @@ impl State {
     /// How many tasks a container instance shows: Fargate tasks are on none.
     #[must_use]
     pub fn instance_counts(&self, key: InstanceKey) -> TaskCounts {
-        self.index.instance_counts.get(&key).copied().unwrap_or_default()
+        self.index.tasks_by_instance.get(key).map(|tasks| tasks.counts).unwrap_or_default()
     }
 
     /// A service by key: any incarnation, of any status.
@@ -368,7 +368,7 @@ impl State {
     /// The same without their rows, to be compared with a later version.
     #[must_use]
     pub fn posts_on(&self, key: InstanceKey) -> Posts {
-        self.index.tasks_by_instance.get(&(key, false)).cloned().unwrap_or_default()
+        self.index.tasks_by_instance.posts(key, false).cloned().unwrap_or_default()
     }
 
     /// The STOPPED tasks of an instance, by id.
@@ -381,7 +381,7 @@ impl State {
         key: InstanceKey,
         stopped: bool,
     ) -> impl DoubleEndedIterator<Item = &Arc<TaskRow>> {
-        let found = self.index.tasks_by_instance.get(&(key, stopped)).into_iter().flat_map(|posts| posts.0.iter());
+        let found = self.index.tasks_by_instance.posts(key, stopped).into_iter().flat_map(|posts| posts.0.iter());
         found.filter_map(|(id, post)| self.tasks.get(&(post.cluster, *id)))
     }
 

@@ -26,6 +26,8 @@ mod task_encoding;
 mod task_sets;
 
 // What nobody outside the library sees, with the laws that stand beside it.
+#[path = "../src/id_map.rs"]
+mod id_map;
 #[path = "../src/addresses.rs"]
 #[allow(dead_code, unreachable_pub, reason = "of the library's own")]
 mod taken_addresses;

@@ -170,7 +170,8 @@ impl Apply<'_> {
         row.instance = Some(instance.key.id);
         let zones = self.state.zones_served(row.key.cluster, &instance, &row.launch);
         let zone = zones.get(usize::from(zone_choice) % zones.len().max(1)).cloned();
-        row.availability_zone = zone.or_else(|| self.state.zone_for(row.key.cluster, &instance));
+        let example = self.state.example_of_zone(host).unwrap_or(&instance);
+        row.availability_zone = zone.or_else(|| self.state.zone_for(row.key.cluster, example));
         row.gpus = (!gpus.is_empty()).then(|| Arc::new(gpus.into_vec()));
         let full = self.give_address(&mut row);
         if full.is_some() && self.schema >= SCHEMA_CORRECTED {

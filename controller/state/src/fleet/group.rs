@@ -6,6 +6,7 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 
 use super::ClassId;
+use crate::id_map::IdMap;
 use crate::index::upsert;
 
 /// The tasks of all groups of a cluster. Each group has maps of its own: there may be a million entries in them, and without the
@@ -17,7 +18,7 @@ pub(super) struct Groups(OrdMap<Arc<str>, Group>);
 #[derive(Debug, Clone, PartialEq, Default)]
 struct Group {
     /// Instances that hold any, open or not, with how many.
-    hosts: OrdMap<u128, u32>,
+    hosts: IdMap<u32>,
     classes: OrdMap<ClassId, Tally>,
 }
 
@@ -61,7 +62,7 @@ impl Groups {
     /// Instances that hold any, open or not.
     pub(super) fn hosts<'a>(&'a self, group: &Arc<str>) -> impl Iterator<Item = (u128, u32)> + use<'a> {
         let hosts = self.0.get(group).into_iter().flat_map(|group| group.hosts.iter());
-        hosts.map(|(instance, count)| (*instance, *count))
+        hosts.map(|(instance, count)| (instance, *count))
     }
 
     /// Open instances of a class that hold at least `least`, those with the fewest first.
@@ -113,12 +114,12 @@ impl Groups {
 
 impl Group {
     fn on(&self, instance: u128) -> u32 {
-        self.hosts.get(&instance).copied().unwrap_or(0)
+        self.hosts.get(instance).copied().unwrap_or(0)
     }
 
     fn set(&mut self, instance: u128, post: Post, before: u32, after: u32) {
         if after == 0 {
-            self.hosts.remove(&instance);
+            self.hosts.remove(instance);
         } else {
             self.hosts.insert(instance, after);
         }

@@ -16,6 +16,7 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 use siphasher::sip128::{Hasher128 as _, SipHasher13};
 
+use crate::id_map::IdMap;
 use crate::key::{ClusterId, InstanceKey};
 use crate::posts::Posts;
 use crate::row::{InstanceInfo, InstanceRow, TaskRow};
@@ -57,7 +58,7 @@ struct Seat {
 /// The instances of one cluster.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Fleet {
-    seats: OrdMap<u128, Seat>,
+    seats: IdMap<Seat>,
     classes: OrdMap<ClassId, Class>,
     groups: Groups,
     /// How many instances have a value of an attribute.
@@ -121,7 +122,7 @@ impl Fleet {
 
     /// The ids of the ACTIVE instances, ascending.
     pub fn active_ids(&self) -> impl Iterator<Item = u128> {
-        self.seats.iter().filter(|(_, seat)| seat.active).map(|(id, _)| *id)
+        self.seats.iter().filter(|(_, seat)| seat.active).map(|(id, _)| id)
     }
 
     /// The classes.
@@ -138,19 +139,25 @@ impl Fleet {
     /// The class of an instance.
     #[must_use]
     pub fn class_of(&self, instance: u128) -> Option<ClassId> {
-        self.seats.get(&instance).map(|seat| seat.post.class)
+        self.seats.get(instance).map(|seat| seat.post.class)
     }
 
     /// The class of an instance, and whether it is ACTIVE.
     #[must_use]
     pub fn standing(&self, instance: u128) -> Option<(ClassId, bool)> {
-        self.seats.get(&instance).map(|seat| (seat.post.class, seat.active))
+        self.seats.get(instance).map(|seat| (seat.post.class, seat.active))
+    }
+
+    /// Whether tasks may be placed on an instance. In the state's own fleet, this is [`InstanceRow::takes_tasks`].
+    #[must_use]
+    pub fn is_open(&self, instance: u128) -> bool {
+        self.post(instance).open
     }
 
     /// What an instance has left of CPU and memory.
     #[must_use]
     pub fn room(&self, instance: u128) -> Option<Room> {
-        self.seats.get(&instance).map(|seat| seat.room)
+        self.seats.get(instance).map(|seat| seat.room)
     }
 
     /// Whether instances of a class may differ in an attribute.
@@ -219,7 +226,7 @@ impl Fleet {
 
     /// Notes that an instance has so much left.
     pub fn set_room(&mut self, instance: u128, room: Room) {
-        let Some(seat) = self.seats.get_mut(&instance) else { return };
+        let Some(seat) = self.seats.get_mut(instance) else { return };
         let (before, post) = (std::mem::replace(&mut seat.room, room), seat.post);
         if let Some(class) = self.classes.get_mut(&post.class).filter(|_| post.open) {
             class.pass_over(instance, before);
@@ -229,7 +236,7 @@ impl Fleet {
 
     /// Notes that an instance, which holds tasks of these groups, takes no more of any: it is about to drain.
     pub fn close<'g>(&mut self, instance: u128, groups: impl IntoIterator<Item = &'g Arc<str>>) {
-        let Some(seat) = self.seats.get(&instance).copied() else { return };
+        let Some(seat) = self.seats.get(instance).copied() else { return };
         let closed = Post { open: false, ..seat.post };
         self.leave(instance, seat);
         self.enter(instance, Seat { post: closed, active: false, ..seat });
@@ -248,7 +255,7 @@ impl Fleet {
     }
 
     fn post(&self, instance: u128) -> Post {
-        self.seats.get(&instance).map(|seat| seat.post).unwrap_or_default()
+        self.seats.get(instance).map(|seat| seat.post).unwrap_or_default()
     }
 
     fn enter(&mut self, id: u128, seat: Seat) {
@@ -262,7 +269,7 @@ impl Fleet {
     }
 
     fn leave(&mut self, id: u128, seat: Seat) {
-        self.seats.remove(&id);
+        self.seats.remove(id);
         self.active -= u32::from(seat.active);
         let Some(class) = self.classes.get_mut(&seat.post.class) else { return };
         class.members.remove(&id);
@@ -355,7 +362,7 @@ impl State {
         }
         let mut seated: Vec<(u128, Post, Post)> = Vec::new();
         let mut seat = |fleet: &mut Fleet, id: u128, row: Option<&InstanceRow>| {
-            let before = fleet.seats.get(&id).copied();
+            let before = fleet.seats.get(id).copied();
             let after = row.map(|row| match before {
                 Some(known) if same_info && !turned => Seat {
                     post: Post { class: known.post.class, open: row.takes_tasks() },
@@ -390,7 +397,7 @@ impl State {
         }
         for (id, from, to) in seated {
             let on = InstanceKey { id, ..key };
-            let tasks = self.index.tasks_by_instance.get(&(on, false)).into_iter().flat_map(Posts::keys);
+            let tasks = self.index.tasks_by_instance.posts(on, false).into_iter().flat_map(Posts::keys);
             let rows = tasks.filter_map(|key| self.tasks.get(&key.sort_key()));
             let groups: std::collections::BTreeSet<Arc<str>> =
                 rows.filter(|row| row.counts_for_placement()).map(|row| row.placement_group()).collect();

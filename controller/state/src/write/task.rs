@@ -5,8 +5,8 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use super::{Deadlines, count};
-use crate::index::{TaskCounts, upsert};
-use crate::key::{InstanceKey, Key, ServiceKey, TaskId, TaskKey};
+use crate::index::TaskCounts;
+use crate::key::{Key, ServiceKey, TaskId, TaskKey};
 use crate::posts::Post;
 use crate::row::{TargetRow, TaskRow};
 use crate::tables::State;
@@ -69,12 +69,12 @@ impl State {
         for neighbours in rows.chunk_by(|one, next| place(one) == place(next)) {
             let Some(place) = neighbours.first().and_then(|row| place(row)) else { continue };
             neighbours.iter().for_each(|row| self.count_in_group(None, Some(row)));
-            count(&mut self.index.instance_counts, &place.0, |counts| {
+            self.index.tasks_by_instance.change(place.0, |tasks| {
                 let shown = neighbours.iter().filter(|row| row.is_shown_on_instance());
-                shown.for_each(|row| Tally::change(counts, None, Some(Tally::of(row))));
+                shown.for_each(|row| Tally::change(&mut tasks.counts, None, Some(Tally::of(row))));
+                let posts = neighbours.iter().map(|row| (TaskId::from_digits(row.key.id), Post::of(row)));
+                tasks.posts_mut(place.1).0.extend(posts);
             });
-            let posts = self.index.tasks_by_instance.entry(place).or_default();
-            posts.0.extend(neighbours.iter().map(|row| (TaskId::from_digits(row.key.id), Post::of(row))));
         }
     }
 
@@ -138,41 +138,27 @@ impl State {
 
     fn reindex_by_instance(&mut self, key: TaskKey, old: Option<&TaskRow>, new: Option<&TaskRow>) {
         self.count_in_group(old, new);
-        let (before, after) = (old.map(Tally::of), new.map(Tally::of));
-        if let Some(row) = new.or(old).filter(|row| before != after && row.is_shown_on_instance())
-            && let Some(instance) = row.instance_key()
-        {
-            count(&mut self.index.instance_counts, &instance, |counts| Tally::change(counts, before, after));
-        }
+        let Some(task) = new.or(old) else { return };
+        let Some(instance) = task.instance_key() else { return };
+        let before = old.map(Tally::of);
+        let after = new.map(Tally::of);
         let moved = old.map(TaskRow::is_stopped) != new.map(TaskRow::is_stopped);
-        if let Some(row) = old.filter(|_| moved)
-            && let Some(instance) = row.instance_key()
-        {
-            self.leave_instance((instance, row.is_stopped()), TaskId::from_digits(key.id));
-        }
         let turned = old.map(Post::of) != new.map(Post::of);
-        if let Some(row) = new.filter(|_| moved || turned) {
-            self.post(row);
+        if before == after && !turned {
+            return;
         }
-    }
-
-    /// Files a task under its instance, with where it should go.
-    fn post(&mut self, row: &TaskRow) {
-        if let Some(instance) = row.instance_key() {
-            upsert(&mut self.index.tasks_by_instance, (instance, row.is_stopped()), |posts| {
-                posts.0.insert(TaskId::from_digits(row.key.id), Post::of(row));
-            });
-        }
-    }
-
-    fn leave_instance(&mut self, place: (InstanceKey, bool), id: TaskId) {
-        let is_empty = self.index.tasks_by_instance.get_mut(&place).is_some_and(|posts| {
-            posts.0.remove(&id);
-            posts.0.is_empty()
+        let id = TaskId::from_digits(key.id);
+        self.index.tasks_by_instance.change(instance, |tasks| {
+            if task.is_shown_on_instance() {
+                Tally::change(&mut tasks.counts, before, after);
+            }
+            if let Some(row) = old.filter(|_| moved) {
+                tasks.posts_mut(row.is_stopped()).0.remove(&id);
+            }
+            if let Some(row) = new.filter(|_| moved || turned) {
+                tasks.posts_mut(row.is_stopped()).0.insert(id, Post::of(row));
+            }
         });
-        if is_empty {
-            self.index.tasks_by_instance.remove(&place);
-        }
     }
 
     fn index_address(&mut self, old: Option<Ipv4Addr>, new: Option<Ipv4Addr>) {
