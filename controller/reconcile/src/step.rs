@@ -69,7 +69,7 @@ impl Step {
 #[must_use]
 pub fn step(view: &State, dirty: &BTreeSet<Key>, now: Millis, seed: u128, budget: usize) -> Step {
     let mut desk = Desk::new(view, now, seed, budget.min(PLAN_CHANGES_MAX));
-    let mut work = Work::default();
+    let mut work = Work { now: desk.now, ..Work::default() };
     let mut step = Step::default();
     for key in dirty {
         work.add(view, key);
@@ -91,7 +91,8 @@ pub fn step(view: &State, dirty: &BTreeSet<Key>, now: Millis, seed: u128, budget
             step.remaining.insert(Key::Task(key));
         }
     }
-    for key in work.instances {
+    // Only an instance that is disconnected or deregistered can lose its tasks.
+    for key in work.instances.into_iter().filter(|key| !takes_tasks(view, *key)) {
         if !instance::reconcile(&mut desk, key) {
             step.remaining.insert(Key::Instance(key));
         }
@@ -132,6 +133,11 @@ pub fn step(view: &State, dirty: &BTreeSet<Key>, now: Millis, seed: u128, budget
     step
 }
 
+/// Asks the fleet's index, which is faster than fetching the instance's row for each changed task.
+fn takes_tasks(view: &State, key: InstanceKey) -> bool {
+    view.fleet(key.cluster).is_some_and(|fleet| fleet.is_open(key.id))
+}
+
 /// All keys, going round from a place that `turn` chooses.
 fn from_a_turn(keys: &[ServiceKey], turn: u128) -> impl Iterator<Item = ServiceKey> {
     let len = u128::try_from(keys.len().max(1)).unwrap_or(1);
@@ -142,6 +148,8 @@ fn from_a_turn(keys: &[ServiceKey], turn: u128) -> impl Iterator<Item = ServiceK
 /// What to look at.
 #[derive(Default)]
 struct Work {
+    now: Millis,
+    /// Tasks with a deadline that has passed.
     tasks: BTreeSet<TaskKey>,
     instances: BTreeSet<InstanceKey>,
     services: BTreeSet<ServiceKey>,
@@ -198,9 +206,11 @@ impl Work {
     }
 
     fn add_task(&mut self, view: &State, key: TaskKey) {
-        self.tasks.insert(key);
         match view.task(key) {
             Some(task) => {
+                if [task.deadline, task.protected_until].into_iter().flatten().any(|at| at <= self.now) {
+                    self.tasks.insert(key);
+                }
                 self.services.extend(task.service.map(|owner| owner.service));
                 if let Some(instance) = task.instance_key() {
                     self.look_at(view, instance);
@@ -219,7 +229,7 @@ impl Work {
     /// An instance that has changed itself: it may take tasks that it didn't take before.
     fn add_instance(&mut self, view: &State, key: InstanceKey) {
         self.look_at(view, key);
-        if view.instance(key).is_some_and(|row| row.takes_tasks()) {
+        if takes_tasks(view, key) {
             self.freed.insert(key.cluster);
             let class = view.fleet(key.cluster).and_then(|fleet| fleet.class_of(key.id)).unwrap_or_default();
             *self.open.entry((key.cluster, class)).or_default() += 1;
@@ -233,7 +243,7 @@ impl Work {
         }
         self.services.extend(service::daemon::concerned(view, key));
         self.changed.insert(key.cluster);
-        if !view.instance(key).is_some_and(|row| row.takes_tasks()) {
+        if !takes_tasks(view, key) {
             let owners = view.live_tasks_on(key).filter_map(|task| task.service);
             self.services.extend(owners.map(|owner| owner.service));
         }

@@ -296,6 +296,9 @@ impl<'a, 'b> Ledger<'a, 'b> {
 /// Whether a change of an instance concerns a DAEMON service of its cluster: it should have a task and hasn't, or the
 /// other way round, or the service isn't steady anyway.
 pub(crate) fn concerned(view: &State, key: InstanceKey) -> Vec<ServiceKey> {
+    if view.daemon_services(key.cluster).next().is_none() {
+        return Vec::new();
+    }
     let Some(row) = view.instance(key) else { return Vec::new() };
     let concerns = |service: &&ServiceRow| {
         let lost = instance::is_lost(row, view.now());
