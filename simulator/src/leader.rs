@@ -1,7 +1,7 @@
 //! The leader's parts, as the controller's shell runs them: each with one proposal under way at most, woken by what concerns
 //! it. The parts themselves are `drydock_leader`'s.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use drydock_leader::checkpoints::Checkpoints;
 use drydock_leader::fleet::Fleet;
@@ -17,10 +17,11 @@ use drydock_state::{InstanceKey, Key, Millis, State};
 
 use crate::bend;
 use crate::bugs::Bug;
+use crate::connections::Connections;
 use crate::timers::{Host, TimerLoop};
 
 /// Names a connection between an agent and a controller.
-pub(crate) type Conn = u64;
+pub(crate) type Conn = usize;
 
 /// Who waits for an answer of consensus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -66,7 +67,7 @@ pub(crate) struct Leader {
     reports: Reports,
     checkpoints: Checkpoints,
     timers: TimerLoop,
-    sessions: BTreeMap<Conn, Held>,
+    sessions: Connections<Held>,
     /// Sessions that have a deadline: their hello is to come.
     silent: BTreeSet<Conn>,
     busy: BTreeSet<Who>,
@@ -94,7 +95,7 @@ impl Leader {
             reports: Reports::default(),
             checkpoints: Checkpoints::new(now),
             timers: TimerLoop::default(),
-            sessions: BTreeMap::new(),
+            sessions: Connections::default(),
             silent: BTreeSet::new(),
             busy: BTreeSet::new(),
             wants: Vec::new(),
@@ -109,7 +110,7 @@ impl Leader {
 
     /// The connections that it holds sessions on.
     pub(crate) fn sessions(&self) -> impl Iterator<Item = Conn> + '_ {
-        self.sessions.keys().copied()
+        self.sessions.iter().map(|(conn, _)| conn)
     }
 
     /// An agent's stream begins.

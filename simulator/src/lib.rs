@@ -27,6 +27,7 @@ mod bugs;
 mod campaign;
 mod checks;
 mod client;
+mod connections;
 mod controller;
 pub mod crowd;
 mod edge;

@@ -1,10 +1,11 @@
 //! Streams between agents and controllers: ordered, as TCP is, until they break; then each side learns of it in its own time.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 use drydock_consensus::RaftId;
 use drydock_proto::agent::AgentMessage;
 
+use crate::connections::Connections;
 use crate::leader::Conn;
 
 /// Names a machine, for cuts: controllers by their id, agents, clients and edges above.
@@ -63,7 +64,7 @@ impl Stream {
 /// All streams, and who can't reach whom.
 #[derive(Debug, Default)]
 pub(crate) struct Network {
-    pub(crate) streams: BTreeMap<Conn, Stream>,
+    pub(crate) streams: Connections<Stream>,
     /// Those in which something waits, by the controller that is to take it.
     waiting: BTreeSet<(RaftId, Conn)>,
     last: Conn,

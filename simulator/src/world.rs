@@ -413,7 +413,7 @@ impl World {
             controller.crash(survive);
         }
         let conns: Vec<Conn> =
-            self.network.streams.iter().filter(|(_, stream)| stream.controller == id).map(|(conn, _)| *conn).collect();
+            self.network.streams.iter().filter(|(_, stream)| stream.controller == id).map(|(conn, _)| conn).collect();
         for conn in conns {
             self.hang_up(conn);
         }

@@ -414,7 +414,9 @@ impl Controller {
             match told {
                 Told::Applied(entry) => {
                     (self.state, self.index) = (Arc::clone(&entry.state), entry.index);
-                    self.dirty.extend(entry.dirty.iter().cloned());
+                    if self.leads.is_some() {
+                        self.dirty.append(&mut entry.dirty.clone());
+                    }
                     if entry.index > self.counted {
                         self.counted = entry.index;
                         self.log_bytes += u64::try_from(entry.payload.len()).unwrap_or_default();
