@@ -173,8 +173,7 @@ pub(crate) async fn before_deployment(
 
 fn decide(mut draft: Draft, screen: &Screen) -> Result<(), Failure> {
     let seed = draft.scenario.seed.unwrap_or(1);
-    let seeds = play::seeds_for_range(&draft);
-    let played = play(&mut draft, seed, seeds, screen)?;
+    let played = play(&mut draft, seed, None, screen)?;
     screen.note(&text::in_short(&played));
     if !played.record.refused.is_empty() {
         return Err(draft.wrong(&played.record.refused));
@@ -221,7 +220,7 @@ fn tell(arguments: &Arguments, mut draft: Draft, screen: &Screen) -> Result<(), 
     }
     // A single seed is asked for to replay one run.
     let wants_range = (arguments.is_live() || arguments.from_aws) && arguments.seed.or(draft.scenario.seed).is_none();
-    let seeds = arguments.seeds.unwrap_or_else(|| if wants_range { play::seeds_for_range(&draft) } else { 1 });
+    let seeds = if wants_range { arguments.seeds } else { arguments.seeds.or(Some(1)) };
     let played = play(&mut draft, seed, seeds, screen)?;
     if arguments.actions.settings.are_given() && !played.record.refused.is_empty() {
         return Err(draft.wrong(&played.record.refused));

@@ -85,10 +85,13 @@ impl Verdict {
     /// Judges the runs of a scenario.
     pub(super) fn of(scenario: &Scenario, endings: &[Ending]) -> Self {
         let mut problems: Vec<Problem> = refusal(endings).into_iter().chain(failed_daemon(endings)).collect();
+        let has_refusal = problems.iter().any(|problem| problem.cause.kind == Kind::Refused);
         let mut durations = Vec::new();
         let mut not_checked = scenario.unchecked.clone();
         for runs in ServiceRuns::all(scenario, endings) {
-            problems.extend(runs.problems());
+            // The live cluster refuses the same action as the simulated one.
+            let is_repeated = |problem: &Problem| has_refusal && problem.cause.kind == Kind::Refused;
+            problems.extend(runs.problems().into_iter().filter(|problem| !is_repeated(problem)));
             durations.extend(runs.duration());
             not_checked.extend(runs.not_checked());
         }
