@@ -159,6 +159,7 @@ fn unusual_services_are_adapted_or_left_out() {
         service(
             "spot",
             json!({ "capacityProviderStrategy": [{ "capacityProvider": "FARGATE_SPOT", "weight": 1 }],
+            "deploymentConfiguration": { "strategy": "CANARY", "bakeTimeInMinutes": 0, "canaryConfiguration": { "canaryPercent": 5 } },
             "deployments": [{ "status": "PRIMARY", "serviceConnectConfiguration": { "enabled": true } }] }),
         ),
         service("windows", json!({ "platformVersion": "1.0.0" })),
@@ -181,6 +182,7 @@ fn unusual_services_are_adapted_or_left_out() {
         "service homeless, which",
         "service refused, which",
         "Service Connect traffic of spot",
+        "gradual traffic shift of spot",
         "the Windows platform",
     ];
     assert_parts(&scenario["unchecked"].to_string(), &unchecked);

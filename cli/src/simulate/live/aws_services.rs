@@ -88,6 +88,14 @@ impl Live {
             {
                 skip("a placement constraint", "simulated instances lack its attribute");
             }
+            // On AWS, Service Connect can shift the traffic instead of a load balancer.
+            if let Some(configuration) = &mut request.deployment_configuration
+                && request.load_balancers.is_empty()
+                && matches!(strategy(configuration), DeploymentStrategy::Linear | DeploymentStrategy::Canary)
+            {
+                configuration.set_strategy(DeploymentStrategy::BlueGreen);
+                skip("the gradual traffic shift", "without a target group, a blue/green deployment takes its place");
+            }
             drop_leftovers(request);
         }
     }
