@@ -115,6 +115,8 @@ pub(crate) struct Controller {
     /// Whether the world hears of each entry, with the state that it led to. Where it doesn't, applying and writing have
     /// processors of their own.
     pub(crate) tells: bool,
+    /// A rehearsal ignores the checkers' findings, and the check of a plan visits all tasks of its services.
+    pub(crate) checks_plans: bool,
     /// Bytes of all payloads that were committed.
     pub(crate) log_bytes: u64,
     counted: u64,
@@ -180,6 +182,7 @@ impl Controller {
             state: Arc::default(),
             index: 0,
             tells: true,
+            checks_plans: true,
             log_bytes: 0,
             counted: 0,
             leads: None,

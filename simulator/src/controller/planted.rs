@@ -51,6 +51,7 @@ impl Controller {
         bend::decided(self.bug, &self.state, &mut proposal.command);
         if let Command::Plan(plan) = &proposal.command
             && self.tells
+            && self.checks_plans
             && let Err(why) = check_plan(&self.state, now_ms.max(self.state.now()), plan)
         {
             self.out.push(Out::Finding(why));

@@ -112,6 +112,7 @@ impl<'a> Director<'a> {
         let mut world = World::starting_at(monitoring::preparation_time(scenario), seed, plan)?;
         world.allow_rest();
         world.watch = Some(Watch::default());
+        world.controllers.values_mut().for_each(|controller| controller.checks_plans = false);
         if !scenario.managed_instances.is_empty() {
             world.run_all_services();
         }
