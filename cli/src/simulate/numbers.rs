@@ -16,8 +16,11 @@ pub(super) fn seconds(time: Span) -> String {
     format!("{} s", figure(time))
 }
 
-/// `9.6 to 13.2 s (median 11.4 s)`.
+/// `9.6 to 13.2 s (median 11.4 s)`, or `less than 1 s`.
 pub(super) fn predicted(prediction: Prediction) -> String {
+    if prediction.high < Span(1_000) {
+        return "less than 1 s".to_owned();
+    }
     format!("{} to {} (median {})", figure(prediction.low), seconds(prediction.high), seconds(prediction.median))
 }
 

@@ -22,6 +22,8 @@ use crate::output::reminder::Reminder;
 const TOLD_FROM_MS: u64 = 5_000;
 /// The seeds that give a useful range of durations.
 const RANGE_SEEDS: u32 = 10;
+/// An open-ended rehearsal ends by then if a hazard has decided its outcome. More time would only restart the failing tasks.
+const DOOMED_LENGTH_MAX: Span = LENGTHS[1];
 
 /// What came of a rehearsal: all of it with the first seed, and the futures where there were more.
 #[derive(Debug, Serialize)]
@@ -75,7 +77,9 @@ pub(super) fn play(draft: &mut Draft, first: u64, seed_count: Option<u32>, scree
     let _reminder = Reminder::start("the rehearsal to finish");
     // Until a lost machine's tasks are given up nothing may show: the shortest isn't enough for that.
     let loses = draft.scenario.events.iter().any(|event| event.lose.is_some());
-    let mut lengths = LENGTHS.into_iter().skip(usize::from(loses)).filter(|_| draft.open_ended).peekable();
+    let is_doomed = draft.scenario.hazards.iter().any(|hazard| hazard.fails);
+    let useful_lengths = LENGTHS.into_iter().filter(|length| !is_doomed || *length <= DOOMED_LENGTH_MAX);
+    let mut lengths = useful_lengths.skip(usize::from(loses)).filter(|_| draft.open_ended).peekable();
     loop {
         draft.scenario.until = lengths.next().unwrap_or(draft.scenario.until);
         let can_go_on = lengths.peek().is_some();

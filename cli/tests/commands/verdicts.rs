@@ -76,11 +76,17 @@ impl Rehearsal {
     fn assert_repaired(&self, verdict: &str) {
         assert_verdict(&self.deploy(""), 1, verdict);
         let (_, flags) = verdict.strip_suffix(").").unwrap().rsplit_once('(').unwrap();
-        assert_verdict(&self.deploy(flags), 0, COMPLETES);
+        assert_completes(&self.deploy(flags));
     }
 }
 
-const COMPLETES: &str = "The deployment of web would complete in * s (median * s).";
+/// Asserts a good outcome without a warning.
+#[track_caller]
+fn assert_completes(ran: &Ran) {
+    let line = ran.out.lines().next().unwrap_or_default();
+    let is_clean = line.starts_with("The deployment of web would complete in ") && !line.contains(", but ");
+    assert!(ran.code == 0 && is_clean, "{ran:?}");
+}
 
 /// `*` in the pattern stands for anything.
 #[track_caller]
@@ -147,7 +153,7 @@ fn tasks_that_fail_are_described() {
 
 #[test]
 fn requests_fail_only_if_they_outlast_the_deregistration_delay() {
-    assert_verdict(&Rehearsal::new(json!({})).with_requests("5s").deploy(""), 0, COMPLETES);
+    assert_completes(&Rehearsal::new(json!({})).with_requests("5s").deploy(""));
     let rehearsal = Rehearsal::new(json!({})).with_requests("45s");
     // The requests of the last 40 s are cut off, except for the few that the new tasks got.
     let cut = rehearsal.json()["requests"][0]["failed"]["cut"].as_u64().unwrap();
@@ -171,7 +177,7 @@ fn the_slowest_requests_decide_and_fast_shortens_their_time() {
 #[test]
 fn without_a_load_balancer_requests_have_the_stop_timeout() {
     let rehearsal = Rehearsal::new(json!({})).without_load_balancer().with_requests("30s");
-    assert_verdict(&rehearsal.deploy(""), 0, COMPLETES);
+    assert_completes(&rehearsal.deploy(""));
     let verdict = "* requests take up to 31 s, but stopTimeout is 30 s; set stopTimeout to at least 40.";
     assert_verdict(&rehearsal.with_requests("31s").deploy(""), 1, verdict);
 }
@@ -236,7 +242,7 @@ fn warnings_are_in_the_first_sentence_and_keep_exit_code_0() {
         "The service web would be back *, but requests would fail*.",
     );
     rehearsal.scenario["images"] = json!([{ "image": "web:2", "stop": "30s" }]);
-    assert_verdict(&rehearsal.deploy(""), 0, COMPLETES);
+    assert_completes(&rehearsal.deploy(""));
     rehearsal.scenario["images"][0]["stop"] = json!("31s");
     assert_verdict(
         &rehearsal.deploy(""),
@@ -248,9 +254,13 @@ fn warnings_are_in_the_first_sentence_and_keep_exit_code_0() {
 #[test]
 fn an_intended_or_earlier_outage_raises_no_alarm() {
     let mut rehearsal = Rehearsal::new(json!({ "ready_after": "3s" })).with_requests("1s");
-    assert_verdict(&rehearsal.run("--scale web=0"), 0, "The service web would be back in steady state in * s).");
+    assert_verdict(
+        &rehearsal.run("--scale web=0"),
+        0,
+        "The service web would be back in steady state in less than 1 s.",
+    );
     rehearsal.scenario["services"][0]["desired_count"] = json!(0);
-    assert_verdict(&rehearsal.deploy("--scale web=2"), 0, COMPLETES);
+    assert_completes(&rehearsal.deploy("--scale web=2"));
 }
 
 #[test]
@@ -267,6 +277,8 @@ fn a_hazard_replaces_its_symptom_in_text_json_and_the_report() {
     let verdict = &rehearsal.json()["verdict"];
     let problem = json!({ "service": "web", "severity": "failure", "kind": "cannotStart", "cause": cause, "fix": "create it", "flags": null });
     assert_eq!((&verdict["passed"], &verdict["problems"]), (&json!(false), &json!([problem])));
+    rehearsal.scenario["services"][0]["request"]["deploymentConfiguration"] = json!({});
+    assert_verdict(&rehearsal.deploy(""), 1, "The deployment of web would never complete: the secret *.");
 }
 
 #[test]
@@ -301,7 +313,31 @@ fn a_pipe_keeps_the_timeline_unless_a_flag_removes_it() {
         ("--maximum-percent 150 --timeline", true),
     ] {
         let ran = rehearsal.deploy(flags);
-        assert_verdict(&ran, 0, COMPLETES);
+        assert_completes(&ran);
         assert_eq!(ran.out.contains("web:2 is deployed to web"), has_timeline, "{flags}: {ran:?}");
     }
+}
+
+#[test]
+fn a_duration_is_a_range_if_the_start_is_known_and_mentions_a_long_drain() {
+    let mut rehearsal = Rehearsal::new(json!({}));
+    assert_verdict(&rehearsal.deploy("--deregistration-delay 1"), 0, "* s plus the unknown start time of its tasks.");
+    rehearsal.scenario["images"] = json!([{ "image": "*", "start": "2s" }]);
+    assert_verdict(&rehearsal.deploy("--deregistration-delay 1"), 0, "* would complete in * to * s (median * s).");
+    rehearsal.scenario["images"][0]["stop"] = json!("20s");
+    // The second drain outlasts the rehearsal.
+    for (delay, wait) in [(30, 50), (300, 320)] {
+        let verdict = format!("* s), and its last old task would stop {wait} s later.");
+        assert_verdict(&rehearsal.deploy(&format!("--deregistration-delay {delay}")), 0, &verdict);
+    }
+}
+
+#[test]
+fn tasks_that_crash_after_their_deployment_are_a_failure() {
+    let ran = Rehearsal::new(json!({ "exits_after": "100s", "exit_code": 1 })).deploy("");
+    assert_verdict(
+        &ran,
+        1,
+        "The service web would keep losing tasks: the essential container app exits with code 1; *.",
+    );
 }

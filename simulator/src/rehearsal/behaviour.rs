@@ -1,7 +1,7 @@
 //! What the simulated containers of a task do, as far as the replicated state doesn't show it.
 
-use drydock_engine::is_essential;
 use drydock_engine::simulated::knobs::{LABEL_PREFIX, StageRow, ready_after_ms};
+use drydock_engine::{is_essential, stop_timeout_ms};
 use drydock_proto::agent::TargetCheck;
 use drydock_proto::ecs::ContainerDefinition;
 use drydock_proto::elasticloadbalancingv2::TargetGroup;
@@ -13,6 +13,9 @@ use drydock_state::row::TaskRow;
 use super::scenario::{Image, Scenario};
 use super::units::Span;
 use super::{CLUSTER, Materials, scope};
+
+/// The knobs that delay a task's start. The last is for a container whose exit others await.
+const START_KNOBS: [&str; 5] = ["pull-ms", "start-ms", "ready-after-ms", "healthy-after-ms", "run-for-ms"];
 
 /// The images of a rehearsal.
 pub(crate) struct Behaviours<'a> {
@@ -43,10 +46,21 @@ impl<'a> Behaviours<'a> {
     /// The longest stop time that a label or the scenario gives a container. A learnt time includes the agent's clean-up, so it doesn't
     /// show that the container is killed.
     pub(crate) fn written_stop_time(&self, task: &TaskRow, container: &ContainerDefinition) -> Option<Span> {
-        match container.docker_labels.get(&format!("{LABEL_PREFIX}stop-ms")) {
-            Some(times) => times.split([',', '-']).filter_map(|ms| ms.trim().parse().ok()).max().map(Span),
-            None => self.entries(task, container).find_map(|image| Some(image.stop.as_ref()?.bounds().1)),
-        }
+        let learnt = self.stages.len() - self.written.len();
+        longest_time(&self.stages[learnt..], task, container, "stop-ms")
+    }
+
+    /// The longest time from SIGTERM until a container exits or is killed.
+    pub(crate) fn stop_time(&self, task: &TaskRow, container: &ContainerDefinition) -> Span {
+        let time = longest_time(&self.stages, task, container, "stop-ms");
+        time.unwrap_or(Span(0)).min(Span(stop_timeout_ms(container)))
+    }
+
+    /// Whether any part of a task's start was observed or written down.
+    pub(crate) fn knows_start(&self, state: &State, task: &TaskRow) -> bool {
+        containers(state, task).iter().any(|container| {
+            START_KNOBS.iter().any(|knob| longest_time(&self.stages, task, container, knob) > Some(Span(0)))
+        })
     }
 
     /// The scenario's entries for a container, in the order of their precedence.
@@ -54,6 +68,14 @@ impl<'a> Behaviours<'a> {
         let entries = self.written.iter().rev().zip(self.stages.iter().rev());
         entries.filter(|(_, stage)| stage.is_for(&task.definition.family, container)).map(|(image, _)| image)
     }
+}
+
+/// The longest of the times that a container can draw for a knob.
+fn longest_time(stages: &[StageRow], task: &TaskRow, container: &ContainerDefinition, knob: &str) -> Option<Span> {
+    let mut matching = stages.iter().rev().filter(|stage| stage.is_for(&task.definition.family, container));
+    let label = container.docker_labels.get(&format!("{LABEL_PREFIX}{knob}"));
+    let times = label.or_else(|| matching.find_map(|stage| stage.set.get(knob)))?;
+    times.split([',', '-']).filter_map(|ms| ms.trim().parse::<u64>().ok()).max().map(Span)
 }
 
 /// The definitions of a task's containers.

@@ -17,6 +17,10 @@ pub struct Facts {
     pub slow_start: Option<SlowStart>,
     /// `None` if the service has neither requests nor a load balancer.
     pub losses: Option<Losses>,
+    /// Whether tasks started at once because nothing is known about their start.
+    pub has_unknown_start: bool,
+    /// The time from the creation of the last deployment until the last task of earlier ones stops.
+    pub last_old_stop: Option<Span>,
     /// The desired count at the end.
     pub desired: u32,
     /// `minimumHealthyPercent` at the end.

@@ -9,6 +9,7 @@ use drydock_model::task_definition::HEALTH_INTERVAL;
 use drydock_proto::elasticloadbalancingv2::TargetHealthReasonEnum;
 use drydock_reconcile::place::{Refusal, Unplaced};
 use drydock_reconcile::{Shortage, Wait, explain_service};
+use drydock_state::balancing::drained_at;
 use drydock_state::row::{ContainerRow, ServiceRow, TaskRow};
 use drydock_state::{Key, ServiceKey, State, TaskKey};
 
@@ -27,8 +28,8 @@ pub(crate) struct Symptoms<'a> {
     services: BTreeMap<ServiceKey, Facts>,
     /// The stopping tasks whose failure has been examined. Their health may still change while they drain.
     examined: BTreeSet<TaskKey>,
-    /// The revisions whose stop times have been examined.
-    revisions: BTreeSet<(ServiceKey, u64)>,
+    /// The revisions whose times have been examined, and whether that was for a starting task.
+    revisions: BTreeSet<(ServiceKey, u64, bool)>,
 }
 
 impl<'a> Symptoms<'a> {
@@ -42,12 +43,10 @@ impl<'a> Symptoms<'a> {
             let Key::Task(key) = key else { continue };
             let Some(task) = state.task(*key) else { continue };
             let Some(owner) = task.service else { continue };
-            if self.revisions.insert((owner.service, owner.revision)) {
-                self.services.entry(owner.service).or_default().symptoms.extend(slow_stop(
-                    state,
-                    task,
-                    &self.behaviours,
-                ));
+            if self.revisions.insert((owner.service, owner.revision, task.is_pending())) {
+                let facts = self.services.entry(owner.service).or_default();
+                facts.symptoms.extend(slow_stop(state, task, &self.behaviours));
+                facts.has_unknown_start |= task.is_pending() && !self.behaviours.knows_start(state, task);
             }
             if task.stop_code.is_none() {
                 continue;
@@ -87,6 +86,7 @@ impl<'a> Symptoms<'a> {
         for service in state.all_services() {
             let mut facts = Facts {
                 losses: losses.remove(&*service.name),
+                last_old_stop: last_old_stop(state, service, &self.behaviours),
                 desired: service.desired_count,
                 minimum_percent: service.minimum_healthy_percent(),
                 maximum_percent: service.maximum_percent(),
@@ -105,6 +105,20 @@ impl<'a> Symptoms<'a> {
         }
         all_facts
     }
+}
+
+/// A rehearsal may end while old tasks still drain, so their ends are calculated.
+fn last_old_stop(state: &State, service: &ServiceRow, behaviours: &Behaviours<'_>) -> Option<Span> {
+    let deployment = state.deployment(service.primary_key()).filter(|row| !row.source_revisions.is_empty())?;
+    let expected_end = |task: &TaskRow| -> Option<u64> {
+        let sigterm_at = drained_at(state, task).or(task.times.stopping_at)?;
+        let stop_time = containers(state, task).iter().map(|container| behaviours.stop_time(task, container)).max()?;
+        Some(sigterm_at + stop_time.0)
+    };
+    let tasks = state.live_tasks_of(service.key).chain(state.stopped_tasks_of(service.key));
+    let old_tasks = tasks.filter(|task| task.service.is_some_and(|owner| owner.deployment < deployment.key.number));
+    let last_end = old_tasks.filter_map(|task| task.times.stopped_at.or_else(|| expected_end(task))).max()?;
+    Some(Span(last_end.saturating_sub(deployment.created_at)))
 }
 
 fn start_failure(state: &State, task: &TaskRow) -> Symptom {

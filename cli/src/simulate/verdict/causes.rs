@@ -81,7 +81,7 @@ impl fmt::Display for Cause {
 }
 
 /// The seconds of a timeout that safely covers this time.
-pub(super) const fn with_margin(time: Span) -> u64 {
+pub(crate) const fn with_margin(time: Span) -> u64 {
     (time.0 * (100 + MARGIN_PERCENT)).div_ceil(100 * 1_000).next_multiple_of(STEP_SECONDS)
 }
 

@@ -7,10 +7,11 @@ mod service;
 
 use drydock_simulator::rehearsal::futures::Ending;
 use drydock_simulator::rehearsal::scenario::{Expectation, Scenario};
-use drydock_simulator::rehearsal::units::Prediction;
+use drydock_simulator::rehearsal::units::{Prediction, Span};
 use drydock_words::short::sentence;
 use serde::Serialize;
 
+pub(crate) use self::causes::with_margin;
 use self::causes::{Cause, Kind};
 use self::service::ServiceRuns;
 use super::story;
@@ -62,10 +63,15 @@ enum Severity {
 
 /// The time that a service takes in the runs in which it succeeds.
 #[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
 struct Duration {
     service: String,
     #[serde(flatten)]
     prediction: Prediction,
+    /// Whether the times are too short, because they leave out the start of the tasks.
+    has_unknown_start: bool,
+    /// The median time until the last old task has stopped. A deployment completes while that task still drains.
+    last_old_stop: Option<Span>,
     #[serde(skip)]
     clause: String,
 }
@@ -153,7 +159,7 @@ fn frequency(seeds: &[u64], runs: usize) -> String {
 /// The rest of a run says little if an action didn't happen.
 fn refusal(endings: &[Ending]) -> Option<Problem> {
     let fault = endings.iter().find_map(|ending| ending.refused.first())?;
-    Some(Problem::general("An action would be refused".to_owned(), Cause::new(Kind::Refused, fault.message.as_str())))
+    Some(Problem::general("The change would fail".to_owned(), Cause::new(Kind::Refused, fault.message.as_str())))
 }
 
 fn failed_daemon(endings: &[Ending]) -> Option<Problem> {

@@ -14,6 +14,9 @@ use crate::simulate::numbers::{predicted, seconds};
 use crate::simulate::story::grouped;
 use crate::simulate::text::{between, lasting};
 
+/// The old tasks' end is mentioned if it comes at least this many milliseconds after the predicted range.
+const NOTICEABLE_MS: u64 = 3_000;
+
 /// How a run ends for a service, from worst to best.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Outcome {
@@ -115,6 +118,9 @@ impl<'a> ServiceRuns<'a> {
             if fatal.is_empty() {
                 fatal.push(unexplained(run));
             }
+        } else if has_lasting_failure {
+            effect = format!("The service {} would keep losing tasks", self.name);
+            fatal.append(&mut troubles);
         }
         let mut problems = Vec::new();
         for cause in fatal {
@@ -122,13 +128,7 @@ impl<'a> ServiceRuns<'a> {
             problems.push(self.problem(Severity::Failure, effect, cause));
         }
         let is_planned = !has_lasting_failure && !self.loses_machines();
-        let crash = troubles.iter().position(|cause| matches!(cause.kind, Kind::Crash | Kind::OutOfMemory));
         problems.extend(self.lost_requests(is_planned));
-        if let Some(index) = crash
-            && let Some(problem) = problems.iter_mut().find(|problem| problem.cause.kind == Kind::LostTasks)
-        {
-            problem.cause = troubles.remove(index);
-        }
         for mut cause in troubles {
             cause.clause.insert_str(0, "some tasks would be replaced: ");
             warnings.push(cause);
@@ -140,7 +140,7 @@ impl<'a> ServiceRuns<'a> {
 
     /// How long the successful runs take.
     pub(super) fn duration(&self) -> Option<Duration> {
-        if self.scenario.hazards.iter().any(|hazard| hazard.service == self.name && hazard.fails) {
+        if self.is_doomed() {
             return None;
         }
         let successes = || self.runs.iter().filter(|run| run.outcome() == Outcome::Succeeded);
@@ -148,8 +148,20 @@ impl<'a> ServiceRuns<'a> {
         let prediction = Prediction::of(&times)?;
         let verb = if self.is_deployed() { "complete" } else { "be back in steady state" };
         let others = if successes().count() < self.runs.len() { " in the other runs" } else { "" };
-        let clause = format!("{} would {verb} in {}{others}", self.subject(), predicted(prediction));
-        Some(Duration { service: self.name.to_owned(), prediction, clause })
+        let has_unknown_start = successes().any(|run| run.facts.has_unknown_start);
+        let time = if has_unknown_start {
+            format!("{} plus the unknown start time of its tasks", seconds(prediction.median))
+        } else {
+            predicted(prediction)
+        };
+        let mut clause = format!("{} would {verb} in {time}{others}", self.subject());
+        let stops: Vec<Span> = successes().filter_map(|run| run.facts.last_old_stop).collect();
+        let last_old_stop = Prediction::of(&stops).map(|stop| stop.median);
+        if let Some(stop) = last_old_stop.filter(|stop| stop.0 >= prediction.high.0 + NOTICEABLE_MS) {
+            let wait = seconds(between(prediction.median, stop));
+            clause = format!("{clause}, and its last old task would stop {wait} later");
+        }
+        Some(Duration { service: self.name.to_owned(), prediction, has_unknown_start, last_old_stop, clause })
     }
 
     /// What is assumed about the service's requests.
@@ -162,6 +174,10 @@ impl<'a> ServiceRuns<'a> {
                 seconds(DEFAULT_REQUEST_TIME)
             )
         })
+    }
+
+    fn is_doomed(&self) -> bool {
+        self.scenario.hazards.iter().any(|hazard| hazard.service == self.name && hazard.fails)
     }
 
     fn is_deployed(&self) -> bool {
@@ -182,6 +198,7 @@ impl<'a> ServiceRuns<'a> {
         let effect = match outcome {
             Outcome::RolledBack => format!("{} would roll back", self.subject()),
             Outcome::Failed => format!("{} would fail", self.subject()),
+            Outcome::Unfinished if self.is_doomed() => format!("{} would never complete", self.subject()),
             Outcome::Unfinished => format!("{} wouldn't finish within {length}", self.subject()),
             Outcome::Unsteady | Outcome::Succeeded => {
                 format!("The service {} wouldn't be in steady state after {length}", self.name)

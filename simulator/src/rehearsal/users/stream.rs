@@ -144,7 +144,9 @@ impl<'a> Stream<'a> {
         let was_held = matches!(self.split, Split::Held);
         let is_held = if has_targets { was_held && self.targets.are_starting() } else { is_waking(state, service) };
         self.split = if is_held { Split::Held } else { split(state, service) };
-        self.route();
+        let of_load = || self.load.map(|load| load_at(load, at));
+        let a_second = self.a_second.or_else(of_load).unwrap_or(super::ASSUMED_RATE);
+        self.route(a_second);
     }
 
     pub(super) fn fill(&self, sample: &mut ServiceSample) {
@@ -205,7 +207,7 @@ impl<'a> Stream<'a> {
     fn advance(&mut self, until: Span) {
         while let Some(at) = self.targets.run_timer(until) {
             self.count_until(at);
-            self.route();
+            self.route(self.answers.a_second);
         }
         self.count_until(until);
     }
@@ -245,9 +247,7 @@ impl<'a> Stream<'a> {
         self.fail(why, count);
     }
 
-    fn route(&mut self) {
-        let of_load = || self.load.map(|load| load_at(load, self.at));
-        let a_second = self.a_second.or_else(of_load).unwrap_or(super::ASSUMED_RATE);
+    fn route(&mut self, a_second: Rate) {
         let mut answers = Answers { a_second, ..Answers::default() };
         match self.split {
             Split::Even => self.spread(WHOLE, |_| true, &mut answers),
