@@ -287,14 +287,30 @@ fn a_list_of_times_is_checked() {
 fn a_prediction_widens_the_spread_of_the_seeds_without_a_limit() {
     for (seconds, expected) in [
         (&[][..], None),
-        (&[30], Some([26_000, 30_000, 34_000])),
-        (&[33, 27], Some([25_000, 30_000, 35_000])),
-        (&[30, 90, 30], Some([26_000, 30_000, 90_133])),
-        (&[1, 30, 30, 30, 30, 30, 30, 30, 33, 90], Some([26_000, 30_000, 35_000])),
-        (&[0], Some([0, 0, 400])),
+        (&[30], Some([25_771, 30_000, 34_229])),
+        (&[33, 27], Some([24_815, 30_000, 35_185])),
+        (&[30, 90, 30], Some([25_771, 30_000, 90_148])),
+        (&[1, 30, 30, 30, 30, 30, 30, 30, 33, 90], Some([25_771, 30_000, 35_185])),
+        (&[0], Some([0, 0, 500])),
     ] {
         let durations: Vec<Span> = seconds.iter().map(|seconds| Span(seconds * 1_000)).collect();
         let range = Prediction::of(&durations).map(|range| [range.low.0, range.median.0, range.high.0]);
         assert_eq!(range, expected, "{seconds:?}");
+    }
+}
+
+#[test]
+fn the_first_task_starts_alone_unless_it_finds_a_digest_early() {
+    for (digest, pulled_before_start, is_late) in
+        [("", 1_000, true), ("sha256:1", 1_000, false), ("sha256:1", 999, true)]
+    {
+        let mut history = History::behind_load_balancer();
+        history.memory.is_aws = true;
+        history.deploy(&[&[]]);
+        let mut task = json!(history.memory.tasks[0]);
+        task["containers"] = json!([{ "name": "web", "imageDigest": digest }]);
+        task["pullStoppedAt"] = json!(timestamp(history.started - pulled_before_start));
+        history.memory.tasks[0] = from_value(task).unwrap();
+        assert_eq!(history.image().stage().set.get("digest").map(String::as_str), is_late.then_some(""), "{digest}");
     }
 }

@@ -8,7 +8,7 @@ use drydock_proto::ecs::ContainerDefinition;
 
 use super::memory::Life;
 use super::ready::{Readiness, in_time, readiness};
-use super::recent::{BATCH_TASKS_MAX, BATCHES_MAX, Batch, Selection, select};
+use super::recent::{BATCH_TASKS_MAX, BATCHES_MAX, Batch, CHECK_NOISE_MS, CLOCK_NOISE_MS, Selection, select};
 use super::{AFTER_CHECK_MS, Play, awaited, exactly, interval};
 use crate::rehearsal::scenario::{Image, Scenario};
 use crate::rehearsal::units::{Span, Times};
@@ -111,9 +111,15 @@ impl<'a> Lesson<'a> {
         batches
     }
 
-    /// Learns a stage, and notes its times after `known`, or else notes `unknown`.
+    /// Learns and notes a stage that timestamps measure.
     fn stage(&mut self, known: &str, unknown: &str, time: impl Fn(&Life<'a>) -> Option<u64>) -> Option<Times> {
-        let Some(Selection { times, ended_spell }) = select(&self.observe(time)) else {
+        let selection = select(&self.observe(time), CLOCK_NOISE_MS);
+        self.note(known, unknown, selection)
+    }
+
+    /// Notes the selected times after `known`, or else notes `unknown`.
+    fn note(&mut self, known: &str, unknown: &str, selection: Option<Selection>) -> Option<Times> {
+        let Some(Selection { times, ended_spell }) = selection else {
             self.unknown.push(unknown.to_owned());
             return None;
         };
@@ -128,8 +134,9 @@ impl<'a> Lesson<'a> {
     fn start(&mut self, lives: &[Life<'_>]) {
         let unknown = "start time (assuming 0 s)";
         let awaited = awaited(self.play.definition);
+        let closest = self.related.values().flatten().next().copied();
+        self.main.late_digest = closest.is_some_and(Life::has_late_digest);
         if awaited.is_empty() {
-            let closest = self.related.values().flatten().next();
             let known = if closest.is_some_and(|life| life.machine.is_none()) {
                 "is pulled and starts in"
             } else {
@@ -184,12 +191,14 @@ impl<'a> Lesson<'a> {
             ready(life)?.max(1).checked_next_multiple_of(every)
         };
         let unknown = "time to become healthy (assuming the first check passes)";
+        let healthy_times = select(&self.observe(healthy), CHECK_NOISE_MS);
+        let ready_times = select(&self.observe(ready), CHECK_NOISE_MS);
         if play.target.is_some() {
-            self.main.ready_after = self.stage("is ready, as far as its checks show, after", unknown, ready);
-            self.main.healthy_after = select(&self.observe(healthy)).map(|selection| selection.times);
+            self.main.ready_after = self.note("is ready, as far as its checks show, after", unknown, ready_times);
+            self.main.healthy_after = healthy_times.map(|selection| selection.times);
         } else {
-            self.main.healthy_after = self.stage("is healthy after", unknown, healthy);
-            self.main.ready_after = select(&self.observe(ready)).map(|selection| selection.times);
+            self.main.healthy_after = self.note("is healthy after", unknown, healthy_times);
+            self.main.ready_after = ready_times.map(|selection| selection.times);
         }
         let longest = self.main.ready_after.as_ref().map(|times| times.bounds().1.0);
         if longest > times_of(&successes).max() {

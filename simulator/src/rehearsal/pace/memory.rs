@@ -17,7 +17,7 @@ use crate::rehearsal::units::{Span, SpanRange};
 use crate::rehearsal::{Materials, request_of};
 use crate::sharing::lanes;
 
-/// Tasks of a deployment that were created within this many milliseconds of each other were launched together.
+/// Tasks that waited for a deployment's first task to find a digest are created within this many milliseconds of its start.
 const TOGETHER_MS: u64 = 1_000;
 /// Further changes of a task's health are ignored.
 const CHANGES_MAX: usize = 15;
@@ -223,8 +223,16 @@ impl Life<'_> {
     }
 
     pub(super) fn was_launched_with(&self, older: &Life<'_>) -> bool {
-        let gap = between(older.created(), self.created());
-        self.task.started_by == older.task.started_by && gap.is_some_and(|gap| gap <= TOGETHER_MS)
+        let deadline = older.started().map(|started| started + TOGETHER_MS);
+        self.task.started_by == older.task.started_by && self.created() <= deadline
+    }
+
+    /// Whether its image has no digest, like one that was built locally, or most of its start was over when the digest was found.
+    pub(super) fn has_late_digest(&self) -> bool {
+        let main = self.task.containers.iter().find(|container| container.name == self.main.name);
+        let pulled = millis(self.task.pull_stopped_at.as_ref());
+        let was_late = self.starting().is_some_and(|(from, until)| pulled > Some(from.midpoint(until)));
+        was_late || main.is_some_and(|container| container.image_digest().is_empty())
     }
 
     /// The period of the work that every start repeats: setting up the network, checking the image and starting the containers.

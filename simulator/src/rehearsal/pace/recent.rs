@@ -13,10 +13,12 @@ pub(super) const BATCHES_MAX: usize = 8;
 pub(super) const BATCH_TASKS_MAX: usize = 25;
 /// More times than these are reduced to evenly spaced quantiles, so that a written scenario stays readable.
 const ENTRIES_MAX: usize = 16;
-/// A time is far longer than another if it exceeds it by this percentage and by [`NOISE_MS`].
+/// A time is far longer than another if it exceeds it by this percentage and by the noise of its measurement.
 const NOISE_PERCENT: u64 = 25;
-/// The resolution of a new target's health checks, in milliseconds.
-const NOISE_MS: u64 = 1_000;
+/// The noise of a time that health checks measure, in milliseconds. A new target is checked every second.
+pub(super) const CHECK_NOISE_MS: u64 = 1_000;
+/// The noise of a time between two timestamps, in milliseconds.
+pub(super) const CLOCK_NOISE_MS: u64 = 250;
 /// A spell can begin within one batch and end within another. More batches with both kinds of tasks show a habit.
 const MIXED_BATCHES_MAX: usize = 2;
 
@@ -34,10 +36,11 @@ pub(super) struct Selection {
 }
 
 /// Selects from batches that are ordered from the newest to the oldest.
-pub(super) fn select(batches: &[Batch<'_>]) -> Option<Selection> {
+pub(super) fn select(batches: &[Batch<'_>], noise_ms: u64) -> Option<Selection> {
     let newest = batches.first()?;
     let shortest = *newest.times.iter().min()?;
     let longest = *newest.times.iter().max()?;
+    let is_far_longer = |time: u64, reference: u64| time > reference + reference * NOISE_PERCENT / 100 + noise_ms;
     let is_slow = |time: u64| is_far_longer(time, longest);
     let is_quick = |time: u64| is_far_longer(shortest, time);
     // One slow task doesn't show a change if its predecessors in the same deployment were quick.
@@ -59,10 +62,6 @@ pub(super) fn select(batches: &[Batch<'_>]) -> Option<Selection> {
         }
     }
     Some(Selection { times: Times::of(quantiles(weighted).into_iter().map(Span))?, ended_spell })
-}
-
-const fn is_far_longer(time: u64, reference: u64) -> bool {
-    time > reference + reference * NOISE_PERCENT / 100 + NOISE_MS
 }
 
 /// Whether unusual times of `at_least` milliseconds occurred on more than one occasion.

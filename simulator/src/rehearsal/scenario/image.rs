@@ -19,6 +19,9 @@ pub struct Image {
     pub pull: Option<Times>,
     /// It can't be pulled, with this text.
     pub pull_error: Option<String>,
+    /// Its digest isn't known before a task runs, so a deployment launches its other tasks only when the first is RUNNING.
+    #[serde(default)]
+    pub late_digest: bool,
     /// A start takes so long, on a machine that starts nothing else.
     pub start: Option<Times>,
     /// It can't be started, with this text.
@@ -60,6 +63,7 @@ impl Image {
         ];
         let texts = [
             ("pull-error", self.pull_error.clone()),
+            ("digest", self.late_digest.then(String::new)),
             ("start-error", self.start_error.clone()),
             ("exit-code", self.exit_code.map(|code| code.to_string())),
         ];

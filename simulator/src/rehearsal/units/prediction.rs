@@ -1,7 +1,7 @@
 //! The range in which a real duration is expected, given the durations that the seeds of a rehearsal took.
 //!
-//! Two independent errors make up each side of the range, so they are added in quadrature. The first is the spread of the seeds, which
-//! draw from observed times. The second is an allowance for what no seed shows. The range has no upper limit: an application with
+//! Three independent errors make up each side of the range, so they are added in quadrature. The first is the spread of the seeds, which
+//! draw from observed times. The others are allowances for what no seed shows. The range has no upper limit: an application with
 //! erratic starts gets a wide one.
 
 use serde::Serialize;
@@ -11,9 +11,9 @@ use super::Span;
 /// At each end, one seed in this many is left out. Otherwise the range would grow with the number of seeds.
 const TAIL_ONE_IN: usize = 10;
 /// The allowance for machines that are busier or quieter than when the tasks were observed, as a percentage of the median.
-const DRIFT_PERCENT: u64 = 12;
+const DRIFT_PERCENT: u64 = 14;
 /// The allowance for delays that don't grow with the deployment, in milliseconds: commits, reports and the phase of a health check.
-const LATENCY_MS: u64 = 400;
+const LATENCY_MS: u64 = 500;
 
 /// A predicted duration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -35,8 +35,11 @@ impl Prediction {
         sorted.sort_unstable();
         let median = sorted[last / 2].midpoint(sorted[last.div_ceil(2)]);
         let tail = sorted.len() / TAIL_ONE_IN;
-        let allowance = median.saturating_mul(DRIFT_PERCENT) / 100 + LATENCY_MS;
-        let side = |spread: u64| spread.saturating_pow(2).saturating_add(allowance.saturating_pow(2)).isqrt();
+        let drift = median.saturating_mul(DRIFT_PERCENT) / 100;
+        let side = |spread: u64| {
+            let squares = [spread, drift, LATENCY_MS].map(|error| error.saturating_pow(2));
+            squares.into_iter().fold(0, u64::saturating_add).isqrt()
+        };
         Some(Self {
             low: Span(median.saturating_sub(side(median - sorted[tail]))),
             median: Span(median),
