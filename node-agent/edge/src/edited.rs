@@ -9,8 +9,7 @@ use bytes::{Buf as _, Bytes};
 use drydock_tls::Stream;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use crate::bursts::Pacer;
-use crate::gather;
+use crate::bursts::Batched;
 
 /// How the first bytes differ.
 #[derive(Debug)]
@@ -26,15 +25,8 @@ pub(crate) enum Edit {
 /// The connection.
 #[derive(Debug)]
 pub(crate) struct Edited {
-    pub(crate) stream: Stream,
-    edit: Option<Box<Edit>>,
-    pacer: Pacer,
-}
-
-impl Edited {
-    pub(crate) fn new(stream: Stream, edit: Option<Edit>) -> Self {
-        Self { stream, edit: edit.map(Box::new), pacer: Pacer::default() }
-    }
+    pub(crate) stream: Batched<Stream>,
+    pub(crate) edit: Option<Box<Edit>>,
 }
 
 impl AsyncRead for Edited {
@@ -46,14 +38,14 @@ impl AsyncRead for Edited {
                 buffer.put_slice(&bytes.split_to(bytes.len().min(buffer.remaining())));
                 Poll::Ready(Ok(()))
             }
-            _ => Pin::new(&mut self.stream).poll_read(cx, buffer).map_ok(|()| self.pacer.note_read()),
+            _ => Pin::new(&mut self.stream).poll_read(cx, buffer),
         }
     }
 }
 
 impl AsyncWrite for Edited {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<Result<usize>> {
-        let Self { stream, edit, .. } = &mut *self;
+        let Self { stream, edit } = &mut *self;
         match edit.as_deref_mut() {
             Some(Edit::Replace { masked, raw }) => {
                 if !bytes.starts_with(masked) {
@@ -86,10 +78,7 @@ impl AsyncWrite for Edited {
         match (&self.edit, slices.first()) {
             // hyper has the whole head of a request in its first slice.
             (Some(_), Some(first)) => self.poll_write(cx, first),
-            _ => {
-                ready!(self.pacer.poll_turn(cx));
-                gather::poll_write(Pin::new(&mut self.stream), cx, slices)
-            }
+            _ => Pin::new(&mut self.stream).poll_write_vectored(cx, slices),
         }
     }
 

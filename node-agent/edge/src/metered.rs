@@ -8,8 +8,6 @@ use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use crate::bursts::Pacer;
-use crate::gather;
 use crate::http::heads::Heads;
 use crate::patience::Watch;
 
@@ -22,7 +20,6 @@ pub(crate) struct Metered<S> {
     pub(crate) is_blocked: bool,
     /// What is read goes through this, where the client speaks HTTP/1.
     pub(crate) heads: Option<Heads>,
-    pub(crate) pacer: Pacer,
 }
 
 fn count(watch: &Watch, counter: &AtomicU64, bytes: usize) {
@@ -34,14 +31,11 @@ fn count(watch: &Watch, counter: &AtomicU64, bytes: usize) {
 
 impl<S: AsyncRead + Unpin> AsyncRead for Metered<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<Result<()>> {
-        let Self { inner, watch, heads, pacer, .. } = &mut *self;
+        let Self { inner, watch, heads, .. } = &mut *self;
         let mut read = |buffer: &mut ReadBuf<'_>| {
             let before = buffer.filled().len();
             let read = Pin::new(&mut *inner).poll_read(cx, buffer);
             count(watch, &watch.received, buffer.filled().len() - before);
-            if read.is_ready() {
-                pacer.note_read();
-            }
             read
         };
         match heads {
@@ -66,10 +60,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Metered<S> {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<Result<usize>> {
-        let written = match self.pacer.poll_turn(cx) {
-            Poll::Ready(()) => gather::poll_write(Pin::new(&mut self.inner), cx, slices),
-            Poll::Pending => Poll::Pending,
-        };
+        let written = Pin::new(&mut self.inner).poll_write_vectored(cx, slices);
         self.is_blocked = written.is_pending();
         if let Poll::Ready(Ok(bytes)) = written {
             count(&self.watch, &self.watch.sent, bytes);

@@ -15,6 +15,7 @@ use hyper::client::conn::TrySendError;
 use hyper::client::conn::http1::{Builder, Connection, SendRequest};
 use hyper_util::rt::TokioIo;
 
+use crate::bursts::Batched;
 use crate::edited::{Edit, Edited};
 use crate::http::body::Upward;
 use crate::http::raw_path::RawPath;
@@ -101,7 +102,7 @@ impl Wire {
     /// Makes one of a socket, with another handle of it; `None` where that can't be had.
     pub(crate) fn open(stream: Stream) -> Option<(Self, Arc<std::net::TcpStream>)> {
         let socket = Arc::new(std::net::TcpStream::from(rustix::io::fcntl_dupfd_cloexec(stream.socket(), 0).ok()?));
-        let (sender, driven) = Driven::begin(Edited::new(stream, None), None)?;
+        let (sender, driven) = Driven::begin(Edited { stream: Batched::new(stream), edit: None }, None)?;
         Some((Self { sender, driven, is_spent: false, _socket: Arc::clone(&socket) }, socket))
     }
 
@@ -134,8 +135,8 @@ impl Wire {
         let masked = format!("{} {}", request.method(), request.uri()).into_bytes();
         let raw = [request.method().as_str().as_bytes(), b" ", &raw_path.0].concat().into();
         let (_, Edited { stream, .. }) = self.driven.take()?;
-        let edit = Some(Edit::Replace { masked, raw });
-        (self.sender, self.driven) = Driven::begin(Edited::new(stream, edit), None)?;
+        let edit = Some(Box::new(Edit::Replace { masked, raw }));
+        (self.sender, self.driven) = Driven::begin(Edited { stream, edit }, None)?;
         Some(())
     }
 
@@ -145,7 +146,7 @@ impl Wire {
         // The target may lack the end of the request's body.
         self.is_spent = true;
         let (answer, Edited { stream, .. }) = self.driven.take().ok_or(Failed::Broken)?;
-        let stream = Edited::new(stream, Some(Edit::Discard(answer)));
+        let stream = Edited { stream, edit: Some(Box::new(Edit::Discard(answer))) };
         (self.sender, self.driven) = Driven::begin(stream, Some(ANSWER_HEADER_LINES_MAX)).ok_or(Failed::Broken)?;
         let mut request = Request::new(Upward::new(None, &patience.watch));
         // The method tells hyper whether the answer has a body.

@@ -28,7 +28,7 @@ use tokio::net::TcpStream;
 use tokio::time::Instant;
 use tokio_rustls::server::TlsStream;
 
-use crate::bursts::Pacer;
+use crate::bursts::Batched;
 use crate::edge::{Admitted, Edge};
 use crate::limits::{CLIENT_BUFFER_BYTES, HEADER_LIST_BYTES_MAX, LAST_WORDS_MAX, REQUEST_BYTES_FREE, STREAMS_MAX};
 use crate::metered::Metered;
@@ -147,9 +147,8 @@ async fn hold<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     let notes = Arc::<Notes>::default();
     let heads = (!is_http2).then(|| Heads::new(Arc::clone(&notes), Arc::clone(&admitted.edge.head_bytes)));
     let early_responses = Arc::<EarlyResponses>::default();
-    let stream = early_responses.socket(stream);
-    let metered =
-        Metered { inner: stream, watch: Arc::clone(&watch), is_blocked: false, heads, pacer: Pacer::default() };
+    let stream = Batched::new(early_responses.socket(stream));
+    let metered = Metered { inner: stream, watch: Arc::clone(&watch), is_blocked: false, heads };
     let client = Client {
         edge: Arc::clone(&admitted.edge),
         port,

@@ -22,7 +22,6 @@ use http::HeaderMap;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
-use crate::bursts::Pacer;
 use crate::clock;
 use crate::link::{self, Dial, Link};
 use crate::metered::Metered;
@@ -228,11 +227,5 @@ async fn relay(
     watch: Option<Arc<Watch>>,
 ) -> End {
     let Some(watch) = watch else { return both_ways(client, server, idle, bytes).await };
-    both_ways(
-        Metered { inner: client, watch, is_blocked: false, heads: None, pacer: Pacer::default() },
-        server,
-        idle,
-        bytes,
-    )
-    .await
+    both_ways(Metered { inner: client, watch, is_blocked: false, heads: None }, server, idle, bytes).await
 }
