@@ -314,3 +314,13 @@ fn the_first_task_starts_alone_unless_it_finds_a_digest_early() {
         assert_eq!(history.image().stage().set.get("digest").map(String::as_str), is_late.then_some(""), "{digest}");
     }
 }
+
+#[test]
+fn a_revision_whose_first_task_is_starting_has_no_known_readiness() {
+    let mut history = History::with_container_check(false);
+    assert!(history.deploy(&[&[5_000], &[]]).learn().0.unchecked.is_empty());
+    history.container["memory"] = json!(128);
+    let unchecked = history.deploy(&[&[]]).learn().0.unchecked;
+    assert_eq!(unchecked, ["how long web really needs to become healthy (its first tasks are still starting)"]);
+    assert_eq!(history.image().ready_within, None);
+}

@@ -51,6 +51,7 @@ pub fn learn(memory: &Memory, scenario: &mut Scenario, materials: &mut Materials
         let mut lesson = Lesson::new(&play, scenario, &lives);
         lesson.learn(&lives);
         notes.extend(lesson.notes());
+        scenario.unchecked.extend(lesson.unchecked.take());
         notes.extend(failing::learn(&play, &lives, memory.now_ms, &mut lesson.main));
         images.extend(lesson.others.into_iter().chain([lesson.main]));
     }

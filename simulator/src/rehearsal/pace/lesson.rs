@@ -45,6 +45,8 @@ pub(super) struct Lesson<'a> {
     health_is_said: bool,
     pub(super) main: Image,
     pub(super) others: Vec<Image>,
+    /// A doubt that belongs in the verdict.
+    pub(super) unchecked: Option<String>,
     known: Vec<String>,
     unknown: Vec<String>,
     /// ARNs of the tasks that it is learnt from, and their images.
@@ -73,6 +75,7 @@ impl<'a> Lesson<'a> {
                 || ["healthy", "ready", "unhealthy"].into_iter().any(has_label),
             main: play.entry(main),
             others: Vec::new(),
+            unchecked: None,
             known: Vec::new(),
             unknown: Vec::new(),
             sources: BTreeMap::new(),
@@ -201,9 +204,12 @@ impl<'a> Lesson<'a> {
             self.main.ready_after = ready_times.map(|selection| selection.times);
         }
         let longest = self.main.ready_after.as_ref().map(|times| times.bounds().1.0);
-        if longest > times_of(&successes).max() {
-            self.unknown
-                .push("how long it really needs (recent tasks never became healthy, so it may be longer)".to_owned());
+        let tasks = || self.related.values().flatten().filter(|life| play.is_of(life.definition));
+        let is_starting = tasks().any(|life| life.awaits_checks()) && !tasks().any(|life| life.was_ready());
+        if is_starting || longest > times_of(&successes).max() {
+            let reason = if is_starting { "its first tasks are still starting" } else { "recent tasks never did" };
+            let family = play.definition.family();
+            self.unchecked = Some(format!("how long {family} really needs to become healthy ({reason})"));
             return;
         }
         let upper_bounds = self.observe(|life| match observed(life) {

@@ -284,6 +284,12 @@ impl Life<'_> {
         matches!(readiness(self), Some(Readiness::Ready(_)))
     }
 
+    /// Whether it runs and its checks have no result yet.
+    pub(super) fn awaits_checks(&self) -> bool {
+        let is_running = self.task.stop_code.is_none() && !self.was_unhealthy();
+        is_running && self.changes.is_some() && readiness(self).is_none() && self.steady_within().is_none()
+    }
+
     /// Whether it runs without a failing container, or did so until it was told to stop.
     pub(super) fn is_well(&self) -> bool {
         match self.task.stop_code {
