@@ -20,6 +20,7 @@ struct Shop {
     folder: TempDir,
     scenario: Value,
     container: Value,
+    volumes: Value,
 }
 
 impl Shop {
@@ -34,7 +35,7 @@ impl Shop {
         });
         let container =
             json!({ "name": "app", "image": "app", "memory": 256, "portMappings": [{ "containerPort": 80 }] });
-        Self { folder: tempfile::tempdir().unwrap(), scenario, container }
+        Self { folder: tempfile::tempdir().unwrap(), scenario, container, volumes: json!([]) }
     }
 
     fn with_delay(seconds: u32) -> Self {
@@ -48,7 +49,7 @@ impl Shop {
     }
 
     fn simulate(&self, line: &str) -> Ran {
-        let definition = json!({ "family": "app", "containerDefinitions": [self.container] });
+        let definition = json!({ "family": "app", "containerDefinitions": [self.container], "volumes": self.volumes });
         std::fs::write(self.folder.path().join("app.json"), definition.to_string()).unwrap();
         std::fs::write(self.folder.path().join("shop.json"), self.scenario.to_string()).unwrap();
         Ran::of(command(&["simulate"]).args(line.split_whitespace()).current_dir(&self.folder).output().unwrap())
@@ -238,6 +239,16 @@ fn more_tasks_may_run_unless_the_service_is_a_single_worker() {
     shop.scenario["services"][0]["desired_count"] = json!(1);
     shop.scenario["images"][0]["stop"] = json!("20s");
     shop.tune("", "OPTIMAL", &[]);
+}
+
+#[test]
+fn a_volume_gets_no_second_writer() {
+    let mut shop = Shop::with_delay(10);
+    shop.service()["deploymentConfiguration"] = json!({ "minimumHealthyPercent": 0, "maximumPercent": 100 });
+    shop.scenario["services"][0]["desired_count"] = json!(1);
+    shop.volumes = json!([{ "name": "data", "host": { "sourcePath": "/data" } }]);
+    let advice = shop.tune("", "IMPOSSIBLE", &[]);
+    assert!(advice["assumptions"].to_string().contains("must never run two tasks at once"), "{advice}");
 }
 
 #[test]

@@ -21,6 +21,10 @@ pub(super) fn list(draft: &Draft, subject: &Subject<'_>, proposal: Option<&Propo
     let configuration = subject.after.request.deployment_configuration.as_ref();
     let caveats = [
         (
+            subject.is_rolling() && subject.is_singleton(),
+            "The service must never run two tasks at once. Pass --maximum-percent 200 if it may.",
+        ),
+        (
             groups().any(|group| group.network),
             "Behind a Network Load Balancer, a whole connection counts as one request.",
         ),
@@ -38,7 +42,7 @@ pub(super) fn list(draft: &Draft, subject: &Subject<'_>, proposal: Option<&Propo
     if draft.scenario.settings.fast {
         sentences.push(format!(
             "The settings and times are for ECS's normal delays. This cluster runs with --fast, which divides the deregistration delay \
-             by {FAST_DIVISOR}."
+             by {FAST_DIVISOR}, so long requests are cut off here unless you set {FAST_DIVISOR} times the proposed delay."
         ));
     }
     for hazard in draft.scenario.hazards.iter().filter(|hazard| hazard.service == subject.deploy.service) {
@@ -89,12 +93,14 @@ fn capacity(draft: &Draft, subject: &Subject<'_>, plan: &Plan) -> String {
             .to_owned();
     }
     if subject.is_singleton() {
-        return "The service never runs two tasks at once. Pass --maximum-percent 200 if it may.".to_owned();
+        return "The service may be without a task during a deployment.".to_owned();
     }
     let mut tuned = subject.before.clone();
     tuned.apply(&draft.scenario, &plan.deploy);
     let Percentages { minimum, maximum } = Percentages::of(&tuned.request);
-    format!("{minimum} % of the tasks carry the load, and your quotas and databases allow {maximum} %.")
+    let adds_tasks = Percentages::of(&subject.before.request).maximum <= 100 && maximum > 100;
+    let overlap = if adds_tasks { " Unlike today, a new task runs beside the task that it replaces." } else { "" };
+    format!("{minimum} % of the tasks carry the load, and your quotas and databases allow {maximum} %.{overlap}")
 }
 
 fn shared_groups(draft: &Draft, plan: &Plan) -> Vec<String> {

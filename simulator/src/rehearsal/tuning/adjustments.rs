@@ -179,12 +179,15 @@ impl Subject<'_> {
         configuration.is_none_or(|configuration| strategy(configuration) == DeploymentStrategy::Rolling)
     }
 
-    /// Whether the service is a single worker whose settings prevent a second copy, which is usually deliberate.
+    /// Whether the service has one task and its settings prevent a second. That is usually deliberate for a worker, and for a task
+    /// with a volume, which two writers could corrupt.
     #[must_use]
     pub fn is_singleton(&self) -> bool {
         let percentages = Percentages::of(&self.after.request);
         let stops_first = percentages.minimum == 0 && percentages.maximum < services::MAXIMUM_PERCENT;
-        self.after.request.desired_count() == 1 && stops_first && !self.has_users()
+        self.after.request.desired_count() == 1
+            && stops_first
+            && (!self.has_users() || !self.definition.volumes.is_empty())
     }
 
     fn may_run_more_tasks(&self) -> bool {
@@ -194,7 +197,7 @@ impl Subject<'_> {
 
     /// The values of `minimumHealthyPercent` that are worth a trial, in ascending order. `None` is the current value.
     pub(super) fn minimums(&self) -> Vec<Option<i32>> {
-        if !self.is_rolling() || !self.has_users() {
+        if !self.is_rolling() || !self.has_users() || self.is_singleton() {
             return vec![None];
         }
         let current = Percentages::of(&self.after.request);
