@@ -47,6 +47,7 @@ use origin::Origin;
 use play::play;
 use settings::SettingFlags;
 pub(crate) use settings::{Operation, Setting};
+pub(crate) use verdict::with_margin;
 
 /// What is rehearsed, and where it is told.
 #[derive(Debug, Clone, Args)]
