@@ -137,7 +137,10 @@ async fn of_docker(docker: Result<&Docker, &String>, is_ours: bool, container: &
     let has_own_login = container.repository_credentials.is_some() || is_ecr(image);
     match tokio::time::timeout(ANSWER_MAX, question).await {
         Ok(Ok(_)) => Answer::There("its registry has it; the instances' pull permissions weren't checked"),
-        Ok(Err(Error::DockerResponseServerError { message, .. })) if message.contains("manifest unknown") => {
+        // A registry may hide a private repository from this machine, whose login isn't the task's.
+        Ok(Err(Error::DockerResponseServerError { message, .. }))
+            if message.contains("manifest unknown") || (message.contains("name unknown") && !has_own_login) =>
+        {
             Answer::Missing("its registry doesn't have it", message)
         }
         // Podman has no such question, and says 404 to all.

@@ -115,6 +115,7 @@ fn rehearse_definitions(site: &Site) -> Result<()> {
     let image = site.push("app", &docker::busybox()?, json!({ "architecture": architecture, "config": {} }))?;
     for (mistake, cause, correction) in [
         (json!({ "image": format!("{image}:typo") }), "app:typo", json!({ "image": image })),
+        (json!({ "image": format!("{image}-typo") }), "app-typo", json!({ "image": image })),
         (json!({ "memory": 24 }), "memory limit of 24 MiB", json!({ "memory": 96 })),
         (with_secret(&secret.replace("database", "typo")), "secret typo", with_secret(&secret)),
         (with_log_group("typo"), "log group typo doesn't exist", with_log_group("app")),
