@@ -75,6 +75,9 @@ fn a_missing_permission_stops_tasks_only_if_it_is_enforced_and_not_dismissed() {
     assert_eq!(outcome(&template, true), ["missing-permission", ""]);
     template["Resources"]["ExecutionRole"]["Metadata"] = json!({ "drydock": { "dismiss": ["missing-permission"] } });
     assert_eq!(outcome(&template, true), ["", ""]);
+    let shop = deploy(&template.to_string());
+    let response = check(&shop, true, with_secret(&shop.id("Secret")));
+    assert!(response.findings.iter().any(|finding| finding.cause.ends_with("has been dismissed.")), "{response:?}");
 }
 
 #[test]

@@ -17,6 +17,7 @@ use drydock_state::row::ServiceRow;
 use drydock_state::{Envelope, TaskKey};
 use drydock_words::findings::concerns;
 
+use crate::live::TASK_START_FAILED;
 use crate::{Account, Finding, Workload, dismissal, locate};
 
 /// Entries of each list in a response. Further entries are left out.
@@ -55,6 +56,7 @@ pub fn examine(
     // A stack knows only the registered revision, whose dismissals the new revision inherits.
     let current = query.state.service(service.key).and_then(|service| workload_of(&account, service));
     let dismissed_names = dismissed_names(&account, current.as_ref().unwrap_or(&workload));
+    let had_failures = stops_tasks(&response);
     for findings in [&mut response.start_failures, &mut response.target_failures, &mut response.findings] {
         mark_dismissed(&account, findings);
         findings.retain(|finding| {
@@ -64,10 +66,20 @@ pub fn examine(
         });
         findings.truncate(ENTRIES_MAX);
     }
+    // A dismissal silences the alarm, but doesn't make the tasks work.
+    if had_failures && !stops_tasks(&response) {
+        let cause = "A finding that would make the new tasks fail has been dismissed.";
+        response.findings.truncate(ENTRIES_MAX - 1);
+        response.findings.push(TASK_START_FAILED.not_checked(workload.resource.clone(), cause).0);
+    }
     response.dismissed_names = dismissed_names;
     response.missing_images = contents::missing_images(&account, &workload);
     response.containers = observed_containers(query.state, &service, evidence);
     Ok(response)
+}
+
+fn stops_tasks(response: &CheckDeploymentResponse) -> bool {
+    !response.start_failures.is_empty() || !response.target_failures.is_empty()
 }
 
 fn deploy(
