@@ -250,6 +250,8 @@ impl<'a> Director<'a> {
     /// The zones of load balancers: those of the fleet, also of instances that join later.
     fn zones(&self) -> BTreeSet<String> {
         let mut zones = self.scenario.zones();
+        // A host also runs the Fargate tasks of subnets whose zone has no instance.
+        zones.extend(self.materials.subnets.values().cloned());
         // An Application Load Balancer needs two.
         if zones.len() == 1 {
             zones.extend(zones.first().map(|only| format!("{only}-spare")));
