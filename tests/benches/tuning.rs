@@ -8,15 +8,20 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
+use drydock_proto::ecs::DesiredStatus;
 use drydock_tests::aws_port::done;
 use drydock_tests::balancer::{Balancer, answers, start_edge};
 use drydock_tests::cluster::{Cluster, Options, STOP_MAX};
 use drydock_tests::docker::{Engine, IMAGE};
+use drydock_tests::ecs_client::Ecs;
 use drydock_tests::process::Run;
+use drydock_tests::wait;
 use serde_json::{Value, json};
 
 /// AWS's default deregistration delay in seconds.
 const DEFAULT_DELAY_S: u32 = 300;
+/// The benchmark fails if old tasks take longer to stop.
+const DRAIN_MAX: Duration = Duration::from_secs(400);
 /// A server that needs three seconds to start, and exits after SIGTERM.
 const SERVER: &str =
     "trap 'exit 0' TERM; busybox sleep 3; echo served > /index.html; busybox httpd -f -p 80 -h / & wait";
@@ -42,14 +47,32 @@ fn settle(cluster: &Cluster) -> Result<()> {
     cluster.run("service scale web 2 --wait").map(drop)
 }
 
+async fn old_tasks_stop(cluster: &Cluster) -> Result<()> {
+    let ecs = Ecs { apis: cluster.apis()? };
+    let have_stopped = async || {
+        let arns = ecs.task_arns(Some("web"), DesiredStatus::Stopped).await?;
+        ensure!(ecs.tasks(&arns).await?.iter().all(|task| task.stopped_at.is_some()), "a task is still stopping");
+        Ok(())
+    };
+    wait::holds("the old tasks stop", DRAIN_MAX, have_stopped).await.map(drop)
+}
+
+struct Times {
+    completed: Duration,
+    stopped: Duration,
+}
+
 /// The command fails if a request does.
-fn deploy(cluster: &Cluster, settings: &str) -> Result<Duration> {
+async fn deploy(cluster: &Cluster, settings: &str) -> Result<Times> {
     let start = Instant::now();
     let output: Value = serde_json::from_str(&cluster.run("service deploy web --probe / -o json")?)?;
-    let time = start.elapsed();
+    let completed = start.elapsed();
+    old_tasks_stop(cluster).await?;
+    let stopped = start.elapsed();
     let probe = &output["probe"];
-    println!("{settings} settings: {time:.1?}; {} of {} requests failed", probe["failed"], probe["sent"]);
-    Ok(time)
+    println!("{settings} settings: completed in {completed:.1?}, old tasks stopped in {stopped:.1?}");
+    println!("{} of {} requests failed", probe["failed"], probe["sent"]);
+    Ok(Times { completed, stopped })
 }
 
 /// Runs a printed command in a shell, as a user would.
@@ -79,7 +102,7 @@ async fn main() -> Result<()> {
     let edge = start_edge(&cluster)?;
     create_service(&cluster, &balancer)?;
     answers(&balancer.address).await?;
-    let before = deploy(&cluster, "Default")?;
+    let before = deploy(&cluster, "Default").await?;
 
     let start = Instant::now();
     let advice: Value = serde_json::from_str(&cluster.run("simulate --tune web -o json")?)?;
@@ -90,12 +113,15 @@ async fn main() -> Result<()> {
         paste(&cluster, line)?;
     }
     settle(&cluster)?;
-    let after = deploy(&cluster, "Tuned")?;
-    println!("Ratio: {:.2}", after.div_duration_f64(before));
+    old_tasks_stop(&cluster).await?;
+    let after = deploy(&cluster, "Tuned").await?;
+    let completed = after.completed.div_duration_f64(before.completed);
+    let stopped = after.stopped.div_duration_f64(before.stopped);
+    println!("Ratios: {completed:.2} until completed, {stopped:.2} until the old tasks stop");
 
     cluster.run("service scale web 0 --wait")?;
     edge.terminate(STOP_MAX).await?;
     cluster.finish().await?;
-    ensure!(after <= before / 2, "the tuned deployment took more than half the time");
+    ensure!(completed.max(stopped) <= 0.5, "the tuned deployment took more than half the time");
     Ok(())
 }

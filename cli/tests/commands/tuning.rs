@@ -165,6 +165,7 @@ fn default_settings_get_only_the_change_that_saves_time() {
     let shop = Shop::new();
     let advice = shop.tune("", "FASTER", &[(DELAY, 30)]);
     assert!(advice["saved"].as_u64().unwrap().abs_diff(270_000) < 1_000, "{advice}");
+    assert!(advice["summary"].as_str().unwrap().ends_with("COMPLETED after 3 s, as it is today."), "{advice}");
     assert_eq!(advice["commands"], json!([format!("drydock target-group set front '{DELAY}=30'")]));
     let text = shop.simulate("shop.json --tune web --seeds 1 --request-time 200ms").out;
     assert!(

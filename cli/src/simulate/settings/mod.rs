@@ -32,12 +32,10 @@ const MODELLED_IN_GROUPS: [&str; 5] = [
     "UnhealthyThresholdCount",
 ];
 /// Settings of a service that the simulated cluster stores, but that change nothing there.
-const STORED_ONLY: [&str; 7] = [
-    "platformVersion",
-    "enableExecuteCommand",
-    "enableECSManagedTags",
-    "propagateTags",
-    "monitoring",
+const STORED_ONLY: [&str; 5] =
+    ["platformVersion", "enableExecuteCommand", "enableECSManagedTags", "propagateTags", "monitoring"];
+/// Settings that matter only to the checks of a live Drydock cluster.
+const CHECKED_ONLY: [&str; 2] = [
     "networkConfiguration.awsvpcConfiguration.securityGroups",
     "networkConfiguration.awsvpcConfiguration.assignPublicIp",
 ];
@@ -73,6 +71,8 @@ pub(super) fn apply(draft: &mut Draft, actions: &Actions) -> Result<(), String> 
         }
         if !is_modelled(setting) {
             draft.warnings.insert(format!("{} has no effect on a rehearsal", setting.name));
+        } else if is_among(setting, &CHECKED_ONLY) {
+            draft.warnings.insert(format!("{} isn't simulated; only a live Drydock cluster checks it", setting.name));
         }
     }
     if flags.request_rate.is_some() || flags.request_time.is_some() {

@@ -6,7 +6,7 @@ mod comparison;
 
 use drydock_simulator::rehearsal::estimate::estimate;
 use drydock_simulator::rehearsal::scenario::HazardKind;
-use drydock_simulator::rehearsal::tuning::{Problem, Proposal, Subject, Tuning, is_faster, tune};
+use drydock_simulator::rehearsal::tuning::{Durations, Problem, Proposal, Subject, Tuning, is_faster, tune};
 use drydock_simulator::rehearsal::units::{Prediction, Span};
 use serde::Serialize;
 
@@ -45,8 +45,8 @@ struct Advice {
     outcome: Outcome,
     summary: String,
     /// Durations in milliseconds, which are absent if the deployment fails.
-    current: Option<Prediction>,
-    proposed: Option<Prediction>,
+    current: Option<Durations<Prediction>>,
+    proposed: Option<Durations<Prediction>>,
     saved: Option<Span>,
     seeds: usize,
     settings: Vec<Row>,
@@ -82,19 +82,22 @@ pub(super) fn run(
         Some(proposal) => commands::steps(draft, &subject, &proposal.plan, arguments.from_aws)?,
         None => commands::Steps::default(),
     };
-    let (outcome, summary) = match &tuning.proposal {
+    let (outcome, mut summary) = match &tuning.proposal {
         Ok(proposal) => summarize(service, &tuning.current, proposal, &settings),
         Err(problem) => (Outcome::Impossible, impossible(draft, service, &tuning, problem)),
     };
     let current = tuning.current.as_ref().ok().copied();
     let proposed = proposal.map(|proposal| proposal.duration);
+    if let Some(sentence) = proposed.and_then(|proposed| completion(current, proposed)) {
+        summary = format!("{summary} {sentence}");
+    }
     let advice = Advice {
         service: service.to_owned(),
         outcome,
         summary,
         current,
         proposed,
-        saved: current.zip(proposed).map(|(current, proposed)| saving(current, proposed)),
+        saved: current.zip(proposed).map(|(current, proposed)| saving(current.stopped, proposed.stopped)),
         seeds: seeds.len(),
         settings,
         assumptions: assumptions::list(draft, &subject, proposal),
@@ -113,13 +116,26 @@ fn saving(current: Prediction, proposed: Prediction) -> Span {
     Span(current.median.0.saturating_sub(proposed.median.0))
 }
 
+/// Says when `--wait` returns, if that is well before the old tasks have stopped.
+fn completion(current: Option<Durations<Prediction>>, proposed: Durations<Prediction>) -> Option<String> {
+    let time = lasting(proposed.completed.median);
+    let comparison = match current.map(|current| lasting(current.completed.median)) {
+        Some(before) if before == time => ", as it is today".to_owned(),
+        Some(before) => format!(" instead of {before}"),
+        None => String::new(),
+    };
+    is_faster(proposed.completed.median, proposed.stopped.median)
+        .then(|| format!("That includes stopping the old tasks; the deployment is COMPLETED after {time}{comparison}."))
+}
+
 fn summarize(
     service: &str,
-    current: &Result<Prediction, Problem>,
+    current: &Result<Durations<Prediction>, Problem>,
     proposal: &Proposal,
     rows: &[Row],
 ) -> (Outcome, String) {
-    let time = lasting(proposal.duration.median);
+    let duration = proposal.duration.stopped;
+    let time = lasting(duration.median);
     let mut changes: Vec<String> = Vec::new();
     for phrase in rows.iter().filter(|row| row.is_changed()).map(Row::phrase) {
         if !changes.contains(&phrase) {
@@ -132,13 +148,13 @@ fn summarize(
         Some((last, others)) => format!("{} and {last}", others.join(", ")),
     };
     let result = format!("With {settings}, {service} deploys in {time} and loses no request");
-    match current {
+    match current.as_ref().map(|current| current.stopped) {
         Err(problem) => (Outcome::Repaired, format!("{result}; with the current settings, {problem}.")),
-        Ok(current) if is_faster(proposal.duration.median, current.median) => {
-            let saved = lasting(saving(*current, proposal.duration));
+        Ok(current) if is_faster(duration.median, current.median) => {
+            let saved = lasting(saving(current, duration));
             (Outcome::Faster, format!("{result}, which saves {saved} of {}.", lasting(current.median)))
         }
-        Ok(current) if changes.is_empty() && !is_faster(current.median, proposal.duration.median) => (
+        Ok(current) if changes.is_empty() && !is_faster(current.median, duration.median) => (
             Outcome::Optimal,
             format!("No safe change makes {service} faster: it deploys in {time} and loses no request."),
         ),
@@ -183,7 +199,12 @@ fn show(advice: &Advice, screen: &Screen) -> Result<(), Failure> {
             Some(time) => format!("{} to {}", lasting(time.low), lasting(time.high)),
             None => "fails".to_owned(),
         };
-        table.row(["duration".to_owned(), "deployment".to_owned(), range(advice.current), range(advice.proposed)]);
+        let completed = [advice.current, advice.proposed].map(|times| range(times.map(|times| times.completed)));
+        let stopped = [advice.current, advice.proposed].map(|times| range(times.map(|times| times.stopped)));
+        for (name, [current, proposed]) in [("time until COMPLETED", completed), ("time until old tasks stop", stopped)]
+        {
+            table.row([name.to_owned(), "deployment".to_owned(), current, proposed]);
+        }
         screen.line("")?;
         screen.table(&table)?;
     }

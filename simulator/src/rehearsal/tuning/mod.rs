@@ -10,6 +10,8 @@ mod pace;
 mod subject;
 mod trial;
 
+use serde::Serialize;
+
 use self::adjustments::{Adjustment, HALF};
 pub use self::adjustments::{Checks, Percentages, Plan, UNKNOWN_REQUEST_DELAY_S};
 use self::pace::Pace;
@@ -23,11 +25,20 @@ use super::units::{Prediction, Span};
 const SAVING_MS_MIN: u64 = 1_500;
 const SAVING_ONE_IN: u64 = 50;
 
+/// The times from the creation of a deployment to its two ends.
+#[derive(Debug, Clone, Copy, Serialize)]
+pub struct Durations<T> {
+    /// Until it is COMPLETED. Old tasks may still be draining then.
+    pub completed: T,
+    /// Until the old tasks have also stopped. The search minimizes this time.
+    pub stopped: T,
+}
+
 /// The result of a search.
 #[derive(Debug)]
 pub struct Tuning {
     /// The duration with the service's current settings.
-    pub current: Result<Prediction, Problem>,
+    pub current: Result<Durations<Prediction>, Problem>,
     /// The best settings, or the problem that remains with the most cautious settings.
     pub proposal: Result<Proposal, Problem>,
     /// A `minimumHealthyPercent` that would let a stalled deployment complete. It isn't proposed, because nothing shows that the
@@ -41,7 +52,7 @@ pub struct Proposal {
     /// The changes, including those that the user has fixed.
     pub plan: Plan,
     /// The duration of a deployment.
-    pub duration: Prediction,
+    pub duration: Durations<Prediction>,
     /// Whether the deployment also completes if tasks start as slowly as [`Subject::start_allowance`] says.
     pub has_margin: bool,
 }
@@ -68,7 +79,7 @@ pub fn tune(subject: &Subject<'_>, seeds: &[u64]) -> Result<Tuning, Fault> {
     whole.run()
 }
 
-type Outcome = Result<Span, Problem>;
+type Outcome = Result<Durations<Span>, Problem>;
 
 struct Search<'a> {
     subject: &'a Subject<'a>,
@@ -139,26 +150,32 @@ impl Search<'_> {
     }
 
     /// The mean duration with the quickest and the slowest tasks. Drawn times would hide small savings and feign others.
-    fn score(&mut self, plan: &Plan, has_margin: bool) -> Result<Outcome, Fault> {
+    fn score(&mut self, plan: &Plan, has_margin: bool) -> Result<Result<Span, Problem>, Fault> {
         if has_margin && let Err(problem) = self.trial(plan, Pace::WithMargin, self.seed)? {
             return Ok(Err(problem));
         }
-        Ok(match self.trial(plan, Pace::Slowest, self.seed)? {
-            Ok(slowest) => self.trial(plan, Pace::Quickest, self.seed)?.map(|time| Span(time.0.midpoint(slowest.0))),
-            Err(problem) => Err(problem),
-        })
+        let slowest = match self.trial(plan, Pace::Slowest, self.seed)? {
+            Ok(durations) => durations.stopped,
+            Err(problem) => return Ok(Err(problem)),
+        };
+        Ok(self.trial(plan, Pace::Quickest, self.seed)?.map(|quickest| Span(quickest.stopped.0.midpoint(slowest.0))))
     }
 
     /// The duration with all seeds, or the first problem.
-    fn predict(&mut self, plan: &Plan) -> Result<Result<Prediction, Problem>, Fault> {
-        let mut durations = Vec::new();
+    fn predict(&mut self, plan: &Plan) -> Result<Result<Durations<Prediction>, Problem>, Fault> {
+        let mut completed = Vec::new();
+        let mut stopped = Vec::new();
         for seed in self.seeds {
             match self.trial(plan, Pace::Drawn, *seed)? {
-                Ok(duration) => durations.push(duration),
+                Ok(durations) => {
+                    completed.push(durations.completed);
+                    stopped.push(durations.stopped);
+                }
                 Err(problem) => return Ok(Err(problem)),
             }
         }
-        Ok(Prediction::of(&durations).ok_or(Problem::Stalls))
+        let predictions = Prediction::of(&completed).zip(Prediction::of(&stopped));
+        Ok(predictions.map(|(completed, stopped)| Durations { completed, stopped }).ok_or(Problem::Stalls))
     }
 
     fn trial(&mut self, plan: &Plan, pace: Pace, seed: u64) -> Result<Outcome, Fault> {

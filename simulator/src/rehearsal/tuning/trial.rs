@@ -8,10 +8,10 @@ use drydock_proto::ecs::DeploymentConfiguration;
 use drydock_state::State;
 use drydock_state::row::ServiceRow;
 
-use super::Outcome;
 use super::adjustments::Plan;
 use super::pace::Pace;
 use super::subject::Subject;
+use super::{Durations, Outcome};
 use crate::rehearsal::check::Fault;
 use crate::rehearsal::director::Director;
 use crate::rehearsal::rate::Rate;
@@ -93,7 +93,8 @@ pub(super) fn run(
         failure: None,
     };
     let record = director.play_until(|at, state| progress.is_decided(at, state))?;
-    Ok(judge(name, &record, progress.failure).map(|time| time.max(progress.last_stop)))
+    Ok(judge(name, &record, progress.failure)
+        .map(|completed| Durations { completed, stopped: completed.max(progress.last_stop) }))
 }
 
 /// A scenario whose only event is the plan's deployment. With `room`, it has no other services.
@@ -243,7 +244,7 @@ impl Progress<'_> {
     }
 }
 
-fn judge(service: &str, record: &Record, task_failure: Option<String>) -> Outcome {
+fn judge(service: &str, record: &Record, task_failure: Option<String>) -> Result<Span, Problem> {
     if let Some(fault) = record.refused.first() {
         return Err(Problem::Refused(fault.message.clone()));
     }
