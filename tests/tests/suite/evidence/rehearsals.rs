@@ -145,3 +145,17 @@ async fn rehearse_settings(up: &Up) -> Result<()> {
     verdict(up, &["--deploy", "slow", "--health-check-grace-period", "5"], 1, &["roll back", "grace period"])?;
     verdict(up, &["--deploy", "slow"], 0, &[]).map(drop)
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_fargate_task_in_a_zone_without_an_instance_raises_no_alarm() -> Result<()> {
+    let _stage = Stage::share(false).await?;
+    let folder = TempDir::with_prefix_in("rehearsals-", stage::scratch())?;
+    let template = folder.path().join("template.yaml").display().to_string();
+    std::fs::write(&template, include_str!("other_zone.yaml"))?;
+    let flags = ["--controllers", "1", "--instances", "1", "--runtime", "simulated"];
+    let (up, running) = Up::start(folder.path(), &flags).await?;
+    let deployment = up.drydock(&["stack", "deploy", "web", "-f", &template]);
+    let result = deployment.and_then(|_| verdict(&up, &["--deploy", "web"], 0, &["would complete"]));
+    result.and(running.terminate(FINDING_MAX).await.map(drop))
+}
