@@ -6,6 +6,8 @@
 //! `DRYDOCK_BIN` names another program. Measured deployments run one at a time, because a rehearsal can't know of other work on the machine.
 #![allow(clippy::print_stdout, reason = "a benchmark prints its results")]
 
+mod cleanup;
+
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -235,25 +237,6 @@ async fn measure(cluster: &Cluster, rounds: usize) -> Result<()> {
     Ok(())
 }
 
-/// Containers outlive their agents, so they must be removed.
-async fn remove_tasks(cluster: &Cluster, engine: &Engine) -> Result<()> {
-    let ecs = Ecs { apis: cluster.apis()? };
-    for service in &SERVICES {
-        if ecs.service(service.name).await.is_ok() {
-            ecs.delete_service(service.name).await?;
-        }
-    }
-    for status in [DesiredStatus::Running, DesiredStatus::Stopped] {
-        for task in ecs.task_arns(None, status).await? {
-            ecs.reaches(&task, "STOPPED").await?;
-            for container in engine.containers(&[format!("com.amazonaws.ecs.task-arn={task}")])? {
-                engine.remove(container["Id"].as_str().context("a container has no id")?)?;
-            }
-        }
-    }
-    Ok(())
-}
-
 #[tokio::main]
 async fn main() -> Result<()> {
     let rounds = rounds()?;
@@ -263,7 +246,7 @@ async fn main() -> Result<()> {
     let cluster = Cluster::start(options).await?;
     let edge = balancer::start_edge(&cluster)?;
     let result = measure(&cluster, rounds).await;
-    let removal = remove_tasks(&cluster, &engine).await;
+    let removal = cleanup::remove_tasks(&cluster, &engine, &SERVICES.map(|service| service.name)).await;
     edge.kill()?;
     result.and(removal).and(cluster.finish().await)
 }

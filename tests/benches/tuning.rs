@@ -4,6 +4,8 @@
 //! `cargo bench -p drydock-tests --bench tuning`. `DRYDOCK_BIN` chooses another program.
 #![allow(clippy::print_stdout, reason = "a benchmark prints its results")]
 
+mod cleanup;
+
 use std::process::Command;
 use std::time::{Duration, Instant};
 
@@ -119,7 +121,7 @@ async fn main() -> Result<()> {
     let stopped = after.stopped.div_duration_f64(before.stopped);
     println!("Ratios: {completed:.2} until completed, {stopped:.2} until the old tasks stop");
 
-    cluster.run("service scale web 0 --wait")?;
+    cleanup::remove_tasks(&cluster, &engine, &["web"]).await?;
     edge.terminate(STOP_MAX).await?;
     cluster.finish().await?;
     ensure!(completed.max(stopped) <= 0.5, "the tuned deployment took more than half the time");
