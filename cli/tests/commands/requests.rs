@@ -135,6 +135,7 @@ fn services() {
         expect![[r#"update_service {"cluster":"default","desiredCount":5,"service":"web","taskDefinition":"web:2"}"#]],
         &["service", "update", "web", "-t", "web:2", "-n", "5"],
     );
+    server.fake.ok("update_service", json!({"service": service("IN_PROGRESS", 3)}));
     e(
         expect![[
             r#"update_service {"cluster":"default","forceNewDeployment":true,"service":"web","taskDefinition":"web:2"}"#

@@ -1,22 +1,37 @@
 //! The findings of a deployment that hasn't happened, by their effect on its tasks.
 
+use drydock_access::dismissals::DISMISS;
 use drydock_check::deployment::examine;
 use drydock_check::{Finding, Verdict, is_failure};
 use drydock_kit::Query;
 use drydock_proto::agent::Evidence;
-use drydock_proto::control::{CheckDeploymentRequest, CheckDeploymentResponse};
+use drydock_proto::control::{CheckDeploymentRequest, CheckDeploymentResponse, Dismissal};
+use drydock_proto::generated::prost::Message as _;
+use drydock_state::command::Call;
 use drydock_state::{Command, Settings};
 use drydock_world::World;
 use serde_json::{Value, json};
 
 use crate::support::{Deployed, SHOP, deploy, stack};
 
-/// Checks a revision that has a further container with these fields.
-fn check(shop: &Deployed, like_aws: bool, mut sidecar: Value) -> CheckDeploymentResponse {
+fn world_of(shop: &Deployed) -> World {
     let mut world = World::with(&[]);
     world.state = shop.state.clone();
     world.scope = shop.scope.clone();
     world.now = world.state.now();
+    world
+}
+
+fn dismiss(shop: &mut Deployed, name: &str, logical_id: &str) {
+    let dismissal = Dismissal { name: name.to_owned(), resource: shop.id(logical_id) };
+    let mut world = world_of(shop);
+    world.apply(Command::Call(Call { operation: DISMISS.to_owned(), request: dismissal.encode_to_vec() }));
+    shop.state = world.state.clone();
+}
+
+/// Checks a revision that has a further container with these fields.
+fn check(shop: &Deployed, like_aws: bool, mut sidecar: Value) -> CheckDeploymentResponse {
+    let mut world = world_of(shop);
     world.apply(Command::PutSettings(Settings { like_aws, ..*world.state.settings() }));
     sidecar["name"] = json!("sidecar");
     sidecar.as_object_mut().unwrap().entry("image").or_insert(json!("busybox"));
@@ -66,27 +81,26 @@ fn only_what_a_task_needs_stops_it() {
 fn a_missing_permission_stops_tasks_only_if_it_is_enforced_and_not_dismissed() {
     let mut template = stack();
     template["Resources"]["ExecutionRole"]["Properties"]["Policies"] = json!([]);
-    let outcome = |template: &Value, like_aws| {
-        let shop = deploy(&template.to_string());
-        let response = check(&shop, like_aws, with_secret(&shop.id("Secret")));
+    let mut shop = deploy(&template.to_string());
+    let outcome = |shop: &Deployed, like_aws| {
+        let response = check(shop, like_aws, with_secret(&shop.id("Secret")));
         [&response.start_failures, &response.findings].map(|findings| failures(findings).join(" "))
     };
-    assert_eq!(outcome(&template, false), ["", "missing-permission"]);
-    assert_eq!(outcome(&template, true), ["missing-permission", ""]);
-    template["Resources"]["ExecutionRole"]["Metadata"] = json!({ "drydock": { "dismiss": ["missing-permission"] } });
-    assert_eq!(outcome(&template, true), ["", ""]);
-    let shop = deploy(&template.to_string());
+    assert_eq!(outcome(&shop, false), ["", "missing-permission"]);
+    assert_eq!(outcome(&shop, true), ["missing-permission", ""]);
+    dismiss(&mut shop, "missing-permission", "ExecutionRole");
+    assert_eq!(outcome(&shop, true), ["", ""]);
     let response = check(&shop, true, with_secret(&shop.id("Secret")));
     assert!(response.findings.iter().any(|finding| finding.cause.ends_with("has been dismissed.")), "{response:?}");
 }
 
 #[test]
 fn a_new_revision_inherits_dismissals() {
-    let mut template = stack();
-    template["Resources"]["Definition"]["Metadata"] = json!({ "drydock": { "dismiss": ["privileged-port"] } });
+    let mut shop = deploy(SHOP);
     let sidecar = json!({ "user": "1000", "portMappings": [{ "containerPort": 80 }] });
-    assert_eq!(failures(&check(&deploy(SHOP), false, sidecar.clone()).findings), ["privileged-port"]);
-    let response = check(&deploy(&template.to_string()), false, sidecar);
+    assert_eq!(failures(&check(&shop, false, sidecar.clone()).findings), ["privileged-port"]);
+    dismiss(&mut shop, "privileged-port", "Definition");
+    let response = check(&shop, false, sidecar);
     assert!(failures(&response.findings).is_empty(), "{response:?}");
     assert_eq!(response.dismissed_names, ["privileged-port"]);
 }
