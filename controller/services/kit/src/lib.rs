@@ -3,6 +3,7 @@
 //! Services are pure, like the state: a write gets the entry that is being applied, and checks everything before it changes anything.
 //! A read gets a version of the state.
 
+pub mod activation;
 pub mod blobs;
 pub mod functions;
 pub mod gateways;

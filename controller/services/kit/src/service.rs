@@ -2,6 +2,7 @@
 
 use drydock_state::Answer;
 
+use crate::activation::Activatable;
 use crate::resources::ResourceType;
 use crate::table::{Described, Table};
 use crate::{Apply, AwsError, DocumentKind, ExceptionName, Integration, Protocol, Query, Rpc, Tagged, Timer};
@@ -36,6 +37,8 @@ pub struct Service {
     pub tagged: fn(&Query<'_>) -> Vec<Tagged>,
     /// The recorded resources that applications rely on.
     pub described: &'static [Described],
+    /// The kinds that `drydock automation` lists and activates.
+    pub activatable: &'static [Activatable],
     /// Its types in CloudFormation.
     pub resource_types: &'static [&'static [ResourceType]],
     /// The crate's `proto::DESCRIPTORS`.
@@ -64,6 +67,7 @@ impl Service {
             integration: None,
             tagged: |_| Vec::new(),
             described: &[],
+            activatable: &[],
             resource_types: &[],
             descriptors,
             wires,
