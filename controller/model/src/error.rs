@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use serde_json::{Map, Value};
+
 macro_rules! exceptions {
     ($($name:ident = $text:literal,)+) => {
         /// Name of an exception of ECS or of a service beside it (the `__type` of an AWS JSON 1.1 error).
@@ -114,13 +116,26 @@ pub struct AwsError {
     pub message: String,
     /// ARNs that `ConflictException` carries.
     pub resource_ids: Vec<String>,
+    /// Its other fields.
+    pub fields: ErrorFields,
 }
+
+/// The fields of an exception beside its name and message, such as the `Key` of S3's `NoSuchKey`. Only clients see them: they never enter
+/// the state. They are boxed, because most errors have none.
+pub type ErrorFields = Option<Box<Map<String, Value>>>;
 
 impl AwsError {
     /// An exception with a text.
     #[must_use]
     pub fn new(name: ExceptionName, message: impl Into<String>) -> Self {
-        Self { name, message: message.into(), resource_ids: Vec::new() }
+        Self { name, message: message.into(), resource_ids: Vec::new(), fields: None }
+    }
+
+    /// Adds a field.
+    #[must_use]
+    pub fn with(mut self, name: &str, value: impl Into<Value>) -> Self {
+        self.fields.get_or_insert_default().insert(name.to_owned(), value.into());
+        self
     }
 
     /// `ClientException`: an action or a resource that the caller may not use as it did.

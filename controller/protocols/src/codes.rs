@@ -33,10 +33,13 @@ pub(crate) fn s3_code(exception: &str) -> Option<(&str, u16)> {
         "UnknownOperationException" => Some(("NotImplemented", 400)),
         "ThrottlingException" => Some(("SlowDown", 503)),
         "SerializationException" => Some(("IncompleteBody", 400)),
-        "AccessDenied" => Some((exception, 403)),
-        "BucketAlreadyOwnedByYou" | "BucketNotEmpty" => Some((exception, 409)),
+        "AccessDenied" | "AccessForbidden" | "InvalidObjectState" => Some((exception, 403)),
+        "MethodNotAllowed" => Some((exception, 405)),
+        "BucketAlreadyOwnedByYou" | "BucketNotEmpty" | "ConditionalRequestConflict" | "InvalidBucketState" => {
+            Some((exception, 409))
+        }
         "PreconditionFailed" => Some((exception, 412)),
-        "InvalidRange" => Some((exception, 416)),
+        "InvalidRange" | "InvalidPartNumber" => Some((exception, 416)),
         _ if exception.starts_with("NoSuch") || exception.ends_with("NotFoundError") => Some((exception, 404)),
         _ => code(exception, false),
     }

@@ -203,7 +203,7 @@ pub fn action(form: &[u8]) -> Option<(String, String)> {
 
 /// What S3 refuses a request with: its errors stand alone, unlike those of other services.
 #[must_use]
-pub fn s3_refusal(exception: &str, message: &str, status: u16, id: &str) -> Refusal {
+pub fn s3_refusal(exception: &str, message: &str, elements: &[(String, String)], status: u16, id: &str) -> Refusal {
     let (code, status) = codes::s3_code(exception).unwrap_or((exception, status));
-    Refusal { status, body: xml::s3_refusal(code, message, id) }
+    Refusal { status, body: xml::s3_refusal(code, message, elements, id) }
 }

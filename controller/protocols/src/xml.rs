@@ -69,9 +69,13 @@ pub(crate) fn refusal(model: &Model<'_>, code: &str, message: &str, status: u16,
 }
 
 /// What S3 refuses a request with.
-pub(crate) fn s3_refusal(code: &str, message: &str, id: &str) -> Vec<u8> {
+pub(crate) fn s3_refusal(code: &str, message: &str, elements: &[(String, String)], id: &str) -> Vec<u8> {
+    let elements: Vec<String> =
+        elements.iter().map(|(name, text)| format!("<{name}>{}</{name}>", escaped(text))).collect();
+    let elements = elements.concat();
     let (code, message, id) = (escaped(code), escaped(message), escaped(id));
-    let error = format!("<Error><Code>{code}</Code><Message>{message}</Message><RequestId>{id}</RequestId></Error>");
+    let error =
+        format!("<Error><Code>{code}</Code><Message>{message}</Message>{elements}<RequestId>{id}</RequestId></Error>");
     format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{error}").into_bytes()
 }
 

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use drydock_consensus::{ConfError, ProposeError, ReadError, TransferError};
-use drydock_model::error::{AwsError, ExceptionName};
+use drydock_model::error::{AwsError, ErrorFields, ExceptionName};
 use drydock_proto::raft::Failure;
 use tonic::metadata::MetadataValue;
 use tonic::{Code, Status};
@@ -52,6 +52,8 @@ pub(crate) enum ApiError {
         message: String,
         /// ARNs that `ConflictException` carries.
         resource_ids: Vec<String>,
+        /// Its other fields.
+        fields: ErrorFields,
     },
 }
 
@@ -134,6 +136,14 @@ impl ApiError {
         }
     }
 
+    /// The exception's other fields.
+    pub(crate) fn fields(&self) -> ErrorFields {
+        match self {
+            Self::Aws(AwsError { fields, .. }) | Self::Relayed { fields, .. } => fields.clone(),
+            _ => None,
+        }
+    }
+
     /// The name of the exception that it is to a client.
     pub(crate) fn exception(&self) -> &str {
         match self {
@@ -155,6 +165,7 @@ impl ApiError {
             message: self.to_string(),
             code: self.code() as i32,
             resource_ids: self.resource_ids().to_vec(),
+            fields: self.fields().map(|fields| serde_json::Value::Object(*fields).to_string()).unwrap_or_default(),
         }
     }
 
@@ -168,6 +179,7 @@ impl ApiError {
                 exception: failure.exception,
                 message: failure.message,
                 resource_ids: failure.resource_ids,
+                fields: serde_json::from_str(&failure.fields).ok(),
             },
         }
     }

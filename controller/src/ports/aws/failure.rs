@@ -1,10 +1,10 @@
 //! Errors as AWS words them: the exception's name, its text, HTTP 400 for what the client did and 5xx for what it may try again. In
 //! which form they are told is the protocol's affair.
 
-use axum::http::{HeaderValue, StatusCode, header};
+use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use drydock_model::browsers::Refusal;
-use drydock_model::error::{AwsError, ExceptionName};
+use drydock_model::error::{AwsError, ErrorFields, ExceptionName};
 use drydock_protocols::{Malformed, Model, NO_WIRE, Protocol};
 use drydock_requests::entrance::Rejection;
 use serde_json::{Map, Value};
@@ -25,6 +25,7 @@ pub(super) struct Failure {
     exception: String,
     message: String,
     resource_ids: Vec<String>,
+    fields: ErrorFields,
     /// Path of the member that is to blame; empty where none is.
     member: String,
 }
@@ -36,8 +37,15 @@ impl Failure {
             exception: exception.to_owned(),
             message: message.into(),
             resource_ids: Vec::new(),
+            fields: None,
             member: String::new(),
         }
+    }
+
+    /// Adds a field to the exception.
+    pub(super) fn with(mut self, name: &str, value: impl Into<Value>) -> Self {
+        self.fields.get_or_insert_default().insert(name.to_owned(), value.into());
+        self
     }
 
     /// Its exception's name.
@@ -154,6 +162,7 @@ impl From<ApiError> for Failure {
     fn from(error: ApiError) -> Self {
         let (exception, message) = (error.exception().to_owned(), error.to_string());
         let resource_ids = error.resource_ids().to_vec();
+        let fields = error.fields();
         let server = exception == ExceptionName::Server.as_str();
         let (status, message) = match error {
             ApiError::Unavailable(_) => (StatusCode::SERVICE_UNAVAILABLE, message),
@@ -161,7 +170,7 @@ impl From<ApiError> for Failure {
             _ if server => (StatusCode::INTERNAL_SERVER_ERROR, message),
             _ => (StatusCode::BAD_REQUEST, message),
         };
-        Self { status, exception, message, resource_ids, member: String::new() }
+        Self { status, exception, message, resource_ids, fields, member: String::new() }
     }
 }
 
@@ -211,7 +220,7 @@ impl From<Malformed> for Failure {
 impl Failure {
     /// In the form of the protocol in which was asked; `id` is the request's.
     pub(super) fn told(self, protocol: Protocol, model: &Model<'_>, id: &str) -> Response {
-        let mut document = Map::new();
+        let mut document: Map<String, Value> = *self.fields.unwrap_or_default();
         document.insert("__type".to_owned(), Value::String(self.exception.clone()));
         document.insert("message".to_owned(), Value::String(self.message));
         if !self.resource_ids.is_empty() {
@@ -254,11 +263,26 @@ impl Failure {
         Self::new(StatusCode::FORBIDDEN, exception, error.message)
     }
 
-    /// In S3's own form.
+    /// In S3's own form. A field whose name has a capital is an element, `:status` is the HTTP status, and the others are headers.
     pub(super) fn told_by_s3(self, id: &str) -> Response {
-        let refusal = drydock_protocols::s3_refusal(&self.exception, &self.message, self.status.as_u16(), id);
+        let fields: Map<String, Value> = *self.fields.unwrap_or_default();
+        let texts = fields.into_iter().map(|(name, value)| match value {
+            Value::String(text) => (name, text),
+            other => (name, other.to_string()),
+        });
+        let (elements, headers): (Vec<_>, Vec<_>) = texts.partition(|(name, _)| name.contains(char::is_uppercase));
+        let refusal =
+            drydock_protocols::s3_refusal(&self.exception, &self.message, &elements, self.status.as_u16(), id);
         let status = StatusCode::from_u16(refusal.status).unwrap_or(self.status);
-        (status, [(header::CONTENT_TYPE, "application/xml")], refusal.body).into_response()
+        let mut response = (status, [(header::CONTENT_TYPE, "application/xml")], refusal.body).into_response();
+        for (name, value) in headers {
+            if name == ":status" {
+                *response.status_mut() = value.parse().unwrap_or(status);
+            } else if let (Ok(name), Ok(value)) = (HeaderName::try_from(name), HeaderValue::try_from(value)) {
+                response.headers_mut().insert(name, value);
+            }
+        }
+        response
     }
 }
 
@@ -335,5 +359,8 @@ mod tests {
         // Also where the leader refused, and another controller passes it on.
         let relayed = ApiError::from_failure(ApiError::from(conflict).to_failure());
         assert_eq!(Failure::from(relayed).resource_ids, ["arn"]);
+        let detailed = AwsError::cluster_not_found().with("Key", "report");
+        let relayed = ApiError::from_failure(ApiError::from(detailed.clone()).to_failure());
+        assert_eq!(Failure::from(relayed), Failure::from(detailed));
     }
 }
