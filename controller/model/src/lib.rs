@@ -15,6 +15,7 @@ pub mod builds;
 pub mod capabilities;
 pub mod capacity;
 pub mod cidr;
+pub mod constraints;
 pub mod deployment;
 pub mod ebs;
 pub mod error;

@@ -1,7 +1,7 @@
 //! What the front doors of the services beside ECS refuse before they look at a request: members that are shorter or longer than
 //! their models have them. (ECS's has no such bounds.) A member has the same in all operations of its service. Pure functions.
 
-use drydock_kit::Bounds;
+use drydock_kit::{Bounds, Violations};
 use serde_json::Value;
 
 /// Of Systems Manager.
@@ -57,25 +57,18 @@ pub(super) fn wrong(body: &[u8], bounds: &[Bounds]) -> Option<String> {
         return None;
     }
     let Ok(Value::Object(members)) = serde_json::from_slice(body) else { return None };
-    let mut found: Vec<String> = Vec::new();
+    let mut violations = Violations::default();
     for (name, value) in &members {
         let mut letters = name.chars();
         let name: String = letters.next().map(|first| first.to_ascii_lowercase()).into_iter().chain(letters).collect();
         let Some((_, least, most)) = bounds.iter().find(|(known, ..)| *known == name) else { continue };
-        let (length, shown) = match value {
-            Value::String(text) => (text.chars().count(), text.clone()),
-            Value::Array(list) => (list.len(), shown(list)),
-            _ => continue,
-        };
-        let must = match length {
-            length if length < *least => format!("greater than or equal to {least}"),
-            length if length > *most => format!("less than or equal to {most}"),
-            _ => continue,
-        };
-        found.push(format!("Value '{shown}' at '{name}' failed to satisfy constraint: Member must have length {must}"));
+        match value {
+            Value::String(text) => violations.length(&name, text, *least..=*most),
+            Value::Array(list) => violations.items(&name, &shown(list), list.len(), *least..=*most),
+            _ => {}
+        }
     }
-    let errors = if found.len() == 1 { "error" } else { "errors" };
-    (!found.is_empty()).then(|| format!("{} validation {errors} detected: {}", found.len(), found.join("; ")))
+    violations.message()
 }
 
 /// A list as Java shows it; of structures only how many there are, for they may be secret, and long.

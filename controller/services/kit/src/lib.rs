@@ -25,6 +25,7 @@ pub mod proto {
 }
 
 pub use drydock_model::arn::Scope;
+pub use drydock_model::constraints::Violations;
 pub use drydock_model::error::{AwsError, ExceptionName};
 pub use drydock_model::ids::hex;
 pub use drydock_model::lineage::Lineage;
