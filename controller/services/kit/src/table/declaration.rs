@@ -208,6 +208,8 @@ pub struct Operation {
     pub kind: &'static str,
     /// Its answer. In one that lists, the item of a list stands for every resource.
     pub answer: &'static str,
+    /// The fields that AWS leaves out of the response when they are empty. See [`super::omit_empty`].
+    pub omits: &'static [&'static str],
     /// Members that it sets.
     pub sets: &'static str,
     /// Members of its request that aren't kept: passwords never enter the log.
@@ -345,6 +347,7 @@ impl Operation {
             does,
             kind,
             answer,
+            omits: &[],
             sets: "{}",
             forgets: &[],
             lowers: &[],
@@ -425,6 +428,11 @@ impl Operation {
     /// Sets what the operation did before [`SCHEMA_STRICTER`].
     pub const fn formerly(self, formerly: Option<Does>) -> Self {
         Self { formerly, ..self }
+    }
+
+    /// Sets `omits`.
+    pub const fn omitting(self, omits: &'static [&'static str]) -> Self {
+        Self { omits, ..self }
     }
 
     /// Sets `sets`.

@@ -115,7 +115,34 @@ pub fn write_by_name(apply: &mut Apply<'_>, package: &str, operation: &str, requ
         let text = "This operation is available once all controllers have this release: upgrade the others.";
         refused("UnknownOperationException", text)
     })?;
-    write(apply, service, &operation, members(request)?)
+    let mut response = write(apply, service, &operation, members(request)?)?;
+    // Stacks and workflows store responses, so earlier entries keep their empty collections.
+    if apply.schema >= crate::SCHEMA_KEPT_DATA {
+        operation.omits.iter().for_each(|path| omit_empty(&mut response, path));
+    }
+    Ok(response)
+}
+
+/// Removes a field if it is an empty list or map. A path such as `Items.Tags` leads through structures and lists.
+pub fn omit_empty(fields: &mut Members, path: &str) {
+    let Some((name, rest)) = path.split_once('.') else {
+        let is_empty = match fields.get(path) {
+            Some(Value::Array(items)) => items.is_empty(),
+            Some(Value::Object(entries)) => entries.is_empty(),
+            _ => false,
+        };
+        if is_empty {
+            fields.retain(|name, _| name != path);
+        }
+        return;
+    };
+    match fields.get_mut(name) {
+        Some(Value::Object(inner)) => omit_empty(inner, rest),
+        Some(Value::Array(items)) => {
+            items.iter_mut().filter_map(Value::as_object_mut).for_each(|item| omit_empty(item, rest))
+        }
+        _ => {}
+    }
 }
 
 /// Applies a write as `operation` declares it.
@@ -172,7 +199,9 @@ pub fn read_by_name(query: &Query<'_>, package: &str, operation: &str, request: 
     let mut given = members(request)?;
     reads::check_size(&records, &given)?;
     (operation.prepare)(&records, &mut given)?;
-    reads::answer(&records, operation, &given)
+    let mut response = reads::answer(&records, operation, &given)?;
+    operation.omits.iter().for_each(|path| omit_empty(&mut response, path));
+    Ok(response)
 }
 
 /// A write as it enters the log: without what isn't kept, such as passwords.
