@@ -14,8 +14,10 @@ pub mod pages;
 pub mod pattern;
 mod registry;
 pub mod resources;
+pub mod restrictions;
 mod rpc;
 mod service;
+pub mod shards;
 pub mod table;
 pub mod tags;
 
@@ -37,6 +39,7 @@ pub use drydock_state::services::{Integration, Reading};
 pub use drydock_state::timer::{Actor, Next, Refusal, Timed, Timer};
 pub use drydock_state::{Apply, ClockShift, Document, DocumentKind, Keys, Millis, Outcome, State};
 pub use registry::Registry;
+pub use restrictions::{Concern, Restriction};
 pub use rpc::{DynMessage, Handler, Rpc, apply_message, convert};
 pub use service::{Api, Bounds, Service};
 

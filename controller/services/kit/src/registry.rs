@@ -13,8 +13,8 @@ use prost::Message as _;
 use crate::proto::recorded::WriteResourceRequest;
 use crate::table::{self, Table};
 use crate::{
-    Api, Apply, AwsError, Call, DocumentKind, Handler, Integration, Outcome, Query, Rpc, SCHEMA_CALLS, SCHEMA_STRICTER,
-    Scope, Service, State, Timer,
+    Api, Apply, AwsError, Call, DocumentKind, Handler, Integration, Outcome, Query, Restriction, Rpc, SCHEMA_CALLS,
+    SCHEMA_STRICTER, Scope, Service, State, Timer,
 };
 
 /// The writes and documents that several services share.
@@ -25,7 +25,10 @@ static SHARED: Service = Service {
 };
 
 /// A list of services. The services of this crate, such as the outbox and managed tasks, are always part of the list.
-pub struct Registry(pub &'static [&'static Service], OnceLock<BTreeMap<&'static str, Wire>>);
+pub struct Registry(pub &'static [&'static Service], OnceLock<BTreeMap<&'static str, Wire>>, OnceLock<Restrictions>);
+
+/// By package, and then by operation.
+type Restrictions = BTreeMap<&'static str, BTreeMap<&'static str, Vec<&'static Restriction>>>;
 
 /// A `wire.txt`, which is parsed when it is first needed.
 struct Wire {
@@ -39,7 +42,7 @@ impl Registry {
     /// A list with these services.
     #[must_use]
     pub const fn new(services: &'static [&'static Service]) -> Self {
-        Self(services, OnceLock::new())
+        Self(services, OnceLock::new(), OnceLock::new())
     }
 
     /// AWS's model of a package, if the package has a valid `wire.txt`.
@@ -57,7 +60,14 @@ impl Registry {
 
     /// The services.
     pub fn services(&self) -> impl Iterator<Item = &'static Service> + use<> {
-        self.0.iter().copied().chain([&table::SERVICE, &crate::outbox::SERVICE, &crate::managed::SERVICE, &SHARED])
+        self.0.iter().copied().chain([
+            &table::SERVICE,
+            &crate::outbox::SERVICE,
+            &crate::managed::SERVICE,
+            &crate::shards::SERVICE,
+            &crate::restrictions::SERVICE,
+            &SHARED,
+        ])
     }
 
     /// All operations with generated types.
@@ -80,6 +90,31 @@ impl Registry {
     #[must_use]
     pub fn table(&self, package: &str) -> Option<&'static Table> {
         self.tables().find(|table| table.name == package)
+    }
+
+    /// All restrictions.
+    pub fn restrictions(&self) -> impl Iterator<Item = &'static Restriction> + use<> {
+        self.services().flat_map(|service| service.restrictions).copied()
+    }
+
+    /// A restriction by its name.
+    #[must_use]
+    pub fn restriction(&self, name: &str) -> Option<&'static Restriction> {
+        self.restrictions().find(|restriction| restriction.name == name)
+    }
+
+    /// The restrictions of one operation. Every request asks, so they are indexed.
+    pub fn restrictions_of(&self, package: &str, operation: &str) -> &[&'static Restriction] {
+        let index = self.2.get_or_init(|| {
+            let mut index = Restrictions::new();
+            for restriction in self.restrictions() {
+                for (package, operation) in restriction.operations.iter().filter_map(|name| name.split_once(':')) {
+                    index.entry(package).or_default().entry(operation).or_default().push(restriction);
+                }
+            }
+            index
+        });
+        index.get(package).and_then(|operations| operations.get(operation)).map_or(&[], Vec::as_slice)
     }
 
     /// All APIs for AWS's clients.

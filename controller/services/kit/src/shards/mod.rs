@@ -1,0 +1,116 @@
+//! The shard log, in which Kinesis and DynamoDB keep the records of their streams. A stream is its ARN and its numbered shards. Records
+//! are documents, so a record is appended in the entry that causes it, and has as many copies as there are controllers.
+
+mod reading;
+mod trimming;
+
+pub use reading::{Positions, ends, get, list, unread};
+pub use trimming::BYTES_MAX;
+
+use crate::proto::state::ShardUsage;
+pub use crate::proto::state::{Shard, ShardRecord};
+use crate::{Apply, ClockShift, Document, DocumentKind, Millis, SCHEMA_KEPT_DATA, Scope, Service, Timer};
+
+/// A shard's first position is its time of creation times this number. A position from an earlier stream of the same name is therefore
+/// before all records of the new stream.
+const POSITIONS_PER_MS: u64 = 10_000;
+/// The memory that a record takes beside its key and its data.
+const RECORD_OVERHEAD_BYTES: usize = 256;
+
+pub(crate) static SERVICE: Service = Service {
+    internal: &[(trimming::TRIM, trimming::apply_trim)],
+    kinds: &[DocumentKind::of::<Shard>(), DocumentKind::of::<ShardRecord>(), DocumentKind::of::<ShardUsage>()],
+    timers: &[Timer::of::<Shard>()],
+    integration: Some(&trimming::Evictions),
+    ..Service::new(&[], &[], |_| SCHEMA_KEPT_DATA)
+};
+
+impl Document for Shard {
+    const KIND: &'static str = "shards:shard";
+
+    fn shift_times(&mut self, shift: &ClockShift) {
+        shift.past(&mut self.created_at);
+        self.closed_at.iter_mut().chain(&mut self.oldest_arrived_at).for_each(|at| shift.past(at));
+    }
+}
+
+impl Document for ShardRecord {
+    const KIND: &'static str = "shards:record";
+
+    fn shift_times(&mut self, shift: &ClockShift) {
+        shift.past(&mut self.arrived_at);
+    }
+}
+
+impl Document for ShardUsage {
+    const KIND: &'static str = "shards:usage";
+
+    fn shift_times(&mut self, shift: &ClockShift) {
+        self.evicted_at.iter_mut().for_each(|at| shift.past(at));
+    }
+}
+
+fn shard_name(stream: &str, number: u32) -> String {
+    format!("{stream} {number:010}")
+}
+
+fn record_name(shard: &Shard, position: u64) -> String {
+    format!("{} {} {position:020}", shard.stream, shard.number)
+}
+
+fn footprint(record: &ShardRecord) -> u64 {
+    (record.key.len() + record.data.len() + RECORD_OVERHEAD_BYTES) as u64
+}
+
+fn store(apply: &mut Apply<'_>, scope: &Scope, shard: &Shard) {
+    apply.put_document(scope, &shard_name(&shard.stream, shard.number), shard);
+}
+
+/// Adds a shard with a new number. The caller sets the stream, the number, the retention, and any parents and hash keys.
+pub fn open(apply: &mut Apply<'_>, mut shard: Shard) {
+    let parents = shard.parents.iter().filter_map(|parent| get(apply.state, apply.scope, &shard.stream, *parent));
+    let start = parents.map(|parent| parent.next_position + 1).fold(apply.now * POSITIONS_PER_MS, u64::max);
+    shard.created_at = apply.now;
+    shard.first_position = start;
+    shard.oldest_position = start;
+    shard.next_position = start;
+    store(apply, apply.scope, &shard);
+}
+
+/// Appends a record, and returns its position. `None` if the stream has no such open shard.
+pub fn append(apply: &mut Apply<'_>, stream: &str, number: u32, key: &str, data: Vec<u8>) -> Option<u64> {
+    let mut shard = get(apply.state, apply.scope, stream, number).filter(Shard::is_open)?;
+    let lineage = apply.lineage().marks().to_vec();
+    let record =
+        ShardRecord { position: shard.next_position, arrived_at: apply.now, key: key.to_owned(), data, lineage };
+    apply.put_document(apply.scope, &record_name(&shard, record.position), &record);
+    shard.next_position += 1;
+    shard.bytes += footprint(&record);
+    shard.oldest_arrived_at.get_or_insert(apply.now);
+    store(apply, apply.scope, &shard);
+    trimming::make_room(apply, footprint(&record));
+    Some(record.position)
+}
+
+/// Ends a shard. It can be read until its retention has passed, and is then removed.
+pub fn close(apply: &mut Apply<'_>, stream: &str, number: u32) {
+    if let Some(mut shard) = get(apply.state, apply.scope, stream, number) {
+        shard.closed_at.get_or_insert(apply.now);
+        store(apply, apply.scope, &shard);
+    }
+}
+
+/// Sets the retention of all shards of a stream.
+pub fn set_retention(apply: &mut Apply<'_>, stream: &str, retention_ms: Millis) {
+    for shard in list(apply.state, apply.scope, stream) {
+        store(apply, apply.scope, &Shard { retention_ms, ..shard });
+    }
+}
+
+/// Removes a stream's shards at once. Their records are discarded with them.
+pub fn remove(apply: &mut Apply<'_>, stream: &str) {
+    for mut shard in list(apply.state, apply.scope, stream) {
+        trimming::discard_while(apply, apply.scope, &mut shard, &|_, _| true);
+        apply.remove_document::<Shard>(apply.scope, &shard_name(stream, shard.number));
+    }
+}

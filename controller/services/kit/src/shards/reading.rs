@@ -1,0 +1,113 @@
+//! Reads of the shard log, and the names that clients see for shards and positions.
+
+use std::collections::BTreeMap;
+
+use super::{POSITIONS_PER_MS, Shard, ShardRecord, record_name, shard_name};
+use crate::{Millis, Scope, State};
+
+/// The position of a consumer's next record, by the shard's number. A shard without an entry is read from its oldest record.
+pub type Positions = BTreeMap<u32, u64>;
+
+/// One shard of a stream.
+#[must_use]
+pub fn get(state: &State, scope: &Scope, stream: &str, number: u32) -> Option<Shard> {
+    state.document(scope, &shard_name(stream, number))
+}
+
+/// A stream's shards, ordered by their numbers. It is empty if there is no such stream.
+#[must_use]
+pub fn list(state: &State, scope: &Scope, stream: &str) -> Vec<Shard> {
+    state.documents(scope, &format!("{stream} "))
+}
+
+/// The positions of a consumer that wants only future records.
+#[must_use]
+pub fn ends(state: &State, scope: &Scope, stream: &str) -> Positions {
+    list(state, scope, stream).iter().map(|shard| (shard.number, shard.next_position)).collect()
+}
+
+/// The shards that a consumer can read now, each with the position to read from. A shard waits until its ancestors have been read, so
+/// the records of one key stay in order.
+#[must_use]
+pub fn unread(state: &State, scope: &Scope, stream: &str, positions: &Positions) -> Vec<(Shard, u64)> {
+    let mut unfinished = Vec::new();
+    let mut readable = Vec::new();
+    for shard in list(state, scope, stream) {
+        let kept = shard.oldest_position..=shard.next_position;
+        let position = positions.get(&shard.number).copied().filter(|position| kept.contains(position));
+        let position = position.unwrap_or(shard.oldest_position);
+        if shard.parents.iter().any(|parent| unfinished.binary_search(parent).is_ok()) {
+            unfinished.push(shard.number);
+        } else if position < shard.next_position {
+            unfinished.push(shard.number);
+            readable.push((shard, position));
+        }
+    }
+    readable
+}
+
+impl Shard {
+    /// Whether the shard takes records.
+    #[must_use]
+    pub fn is_open(&self) -> bool {
+        self.closed_at.is_none()
+    }
+
+    /// Whether the stream is DynamoDB's instead of Kinesis's.
+    #[must_use]
+    pub fn is_of_table(&self) -> bool {
+        self.stream.split(':').nth(2) == Some("dynamodb")
+    }
+
+    /// The shard's id, in the form of its service.
+    #[must_use]
+    pub fn id(&self) -> String {
+        if self.is_of_table() {
+            format!("shardId-{:020}-{:08x}", self.first_position / POSITIONS_PER_MS, self.number)
+        } else {
+            format!("shardId-{:012}", self.number)
+        }
+    }
+
+    /// The sequence number of a position, with as many digits as on AWS. Writes return it, so its form can never change.
+    #[must_use]
+    pub fn sequence_number(&self, position: u64) -> String {
+        let width = if self.is_of_table() { 4 } else { 34 };
+        format!("49{position:020}{:0width$}", self.number)
+    }
+
+    /// The position of a sequence number, unless the number can't be from this shard.
+    #[must_use]
+    pub fn position_of(&self, sequence_number: &str) -> Option<u64> {
+        let position = sequence_number.get(2..22)?.parse().ok()?;
+        let is_in_range = (self.first_position..=self.next_position).contains(&position);
+        (is_in_range && self.sequence_number(position) == sequence_number).then_some(position)
+    }
+
+    /// The records from a position on, or from the oldest record if that is later. None is decoded before it is asked for.
+    pub fn records<'a>(
+        &self,
+        state: &'a State,
+        scope: &Scope,
+        from: u64,
+    ) -> impl Iterator<Item = ShardRecord> + use<'a> {
+        let prefix = format!("{} {} ", self.stream, self.number);
+        state.documents_from::<ShardRecord>(scope, &prefix, &format!("{from:020}")).map(|(_, record)| record)
+    }
+
+    /// The position of the first record that has arrived at this time or later, or else the next position.
+    #[must_use]
+    pub fn position_at(&self, state: &State, scope: &Scope, time: Millis) -> u64 {
+        let mut range = self.oldest_position..self.next_position;
+        while !range.is_empty() {
+            let middle = u64::midpoint(range.start, range.end);
+            let record = state.document::<ShardRecord>(scope, &record_name(self, middle));
+            if record.is_some_and(|record| record.arrived_at < time) {
+                range.start = middle + 1;
+            } else {
+                range.end = middle;
+            }
+        }
+        range.start
+    }
+}
