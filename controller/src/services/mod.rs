@@ -16,6 +16,8 @@ pub(crate) mod logs;
 mod messaging;
 mod outbox;
 mod parameters;
+pub(crate) mod parts;
+pub(crate) mod restrictions;
 mod secrets;
 mod stepfunctions;
 pub(crate) mod storage;
@@ -37,6 +39,7 @@ pub(crate) struct Services {
     pub(crate) like_aws: crate::like_aws::LikeAws,
     logs: logs::Logs,
     messaging: messaging::Messaging,
+    restrictions: restrictions::Restrictions,
     workflows: stepfunctions::Workflows,
 }
 
@@ -54,13 +57,14 @@ impl Services {
         Self { traces: traces::Traces::new(traces), ..Self::default() }
     }
 
-    pub(crate) fn all(&self) -> [&dyn Hooks; 19] {
+    pub(crate) fn all(&self) -> [&dyn Hooks; 20] {
         [
             &self.certificates,
             &self.cloudwatch,
             &self.functions,
             &self.logs,
             &self.messaging,
+            &self.restrictions,
             &self.traces,
             &self.workflows,
             &apigateway::Apis,

@@ -1,4 +1,4 @@
-//! Requests that are too large for one entry of the log. The leader writes their JSON in parts, and a last entry applies the whole
+//! Writes of any table that are too large for one log entry. The leader writes their JSON in parts, and a last entry applies the whole
 //! request. Parts whose last entry never comes expire.
 
 use drydock_kit::proto::recorded::WriteResourceRequest;
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::proto::state::RequestPart;
 
 /// Bytes of JSON in one entry. A longer request is split.
-const PART_BYTES: usize = 384 * 1_024;
+pub const PART_BYTES: usize = 384 * 1_024;
 /// Parts that can wait in a region. A request that needs more is throttled.
 const PARTS_MAX: usize = 256;
 /// A part is discarded after this time.

@@ -6,12 +6,11 @@ mod polls;
 
 use drydock_kit::proto::recorded::WriteResourceRequest;
 use drydock_kit::table::Members;
-use drydock_messaging::{DENIED_ENDPOINTS, ORIGIN, parts};
+use drydock_messaging::{DENIED_ENDPOINTS, ORIGIN};
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_requests::Request;
 use drydock_services::ALL;
 use drydock_state::command::SCHEMA_STRICTER;
-use drydock_state::{Command, Outcome};
 use http::Uri;
 use polls::Polls;
 use serde_json::{Value, json};
@@ -72,7 +71,10 @@ impl Hooks for Messaging {
 
     async fn prepare(&self, host: &dyn Host, request: &Request, caller: &Caller) -> Result<Option<Request>, ApiError> {
         let restricted = with_denied_endpoints(host, request, caller)?;
-        let last_part = self.in_parts(host, restricted.as_ref().unwrap_or(request), caller).await?;
+        if !matches!(request.name().1.trim_end_matches("Batch"), "SendMessage" | "Publish") {
+            return Ok(restricted);
+        }
+        let last_part = super::parts::in_parts(host, restricted.as_ref().unwrap_or(request), caller).await?;
         Ok(last_part.or(restricted))
     }
 
@@ -135,28 +137,5 @@ impl Messaging {
         let _slots = tokio::time::timeout(MESSAGE_SLOT_WAIT_MAX, slots).await.map_err(late)?;
         // These writes are safe to repeat, and remembering them for retries would soon evict the writes of all other services.
         host.write(request, &Caller::named(caller.scope.clone(), caller.principal.clone())).await
-    }
-
-    /// On the leader, writes the parts of a message that is too large for one entry. Returns the request that completes the write.
-    pub(super) async fn in_parts(
-        &self,
-        host: &dyn Host,
-        request: &Request,
-        caller: &Caller,
-    ) -> Result<Option<Request>, ApiError> {
-        let carries_messages = |write: &&WriteResourceRequest| {
-            matches!(write.operation.trim_end_matches("Batch"), "SendMessage" | "Publish")
-        };
-        let split = of_messaging(request).filter(carries_messages).and_then(|write| parts::split(write, host.seed()));
-        let Some((parts, last)) = split else { return Ok(None) };
-        // The parts of a refused request would take the room of other requests until they expire.
-        host.dry_run(request, caller).await?;
-        for part in parts {
-            let caller = Caller::named(caller.scope.clone(), caller.principal.clone());
-            if let Outcome::Refused(error) = host.propose(caller, Command::Call(part)).await? {
-                return Err(error.into());
-            }
-        }
-        Ok(Some(Request::by_name(&ALL, "sqs", parts::ASSEMBLE, &last)?))
     }
 }
