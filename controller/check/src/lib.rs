@@ -19,6 +19,7 @@ pub mod network;
 pub mod offline;
 pub mod permissions;
 mod report;
+mod restrictions;
 mod stored;
 mod templates;
 mod workload;
@@ -42,6 +43,7 @@ const SUBJECTS: &[Subject] = &[
     Subject { name: "networks", rules: network::RULES, examine: network::examine },
     Subject { name: "permissions", rules: permissions::RULES, examine: permissions::examine },
     Subject { name: "the configuration", rules: configuration::RULES, examine: configuration::examine },
+    Subject { name: "requests", rules: restrictions::RULES, examine: restrictions::examine },
     Subject { name: "databases", rules: databases::RULES, examine: databases::examine },
     Subject { name: "architectures", rules: architecture::RULES, examine: architecture::examine },
     Subject { name: "the limits of this machine", rules: machine::RULES, examine: machine::examine },

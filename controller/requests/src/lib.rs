@@ -9,6 +9,7 @@ pub mod answer;
 pub mod call;
 pub mod entrance;
 pub mod references;
+pub mod restrictions;
 pub mod stores;
 mod stranding;
 

@@ -6,10 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use drydock_access::permissions::Permission;
+use drydock_kit::Call;
 use drydock_leader::limits::TIMER_PAUSE_MS;
 use drydock_leader::timers::{Due, Timers, Turn};
 use drydock_requests::entrance;
 use drydock_services::ALL;
+use drydock_state::command::SCHEMA;
 use drydock_state::containment::internal_failure;
 use drydock_state::timer::{Next, Refusal};
 use drydock_state::{Command, DocumentKey, Outcome};
@@ -19,10 +21,11 @@ use tokio::task::JoinSet;
 
 use crate::core::Core;
 use crate::limits::TIMER_INVOCATIONS_MAX;
+use crate::membership::upgrade;
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::requests::write::unexpected;
-use crate::services::Lane;
+use crate::services::{Lane, restrictions};
 
 /// The leader or the entry has panicked during a call.
 struct Panicked;
@@ -115,7 +118,8 @@ async fn call(core: &Core, term: u64, due: &Due) -> Result<Option<Outcome>, ApiE
         None => Caller::root(scope),
     };
     let mut stamp = core.stamp(term);
-    let command: Result<Command, Refusal> = match decide(core, due, &mut caller, stamp.seed).await {
+    let mut records = Vec::new();
+    let command: Result<Command, Refusal> = match decide(core, due, &mut caller, stamp.seed, &mut records).await {
         Ok(command) => Ok(command),
         Err(ApiError::Aws(error)) => Err(error.into()),
         Err(error) => return Err(error),
@@ -125,18 +129,37 @@ async fn call(core: &Core, term: u64, due: &Due) -> Result<Option<Outcome>, ApiE
     }
     // A function may have run for minutes.
     stamp.now_ms = core.stamp(term).now_ms;
+    // The entry's outcome doesn't say whether the call was refused, so the rare call that leaves a record is tried on a copy first.
+    if !records.is_empty()
+        && !command
+            .as_ref()
+            .is_ok_and(|command| upgrade::refusal(&core.view.now(), &stamp, &caller, command, SCHEMA).is_none())
+    {
+        records.clear();
+    }
     let propose = async |command| {
         let Some(command) = due.command(&core.view.now().state, command) else { return Ok(None) };
         core.propose_for(stamp.clone(), caller.clone(), command).await.map(|proposed| Some(proposed.outcome))
     };
-    match propose(command).await {
+    let outcome = match propose(command).await {
         // The request is too large for an entry.
         Err(ApiError::Aws(error)) => propose(Err(error.into())).await,
         proposed => proposed,
+    }?;
+    if matches!(outcome, Some(Outcome::Done)) {
+        restrictions::record(core, &due.scope, records).await;
     }
+    Ok(outcome)
 }
 
-async fn decide(core: &Core, due: &Due, caller: &mut Caller, seed: u128) -> Result<Command, ApiError> {
+/// `records` gets the writes that must follow the call if it succeeds.
+async fn decide(
+    core: &Core,
+    due: &Due,
+    caller: &mut Caller,
+    seed: u128,
+    records: &mut Vec<Call>,
+) -> Result<Command, ApiError> {
     let actor = due.actor.as_ref();
     if let Some(actor) = actor
         && let Some((action, resource)) = &actor.permission
@@ -161,6 +184,7 @@ async fn decide(core: &Core, due: &Due, caller: &mut Caller, seed: u128) -> Resu
         core.authorize_request(caller, &request).inspect_err(|_| caller.origin.action.clear())?;
     }
     core.check_write(&request, &caller.scope)?;
+    *records = restrictions::judge(core, &caller.scope, &request)?;
     let hooks = core.services.of(&request);
     if let Some(command) = hooks.serve_timer(core, &mut request, caller).await? {
         return Ok(command);

@@ -14,6 +14,7 @@ use crate::requests::caller::{Caller, Rights};
 use crate::requests::context::Freshness;
 use crate::requests::errors::ApiError;
 use crate::requests::write::Answer;
+use crate::services::restrictions;
 
 impl Core {
     /// Answers a read. Whoever names something that isn't here yet may have made it through another controller a moment ago:
@@ -28,7 +29,13 @@ impl Core {
         freshness: Freshness,
     ) -> Result<Answer, ApiError> {
         let label = request.label();
-        self.metrics.incidents.contain(&label, std::pin::pin!(self.serve_read(request, caller, freshness))).await
+        let reading = std::pin::pin!(async {
+            let records = restrictions::judge(self, &caller.scope, &request)?;
+            let answer = self.serve_read(request, caller, freshness).await?;
+            restrictions::record_in_background(self, &caller.scope, records);
+            Ok::<_, ApiError>(answer)
+        });
+        self.metrics.incidents.contain(&label, reading).await
     }
 
     async fn serve_read(

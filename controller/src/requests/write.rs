@@ -24,7 +24,7 @@ use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::requests::invocations::Invocation;
 use crate::requests::propose::Proposed;
-use crate::services::{Client, Draft};
+use crate::services::{Client, Draft, restrictions};
 
 /// An answer and the index of the log that it has seen.
 #[derive(Debug)]
@@ -97,7 +97,15 @@ impl Core {
     /// Carries out a write as the leader of a term. [`ApiError::Unavailable`]: surely not written.
     pub(crate) async fn write_here(&self, request: &Request, caller: &Caller, term: u64) -> Result<Answer, ApiError> {
         let hooks = self.services.of(request);
+        let records = match restrictions::judge(self, &caller.scope, request) {
+            Ok(records) => records,
+            // A retry may conflict with its own earlier attempt.
+            Err(error) => {
+                return self.earlier_attempt(&self.view.now().state, request, caller)?.ok_or_else(|| error.into());
+            }
+        };
         if let Some(response) = hooks.serve_on_leader(self, request, caller).await? {
+            restrictions::record(self, &caller.scope, records).await;
             return Ok(Answer { response, index: self.view.index() });
         }
         if caller.invocation.is_retry {
@@ -127,6 +135,7 @@ impl Core {
                 outcome => {
                     self.outlast_race(request, &outcome).await;
                     let response = hooks.written(&version.state, &caller.scope, request, outcome)?;
+                    restrictions::record(self, &caller.scope, records).await;
                     return Ok(Answer { response, index: proposed.index });
                 }
             }

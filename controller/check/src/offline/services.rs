@@ -11,7 +11,7 @@ use drydock_lambda::proto::state::LambdaCode;
 use drydock_lambda::provision::{Source, WithCode as _, seal_variables};
 use drydock_model::managed::Engines;
 use drydock_requests::entrance::{self, Audience};
-use drydock_requests::{Request, answer, references, stores};
+use drydock_requests::{Request, answer, references, restrictions, stores};
 use drydock_services::ALL;
 use drydock_state::command::SCHEMA;
 use drydock_state::row::{Names, Subnet};
@@ -62,8 +62,13 @@ impl Deployment {
     fn carry_out(&mut self, mut request: Request) -> Result<Outcome, AwsError> {
         references::check(&request, &self.scope)?;
         stores::check(&request)?;
+        let records = restrictions::judge(&self.query(), &request)?;
         self.provide(&mut request)?;
-        self.apply(stores::command(&Unencrypted, &self.state, &self.scope, request, self.seed())?)
+        let outcome = self.apply(stores::command(&Unencrypted, &self.state, &self.scope, request, self.seed())?)?;
+        for record in records {
+            self.apply(Command::Call(record))?;
+        }
+        Ok(outcome)
     }
 
     /// Gives a database its password, and a function its variables. No function runs, so its code stays unread.

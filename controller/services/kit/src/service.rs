@@ -5,7 +5,9 @@ use drydock_state::Answer;
 use crate::activation::Activatable;
 use crate::resources::ResourceType;
 use crate::table::{Described, Table};
-use crate::{Apply, AwsError, DocumentKind, ExceptionName, Integration, Protocol, Query, Rpc, Tagged, Timer};
+use crate::{
+    Apply, AwsError, DocumentKind, ExceptionName, Integration, Protocol, Query, Restriction, Rpc, Tagged, Timer,
+};
 
 /// A write that no client can make: the name that it has in the log, and its function, which takes the encoded request.
 type Internal = (&'static str, fn(&mut Apply<'_>, &[u8]) -> Answer);
@@ -25,6 +27,8 @@ pub struct Service {
     /// Writes with generated types that the leader refuses or rewrites before they enter the log. No replica depends on this step, so a
     /// new refusal needs no schema here. Tables have [`crate::table::Operation::screen`].
     pub prepared: &'static [Prepare],
+    /// The rules by which AWS refuses requests that a release has accepted.
+    pub restrictions: &'static [&'static Restriction],
     /// The first schema of the log that has a write, by the write's path. Older controllers never get an entry that they don't know.
     pub since: fn(&str) -> u32,
     /// Every kind of documents that the service stores.
@@ -61,6 +65,7 @@ impl Service {
             tables: &[],
             internal: &[],
             prepared: &[],
+            restrictions: &[],
             since,
             kinds: &[],
             timers: &[],

@@ -1,11 +1,11 @@
 //! Operations as clients and timers call them.
 
 use drydock_kit::functions::Invocation;
-use drydock_kit::{AwsError, Next, Query, Registry, Scope};
+use drydock_kit::{AwsError, Call, Next, Query, Registry, Scope};
 use drydock_leader::timers::{Due, Timers, Turn};
 use drydock_proto::Operation;
 use drydock_requests::entrance::{self, Audience};
-use drydock_requests::{Request, Response, answer, references};
+use drydock_requests::{Request, Response, answer, references, restrictions};
 use drydock_state::{Command, Envelope, Outcome, codec};
 use prost::Message as _;
 use serde_json::Value;
@@ -86,6 +86,7 @@ impl World {
     }
 
     fn respond(&mut self, request: &Request) -> Result<Response, AwsError> {
+        let records = self.judge(&self.scope, request)?;
         let response = if request.is_write() {
             let outcome = self.apply(self.command(&self.scope, request.clone())?);
             answer::written(&self.state, &self.scope, request, outcome)?
@@ -94,7 +95,23 @@ impl World {
         };
         let (package, operation) = request.name();
         self.succeeded.insert(format!("{package}:{operation}"));
+        self.record(&self.scope.clone(), records);
         Ok(response)
+    }
+
+    fn judge(&self, scope: &Scope, request: &Request) -> Result<Vec<Call>, AwsError> {
+        restrictions::judge(&Query::at(&self.state, scope, self.now), request)
+    }
+
+    /// The records take no seeds and hide no events, so that a new restriction changes nothing in other tests.
+    fn record(&mut self, scope: &Scope, records: Vec<Call>) {
+        let events = std::mem::take(&mut self.events);
+        for record in records {
+            let envelope = Envelope { scope: scope.clone(), ..self.envelope(Command::Call(record)) };
+            self.apply_envelope(&envelope).expect("no halt");
+            self.seed = self.seed.wrapping_sub(1);
+        }
+        self.events = events;
     }
 
     fn command(&self, scope: &Scope, mut request: Request) -> Result<Command, AwsError> {
@@ -110,12 +127,19 @@ impl World {
 
     /// The command that a leader proposes for a call that is due.
     pub fn command_for(&self, due: &Due) -> Command {
+        self.decide(due, &mut Vec::new())
+    }
+
+    fn decide(&self, due: &Due, records: &mut Vec<Call>) -> Command {
         let command = match &due.action {
             Next::Write(call) => Ok(Command::Call(call.clone())),
             Next::Call { service, operation, request } => match Invocation::of(service, operation, request) {
                 Some(call) if !call.is_event => (self.function)(&call).map(|reply| Command::Call(reply.into_call())),
                 _ => entrance::read_call(Registry::of(&self.state), due.actor.as_ref(), service, operation, request)
-                    .and_then(|request| self.command(&due.scope, request)),
+                    .and_then(|request| {
+                        *records = self.judge(&due.scope, &request)?;
+                        self.command(&due.scope, request)
+                    }),
             },
             other => panic!("{other:?} is no call"),
         };
@@ -144,8 +168,13 @@ impl World {
         if let Next::Call { service, operation, request } = &due.action {
             self.invoked.extend(Invocation::of(service, operation, request).filter(|call| !call.is_event));
         }
-        let envelope = Envelope { scope: Scope::clone(&due.scope), ..self.envelope(self.command_for(&due)) };
-        assert_ne!(self.apply_envelope(&envelope).expect("no halt").outcome, Outcome::Stale);
+        let mut records = Vec::new();
+        let envelope = Envelope { scope: Scope::clone(&due.scope), ..self.envelope(self.decide(&due, &mut records)) };
+        let applied = self.apply_envelope(&envelope).expect("no halt");
+        assert_ne!(applied.outcome, Outcome::Stale);
+        if applied.refused_call.is_none() {
+            self.record(&due.scope, records);
+        }
         true
     }
 

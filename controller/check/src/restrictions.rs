@@ -1,0 +1,32 @@
+//! Findings about the requests that succeeded here although AWS refuses them. The services have the rules.
+
+use drydock_kit::{Concern, Registry, restrictions};
+
+use crate::{Account, Report, Rule, Unreadable};
+
+const REFUSED: Rule =
+    Rule { name: "refused-on-aws", meaning: "Drydock has accepted a request that AWS refuses.", aws_errors: &[] };
+
+pub(crate) const RULES: &[&Rule] = &[&REFUSED];
+
+pub(crate) fn examine(account: &Account<'_>, report: &mut Report) -> Result<(), Unreadable> {
+    let registry = Registry::of(account.query.state);
+    for record in restrictions::standing(&account.query) {
+        let Some(restriction) = registry.restriction(&record.restriction) else { continue };
+        let resource = account.resource(restriction.resource_type, &record.resource, short_name(&record.resource));
+        let cause = format!("AWS refuses a request to {}: {}.", record.operation, record.message.trim_end_matches('.'));
+        let fix = match restriction.concerns {
+            Concern::Setting => "Correct the request, and then update or replace the resource.",
+            Concern::Request => "Correct the request. This finding ends an hour after the last such request.",
+        };
+        let symptom = format!("The request fails with `{}`.", record.exception);
+        report.add(REFUSED.would_fail(resource, cause).symptom(symptom).fix(fix));
+    }
+    Ok(())
+}
+
+/// The last part of an ARN or a URL. Other names may contain slashes.
+fn short_name(id: &str) -> &str {
+    let is_qualified = id.starts_with("arn:") || id.contains("://");
+    id.rsplit([':', '/']).next().filter(|_| is_qualified).unwrap_or(id)
+}
