@@ -32,12 +32,20 @@ impl Document for Ancestry {
 /// The enabled, active rules of a bus: their names in the state and their ARNs, by pattern.
 fn rules(apply: &mut Apply<'_>, bus: &str) -> Arc<PatternSet<(String, String)>> {
     let (prefix, scope) = (format!("{RULES}{bus}\0"), apply.scope);
+    let schema = apply.schema;
+    // Schemas read dots in different ways, so patterns that were cached before an upgrade must be parsed again.
+    let schema_name = format!("{prefix}\0schema");
+    if *apply.cached(&schema_name, |_| schema) != schema {
+        apply.drop_cached(&prefix);
+        apply.drop_cached(&schema_name);
+        apply.cached(&schema_name, |_| schema);
+    }
     apply.cached(&prefix, |state| {
         let rules = resource::load_all(state, scope, &prefix).into_iter();
         let active = rules
             .filter(|(name, rule)| rule["State"] != "DISABLED" && state.document::<Trigger>(scope, name).is_some());
         let parsed = active.filter_map(|(name, rule)| {
-            Some((Pattern::parse(rule.text("EventPattern")).ok()?, (name, rule.text("Arn").to_owned())))
+            Some((Pattern::in_schema(rule.text("EventPattern"), schema).ok()?, (name, rule.text("Arn").to_owned())))
         });
         PatternSet::new(parsed.collect())
     })

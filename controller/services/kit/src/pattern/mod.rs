@@ -2,6 +2,7 @@
 //! any of its conditions holds for any of the document's values.
 
 mod condition;
+mod dots;
 mod set;
 
 use condition::Condition;
@@ -11,7 +12,11 @@ pub use set::PatternSet;
 
 /// A parsed pattern.
 #[derive(Debug)]
-pub struct Pattern(Vec<Term>);
+pub struct Pattern {
+    terms: Vec<Term>,
+    /// Whether dotted and nested names match each other.
+    joins_dots: bool,
+}
 
 #[derive(Debug)]
 enum Term {
@@ -39,6 +44,22 @@ impl Pattern {
     /// # Errors
     /// The reason why the text isn't a pattern.
     pub fn parse(text: &str) -> Result<Self, String> {
+        Self::literal(text).map(|pattern| dots::nested_pattern(pattern.terms, 0))
+    }
+
+    /// Parses a pattern as the log entries of a schema understand it.
+    ///
+    /// # Errors
+    /// See [`Self::parse`].
+    pub fn in_schema(text: &str, schema: u32) -> Result<Self, String> {
+        if schema >= crate::SCHEMA_KEPT_DATA { Self::parse(text) } else { Self::literal(text) }
+    }
+
+    /// Parses a pattern in whose names a dot is an ordinary character.
+    ///
+    /// # Errors
+    /// See [`Self::parse`].
+    pub fn literal(text: &str) -> Result<Self, String> {
         match serde_json::from_str(text) {
             Ok(Value::Object(fields)) => Self::of(&fields),
             Ok(_) => Err("Filter is not an object".to_owned()),
@@ -63,28 +84,34 @@ impl Pattern {
             Value::Object(_) => Ok(Term::Nested(name.clone(), nested(value)?)),
             _ => Err(format!("\"{name:.256}\" must be an object or an array")),
         });
-        terms.collect::<Result<_, _>>().map(Self)
+        terms.collect::<Result<_, _>>().map(|terms| Self { terms, joins_dots: false })
     }
 
     /// Whether a document matches. Fields that match within an array must match in the same element.
     #[must_use]
     pub fn matches(&self, document: &Value) -> bool {
+        if self.joins_dots { self.holds(&dots::nested_document(document)) } else { self.holds(document) }
+    }
+
+    /// Like [`Self::matches`], for a document whose names already have the pattern's form.
+    fn holds(&self, document: &Value) -> bool {
         if let Value::Array(items) = document
             && !items.is_empty()
         {
-            return items.iter().any(|item| self.matches(item));
+            return items.iter().any(|item| self.holds(item));
         }
-        self.0.iter().all(|term| match term {
+        self.terms.iter().all(|term| match term {
             Term::Field(name, conditions) => conditions.iter().any(|condition| condition.holds(document.get(name))),
-            Term::Nested(name, pattern) => pattern.matches(&document[name]),
-            Term::Or(patterns) => patterns.iter().any(|pattern| pattern.matches(document)),
+            Term::Nested(name, pattern) if self.joins_dots => pattern.holds(dots::branch(document, name)),
+            Term::Nested(name, pattern) => pattern.holds(&document[name]),
+            Term::Or(patterns) => patterns.iter().any(|pattern| pattern.holds(document)),
         })
     }
 
     /// Measures the pattern.
     #[must_use]
     pub fn size(&self) -> Size {
-        self.0.iter().map(Term::size).fold(Size { combinations: 1, ..Size::default() }, |sum, term| Size {
+        self.terms.iter().map(Term::size).fold(Size { combinations: 1, ..Size::default() }, |sum, term| Size {
             fields: sum.fields + term.fields,
             combinations: sum.combinations.saturating_mul(term.combinations),
             comparisons: sum.comparisons + term.comparisons,

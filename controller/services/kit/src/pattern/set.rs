@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::{Condition, Pattern, Term};
+use super::{Condition, Pattern, Term, dots};
 
 /// Patterns, each with a value.
 #[derive(Debug)]
@@ -26,7 +26,7 @@ struct Node {
 type Requirement<'a> = (Vec<&'a str>, Vec<&'a str>);
 
 impl<T> PatternSet<T> {
-    /// Files the patterns.
+    /// Files the patterns, which must all have been parsed in the same way.
     #[must_use]
     pub fn new(entries: Vec<(Pattern, T)>) -> Self {
         let all: Vec<_> = entries.iter().map(|(pattern, _)| requirements(pattern, &[])).collect();
@@ -53,13 +53,16 @@ impl<T> PatternSet<T> {
     /// The values of the patterns that match, in their original order.
     #[must_use]
     pub fn matching(&self, document: &Value) -> Vec<&T> {
+        let joins_dots = self.entries.first().is_some_and(|(pattern, _)| pattern.joins_dots);
+        let nested = joins_dots.then(|| dots::nested_document(document));
+        let document = nested.as_deref().unwrap_or(document);
         let mut lists = BTreeSet::from([self.unfiled.as_slice()]);
         self.index.collect(document, &mut lists);
         let mut candidates: Vec<usize> = lists.into_iter().flatten().copied().collect();
         candidates.sort_unstable();
         candidates.dedup();
         let entries = candidates.into_iter().map(|at| &self.entries[at]);
-        entries.filter(|(pattern, _)| pattern.matches(document)).map(|(_, value)| value).collect()
+        entries.filter(|(pattern, _)| pattern.holds(document)).map(|(_, value)| value).collect()
     }
 }
 
@@ -70,7 +73,9 @@ impl Node {
             Value::Array(items) => items.iter().for_each(|item| self.collect(item, lists)),
             Value::Object(fields) => {
                 for (name, field) in fields {
-                    self.children.get(name).into_iter().for_each(|child| child.collect(field, lists));
+                    // See `dots::branch` for names that end with a dot.
+                    let child = self.children.get(name).or_else(|| self.children.get(name.strip_suffix('.')?));
+                    child.into_iter().for_each(|child| child.collect(field, lists));
                 }
             }
             _ => {}
@@ -88,5 +93,5 @@ fn requirements<'a>(pattern: &'a Pattern, parent: &[&'a str]) -> Vec<Requirement
         Term::Nested(name, pattern) => requirements(pattern, &[parent, &[name]].concat()),
         Term::Or(_) => Vec::new(),
     };
-    pattern.0.iter().flat_map(of_term).collect()
+    pattern.terms.iter().flat_map(of_term).collect()
 }
