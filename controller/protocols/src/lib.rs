@@ -8,6 +8,7 @@ mod codes;
 mod elements;
 mod form;
 mod held;
+mod java;
 pub mod limits;
 mod model;
 mod rest;
