@@ -120,7 +120,10 @@ fn in_header(of: &Type<'_>, text: &str, name: &str) -> Result<Value, Malformed> 
             items.collect::<Result<_, _>>().map(Value::Array)
         }
         Type::Time => {
-            let time = DateTime::from_str(text, Format::HttpDate).ok();
+            // The model's table doesn't have formats, and only S3's object lock departs from HTTP's.
+            let format =
+                if name.ends_with("retain-until-date") { Format::DateTimeWithOffset } else { Format::HttpDate };
+            let time = DateTime::from_str(text, format).ok();
             let time = time.and_then(|time| time.fmt(Format::DateTime).ok()).map(Value::String);
             time.ok_or_else(|| malformed(format!("The time in the header {name} can't be read.")))
         }
@@ -131,9 +134,15 @@ fn in_header(of: &Type<'_>, text: &str, name: &str) -> Result<Value, Malformed> 
 fn prefixed(prefix: &str, headers: &[(&str, &str)]) -> Option<Value> {
     let of_it = headers.iter().filter_map(|(name, text)| {
         let begins = name.get(..prefix.len())?.eq_ignore_ascii_case(prefix);
-        Some((name.get(prefix.len()..)?.to_owned(), Value::from(*text))).filter(|_| begins)
+        Some((name.get(prefix.len()..)?, *text)).filter(|_| begins)
     });
-    let map: Map<_, _> = of_it.collect();
+    let mut map = Map::new();
+    for (name, text) in of_it {
+        // RFC 9110, 5.3: the values of a repeated header are one list.
+        let earlier = map.get(name).and_then(Value::as_str);
+        let joined = earlier.map_or_else(|| text.to_owned(), |earlier| format!("{earlier},{text}"));
+        map.insert(name.to_owned(), Value::String(joined));
+    }
     (!map.is_empty()).then_some(Value::Object(map))
 }
 

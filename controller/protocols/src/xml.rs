@@ -119,7 +119,12 @@ impl Writer<'_> {
 
     fn members(&mut self, structure: &str, document: &Value) -> Result<(), Unwritable> {
         let model = self.model;
-        for member in model.members(structure).iter().filter(|member| member.place == MemberLocation::Body) {
+        // S3 describes a page before its entries, because streaming parsers need the bucket's name and the encoding first.
+        let is_page = model.namespace == S3_NAMESPACE && structure.starts_with("List");
+        let comes_last = |of: &Type<'_>| is_page && matches!(of, Type::List { .. });
+        let in_body = model.members(structure).iter().filter(|member| member.place == MemberLocation::Body);
+        let first = in_body.clone().filter(|member| !comes_last(&member.of));
+        for member in first.chain(in_body.filter(|member| comes_last(&member.of))) {
             match document.get(member.name) {
                 None | Some(Value::Null) => {}
                 Some(value) => self.value(member.xml, &member.of, value)?,
@@ -154,7 +159,13 @@ impl Writer<'_> {
                 if *is_flat { write(self)? } else { self.element(name, write)? }
             }
             (Type::Time, Value::Number(seconds)) => {
-                let time = seconds.as_f64().and_then(iso).ok_or_else(|| unlike(name))?;
+                let mut time = seconds.as_f64().and_then(iso).ok_or_else(|| unlike(name))?;
+                // S3 always writes three decimals, and some of its clients parse nothing else.
+                if self.model.namespace == S3_NAMESPACE {
+                    let digits = time.trim_end_matches('Z');
+                    let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
+                    time = format!("{whole}.{fraction:0<3}Z");
+                }
                 self.text(name, &time);
             }
             (of, Value::String(text)) if !of.has_parts() => self.text(name, text),
