@@ -157,10 +157,12 @@ const TABLE: &[Row] = &[
         others: Some(&["jiff", "regex", "serde_json", "thiserror"]),
         never: OUTSIDE,
     },
+    Row { krate: "drydock-crypto", ours: &[], others: None, never: OUTSIDE },
     Row { krate: "drydock-consensus", ours: &[], others: None, never: &["bollard", "tonic", "tokio", "clap"] },
     Row {
         krate: "drydock-controller",
         ours: &[
+            "drydock-crypto",
             "drydock-insights",
             "drydock-leader",
             "drydock-consensus",
