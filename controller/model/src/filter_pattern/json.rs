@@ -47,6 +47,7 @@ pub(super) enum Step {
     Member(String),
     Element(usize),
     Elements,
+    Members,
 }
 
 #[derive(Debug)]
@@ -93,7 +94,17 @@ fn any_at(value: &Value, steps: &[Step], test: &dyn Fn(&Value) -> bool) -> bool 
         Step::Member(name) => value.get(name).is_some_and(|value| any_at(value, rest, test)),
         Step::Element(at) => value.get(at).is_some_and(|value| any_at(value, rest, test)),
         Step::Elements => value.as_array().is_some_and(|all| all.iter().any(|value| any_at(value, rest, test))),
+        Step::Members => value.as_object().is_some_and(|all| all.values().any(|value| any_at(value, rest, test))),
     }
+}
+
+/// The value at a path without wildcards.
+pub(super) fn value_at<'a>(value: &'a Value, steps: &[Step]) -> Option<&'a Value> {
+    steps.iter().try_fold(value, |value, step| match step {
+        Step::Member(name) => value.get(name),
+        Step::Element(at) => value.get(at),
+        Step::Elements | Step::Members => None,
+    })
 }
 
 impl Condition {
@@ -112,24 +123,65 @@ impl Condition {
 
 pub(super) fn parse(pattern: &str) -> Result<Condition, InvalidPattern> {
     let inner = pattern.strip_prefix('{').and_then(|rest| rest.strip_suffix('}'));
-    let mut reader = Reader { rest: inner.ok_or_else(|| InvalidPattern::new("a brace isn't closed"))?, depth: 0 };
+    let mut reader = Reader::of_json(inner.ok_or_else(|| InvalidPattern::new("a brace isn't closed"))?);
     let condition = reader.any()?;
-    if reader.rest.trim().is_empty() { Ok(condition) } else { Err(reader.wrong("the end")) }
+    reader.end().map(|()| condition)
 }
 
-struct Reader<'a> {
+/// Reads `$.member[0]`, or a space-delimited field's `$name`.
+pub(super) fn selector(text: &str) -> Result<Vec<Step>, InvalidPattern> {
+    let field = text.strip_prefix('$').filter(|name| !name.starts_with(['.', '[']));
+    let mut reader = field.map_or_else(|| Reader::of_json(text), Reader::of_fields);
+    let steps = reader.steps()?;
+    reader.end().map(|()| steps)
+}
+
+/// The name of a space-delimited field at the start of a text, and the rest.
+fn field_name(text: &str) -> (&str, &str) {
+    let text = text.trim_start();
+    text.split_at(text.find(|letter: char| !(letter.is_alphanumeric() || "_-.".contains(letter))).unwrap_or(text.len()))
+}
+
+pub(super) struct Reader<'a> {
     rest: &'a str,
     depth: usize,
+    /// The conditions are about space-delimited fields instead of JSON properties.
+    has_fields: bool,
 }
 
-impl Reader<'_> {
+impl<'a> Reader<'a> {
+    const fn of_json(rest: &'a str) -> Self {
+        Self { rest, depth: 0, has_fields: false }
+    }
+
+    pub(super) const fn of_fields(rest: &'a str) -> Self {
+        Self { rest, depth: 0, has_fields: true }
+    }
+
+    pub(super) fn end(&self) -> Result<(), InvalidPattern> {
+        if self.rest.trim().is_empty() { Ok(()) } else { Err(self.wrong("the end")) }
+    }
+
+    /// The name of a space-delimited field, and its condition.
+    pub(super) fn field(&mut self) -> Result<(String, Option<Condition>), InvalidPattern> {
+        let (name, rest) = field_name(self.rest);
+        if matches!(rest.trim_start().chars().next(), None | Some(',')) {
+            self.rest = rest;
+            return Ok((name.to_owned(), None));
+        }
+        let (name, _) =
+            field_name(self.rest.trim_start_matches(|letter: char| letter == '(' || letter.is_whitespace()));
+        Ok((name.to_owned(), Some(self.any()?)))
+    }
+
     fn wrong(&self, wanted: &str) -> InvalidPattern {
         let found: String = self.rest.trim_start().chars().take(20).collect();
         InvalidPattern::new(format!("expected {wanted} at {found:?}"))
     }
 
-    fn eat(&mut self, token: &str) -> bool {
-        let rest = self.rest.trim_start().strip_prefix(token);
+    pub(super) fn eat(&mut self, token: &str) -> bool {
+        let parts = self.rest.trim_start().split_at_checked(token.len());
+        let rest = parts.filter(|(start, _)| start.eq_ignore_ascii_case(token)).map(|(_, rest)| rest);
         self.rest = rest.unwrap_or(self.rest);
         rest.is_some()
     }
@@ -182,12 +234,28 @@ impl Reader<'_> {
 
     /// `$.member[0].member`
     fn steps(&mut self) -> Result<Vec<Step>, InvalidPattern> {
+        if self.has_fields {
+            let (name, rest) = field_name(self.rest);
+            self.rest = rest;
+            return if name.is_empty() {
+                Err(self.wrong("a field's name"))
+            } else {
+                Ok(vec![Step::Member(name.to_owned())])
+            };
+        }
         if !self.eat("$") {
             return Err(self.wrong("a property ($.name)"));
         }
         let mut steps = Vec::new();
         loop {
-            if let Some(rest) = self.rest.strip_prefix('.') {
+            if let Some(rest) = self.rest.strip_prefix(".*") {
+                steps.push(Step::Members);
+                self.rest = rest;
+            } else if let Some(rest) = self.rest.strip_prefix(".['").or_else(|| self.rest.strip_prefix("['")) {
+                let (name, rest) = rest.split_once("']").ok_or_else(|| self.wrong("a property's name"))?;
+                steps.push(Step::Member(name.to_owned()));
+                self.rest = rest;
+            } else if let Some(rest) = self.rest.strip_prefix('.') {
                 let end =
                     rest.find(|one: char| !(one.is_alphanumeric() || "_-@:/".contains(one))).unwrap_or(rest.len());
                 let (name, rest) = rest.split_at(end);
@@ -220,7 +288,8 @@ impl Reader<'_> {
             self.rest = rest;
             return compiled(expression).map(Wanted::Text);
         }
-        let end = rest.find(|one: char| one.is_whitespace() || "()&|".contains(one)).unwrap_or(rest.len());
+        let separators = if self.has_fields { "()&|," } else { "()&|" };
+        let end = rest.find(|one: char| one.is_whitespace() || separators.contains(one)).unwrap_or(rest.len());
         let (word, rest) = rest.split_at(end);
         if word.is_empty() {
             return Err(self.wrong("a value"));

@@ -1,13 +1,17 @@
-//! Filter patterns of CloudWatch Logs, as FilterLogEvents takes them: terms (`error -healthcheck`, `?error ?warn`, `"in
-//! quotes"`, `%regular expressions%`) and properties of JSON (`{ $.level = "error" && $.status >= 500 }`). Patterns of
-//! space-delimited fields (`[ip, user, …]`) are refused. Pure.
+//! Filter patterns of CloudWatch Logs: terms (`error -healthcheck`, `?error ?warn`, `"in quotes"`, `%regular expressions%`), properties
+//! of JSON (`{ $.level = "error" && $.status >= 500 }`) and space-delimited fields (`[ip, ..., status = 5*]`). Pure.
 
 mod decimal;
+mod delimited;
 mod json;
 
-use regex::Regex;
+use std::cell::OnceCell;
 
-use json::Condition;
+use regex::Regex;
+use serde_json::Value;
+
+use delimited::Delimited;
+use json::{Condition, Step};
 
 /// Bytes that a compiled expression may take.
 const EXPRESSION_BYTES_MAX: usize = 1 << 20;
@@ -38,6 +42,66 @@ enum Kind {
         none: Vec<Term>,
     },
     Json(Condition),
+    Delimited(Delimited),
+}
+
+/// An event's message. Its JSON is parsed at most once, however many patterns look at it.
+#[derive(Debug)]
+pub struct Message<'a> {
+    text: &'a str,
+    json: OnceCell<Option<Value>>,
+}
+
+impl<'a> Message<'a> {
+    /// A message with this text.
+    #[must_use]
+    pub const fn new(text: &'a str) -> Self {
+        Self { text, json: OnceCell::new() }
+    }
+
+    fn json(&self) -> Option<&Value> {
+        // Lambda's runtimes put a time and a request id before the JSON that a function logs.
+        let after_prefix = || serde_json::from_str(self.text.get(self.text.find('{')?..)?).ok();
+        self.json.get_or_init(|| serde_json::from_str(self.text).ok().or_else(after_prefix)).as_ref()
+    }
+}
+
+/// The values that a pattern has found in a message.
+#[derive(Debug)]
+pub enum Match<'a> {
+    /// Terms have no values.
+    Terms,
+    /// The message's JSON.
+    Json(&'a Value),
+    /// An object with the space-delimited fields by name. An unnamed field has its number, from 1.
+    Fields(Value),
+}
+
+/// Names a value of a [`Match`]: `$.latency` in JSON, or `$size` among space-delimited fields.
+#[derive(Debug)]
+pub struct Selector(Vec<Step>);
+
+impl Selector {
+    /// Reads a selector. `None` if the text isn't a selector.
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        json::selector(text.trim()).ok().map(Self)
+    }
+
+    /// The selected text, number or boolean, as text.
+    #[must_use]
+    pub fn select(&self, found: &Match<'_>) -> Option<String> {
+        let root = match found {
+            Match::Terms => return None,
+            Match::Json(root) => *root,
+            Match::Fields(root) => root,
+        };
+        match json::value_at(root, &self.0)? {
+            Value::String(text) => Some(text.clone()),
+            value @ (Value::Number(_) | Value::Bool(_)) => Some(value.to_string()),
+            _ => None,
+        }
+    }
 }
 
 /// Something that an event may have.
@@ -60,12 +124,14 @@ impl FilterPattern {
     /// Reads a pattern. An empty one takes every event.
     ///
     /// # Errors
-    /// Not a pattern, or one of fields.
+    /// The text isn't a pattern.
     pub fn parse(pattern: &str) -> Result<Self, InvalidPattern> {
         let pattern = pattern.trim();
         match pattern.chars().next() {
             Some('{') => json::parse(pattern).map(|condition| Self(Kind::Json(condition))),
-            Some('[') => Err(InvalidPattern::new("patterns of space-delimited fields aren't supported")),
+            Some('[') => Delimited::parse(pattern).map(|fields| Self(Kind::Delimited(fields))),
+            // AWS documents a quoted space as the pattern that matches everything.
+            _ if pattern == "\" \"" => terms("").map(Self),
             _ => terms(pattern).map(Self),
         }
     }
@@ -73,15 +139,29 @@ impl FilterPattern {
     /// Whether an event's message is wanted.
     #[must_use]
     pub fn matches(&self, message: &str) -> bool {
+        self.find(&Message::new(message)).is_some()
+    }
+
+    /// Whether matches have values that a [`Selector`] can name.
+    #[must_use]
+    pub const fn has_values(&self) -> bool {
+        !matches!(self.0, Kind::Terms { .. })
+    }
+
+    /// The values in a message, if the message is wanted.
+    #[must_use]
+    pub fn find<'a>(&self, message: &'a Message<'_>) -> Option<Match<'a>> {
         match &self.0 {
             Kind::Terms { all, any, none } => {
-                let has = |term: &Term| term.is_in(message);
+                let has = |term: &Term| term.is_in(message.text);
                 // Beside terms that must be there, those that may be there say nothing.
-                all.iter().all(has)
+                let is_wanted = all.iter().all(has)
                     && (any.is_empty() || !all.is_empty() || any.iter().any(has))
-                    && !none.iter().any(has)
+                    && !none.iter().any(has);
+                is_wanted.then_some(Match::Terms)
             }
-            Kind::Json(condition) => serde_json::from_str(message).is_ok_and(|value| condition.holds(&value)),
+            Kind::Json(condition) => message.json().filter(|value| condition.holds(value)).map(Match::Json),
+            Kind::Delimited(pattern) => pattern.fields(message.text).map(Match::Fields),
         }
     }
 }
@@ -185,13 +265,31 @@ mod tests {
         check("{ $.status = 200 || $.level = error && $.user.id = 9 }", &all, &[two]);
         check("{ ($.status = 200 || $.level = error) && $.user.id = 7 }", &all, &[one]);
         check("{ $.level = %^e.*r$% }", &all, &[one]);
+        check("{ $.* = info }", &all, &[two]);
+        let prefixed = [r#"12:00 INFO {"a.b":1}"#];
+        check("{ $.['a.b'] = 1 }", &prefixed, &prefixed);
+    }
+
+    #[test]
+    fn space_delimited_fields() {
+        let lines =
+            [r#"10.0.0.1 [1 May] "GET /a b" 200 15"#, r#"10.0.0.2 [2 May] "PUT /c" 503 2048"#, "ERROR disk is full"];
+        check("[]", &lines, &lines);
+        check("[ip, day, request, status, bytes]", &lines, &lines[..2]);
+        check(r#"[, , request = "GET *", ...]"#, &lines, &lines[..1]);
+        check("[..., status = 5*, bytes > 1000]", &lines, &lines[1..2]);
+        check("[ip, ..., (status = 200 || status = 404) && status != 503, bytes]", &lines, &lines[..1]);
+        check("[level = ERROR, text = disk*full]", &lines, &lines[2..]);
     }
 
     #[test]
     fn what_is_none_is_refused() {
         let wrong = [
             r#""open"#,
-            "[ip, user]",
+            "[ip, user",
+            "[ip user]",
+            "[..., a, ...]",
+            "[a = ]",
             "{",
             "{}",
             "{ $.a }",

@@ -103,9 +103,9 @@ pub fn stream_name(name: Option<&String>) -> Result<&str, AwsError> {
 /// `InvalidParameterException`; `ResourceNotFoundException` for an ARN of elsewhere.
 pub fn named<'a>(name: Option<&'a String>, identifier: Option<&'a String>, scope: &Scope) -> Result<&'a str, AwsError> {
     match (name, identifier) {
-        (Some(_), Some(_)) => Err(AwsError::invalid_parameter(
-            "You must specify either logGroupName or logGroupIdentifier, but not both.",
-        )),
+        (Some(_), Some(_)) => {
+            Err(AwsError::validation("LogGroup name and LogGroup ARN are mutually exclusive parameters."))
+        }
         (name, None) => group_name(name),
         (None, Some(identifier)) if identifier.starts_with("arn:") => by_arn(identifier, scope),
         (None, Some(name)) => group_name(Some(name)),
