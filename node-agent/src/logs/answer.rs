@@ -6,8 +6,8 @@ use std::sync::Arc;
 use drydock_model::filter_pattern::FilterPattern;
 use drydock_proto::agent::log_query::Query;
 use drydock_proto::agent::{
-    FetchLogEventsRequest, LogAnswer, LogEvent, LogQuery, LogStreamFigures, ReadLogStream, SearchLogStreams,
-    StoredLogEvent,
+    FetchLogEventsRequest, LogAnswer, LogEvent, LogQuery, LogReader, LogStreamFigures, ReadLogStream, ReadUnreadLogs,
+    SearchLogStreams, StoredLogEvent,
 };
 use tokio::sync::{Mutex, Semaphore};
 use tonic::transport::Channel;
@@ -88,6 +88,12 @@ impl Answers {
             Query::SearchBack(wanted) => found(&store, &group_arn, &wanted, true),
             Query::List(_) => Ok(figures(&store, &group_arn)),
             Query::Take(take) => put(&store, group_arn, take.stream, events, now),
+            Query::FindUnread(find) => Ok(find_unread(&store, &find.readers)),
+            Query::ReadUnread(read) => read_unread(&store, &group_arn, &read, now),
+            Query::Acknowledge(done) => {
+                let stored = store.acknowledge(&group_arn, &done.reader, done.positions);
+                stored.map(|()| LogAnswer::default()).map_err(|error| error.to_string())
+            }
         });
         made.await.map_err(|error| error.to_string())?
     }
@@ -126,6 +132,17 @@ fn found(store: &Store, group_arn: &str, wanted: &SearchLogStreams, newest_first
         search(&streams, range, &wanted.after_event_id, limit, matches)
     };
     Ok(LogAnswer { events, more, ..LogAnswer::default() })
+}
+
+fn find_unread(store: &Store, readers: &[LogReader]) -> LogAnswer {
+    let unread = (0_u32..).zip(readers).filter(|(_, reader)| !store.unread(&reader.group_arn, &reader.name).is_empty());
+    LogAnswer { unread: unread.map(|(index, _)| index).collect(), ..LogAnswer::default() }
+}
+
+fn read_unread(store: &Store, group_arn: &str, read: &ReadUnreadLogs, now: u64) -> Result<LogAnswer, String> {
+    let patterns: Result<Vec<_>, _> = read.patterns.iter().map(|pattern| FilterPattern::parse(pattern)).collect();
+    let patterns = patterns.map_err(|error| error.to_string())?;
+    Ok(super::readers::next_page(store.unread(group_arn, &read.reader), read, &patterns, now))
 }
 
 fn figures(store: &Store, group_arn: &str) -> LogAnswer {

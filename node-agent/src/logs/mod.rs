@@ -11,6 +11,7 @@ mod laws;
 mod options;
 mod page;
 pub(crate) mod proxy;
+mod readers;
 mod review;
 mod store;
 mod stream;

@@ -10,7 +10,7 @@ use super::frames::Frames;
 use super::stream::Stream;
 
 /// Bytes of an answer's messages, each with [`EVENT_OVERHEAD`]: those of CloudWatch Logs.
-const PAGE_BYTES_MAX: usize = 1_048_576;
+pub(super) const PAGE_BYTES_MAX: usize = 1_048_576;
 /// What an event counts beside its message.
 const EVENT_OVERHEAD: usize = 26;
 
@@ -48,13 +48,13 @@ pub(crate) struct Page {
     pub(crate) ends_at: u64,
 }
 
-fn weight(event: &StoredLogEvent) -> usize {
+pub(super) fn weight(event: &StoredLogEvent) -> usize {
     event.message.len() + EVENT_OVERHEAD
 }
 
 impl Stream {
     /// The events of one of its files. One that was dropped meanwhile has none.
-    fn part(&self, at: usize) -> Vec<Placed> {
+    pub(super) fn part(&self, at: usize) -> Vec<Placed> {
         let Some(part) = self.parts.get(at) else { return Vec::new() };
         let Ok(mut bytes) = fs::read(part.path(&self.folder)) else { return Vec::new() };
         // What came after this moment isn't counted in the stream yet.

@@ -119,13 +119,28 @@ impl Store {
 
     /// The streams of a group as they are now, by name.
     pub(crate) fn streams(&self, group_arn: &str) -> Vec<Stream> {
-        let from = (group_arn.to_owned(), String::new());
-        let kept = self.lock();
-        kept.streams
-            .range(from..)
-            .take_while(|((group, _), _)| group == group_arn)
-            .map(|(_, one)| one.clone())
-            .collect()
+        self.lock().of_group(group_arn).cloned().collect()
+    }
+
+    /// The streams in which events wait for a reader.
+    pub(crate) fn unread(&self, group_arn: &str, reader: &str) -> Vec<Stream> {
+        self.lock().of_group(group_arn).filter(|stream| stream.has_unread(reader)).cloned().collect()
+    }
+
+    /// Moves a reader forward in some streams of a group. If the disk fails, the positions still hold until the agent restarts.
+    pub(crate) fn acknowledge(
+        &self,
+        group_arn: &str,
+        reader: &str,
+        positions: BTreeMap<String, u64>,
+    ) -> io::Result<()> {
+        let mut result = Ok(());
+        for (name, position) in positions {
+            if let Some(stream) = self.lock().streams.get_mut(&(group_arn.to_owned(), name)) {
+                result = stream.acknowledge(reader, position).and(result);
+            }
+        }
+        result
     }
 
     /// What a task's containers wrote.
@@ -171,6 +186,11 @@ impl Store {
 }
 
 impl Kept {
+    fn of_group<'a>(&'a self, group_arn: &'a str) -> impl Iterator<Item = &'a Stream> {
+        let streams = self.streams.range((group_arn.to_owned(), String::new())..);
+        streams.take_while(move |((group, _), _)| group == group_arn).map(|(_, stream)| stream)
+    }
+
     /// A stream's name; the stream is made where there is none.
     fn ensure(&mut self, folder: &Path, about: &About, now: Millis) -> Name {
         let name = (about.group_arn.clone(), about.stream.clone());

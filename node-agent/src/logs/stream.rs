@@ -10,7 +10,7 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
 use drydock_engine::limits::Millis;
-use drydock_proto::agent::{LogProgress, StoredLogEvent, StoredLogHead};
+use drydock_proto::agent::{LogProgress, StoredLogEvent, StoredLogHead, StoredLogReader};
 
 use super::frames::{self, Frames};
 
@@ -77,6 +77,8 @@ pub(crate) struct Stream {
     pub(super) ingested_at: Millis,
     /// How far the container's output is taken.
     pub(super) taken: LogProgress,
+    /// How far filters have read.
+    pub(super) readers: Vec<StoredLogReader>,
     /// A write failed in the last file: nothing can follow there.
     spoilt: bool,
 }
@@ -85,7 +87,19 @@ impl Stream {
     /// A new one; nothing is on disk before its first event.
     pub(super) fn new(folder: PathBuf, id: u64, about: About, now: Millis) -> Self {
         let (taken, parts) = (LogProgress::default(), VecDeque::new());
-        Self { folder, id, about, created_at: now, parts, next: 0, latest: 0, ingested_at: 0, taken, spoilt: false }
+        Self {
+            folder,
+            id,
+            about,
+            created_at: now,
+            parts,
+            next: 0,
+            latest: 0,
+            ingested_at: 0,
+            taken,
+            readers: Vec::new(),
+            spoilt: false,
+        }
     }
 
     /// The stream in a folder, with what a crash left half done taken away; `None` where the folder holds no event.
@@ -131,6 +145,7 @@ impl Stream {
                 last.bytes = good;
             }
             stream.parts = parts;
+            stream.load_readers();
             return Ok(Some(stream));
         }
         Ok(None)
