@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 
 /// The container's variable that has the [`Order`], as JSON.
 pub const ORDER: &str = "DRYDOCK_BUILD";
+/// A JSON object with the buildspec's exported variables.
+pub const EXPORTS_FILE: &str = "variables.json";
 /// The phases of a runner, in their order.
 pub const PHASES: [&str; 6] = ["DOWNLOAD_SOURCE", "INSTALL", "PRE_BUILD", "BUILD", "POST_BUILD", "UPLOAD_ARTIFACTS"];
 /// The bit that tells a runner's report from other exit codes.
@@ -29,6 +31,18 @@ pub struct Order {
     pub is_zipped: bool,
     /// The image's own Docker daemon should be started.
     pub is_privileged: bool,
+    /// The version of the source's object. Like the following fields, it is left out if it is empty, because orders are part of the state.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub source_version: Option<String>,
+    /// A pipeline's further input artifacts by their names, each a zip as `BUCKET/KEY`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub secondary_sources: BTreeMap<String, String>,
+    /// A pipeline's output artifacts if it has several, in the same form. They are the buildspec's `secondary-artifacts`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub secondary_artifacts: BTreeMap<String, String>,
+    /// Where a pipeline expects a zip with [`EXPORTS_FILE`], as `BUCKET/KEY`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub exports: Option<String>,
 }
 
 /// How a build has ended. A runner tells this by its exit code.

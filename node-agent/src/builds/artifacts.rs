@@ -5,7 +5,6 @@ use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use drydock_model::builds::Order;
 use drydock_model::zip::{self, UNPACKED_BYTES_MAX};
 use regex::Regex;
 
@@ -72,7 +71,13 @@ impl Selection {
         Ok(found)
     }
 
-    pub(super) async fn upload(&self, cloud: &impl Cloud, order: &Order, say: &dyn Fn(&str)) -> Result<(), String> {
+    pub(super) async fn upload(
+        &self,
+        cloud: &impl Cloud,
+        location: &str,
+        is_zipped: bool,
+        say: &dyn Fn(&str),
+    ) -> Result<(), String> {
         let (mut files, mut total) = (Vec::new(), 0);
         for (name, path) in self.find(say)? {
             let unreadable = |error: io::Error| format!("The artifact {} can't be read: {error}", path.display());
@@ -90,12 +95,12 @@ impl Selection {
                 self.files.join(", ")
             ));
         }
-        if order.is_zipped {
+        if is_zipped {
             let entries: Vec<_> = files.iter().map(|(name, mode, bytes)| (&**name, *mode, &**bytes)).collect();
-            return cloud.put_object(&order.artifacts, &zip::write(&entries).map_err(|error| error.to_string())?).await;
+            return cloud.put_object(location, &zip::write(&entries).map_err(|error| error.to_string())?).await;
         }
         for (name, _, bytes) in &files {
-            cloud.put_object(&format!("{}/{name}", order.artifacts), bytes).await?;
+            cloud.put_object(&format!("{location}/{name}"), bytes).await?;
         }
         Ok(())
     }

@@ -27,7 +27,7 @@ const ATTEMPT_MAX: Duration = Duration::from_mins(5);
 /// The services that a build uses. An error is a sentence for the build's log.
 pub(super) trait Cloud {
     /// `location` is `BUCKET/KEY`.
-    async fn get_object(&self, location: &str) -> Result<Vec<u8>, String>;
+    async fn get_object(&self, location: &str, version: Option<&str>) -> Result<Vec<u8>, String>;
     async fn put_object(&self, location: &str, bytes: &[u8]) -> Result<(), String>;
     /// Calls an operation of a service that speaks AWS JSON.
     async fn call(&self, service: &str, target: &str, request: &Value) -> Result<Value, String>;
@@ -133,8 +133,9 @@ async fn send(service: &str, line: [&str; 2], more: &[(&str, &str)], body: &[u8]
 }
 
 impl Cloud for Endpoint {
-    async fn get_object(&self, location: &str) -> Result<Vec<u8>, String> {
-        let path = format!("/{}", utf8_percent_encode(location, ESCAPED));
+    async fn get_object(&self, location: &str, version: Option<&str>) -> Result<Vec<u8>, String> {
+        let mut path = format!("/{}", utf8_percent_encode(location, ESCAPED));
+        path.extend(version.map(|version| format!("?versionId={}", utf8_percent_encode(version, NON_ALPHANUMERIC))));
         send("s3", ["GET", &path], &[], &[]).await.map_err(|why| format!("s3://{location} can't be read: {why}"))
     }
 

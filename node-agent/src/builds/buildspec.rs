@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use drydock_model::builds::Order;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};
 
@@ -43,7 +44,8 @@ pub(super) struct Environment {
     pub(super) parameter_store: BTreeMap<String, String>,
     #[serde(deserialize_with = "or_empty")]
     pub(super) secrets_manager: BTreeMap<String, String>,
-    exported_variables: Ignored,
+    #[serde(deserialize_with = "or_empty")]
+    pub(super) exported_variables: Vec<String>,
     git_credential_helper: Ignored,
 }
 
@@ -71,7 +73,8 @@ pub(super) struct Artifacts {
     name: Ignored,
     enable_symlinks: Ignored,
     s3_prefix: Ignored,
-    secondary_artifacts: Ignored,
+    #[serde(deserialize_with = "or_empty")]
+    pub(super) secondary_artifacts: BTreeMap<String, Artifacts>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -123,7 +126,7 @@ impl Buildspec {
     }
 
     /// The settings that have no effect.
-    pub(super) fn ignored(&self) -> Vec<&'static str> {
+    pub(super) fn ignored(&self, order: &Order) -> Vec<&'static str> {
         let in_a_phase = |has: fn(&Phase) -> bool| self.phases.values().flatten().any(has);
         let all = [
             ("run-as", self.run_as.is_some() || in_a_phase(|phase| phase.run_as.is_some())),
@@ -136,12 +139,15 @@ impl Buildspec {
             ("batch", self.batch.is_some()),
             ("reports", self.reports.is_some()),
             ("cache", self.cache.is_some()),
-            ("exported-variables", self.env.exported_variables.is_some()),
+            ("exported-variables", !self.env.exported_variables.is_empty() && order.exports.is_none()),
             ("git-credential-helper", self.env.git_credential_helper.is_some()),
             ("artifacts.name", self.artifacts.name.is_some()),
             ("enable-symlinks", self.artifacts.enable_symlinks.is_some()),
             ("s3-prefix", self.artifacts.s3_prefix.is_some()),
-            ("secondary-artifacts", self.artifacts.secondary_artifacts.is_some()),
+            (
+                "secondary-artifacts",
+                !self.artifacts.secondary_artifacts.is_empty() && order.secondary_artifacts.is_empty(),
+            ),
         ];
         all.into_iter().filter(|(_, is_given)| *is_given).map(|(name, _)| name).collect()
     }

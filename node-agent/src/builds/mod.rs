@@ -16,8 +16,8 @@ use std::process::Stdio;
 use artifacts::Selection;
 use aws::Cloud;
 use buildspec::{Artifacts, Buildspec};
-use drydock_model::builds::{ORDER, Order, PHASES, Report};
-use drydock_model::text_file;
+use drydock_model::builds::{EXPORTS_FILE, ORDER, Order, PHASES, Report};
+use drydock_model::{text_file, zip};
 use log::Log;
 use tokio::process::Command;
 
@@ -98,14 +98,29 @@ impl<C: Cloud> Build<'_, C> {
             };
             self.end(name, result.and(finally)).or(goes_on.then_some(()))?;
         }
-        let result = self.upload(&shell, &spec.artifacts).await;
+        let result = self.upload_all(&shell, &spec).await;
         self.end(upload, result)
     }
 
-    async fn upload(&self, shell: &Shell, wanted: &Artifacts) -> Result<(), String> {
-        if self.order.artifacts.is_empty() {
-            return Ok(());
+    async fn upload_all(&self, shell: &Shell, spec: &Buildspec) -> Result<(), String> {
+        if !self.order.artifacts.is_empty() {
+            self.upload(shell, &spec.artifacts, &self.order.artifacts).await?;
         }
+        for (name, location) in &self.order.secondary_artifacts {
+            let wanted = spec.artifacts.secondary_artifacts.get(name);
+            let wanted = wanted.ok_or_else(|| format!("The buildspec has no secondary artifact named {name}."))?;
+            self.upload(shell, wanted, location).await?;
+        }
+        let names = &spec.env.exported_variables;
+        let Some(location) = self.order.exports.as_ref().filter(|_| !names.is_empty()) else { return Ok(()) };
+        let references: Vec<String> = names.iter().map(|name| format!("${{{name}}}")).collect();
+        let variables: serde_json::Value =
+            names.iter().cloned().zip(self.expanded(shell, &references).await?).collect();
+        let archive = zip::write(&[(EXPORTS_FILE, 0o100_644, variables.to_string().as_bytes())]);
+        self.cloud.put_object(location, &archive.map_err(|error| error.to_string())?).await
+    }
+
+    async fn upload(&self, shell: &Shell, wanted: &Artifacts, location: &str) -> Result<(), String> {
         if wanted.files.all().is_empty() {
             self.log.say("Warning: nothing is uploaded, because the buildspec names no files as artifacts.");
             return Ok(());
@@ -118,7 +133,7 @@ impl<C: Cloud> Build<'_, C> {
             excluded: self.expanded(shell, wanted.exclude_paths.all()).await?,
             is_flat: ["yes", "true"].contains(&&*wanted.discard_paths.to_lowercase()),
         };
-        selection.upload(self.cloud, self.order, &|line| self.log.say(line)).await
+        selection.upload(self.cloud, location, self.order.is_zipped, &|line| self.log.say(line)).await
     }
 
     /// Lets the build's shell replace the variables in these texts.
@@ -149,18 +164,31 @@ impl<C: Cloud> Build<'_, C> {
         result.ok()
     }
 
-    /// Gets the source, the buildspec and the variables.
+    /// Unpacks a zip into a new folder. Without a location, the folder stays empty.
+    async fn download(&self, location: &str, version: Option<&str>, folder: &Path) -> Result<(), String> {
+        std::fs::create_dir_all(folder).map_err(|error| format!("{} can't be created: {error}", folder.display()))?;
+        if !location.is_empty() {
+            let zip = self.cloud.get_object(location, version).await?;
+            crate::functions::unpack(&zip, folder).map_err(|error| format!("The source can't be unpacked: {error}"))?;
+        }
+        Ok(())
+    }
+
+    /// Gets the sources, the buildspec and the variables.
     async fn prepare(&self) -> Result<(Buildspec, Shell), String> {
         let source = self.source();
-        std::fs::create_dir_all(&source).map_err(|error| format!("{} can't be created: {error}", source.display()))?;
-        if !self.order.source.is_empty() {
-            let zip = self.cloud.get_object(&self.order.source).await?;
-            crate::functions::unpack(&zip, &source)
-                .map_err(|error| format!("The source can't be unpacked: {error}"))?;
+        self.download(&self.order.source, self.order.source_version.as_deref(), &source).await?;
+        let mut variables = BTreeMap::from([("CODEBUILD_SRC_DIR".to_owned(), source.display().to_string())]);
+        for (number, (name, location)) in self.order.secondary_sources.iter().enumerate() {
+            let folder = self.folder.join(format!("src{number}"));
+            self.download(location, None, &folder).await?;
+            variables.insert(format!("CODEBUILD_SRC_DIR_{name}"), folder.display().to_string());
         }
         let bytes = match &*self.order.buildspec {
             text if text.contains('\n') || text.starts_with('{') => text.as_bytes().to_vec(),
-            arn if arn.starts_with("arn:") => self.cloud.get_object(arn.rsplit(":::").next().unwrap_or(arn)).await?,
+            arn if arn.starts_with("arn:") => {
+                self.cloud.get_object(arn.rsplit(":::").next().unwrap_or(arn), None).await?
+            }
             path => {
                 let path = if path.is_empty() { "buildspec.yml" } else { path };
                 std::fs::read(source.join(path))
@@ -170,10 +198,10 @@ impl<C: Cloud> Build<'_, C> {
         let spec = Buildspec::parse(
             &text_file::decode(&bytes).map_err(|error| format!("The buildspec is not a text file: {error}"))?,
         )?;
-        if !spec.ignored().is_empty() {
+        if !spec.ignored(self.order).is_empty() {
             self.log.say(&format!(
                 "Warning: Drydock ignores these settings of the buildspec: {}.",
-                spec.ignored().join(", ")
+                spec.ignored(self.order).join(", ")
             ));
         }
         let env = &spec.env;
@@ -184,7 +212,6 @@ impl<C: Cloud> Build<'_, C> {
         ];
         let own = own.into_iter().flat_map(|(kind, all)| all.iter().map(move |(name, value)| (name, (kind, value))));
         let given = self.order.variables.iter().map(|(name, (kind, value))| (name, (kind.as_str(), value)));
-        let mut variables = BTreeMap::from([("CODEBUILD_SRC_DIR".to_owned(), source.display().to_string())]);
         for (name, (kind, value)) in own.chain(given).collect::<BTreeMap<_, _>>() {
             let value = self.cloud.resolve(kind, value).await;
             let value = value.map_err(|why| format!("The variable {name} can't be read: {why}"))?;

@@ -2,7 +2,6 @@
 
 use std::cell::RefCell;
 
-use drydock_model::zip;
 use serde_json::{Value, json};
 
 use super::*;
@@ -11,7 +10,7 @@ use super::*;
 struct Memory(RefCell<BTreeMap<String, Vec<u8>>>);
 
 impl Cloud for Memory {
-    async fn get_object(&self, location: &str) -> Result<Vec<u8>, String> {
+    async fn get_object(&self, location: &str, _: Option<&str>) -> Result<Vec<u8>, String> {
         self.0.borrow().get(location).cloned().ok_or_else(|| format!("{location} is missing"))
     }
 
@@ -49,6 +48,38 @@ async fn build(buildspec: &str) -> (Vec<&'static str>, String, BTreeMap<String, 
     let artifacts: BTreeMap<_, _> = artifacts.collect();
     assert_eq!(report.is_cut_short, artifacts.is_empty(), "{log}");
     (report.failed, log, artifacts)
+}
+
+#[tokio::test]
+async fn a_pipeline_gives_several_sources_and_gets_artifacts_and_variables() {
+    let buildspec = r#"
+version: 0.2
+env: { exported-variables: [TAG] }
+phases: { build: { commands: ["TAG=$(cat $CODEBUILD_SRC_DIR_Settings/tag)"] } }
+artifacts:
+  secondary-artifacts:
+    Copy: { base-directory: $CODEBUILD_SRC_DIR_Settings, files: [tag] }
+"#;
+    let folder = tempfile::tempdir().unwrap();
+    let cloud = Memory::default();
+    cloud.put_object("in/settings", &zip::write(&[("tag", 0o100_644, b"v2")]).unwrap()).await.unwrap();
+    let order = Order {
+        buildspec: buildspec.to_owned(),
+        is_zipped: true,
+        secondary_sources: [("Settings".to_owned(), "in/settings".to_owned())].into(),
+        secondary_artifacts: [("Copy".to_owned(), "out/copy".to_owned())].into(),
+        exports: Some("out/exports".to_owned()),
+        ..Order::default()
+    };
+    let log = Log::open(std::fs::File::create(folder.path().join("log")).unwrap()).unwrap();
+    let build = Build { order: &order, cloud: &cloud, folder: folder.path().to_owned(), log: &log, failed: Vec::new() };
+    assert_eq!(build.run().await, Report::default());
+    log.close();
+    for (location, expected) in [("out/copy", "v2"), ("out/exports", r#"{"TAG":"v2"}"#)] {
+        let mut text = String::new();
+        zip::read(&cloud.0.borrow()[location], |_, _, content| content.read_to_string(&mut text).map(drop)).unwrap();
+        assert_eq!(text, expected);
+    }
 }
 
 #[tokio::test]

@@ -9,7 +9,7 @@ use drydock_model::resources::Needs;
 use serde_json::{Value, json};
 
 use crate::proto::state::{Build, BuildCounter};
-use crate::settings::Settings;
+use crate::settings::{PIPELINE, Settings};
 use crate::table::{PROJECT, TABLE};
 use crate::{LIMIT, MISSING, invalid, steps};
 
@@ -85,6 +85,7 @@ impl Build {
         let start = format!("arn:{}:s3:::", drydock_model::arn::partition(&scope.region));
         let mut all = set(settings.0);
         all.remove("logsConfig");
+        all.remove(PIPELINE);
         all.extend(set(json!({
             "buildStatus": if has_ended { &self.status } else { "IN_PROGRESS" }, "buildComplete": has_ended,
             "startTime": seconds(self.started_at), "endTime": seconds(self.ended_at).filter(|_| has_ended),
@@ -116,7 +117,7 @@ pub(crate) fn start(apply: &mut Apply<'_>, given: &Members) -> Answered {
     let number = state.document::<BuildCounter>(scope, name).unwrap_or_default().number + 1;
     let id = format!("{name}:{}", apply.ids.uuid());
     let arn = text(&project, "arn").replacen(&format!(":project/{name}"), &format!(":build/{id}"), 1);
-    let settings = Settings::new(&project, given, &arn, number)?;
+    let settings = Settings::new(&project, given, &arn, number, apply.schema)?;
     if steps::host(apply.state, scope, &settings, &Needs::default()).is_none() {
         return Err(invalid(
             "No container instance can run the build. It needs an agent that takes Fargate tasks in the zone of one of its subnets. With \

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use drydock_kit::managed::{log_stream, subnets_or_default};
-use drydock_kit::resources::{items, text};
+use drydock_kit::resources::{entries, items, text};
 use drydock_kit::table::Members;
 use drydock_kit::table::rows::some;
-use drydock_kit::{AwsError, Scope, State};
+use drydock_kit::{AwsError, SCHEMA_KEPT_DATA, Scope, State};
 use drydock_model::builds::{ORDER, Order};
 use drydock_proto::ecs;
 use drydock_state::{InstanceKey, ManagedTask};
@@ -14,6 +14,9 @@ use serde_json::{Value, json};
 
 use crate::invalid;
 
+/// The field of StartBuild and of the settings by which CodePipeline gives a build its artifacts. It has the `name` of the pipeline, the
+/// source's `revision`, and the locations of the [`Order`] under that struct's names.
+pub(crate) const PIPELINE: &str = "drydockPipeline";
 /// The memory that a build reserves. It may use as much as its compute type has.
 pub(crate) const RESERVED_MIB: u16 = 256;
 /// Bytes of an order, which must fit into one variable of a process. A build with more is refused.
@@ -63,7 +66,13 @@ pub(crate) struct Settings(pub(crate) Value);
 
 impl Settings {
     /// The settings of a new build.
-    pub(crate) fn new(project: &Members, given: &Members, arn: &str, number: u64) -> Result<Self, AwsError> {
+    pub(crate) fn new(
+        project: &Members,
+        given: &Members,
+        arn: &str,
+        number: u64,
+        schema: u32,
+    ) -> Result<Self, AwsError> {
         let (mut all, id) = (some(project, &COPIED), arn.rsplit('/').next().unwrap_or_default());
         // The project's version belongs to the project's own source.
         all.retain(|name, _| name != "sourceVersion" || !given.contains_key("sourceLocationOverride"));
@@ -76,6 +85,12 @@ impl Settings {
             if let Some((place, value)) = place.zip(given.get(field)) {
                 place.insert(name.to_owned(), value.clone());
             }
+        }
+        if let Some(pipeline) = given.get(PIPELINE).filter(|_| schema >= SCHEMA_KEPT_DATA) {
+            all.retain(|name, _| !name.starts_with("secondary"));
+            all.insert("initiator".to_owned(), format!("codepipeline/{}", text(&pipeline["name"])).into());
+            all.extend(pipeline["revision"].as_str().map(|id| ("resolvedSourceVersion".to_owned(), Value::from(id))));
+            all.insert(PIPELINE.to_owned(), pipeline.clone());
         }
         let variables = all.get_mut("environment").and_then(|all| all.get_mut("environmentVariables")?.as_array_mut());
         if let Some((variables, more)) = variables.zip(given.get("environmentVariablesOverride").map(items)) {
@@ -93,18 +108,19 @@ impl Settings {
         (all["id"], all["arn"], all["projectName"], all["buildNumber"]) =
             (id.into(), arn.into(), name.into(), number.into());
         let settings = Self(all);
-        settings.check().map(|()| settings)
+        settings.check(schema).map(|()| settings)
     }
 
-    fn check(&self) -> Result<(), AwsError> {
+    fn check(&self, schema: u32) -> Result<(), AwsError> {
         let (all, order) = (&self.0, self.order());
         let (kind, is_in_s3) = (text(&all["environment"]["type"]), all["source"]["type"] == "S3");
         let is_object = |location: &str| {
             location.split_once('/').is_some_and(|(bucket, key)| !bucket.is_empty() && !key.is_empty())
         };
+        let is_alone = all[PIPELINE].is_null();
         let conditions = [
             (
-                !is_in_s3 && all["source"]["type"] != "NO_SOURCE",
+                is_alone && !is_in_s3 && all["source"]["type"] != "NO_SOURCE",
                 "Drydock builds only from a zip in S3, or without a source. Upload the source, and give sourceTypeOverride S3 and \
                  sourceLocationOverride.",
             ),
@@ -113,11 +129,11 @@ impl Settings {
                 "The source must be a zip, as BUCKET/KEY.",
             ),
             (
-                !is_in_s3 && order.buildspec.is_empty(),
+                is_alone && !is_in_s3 && order.buildspec.is_empty(),
                 "Invalid input: buildspec must be provided when source type is NO_SOURCE",
             ),
             (
-                all["artifacts"]["type"] == "CODEPIPELINE",
+                is_alone && all["artifacts"]["type"] == "CODEPIPELINE",
                 "Invalid input: ArtifactsOverride must be set when using artifacts type CodePipelines",
             ),
             (
@@ -131,7 +147,7 @@ impl Settings {
                 "Drydock's builds have no secondary sources, secondary artifacts or file systems. Copy such files in the buildspec.",
             ),
             (
-                is_in_s3 && !matches!(&*text(&all["sourceVersion"]), "" | "null"),
+                schema < SCHEMA_KEPT_DATA && order.source_version.is_some(),
                 "Drydock's S3 keeps one version of each object, so a build can't name a sourceVersion. Use another key instead.",
             ),
             (
@@ -166,13 +182,30 @@ impl Settings {
             .map(|part| part.trim_matches('/'))
             .filter(|part| !part.is_empty() && artifacts["type"] == "S3");
         let location = if all["source"]["type"] == "S3" { text(&all["source"]["location"]) } else { String::new() };
-        Order {
+        let has_versions = all["source"]["type"] == "S3";
+        let source_version =
+            Some(text(&all["sourceVersion"])).filter(|id| has_versions && !matches!(id.as_str(), "" | "null"));
+        let order = Order {
+            source_version,
             source: location.rsplit(":::").next().unwrap_or_default().to_owned(),
             buildspec: text(&all["source"]["buildspec"]),
             variables: items(&all["environment"]["environmentVariables"]).iter().map(variable).collect(),
             artifacts: parts.collect::<Vec<_>>().join("/"),
             is_zipped: artifacts["packaging"] == "ZIP",
             is_privileged: all["environment"]["privilegedMode"] == true,
+            ..Order::default()
+        };
+        let Some(pipeline) = all.get(PIPELINE) else { return order };
+        let locations =
+            |field: &str| entries(&pipeline[field]).map(|(name, place)| (name.clone(), text(place))).collect();
+        Order {
+            source: text(&pipeline["source"]),
+            artifacts: text(&pipeline["artifacts"]),
+            is_zipped: true,
+            secondary_sources: locations("secondary_sources"),
+            secondary_artifacts: locations("secondary_artifacts"),
+            exports: pipeline["exports"].as_str().map(str::to_owned),
+            ..order
         }
     }
 
@@ -193,6 +226,8 @@ impl Settings {
             ("CODEBUILD_BUILD_IMAGE", text(&environment["image"])),
             ("CODEBUILD_BUILD_NUMBER", text(&all["buildNumber"])),
             ("CODEBUILD_LOG_PATH", text(&all["logs"]["streamName"])),
+            ("CODEBUILD_INITIATOR", text(&all["initiator"])),
+            ("CODEBUILD_RESOLVED_SOURCE_VERSION", text(&all["resolvedSourceVersion"])),
             ("CODEBUILD_SOURCE_VERSION", text(&all["sourceVersion"])),
             ("CODEBUILD_START_TIME", started_at.to_string()),
         ];

@@ -9,6 +9,7 @@ use drydock_kit::table::{WHOLE, changes};
 use drydock_kit::{AwsError, Protocol, SCHEMA_KEPT_DATA};
 use serde_json::{Value, json};
 
+use crate::settings::PIPELINE;
 use crate::{INVALID, LIMIT, MISSING, builds, invalid};
 
 pub(crate) const PROJECT: &str = "project";
@@ -86,7 +87,8 @@ pub(crate) static TABLE: Table = Table {
         Operation::added("DeleteProject", Does::Forget, PROJECT, "{}").then(builds::project_deleted),
         Operation::new("BatchGetProjects", Does::Answer(get_projects), PROJECT, "{}"),
         Operation::new("ListProjects", Does::List, PROJECT, r#"{ "projects": ["{name}"] }"#),
-        Operation::added("StartBuild", Does::Apply(builds::start), PROJECT, "{}"),
+        Operation::added("StartBuild", Does::Apply(builds::start), PROJECT, "{}")
+            .extended(&[(PIPELINE, Value::is_object)]),
         Operation::added("StopBuild", Does::Apply(builds::stop), PROJECT, "{}"),
         Operation::new("BatchGetBuilds", Does::Answer(builds::get), PROJECT, "{}"),
         Operation::new("ListBuilds", Does::Answer(builds::list), PROJECT, "{}"),
