@@ -54,7 +54,7 @@ def parameters():
     ssm.add_tags_to_resource(ResourceType="Parameter", ResourceId="/prod/db", Tags=[{"Key": "a", "Value": "1"}])
     ssm.remove_tags_from_resource(ResourceType="Parameter", ResourceId="/prod/db", TagKeys=["team"])
     assert ssm.list_tags_for_resource(ResourceType="Parameter", ResourceId="/prod/db")["TagList"] == [{"Key": "a", "Value": "1"}]
-    refused("UnsupportedOperationException", "LabelParameterVersion", ssm.label_parameter_version, Name="/prod/db", Labels=["x"])
+    refused("UnsupportedOperationException", "DescribeMaintenanceWindows", ssm.describe_maintenance_windows)
     # Another region is another store.
     refused("ParameterNotFound", "", client("ssm", "eu-west-1").get_parameter, Name="/prod/db")
     deleted = ssm.delete_parameters(Names=["/many/00", "nothing"])

@@ -53,16 +53,17 @@ pub struct Reference {
     pub names: Vec<String>,
     /// `:3`
     pub version: Option<u64>,
+    /// `:stable`
+    pub label: Option<String>,
     /// As the request has it, with its colon.
     pub selector: Option<String>,
 }
 
 impl Reference {
-    /// Reads a name, an ARN of this region and account, or either with a version.
+    /// Reads a name, an ARN of this region and account, or either with a version or a label.
     ///
     /// # Errors
     /// `ValidationException`: it isn't one. `ParameterNotFound`: it is of another region or account, where there is nothing.
-    /// `ParameterVersionNotFound`: a label.
     pub fn parse(text: &str, scope: &Scope) -> Result<Self, AwsError> {
         let (names, rest) = match text.strip_prefix("arn:") {
             None => {
@@ -84,9 +85,35 @@ impl Reference {
         for name in &names {
             check_name(name)?;
         }
-        let version = rest.map(|version| version.parse().map_err(|_| no_version(version, &names[0]))).transpose()?;
-        Ok(Self { names, version, selector: rest.map(|version| format!(":{version}")) })
+        let version = rest.and_then(|selector| selector.parse::<u64>().ok());
+        let label = rest.filter(|_| version.is_none()).map(str::to_owned);
+        Ok(Self { names, version, label, selector: rest.map(|selector| format!(":{selector}")) })
     }
+}
+
+/// The other spelling of a name outside any hierarchy: `x` and `/x` are the same parameter.
+#[must_use]
+pub fn other_spelling(name: &str) -> Option<String> {
+    match name.strip_prefix('/') {
+        Some(rest) => (!rest.contains('/')).then(|| rest.to_owned()),
+        None => (!name.contains('/')).then(|| format!("/{name}")),
+    }
+}
+
+/// Refuses to read a name in a hierarchy that lacks its first slash.
+///
+/// # Errors
+/// `ValidationException`.
+pub fn check_qualified(name: &str) -> Result<(), AwsError> {
+    if name.contains('/') && !name.starts_with('/') { Err(invalid_name()) } else { Ok(()) }
+}
+
+/// The secret that a parameter's name refers to, with the version's id or staging label if the name has one.
+#[must_use]
+pub fn secret_reference(name: &str) -> Option<(&str, Option<&str>)> {
+    let path = name.split_once(":parameter").filter(|_| name.starts_with("arn:")).map_or(name, |(_, path)| path);
+    let secret = path.strip_prefix("/aws/reference/secretsmanager/")?;
+    Some(if secret.starts_with("arn:") { (secret, None) } else { split(secret) })
 }
 
 fn split(text: &str) -> (&str, Option<&str>) {
@@ -99,7 +126,7 @@ pub fn not_found(name: &str) -> AwsError {
     AwsError::new(ExceptionName::ParameterNotFound, format!("Parameter {name} not found."))
 }
 
-/// `ParameterVersionNotFound`, also for labels: there are none.
+/// `ParameterVersionNotFound`, also for labels.
 #[must_use]
 pub fn no_version(version: &str, name: &str) -> AwsError {
     let text = format!("Systems Manager could not find version {version} of {name}. Verify the version and try again.");
@@ -394,7 +421,6 @@ mod tests {
             ("//x", "ValidationException"),
             ("arn:aws:s3:::bucket", "ValidationException"),
             ("arn:aws:ssm:eu-west-1:000000000000:parameter/db", "ParameterNotFound"),
-            ("db:latest", "ParameterVersionNotFound"),
         ] {
             let error = Reference::parse(text, &scope()).unwrap_err();
             assert_eq!(error.name.as_str(), exception, "{text}");

@@ -6,13 +6,14 @@ use base64::engine::general_purpose::STANDARD;
 use drydock_model::arn::Scope;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests::parameters as requests;
+use drydock_proto::secretsmanager::GetSecretValueRequest;
 use drydock_proto::ssm::{self, ParameterType};
 use drydock_state::command::{ParameterChange, PutParameter};
 use drydock_state::query::Query;
 use drydock_state::row::ParameterRow;
 use drydock_state::{Command, Outcome, State};
 
-use super::{Cipher, data_types, unexpected};
+use super::{Cipher, data_types, secrets, unexpected};
 use crate::ssm::{Request, Response};
 
 /// For what a value is sealed: one parameter.
@@ -49,6 +50,9 @@ pub(super) fn command(
 ) -> Result<Command, AwsError> {
     Ok(Command::Parameter(match request {
         Request::PutParameter(mut request) => {
+            if let Some(stored) = state.find_parameter(scope, request.name()) {
+                request.name = Some(stored.key.name.to_string());
+            }
             give_data_type(state, scope, &mut request)?;
             let value = request.value.take().unwrap_or_default();
             let place = place(scope, request.name.as_deref().unwrap_or_default());
@@ -123,8 +127,24 @@ pub fn read(vault: &dyn Cipher, state: &State, scope: &Scope, request: &Request)
         if secure && !decrypt { Ok(STANDARD.encode(row.value.as_bytes())) } else { open(vault, scope, row) }
     };
     match request {
-        Request::GetParameter(r) => query.get_parameter(r, &value).map(|a| Response::GetParameter(Box::new(a))),
-        Request::GetParameters(r) => query.get_parameters(r, &value).map(|a| Response::GetParameters(Box::new(a))),
+        Request::GetParameter(request) => {
+            let result = match referenced_secret(vault, &query, request.name(), request.with_decryption())? {
+                None => query.get_parameter(request, &value)?,
+                parameter => ssm::GetParameterResult { parameter },
+            };
+            Ok(Response::GetParameter(Box::new(result)))
+        }
+        Request::GetParameters(request) => {
+            let mut result = query.get_parameters(request, &value)?;
+            for name in std::mem::take(&mut result.invalid_parameters) {
+                match referenced_secret(vault, &query, &name, request.with_decryption()) {
+                    Ok(Some(parameter)) => result.parameters.push(parameter),
+                    Err(error) if error.name != ExceptionName::ParameterNotFound => return Err(error),
+                    _ => result.invalid_parameters.push(name),
+                }
+            }
+            Ok(Response::GetParameters(Box::new(result)))
+        }
         Request::GetParametersByPath(r) => {
             query.get_parameters_by_path(r, &value).map(|a| Response::GetParametersByPath(Box::new(a)))
         }
@@ -139,4 +159,48 @@ pub fn read(vault: &dyn Cipher, state: &State, scope: &Scope, request: &Request)
         }
         write => Err(unexpected(write.operation())),
     }
+}
+
+/// A secret in the form of a parameter. `None` if the name doesn't refer to Secrets Manager.
+fn referenced_secret(
+    vault: &dyn Cipher,
+    query: &Query<'_>,
+    name: &str,
+    decrypts: bool,
+) -> Result<Option<ssm::Parameter>, AwsError> {
+    let Some((secret_id, selector)) = requests::secret_reference(name) else { return Ok(None) };
+    if !decrypts {
+        return Err(AwsError::validation("WithDecryption flag must be True for retrieving a Secret Manager secret."));
+    }
+    let is_version_id = query.secret_version(secret_id, selector, None).is_ok();
+    let request = GetSecretValueRequest {
+        secret_id: Some(secret_id.to_owned()),
+        version_id: selector.filter(|_| is_version_id).map(str::to_owned),
+        version_stage: selector.filter(|_| !is_version_id).map(str::to_owned),
+    };
+    let secret = match query.get_secret_value(&request, &|scope, row| secrets::open(vault, scope, row)) {
+        Err(error) if matches!(error.name, ExceptionName::ResourceNotFound | ExceptionName::InvalidRequest) => {
+            let path = name.trim_start_matches('/');
+            let text = format!(
+                "An error occurred (ParameterNotFound) when referencing Secrets Manager: Secret {path} not found."
+            );
+            return Err(AwsError::new(ExceptionName::ParameterNotFound, text));
+        }
+        result => result?,
+    };
+    let source = serde_json::json!({
+        "ARN": secret.arn, "name": secret.name, "versionId": secret.version_id, "secretString": secret.secret_string,
+        "versionStages": secret.version_stages, "createdDate": secret.created_date.map(|date| date.to_string()),
+    });
+    Ok(Some(ssm::Parameter {
+        name: Some(format!("/aws/reference/secretsmanager/{secret_id}")),
+        r#type: Some(ParameterType::SecureString.into()),
+        value: secret.secret_string,
+        version: Some(0),
+        selector: selector.map(|selector| format!(":{selector}")),
+        source_result: Some(source.to_string()),
+        last_modified_date: secret.created_date,
+        arn: secret.arn,
+        ..ssm::Parameter::default()
+    }))
 }

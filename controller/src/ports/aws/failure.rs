@@ -140,9 +140,10 @@ impl Failure {
         }
     }
 
-    /// Without its text where it is this exception.
-    pub(super) fn without_text(self, exception: ExceptionName) -> Self {
-        if self.exception == exception.as_str() { Self { message: String::new(), ..self } } else { self }
+    /// Without its text if it is this exception, and the text begins with `start`.
+    pub(super) fn without_text(self, exception: ExceptionName, start: &str) -> Self {
+        let is_meant = self.exception == exception.as_str() && self.message.starts_with(start);
+        if is_meant { Self { message: String::new(), ..self } } else { self }
     }
 
     /// A defect of ours.

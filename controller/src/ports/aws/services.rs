@@ -148,8 +148,8 @@ impl Service {
 
     /// A failure in its words.
     pub(super) fn words(&self, failure: Failure) -> Failure {
-        // Systems Manager has no text for a parameter that isn't there.
-        failure.with_fault(self.fault).without_text(ExceptionName::ParameterNotFound)
+        // Systems Manager has no text for a missing parameter, but has one for a missing secret.
+        failure.with_fault(self.fault).without_text(ExceptionName::ParameterNotFound, "Parameter ")
     }
 }
 

@@ -65,12 +65,14 @@ impl Apply<'_> {
             return Err(requests::no_data_type(data_type).into());
         }
         let name = request.name.as_deref().unwrap_or_default();
-        let old = self.state.parameter(self.scope, name).cloned();
-        if old.is_some() && !request.overwrite() {
+        let old = self.parameter_named(name).cloned();
+        // The leader seals a value for the stored spelling, so the other spelling means that two creations have raced.
+        if old.as_ref().is_some_and(|row| !request.overwrite() || *row.key.name != *name) {
             let text = "The parameter already exists. To overwrite this value, set the overwrite option in the request to \
                         true.";
             return Err(AwsError::new(ExceptionName::ParameterAlreadyExists, text).into());
         }
+        old.iter().try_for_each(|row| self.check_oldest_unlabelled(row))?;
         let before = old.as_ref().map(|row| &row.document);
         let kind = request
             .r#type
@@ -121,9 +123,43 @@ impl Apply<'_> {
         }))
     }
 
+    fn parameter_named(&self, name: &str) -> Option<&Arc<ParameterRow>> {
+        if self.schema < SCHEMA_KEPT_DATA {
+            return self.state.parameter(self.scope, name);
+        }
+        self.state.find_parameter(self.scope, name)
+    }
+
+    /// A new version must not push out a version that has a label.
+    fn check_oldest_unlabelled(&self, latest: &ParameterRow) -> Result<(), AwsError> {
+        let oldest = (latest.version + 1).saturating_sub(PARAMETER_VERSIONS_MAX);
+        let row = self.state.past_parameters.get(&(latest.key.clone(), oldest));
+        if row.is_none_or(|row| row.0.document.labels.is_empty()) {
+            return Ok(());
+        }
+        let text = format!(
+            "Version {oldest}, the oldest version, can't be deleted because it has a label associated with it. Move the \
+             label to another version of the parameter, and try again."
+        );
+        Err(AwsError::new(ExceptionName::Own("ParameterMaxVersionLimitExceeded"), text))
+    }
+
+    /// Replaces the labels of a stored version of a parameter.
+    pub fn set_parameter_labels(&mut self, mut version: ParameterRow, labels: Vec<String>) {
+        Arc::make_mut(&mut version.document).labels = labels;
+        if self.state.parameters.get(&version.key).is_some_and(|latest| latest.version == version.version) {
+            self.state.parameters.put(Arc::new(version));
+        } else {
+            self.state.past_parameters.put(Arc::new(PastParameterRow(version)));
+        }
+    }
+
     fn remove_parameter(&mut self, name: &str) -> Result<(), AwsError> {
         let reference = Reference::parse(name, self.scope)?;
-        let rows = reference.names.iter().find_map(|name| self.state.parameter(self.scope, name));
+        if let Some(label) = &reference.label {
+            return Err(requests::no_version(label, &reference.names[0]));
+        }
+        let rows = reference.names.iter().find_map(|name| self.parameter_named(name));
         let key = rows.ok_or_else(|| requests::not_found(name))?.key.clone();
         let past: Vec<_> = self.state.past_parameters(&key).map(|row| row.version).collect();
         for version in past {
@@ -149,8 +185,7 @@ impl Apply<'_> {
             return Ok(Outcome::Done);
         }
         let name = requests::tagged(kind, id)?;
-        let mut row =
-            Arc::unwrap_or_clone(self.state.parameter(self.scope, name).cloned().ok_or_else(requests::no_resource)?);
+        let mut row = Arc::unwrap_or_clone(self.parameter_named(name).cloned().ok_or_else(requests::no_resource)?);
         edit(&mut row.tags)?;
         self.state.parameters.put(Arc::new(row));
         Ok(Outcome::Done)

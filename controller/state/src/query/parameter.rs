@@ -29,6 +29,17 @@ impl State {
         self.parameters.get(&ParameterKey { scope: self.scope_id(scope)?, name: name.into() })
     }
 
+    /// Like [`Self::parameter`], but `x` and `/x` find each other. Earlier releases could store both, so the exact name comes first.
+    #[must_use]
+    pub fn find_parameter(&self, scope: &Scope, name: &str) -> Option<&Arc<ParameterRow>> {
+        self.parameter(scope, name).or_else(|| self.parameter(scope, &requests::other_spelling(name)?))
+    }
+
+    /// All versions of a parameter that are kept, oldest first.
+    pub fn parameter_versions<'s>(&'s self, latest: &'s ParameterRow) -> impl Iterator<Item = &'s ParameterRow> {
+        self.past_parameters(&latest.key).chain([latest])
+    }
+
     /// The parameters of a region and account by name, from after a name on.
     pub fn parameters<'s>(
         &'s self,
@@ -66,8 +77,14 @@ impl<'a> Query<'a> {
     /// `ParameterNotFound`, `ParameterVersionNotFound`; `ValidationException` for what is no name.
     pub fn parameter_version(&self, text: &str) -> Result<(&'a ParameterRow, Reference), AwsError> {
         let reference = Reference::parse(text, self.scope)?;
-        let found = reference.names.iter().find_map(|name| self.state.parameter(self.scope, name));
+        reference.names.iter().try_for_each(|name| requests::check_qualified(name))?;
+        let found = reference.names.iter().find_map(|name| self.state.find_parameter(self.scope, name));
         let latest = found.ok_or_else(|| requests::not_found(text))?;
+        if let Some(label) = &reference.label {
+            let labelled = self.state.parameter_versions(latest).find(|row| row.document.labels.contains(label));
+            let row = labelled.ok_or_else(|| requests::no_version(label, &latest.key.name))?;
+            return Ok((row, reference));
+        }
         let row = match reference.version {
             None => Some(&**latest),
             Some(version) if version == latest.version => Some(&**latest),
@@ -115,8 +132,8 @@ impl<'a> Query<'a> {
             return Ok(ssm::GetParameterResult { parameter: Some(parameter) });
         }
         let (row, reference) = self.parameter_version(request.name.as_deref().unwrap_or_default())?;
-        let selector = reference.selector;
-        let parameter = ssm::Parameter { selector, ..self.render_parameter(row, request.with_decryption(), open)? };
+        let parameter = self.render_parameter(row, request.with_decryption(), open)?;
+        let parameter = as_referenced(parameter, reference);
         Ok(ssm::GetParameterResult { parameter: Some(parameter) })
     }
 
@@ -133,9 +150,9 @@ impl<'a> Query<'a> {
         let mut result = ssm::GetParametersResult::default();
         for name in &request.names {
             match self.parameter_version(name) {
-                Ok((row, Reference { selector, .. })) => {
+                Ok((row, reference)) => {
                     let parameter = self.render_parameter(row, request.with_decryption(), open)?;
-                    result.parameters.push(ssm::Parameter { selector, ..parameter });
+                    result.parameters.push(as_referenced(parameter, reference));
                 }
                 Err(_) => match self.public_parameter(name) {
                     Some(parameter) => result.parameters.push(parameter),
@@ -162,7 +179,7 @@ impl<'a> Query<'a> {
         let mut filters = request.clone();
         let asked = (filters.next_token.take(), filters.max_results.take());
         let page = page("GetParametersByPath", &filters, asked, BY_PATH_PAGE)?;
-        let wanted = Filter::all(&request.parameter_filters, &["Type", "KeyId"])?;
+        let wanted = Filter::all(&request.parameter_filters, &["Type", "KeyId", "Label"])?;
         if path.starts_with(PUBLIC_PATH) {
             let takes_strings = wanted.iter().all(|filter| filter.key == "Type" && filter.fits("String"));
             let published = self.state.ask(|service| service.public_parameters(self.scope, path)).into_iter().flatten();
@@ -175,8 +192,8 @@ impl<'a> Query<'a> {
             return Ok(ssm::GetParametersByPathResult { parameters, next_token });
         }
         let rows = self.parameters_after(page.after.as_deref());
-        let rows = rows
-            .filter(|row| is_under(&row.key.name, path, request.recursive()) && wanted.iter().all(|f| f.takes(row)));
+        let rows = rows.filter(|row| is_under(&row.key.name, path, request.recursive()));
+        let rows = rows.filter_map(|row| self.matching_version(row, &wanted));
         let (rows, next_token) = page.cut(rows, |row| row.key.name.to_string());
         let parameters = rows.into_iter().map(|row| self.render_parameter(row, request.with_decryption(), open));
         Ok(ssm::GetParametersByPathResult { parameters: parameters.collect::<Result<_, _>>()?, next_token })
@@ -195,9 +212,9 @@ impl<'a> Query<'a> {
         let asked = (filters.next_token.take(), filters.max_results.take());
         let page = page("GetParameterHistory", &filters, asked, PAGE)?;
         let name = request.name.as_deref().unwrap_or_default();
-        let latest = self.state.parameter(self.scope, name).ok_or_else(|| requests::not_found(name))?;
+        let latest = self.state.find_parameter(self.scope, name).ok_or_else(|| requests::not_found(name))?;
         let after: u64 = page.after.as_deref().and_then(|after| after.parse().ok()).unwrap_or_default();
-        let rows = self.state.past_parameters(&latest.key).chain([&**latest]).filter(|row| row.version > after);
+        let rows = self.state.parameter_versions(latest).filter(|row| row.version > after);
         let (rows, next_token) = page.cut(rows, |row| row.version.to_string());
         let render = |row: &ParameterRow| {
             let value = Some(open(row, request.with_decryption())?);
@@ -226,7 +243,7 @@ impl<'a> Query<'a> {
         let given: Vec<_> = request.parameter_filters.iter().cloned().chain(old).collect();
         let wanted = Filter::all(&given, &["Name", "Type", "KeyId", "Path", "Tier", "DataType", "Label"])?;
         let rows = self.parameters_after(page.after.as_deref());
-        let rows = rows.filter(|row| !request.shared() && wanted.iter().all(|filter| filter.takes(row)));
+        let rows = rows.filter(|row| !request.shared() && self.matching_version(row, &wanted).is_some());
         let (rows, next_token) = page.cut(rows, |row| row.key.name.to_string());
         let parameters = rows.into_iter().map(|row| self.render_metadata(row)).collect();
         Ok(ssm::DescribeParametersResult { parameters, next_token })
@@ -245,8 +262,17 @@ impl<'a> Query<'a> {
             return Ok(ssm::ListTagsForResourceResult { tag_list });
         }
         let name = requests::tagged(request.resource_type(), request.resource_id.as_ref())?;
-        let row = self.state.parameter(self.scope, name).ok_or_else(requests::no_resource)?;
+        let row = self.state.find_parameter(self.scope, name).ok_or_else(requests::no_resource)?;
         Ok(ssm::ListTagsForResourceResult { tag_list: row.tags.clone() })
+    }
+
+    /// The version that passes all filters. Only a filter for a label looks at earlier versions.
+    fn matching_version(&self, latest: &'a ParameterRow, filters: &[Filter<'_>]) -> Option<&'a ParameterRow> {
+        let passes = |row: &ParameterRow| filters.iter().all(|filter| filter.takes(row));
+        if filters.iter().any(|filter| filter.key == "Label") {
+            return self.state.parameter_versions(latest).find(|row| passes(row));
+        }
+        passes(latest).then_some(latest)
     }
 
     fn parameters_after(&self, after: Option<&str>) -> impl Iterator<Item = &'a Arc<ParameterRow>> + use<'a> {
@@ -286,10 +312,18 @@ impl<'a> Query<'a> {
     }
 }
 
+/// A response repeats the request's selector, and its spelling of the name.
+fn as_referenced(mut parameter: ssm::Parameter, reference: Reference) -> ssm::Parameter {
+    if let [name] = reference.names.as_slice() {
+        parameter.name = Some(name.clone());
+    }
+    ssm::Parameter { selector: reference.selector, ..parameter }
+}
+
 /// Whether a name is below a path: right below it, or anywhere.
 fn is_under(name: &str, path: &str, recursive: bool) -> bool {
     let rest = name.strip_prefix(path.trim_end_matches('/')).and_then(|rest| rest.strip_prefix('/'));
-    rest.is_some_and(|rest| recursive || !rest.contains('/'))
+    rest.map_or(path == "/", |rest| recursive || !rest.contains('/'))
 }
 
 /// A filter that was understood.
@@ -340,7 +374,10 @@ impl<'a> Filter<'a> {
         match self.key {
             "Path" => self.values.iter().any(|path| is_under(name, path, self.option == "Recursive")),
             // With or without the slash that it begins with.
-            "Name" => self.fits(name) || name.strip_prefix('/').is_some_and(|name| self.fits(name)),
+            "Name" => {
+                self.fits(name) || self.fits(&name.strip_prefix('/').map_or_else(|| format!("/{name}"), str::to_owned))
+            }
+            "Label" => document.labels.iter().any(|label| self.fits(label)),
             "Type" => document.r#type.and_then(ParameterType::spelling).is_some_and(|kind| self.fits(kind)),
             "Tier" => document.tier.and_then(ParameterTier::spelling).is_some_and(|tier| self.fits(tier)),
             "KeyId" => document.key_id.as_deref().is_some_and(|key| self.fits(key)),

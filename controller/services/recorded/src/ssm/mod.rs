@@ -1,6 +1,7 @@
-//! Systems Manager's documents and associations. No command is run. The Parameter Store is part of the state itself.
+//! Systems Manager's documents, associations and labels. No command is run. The Parameter Store is part of the state itself.
 
 mod documents;
+mod labels;
 mod resource_types;
 
 use drydock_kit::table::template::{items, text};
@@ -46,7 +47,7 @@ pub(super) const TABLE: Table = Table {
     name: "ssm",
     title: "Systems Manager",
     endpoint: Endpoint::SHARED,
-    kinds: &[DOCUMENT, ASSOCIATION],
+    kinds: &[DOCUMENT, ASSOCIATION, labels::LABEL],
     operations: &[
         Operation::added("CreateDocument", Does::Create, DOCUMENT.name, ONE_DOCUMENT)
             .screened(documents::screen)
@@ -80,6 +81,12 @@ pub(super) const TABLE: Table = Table {
             .prepared(|records, request| flatten_filters(records, request, &["Name", "AssociationName"]))
             .by(&[By::Is("Name", "Name"), By::Is("AssociationName", "AssociationName")]),
         Operation::added("DeleteAssociation", Does::Delete, ASSOCIATION.name, "{}").since(SCHEMA_KEPT_DATA, None),
+        Operation::added("LabelParameterVersion", Does::Apply(labels::attach), labels::LABEL.name, "")
+            .screened(labels::screen)
+            .since(SCHEMA_KEPT_DATA, None),
+        Operation::added("UnlabelParameterVersion", Does::Apply(labels::detach), labels::LABEL.name, "")
+            .screened(labels::screen)
+            .since(SCHEMA_KEPT_DATA, None),
     ],
     tagging: Tagging { arn: "", pair: Some(("Key", "Value")), keys: "", missing: Kind::PLAIN.missing },
     pages: Pages { size: "MaxResults", from: "NextToken", next: "NextToken" },
