@@ -106,7 +106,7 @@ SERVICES = {
         "BatchGetDeploymentGroups TagResource UntagResource ListTagsForResource",
         "deployment": "CreateDeployment GetDeployment ListDeployments StopDeployment ContinueDeployment "
         "GetDeploymentTarget ListDeploymentTargets PutLifecycleEventHookExecutionStatus "
-        "BatchGetDeployments BatchGetDeploymentTargets",
+        "BatchGetDeployments BatchGetDeploymentTargets GetApplicationRevision BatchGetApplicationRevisions ListApplicationRevisions",
     }},
     "lambda": {"title": "Lambda", "model": ("lambda", "2015-03-31"), "rpcs": "Lambda", "operations": {
         "function": "CreateFunction GetFunction DeleteFunction GetFunctionConfiguration ListFunctions UpdateFunctionCode "
