@@ -3,7 +3,7 @@
 use drydock_kit::{Apply, AwsError, Query, refused};
 
 use crate::for_tasks::rules_changed;
-use crate::groups::{adopt, check_changeable, group};
+use crate::groups::{adopt, check_changeable, group, malformed_id};
 use crate::lists::{arn, ask, find, one};
 use crate::permissions::{checked, is_same, put_rule, remove_rule, rules, rules_of, shown, wished};
 use crate::proto::ec2::{
@@ -210,6 +210,12 @@ pub(super) fn describe_security_group_rules(
     query: &Query<'_>,
     request: &DescribeSecurityGroupRulesRequest,
 ) -> Result<DescribeSecurityGroupRulesResult, AwsError> {
+    // Unlike other filters, this one validates its values.
+    let mut group_ids =
+        request.filters.iter().filter(|filter| filter.name() == "group-id").flat_map(|filter| &filter.values);
+    if let Some(id) = group_ids.find(|id| !id.starts_with("sg-") && !id.contains(['*', '?'])) {
+        return Err(malformed_id(id));
+    }
     let all = rules(query.state, query.scope);
     let (security_group_rules, next_token) =
         find(query, all, ask!(request, security_group_rule_ids, "SecurityGroupRuleIds"))?;

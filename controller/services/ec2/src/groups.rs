@@ -131,9 +131,13 @@ pub(crate) fn group(state: &State, scope: &Scope, id: &str, name: &str) -> Resul
     bare_groups(state, scope).into_iter().find(is_it).ok_or_else(unknown)
 }
 
+pub(super) fn malformed_id(id: &str) -> AwsError {
+    refused("InvalidGroupId.Malformed", format!("Invalid id: \"{id}\" (expecting \"sg-...\")"))
+}
+
 fn check_ids(ids: &[&str]) -> Result<(), AwsError> {
     match ids.iter().find(|id| !id.is_empty() && !is_security_group(id)) {
-        Some(id) => Err(refused("InvalidGroupId.Malformed", format!("Invalid id: \"{id}\" (expecting \"sg-...\")"))),
+        Some(id) => Err(malformed_id(id)),
         None => Ok(()),
     }
 }

@@ -1,16 +1,17 @@
-//! The leader's step before a listener or a rule enters the log: it compiles regular expressions, and drops client secrets.
+//! The leader's step before a write enters the log: it compiles regular expressions, drops client secrets, and checks stickiness.
 
 use drydock_kit::{AwsError, Query, SCHEMA_KEPT_DATA, convert};
 use drydock_proto::Operation as _;
 use drydock_proto::elasticloadbalancingv2::{
-    Action, CreateListenerInput, CreateRuleInput, ModifyListenerInput, ModifyRuleInput, RuleCondition, RuleTransform,
+    Action, CreateListenerInput, CreateRuleInput, ModifyListenerInput, ModifyRuleInput,
+    ModifyTargetGroupAttributesInput, RuleCondition, RuleTransform,
 };
 use prost::Message;
 use regex::bytes::RegexBuilder;
 
 use crate::actions::lacks;
 use crate::refusals::invalid;
-use crate::{conditions, expressions};
+use crate::{conditions, expressions, target_group_attributes};
 
 /// Bytes of a compiled expression. A larger expression is refused.
 const COMPILED_BYTES_MAX: usize = 256 * 1_024;
@@ -35,6 +36,9 @@ pub(crate) const WRITES: &[(&str, Screen)] = &[
             check_syntax(&request.conditions, &request.transforms)?;
             drop_secrets(&mut request.actions)
         })
+    }),
+    (ModifyTargetGroupAttributesInput::PATH, |query, bytes| {
+        edit(bytes, |request: &mut ModifyTargetGroupAttributesInput| target_group_attributes::screen(query, request))
     }),
 ];
 

@@ -3,9 +3,10 @@
 use drydock_kit::{Apply, AwsError, Query, Scope, State};
 use drydock_proto::elasticloadbalancingv2::{
     DescribeTargetGroupAttributesInput, DescribeTargetGroupAttributesOutput, ModifyTargetGroupAttributesInput,
-    ModifyTargetGroupAttributesOutput, ProtocolEnum, TargetGroup, TargetGroupAttribute, TargetTypeEnum,
+    ModifyTargetGroupAttributesOutput, ProtocolEnum, Rule, TargetGroup, TargetGroupAttribute, TargetTypeEnum,
 };
 use drydock_proto::json::WireEnum as _;
+use drydock_state::balancing::arns::rules_in;
 use drydock_state::balancing::groups::{DEFAULT_DELAY, DELAY, group_changed};
 use drydock_state::command::SCHEMA_STRICTER;
 
@@ -171,6 +172,31 @@ pub(super) fn describe_target_group_attributes(
 ) -> Result<DescribeTargetGroupAttributesOutput, AwsError> {
     let of = target_group(query.state, query.scope, request.target_group_arn())?;
     Ok(DescribeTargetGroupAttributesOutput { attributes: attributes_of(query.state, query.scope, &of) })
+}
+
+/// Behind a rule that splits traffic, targets can become sticky only if the rule's groups are. A group that is already sticky passes,
+/// because clients send all attributes again when one of them changes.
+pub(super) fn screen(query: &Query<'_>, request: &ModifyTargetGroupAttributesInput) -> Result<(), AwsError> {
+    if value(&request.attributes, STICKY) != "true" {
+        return Ok(());
+    }
+    let group = target_group(query.state, query.scope, request.target_group_arn())?;
+    if !is_http(&group) || is_sticky(query.state, query.scope, &group) {
+        return Ok(());
+    }
+    let rules =
+        group.load_balancer_arns.iter().flat_map(|arn| query.state.documents::<Rule>(query.scope, &rules_in(arn)));
+    let is_split = rules.flat_map(|rule| rule.actions).filter_map(|action| action.forward_config).any(|forward| {
+        forward.target_groups.len() > 1
+            && forward.target_groups.iter().any(|share| share.target_group_arn == group.target_group_arn)
+            && forward.target_group_stickiness_config.is_none_or(|stickiness| !stickiness.enabled())
+    });
+    if is_split {
+        return Err(unfit(
+            "You must enable group stickiness on a rule before you enable target stickiness on one of its target groups",
+        ));
+    }
+    Ok(())
 }
 
 pub(super) fn modify_target_group_attributes(
