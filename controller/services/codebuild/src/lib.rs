@@ -2,6 +2,7 @@
 //! task's runner reads the buildspec, so nothing here parses YAML or touches a source.
 
 mod builds;
+mod lists;
 mod settings;
 mod steps;
 mod table;

@@ -10,7 +10,7 @@ use drydock_kit::{AwsError, Protocol, SCHEMA_KEPT_DATA};
 use serde_json::{Value, json};
 
 use crate::settings::PIPELINE;
-use crate::{INVALID, LIMIT, MISSING, builds, invalid};
+use crate::{INVALID, LIMIT, MISSING, builds, invalid, lists};
 
 pub(crate) const PROJECT: &str = "project";
 const WEBHOOK: &str = "webhook";
@@ -86,7 +86,12 @@ pub(crate) static TABLE: Table = Table {
         ),
         Operation::added("DeleteProject", Does::Forget, PROJECT, "{}").then(builds::project_deleted),
         Operation::new("BatchGetProjects", Does::Answer(get_projects), PROJECT, "{}"),
-        Operation::new("ListProjects", Does::List, PROJECT, r#"{ "projects": ["{name}"] }"#),
+        Operation::new(
+            "ListProjects",
+            Does::Answer(|records, given| lists::sorted(records, given, PROJECT, "projects", "name")),
+            PROJECT,
+            "{}",
+        ),
         Operation::added("StartBuild", Does::Apply(builds::start), PROJECT, "{}")
             .extended(&[(PIPELINE, Value::is_object)]),
         Operation::added("StopBuild", Does::Apply(builds::stop), PROJECT, "{}"),
@@ -102,7 +107,12 @@ pub(crate) static TABLE: Table = Table {
             .since(SCHEMA_KEPT_DATA, None),
         Operation::added("DeleteReportGroup", Does::Forget, REPORT_GROUP, "{}").since(SCHEMA_KEPT_DATA, None),
         Operation::new("BatchGetReportGroups", Does::Answer(get_report_groups), REPORT_GROUP, "{}"),
-        Operation::new("ListReportGroups", Does::List, REPORT_GROUP, r#"{ "reportGroups": ["{arn}"] }"#),
+        Operation::new(
+            "ListReportGroups",
+            Does::Answer(|records, given| lists::sorted(records, given, REPORT_GROUP, "reportGroups", "arn")),
+            REPORT_GROUP,
+            "{}",
+        ),
         Operation::added("ImportSourceCredentials", Does::Put, CREDENTIALS, r#"{ "arn": "{arn}" }"#)
             .since(SCHEMA_KEPT_DATA, None)
             .forgets(&["token", "username"])

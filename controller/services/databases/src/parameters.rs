@@ -145,7 +145,12 @@ pub(crate) fn describe(group: &Resource, records: &Records<'_>, given: &Members)
     } else {
         group.get(records.state, records.scope, given)?
     };
-    let found: Vec<_> = items(&row, "Parameters").filter(|_| matches!(text(given, "Source"), "" | "user")).collect();
+    let mut found: Vec<_> =
+        items(&row, "Parameters").filter(|_| matches!(text(given, "Source"), "" | "user")).collect();
+    for filter in items(given, "Filters").filter(|filter| text(filter, "Name") == "parameter-name") {
+        let names = drydock_kit::table::rows::items(filter, "Values");
+        found.retain(|parameter| names.iter().any(|name| name == text(parameter, "ParameterName")));
+    }
     Ok(set(json!({ "Parameters": found })))
 }
 

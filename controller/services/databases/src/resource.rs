@@ -62,6 +62,10 @@ pub(crate) fn identifier(given: &str) -> String {
     given.splitn(7, ':').nth(6).unwrap_or(given).to_lowercase()
 }
 
+pub(crate) fn unrecognized_filter(name: &str) -> AwsError {
+    invalid(format!("Unrecognized filter name: {name:.255}"))
+}
+
 /// Refuses an identifier that can't be part of a host name.
 pub(crate) fn check_identifier(field: &str, id: &str, max: usize) -> Result<(), AwsError> {
     let is_word = |word: &str| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphanumeric());
@@ -242,7 +246,16 @@ impl Resource {
     /// The response to a Describe operation.
     pub(crate) fn list(&self, records: &Records<'_>, given: &Members, by: &'static [By]) -> Answered {
         let operation = Operation::new("", Does::List, self.kind, r#"{ "all": ["{*}"] }"#).by(by);
-        let mut response = reads::answer(records, &operation, given)?;
+        let mut request = given.clone();
+        for filter in request.get_mut("Filters").and_then(Value::as_array_mut).into_iter().flatten() {
+            if !by.iter().any(|known| matches!(known, By::Filter(name, _) if filter["Name"] == *name)) {
+                return Err(unrecognized_filter(&drydock_kit::resources::text(&filter["Name"])));
+            }
+            // A filter takes ARNs as well as identifiers.
+            let identifiers: Value = texts(filter.get("Values")).into_iter().map(identifier).collect();
+            filter["Values"] = identifiers;
+        }
+        let mut response = reads::answer(records, &operation, &request)?;
         let mut all = response.remove("all").unwrap_or_default();
         for row in all.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut) {
             (self.show)(records, row);

@@ -108,7 +108,8 @@ pub(super) const TABLE: Table = Table {
             .since(SCHEMA_KEPT_DATA, None),
         Operation::new("CreateMountTarget", Does::Create, MOUNT_TARGET, WHOLE),
         Operation::new("DescribeMountTargets", Does::List, MOUNT_TARGET, r#"{ "MountTargets": ["{*}"] }"#)
-            .by(&[By::Named("MountTargetId", "MountTargetId"), By::Is("FileSystemId", "FileSystemId")]),
+            .by(&[By::Named("MountTargetId", "MountTargetId"), By::Is("FileSystemId", "FileSystemId")])
+            .prepared(follow_access_point),
         Operation::new("DescribeMountTargetSecurityGroups", Does::Get, MOUNT_TARGET, GROUPS),
         Operation::new("ModifyMountTargetSecurityGroups", Does::Change, MOUNT_TARGET, "{}"),
         Operation::new("DeleteMountTarget", Does::Delete, MOUNT_TARGET, "{}"),
@@ -187,5 +188,14 @@ fn in_subnet(records: &Records<'_>, members: &mut Members) -> Result<(), AwsErro
         members.entry("IpAddress").or_insert_with(|| json!(address.to_string()));
     }
     members.entry("SecurityGroups").or_insert_with(|| json!([group]));
+    Ok(())
+}
+
+/// An access point stands for its file system.
+fn follow_access_point(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+    if given.contains_key("AccessPointId") {
+        let (_, access_point) = records.named(records.kind(ACCESS_POINT), given)?;
+        given.insert("FileSystemId".to_owned(), json!(text(&access_point.members, "FileSystemId")));
+    }
     Ok(())
 }

@@ -22,6 +22,7 @@ pub(super) fn instances(records: &Records<'_>, given: &Members) -> Answered {
             By::Filter("db-instance-id", INSTANCE.id),
             By::Filter("db-cluster-id", CLUSTER.id),
             By::Filter("dbi-resource-id", "DbiResourceId"),
+            By::Filter("domain", "Domain"),
             By::Filter("engine", "Engine"),
         ],
     )
@@ -35,6 +36,8 @@ pub(super) fn clusters(records: &Records<'_>, given: &Members) -> Answered {
             By::Named(CLUSTER.id, CLUSTER.id),
             By::Filter("db-cluster-id", CLUSTER.id),
             By::Filter("db-cluster-resource-id", "DbClusterResourceId"),
+            By::Filter("clone-group-id", "CloneGroupId"),
+            By::Filter("domain", "Domain"),
             By::Filter("engine", "Engine"),
         ],
     )
@@ -48,12 +51,42 @@ pub(super) fn global_clusters(_: &Records<'_>, _: &Members) -> Answered {
 const BY_TYPE: By = By::Is("SnapshotType", "SnapshotType");
 
 pub(super) fn snapshots(records: &Records<'_>, given: &Members) -> Answered {
-    SNAPSHOT.list(records, given, &[By::Named(SNAPSHOT.id, SNAPSHOT.id), By::Is(INSTANCE.id, INSTANCE.id), BY_TYPE])
+    SNAPSHOT.list(
+        records,
+        given,
+        &[
+            By::Named(SNAPSHOT.id, SNAPSHOT.id),
+            By::Is(INSTANCE.id, INSTANCE.id),
+            By::Is("DbiResourceId", "DbiResourceId"),
+            BY_TYPE,
+            By::Filter("db-instance-id", INSTANCE.id),
+            By::Filter("db-snapshot-id", SNAPSHOT.id),
+            By::Filter("dbi-resource-id", "DbiResourceId"),
+            By::Filter("snapshot-type", "SnapshotType"),
+            By::Filter("engine", "Engine"),
+        ],
+    )
 }
 
 pub(super) fn cluster_snapshots(records: &Records<'_>, given: &Members) -> Answered {
-    let by = &[By::Named(CLUSTER_SNAPSHOT.id, CLUSTER_SNAPSHOT.id), By::Is(CLUSTER.id, CLUSTER.id), BY_TYPE];
-    CLUSTER_SNAPSHOT.list(records, given, by)
+    let by = &[
+        By::Named(CLUSTER_SNAPSHOT.id, CLUSTER_SNAPSHOT.id),
+        By::Is(CLUSTER.id, CLUSTER.id),
+        BY_TYPE,
+        By::Filter("db-cluster-id", CLUSTER.id),
+        By::Filter("db-cluster-snapshot-id", CLUSTER_SNAPSHOT.id),
+        By::Filter("snapshot-type", "SnapshotType"),
+        By::Filter("engine", "Engine"),
+    ];
+    let mut request = given.clone();
+    // A snapshot doesn't store the resource id of its cluster. An unknown id is no cluster's name either, and so finds nothing.
+    if let Some(resource_id) = given.get("DbClusterResourceId") {
+        let cluster =
+            CLUSTER.all(records.state, records.scope).find(|row| row.get("DbClusterResourceId") == Some(resource_id));
+        let name = cluster.and_then(|mut row| row.remove(CLUSTER.id));
+        request.insert(CLUSTER.id.to_owned(), name.unwrap_or_else(|| resource_id.clone()));
+    }
+    CLUSTER_SNAPSHOT.list(records, &request, by)
 }
 
 fn show_status(resource: &Resource, records: &Records<'_>, row: &mut Members, workload: &Workload) {

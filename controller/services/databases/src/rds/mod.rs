@@ -257,8 +257,11 @@ pub(crate) const TABLE: Table = Table {
             "",
         ),
         Operation::added("CreateOptionGroup", Does::Create, OPTIONS.kind, r#"{ "OptionGroup": "{*}" }"#),
-        Operation::new("DescribeOptionGroups", Does::List, OPTIONS.kind, r#"{ "OptionGroupsList": ["{*}"] }"#)
-            .by(&[By::Named(OPTIONS.id, OPTIONS.id)]),
+        Operation::new("DescribeOptionGroups", Does::List, OPTIONS.kind, r#"{ "OptionGroupsList": ["{*}"] }"#).by(&[
+            By::Named(OPTIONS.id, OPTIONS.id),
+            By::Is("EngineName", "EngineName"),
+            By::Is("MajorEngineVersion", "MajorEngineVersion"),
+        ]),
         Operation::added("DeleteOptionGroup", atomic!(parameters::delete, OPTIONS, INSTANCE), OPTIONS.kind, ""),
         Operation::added("ModifyOptionGroup", atomic!(offers::modify_options), OPTIONS.kind, ""),
         Operation::new("DescribeDBEngineVersions", Does::Answer(offers::versions), INSTANCE.kind, ""),

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::OPTIONS;
 use crate::engines::{Engine, VERSIONS};
-use crate::resource::is_on;
+use crate::resource::{is_on, unrecognized_filter};
 
 /// The classes that are listed unless a request names one. Every class works.
 const CLASSES: &[&str] = &[
@@ -46,7 +46,24 @@ fn matching(given: &Members) -> Vec<Members> {
 }
 
 pub(super) fn versions(_: &Records<'_>, given: &Members) -> Answered {
-    Ok(set(json!({ "DBEngineVersions": matching(given) })))
+    let mut versions = matching(given);
+    for filter in items(given, "Filters") {
+        let field = match text(filter, "Name") {
+            "db-parameter-group-family" => Some("DBParameterGroupFamily"),
+            "engine" => Some("Engine"),
+            "engine-version" => Some("EngineVersion"),
+            "status" => Some("Status"),
+            // Every version has the same mode.
+            "engine-mode" => None,
+            name => return Err(unrecognized_filter(name)),
+        };
+        let wanted = texts(filter.get("Values"));
+        versions.retain(|version| {
+            let actual = field.map_or("provisioned", |field| text(version, field));
+            wanted.contains(&actual)
+        });
+    }
+    Ok(set(json!({ "DBEngineVersions": versions })))
 }
 
 pub(super) fn orderable(_: &Records<'_>, given: &Members) -> Answered {

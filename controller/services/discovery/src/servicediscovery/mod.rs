@@ -110,11 +110,14 @@ pub(crate) const TABLE: Table = Table {
             .within("Namespace")
             .prepared(services::keep_zone),
         Operation::new("GetNamespace", Does::Get, NAMESPACE, r#"{ "Namespace": "{*}" }"#),
-        Operation::new("ListNamespaces", Does::List, NAMESPACE, r#"{ "Namespaces": ["{*}"] }"#).by(&[
-            By::Filter("TYPE", "Type"),
-            By::Filter("NAME", "Name"),
-            By::Filter("HTTP_NAME", "Properties.HttpProperties.HttpName"),
-        ]),
+        Operation::new("ListNamespaces", Does::List, NAMESPACE, r#"{ "Namespaces": ["{*}"] }"#)
+            .by(&[
+                By::Filter("TYPE", "Type"),
+                By::Filter("NAME", "Name"),
+                By::Filter("HTTP_NAME", "Properties.HttpProperties.HttpName"),
+                services::BY_OWNER,
+            ])
+            .prepared(services::name_owner),
         Operation::new("DeleteNamespace", Does::Delete, NAMESPACE, r#"{ "OperationId": "delete-{Id}" }"#)
             .prepared(services::check_unused),
         Operation::new("GetOperation", Does::Answer(operations::get), "", "{}"),
@@ -122,7 +125,7 @@ pub(crate) const TABLE: Table = Table {
         Operation::new("CreateService", Does::Decide(services::create), SERVICE, ONE_SERVICE)
             .formerly(Some(Does::Create)),
         Operation::new("GetService", Does::Answer(services::get), SERVICE, "{}"),
-        Operation::new("ListServices", Does::Answer(services::list), SERVICE, "{}"),
+        Operation::new("ListServices", Does::Answer(services::list), SERVICE, "{}").prepared(services::name_owner),
         Operation::new("UpdateService", Does::Change, SERVICE, UPDATED)
             .within("Service")
             .prepared(services::check_update),

@@ -124,10 +124,22 @@ pub(super) fn get(records: &Records<'_>, given: &Members) -> Answered {
     Ok(object(json!({ "Service": service })))
 }
 
+pub(super) const BY_OWNER: By = By::Filter("RESOURCE_OWNER", "ResourceOwner");
+
+/// Puts the account's id in place of `SELF` for [`BY_OWNER`]. No other account shares anything.
+pub(super) fn name_owner(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+    for filter in given.get_mut("Filters").and_then(Value::as_array_mut).into_iter().flatten() {
+        if filter["Name"] == "RESOURCE_OWNER" && texts(filter.get("Values")).contains(&"SELF") {
+            filter["Values"] = json!([records.scope.account]);
+        }
+    }
+    Ok(())
+}
+
 /// ListServices, with the number of instances of each.
 pub(super) fn list(records: &Records<'_>, given: &Members) -> Answered {
     const PLAIN: Operation = Operation::new("ListServices", Does::List, SERVICE, r#"{ "Services": ["{*}"] }"#)
-        .by(&[By::Filter("NAMESPACE_ID", "NamespaceId")]);
+        .by(&[By::Filter("NAMESPACE_ID", "NamespaceId"), BY_OWNER]);
     let mut response = reads::answer(records, &PLAIN, given)?;
     let services = response.get_mut("Services").and_then(Value::as_array_mut).into_iter().flatten();
     services.for_each(|service| count_instances(records, service));

@@ -1,5 +1,6 @@
-//! The lists that span groups: their tags and their notifications.
+//! The lists that span groups: their tags, their notifications and their scheduled actions.
 
+use drydock_kit::AwsError;
 use drydock_kit::table::rows::set;
 use drydock_kit::table::template::{items, text, texts};
 use drydock_kit::table::{Answered, Members, Records};
@@ -7,6 +8,13 @@ use serde_json::json;
 
 use super::NOTIFICATION;
 use super::fleet::Group;
+
+pub(super) fn ignore_times_beside_names(_: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+    if !texts(given.get("ScheduledActionNames")).is_empty() {
+        given.retain(|field, _| field != "StartTime" && field != "EndTime");
+    }
+    Ok(())
+}
 
 pub(super) fn describe_notifications(records: &Records<'_>, given: &Members) -> Answered {
     let wanted = texts(given.get("AutoScalingGroupNames"));

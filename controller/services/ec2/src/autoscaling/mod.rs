@@ -164,7 +164,13 @@ pub(super) const TABLE: Table = Table {
         Operation::new("DeletePolicy", Does::Forget, POLICY, "{}"),
         Operation::new("PutScheduledUpdateGroupAction", Does::Put, ACTION, "{}"),
         Operation::new("DescribeScheduledActions", Does::List, ACTION, r#"{ "ScheduledUpdateGroupActions": ["{*}"] }"#)
-            .by(&[OF_GROUP, By::Is("ScheduledActionNames", "ScheduledActionName")]),
+            .by(&[
+                OF_GROUP,
+                By::Is("ScheduledActionNames", "ScheduledActionName"),
+                By::Since("StartTime", "StartTime"),
+                By::Until("EndTime", "StartTime"),
+            ])
+            .prepared(listings::ignore_times_beside_names),
         Operation::new("DeleteScheduledAction", Does::Delete, ACTION, "{}"),
         Operation::new("PutLifecycleHook", Does::Merge, HOOK, "{}"),
         Operation::new("DescribeLifecycleHooks", Does::List, HOOK, r#"{ "LifecycleHooks": ["{*}"] }"#)

@@ -141,9 +141,14 @@ pub(super) fn describe_key_pairs(records: &Records<'_>, given: &Members) -> Answ
         fields: &[
             (&["key-name"], |thing| thing.values("KeyName")),
             (&["key-pair-id"], |thing| thing.values("KeyPairId")),
+            (&["fingerprint"], |thing| thing.values("KeyFingerprint")),
         ],
     };
-    describe(records, listed(records, &KEY_PAIR), &LISTING, given)
+    let mut pairs = listed(records, &KEY_PAIR);
+    if given.get("IncludePublicKey") != Some(&Value::Bool(true)) {
+        pairs.iter_mut().for_each(|pair| drop(pair.members.remove("PublicKey")));
+    }
+    describe(records, pairs, &LISTING, given)
 }
 
 /// One that isn't there is no error.

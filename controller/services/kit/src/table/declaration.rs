@@ -335,6 +335,10 @@ pub enum By {
     Named(&'static str, &'static str),
     /// The request has a list `Filters` in which this name stands for the member.
     Filter(&'static str, &'static str),
+    /// Its time is that of the request, or later.
+    Since(&'static str, &'static str),
+    /// Its time is that of the request, or earlier.
+    Until(&'static str, &'static str),
     /// The request names what they belong to, which must be there.
     Owner,
 }

@@ -159,7 +159,17 @@ fn narrow(
             for filter in filters.filter(|filter| filter.get("Name").and_then(Value::as_str) == Some(name)) {
                 let values = texts(filter.get("Values")).into_iter().map(|one| (kind.canonical)(records, one));
                 let values: Vec<String> = values.collect();
-                found.retain(|record| values.contains(&text(record, member)));
+                let is_prefix = filter["Condition"] == "BEGINS_WITH";
+                found.retain(|record| {
+                    let actual = text(record, member);
+                    values.iter().any(|value| if is_prefix { actual.starts_with(value) } else { actual == *value })
+                });
+            }
+        }
+        By::Since(asked, member) | By::Until(asked, member) => {
+            if let Some(bound) = given.get(asked).and_then(Value::as_f64) {
+                let is_within = |time| if matches!(by, By::Since(..)) { time >= bound } else { time <= bound };
+                found.retain(|record| at(&record.members, member).and_then(Value::as_f64).is_none_or(is_within));
             }
         }
         By::Owner => {
