@@ -18,6 +18,7 @@ use drydock_state::service_connect::Namespace;
 /// Cloud Map and Route 53.
 pub static SERVICE: Service = Service {
     tables: &[&servicediscovery::TABLE, &route53::TABLE],
+    restrictions: &[&route53::restrictions::VPC_ID, &route53::restrictions::RECORD_SETS],
     timers: &[servicediscovery::SETTLING],
     integration: Some(&Discovery),
     resource_types: &[resource_types::TYPES],

@@ -2,6 +2,7 @@
 
 mod global;
 mod recorded;
+pub(crate) mod restrictions;
 mod zones;
 
 use std::collections::BTreeMap;
@@ -20,7 +21,8 @@ use crate::last;
 
 pub(crate) const ZONE: &str = "hosted zone";
 pub(crate) const RECORD: &str = "record set";
-/// Record sets of a page.
+/// Record sets of a page, by default and at most.
+const PAGE_DEFAULT: usize = 100;
 const PAGE_MAX: usize = 300;
 /// Record sets of a zone.
 const RECORDS_MAX: usize = 10_000;
@@ -78,13 +80,8 @@ pub(crate) const TABLE: Table = Table {
         SIGNING_KEY,
     ],
     operations: &[
-        Operation::new("CreateHostedZone", Does::Create, ZONE, CREATED).screened(zones::check_delegation_set),
-        Operation::new(
-            "GetHostedZone",
-            Does::Answer(|records, given| global::read(records, given, Does::Get, ZONE, ONE_ZONE)),
-            ZONE,
-            "",
-        ),
+        Operation::new("CreateHostedZone", Does::Create, ZONE, CREATED).screened(zones::check_creation),
+        Operation::new("GetHostedZone", Does::Answer(zones::get), ZONE, ""),
         Operation::new("ListHostedZones", Does::Answer(zones::list), ZONE, ""),
         Operation::new("ListHostedZonesByName", Does::Answer(zones::list_by_name), ZONE, ""),
         Operation::new("ListHostedZonesByVPC", Does::Answer(zones::list_by_vpc), ZONE, ""),
@@ -417,7 +414,7 @@ fn list_records(records: &Records<'_>, given: &Members) -> Answered {
         let start = place(&start.into_iter().map(|(name, value)| (name.to_owned(), value)).collect());
         sets.retain(|set| place(set) >= start);
     }
-    let size = text(given, "MaxItems").parse().unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX);
+    let size = text(given, "MaxItems").parse().unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
     let next = sets.get(size).cloned();
     sets.truncate(size);
     let mut answer = json!({ "ResourceRecordSets": sets, "IsTruncated": next.is_some(), "MaxItems": size.to_string() });
@@ -431,9 +428,14 @@ fn list_records(records: &Records<'_>, given: &Members) -> Answered {
     serde_json::from_value(answer).map_err(|error| records.invalid(error.to_string()))
 }
 
-/// GetChange: what was asked for is there at once.
+/// GetChange. A change takes effect at once and isn't stored, so its id is recognized by the form that [`CHANGE`] gives it.
 fn change(records: &Records<'_>, given: &Members) -> Answered {
-    let id = format!("/change/{}", last(text(given, "Id")));
+    let id = last(text(given, "Id"));
+    let digits = id.strip_prefix('C').filter(|digits| digits.len() == 16);
+    if digits.is_none_or(|digits| u64::from_str_radix(digits, 16).is_err()) {
+        return Err(drydock_kit::refused("NoSuchChange", format!("Could not find resource with ID: {id:.64}")));
+    }
+    let id = format!("/change/{id}");
     let template = r#"{ "ChangeInfo": { "Id": "{id}", "Status": "INSYNC", "SubmittedAt": "{now}" } }"#;
     Ok(records.filling(&[&Members::from_iter([("id".to_owned(), json!(id))])]).members(template))
 }

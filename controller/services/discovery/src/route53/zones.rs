@@ -7,7 +7,7 @@ use drydock_kit::{AwsError, Query, refused};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{CHANGE, TABLE, ZONE, global, servers, whole};
+use super::{CHANGE, ONE_ZONE, RECORD, TABLE, ZONE, global, servers, whole};
 use crate::last;
 
 /// VPCs of a zone, as on AWS. The same bound applies to its authorizations.
@@ -76,8 +76,28 @@ impl Vpc {
     }
 }
 
+/// Gives a zone its present number of record sets. It has an NS and an SOA record, whether or not they were ever changed.
+fn counted(records: &Records<'_>, mut zone: Members) -> Members {
+    let home = global::home(records, ZONE, &zone);
+    let id = last(text(&zone, "Id"));
+    let count = |start: &str| home.names_under(home.kind(RECORD), start).len();
+    let implicit =
+        ["NS", "SOA"].iter().filter(|kind| count(&format!("{id}\0{}\0{kind}", text(&zone, "Name"))) == 0).count();
+    zone.insert("ResourceRecordSetCount".to_owned(), json!(count(&id) + implicit));
+    zone
+}
+
+fn all_counted(records: &Records<'_>) -> Vec<Members> {
+    global::all(records, ZONE).into_iter().map(|zone| counted(records, zone)).collect()
+}
+
+pub(super) fn get(records: &Records<'_>, given: &Members) -> Answered {
+    let zone = counted(records, global::find(records, ZONE, given)?);
+    Ok(records.filling(&[&zone]).members(ONE_ZONE))
+}
+
 pub(super) fn list(records: &Records<'_>, given: &Members) -> Answered {
-    let mut zones = global::all(records, ZONE);
+    let mut zones = all_counted(records);
     let delegation_set = last(text(given, "DelegationSetId"));
     zones.retain(|zone| delegation_set.is_empty() || last(text(zone, "DelegationSet.Id")) == delegation_set);
     zones.retain(|zone| text(given, "HostedZoneType") != "PrivateHostedZone" || zone.contains_key("VPC"));
@@ -92,7 +112,7 @@ pub(super) fn list_by_name(records: &Records<'_>, given: &Members) -> Answered {
     let position = |name: &str, id: &str| (whole(name).rsplit('.').collect::<Vec<_>>().join(".") + ".", last(id));
     let position_of = |zone: &Members| position(text(zone, "Name"), text(zone, "Id"));
     let start = position(text(given, "DNSName"), text(given, "HostedZoneId"));
-    let mut zones = global::all(records, ZONE);
+    let mut zones = all_counted(records);
     zones.retain(|zone| position_of(zone) >= start);
     zones.sort_by_cached_key(position_of);
     let size = global::page_size(given);
@@ -175,9 +195,14 @@ pub(super) fn list_authorized(records: &Records<'_>, given: &Members) -> Answere
     Ok(set(json!({ "HostedZoneId": last(text(&zone, "Id")), "VPCs": items(&zone, AUTHORIZED) })))
 }
 
-pub(super) fn check_delegation_set(query: &Query<'_>, given: &Members) -> Result<(), AwsError> {
+pub(super) fn check_creation(query: &Query<'_>, given: &Members) -> Result<(), AwsError> {
+    let records = Records::new(&TABLE, query.state, query.scope);
+    // The table itself compares only the zones that were created from this region.
+    if global::all(&records, ZONE).iter().any(|zone| zone.get("CallerReference") == given.get("CallerReference")) {
+        return Err(records.refused(records.kind(ZONE).exists, &[]));
+    }
     if !text(given, "DelegationSetId").is_empty() {
-        global::find(&Records::new(&TABLE, query.state, query.scope), DELEGATION_SET.name, given)?;
+        global::find(&records, DELEGATION_SET.name, given)?;
     }
     Ok(())
 }

@@ -1,0 +1,105 @@
+//! The zones and record sets that only AWS refuses.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use drydock_kit::resources::{items, text};
+use drydock_kit::table::Records;
+use drydock_kit::{AwsError, Concern, Query, Restriction, refused};
+use serde_json::Value;
+
+use super::{RECORD, TABLE, ZONE, global, whole};
+use crate::last;
+
+pub(crate) static VPC_ID: Restriction = Restriction {
+    name: "route53-vpc-id",
+    operations: &["route53:CreateHostedZone"],
+    resource_type: "AWS::Route53::HostedZone",
+    resource: |_, request| request.get("VPC").and(request["Name"].as_str()).map(whole),
+    judge: |_, request| {
+        if is_malformed(&request["VPC"]) { Err(refused("InvalidVPCId", "The VPC ID is invalid.")) } else { Ok(()) }
+    },
+    concerns: Concern::Setting,
+    stands: |query, name| {
+        zones(query).any(|zone| zone["Name"] == name && items(&zone["VPCs"]).iter().any(is_malformed))
+    },
+};
+
+pub(crate) static RECORD_SETS: Restriction = Restriction {
+    name: "route53-record-sets",
+    operations: &["route53:ChangeResourceRecordSets"],
+    resource_type: "AWS::Route53::RecordSet",
+    resource: |query, request| first_mistake(query, request).map(|(name, _)| name),
+    judge: |query, request| first_mistake(query, request).map_or(Ok(()), |(_, error)| Err(error)),
+    concerns: Concern::Setting,
+    stands: |query, name| {
+        let name = whole(name);
+        zones(query).any(|zone| mistake(&zone, &name, &stored_sets(query, &zone, &name)).is_some())
+    },
+};
+
+/// A well-formed id may name a VPC that exists only on AWS.
+fn is_malformed(vpc: &Value) -> bool {
+    !text(&vpc["VPCId"]).starts_with("vpc-")
+}
+
+fn zones(query: &Query<'_>) -> impl Iterator<Item = Value> {
+    let zones = global::all(&Records::new(&TABLE, query.state, query.scope), ZONE);
+    zones.into_iter().map(Value::Object)
+}
+
+/// The zone's record sets with one name.
+fn stored_sets(query: &Query<'_>, zone: &Value, name: &str) -> Vec<Value> {
+    let Some(fields) = zone.as_object() else { return Vec::new() };
+    let home = global::home(&Records::new(&TABLE, query.state, query.scope), ZONE, fields);
+    let keys = home.names_under(home.kind(RECORD), &format!("{}\0{name}", last(&text(&zone["Id"]))));
+    keys.iter().filter_map(|key| home.get(key)).map(|record| Value::Object(record.members)).collect()
+}
+
+/// The first name, as the request spells it, whose record sets are wrong once the whole batch is applied.
+fn first_mistake(query: &Query<'_>, request: &Value) -> Option<(String, AwsError)> {
+    let zone = global::find(&Records::new(&TABLE, query.state, query.scope), ZONE, request.as_object()?).ok()?;
+    let zone = Value::Object(zone);
+    let changes = items(&request["ChangeBatch"]["Changes"]);
+    let identity = |set: &Value| (text(&set["Type"]), text(&set["SetIdentifier"]));
+    let mut sets_by_name: BTreeMap<String, BTreeMap<(String, String), Value>> = BTreeMap::new();
+    let mut written = BTreeSet::new();
+    for change in changes {
+        let set = &change["ResourceRecordSet"];
+        let spelling = text(&set["Name"]);
+        let sets = sets_by_name.entry(whole(&spelling)).or_insert_with_key(|name| {
+            stored_sets(query, &zone, name).into_iter().map(|set| (identity(&set), set)).collect()
+        });
+        if change["Action"] == "DELETE" {
+            sets.remove(&identity(set));
+        } else {
+            sets.insert(identity(set), set.clone());
+            written.insert(spelling);
+        }
+    }
+    written.into_iter().find_map(|spelling| {
+        let name = whole(&spelling);
+        let sets = Vec::from_iter(sets_by_name.remove(&name)?.into_values());
+        Some((spelling, super::refused(&[mistake(&zone, &name, &sets)?])))
+    })
+}
+
+/// AWS's objection to the record sets with one name.
+fn mistake(zone: &Value, name: &str, sets: &[Value]) -> Option<String> {
+    let zone_name = text(&zone["Name"]);
+    let cnames = sets.iter().filter(|set| set["Type"] == "CNAME").count();
+    if cnames > 0 && name == zone_name {
+        return Some(format!("RRSet of type CNAME with DNS name {name} is not permitted at apex in zone {zone_name}"));
+    }
+    if cnames > 0 && cnames < sets.len() {
+        return Some(format!(
+            "RRSet of type CNAME with DNS name {name} is not permitted as it conflicts with other records with the same DNS name \
+             in zone {zone_name}"
+        ));
+    }
+    let records = sets.iter().filter(|set| set["Type"] == "TXT").flat_map(|set| items(&set["ResourceRecords"]));
+    let unquoted = records.map(|record| text(&record["Value"])).find(|value| !value.contains('"'))?;
+    Some(format!(
+        "Invalid Resource Record: 'FATAL problem: InvalidCharacterString (Value should be enclosed in quotation marks) encountered \
+         with '{unquoted}''"
+    ))
+}
