@@ -1,6 +1,8 @@
 //! CBOR, as Smithy's RPC v2 has it: times are tagged numbers of seconds, bytes are bytes. The structure of a request needs no
 //! table; that of an answer does, for a document has both as plain numbers and texts.
 
+use std::time::Duration;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ciborium_ll::{Decoder, Encoder, Header, simple};
@@ -8,7 +10,7 @@ use serde_json::{Map, Number, Value};
 
 use crate::limits::{CBOR_DEPTH_MAX, CBOR_VALUES_MAX};
 use crate::model::{Model, Type};
-use crate::{Malformed, Unwritable};
+use crate::{Malformed, Protocol, Unwritable};
 
 /// The tag of seconds since 1970.
 const EPOCH: u64 = 1;
@@ -20,11 +22,11 @@ fn malformed(message: impl Into<String>) -> Malformed {
 }
 
 /// The document of a body.
-pub(crate) fn read(body: &[u8]) -> Result<Value, Malformed> {
+pub(crate) fn read(body: &[u8], protocol: Protocol) -> Result<Value, Malformed> {
     if body.is_empty() {
         return Ok(Value::Object(Map::new()));
     }
-    let mut reader = Reader { decoder: Decoder::from(body), count: 0 };
+    let mut reader = Reader { decoder: Decoder::from(body), count: 0, protocol };
     let header = reader.next()?;
     let document = reader.value(header, 0)?;
     if reader.decoder.offset() < body.len() {
@@ -36,6 +38,7 @@ pub(crate) fn read(body: &[u8]) -> Result<Value, Malformed> {
 struct Reader<'a> {
     decoder: Decoder<&'a [u8]>,
     count: usize,
+    protocol: Protocol,
 }
 
 impl Reader<'_> {
@@ -75,9 +78,12 @@ impl Reader<'_> {
             Header::Simple(simple::NULL | simple::UNDEFINED) => Value::Null,
             Header::Tag(EPOCH) => {
                 let header = self.next()?;
-                Some(self.value(header, depth + 1)?)
-                    .filter(Value::is_number)
-                    .ok_or_else(|| malformed("A time isn't a number of seconds."))?
+                let time = self.value(header, depth + 1)?;
+                let seconds = match self.protocol {
+                    Protocol::Cbor11 => time.as_f64().map(|millis| Value::from(millis / 1_000.0)),
+                    _ => Some(time).filter(Value::is_number),
+                };
+                seconds.ok_or_else(|| malformed("A time isn't a number of seconds."))?
             }
             Header::Text(length) => Value::String(self.text(length)?),
             Header::Bytes(length) => Value::String(STANDARD.encode(self.bytes(length)?)),
@@ -133,11 +139,15 @@ impl Reader<'_> {
     }
 }
 
-/// An answer to an operation.
-pub(crate) fn answer(model: &Model<'_>, operation: &str, document: &Value) -> Result<Vec<u8>, Unwritable> {
+/// A document that is a structure of the model.
+pub(crate) fn write(
+    model: &Model<'_>,
+    structure: &str,
+    document: &Value,
+    protocol: Protocol,
+) -> Result<Vec<u8>, Unwritable> {
     let mut out = Vec::new();
-    let structure = Type::Structure(model.answer(operation).unwrap_or_default());
-    Writer { model, out: Encoder::from(&mut out) }.value(&structure, document)?;
+    Writer { model, protocol, out: Encoder::from(&mut out) }.value(&Type::Structure(structure), document)?;
     Ok(out)
 }
 
@@ -155,6 +165,7 @@ pub(crate) fn refusal(exception: &str, message: &str) -> Vec<u8> {
 
 struct Writer<'a> {
     model: &'a Model<'a>,
+    protocol: Protocol,
     out: Encoder<&'a mut Vec<u8>>,
 }
 
@@ -201,7 +212,12 @@ impl Writer<'_> {
             }
             (Type::Time, Value::Number(seconds)) => {
                 self.push(Header::Tag(EPOCH))?;
-                self.number(seconds)
+                if self.protocol != Protocol::Cbor11 {
+                    return self.number(seconds);
+                }
+                let time = seconds.as_f64().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
+                let millis = time.and_then(|time| u64::try_from((time.as_micros() + 500) / 1_000).ok());
+                self.push(Header::Positive(millis.ok_or_else(|| Unwritable(format!("{seconds} isn't a time")))?))
             }
             (Type::Integer | Type::Float, Value::Number(number)) => self.number(number),
             _ => Err(Unwritable(format!("{value} doesn't match AWS's model"))),

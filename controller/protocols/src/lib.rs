@@ -34,6 +34,8 @@ pub enum Protocol {
     Ec2,
     /// Smithy RPC v2 with CBOR.
     Cbor,
+    /// AWS JSON 1.1 in CBOR, which Java's SDK sends to Kinesis. Its times are milliseconds.
+    Cbor11,
     /// Method and path say what is asked; what is in neither, nor in the headers, is JSON.
     RestJson,
     /// The same with XML.
@@ -110,6 +112,7 @@ impl Protocol {
             Self::Query => "text/xml",
             Self::Ec2 => "text/xml;charset=UTF-8",
             Self::Cbor => "application/cbor",
+            Self::Cbor11 => "application/x-amz-cbor-1.1",
             Self::RestJson => "application/json",
             Self::RestXml => "text/xml",
         }
@@ -126,7 +129,7 @@ impl Protocol {
             Self::Json10 | Self::Json11 => return Ok(Cow::Borrowed(body)),
             Self::Query => form::read(model, operation, body, false)?,
             Self::Ec2 => form::read(model, operation, body, true)?,
-            Self::Cbor => cbor::read(body)?,
+            Self::Cbor | Self::Cbor11 => cbor::read(body, self)?,
             Self::RestJson => rest::read(model, operation, sent, false)?,
             Self::RestXml => rest::read(model, operation, sent, true)?,
         };
@@ -145,11 +148,24 @@ impl Protocol {
         let body = match self {
             Self::RestJson => return rest::answer(model, operation, &document, false),
             Self::RestXml => return rest::answer(model, operation, &document, true),
-            Self::Cbor => cbor::answer(model, operation, &document),
+            Self::Cbor | Self::Cbor11 => {
+                cbor::write(model, model.answer(operation).unwrap_or_default(), &document, self)
+            }
             Self::Ec2 => xml::answer(model, operation, &document, id, true),
             _ => xml::answer(model, operation, &document, id, false),
         };
         body.map(Answer::from)
+    }
+
+    /// The payload of one event in a response that is a stream. `structure` is the event's name in the model.
+    ///
+    /// # Errors
+    /// The document doesn't fit that structure.
+    pub fn event(self, model: &Model<'_>, structure: &str, document: &Value) -> Result<Vec<u8>, Unwritable> {
+        match self {
+            Self::Cbor | Self::Cbor11 => cbor::write(model, structure, document, self),
+            _ => Ok(document.to_string().into_bytes()),
+        }
     }
 
     /// What a client is refused with. `document` is what AWS JSON has: `__type` with the exception's name, `message`, and whatever
@@ -160,7 +176,7 @@ impl Protocol {
         let (exception, message) = (text("__type"), text("message"));
         match self {
             Self::Json10 | Self::Json11 => Refusal { status, body: document.to_string().into_bytes() },
-            Self::Cbor => Refusal { status, body: cbor::refusal(exception, message) },
+            Self::Cbor | Self::Cbor11 => Refusal { status, body: cbor::refusal(exception, message) },
             Self::RestJson => {
                 let status = model.code(exception).map_or(status, |(_, status)| status);
                 Refusal { status, body: rest::refusal(model, exception, document) }
