@@ -144,6 +144,7 @@ RECORDED = {
     "events": {"title": "EventBridge", "model": ("events", "2015-10-07")},
     "sqs": {"title": "SQS", "model": ("sqs", "2012-11-05")},
     "sns": {"title": "SNS", "model": ("sns", "2010-03-31")},
+    "kinesis": {"title": "Kinesis", "model": ("kinesis", "2013-12-02")},
     "kms": {"title": "KMS", "model": ("kms", "2014-11-01")},
     "ecr": {"title": "ECR", "model": ("ecr", "2015-09-21")},
     "rds": {"title": "RDS", "model": ("rds", "2014-10-31")},

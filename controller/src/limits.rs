@@ -44,7 +44,10 @@ pub const PEER_QUEUE_MESSAGES_MAX: usize = 1_024;
 /// Bytes of raft messages that wait for one peer (a single larger message still goes alone). At the bound as above.
 pub const PEER_QUEUE_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// Bytes of one message on the peers' port, in either direction. A larger one ends the stream.
-pub const PEER_MESSAGE_BYTES_MAX: usize = drydock_consensus::config::PEER_MESSAGE_BYTES_MAX + 64 * 1024;
+pub const PEER_MESSAGE_BYTES_MAX: usize = DATA_REQUEST_BYTES_MAX / 3 * 4 + 64 * 1024;
+const _: () = assert!(drydock_consensus::config::PEER_MESSAGE_BYTES_MAX <= DATA_REQUEST_BYTES_MAX);
+/// Bytes of a request with records or items. A larger request is refused. Followers forward it to the leader, with CBOR's bytes as Base64.
+pub const DATA_REQUEST_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// First wait before a lost peer is dialled again; it doubles up to [`PEER_REDIAL_MAX`]. Kept short, since a leader
 /// that can't reach a restarted peer starves it into an election.
 pub const PEER_REDIAL_MIN: Duration = Duration::from_millis(20);

@@ -217,17 +217,17 @@ async fn without_another_cloud_its_services_are_refused_by_name() {
         ("GET /v1/apis", &[signed("appsync")], "application/json", "{\"message\":", "appsync"),
         (
             "POST /",
-            &[signed("kinesis"), "X-Amz-Target: Kinesis_20131202.ListStreams".to_owned()],
+            &[signed("athena"), "X-Amz-Target: AmazonAthena.ListWorkGroups".to_owned()],
             "application/x-amz-json-1.1",
             "\"UnknownOperationException\"",
-            "kinesis",
+            "athena",
         ),
         (
-            "POST /service/Kinesis_20131202/operation/ListStreams",
-            &[signed("kinesis")],
+            "POST /service/AmazonAthena/operation/ListWorkGroups",
+            &[signed("athena")],
             "application/cbor",
             "UnknownOperationException",
-            "kinesis",
+            "athena",
         ),
     ] {
         let headers: Vec<&str> = headers.iter().map(String::as_str).chain(["Content-Length: 0"]).collect();

@@ -21,6 +21,7 @@ pub(crate) mod restrictions;
 mod secrets;
 mod stepfunctions;
 pub(crate) mod storage;
+mod streams;
 pub(crate) mod sts;
 mod tagging;
 pub(crate) mod traces;
@@ -57,7 +58,7 @@ impl Services {
         Self { traces: traces::Traces::new(traces), ..Self::default() }
     }
 
-    pub(crate) fn all(&self) -> [&dyn Hooks; 20] {
+    pub(crate) fn all(&self) -> [&dyn Hooks; 21] {
         [
             &self.certificates,
             &self.cloudwatch,
@@ -77,6 +78,7 @@ impl Services {
             &parameters::Parameters,
             &secrets::Secrets,
             &storage::Storage,
+            &streams::Kinesis,
             &sts::Sts,
             &tagging::Tagging,
         ]

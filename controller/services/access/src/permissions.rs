@@ -235,6 +235,7 @@ impl Reader<'_> {
                 named.map(|name| self.arn("project/", short_name(name).split(':').next().unwrap_or(name))).collect()
             }
             ("dynamodb", _) => self.arns("table/", &["TableName", "ResourceArn"]),
+            ("kinesis", _) => self.of_kinesis(),
             ("ecr", _) => self.arns("repository/", &["repositoryName", "repositoryNames", "resourceArn"]),
             // A change set's ARN selects its own stack, whichever stack the request names.
             ("cloudformation", _) if !self.texts(&["ChangeSetName"]).any(|name| name.starts_with("arn:")) => {
@@ -285,6 +286,15 @@ impl Reader<'_> {
 
     fn of_kinds(&self, fields: &[(&str, &str)]) -> Vec<String> {
         fields.iter().flat_map(|(kind, field)| self.arns(kind, &[field])).collect()
+    }
+
+    fn of_kinesis(&self) -> Vec<String> {
+        // These tokens start with the name of their stream.
+        let tokens: &[&str] = if self.operation == "ListShards" { &["NextToken"] } else { &["ShardIterator"] };
+        let names = self.texts(tokens).filter_map(|token| token.trim_matches('"').split('/').next());
+        let mut arns = self.arns("stream/", &["StreamName", "StreamARN", "ConsumerARN", "ResourceARN"]);
+        arns.extend(names.map(|name| self.arn("stream/", name)));
+        arns
     }
 
     fn of_events(&self) -> Vec<String> {

@@ -19,6 +19,7 @@ pub static ALL: Registry = Registry::new(&[
     &drydock_storage::SERVICE,
     &drydock_discovery::SERVICE,
     &drydock_messaging::SERVICE,
+    &drydock_streams::SERVICE,
     &drydock_databases::SERVICE,
     &drydock_automation::SERVICE,
     &drydock_lambda::SERVICE,

@@ -66,6 +66,7 @@ impl Change<'_> {
         let (operations, mut fields) = match service {
             "ecs" | "logs" => (usual, json!({ "resourceArn": arn })),
             "codedeploy" => (usual, json!({ "ResourceArn": arn })),
+            "kinesis" => (usual, json!({ "ResourceARN": arn })),
             "secretsmanager" => (usual, json!({ "SecretId": arn })),
             "acm" => (["AddTagsToCertificate", "RemoveTagsFromCertificate"], json!({ "CertificateArn": arn })),
             "ec2" => (["CreateTags", "DeleteTags"], json!({ "Resources": [id] })),
@@ -90,6 +91,7 @@ impl Change<'_> {
     fn field(self, service: &str) -> (&'static str, Value) {
         match (self, service) {
             (Self::Add(tags), "logs") => ("tags", json!(tags)),
+            (Self::Add(tags), "kinesis") => ("Tags", json!(tags)),
             (Self::Add(tags), "ecs") => {
                 ("tags", tags.iter().map(|(key, value)| json!({ "key": key, "value": value })).collect())
             }

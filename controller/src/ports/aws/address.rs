@@ -46,6 +46,11 @@ impl Address {
             let target = target.to_str().unwrap_or_default();
             // Unlike other SDKs, botocore sends this service's namespace.
             let target = target.trim_start_matches("com.amazonaws.codestar.connections.");
+            if content.starts_with(Protocol::Cbor11.content_type())
+                && let Some(service) = services::find(target, Protocol::Cbor11)
+            {
+                return found(Protocol::Cbor11, Ok(service), service.operation_of(target));
+            }
             let json = [Protocol::Json10, Protocol::Json11];
             let [older, newer] =
                 json.map(|protocol| services::find(target, protocol).map(|service| (protocol, service)));
@@ -118,6 +123,7 @@ impl Address {
             (Ok("lambda"), "CreateFunction" | "UpdateFunctionCode" | "PublishLayerVersion") => {
                 crate::limits::FUNCTION_REQUEST_BYTES_MAX
             }
+            (Ok("dynamodb" | "firehose" | "kinesis"), _) => crate::limits::DATA_REQUEST_BYTES_MAX,
             _ => crate::limits::API_MESSAGE_BYTES_MAX,
         }
     }
@@ -200,7 +206,7 @@ mod tests {
             ("/", &[target("AmazonSSM.GetParameter")], "", (Protocol::Json11, "ssm", "ssm:GetParameter")),
             ("/", &[target("AmazonSSM.x.GetParameter")], "", (Protocol::Json11, "ssm", "Unknown")),
             ("/", &[target("RunTask")], "", (Protocol::Json11, unknown, "Unknown")),
-            ("/", &[target("Kinesis_20131202.CreateStream"), old], "", (Protocol::Json10, unknown, "Unknown")),
+            ("/", &[target("AmazonAthena.CreateWorkGroup"), old], "", (Protocol::Json10, unknown, "Unknown")),
             ("/", &[for_sts], identity, (Protocol::Query, "sts", "GetCallerIdentity")),
             ("/", &[("host", "sts.us-east-1.amazonaws.com")], identity, (Protocol::Query, "sts", "GetCallerIdentity")),
             ("/", &[for_ecs, form], identity, (Protocol::Query, "sts", "GetCallerIdentity")),
@@ -208,7 +214,7 @@ mod tests {
             ("/000000000000/jobs", &[form], "Action=SendMessage", (Protocol::Query, "sqs", "sqs:SendMessage")),
             ("/", &[form], "", (Protocol::Query, "MissingAction", "Unknown")),
             ("/", &[("host", "localhost")], "", (Protocol::Json11, unknown, "Unknown")),
-            ("/service/Kinesis_20131202/operation/CreateStream", &[], "", (Protocol::Cbor, unknown, "Unknown")),
+            ("/service/AmazonAthena/operation/CreateWorkGroup", &[], "", (Protocol::Cbor, unknown, "Unknown")),
             // Which ECS doesn't speak.
             (&format!("/service/{ecs}/operation/RunTask"), &[], "", (Protocol::Cbor, unknown, "Unknown")),
         ] {

@@ -10,7 +10,7 @@ use super::{address, scope, services};
 const NAME_CHARS_MAX: usize = 64;
 
 /// Services of which something acts here, and another cloud has more. RDS always stays, because it names Drydock's subnets.
-const IN_PART: [&str; 17] = [
+const IN_PART: [&str; 18] = [
     "apigateway",
     "application-autoscaling",
     "cloudformation",
@@ -18,6 +18,7 @@ const IN_PART: [&str; 17] = [
     "dynamodb",
     "elasticache",
     "events",
+    "kinesis",
     "lambda",
     "monitoring",
     "route53",
@@ -123,7 +124,7 @@ mod tests {
             ("/", &[&for_ecs], &here),
             ("/", &["x-amz-target: AmazonSSM.Invented"], &here),
             ("/", &["x-amz-target: ListClusters"], &here),
-            ("/", &["x-amz-target: Kinesis_20131202.ListStreams"], &other("Kinesis_20131202")),
+            ("/", &["x-amz-target: AmazonAthena.ListWorkGroups"], &other("AmazonAthena")),
             ("/", &["x-amz-target: DynamoDB_20120810.GetItem"], &other("dynamodb")),
             ("/", &["x-amz-target: DynamoDB_20120810.GetItem", &signed("eu-west-1/dynamodb")], &other("dynamodb")),
             ("/service/CodeDeploy_20141006/operation/GetApplication", &[], &here),

@@ -1,6 +1,5 @@
 //! StartLiveTail, whose response is a stream in AWS's encoding of events.
 
-use std::num::TryFromIntError;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -15,6 +14,7 @@ use tokio::time::sleep;
 use tokio_stream::wrappers::ReceiverStream;
 
 use super::Port;
+use super::event_stream::{self, Encoded};
 use crate::access::grant::Grant;
 use crate::core::Core;
 use crate::limits::{LIVE_TAIL_DURATION_MAX, LIVE_TAIL_PAUSE};
@@ -22,13 +22,7 @@ use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::services::logs::live_tail::LiveTail;
 
-/// Bytes of a message's two lengths and two checksums.
-const FRAMING_BYTES: usize = 16;
-/// The type of a header whose value is text.
-const STRING_HEADER: u8 = 7;
 const BROKEN: &str = "SessionStreamingException";
-
-type Encoded = Result<Vec<u8>, TryFromIntError>;
 
 pub(super) fn respond(
     port: &Port,
@@ -56,7 +50,7 @@ pub(super) fn respond(
         drop(client.send(encode("exception", exception, &json!({ "message": message }))).await);
     });
     let body = Body::from_stream(stream::iter(opening).chain(ReceiverStream::new(updates)));
-    Ok(([(CONTENT_TYPE, "application/vnd.amazon.eventstream")], body).into_response())
+    Ok(([(CONTENT_TYPE, event_stream::CONTENT)], body).into_response())
 }
 
 /// Sends updates, including empty ones, until the client leaves.
@@ -72,23 +66,5 @@ async fn follow(core: &Core, mut tail: LiveTail, client: &mpsc::Sender<Encoded>)
 
 /// One message, whose `kind` is `event` or `exception`.
 fn encode(kind: &str, name: &str, payload: &Value) -> Encoded {
-    let name_header = format!(":{kind}-type");
-    let mut headers = Vec::new();
-    for (header, value) in
-        [(":message-type", kind), (name_header.as_str(), name), (":content-type", "application/json")]
-    {
-        headers.push(u8::try_from(header.len())?);
-        headers.extend(header.bytes());
-        headers.push(STRING_HEADER);
-        headers.extend(u16::try_from(value.len())?.to_be_bytes());
-        headers.extend(value.bytes());
-    }
-    let payload = payload.to_string();
-    let mut message = u32::try_from(FRAMING_BYTES + headers.len() + payload.len())?.to_be_bytes().to_vec();
-    message.extend(u32::try_from(headers.len())?.to_be_bytes());
-    message.extend(crc32fast::hash(&message).to_be_bytes());
-    message.extend(headers);
-    message.extend(payload.bytes());
-    message.extend(crc32fast::hash(&message).to_be_bytes());
-    Ok(message)
+    event_stream::message(kind, name, "application/json", payload.to_string().as_bytes())
 }

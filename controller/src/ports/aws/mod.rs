@@ -7,6 +7,7 @@ mod address;
 mod connections;
 mod dashboard;
 mod destination;
+mod event_stream;
 mod failure;
 pub(crate) mod fallback;
 pub(crate) mod gate;
@@ -25,6 +26,7 @@ mod s3;
 mod scope;
 mod services;
 pub(crate) mod session;
+mod shard_subscriptions;
 pub(crate) mod shared;
 mod signature;
 mod stalling;
@@ -245,6 +247,10 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     if let drydock_requests::Request::Logs(drydock_requests::logs::Request::StartLiveTail(request)) = &request {
         core.catch_up().await;
         return Ok(live_tail::respond(port, request, &caller, id)?);
+    }
+    if request.name() == shard_subscriptions::OPERATION {
+        core.catch_up().await;
+        return Ok(shard_subscriptions::respond(port, &request, &caller, protocol, service.model())?);
     }
     if core.services.of(&request).has_own_budget(&request) {
         drop((plain, bytes, share));

@@ -1,0 +1,46 @@
+//! Kinesis Data Streams. The records are in the kit's shard log, so they are replicated and need no container.
+
+mod attachments;
+mod consumers;
+mod fields;
+mod listing;
+mod producing;
+mod reading;
+mod resharding;
+mod resource_types;
+mod settings;
+mod streams;
+mod table;
+
+/// The types that are generated from this crate's .proto files.
+pub mod proto {
+    include!(concat!(env!("OUT_DIR"), "/proto.rs"));
+}
+
+use drydock_kit::{AwsError, DocumentKind, SCHEMA_KEPT_DATA, Service, refused};
+use proto::state::{KinesisAttachments, KinesisConsumer, KinesisStream};
+
+/// Kinesis.
+pub static SERVICE: Service = Service {
+    tables: &[&table::KINESIS],
+    kinds: &[
+        DocumentKind::of::<KinesisStream>(),
+        DocumentKind::of::<KinesisConsumer>(),
+        DocumentKind::of::<KinesisAttachments>(),
+    ],
+    tagged: attachments::tagged,
+    resource_types: &[resource_types::TYPES],
+    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)
+};
+
+const VALIDATION: &str = "ValidationException";
+const LIMIT_EXCEEDED: &str = "LimitExceededException";
+const IN_USE: &str = "ResourceInUseException";
+
+fn invalid(message: impl Into<String>) -> AwsError {
+    refused("InvalidArgumentException", message)
+}
+
+fn not_found(message: impl Into<String>) -> AwsError {
+    refused("ResourceNotFoundException", message)
+}
