@@ -7,6 +7,9 @@ SCALARS = {
     "timestamp": "t", "blob": "x",
 }
 
+# The enumerations of which AWS accepts more values than its model lists, or that a service refuses in its own words.
+OPEN_ENUMS = {("CreateBucketConfiguration", "LocationConstraint"), ("FilterRule", "Name"), ("TargetGrant", "Permission")}
+
 
 def table(model, operations, untyped=()):
     """What protocols other than JSON need to know of a service beyond its shapes: names on the wire, what is flattened, codes
@@ -98,5 +101,5 @@ def table(model, operations, untyped=()):
         asked = sorted(asked & set(structures))
         lines += ["needs %s %s" % (name, " ".join(shapes[name]["required"])) for name in asked if shapes[name].get("required")]
         words = [(name, member, resolved(spec).get("enum")) for name in asked for member, spec in shapes[name]["members"].items()]
-        lines += ["words %s %s %s" % (name, member, " ".join(all)) for name, member, all in words if all]
+        lines += ["words %s %s %s" % (name, member, " ".join(all)) for name, member, all in words if all and (name, member) not in OPEN_ENUMS]
     return "\n".join(lines + [exceptions[name] for name in sorted(exceptions)] + [structures[name] for name in sorted(structures)])

@@ -3,7 +3,7 @@
 
 pub use drydock_kit::blobs::{BLOB_BYTES_MAX, Blob};
 use drydock_kit::table::{Records, Row};
-use drydock_kit::{Integration, Scope, State};
+use drydock_kit::{Integration, Query, Scope, ServiceProblem, State};
 use drydock_model::registry;
 
 use crate::ecr::images::{Address, Layer};
@@ -33,6 +33,10 @@ fn of_ecr<'a>(state: &'a State, scope: &'a Scope) -> Records<'a> {
 pub(crate) struct Stored;
 
 impl Integration for Stored {
+    fn problems(&self, query: &Query<'_>) -> Vec<ServiceProblem> {
+        s3::notifications::problems(query)
+    }
+
     fn blobs(&self, state: &State) -> Vec<String> {
         let mut all = Vec::new();
         for scope in state.scopes() {

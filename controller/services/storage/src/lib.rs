@@ -14,12 +14,44 @@ pub mod proto {
 
 use drydock_kit::table::Members;
 use drydock_kit::table::rows::text;
-use drydock_kit::{AwsError, SCHEMA_CALLS, Service, refused};
+use drydock_kit::{AwsError, DocumentKind, SCHEMA_CALLS, Service, Timer, refused};
+use proto::state::{BucketNotification, BucketNotifier, NotificationBacklog, NotificationChannel};
+pub use s3::port as buckets;
 
 /// S3, ECR and DynamoDB.
 pub static SERVICE: Service = Service {
     tables: &[&ecr::TABLE, &dynamodb::TABLE, &s3::TABLE],
-    timers: &[ecr::images::EXPIRY],
+    timers: &[Timer::of::<NotificationChannel>(), ecr::images::EXPIRY],
+    kinds: &[
+        DocumentKind::of::<BucketNotifier>(),
+        DocumentKind::of::<NotificationChannel>(),
+        DocumentKind::of::<NotificationBacklog>(),
+        DocumentKind::of::<BucketNotification>(),
+    ],
+    activatable: &[s3::notifications::ACTIVATABLE],
+    restrictions: &[
+        &s3::buckets::LOCATION,
+        &s3::grants::RESTRICTION,
+        &s3::notifications::RESTRICTION,
+        &s3::port::ANONYMOUS,
+        &s3::port::PRESIGNED_URL,
+        &s3::setting_rules::ACCELERATION,
+        &s3::setting_rules::CORS,
+        &s3::setting_rules::DELETIONS[0],
+        &s3::setting_rules::DELETIONS[1],
+        &s3::setting_rules::DELETIONS[2],
+        &s3::setting_rules::DELETIONS[3],
+        &s3::setting_rules::ENCRYPTION,
+        &s3::setting_rules::LIFECYCLE,
+        &s3::setting_rules::LOCK,
+        &s3::setting_rules::LOGGING,
+        &s3::setting_rules::OWNERSHIP,
+        &s3::setting_rules::POLICY,
+        &s3::setting_rules::REPLICATION,
+        &s3::setting_rules::REPORTS,
+        &s3::setting_rules::VERSIONING,
+        &s3::setting_rules::WEBSITE,
+    ],
     integration: Some(&blobs::Stored),
     resource_types: &[resource_types::TYPES, dynamodb::TYPES, ecr::TYPES],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)

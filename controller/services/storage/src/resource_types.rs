@@ -81,7 +81,6 @@ fn put_bucket(run: &Run<'_>) -> Step {
         let configuration = notifications(run.get("NotificationConfiguration"));
         let request = json!({ "Bucket": name, "NotificationConfiguration": configuration });
         run.call("s3:PutBucketNotificationConfiguration", request)?;
-        run.remark("Drydock stores the bucket's NotificationConfiguration, but sends no notifications.");
     }
     put_retention_and_logging(run)
 }
@@ -159,10 +158,6 @@ fn notifications(property: &Value) -> Value {
         let entries = items(&property[list]).iter().map(|item| {
             let mut entry = json!({ format!("{noun}Arn"): item[destination], "Events": [item["Event"]] });
             if let Some(rules) = item.pointer("/Filter/S3Key/Rules") {
-                let rules: Value = items(rules)
-                    .iter()
-                    .map(|rule| json!({ "Name": rule["Name"].as_str().map(str::to_lowercase), "Value": rule["Value"] }))
-                    .collect();
                 entry["Filter"] = json!({ "Key": { "FilterRules": rules } });
             }
             entry

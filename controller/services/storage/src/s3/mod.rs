@@ -1,8 +1,12 @@
 //! S3: buckets with their settings, and objects, whose bytes the controllers keep outside of the state.
 
-mod buckets;
+pub(crate) mod buckets;
+pub(crate) mod grants;
 mod listing;
+pub(crate) mod notifications;
 mod objects;
+pub mod port;
+pub(crate) mod setting_rules;
 mod settings;
 mod tags;
 mod uploads;
@@ -15,9 +19,11 @@ use crate::blobs::{Blob, TAG_BUCKET, UNTAG_BUCKET};
 const BUCKET: &str = "bucket";
 const OBJECT: &str = "object";
 const SETTING: &str = "bucket setting";
+const CORS_RULES: &str = "CORS configuration";
+const NOTIFICATIONS: &str = "notification configuration";
 const GRANTS: &str = "access control list";
 
-/// What the three operations of a setting do.
+/// What the operations of a setting do.
 macro_rules! put {
     ($setting:ident) => {
         Does::Decide(|records, given| settings::$setting.put(records, given))
@@ -26,6 +32,11 @@ macro_rules! put {
 macro_rules! get {
     ($setting:ident) => {
         Does::Answer(|records, given| settings::$setting.get(records, given))
+    };
+}
+macro_rules! list {
+    ($setting:ident) => {
+        Does::Answer(|records, given| settings::$setting.list(records, given))
     };
 }
 macro_rules! delete {
@@ -46,14 +57,28 @@ pub(super) const TABLE: Table = Table {
             promises: "no policy, versioning, lifecycle rule, encryption, website or other setting has an effect",
             ..Kind::PLAIN
         },
+        Kind {
+            name: CORS_RULES,
+            acts: true,
+            promises: "it [admits web pages](../services/s3.md#browsers)",
+            ..Kind::PLAIN
+        },
+        Kind {
+            name: NOTIFICATIONS,
+            acts: true,
+            promises: "[notifications are sent](../services/s3.md#notifications)",
+            ..Kind::PLAIN
+        },
         Kind { name: GRANTS, promises: "the ACL isn't enforced", ..Kind::PLAIN },
     ],
     operations: &[
-        Operation::new("CreateBucket", Does::Decide(buckets::create), BUCKET, "{}").prepared(tags::check_of_bucket),
+        Operation::new("CreateBucket", Does::Decide(buckets::create), BUCKET, "{}")
+            .rewritten(buckets::complete_creation)
+            .prepared(tags::check_of_bucket),
         Operation::new("HeadBucket", Does::Answer(buckets::head), BUCKET, "{}"),
         Operation::new("GetBucketLocation", Does::Answer(buckets::location), BUCKET, "{}"),
         Operation::new("ListBuckets", Does::Answer(buckets::list), BUCKET, "{}"),
-        Operation::new("DeleteBucket", Does::Decide(buckets::delete), BUCKET, "{}"),
+        Operation::new("DeleteBucket", Does::Decide(buckets::delete), BUCKET, "{}").screened(buckets::screen_deletion),
         Operation::new("PutObject", Does::Decide(objects::put), OBJECT, "{}").prepared(tags::check_of_object),
         Operation::new("CopyObject", Does::Decide(objects::copy), OBJECT, "{}")
             .screened(objects::screen_copy)
@@ -88,36 +113,42 @@ pub(super) const TABLE: Table = Table {
         Operation::new("GetBucketAccelerateConfiguration", get!(ACCELERATE), SETTING, "{}"),
         Operation::new("PutBucketAnalyticsConfiguration", put!(ANALYTICS), SETTING, "{}"),
         Operation::new("GetBucketAnalyticsConfiguration", get!(ANALYTICS), SETTING, "{}"),
+        Operation::new("ListBucketAnalyticsConfigurations", list!(ANALYTICS), SETTING, "{}"),
         Operation::new("DeleteBucketAnalyticsConfiguration", delete!(ANALYTICS), SETTING, "{}"),
-        Operation::new("PutBucketCors", put!(CORS), SETTING, "{}"),
-        Operation::new("GetBucketCors", get!(CORS), SETTING, "{}"),
-        Operation::new("DeleteBucketCors", delete!(CORS), SETTING, "{}"),
+        Operation::new("PutBucketCors", put!(CORS), CORS_RULES, "{}"),
+        Operation::new("GetBucketCors", get!(CORS), CORS_RULES, "{}"),
+        Operation::new("DeleteBucketCors", delete!(CORS), CORS_RULES, "{}"),
         Operation::new("PutBucketEncryption", put!(ENCRYPTION), SETTING, "{}"),
         Operation::new("GetBucketEncryption", get!(ENCRYPTION), SETTING, "{}"),
         Operation::new("DeleteBucketEncryption", delete!(ENCRYPTION), SETTING, "{}"),
         Operation::new("PutBucketIntelligentTieringConfiguration", put!(TIERING), SETTING, "{}"),
         Operation::new("GetBucketIntelligentTieringConfiguration", get!(TIERING), SETTING, "{}"),
+        Operation::new("ListBucketIntelligentTieringConfigurations", list!(TIERING), SETTING, "{}"),
         Operation::new("DeleteBucketIntelligentTieringConfiguration", delete!(TIERING), SETTING, "{}"),
         Operation::new("PutBucketInventoryConfiguration", put!(INVENTORY), SETTING, "{}"),
         Operation::new("GetBucketInventoryConfiguration", get!(INVENTORY), SETTING, "{}"),
+        Operation::new("ListBucketInventoryConfigurations", list!(INVENTORY), SETTING, "{}"),
         Operation::new("DeleteBucketInventoryConfiguration", delete!(INVENTORY), SETTING, "{}"),
-        Operation::new("PutBucketLifecycleConfiguration", put!(LIFECYCLE), SETTING, "{}"),
+        Operation::new("PutBucketLifecycleConfiguration", put!(LIFECYCLE), SETTING, "{}")
+            .rewritten(settings::add_defaults),
         Operation::new("GetBucketLifecycleConfiguration", get!(LIFECYCLE), SETTING, "{}"),
         Operation::new("DeleteBucketLifecycle", delete!(LIFECYCLE), SETTING, "{}"),
         Operation::new("PutBucketLogging", put!(LOGGING), SETTING, "{}"),
         Operation::new("GetBucketLogging", get!(LOGGING), SETTING, "{}"),
         Operation::new("PutBucketMetricsConfiguration", put!(METRICS), SETTING, "{}"),
         Operation::new("GetBucketMetricsConfiguration", get!(METRICS), SETTING, "{}"),
+        Operation::new("ListBucketMetricsConfigurations", list!(METRICS), SETTING, "{}"),
         Operation::new("DeleteBucketMetricsConfiguration", delete!(METRICS), SETTING, "{}"),
-        Operation::new("PutBucketNotificationConfiguration", put!(NOTIFICATION), SETTING, "{}"),
-        Operation::new("GetBucketNotificationConfiguration", get!(NOTIFICATION), SETTING, "{}"),
+        Operation::new("PutBucketNotificationConfiguration", Does::Decide(notifications::put), NOTIFICATIONS, "{}")
+            .rewritten(notifications::normalize),
+        Operation::new("GetBucketNotificationConfiguration", get!(NOTIFICATION), NOTIFICATIONS, "{}"),
         Operation::new("PutBucketOwnershipControls", put!(OWNERSHIP), SETTING, "{}"),
         Operation::new("GetBucketOwnershipControls", get!(OWNERSHIP), SETTING, "{}"),
         Operation::new("DeleteBucketOwnershipControls", delete!(OWNERSHIP), SETTING, "{}"),
         Operation::new("PutBucketPolicy", put!(POLICY), SETTING, "{}"),
         Operation::new("GetBucketPolicy", get!(POLICY), SETTING, "{}"),
         Operation::new("DeleteBucketPolicy", delete!(POLICY), SETTING, "{}"),
-        Operation::new("PutBucketReplication", put!(REPLICATION), SETTING, "{}"),
+        Operation::new("PutBucketReplication", put!(REPLICATION), SETTING, "{}").rewritten(settings::add_defaults),
         Operation::new("GetBucketReplication", get!(REPLICATION), SETTING, "{}"),
         Operation::new("DeleteBucketReplication", delete!(REPLICATION), SETTING, "{}"),
         Operation::new("PutBucketRequestPayment", put!(PAYMENT), SETTING, "{}"),
@@ -132,7 +163,7 @@ pub(super) const TABLE: Table = Table {
         Operation::new("DeleteBucketWebsite", delete!(WEBSITE), SETTING, "{}"),
         Operation::new("PutObjectLockConfiguration", put!(LOCK), SETTING, "{}"),
         Operation::new("GetObjectLockConfiguration", get!(LOCK), SETTING, "{}"),
-        Operation::new("PutPublicAccessBlock", put!(PUBLIC), SETTING, "{}"),
+        Operation::new("PutPublicAccessBlock", put!(PUBLIC), SETTING, "{}").rewritten(settings::add_defaults),
         Operation::new("GetPublicAccessBlock", get!(PUBLIC), SETTING, "{}"),
         Operation::new("DeletePublicAccessBlock", delete!(PUBLIC), SETTING, "{}"),
         Operation::new(TAG_BUCKET, Does::Decide(tags::change_of_bucket), SETTING, "{}")

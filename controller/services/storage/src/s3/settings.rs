@@ -1,18 +1,25 @@
-//! What can be set of a bucket: each is given back as it was put, and nothing comes of it.
+//! How the settings of a bucket are stored and returned. The settings that have an effect are read by the code that they affect.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use drydock_kit::table::changes::RESOURCE_BYTES_MAX;
 use drydock_kit::table::rows::{set, some, text, typed};
 use drydock_kit::table::template::at;
-use drydock_kit::table::{Answered, Change, Decided, Members, Records, Row};
-use drydock_kit::{AwsError, refused};
+use drydock_kit::table::{Answered, Change, Decided, Members, Records, Row, make};
+use drydock_kit::{AwsError, Query, SCHEMA_KEPT_DATA, hex, refused};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
 
 use super::buckets::{Bucket, owner};
 
 /// Settings of a bucket, with those of which it can have several.
 const SETTINGS_MAX: usize = 1_000;
-const GROUPS: &str = "http://acs.amazonaws.com/groups";
+/// Configurations on one page of a list.
+const PAGE_SIZE: usize = 100;
+/// The switches of a public access block.
+const SWITCHES: [&str; 4] = ["BlockPublicAcls", "BlockPublicPolicy", "IgnorePublicAcls", "RestrictPublicBuckets"];
+pub(super) const GROUPS: &str = "http://acs.amazonaws.com/groups";
 /// The one member that is set beside a setting's own.
 const SMALLEST: &str = "TransitionDefaultMinimumObjectSize";
 
@@ -82,7 +89,7 @@ impl Setting {
         let value = given.get(self.member);
         let value = value.ok_or_else(|| refused("MissingRequestBodyError", "Request Body is empty"))?;
         if value.as_str().is_some_and(|policy| serde_json::from_str::<Members>(policy).is_err()) {
-            return Err(refused("MalformedPolicy", "Policies must be valid JSON and the first byte must be '{'"));
+            return Err(malformed_policy());
         }
         if value.to_string().len() > RESOURCE_BYTES_MAX
             || Configuration::count(records, &bucket.row("")) >= SETTINGS_MAX
@@ -100,19 +107,92 @@ impl Setting {
         Ok((vec![Configuration(answer).put(&self.row(&bucket, text(given, "Id")))], told))
     }
 
+    /// The stored response of the setting's Get, if the setting was put.
+    pub(super) fn of(&self, records: &Records<'_>, bucket: &Bucket) -> Option<Members> {
+        Configuration::get(records, &self.row(bucket, "")).map(|stored| stored.0)
+    }
+
     pub(super) fn get(&self, records: &Records<'_>, given: &Members) -> Answered {
         let bucket = Bucket::of(records, given)?;
-        match (Configuration::get(records, &self.row(&bucket, text(given, "Id"))), self.unset) {
+        let stored = Configuration::get(records, &self.row(&bucket, text(given, "Id")));
+        // An empty set of tags counts as none.
+        match (stored.filter(|stored| stored.0.get("TagSet") != Some(&json!([]))), self.unset) {
             (Some(Configuration(answer)), _) => Ok(answer),
             (None, Ok(answer)) => Ok(records.filling(&[]).members(answer)),
-            (None, Err(exception)) => Err(refused(exception, format!("The bucket has no {}", self.member))),
+            (None, Err(exception)) => Err(missing(exception, &bucket)),
         }
+    }
+
+    /// Lists the configurations of a setting of which a bucket can have several.
+    pub(super) fn list(&self, records: &Records<'_>, given: &Members) -> Answered {
+        let prefix = self.row(&Bucket::of(records, given)?, "");
+        let first = read_token(text(given, "ContinuationToken"))?;
+        let mut rest = Configuration::onward(records, &prefix, &first);
+        let page: Vec<Value> =
+            rest.by_ref().take(PAGE_SIZE).filter_map(|(_, mut stored)| stored.0.remove(self.member)).collect();
+        let next = rest.next().map(|(id, _)| STANDARD.encode(id));
+        Ok(set(json!({
+            format!("{}List", self.member): page, "IsTruncated": next.is_some(),
+            "ContinuationToken": given.get("ContinuationToken"), "NextContinuationToken": next,
+        })))
     }
 
     pub(super) fn delete(&self, records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
         let row = self.row(&Bucket::of(records, given)?, text(given, "Id"));
         Ok((vec![Configuration::remove(&row)], Members::new()))
     }
+}
+
+fn read_token(token: &str) -> Result<String, AwsError> {
+    let id = STANDARD.decode(token).ok().and_then(|bytes| String::from_utf8(bytes).ok());
+    id.ok_or_else(|| refused("InvalidArgument", "The continuation token provided is incorrect"))
+}
+
+fn missing(exception: &'static str, bucket: &Bucket) -> AwsError {
+    let message = match exception {
+        "NoSuchBucketPolicy" => "The bucket policy does not exist",
+        "NoSuchCORSConfiguration" => "The CORS configuration does not exist",
+        "NoSuchLifecycleConfiguration" => "The lifecycle configuration does not exist",
+        "NoSuchPublicAccessBlockConfiguration" => "The public access block configuration was not found",
+        "NoSuchTagSet" => "The TagSet does not exist",
+        "NoSuchWebsiteConfiguration" => "The specified bucket does not have a website configuration",
+        "ObjectLockConfigurationNotFoundError" => "Object Lock configuration does not exist for this bucket",
+        "OwnershipControlsNotFoundError" => "The bucket ownership controls were not found",
+        "ReplicationConfigurationNotFoundError" => "The replication configuration was not found",
+        _ => return refused(exception, "The specified configuration does not exist."),
+    };
+    refused(exception, message).with("BucketName", bucket.name.as_str())
+}
+
+pub(super) fn malformed_policy() -> AwsError {
+    refused("MalformedPolicy", "Policies must be valid JSON and the first byte must be '{'")
+}
+
+/// A name of 32 digits for a text.
+pub(super) fn digest(text: &str) -> String {
+    format!("{:.32}", hex(&Sha256::digest(text)))
+}
+
+/// Gives an id to each rule that has none. The id follows from the rule, so putting the same rules again changes nothing.
+pub(super) fn name_rules(rules: &mut [Value], field: &str) {
+    for rule in rules.iter_mut().filter(|rule| rule.is_object() && rule[field].as_str().is_none_or(str::is_empty)) {
+        rule[field] = digest(&rule.to_string()).into();
+    }
+}
+
+/// On the leader, adds the values that AWS returns for the fields that a request leaves out.
+pub(super) fn add_defaults(_: &Query<'_>, given: &mut Members) -> Result<(), AwsError> {
+    for setting in [LIFECYCLE, REPLICATION] {
+        if let Some(Value::Array(rules)) = given.get_mut(setting.member).and_then(|value| value.get_mut("Rules")) {
+            name_rules(rules, "ID");
+        }
+    }
+    if let Some(Value::Object(block)) = given.get_mut(PUBLIC.member) {
+        for switch in SWITCHES {
+            block.entry(switch).or_insert(Value::Bool(false));
+        }
+    }
+    Ok(())
 }
 
 /// What CreateBucket sets.
@@ -130,6 +210,13 @@ pub(super) fn of_new(records: &Records<'_>, bucket: &Bucket, given: &Members) ->
     if let Some(tags) = at(given, "CreateBucketConfiguration.Tags") {
         changes.push(TAGGING.keep(bucket, json!({ "TagSet": tags })));
     }
+    let switches: Value = SWITCHES.into_iter().map(|switch| (switch, true)).collect();
+    let block = PUBLIC.keep(bucket, json!({ PUBLIC.member: switches }));
+    changes.push(Change::Other(Box::new(move |apply| {
+        if apply.schema >= SCHEMA_KEPT_DATA {
+            make(apply, apply.scope, vec![block]);
+        }
+    })));
     Ok(changes)
 }
 
@@ -151,13 +238,16 @@ pub(super) fn canned(records: &Records<'_>, name: &str) -> Members {
         "log-delivery-write" => ("s3/LogDelivery", &["WRITE", "READ_ACP"]),
         _ => ("", &[]),
     };
-    let mut user = set(owner(records));
+    // Released entries have stored this name, which AWS no longer returns.
+    let mut owner = set(owner(records));
+    owner.insert("DisplayName".to_owned(), json!(records.scope.account));
+    let mut user = owner.clone();
     user.insert("Type".to_owned(), json!("CanonicalUser"));
     let group = json!({ "Type": "Group", "URI": format!("{GROUPS}/{group}") });
     let others = permissions.iter().map(|permission| json!({ "Grantee": group, "Permission": permission }));
     let grants: Vec<Value> =
         [json!({ "Grantee": user, "Permission": "FULL_CONTROL" })].into_iter().chain(others).collect();
-    set(json!({ "Owner": owner(records), "Grants": grants }))
+    set(json!({ "Owner": owner, "Grants": grants }))
 }
 
 pub(super) fn put_acl(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {

@@ -1,0 +1,111 @@
+//! The facts and rules of buckets that the AWS port needs before a request reaches the table. Changes nothing.
+
+use drydock_kit::resources::{items, text};
+use drydock_kit::table::Records;
+use drydock_kit::{AwsError, Query, Restriction, refused};
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::buckets::Bucket;
+pub use super::buckets::{arn_of, is_name};
+pub use super::grants::read_grants;
+pub use super::notifications::{Requester, validate_destinations};
+use super::setting_rules::{MALFORMED, acceleration, blocks, bucket_in, exists, has, invalid_argument, stored};
+use super::{TABLE, settings};
+
+/// A presigned URL that has expired, is incomplete, or is sent with other headers than it was signed for.
+pub static PRESIGNED_URL: Restriction =
+    Restriction { name: "s3-presigned-url", resource_type: "AWS::S3::Bucket", stands: exists, ..Restriction::OF_SHELL };
+/// An unsigned request to a bucket that [`is_private`].
+pub static ANONYMOUS: Restriction =
+    Restriction { name: "s3-anonymous", resource_type: "AWS::S3::Bucket", stands: is_private, ..Restriction::OF_SHELL };
+
+/// The region of a bucket, if the bucket exists.
+#[must_use]
+pub fn region_of(query: &Query<'_>, bucket: &str) -> Option<String> {
+    bucket_in(query, &serde_json::json!({ "Bucket": bucket })).map(|bucket| bucket.region().to_owned())
+}
+
+/// Whether AWS certainly refuses every unsigned request: no ACL counts, and there is no policy.
+#[must_use]
+pub fn is_private(query: &Query<'_>, bucket: &str) -> bool {
+    blocks(query, bucket, "IgnorePublicAcls") && !has(query, bucket, &settings::POLICY)
+}
+
+/// One of a bucket's CORS rules.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct CorsRule {
+    allowed_origins: Vec<String>,
+    #[serde(default)]
+    allowed_headers: Vec<String>,
+    /// The methods that pages may use.
+    pub allowed_methods: Vec<String>,
+    /// The headers of a response that pages may read.
+    #[serde(default)]
+    pub expose_headers: Vec<String>,
+    /// For how long a browser may keep the response to a preflight request.
+    pub max_age_seconds: Option<i64>,
+}
+
+impl CorsRule {
+    /// The rules of a bucket, in their order.
+    #[must_use]
+    pub fn of_bucket(query: &Query<'_>, bucket: &str) -> Vec<Self> {
+        items(&stored(query, bucket, &settings::CORS)["CORSRules"])
+            .iter()
+            .filter_map(|rule| Self::deserialize(rule).ok())
+            .collect()
+    }
+
+    /// Whether the rule allows a request. The names of `headers` are in lower case.
+    #[must_use]
+    pub fn allows(&self, origin: &str, method: &str, headers: &[String]) -> bool {
+        self.allowed_origins.iter().any(|allowed| matches_star(allowed, origin))
+            && self.allowed_methods.iter().any(|allowed| allowed == method)
+            && headers.iter().all(|header| {
+                self.allowed_headers.iter().any(|allowed| matches_star(&allowed.to_ascii_lowercase(), header))
+            })
+    }
+
+    /// Whether the rule is for all origins.
+    #[must_use]
+    pub fn is_for_anyone(&self) -> bool {
+        self.allowed_origins.iter().any(|allowed| allowed == "*")
+    }
+}
+
+/// S3 knows one wildcard in a value, and no `?`.
+fn matches_star(pattern: &str, text: &str) -> bool {
+    match pattern.split_once('*') {
+        Some((prefix, suffix)) => text.strip_prefix(prefix).is_some_and(|rest| rest.ends_with(suffix)),
+        None => pattern == text,
+    }
+}
+
+/// S3's own exception for a bucket's or an ACL's field at `path` that doesn't fit the model, if S3 has one.
+#[must_use]
+pub fn misfit(query: &Query<'_>, operation: &str, request: &Value, path: &str) -> Option<AwsError> {
+    if operation.starts_with("PutBucket")
+        && let Err(missing) = Bucket::of(&Records::new(&TABLE, query.state, query.scope), request.as_object()?)
+    {
+        return Some(missing);
+    }
+    let value = text(&request[path]);
+    Some(match path {
+        "ACL" => invalid_argument("x-amz-acl", &value, ""),
+        "AccelerateConfiguration.Status" => acceleration(request).err()?,
+        "ObjectOwnership" => refused("InvalidArgument", format!("Invalid x-amz-object-ownership header: {value:.256}"))
+            .with("ArgumentName", "x-amz-object-ownership"),
+        "Policy" => settings::malformed_policy(),
+        "TransitionDefaultMinimumObjectSize" => {
+            refused("InvalidRequest", format!("Invalid {path} found: {value:.256}"))
+        }
+        _ if path.starts_with("AccessControlPolicy") => refused("MalformedACLError", MALFORMED),
+        _ if path.ends_with(".Protocol") => refused(
+            "InvalidRequest",
+            "Invalid protocol, protocol can be http or https. If not defined the protocol will be selected automatically.",
+        ),
+        _ => return None,
+    })
+}
