@@ -8,7 +8,7 @@ mod registry;
 use drydock_kit::table::rows::text;
 use drydock_kit::table::template::texts;
 use drydock_kit::table::{By, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging, WHOLE};
-use drydock_kit::{AwsError, Protocol, SCHEMA_KEPT_DATA, refused};
+use drydock_kit::{AwsError, Protocol, Query, SCHEMA_KEPT_DATA, refused};
 pub(crate) use registry::TYPES;
 
 use crate::blobs::{EXPIRE, FORGET_LAYER, KEEP_ADDRESS, KEEP_LAYER};
@@ -99,10 +99,12 @@ pub(super) const TABLE: Table = Table {
         in_registry("DescribeImages", Does::Answer(images::describe), IMAGE, "{}"),
         in_registry("ListImages", Does::Answer(images::list), IMAGE, "{}"),
         in_registry("ListImageReferrers", Does::Answer(images::list_referrers), IMAGE, "{}"),
-        Operation::new("PutLifecyclePolicy", Does::Decide(images::put_policy), LIFECYCLE, "{}").prepared(check_policy),
+        Operation::new("PutLifecyclePolicy", Does::Decide(images::put_policy), LIFECYCLE, "{}")
+            .screened(screen_patterns)
+            .prepared(check_policy),
         in_registry("GetLifecyclePolicy", Does::Get, LIFECYCLE, POLICY_TEXT),
         in_registry("DeleteLifecyclePolicy", Does::Delete, LIFECYCLE, POLICY_TEXT),
-        in_registry("SetRepositoryPolicy", Does::Put, POLICY, POLICY_TEXT),
+        in_registry("SetRepositoryPolicy", Does::Put, POLICY, POLICY_TEXT).screened(screen_repository_policy),
         in_registry("GetRepositoryPolicy", Does::Get, POLICY, POLICY_TEXT),
         in_registry("DeleteRepositoryPolicy", Does::Delete, POLICY, POLICY_TEXT),
         Operation::added(
@@ -194,6 +196,19 @@ fn check_policy(records: &Records<'_>, given: &mut Members) -> Result<(), AwsErr
     check_request(records, given)?;
     images::repository(records, text(given, "repositoryName"))?;
     lifecycle::check_members(text(given, "lifecyclePolicyText")).map_err(|why| invalid_policy(records, &why))
+}
+
+fn screen_patterns(query: &Query<'_>, request: &Members) -> Result<(), AwsError> {
+    let records = Records::new(&TABLE, query.state, query.scope);
+    lifecycle::check_patterns(text(request, "lifecyclePolicyText")).map_err(|why| invalid_policy(&records, &why))
+}
+
+fn screen_repository_policy(_: &Query<'_>, request: &Members) -> Result<(), AwsError> {
+    let message =
+        "Invalid parameter at 'PolicyText' failed to satisfy constraint: 'Invalid repository policy provided'";
+    serde_json::from_str::<Members>(text(request, "policyText"))
+        .map(drop)
+        .map_err(|_| refused("InvalidParameterException", message))
 }
 
 fn invalid_policy(records: &Records<'_>, why: &str) -> AwsError {

@@ -12,6 +12,8 @@ const DAY_MS: Millis = 24 * 3_600_000;
 /// AWS's quotas: characters of a policy, and its rules.
 const POLICY_CHARS_MAX: usize = 30_720;
 const RULES_MAX: usize = 50;
+/// AWS's quota: wildcards in a pattern for tags.
+const WILDCARDS_MAX: usize = 4;
 
 /// Its rules, the one that counts most first.
 #[derive(Deserialize)]
@@ -87,6 +89,19 @@ pub(super) fn check_members(text: &str) -> Result<(), String> {
                 }
             }
         }
+    }
+    Ok(())
+}
+
+/// Checks the patterns of a new policy. The write itself refuses a policy that can't be read.
+///
+/// # Errors
+/// ECR's text for what is wrong.
+pub(super) fn check_patterns(text: &str) -> Result<(), String> {
+    let Ok(policy) = Policy::read(text) else { return Ok(()) };
+    let mut patterns = policy.rules.iter().flat_map(|rule| rule.selection.tag_pattern_list.iter().flatten());
+    if patterns.any(|pattern| pattern.matches('*').count() > WILDCARDS_MAX) {
+        return Err(format!("{INVALID}: a pattern in tagPatternList can have at most {WILDCARDS_MAX} wildcards"));
     }
     Ok(())
 }
