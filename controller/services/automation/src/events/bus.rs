@@ -81,7 +81,8 @@ pub(crate) fn announce(apply: &mut Apply<'_>, source: &str, kind: &str, resource
 /// Like [`announce`], for a service in another crate.
 #[allow(clippy::unnecessary_wraps, reason = "the signature of an operation")]
 pub(super) fn announce_for_service(apply: &mut Apply<'_>, given: &Members) -> Answered {
-    announce(apply, given.text("Source"), given.text("DetailType"), &[given.text("Resource")], given.field("Detail"));
+    let resource = given.contains_key("Resource").then(|| given.text("Resource"));
+    announce(apply, given.text("Source"), given.text("DetailType"), resource.as_slice(), given.field("Detail"));
     Ok(Members::new())
 }
 

@@ -8,7 +8,7 @@ use drydock_kit::table::rows::{items, set, text, typed};
 use drydock_kit::table::template::{at, seconds, texts};
 use drydock_kit::table::{Answered, Change, Decided, Does, Members, Operation, Records, Row, changes};
 use drydock_kit::{AwsError, Millis, Next, Timer, refused, table};
-use drydock_state::command::SCHEMA_STRICTER;
+use drydock_state::command::{SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -306,10 +306,24 @@ pub(super) fn put(records: &Records<'_>, given: &Members) -> Result<Decided, Aws
         image.had_tag = true;
     }
     changes.push(repository.keep(&image));
+    if records.state.schema() >= SCHEMA_KEPT_DATA {
+        changes.push(announce_push(&repository.name, &image.manifest, tag));
+    }
     let answer = set(json!({ "image": repository.shown(&image, tag) }));
     repository.images.push(image);
     repository.obey(repository.policy().as_ref(), &mut changes);
     Ok((changes, answer))
+}
+
+/// Tells EventBridge, with the lineage of the write that pushes.
+fn announce_push(repository: &str, manifest: &Manifest, tag: Option<&str>) -> Change {
+    let detail = set(json!({
+        "action-type": "PUSH", "result": "SUCCESS", "repository-name": repository, "image-digest": manifest.digest,
+        "image-tag": tag, "manifest-media-type": manifest.media_type, "artifact-media-type": manifest.artifact_type,
+    }));
+    let event = json!({ "Source": "aws.ecr", "DetailType": "ECR Image Action", "Detail": detail }).to_string();
+    // Only a registry without EventBridge refuses this write.
+    Change::Other(Box::new(move |apply| drop(table::write_by_name(apply, "events", "AnnounceEvent", &event))))
 }
 
 pub(super) fn get(records: &Records<'_>, given: &Members) -> Answered {
