@@ -16,7 +16,7 @@ use crate::limits::AUDIT_TEXT_CHARS_MAX;
 use crate::requests::caller::{Caller, Rights};
 
 /// Like CloudTrail, the audit trail leaves out the traffic of applications.
-const DATA_EVENTS: [&str; 14] = [
+const DATA_EVENTS: [&str; 15] = [
     "dynamodb:DeleteItem",
     "dynamodb:PutItem",
     "ecr:UploadLayerPart",
@@ -25,6 +25,7 @@ const DATA_EVENTS: [&str; 14] = [
     "logs:PutLogEvents",
     "s3:AbortMultipartUpload",
     "s3:DeleteObject",
+    "s3:DeleteObjectVersion",
     "s3:PutObject",
     "sns:Publish",
     "sqs:ChangeMessageVisibility",

@@ -29,7 +29,7 @@ pub fn action(signing: &str, operation: &str) -> String {
         ("sqs" | "sns", _) => operation.trim_end_matches("Batch"),
         ("lambda", "Invoke") => "InvokeFunction",
         ("lambda", "GetLayerVersionByArn") => "GetLayerVersion",
-        ("s3", "HeadObject") => "GetObject",
+        ("s3", "HeadObject" | "GetObjectAttributes") => "GetObject",
         (
             "s3",
             "CopyObject" | "CreateMultipartUpload" | "UploadPart" | "UploadPartCopy" | "CompleteMultipartUpload",
@@ -61,6 +61,24 @@ const WITHOUT_CLUSTER: [&str; 9] = [
 /// The methods of API Gateway's operations, by their first word. All others use POST.
 const HTTP_METHODS: [(&str, &str); 5] =
     [("Get", "GET"), ("Put", "PUT"), ("Update", "PATCH"), ("Delete", "DELETE"), ("Untag", "DELETE")];
+
+/// S3 has separate actions for requests that name a version. The version `null` needs none, because releases didn't ask for it.
+fn for_versions<'a>(operation: &'a str, request: &Value) -> &'a str {
+    let objects = items(if operation == "DeleteObjects" { &request["Delete"]["Objects"] } else { request });
+    if objects.iter().all(|object| object["VersionId"].as_str().is_none_or(|id| id == "null")) {
+        return operation;
+    }
+    match operation {
+        "GetObject" | "HeadObject" | "GetObjectAttributes" => "GetObjectVersion",
+        "DeleteObject" | "DeleteObjects" => "DeleteObjectVersion",
+        "GetObjectAcl" => "GetObjectVersionAcl",
+        "PutObjectAcl" => "PutObjectVersionAcl",
+        "GetObjectTagging" => "GetObjectVersionTagging",
+        "PutObjectTagging" => "PutObjectVersionTagging",
+        "DeleteObjectTagging" => "DeleteObjectVersionTagging",
+        _ => operation,
+    }
+}
 
 /// Deleting one of these settings needs the permission to put it.
 fn action_for_bucket(operation: &str) -> Option<String> {
@@ -149,6 +167,7 @@ impl Permission {
             resources.push("*".to_owned());
         }
         let is_in_cluster = signing == "ecs" && !WITHOUT_CLUSTER.iter().any(|noun| operation.ends_with(noun));
+        let operation = if signing == "s3" { for_versions(operation, request) } else { operation };
         Self {
             action: action(signing, operation),
             resources,

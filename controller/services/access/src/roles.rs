@@ -36,7 +36,7 @@ const CONFIDENTIAL: &str = "apigateway:GetApiKey* apigateway:GetUsagePlanKey* st
     cloudformation:GetTemplateSummary cloudformation:ValidateTemplate codepipeline:ListWebhooks dynamodb:BatchGetItem dynamodb:GetItem \
     kinesis:GetRecords \
     lambda:GetFunction lambda:GetFunctionConfiguration lambda:ListFunctions lambda:ListVersionsByFunction \
-    s3:GetObject secretsmanager:BatchGetSecretValue secretsmanager:GetSecretValue ssm:GetParameter*";
+    s3:GetObject s3:GetObjectVersion secretsmanager:BatchGetSecretValue secretsmanager:GetSecretValue ssm:GetParameter*";
 /// A deployer's writes that belong to no cluster.
 const PREPARES: &str = "ecr:CompleteLayerUpload ecr:InitiateLayerUpload ecr:PutImage ecr:UploadLayerPart ecs:DeregisterTaskDefinition \
     ecs:RegisterDaemonTaskDefinition ecs:RegisterTaskDefinition";
