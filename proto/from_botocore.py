@@ -103,7 +103,10 @@ EMIT_EMPTY = {
     "DeploymentGroupInfo": "ec2TagFilters onPremisesInstanceTagFilters autoScalingGroups triggerConfigurations",
 }
 # Lists of answers that are left out where they are empty, unlike all others.
-OMIT_EMPTY = {"DescribeSecretResponse": "CrossAccountReplicas"}
+OMIT_EMPTY = {
+    "CreateSecretResponse": "ReplicationStatus",
+    "DescribeSecretResponse": "CrossAccountReplicas ExternalSecretRotationMetadata ReplicationStatus Tags",
+}
 # Messages in which an empty list or map differs from an absent one. They note the empty ones in a member that AWS doesn't have.
 KEEP_EMPTY = (
     "ContainerInstance",

@@ -33,6 +33,8 @@ const PAGE_MAX: usize = 100;
 pub const CURRENT: &str = "AWSCURRENT";
 /// That of the one before it.
 pub const PREVIOUS: &str = "AWSPREVIOUS";
+/// That of the version which a rotation is preparing.
+pub const PENDING: &str = "AWSPENDING";
 
 fn invalid(text: impl Into<String>) -> AwsError {
     AwsError::invalid_parameter(text)
@@ -81,17 +83,32 @@ pub fn names<'a>(id: &'a str, scope: &Scope) -> Result<Vec<&'a str>, AwsError> {
     Ok(whole.map(|(name, _)| name).into_iter().chain([*name]).collect())
 }
 
+fn is_spelled_as_name(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-/_+=.@!".contains(&byte))
+}
+
+fn invalid_name() -> AwsError {
+    AwsError::validation(
+        "Invalid name. Must be a valid name containing alphanumeric characters, or any of the following: -/_+=.@!",
+    )
+}
+
+/// Checks the characters of a client's SecretId.
+///
+/// # Errors
+/// `ValidationException` if it can be neither a name nor an ARN.
+pub fn check_id(id: &str) -> Result<(), AwsError> {
+    if id.starts_with("arn:") || is_spelled_as_name(id) { Ok(()) } else { Err(invalid_name()) }
+}
+
 /// CreateSecret, without a look at its value.
 ///
 /// # Errors
 /// Secrets Manager's exceptions; `InvalidRequestException` for a replica of another account's secret.
 pub fn create_secret(request: &sm::CreateSecretRequest) -> Result<(), AwsError> {
     let name = request.name.as_deref().unwrap_or_default();
-    let fine = |b: u8| b.is_ascii_alphanumeric() || b"-/_+=.@!".contains(&b);
-    if name.is_empty() || name.len() > NAME_CHARS_MAX || !name.bytes().all(fine) {
-        return Err(AwsError::validation(
-            "Invalid name. Must be a valid name containing alphanumeric characters, or any of the following: -/_+=.@!",
-        ));
+    if name.is_empty() || name.len() > NAME_CHARS_MAX || !is_spelled_as_name(name) {
+        return Err(invalid_name());
     }
     if request.cross_account_primary_arn.as_deref().is_some_and(|arn| !arn.is_empty()) {
         return Err(refused("Replication isn't supported: a secret of another account isn't here."));

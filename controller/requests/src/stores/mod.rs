@@ -64,7 +64,9 @@ pub fn command(
 /// The outcome isn't that of the request.
 pub fn written(state: &State, scope: &Scope, request: &Request, outcome: Outcome) -> Result<Response, AwsError> {
     match request {
-        Request::SecretsManager(request) => secrets::written(state, request, outcome).map(Response::SecretsManager),
+        Request::SecretsManager(request) => {
+            secrets::written(state, scope, request, outcome).map(Response::SecretsManager)
+        }
         Request::Ssm(request) => parameters::written(request, outcome).map(Response::Ssm),
         Request::Logs(request) => log_groups::written(request, &outcome).map(Response::Logs),
         _ => answer::written(state, scope, request, outcome),

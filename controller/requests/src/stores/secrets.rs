@@ -14,6 +14,9 @@ use drydock_state::{Command, Outcome, State};
 use super::{Cipher, unexpected};
 use crate::secretsmanager::{Request, Response};
 
+/// The end of the ARN that is made up for a secret which doesn't exist.
+const ABSENT_SUFFIX: &str = "AAAAAA";
+
 /// For what a value is sealed: one version of one secret. With always the same nonce, so that the same value is the same bytes.
 fn place(scope: &Scope, name: &str, version: &str) -> String {
     format!("secretsmanager {} {} {name} {version}", scope.region, scope.account)
@@ -39,6 +42,7 @@ pub fn seal(
 /// # Errors
 /// Secrets Manager's exception.
 pub(super) fn check(request: &Request) -> Result<(), AwsError> {
+    check_id(request)?;
     match request {
         Request::CreateSecret(request) => requests::create_secret(request),
         Request::PutSecretValue(request) => requests::put_secret_value(request),
@@ -50,6 +54,29 @@ pub(super) fn check(request: &Request) -> Result<(), AwsError> {
         Request::ReplicateSecretToRegions(request) => secret_settings::check_replica_keys(&request.add_replica_regions),
         _ => Ok(()),
     }
+}
+
+fn check_id(request: &Request) -> Result<(), AwsError> {
+    requests::check_id(match request {
+        Request::CancelRotateSecret(request) => request.secret_id(),
+        Request::DeleteResourcePolicy(request) => request.secret_id(),
+        Request::DeleteSecret(request) => request.secret_id(),
+        Request::DescribeSecret(request) => request.secret_id(),
+        Request::GetResourcePolicy(request) => request.secret_id(),
+        Request::GetSecretValue(request) => request.secret_id(),
+        Request::ListSecretVersionIds(request) => request.secret_id(),
+        Request::PutResourcePolicy(request) => request.secret_id(),
+        Request::PutSecretValue(request) => request.secret_id(),
+        Request::RemoveRegionsFromReplication(request) => request.secret_id(),
+        Request::ReplicateSecretToRegions(request) => request.secret_id(),
+        Request::RestoreSecret(request) => request.secret_id(),
+        Request::RotateSecret(request) => request.secret_id(),
+        Request::TagResource(request) => request.secret_id(),
+        Request::UntagResource(request) => request.secret_id(),
+        Request::UpdateSecret(request) => request.secret_id(),
+        Request::UpdateSecretVersionStage(request) => request.secret_id(),
+        Request::CreateSecret(_) | Request::GetRandomPassword(_) | Request::ListSecrets(_) => return Ok(()),
+    })
 }
 
 /// The command of a write.
@@ -110,10 +137,10 @@ pub(super) fn command(
 ///
 /// # Errors
 /// The outcome isn't that of the request: a defect of ours.
-pub(super) fn written(state: &State, request: &Request, outcome: Outcome) -> Result<Response, AwsError> {
+pub(super) fn written(state: &State, scope: &Scope, request: &Request, outcome: Outcome) -> Result<Response, AwsError> {
     let (row, version) = match outcome {
         Outcome::Secret(row, version) => (row, version),
-        Outcome::Done => return done(state, request),
+        Outcome::Done => return done(state, scope, request),
         _ => return Err(unexpected(request.operation())),
     };
     let (arn, name) = (row.document.arn.clone(), row.document.name.clone());
@@ -174,13 +201,16 @@ pub(super) fn written(state: &State, request: &Request, outcome: Outcome) -> Res
     })
 }
 
-fn done(state: &State, request: &Request) -> Result<Response, AwsError> {
+fn done(state: &State, scope: &Scope, request: &Request) -> Result<Response, AwsError> {
     Ok(match request {
         Request::TagResource(_) => Response::TagResource(Box::default()),
         Request::UntagResource(_) => Response::UntagResource(Box::default()),
         // By force, of one that isn't there: no error, as in AWS.
         Request::DeleteSecret(request) => Response::DeleteSecret(Box::new(sm::DeleteSecretResponse {
-            arn: None,
+            arn: request
+                .secret_id
+                .clone()
+                .map(|id| if id.starts_with("arn:") { id } else { requests::arn(scope, &id, ABSENT_SUFFIX) }),
             name: request.secret_id.clone(),
             deletion_date: Some(timestamp(state.now())),
         })),
@@ -201,6 +231,7 @@ pub fn open(vault: &dyn Cipher, scope: &Scope, row: &SecretVersionRow) -> Result
 /// # Errors
 /// Secrets Manager's exception; or it is a write.
 pub fn read(vault: &dyn Cipher, state: &State, scope: &Scope, request: &Request) -> Result<Response, AwsError> {
+    check_id(request)?;
     let query = Query::new(state, scope);
     let value = |scope: &Scope, row: &SecretVersionRow| open(vault, scope, row);
     match request {

@@ -146,6 +146,12 @@ impl Failure {
         if is_meant { Self { message: String::new(), ..self } } else { self }
     }
 
+    /// Repeats the text in a field, for services whose models spell that field in another way.
+    pub(super) fn with_text_as(self, field: &str) -> Self {
+        let text = self.message.clone();
+        self.with(field, text)
+    }
+
     /// A defect of ours.
     pub(super) fn internal(message: String) -> Self {
         tracing::error!(message, "the response can't be encoded");
@@ -223,7 +229,9 @@ impl Failure {
     pub(super) fn told(self, protocol: Protocol, model: &Model<'_>, id: &str) -> Response {
         let mut document: Map<String, Value> = *self.fields.unwrap_or_default();
         document.insert("__type".to_owned(), Value::String(self.exception.clone()));
-        document.insert("message".to_owned(), Value::String(self.message));
+        if !self.message.is_empty() {
+            document.insert("message".to_owned(), Value::String(self.message));
+        }
         if !self.resource_ids.is_empty() {
             document.insert("resourceIds".to_owned(), self.resource_ids.into());
         }

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use drydock_model::error::{AwsError, ExceptionName};
-use drydock_model::requests::secrets::{self as requests, CURRENT, PREVIOUS, SUFFIX_CHARS, refused};
+use drydock_model::requests::secrets::{self as requests, CURRENT, PENDING, PREVIOUS, SUFFIX_CHARS, refused};
 use drydock_proto::secretsmanager as sm;
 
 use super::{Answer, Apply};
-use crate::command::{NewSecretValue, SCHEMA_ACCOUNTS, SecretChange};
+use crate::command::{NewSecretValue, SCHEMA_ACCOUNTS, SCHEMA_KEPT_DATA, SecretChange};
 use crate::key::{Millis, SecretKey};
 use crate::outcome::Outcome;
 use crate::query::timestamp;
@@ -241,6 +241,11 @@ impl Apply<'_> {
             value: value.value.clone(),
         });
         self.state.secret_versions.put(Arc::clone(&row));
+        // A finished rotation leaves both labels on one version. AWS drops the second when a new value takes the first.
+        let is_rotated = known.iter().any(|version| version.has(CURRENT) && version.has(PENDING));
+        if is_rotated && wanted.contains(&CURRENT) && self.schema >= SCHEMA_KEPT_DATA {
+            self.detach(&secret.key, PENDING);
+        }
         for stage in wanted {
             row = self.attach(&row, stage);
         }

@@ -152,6 +152,7 @@ impl<'a> Query<'a> {
             rotation_rules: entry.rotation_rules,
             external_secret_rotation_metadata: entry.external_secret_rotation_metadata,
             external_secret_rotation_role_arn: entry.external_secret_rotation_role_arn,
+            owning_service: entry.owning_service,
             primary_region: entry.primary_region,
             replication_status: row.replicas.clone(),
             ..sm::DescribeSecretResponse::default()
@@ -208,10 +209,12 @@ impl<'a> Query<'a> {
         let rows = rows.filter(|version| request.include_deprecated() || !version.stages.is_empty());
         let rows = rows.filter(|version| page.after.as_deref().is_none_or(|after| &*version.key.1 > after));
         let (rows, next_token) = page.cut(rows, |version| version.key.1.to_string());
+        let key_id = row.document.kms_key_id.as_deref().filter(|id| !id.is_empty()).unwrap_or("DefaultEncryptionKey");
         let versions = rows.into_iter().map(|version| sm::SecretVersionsListEntry {
             version_id: Some(version.key.1.to_string()),
             version_stages: stages(version),
             created_date: Some(timestamp(version.created_at)),
+            kms_key_ids: vec![key_id.to_owned()],
             ..sm::SecretVersionsListEntry::default()
         });
         Ok(sm::ListSecretVersionIdsResponse {
@@ -265,7 +268,9 @@ impl<'a> Query<'a> {
         let labelled =
             labelled.map(|version| (version.key.1.to_string(), sm::SecretVersionStagesType { items: stages(version) }));
         sm::SecretListEntry {
+            description: row.document.description.clone().filter(|text| !text.is_empty()),
             deleted_date: row.ends_at.map(timestamp),
+            owning_service: row.key.name.split_once('!').map(|(service, _)| service.to_owned()),
             secret_versions_to_stages: labelled.collect(),
             ..(*row.document).clone()
         }
@@ -290,10 +295,28 @@ fn takes(filter: &sm::Filter, row: &SecretRow) -> bool {
         Filtered::TagValue => values().collect(),
         Filtered::All => named().chain(described()).chain(keys()).chain(values()).collect(),
         Filtered::PrimaryRegion => document.primary_region.as_deref().into_iter().collect(),
-        Filtered::OwningService | Filtered::Unspecified => Vec::new(),
+        // The name of a secret that a service manages starts with that service, as in `rds!db-1`.
+        Filtered::OwningService => named().filter_map(|name| Some(name.split_once('!')?.0)).collect(),
+        Filtered::Unspecified => Vec::new(),
     };
-    filter.values.iter().any(|value| match value.strip_prefix('!') {
-        Some(value) => !texts.iter().any(|text| text.starts_with(value)),
-        None => texts.iter().any(|text| text.starts_with(value.as_str())),
-    })
+    let searches_words = matches!(filter.key(), Filtered::Description | Filtered::All);
+    let matches =
+        |value: &str| texts.iter().any(|text| text.starts_with(value)) || (searches_words && has_words(&texts, value));
+    filter
+        .values
+        .iter()
+        .any(|value| value.strip_prefix('!').map_or_else(|| matches(value), |negated| !matches(negated)))
+}
+
+/// Whether each word of a search begins a word of the texts, in any case.
+fn has_words(texts: &[&str], search: &str) -> bool {
+    let words = |text: &str| -> Vec<String> {
+        text.split(|letter: char| !letter.is_alphanumeric())
+            .filter(|word| !word.is_empty())
+            .map(str::to_lowercase)
+            .collect()
+    };
+    let present: Vec<String> = texts.iter().copied().flat_map(words).collect();
+    let wanted = words(search);
+    !wanted.is_empty() && wanted.iter().all(|start| present.iter().any(|word| word.starts_with(start)))
 }
