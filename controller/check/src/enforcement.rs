@@ -32,7 +32,7 @@ const CONFIGURATION_KINDS: &[&str] = &[
     "recorded:resource",
 ];
 /// The starts of the names of recorded resources that are the data of applications.
-const DATA_NAMES: &[&str] = &["dynamodb/item/", "s3/object/"];
+const DATA_NAMES: &[&str] = &["dynamodb/item/", "s3/object/", "s3/version/"];
 
 /// AWS's message for each target that refuses a source, by the target's ARN.
 pub type Denials = BTreeMap<String, String>;

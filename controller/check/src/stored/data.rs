@@ -62,9 +62,8 @@ pub(super) const KINDS: &[Kind] = &[
         id: "Name",
         name: "Name",
         settings: &[
-            Setting::at("Versioning.Status", "an object has one version").unless(&["Suspended"]),
             Setting::at("NotificationConfiguration", "no notification is sent"),
-            Setting::at("LifecycleConfiguration.Rules", "no object expires or moves"),
+            Setting::at("LifecycleConfiguration.Rules", "only noncurrent versions expire, and no object moves"),
             Setting::at("Logging", "no access is logged"),
             Setting::at("Replication", "no object is copied"),
             Setting::at("Website", "no website is served"),
@@ -129,15 +128,8 @@ pub(super) const KINDS: &[Kind] = &[
 ];
 
 fn buckets(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
-    const SETTINGS: [&str; 7] = [
-        "Encryption",
-        "LifecycleConfiguration",
-        "Logging",
-        "NotificationConfiguration",
-        "Replication",
-        "Versioning",
-        "Website",
-    ];
+    const SETTINGS: [&str; 6] =
+        ["Encryption", "LifecycleConfiguration", "Logging", "NotificationConfiguration", "Replication", "Website"];
     const UNSET: [&str; 3] =
         ["NoSuchLifecycleConfiguration", "NoSuchWebsiteConfiguration", "ReplicationConfigurationNotFoundError"];
     let mut buckets: Vec<Value> = account.list("s3:ListBuckets", json!({}), "Buckets")?;

@@ -21,7 +21,7 @@ pub use s3::port as buckets;
 /// S3, ECR and DynamoDB.
 pub static SERVICE: Service = Service {
     tables: &[&ecr::TABLE, &dynamodb::TABLE, &s3::TABLE],
-    timers: &[Timer::of::<NotificationChannel>(), ecr::images::EXPIRY],
+    timers: &[Timer::of::<NotificationChannel>(), ecr::images::EXPIRY, s3::expiry::TIMER],
     kinds: &[
         DocumentKind::of::<BucketNotifier>(),
         DocumentKind::of::<NotificationChannel>(),
@@ -33,6 +33,14 @@ pub static SERVICE: Service = Service {
         &s3::buckets::LOCATION,
         &s3::grants::RESTRICTION,
         &s3::notifications::RESTRICTION,
+        &s3::object_restrictions::BUCKET_TAGS,
+        &s3::object_restrictions::COMPLETION,
+        &s3::object_restrictions::DELETION,
+        &s3::object_restrictions::NEW_OBJECT,
+        &s3::object_restrictions::OBJECT_TAGS,
+        &s3::object_restrictions::READ,
+        &s3::object_restrictions::TOKEN,
+        &s3::object_restrictions::TRANSFER,
         &s3::port::ANONYMOUS,
         &s3::port::PRESIGNED_URL,
         &s3::setting_rules::ACCELERATION,

@@ -2,30 +2,21 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use drydock_kit::AwsError;
 use drydock_kit::table::rows::{set, text, typed};
-use drydock_kit::table::template::seconds;
 use drydock_kit::table::{Answered, Members, Records, Row};
+use drydock_kit::{AwsError, refused};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
 use super::buckets::{Bucket, owner};
-use super::objects::{Object, VERSION};
+use super::objects::Object;
+use super::setting_rules::invalid_argument;
+use super::versions::{History, NULL, Version, sequence_of};
 
 /// Keys of a page where nothing is said, and at most.
 pub(super) const PAGE_MAX: usize = 1_000;
 /// What is encoded in keys for those who ask for it, since XML can't hold every character.
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'_').remove(b'.');
-
-/// One page.
-struct Page {
-    objects: Vec<Value>,
-    /// What all three answers have.
-    members: Members,
-    count: usize,
-    /// Its last key or prefix, where more follow.
-    last: Option<String>,
-}
 
 /// A key, or a part of one, as the request wants it.
 pub(super) fn shown(given: &Members, key: &str) -> String {
@@ -34,82 +25,194 @@ pub(super) fn shown(given: &Members, key: &str) -> String {
 
 /// A member of the request, as its answer repeats it.
 pub(super) fn repeated(given: &Members, name: &str) -> Option<String> {
-    Some(shown(given, given.get(name)?.as_str()?))
+    Some(text(given, name)).filter(|value| !value.is_empty()).map(|value| shown(given, value))
 }
 
-/// The keys that come after one.
-fn page(records: &Records<'_>, given: &Members, after: &str, has_owner: bool) -> Result<Page, AwsError> {
-    let bucket = Bucket::of(records, given)?;
-    let size = given.get("MaxKeys").map_or(Some(PAGE_MAX), |_| typed(given, "MaxKeys"));
-    let size = size.ok_or_else(|| records.invalid("max-keys can't be negative."))?.min(PAGE_MAX);
-    let (prefix, delimiter) = (text(given, "Prefix"), text(given, "Delimiter"));
-    let (mut objects, mut prefixes, mut last) = (Vec::new(), Vec::new(), None::<String>);
-    // Each entry is sought by itself, so that a prefix costs the same however many keys it stands for.
-    let mut from = format!("{after}\0").max(prefix.to_owned());
-    let is_truncated = loop {
-        let next = Object::onward(records, &bucket.row(""), &from).next();
-        let Some((key, object)) = next.filter(|(key, _)| key.starts_with(prefix)) else { break false };
-        let end = key[prefix.len()..].find(delimiter).filter(|_| !delimiter.is_empty());
-        let common = end.map(|end| &key[..prefix.len() + end + delimiter.len()]);
-        from = format!("{key}\0").max(common.map(|common| format!("{common}{}", char::MAX)).unwrap_or_default());
-        if common.is_some_and(|common| common <= after || last.as_deref() == Some(common)) {
-            continue;
-        }
-        if objects.len() + prefixes.len() == size {
-            break size > 0;
-        }
-        last = Some(common.unwrap_or(&key).to_owned());
-        match common {
-            Some(common) => prefixes.push(json!({ "Prefix": shown(given, common) })),
-            None => objects.push(json!({
-                "Key": shown(given, &key), "LastModified": seconds(object.modified), "ETag": object.etag,
-                "Size": object.size(), "Owner": has_owner.then(|| owner(records)), "VersionId": VERSION, "IsLatest": true,
-                "StorageClass": object.properties.headers.get("StorageClass").unwrap_or(&json!("STANDARD")),
-            })),
-        }
-    };
-    let count = objects.len() + prefixes.len();
-    let members = set(json!({
-        "Name": bucket.name, "Prefix": shown(given, prefix), "Delimiter": repeated(given, "Delimiter"), "MaxKeys": size,
-        "EncodingType": given.get("EncodingType"), "IsTruncated": is_truncated, "CommonPrefixes": prefixes,
-    }));
-    Ok(Page { objects, members, count, last: last.filter(|_| is_truncated) })
+/// A page that is being filled.
+struct Page<'a> {
+    records: Records<'a>,
+    request: &'a Members,
+    bucket: Bucket,
+    size: usize,
+    /// The owner of the entries, if they name it.
+    owner: Option<Value>,
+    objects: Vec<Members>,
+    delete_markers: Vec<Members>,
+    prefixes: Vec<Value>,
+    /// The last key or prefix.
+    last_key: Option<String>,
+    last_version: Option<String>,
+    is_full: bool,
 }
 
-impl Page {
-    /// With its objects under a member, and what else one operation says.
-    fn answer(mut self, member: &str, more: Value) -> Members {
-        self.members.insert(member.to_owned(), Value::Array(self.objects));
-        self.members.extend(set(more));
-        self.members
+impl<'a> Page<'a> {
+    fn new(records: &Records<'a>, request: &'a Members, has_owner: bool) -> Result<Self, AwsError> {
+        let bucket = Bucket::of(records, request)?;
+        let size = request.get("MaxKeys").map_or(Some(PAGE_MAX), |_| typed(request, "MaxKeys"));
+        Ok(Self {
+            records: *records,
+            request,
+            bucket,
+            size: size.ok_or_else(|| records.invalid("max-keys can't be negative."))?.min(PAGE_MAX),
+            owner: has_owner.then(|| owner(records)),
+            objects: Vec::new(),
+            delete_markers: Vec::new(),
+            prefixes: Vec::new(),
+            last_key: None,
+            last_version: None,
+            is_full: false,
+        })
+    }
+
+    fn count(&self) -> usize {
+        self.objects.len() + self.delete_markers.len() + self.prefixes.len()
+    }
+
+    /// Whether there is room for another entry, which then is the last.
+    fn admits(&mut self, key: &str, version: Option<&str>) -> bool {
+        self.is_full = self.count() == self.size;
+        if !self.is_full {
+            self.last_key = Some(key.to_owned());
+            self.last_version = version.map(str::to_owned);
+        }
+        !self.is_full
+    }
+
+    /// The key after which the next page begins, if there is one.
+    fn next_marker(&self) -> Option<&str> {
+        self.last_key.as_deref().filter(|_| self.is_full)
+    }
+
+    /// The start of a key up to the first delimiter after the request's prefix.
+    fn common_prefix<'k>(&self, key: &'k str) -> Option<&'k str> {
+        let delimiter = Some(text(self.request, "Delimiter")).filter(|delimiter| !delimiter.is_empty())?;
+        let (_, rest) = key.strip_prefix(text(self.request, "Prefix"))?.split_once(delimiter)?;
+        key.strip_suffix(rest)
+    }
+
+    /// Adds the keys that come after `after`. Each is sought by itself, so that a prefix costs the same however many keys it stands for.
+    fn fill(&mut self, after: &str, has_versions: bool) {
+        let prefix = text(self.request, "Prefix");
+        let mut first = format!("{after}\0").max(prefix.to_owned());
+        while !self.is_full {
+            let (current_key, object) = Object::onward(&self.records, &self.bucket.row(""), &first).next().unzip();
+            let earlier_key = if has_versions { Version::next_key(&self.records, &self.bucket, &first) } else { None };
+            let key = current_key.into_iter().chain(earlier_key).min();
+            let Some(key) = key.filter(|key| key.starts_with(prefix)) else { return };
+            first = format!("{key}\0");
+            if let Some(common) = self.common_prefix(&key) {
+                first = first.max(format!("{common}{}", char::MAX));
+                if common > after && self.last_key.as_deref() != Some(common) && self.admits(common, None) {
+                    self.prefixes.push(json!({ "Prefix": shown(self.request, common) }));
+                }
+            } else if has_versions {
+                self.add_versions(&key, u64::MAX);
+            } else if let Some(object) = object
+                && self.admits(&key, None)
+            {
+                let entry = self.entry(&key, &Version::Object(Box::new(object)));
+                self.objects.push(entry);
+            }
+        }
+    }
+
+    /// Adds the versions of a key whose sequence is at most `newest`.
+    fn add_versions(&mut self, key: &str, newest: u64) {
+        let history = History::of(&self.records, &self.bucket, key);
+        let latest = history.latest().map(|latest| latest.stamp().sequence);
+        for version in history.back_from(newest) {
+            let stamp = version.stamp();
+            if !self.admits(key, Some(stamp.id_or_null())) {
+                return;
+            }
+            let mut entry = self.entry(key, &version);
+            entry.extend(set(json!({ "VersionId": stamp.id_or_null(), "IsLatest": latest == Some(stamp.sequence) })));
+            match version.object() {
+                Some(_) => self.objects.push(entry),
+                None => self.delete_markers.push(entry),
+            }
+        }
+    }
+
+    fn entry(&self, key: &str, version: &Version) -> Members {
+        let key = shown(self.request, key);
+        let mut entry = set(json!({ "Key": key, "LastModified": version.modified() / 1_000, "Owner": self.owner }));
+        if let Some(object) = version.object() {
+            let mut checksum = object.checksum_fields();
+            let kind = checksum.remove("ChecksumType");
+            let algorithms: Vec<&str> = checksum.keys().filter_map(|name| name.strip_prefix("Checksum")).collect();
+            entry.extend(set(json!({
+                "ETag": object.etag, "Size": object.size(), "StorageClass": object.properties.storage_class(),
+                "ChecksumAlgorithm": kind.as_ref().map(|_| algorithms), "ChecksumType": kind,
+            })));
+        }
+        entry
+    }
+
+    /// The response, with the objects under `field`, and with the fields that only one operation has.
+    fn response(self, field: &str, more: Value) -> Members {
+        let request = self.request;
+        let mut response = set(json!({
+            "Name": self.bucket.name, "Prefix": shown(request, text(request, "Prefix")), "MaxKeys": self.size,
+            "Delimiter": repeated(request, "Delimiter"), "EncodingType": request.get("EncodingType"),
+            "IsTruncated": self.next_marker().is_some(), "CommonPrefixes": self.prefixes,
+        }));
+        response.insert(field.to_owned(), self.objects.into());
+        response.extend(set(more));
+        response
     }
 }
 
-pub(super) fn by_markers(records: &Records<'_>, given: &Members) -> Answered {
-    let page = page(records, given, text(given, "Marker"), true)?;
-    let next = page.last.as_deref().map(|last| shown(given, last));
-    Ok(page.answer("Contents", json!({ "Marker": shown(given, text(given, "Marker")), "NextMarker": next })))
+pub(super) fn by_markers(records: &Records<'_>, request: &Members) -> Answered {
+    let mut page = Page::new(records, request, true)?;
+    let marker = text(request, "Marker");
+    page.fill(marker, false);
+    // Without a delimiter, S3 expects the client to continue after the page's last key.
+    let next = page.next_marker().filter(|_| !text(request, "Delimiter").is_empty()).map(|key| shown(request, key));
+    Ok(page.response("Contents", json!({ "Marker": shown(request, marker), "NextMarker": next })))
 }
 
-pub(super) fn by_tokens(records: &Records<'_>, given: &Members) -> Answered {
-    let after =
-        URL_SAFE_NO_PAD.decode(text(given, "ContinuationToken")).ok().and_then(|key| String::from_utf8(key).ok());
-    let after = after.ok_or_else(|| records.invalid("The continuation token provided is incorrect"))?;
-    let after = if after.is_empty() { text(given, "StartAfter") } else { &after };
-    let page = page(records, given, after, typed(given, "FetchOwner") == Some(true))?;
-    let more = json!({
-        "KeyCount": page.count, "StartAfter": repeated(given, "StartAfter"), "ContinuationToken": given.get("ContinuationToken"),
-        "NextContinuationToken": page.last.as_ref().map(|last| URL_SAFE_NO_PAD.encode(last)),
-    });
-    Ok(page.answer("Contents", more))
+pub(super) fn wrong_token() -> AwsError {
+    refused("InvalidArgument", "The continuation token provided is incorrect")
+        .with("ArgumentName", "continuation-token")
 }
 
-/// Each object has one.
-pub(super) fn versions(records: &Records<'_>, given: &Members) -> Answered {
-    let page = page(records, given, text(given, "KeyMarker"), true)?;
+pub(super) fn by_tokens(records: &Records<'_>, request: &Members) -> Answered {
+    let token = URL_SAFE_NO_PAD.decode(text(request, "ContinuationToken")).map_err(|_| wrong_token())?;
+    let after = String::from_utf8(token).map_err(|_| wrong_token())?;
+    let mut page = Page::new(records, request, typed(request, "FetchOwner") == Some(true))?;
+    page.fill(if after.is_empty() { text(request, "StartAfter") } else { &after }, false);
     let more = json!({
-        "KeyMarker": shown(given, text(given, "KeyMarker")), "NextKeyMarker": page.last.as_deref().map(|last| shown(given, last)),
-        "NextVersionIdMarker": page.last.as_ref().map(|_| VERSION),
+        "KeyCount": page.count(), "StartAfter": repeated(request, "StartAfter").filter(|_| after.is_empty()),
+        "ContinuationToken": request.get("ContinuationToken"),
+        "NextContinuationToken": page.next_marker().map(|key| URL_SAFE_NO_PAD.encode(key)),
     });
-    Ok(page.answer("Versions", more))
+    Ok(page.response("Contents", more))
+}
+
+pub(super) fn versions(records: &Records<'_>, request: &Members) -> Answered {
+    let mut page = Page::new(records, request, true)?;
+    let key = text(request, "KeyMarker");
+    let id = text(request, "VersionIdMarker");
+    let wrong_marker = |message: &str| invalid_argument("version-id-marker", id, message);
+    // The key's versions below this sequence are still to be listed.
+    let bound = match id {
+        "" => 0,
+        _ if key.is_empty() => {
+            return Err(wrong_marker("A version-id marker cannot be specified without a key marker."));
+        }
+        // A deleted null version has left no place, so its key starts over: a repetition is better than a gap.
+        NULL => History::of(records, &page.bucket, key).find(NULL).map_or(u64::MAX, |version| version.stamp().sequence),
+        _ => sequence_of(id).ok_or_else(|| wrong_marker("Invalid version id specified"))?,
+    };
+    if bound > 0 && key.starts_with(text(request, "Prefix")) && page.common_prefix(key).is_none() {
+        page.add_versions(key, bound - 1);
+    }
+    page.fill(key, true);
+    let more = json!({
+        "KeyMarker": shown(request, key), "VersionIdMarker": id, "DeleteMarkers": page.delete_markers,
+        "NextKeyMarker": page.next_marker().map(|key| shown(request, key)),
+        "NextVersionIdMarker": page.next_marker().and(page.last_version.as_deref()),
+    });
+    Ok(page.response("Versions", more))
 }

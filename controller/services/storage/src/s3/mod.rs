@@ -1,18 +1,26 @@
 //! S3: buckets with their settings, and objects, whose bytes the controllers keep outside of the state.
 
+mod archive;
 pub(crate) mod buckets;
+mod deletions;
+pub(crate) mod expiry;
 pub(crate) mod grants;
 mod listing;
 pub(crate) mod notifications;
+mod object_encryption;
+mod object_lock;
+mod object_reads;
+pub(crate) mod object_restrictions;
 mod objects;
 pub mod port;
 pub(crate) mod setting_rules;
 mod settings;
 mod tags;
 mod uploads;
+mod versions;
 
 use drydock_kit::table::{Does, Endpoint, Kind, Operation, Pages, Records, Row, Table, Tagging};
-use drydock_kit::{AwsError, Protocol, refused};
+use drydock_kit::{AwsError, Protocol, SCHEMA_KEPT_DATA, refused};
 
 use crate::blobs::{Blob, TAG_BUCKET, UNTAG_BUCKET};
 
@@ -21,6 +29,7 @@ const OBJECT: &str = "object";
 const SETTING: &str = "bucket setting";
 const CORS_RULES: &str = "CORS configuration";
 const NOTIFICATIONS: &str = "notification configuration";
+const PROTECTION: &str = "versioning or Object Lock configuration";
 const GRANTS: &str = "access control list";
 
 /// What the operations of a setting do.
@@ -51,10 +60,15 @@ pub(super) const TABLE: Table = Table {
     endpoint: Endpoint::new(&[Protocol::RestXml], "s3", ""),
     kinds: &[
         Kind { name: BUCKET, acts: true, promises: "it [holds objects](../services/s3.md)", ..Kind::PLAIN },
-        Kind { name: OBJECT, acts: true, promises: "the content is stored, without versioning", ..Kind::PLAIN },
+        Kind {
+            name: OBJECT,
+            acts: true,
+            promises: "the content is stored, with its [versions](../services/s3.md#versions)",
+            ..Kind::PLAIN
+        },
         Kind {
             name: SETTING,
-            promises: "no policy, versioning, lifecycle rule, encryption, website or other setting has an effect",
+            promises: "no policy, encryption, website or other setting has an effect, and only noncurrent versions expire",
             ..Kind::PLAIN
         },
         Kind {
@@ -69,6 +83,12 @@ pub(super) const TABLE: Table = Table {
             promises: "[notifications are sent](../services/s3.md#notifications)",
             ..Kind::PLAIN
         },
+        Kind {
+            name: PROTECTION,
+            acts: true,
+            promises: "it [keeps versions](../services/s3.md#versions)",
+            ..Kind::PLAIN
+        },
         Kind { name: GRANTS, promises: "the ACL isn't enforced", ..Kind::PLAIN },
     ],
     operations: &[
@@ -79,14 +99,28 @@ pub(super) const TABLE: Table = Table {
         Operation::new("GetBucketLocation", Does::Answer(buckets::location), BUCKET, "{}"),
         Operation::new("ListBuckets", Does::Answer(buckets::list), BUCKET, "{}"),
         Operation::new("DeleteBucket", Does::Decide(buckets::delete), BUCKET, "{}").screened(buckets::screen_deletion),
-        Operation::new("PutObject", Does::Decide(objects::put), OBJECT, "{}").prepared(tags::check_of_object),
+        Operation::new("PutObject", Does::Decide(objects::put), OBJECT, "{}")
+            .rewritten(object_encryption::complete_request)
+            .prepared(tags::check_of_object),
         Operation::new("CopyObject", Does::Decide(objects::copy), OBJECT, "{}")
+            .rewritten(object_encryption::complete_request)
             .screened(objects::screen_copy)
             .prepared(objects::check_copy),
-        Operation::new("GetObject", Does::Answer(objects::get), OBJECT, "{}"),
-        Operation::new("HeadObject", Does::Answer(objects::get), OBJECT, "{}"),
-        Operation::new("DeleteObject", Does::Decide(objects::delete), OBJECT, "{}"),
-        Operation::new("DeleteObjects", Does::Decide(objects::delete_several), OBJECT, "{}"),
+        Operation::new("GetObject", Does::Answer(object_reads::get), OBJECT, "{}"),
+        Operation::new("HeadObject", Does::Answer(object_reads::get), OBJECT, "{}"),
+        Operation::new("GetObjectAttributes", Does::Answer(object_reads::attributes), OBJECT, "{}"),
+        Operation::new("GetObjectRetention", Does::Answer(object_lock::retention), OBJECT, "{}"),
+        Operation::added("PutObjectRetention", Does::Decide(object_lock::put_retention), OBJECT, "{}")
+            .since(SCHEMA_KEPT_DATA, None),
+        Operation::new("GetObjectLegalHold", Does::Answer(object_lock::legal_hold), OBJECT, "{}"),
+        Operation::added("PutObjectLegalHold", Does::Decide(object_lock::put_legal_hold), OBJECT, "{}")
+            .since(SCHEMA_KEPT_DATA, None),
+        Operation::added("RestoreObject", Does::Decide(archive::restore), OBJECT, "{}").since(SCHEMA_KEPT_DATA, None),
+        Operation::added(expiry::EXPIRE, Does::Decide(expiry::expire), OBJECT, "{}")
+            .since(SCHEMA_KEPT_DATA, None)
+            .internal(),
+        Operation::new("DeleteObject", Does::Decide(deletions::delete), OBJECT, "{}"),
+        Operation::new("DeleteObjects", Does::Decide(deletions::delete_several), OBJECT, "{}"),
         Operation::new("ListObjects", Does::Answer(listing::by_markers), OBJECT, "{}"),
         Operation::new("ListObjectsV2", Does::Answer(listing::by_tokens), OBJECT, "{}"),
         Operation::new("ListObjectVersions", Does::Answer(listing::versions), OBJECT, "{}"),
@@ -95,6 +129,7 @@ pub(super) const TABLE: Table = Table {
         Operation::new("GetObjectTagging", Does::Answer(objects::tags), OBJECT, "{}"),
         Operation::new("DeleteObjectTagging", Does::Decide(objects::put_tags), OBJECT, "{}"),
         Operation::new("CreateMultipartUpload", Does::Decide(uploads::create), OBJECT, "{}")
+            .rewritten(object_encryption::complete_request)
             .prepared(tags::check_of_object)
             .formerly(Some(Does::Decide(uploads::create_without_checksum))),
         Operation::new("UploadPart", Does::Decide(uploads::put_part), OBJECT, "{}"),
@@ -156,13 +191,13 @@ pub(super) const TABLE: Table = Table {
         Operation::new("PutBucketTagging", put!(TAGGING), SETTING, "{}").prepared(tags::check_of_bucket),
         Operation::new("GetBucketTagging", get!(TAGGING), SETTING, "{}"),
         Operation::new("DeleteBucketTagging", delete!(TAGGING), SETTING, "{}"),
-        Operation::new("PutBucketVersioning", put!(VERSIONING), SETTING, "{}"),
-        Operation::new("GetBucketVersioning", get!(VERSIONING), SETTING, "{}"),
+        Operation::new("PutBucketVersioning", put!(VERSIONING), PROTECTION, "{}"),
+        Operation::new("GetBucketVersioning", get!(VERSIONING), PROTECTION, "{}"),
         Operation::new("PutBucketWebsite", put!(WEBSITE), SETTING, "{}"),
         Operation::new("GetBucketWebsite", get!(WEBSITE), SETTING, "{}"),
         Operation::new("DeleteBucketWebsite", delete!(WEBSITE), SETTING, "{}"),
-        Operation::new("PutObjectLockConfiguration", put!(LOCK), SETTING, "{}"),
-        Operation::new("GetObjectLockConfiguration", get!(LOCK), SETTING, "{}"),
+        Operation::new("PutObjectLockConfiguration", put!(LOCK), PROTECTION, "{}"),
+        Operation::new("GetObjectLockConfiguration", get!(LOCK), PROTECTION, "{}"),
         Operation::new("PutPublicAccessBlock", put!(PUBLIC), SETTING, "{}").rewritten(settings::add_defaults),
         Operation::new("GetPublicAccessBlock", get!(PUBLIC), SETTING, "{}"),
         Operation::new("DeletePublicAccessBlock", delete!(PUBLIC), SETTING, "{}"),
@@ -182,8 +217,10 @@ fn unsupported(what: &str) -> AwsError {
     refused("NotImplemented", format!("{what} isn't supported: Drydock implements only part of S3."))
 }
 
-/// The blobs of all objects, and of the parts that are to become some.
+/// The blobs of all objects with their versions, and of the parts that are to become some.
 pub(super) fn blobs(records: &Records<'_>) -> impl Iterator<Item = Blob> {
     let of_objects = objects::Object::under(records, "").flat_map(|(_, object)| object.blobs);
-    of_objects.chain(uploads::Part::under(records, "").map(|(_, part)| part.blob))
+    let of_versions =
+        versions::Version::under(records, "").filter_map(|(_, version)| Some(version.object()?.blobs.clone()));
+    of_objects.chain(of_versions.flatten()).chain(uploads::Part::under(records, "").map(|(_, part)| part.blob))
 }

@@ -4,24 +4,24 @@
 use drydock_kit::table::rows::{set, some, text, typed};
 use drydock_kit::table::template::{at, seconds};
 use drydock_kit::table::{Answered, Change, Decided, Members, Records, Row};
-use drydock_kit::{AwsError, Millis, Query, refused};
+use drydock_kit::{AwsError, Millis, Query, SCHEMA_KEPT_DATA, refused};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::buckets::Bucket;
-use super::{settings, tags, unsupported};
+use super::notifications::{self, Event, EventKind};
+use super::object_lock::Lock;
+use super::versions::{History, IfDeleted, Named, Stamp, Version, Versioning};
+use super::{expiry, object_encryption, settings, tags, unsupported};
 use crate::blobs::Blob;
 
-/// Objects of a bucket.
-const OBJECTS_MAX: u64 = 100_000;
-/// AWS's quotas: bytes of a key, tags of an object, and keys of one DeleteObjects.
+/// AWS's quotas: bytes of a key, and tags of an object.
 const KEY_BYTES_MAX: usize = 1_024;
 const TAGS_MAX: usize = 10;
-const BATCH_MAX: usize = 1_000;
 /// Bytes of all that is said of an object beside its key: headers, tags and grants.
 const PROPERTIES_BYTES_MAX: usize = 16 * 1_024;
-/// The id of an object's only version.
-pub(super) const VERSION: &str = "null";
+/// The default storage class.
+pub(super) const STANDARD: &str = "STANDARD";
 
 /// What is given back with an object, and copied with it.
 const OF_CONTENT: [&str; 7] =
@@ -30,18 +30,20 @@ const OF_CONTENT: [&str; 7] =
 const OF_STORAGE: [&str; 5] =
     ["BucketKeyEnabled", "SSEKMSKeyId", "ServerSideEncryption", "StorageClass", "WebsiteRedirectLocation"];
 /// What the members begin with that promise what isn't done here.
-const REFUSED: [&str; 4] = ["ObjectLock", "SSECustomer", "CopySourceSSECustomer", "WriteOffsetBytes"];
+const REFUSED: [&str; 4] = ["ObjectLockEventHold", "SSECustomer", "CopySourceSSECustomer", "WriteOffsetBytes"];
 
 /// What its writer says of an object.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Properties {
     pub(super) headers: Members,
-    tags: Vec<Value>,
+    pub(super) tags: Vec<Value>,
     acl: Option<Members>,
+    #[serde(default, skip_serializing_if = "Lock::is_unset")]
+    pub(super) lock: Lock,
 }
 
-/// Under its bucket and its key.
-#[derive(Serialize, Deserialize)]
+/// Under its bucket and its key while it is current.
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Object {
     /// One for each part.
     pub(super) blobs: Vec<Blob>,
@@ -52,6 +54,14 @@ pub(super) struct Object {
     /// The id of the multipart upload that made it, by which a repeated CompleteMultipartUpload is recognized.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) upload: Option<String>,
+    #[serde(default, skip_serializing_if = "Stamp::is_unversioned")]
+    pub(super) stamp: Stamp,
+    /// One for each part, if the object's checksum is composite.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) part_checksums: Vec<Members>,
+    /// Until when an archived object can be read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) restored_until: Option<Millis>,
 }
 
 impl Row for Object {
@@ -61,24 +71,37 @@ impl Row for Object {
 impl Properties {
     /// As a request for a new object has them.
     pub(super) fn of(records: &Records<'_>, given: &Members) -> Result<Self, AwsError> {
-        if let Some(name) = given.keys().find(|name| REFUSED.iter().any(|refused| name.starts_with(refused))) {
+        let is_refused = |name: &&String| {
+            REFUSED.iter().any(|refused| name.starts_with(refused))
+                || (name.starts_with("ObjectLock") && !is_upgraded(records))
+        };
+        if let Some(name) = given.keys().find(is_refused) {
             return Err(unsupported(name));
         }
-        if text(given, "Key").len() > KEY_BYTES_MAX {
-            return Err(refused("KeyTooLongError", "Your key is too long"));
-        }
+        check_key(text(given, "Key"))?;
         let mut headers = some(given, &[OF_CONTENT.as_slice(), &OF_STORAGE].concat());
         headers.retain(|_, value| value != "");
         headers.entry("ContentType").or_insert_with(|| json!("binary/octet-stream"));
-        Self { headers, tags: tags::of_header(given), acl: settings::acl(records, given)? }.checked()
+        let acl = settings::acl(records, given)?;
+        let properties = Self { headers, tags: tags::of_header(given), acl, lock: Lock::of(records, given)? };
+        properties.check()?;
+        Ok(properties)
     }
 
     /// The members about encryption, which the answers of writes repeat.
-    pub(super) fn encryption(&self) -> Members {
-        some(&self.headers, &["BucketKeyEnabled", "SSEKMSKeyId", "ServerSideEncryption"])
+    pub(super) fn encryption(&self, records: &Records<'_>) -> Members {
+        let mut fields = some(&self.headers, &object_encryption::FIELDS);
+        if is_upgraded(records) {
+            fields.entry("ServerSideEncryption").or_insert_with(|| json!(object_encryption::DEFAULT_ALGORITHM));
+        }
+        fields
     }
 
-    fn checked(self) -> Result<Self, AwsError> {
+    pub(super) fn storage_class(&self) -> &str {
+        self.headers.get("StorageClass").and_then(Value::as_str).unwrap_or(STANDARD)
+    }
+
+    fn check(&self) -> Result<(), AwsError> {
         if self.tags.len() > TAGS_MAX {
             return Err(refused("InvalidTag", format!("Object tags cannot be greater than {TAGS_MAX}")));
         }
@@ -86,78 +109,139 @@ impl Properties {
             let text = format!("Headers, tags and grants of an object can have {PROPERTIES_BYTES_MAX} bytes here.");
             return Err(refused("MetadataTooLarge", text));
         }
-        Ok(self)
+        Ok(())
     }
 }
 
-fn no_such_key() -> AwsError {
-    refused("NoSuchKey", "The specified key does not exist.")
+/// Whether objects have versions and locks, and responses all of AWS's fields. Entries of earlier schemas keep their results.
+pub(super) fn is_upgraded(records: &Records<'_>) -> bool {
+    records.state.schema() >= SCHEMA_KEPT_DATA
 }
 
-/// What a request names in a bucket, if it is there.
-fn find(records: &Records<'_>, bucket: &Bucket, given: &Members) -> Result<Option<Object>, AwsError> {
-    if given.get("VersionId").is_some_and(|version| version != VERSION) {
-        return Err(refused("NoSuchVersion", "The specified version does not exist: objects have no versions here."));
+pub(super) fn no_such_key(key: &str) -> AwsError {
+    refused("NoSuchKey", "The specified key does not exist.").with("Key", key)
+}
+
+/// S3's error for the condition in this header.
+#[must_use]
+pub fn precondition_failed(header: &str) -> AwsError {
+    refused("PreconditionFailed", "At least one of the pre-conditions you specified did not hold")
+        .with("Condition", header)
+}
+
+/// AWS itself doesn't implement the header.
+pub(super) fn header_not_implemented(header: &str) -> AwsError {
+    let error = refused("NotImplemented", "A header you provided implies functionality that is not implemented");
+    error.with("Header", header).with(":status", 501)
+}
+
+pub(super) fn value_not_implemented(header: &str) -> AwsError {
+    let message = format!("We don't accept the provided value of {header} header for this API");
+    header_not_implemented(header).with("additionalMessage", message)
+}
+
+pub(super) fn check_key(key: &str) -> Result<(), AwsError> {
+    if key.len() > KEY_BYTES_MAX {
+        let error = refused("KeyTooLongError", "Your key is too long");
+        return Err(error.with("Size", key.len()).with("MaxSizeAllowed", KEY_BYTES_MAX));
     }
-    Ok(Object::get(records, &bucket.row(text(given, "Key"))))
+    Ok(())
 }
 
 /// Whether a write may go on that names the ETag which it has seen.
-fn check_match(known: Option<&Object>, etag: &str) -> Result<(), AwsError> {
+pub(super) fn check_match(key: &str, known: Option<&Object>, etag: &str) -> Result<(), AwsError> {
     match known {
         _ if etag.is_empty() => Ok(()),
-        None => Err(no_such_key()),
+        None => Err(no_such_key(key)),
         Some(known) if etag == "*" || etag.trim_matches('"') == known.etag.trim_matches('"') => Ok(()),
-        Some(_) => Err(precondition_failed()),
+        Some(_) => Err(precondition_failed("If-Match")),
     }
 }
 
-fn precondition_failed() -> AwsError {
-    refused("PreconditionFailed", "At least one of the pre-conditions you specified did not hold")
-}
-
 impl Object {
-    /// The one that a request names, with the name of its row.
-    fn of(records: &Records<'_>, given: &Members) -> Result<(String, Self), AwsError> {
-        let bucket = Bucket::of(records, given)?;
-        Ok((bucket.row(text(given, "Key")), find(records, &bucket, given)?.ok_or_else(no_such_key)?))
+    pub(super) fn new(
+        records: &Records<'_>,
+        blobs: Vec<Blob>,
+        etag: &str,
+        checksum: Members,
+        properties: Properties,
+    ) -> Self {
+        Self {
+            blobs,
+            etag: etag.to_owned(),
+            checksum,
+            modified: records.now,
+            properties,
+            upload: None,
+            stamp: Stamp::default(),
+            part_checksums: Vec::new(),
+            restored_until: None,
+        }
     }
 
     pub(super) fn size(&self) -> u64 {
         self.blobs.iter().fold(0, |size, blob| size.saturating_add(blob.size))
     }
 
-    /// Keeps it where a request says, if its conditions hold.
-    pub(super) fn keep(&self, records: &Records<'_>, given: &Members) -> Result<Vec<Change>, AwsError> {
+    /// The checksum with its type, which only the objects of multipart uploads store.
+    pub(super) fn checksum_fields(&self) -> Members {
+        let mut fields = self.checksum.clone();
+        if !fields.is_empty() {
+            fields.entry("ChecksumType").or_insert_with(|| json!("FULL_OBJECT"));
+        }
+        fields
+    }
+
+    /// Makes it the current version of the request's key, if the request's conditions hold.
+    pub(super) fn keep(
+        &mut self,
+        records: &Records<'_>,
+        given: &Members,
+        kind: EventKind,
+    ) -> Result<Decided, AwsError> {
         let mut bucket = Bucket::of(records, given)?;
-        let known = find(records, &bucket, given)?;
-        check_match(known.as_ref(), text(given, "IfMatch"))?;
+        let key = text(given, "Key");
+        let mut history = History::of(records, &bucket, key);
+        check_match(key, history.current.as_ref(), text(given, "IfMatch"))?;
         match text(given, "IfNoneMatch") {
-            "*" if known.is_some() => return Err(precondition_failed()),
+            "*" if history.current.is_some() => return Err(precondition_failed("If-None-Match")),
             "*" | "" => {}
+            _ if is_upgraded(records) => return Err(value_not_implemented("If-None-Match")),
             _ => return Err(unsupported("If-None-Match with an ETag")),
         }
-        bucket.objects += u64::from(known.is_none());
-        if bucket.objects > OBJECTS_MAX {
-            return Err(records.invalid(format!("A bucket can have at most {OBJECTS_MAX} objects here.")));
+        self.stamp = history.next_stamp(Versioning::of(records, &bucket), 0);
+        if self.stamp.id.is_some() {
+            self.properties.lock.inherit(records, &bucket);
         }
-        Ok(vec![self.put(&bucket.row(text(given, "Key"))), bucket.put(&bucket.name)])
+        history.add(Version::Object(Box::new(self.clone())));
+        let mut changes = history.changes(&mut bucket)?;
+        changes.push(bucket.put(&bucket.name));
+        let event =
+            Event { kind, key, size: Some(self.size()), etag: Some(&self.etag), version: self.stamp.id.as_deref() };
+        changes.extend(notifications::emit(records, &bucket, given, &[event])?);
+        Ok((changes, self.receipt(records, &bucket, key)))
+    }
+
+    /// The fields that the responses of all writes of a new object share.
+    pub(super) fn receipt(&self, records: &Records<'_>, bucket: &Bucket, key: &str) -> Members {
+        let mut fields = self.properties.encryption(records);
+        if is_upgraded(records) {
+            let expiry = expiry::of_current(records, bucket, key, self);
+            fields.extend(set(json!({ "VersionId": self.stamp.id, "Expiry": expiry })));
+        }
+        fields
     }
 }
 
 pub(super) fn put(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
-    let object = Object {
-        blobs: typed(given, "Blobs").ok_or_else(|| records.invalid("Objects are put at the AWS port."))?,
-        etag: text(given, "ETag").to_owned(),
-        checksum: typed(given, "Checksum").unwrap_or_default(),
-        modified: records.now,
-        properties: Properties::of(records, given)?,
-        upload: None,
-    };
-    let mut answer = object.checksum.clone();
-    answer.insert("ETag".to_owned(), json!(object.etag));
-    answer.extend(object.properties.encryption());
-    Ok((object.keep(records, given)?, answer))
+    let blobs = typed(given, "Blobs").ok_or_else(|| records.invalid("Objects are put at the AWS port."))?;
+    let checksum = typed(given, "Checksum").unwrap_or_default();
+    let mut object = Object::new(records, blobs, text(given, "ETag"), checksum, Properties::of(records, given)?);
+    let (changes, receipt) = object.keep(records, given, EventKind::Put)?;
+    let mut response = if is_upgraded(records) { object.checksum_fields() } else { object.checksum };
+    response.insert("ETag".to_owned(), json!(object.etag));
+    response.extend(receipt);
+    Ok((changes, response))
 }
 
 /// Only the AWS port resolves and authorizes `CopySource`.
@@ -175,7 +259,10 @@ pub(super) fn check_copy(records: &Records<'_>, given: &mut Members) -> Result<(
     let is_onto_itself = ["Bucket", "Key"].iter().all(|name| source.get(*name) == given.get(*name));
     let changes = text(given, "MetadataDirective") == "REPLACE"
         || OF_STORAGE.iter().chain(&["ChecksumAlgorithm"]).any(|name| given.contains_key(*name));
-    if is_onto_itself && !changes {
+    // This is how an earlier version is brought back.
+    let restores = source.contains_key("VersionId")
+        && Bucket::of(records, given).is_ok_and(|bucket| Versioning::of(records, &bucket) != Versioning::Off);
+    if is_onto_itself && !changes && !restores {
         let why = "This copy request is illegal because it is trying to copy an object to itself without changing the \
                    object's metadata, storage class, website redirect location or encryption attributes.";
         return Err(refused("InvalidRequest", why));
@@ -183,10 +270,11 @@ pub(super) fn check_copy(records: &Records<'_>, given: &mut Members) -> Result<(
     if text(given, "TaggingDirective") == "REPLACE" { tags::check_of_object(records, given) } else { Ok(()) }
 }
 
+/// The copy shares the blobs of its source. The request has an `ETag` and a `Checksum` if those of the source don't fit the copy.
 pub(super) fn copy(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let source: Members = typed(given, "Source").unwrap_or_default();
-    let (_, known) = Object::of(records, &source)?;
-    check_match(Some(&known), text(&source, "ETag"))?;
+    let known = Named::of(records, &source, IfDeleted::NoSuchKey)?.object;
+    check_match(text(&source, "Key"), Some(&known), text(&source, "ETag"))?;
     let mut properties = Properties::of(records, given)?;
     if text(given, "MetadataDirective") != "REPLACE" {
         properties.headers = some(&properties.headers, &OF_STORAGE);
@@ -195,75 +283,79 @@ pub(super) fn copy(records: &Records<'_>, given: &Members) -> Result<Decided, Aw
     if text(given, "TaggingDirective") != "REPLACE" {
         properties.tags = known.properties.tags;
     }
-    let object = Object { modified: records.now, properties, upload: None, ..known };
-    let mut answer = object.properties.encryption();
-    let result = json!({ "ETag": object.etag, "LastModified": seconds(object.modified) });
-    answer.insert("CopyObjectResult".to_owned(), result);
-    Ok((object.keep(records, given)?, answer))
-}
-
-/// Conditions, ranges and the bytes are the controller's affair.
-pub(super) fn get(records: &Records<'_>, given: &Members) -> Answered {
-    let (_, object) = Object::of(records, given)?;
-    let mut answer = set(json!({
-        "Blobs": object.blobs, "ETag": object.etag, "Checksum": object.checksum, "LastModified": object.modified / 1_000,
-        "AcceptRanges": "bytes", "TagCount": Some(object.properties.tags.len()).filter(|count| *count > 0),
-    }));
-    answer.extend(object.properties.headers);
-    Ok(answer)
-}
-
-pub(super) fn delete(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
-    let mut bucket = Bucket::of(records, given)?;
-    let Some(known) = find(records, &bucket, given)? else { return Ok(Decided::default()) };
-    check_match(Some(&known), text(given, "IfMatch"))?;
-    bucket.objects = bucket.objects.saturating_sub(1);
-    Ok((vec![Object::remove(&bucket.row(text(given, "Key"))), bucket.put(&bucket.name)], Members::new()))
-}
-
-pub(super) fn delete_several(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
-    let mut bucket = Bucket::of(records, given)?;
-    let asked = at(given, "Delete.Objects").and_then(Value::as_array).filter(|all| all.len() <= BATCH_MAX);
-    let asked = asked.ok_or_else(|| refused("MalformedXML", format!("Name 1 to {BATCH_MAX} objects.")))?;
-    let (mut gone, mut deleted, mut errors) = (std::collections::BTreeSet::new(), Vec::new(), Vec::new());
-    for one in asked.iter().filter_map(Value::as_object) {
-        let found = find(records, &bucket, one);
-        match found.and_then(|known| check_match(known.as_ref(), text(one, "ETag")).map(|()| known)) {
-            Ok(known) => {
-                gone.extend(known.map(|_| bucket.row(text(one, "Key"))));
-                deleted.push(some(one, &["Key", "VersionId"]));
-            }
-            Err(error) => {
-                errors.push(json!({ "Key": one.get("Key"), "Code": error.name.as_str(), "Message": error.message }))
-            }
-        }
+    let mut object = match typed::<Members>(given, "Checksum").filter(|_| is_upgraded(records)) {
+        Some(checksum) => Object::new(records, known.blobs, text(given, "ETag"), checksum, properties),
+        None => Object::new(records, known.blobs, &known.etag, known.checksum, properties),
+    };
+    let (changes, mut response) = object.keep(records, given, EventKind::Copy)?;
+    let mut result = copy_result(records, &object.etag);
+    if is_upgraded(records) {
+        result.extend(object.checksum_fields());
+        // Unlike PutObject, a copy reports a null version.
+        let id = object.stamp.shown(Versioning::of(records, &Bucket::of(records, given)?));
+        response.extend(set(json!({ "VersionId": id, "CopySourceVersionId": known.stamp.id })));
     }
-    if at(given, "Delete.Quiet") == Some(&Value::Bool(true)) {
-        deleted.clear();
-    }
-    bucket.objects = gone.iter().fold(bucket.objects, |left, _| left.saturating_sub(1));
-    let changes = gone.iter().map(|row| Object::remove(row)).chain([bucket.put(&bucket.name)]).collect();
-    Ok((changes, set(json!({ "Deleted": deleted, "Errors": errors }))))
+    response.insert("CopyObjectResult".to_owned(), result.into());
+    Ok((changes, response))
+}
+
+/// What the copies of objects and of parts both report.
+pub(super) fn copy_result(records: &Records<'_>, etag: &str) -> Members {
+    let modified = if is_upgraded(records) { Some(json!(records.now / 1_000)) } else { seconds(records.now) };
+    set(json!({ "ETag": etag, "LastModified": modified }))
+}
+
+/// Stores the changed properties of a version, and announces the change.
+fn amend(records: &Records<'_>, given: &Members, named: &Named<'_>, kind: EventKind) -> Result<Vec<Change>, AwsError> {
+    let object = &named.object;
+    object.properties.check()?;
+    let event = Event {
+        kind,
+        key: text(given, "Key"),
+        size: None,
+        etag: Some(&object.etag),
+        version: object.stamp.id.as_deref(),
+    };
+    let mut changes = vec![named.update()];
+    changes.extend(notifications::emit(records, &named.bucket, given, &[event])?);
+    Ok(changes)
 }
 
 pub(super) fn tags(records: &Records<'_>, given: &Members) -> Answered {
-    Ok(set(json!({ "TagSet": Object::of(records, given)?.1.properties.tags })))
+    // Only in this operation does S3 put the bucket before a missing key.
+    let named = Named::of(records, given, IfDeleted::NotAllowed("GET")).map_err(|error| match error.name.as_str() {
+        "NoSuchKey" => no_such_key(&format!("{}/{}", text(given, "Bucket"), text(given, "Key"))),
+        _ => error,
+    })?;
+    Ok(set(json!({ "TagSet": named.object.properties.tags, "VersionId": named.shown_id() })))
 }
 
-/// Without any, it has none.
+/// PutObjectTagging, and DeleteObjectTagging, which has no `Tagging`.
 pub(super) fn put_tags(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
-    let (row, mut object) = Object::of(records, given)?;
-    let tags = at(given, "Tagging.TagSet").and_then(Value::as_array).cloned().unwrap_or_default();
-    object.properties = Properties { tags, ..object.properties }.checked()?;
-    Ok((vec![object.put(&row)], Members::new()))
+    let (method, kind, tags) = match at(given, "Tagging.TagSet").and_then(Value::as_array) {
+        Some(tags) => ("PUT", EventKind::TaggingPut, tags.clone()),
+        None => ("DELETE", EventKind::TaggingDelete, Vec::new()),
+    };
+    let mut named = Named::of(records, given, IfDeleted::NotAllowed(method))?;
+    named.object.properties.tags = tags;
+    Ok((amend(records, given, &named, kind)?, set(json!({ "VersionId": named.shown_id() }))))
+}
+
+fn grants(records: &Records<'_>, object: &Object) -> Members {
+    object.properties.acl.clone().unwrap_or_else(|| settings::canned(records, "private"))
 }
 
 pub(super) fn acl(records: &Records<'_>, given: &Members) -> Answered {
-    Ok(Object::of(records, given)?.1.properties.acl.unwrap_or_else(|| settings::canned(records, "private")))
+    Ok(grants(records, &Named::of(records, given, IfDeleted::NoSuchKey)?.object))
 }
 
 pub(super) fn put_acl(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
-    let (row, mut object) = Object::of(records, given)?;
-    object.properties = Properties { acl: settings::acl(records, given)?, ..object.properties }.checked()?;
-    Ok((vec![object.put(&row)], Members::new()))
+    let mut named = Named::of(records, given, IfDeleted::NotAllowed("PUT"))?;
+    let former = grants(records, &named.object);
+    named.object.properties.acl = settings::acl(records, given)?;
+    // S3 announces no ACL that stays the same.
+    if is_upgraded(records) && grants(records, &named.object) == former {
+        return Ok(Decided::default());
+    }
+    Ok((amend(records, given, &named, EventKind::AclPut)?, Members::new()))
 }

@@ -10,7 +10,12 @@ use super::buckets::Bucket;
 pub use super::buckets::{arn_of, is_name};
 pub use super::grants::read_grants;
 pub use super::notifications::{Requester, validate_destinations};
-use super::setting_rules::{MALFORMED, acceleration, blocks, bucket_in, exists, has, invalid_argument, stored};
+pub use super::object_restrictions::TRANSFER;
+use super::object_restrictions::invalid_storage_class;
+pub use super::objects::precondition_failed;
+pub use super::setting_rules::invalid_argument;
+use super::setting_rules::{MALFORMED, acceleration, blocks, bucket_in, exists, has, stored};
+pub use super::uploads::invalid_part;
 use super::{TABLE, settings};
 
 /// A presigned URL that has expired, is incomplete, or is sent with other headers than it was signed for.
@@ -83,7 +88,7 @@ fn matches_star(pattern: &str, text: &str) -> bool {
     }
 }
 
-/// S3's own exception for a bucket's or an ACL's field at `path` that doesn't fit the model, if S3 has one.
+/// S3's own exception for a field at `path` that doesn't fit the model, if S3 has one.
 #[must_use]
 pub fn misfit(query: &Query<'_>, operation: &str, request: &Value, path: &str) -> Option<AwsError> {
     if operation.starts_with("PutBucket")
@@ -97,6 +102,13 @@ pub fn misfit(query: &Query<'_>, operation: &str, request: &Value, path: &str) -
         "AccelerateConfiguration.Status" => acceleration(request).err()?,
         "ObjectOwnership" => refused("InvalidArgument", format!("Invalid x-amz-object-ownership header: {value:.256}"))
             .with("ArgumentName", "x-amz-object-ownership"),
+        "StorageClass" => invalid_storage_class(&value),
+        "EncodingType" => invalid_argument("encoding-type", &value, "Invalid Encoding Method specified in Request"),
+        "ChecksumAlgorithm" => refused(
+            "InvalidRequest",
+            "Checksum algorithm provided is unsupported. Please try again with any of the valid types: [CRC32, CRC32C, \
+             CRC64NVME, SHA1, SHA256]",
+        ),
         "Policy" => settings::malformed_policy(),
         "TransitionDefaultMinimumObjectSize" => {
             refused("InvalidRequest", format!("Invalid {path} found: {value:.256}"))
@@ -106,6 +118,8 @@ pub fn misfit(query: &Query<'_>, operation: &str, request: &Value, path: &str) -
             "InvalidRequest",
             "Invalid protocol, protocol can be http or https. If not defined the protocol will be selected automatically.",
         ),
+        // Only the body has nested fields. S3 doesn't say which is wrong, so a header of ours does.
+        _ if path.contains('.') => refused("MalformedXML", MALFORMED).with("x-drydock-member", path),
         _ => return None,
     })
 }

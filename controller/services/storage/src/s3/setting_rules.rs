@@ -139,7 +139,9 @@ pub(super) fn malformed() -> AwsError {
     refused("MalformedXML", MALFORMED)
 }
 
-pub(super) fn invalid_argument(name: &str, value: &str, message: &str) -> AwsError {
+/// S3's error for the value of a parameter or header.
+#[must_use]
+pub fn invalid_argument(name: &str, value: &str, message: &str) -> AwsError {
     refused("InvalidArgument", message).with("ArgumentName", name).with("ArgumentValue", format!("{value:.1024}"))
 }
 
