@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::needless_pass_by_value, reason = "tests")]
 
 mod operations;
+mod versions;
 
 fn world() -> drydock_world::World {
     drydock_world::World::with(&[&drydock_storage::SERVICE, &drydock_databases::SERVICE, &drydock_recorded::SERVICE])
