@@ -25,7 +25,7 @@ use crate::membership::upgrade;
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::requests::write::unexpected;
-use crate::services::{Lane, restrictions};
+use crate::services::{Hooks, Lane, restrictions};
 
 /// The leader or the entry has panicked during a call.
 struct Panicked;
@@ -39,9 +39,15 @@ struct SlowCalls {
     all_slots: Arc<Semaphore>,
 }
 
+/// The service whose document makes the call.
+fn owner_of<'a>(core: &'a Core, due: &Due) -> &'a dyn Hooks {
+    core.services.of_package(due.key.kind.split(':').next().unwrap_or_default())
+}
+
 fn lane_of(core: &Core, due: &Due) -> Option<Lane> {
     let Next::Call { service, operation, request } = &due.action else { return None };
-    core.services.of_package(service).lane(operation, request)
+    let relay_lane = owner_of(core, due).relay_lane(&core.view.now().state, due);
+    relay_lane.or_else(|| core.services.of_package(service).lane(operation, request))
 }
 
 impl SlowCalls {
@@ -176,12 +182,23 @@ async fn decide(
         Next::Call { service, operation, request } => (service, operation, request),
         Next::Idle | Next::At(_) => return Err(unexpected("a timer without a call")),
     };
-    let own_package = due.key.kind.split(':').next().unwrap_or_default();
-    let resolved = core.services.of_package(own_package).resolve_call(core, due, caller)?;
-    let mut request = entrance::read_call(&ALL, actor, package, operation, resolved.as_ref().unwrap_or(fields))?;
+    let owner = owner_of(core, due);
+    let resolved = owner.resolve_call(core, due, caller)?;
+    let fields = resolved.as_ref().unwrap_or(fields);
+    let is_relayed = owner.relay_lane(&core.view.now().state, due).is_some();
+    let mut request = if is_relayed {
+        let document = fields.to_string();
+        entrance::read(&ALL, entrance::Audience::Aws, package, operation, document.as_bytes())
+            .map_err(drydock_kit::AwsError::from)?
+    } else {
+        entrance::read_call(&ALL, actor, package, operation, fields)?
+    };
     if actor.is_some() {
         // A refusal is recorded at once, so the entry that reports it must not name the action again.
         core.authorize_request(caller, &request).inspect_err(|_| caller.origin.action.clear())?;
+    }
+    if is_relayed {
+        return owner.relay(core, request, caller).await;
     }
     core.check_write(&request, &caller.scope)?;
     *records = restrictions::judge(core, &caller.scope, &request)?;

@@ -139,6 +139,16 @@ pub(crate) trait Hooks: Send + Sync {
         Ok(None)
     }
 
+    /// The lane of a call that one of the service's own documents makes, if [`Self::relay`] carries it out.
+    fn relay_lane(&self, state: &State, due: &Due) -> Option<Lane> {
+        None
+    }
+
+    /// Carries out such a call, which may be a read, and returns the command that gives the document its response.
+    async fn relay(&self, host: &dyn Host, request: Request, caller: &mut Caller) -> Result<Command, ApiError> {
+        Err(crate::requests::write::unexpected("a relayed call"))
+    }
+
     /// The lane of a timer's call to this service, if the call can take long.
     fn lane(&self, operation: &str, fields: &Value) -> Option<Lane> {
         None

@@ -248,7 +248,25 @@ impl Reader<'_> {
             ("lambda", _) => self.texts(&["FunctionName", "Resource"]).map(|name| self.function(name)).collect(),
             ("states", "CreateStateMachine") => self.arns("stateMachine:", &["name"]),
             ("states", "CreateActivity") => self.arns("activity:", &["name"]),
-            ("states", _) => self.arns("", &["stateMachineArn", "executionArn", "activityArn", "resourceArn"]),
+            ("states", "CreateStateMachineAlias") => {
+                let version = self.request["routingConfiguration"][0]["stateMachineVersionArn"].as_str();
+                version
+                    .and_then(|arn| arn.rsplit_once(':'))
+                    .map(|(machine, _)| machine.to_owned())
+                    .into_iter()
+                    .collect()
+            }
+            ("states", _) => self.arns(
+                "",
+                &[
+                    "stateMachineArn",
+                    "stateMachineAliasArn",
+                    "stateMachineVersionArn",
+                    "executionArn",
+                    "activityArn",
+                    "resourceArn",
+                ],
+            ),
             ("codebuild", _) => {
                 let named = self.texts(&["projectName", "name", "names", "id", "ids"]);
                 named.map(|name| self.arn("project/", short_name(name).split(':').next().unwrap_or(name))).collect()

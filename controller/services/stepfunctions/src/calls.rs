@@ -6,8 +6,8 @@ use drydock_kit::resources::{decode_response, items, text};
 use drydock_kit::table::rows::{self, set};
 use drydock_kit::table::{Answered, Members, Records, creator, read_by_name};
 use drydock_kit::{
-    Actor, Apply, AwsError, Call, Document, Keys, Lineage, Millis, Next, Outcome, Query, Refusal, Scope, State, Timed,
-    refused,
+    Actor, Apply, AwsError, Call, Document, Keys, Lineage, Millis, Next, Outcome, Query, Refusal, SCHEMA_KEPT_DATA,
+    Scope, State, Timed, refused,
 };
 use drydock_state::Answer;
 use drydock_state::event::{Event, EventKind};
@@ -21,6 +21,8 @@ use crate::table::{ACTIVITY, MACHINE, TABLE};
 use crate::{Failure, VALUE_BYTES_MAX, budget, executions, last_part};
 
 const TASK_FAILED: &str = "States.TaskFailed";
+/// The reason with which a state stops the work that it no longer waits for.
+pub(crate) const CANCELLED: &str = "The Task state in AWS Step Functions was cancelled.";
 /// The log's name for the write that ends the wait for a build. The request is the call's name.
 pub(crate) const END_BUILD: &str = "/drydock.stepfunctions/EndBuild";
 /// How often a state looks at its build.
@@ -83,7 +85,6 @@ fn described(state: &State, scope: &Scope, task: &TaskRow) -> Value {
 
 impl Timed for WorkflowCall {
     fn next(&self, name: &str, query: &Query<'_>) -> Next {
-        const REASON: &str = "The Task state in AWS Step Functions was cancelled.";
         match (Resource::parse(&self.resource), self.awaited.split('/').nth(1)) {
             (_, Some(id)) if self.awaited.contains(":build/") => match self.is_cancelled {
                 true => Next::call("codebuild", "StopBuild", json!({ "id": id })),
@@ -91,14 +92,20 @@ impl Timed for WorkflowCall {
                 false => Next::Write(Call { operation: END_BUILD.to_owned(), request: name.into() }),
             },
             (_, Some(cluster)) if self.is_cancelled => {
-                Next::call("ecs", "StopTask", json!({ "cluster": cluster, "task": self.awaited, "reason": REASON }))
+                Next::call("ecs", "StopTask", json!({ "cluster": cluster, "task": self.awaited, "reason": CANCELLED }))
             }
             _ if self.is_cancelled => {
-                Next::call(TABLE.name, "StopExecution", json!({ "executionArn": self.awaited, "cause": REASON }))
+                Next::call(TABLE.name, "StopExecution", json!({ "executionArn": self.awaited, "cause": CANCELLED }))
             }
             (Ok(resource), _) if !self.is_sent => {
                 let id = name.split('/').next().unwrap_or_default();
+                // Closing an execution removes the calls that it hasn't made.
+                let Some(execution) = query.state.document::<WorkflowExecution>(query.scope, &self.execution) else {
+                    return Next::Idle;
+                };
                 resource.call(
+                    query.state,
+                    &execution,
                     resolve(query.state, query.scope, id, &self.parameters).parse().unwrap_or_default(),
                     &self.trace_header,
                 )
@@ -127,6 +134,12 @@ impl Timed for WorkflowCall {
         let (Ok(resource), false) = (Resource::parse(&self.resource), self.is_cancelled) else {
             return apply.remove_document::<Self>(apply.scope, name);
         };
+        // Since this schema, the leader gives responses and exceptions their final form.
+        let is_from_service = apply.schema >= SCHEMA_KEPT_DATA;
+        if is_from_service && let Err(refusal) = result {
+            let failure = Failure::new(&refusal.exception, &refusal.message);
+            return self.deliver(name, apply, apply.scope, Err(failure), true);
+        }
         let refusal = |why: &Refusal| {
             let name = why.exception.trim_end_matches("Exception");
             Failure::new(&format!("{}.{name}Exception", resource.service), &why.message)
@@ -139,9 +152,13 @@ impl Timed for WorkflowCall {
                     _ => &response["Tasks"][0]["TaskArn"],
                 };
                 let awaited = if resource.wait == Wait::Token { String::new() } else { text(started) };
+                if is_from_service {
+                    self.submit(apply, &response.to_string());
+                }
                 apply.put_document(apply.scope, name, &Self { is_sent: true, awaited, ..self });
             }
-            result => self.settle(name, apply, apply.scope, result.map(|value| value.to_string())),
+            Ok(response) => self.deliver(name, apply, apply.scope, Ok(response.to_string()), is_from_service),
+            Err(failure) => self.settle(name, apply, apply.scope, Err(failure)),
         }
     }
 }
@@ -157,11 +174,15 @@ fn response(apply: &Apply<'_>, resource: &Resource<'_>, outcome: &Outcome) -> Re
             let body = String::from_utf8_lossy(&payload);
             let value: Value = body.parse().unwrap_or_else(|_| body.as_ref().into());
             match resource.action {
+                Action::Invoke if is_error && resource.is_sdk() => Ok(
+                    json!({ "ExecutedVersion": version, "FunctionError": "Unhandled", "Payload": value, "StatusCode": 200 }),
+                ),
                 _ if is_error => Err(Failure::new(value["errorType"].as_str().unwrap_or("Lambda.Unknown"), body)),
                 Action::Function => Ok(value),
                 _ => Ok(json!({ "ExecutedVersion": version, "Payload": value, "StatusCode": 200 })),
             }
         }
+        (Action::Plain, Outcome::Answered(bytes)) => Ok(decode_response(apply.state, "", bytes)),
         (_, Outcome::Tasks(tasks, failures)) => {
             let failures = capitalized(serde_json::to_value(failures).unwrap_or_default());
             if tasks.is_empty() && resource.wait != Wait::Response {
@@ -173,7 +194,8 @@ fn response(apply: &Apply<'_>, resource: &Resource<'_>, outcome: &Outcome) -> Re
         }
         (_, Outcome::Answered(bytes)) => {
             let response = capitalized(decode_response(apply.state, "", bytes));
-            if response["FailedEntryCount"].as_u64() > Some(0) {
+            let checks_entries = !resource.is_sdk() || apply.schema < SCHEMA_KEPT_DATA;
+            if checks_entries && response["FailedEntryCount"].as_u64() > Some(0) {
                 Err(Failure::new("EventBridge.FailedEntry", response.to_string()))
             } else {
                 Ok(response)
@@ -215,15 +237,37 @@ impl WorkflowCall {
 
     /// Ends the call, and gives its frame the output or the failure.
     fn settle(&self, name: &str, apply: &mut Apply<'_>, scope: &Scope, result: Result<String, Failure>) {
+        self.deliver(name, apply, scope, result, false);
+    }
+
+    /// See [`WorkflowResult::is_from_service`].
+    fn deliver(
+        &self,
+        name: &str,
+        apply: &mut Apply<'_>,
+        scope: &Scope,
+        result: Result<String, Failure>,
+        is_from_service: bool,
+    ) {
         apply.remove_document::<Self>(scope, name);
         let Some((mut journal, at)) = self.waiter(apply.state, scope, apply.now) else { return };
-        journal.own.frames[at].result = Some(match result {
+        let result = match result {
             Ok(output) if output.len() > VALUE_BYTES_MAX => journal.failed(&Failure::too_large()),
             Ok(output) => WorkflowResult { text: journal.keep(&output), ..WorkflowResult::default() },
             Err(failure) => journal.failed(&failure),
-        });
+        };
+        journal.own.frames[at].result = Some(WorkflowResult { is_from_service, ..result });
         let step = journal.finish();
         commit(apply, scope, &step);
+    }
+
+    /// Gives the frame the response after which it goes on waiting.
+    fn submit(&self, apply: &mut Apply<'_>, response: &str) {
+        let Some((mut journal, at)) = self.waiter(apply.state, apply.scope, apply.now) else { return };
+        let handle = journal.keep(if response.len() > VALUE_BYTES_MAX { "{}" } else { response });
+        journal.own.frames[at].submission = handle;
+        let step = journal.finish();
+        commit(apply, apply.scope, &step);
     }
 
     /// Restarts the wait for a heartbeat. `worker` names a worker that has just taken the task.
@@ -274,8 +318,11 @@ pub(crate) fn execution_ended(apply: &mut Apply<'_>, scope: &Scope, own: &Workfl
     for (name, call) in
         waiting(apply.state, scope, last_part(&own.arn)).into_iter().filter(|(_, call)| call.awaited == own.arn)
     {
-        let mut result =
-            capitalized(executions::description(apply.state, scope, own, drydock_kit::table::template::seconds).into());
+        let mut description = executions::description(apply.state, scope, own, drydock_kit::table::template::seconds);
+        if apply.schema >= SCHEMA_KEPT_DATA {
+            executions::add_details(own, &mut description);
+        }
+        let mut result = capitalized(description.into());
         if own.status == "SUCCEEDED" && call.resource.ends_with(":2") {
             ["Input", "Output"]
                 .into_iter()

@@ -2,11 +2,11 @@
 
 use std::cmp::Ordering;
 
-use drydock_kit::resources::{entries, items};
+use drydock_kit::resources::{entries, items, text};
 use serde_json::Value;
 
 use crate::paths::{Environment, Path};
-use crate::{Failure, time_of};
+use crate::{Failure, strict_time_of, time_of};
 
 const TESTS: [&str; 6] = ["IsPresent", "IsNull", "IsNumeric", "IsString", "IsBoolean", "IsTimestamp"];
 
@@ -99,7 +99,8 @@ pub(crate) fn holds(environment: &Environment, rule: &Value, input: &Value) -> R
     let need = |path: &Value| {
         find(path)?.ok_or_else(|| {
             Failure::runtime(format!(
-                "Invalid path {path}: The choice state's condition path references an invalid value."
+                "Invalid path '{}': The choice state's condition path references an invalid value.",
+                text(path)
             ))
         })
     };
@@ -109,7 +110,7 @@ pub(crate) fn holds(environment: &Environment, rule: &Value, input: &Value) -> R
         "IsNumeric" => *operand == value.is_number(),
         "IsString" => *operand == value.is_string(),
         "IsBoolean" => *operand == value.is_boolean(),
-        "IsTimestamp" => *operand == time_of(&value).is_some(),
+        "IsTimestamp" => *operand == strict_time_of(&value).is_some(),
         "StringMatches" => {
             operand.as_str().zip(value.as_str()).and_then(|(pattern, text)| is_match(pattern, text)) == Some(true)
         }

@@ -2,22 +2,46 @@
 
 use drydock_kit::proto::state::RecordedResource;
 use drydock_kit::table::rows::{set, some, text};
-use drydock_kit::table::template::{number, seconds};
+use drydock_kit::table::template::seconds;
 use drydock_kit::table::{Answered, Changed, Members, Records};
-use drydock_kit::{Apply, AwsError, Lineage, Millis, Scope, State, refused};
+use drydock_kit::{Apply, AwsError, Lineage, Millis, SCHEMA_KEPT_DATA, Scope, State, refused};
 use drydock_model::traces::Context;
 use serde_json::{Value, json};
 
 use crate::budget::REGION_BYTES_MAX;
+use crate::definition::variable_references;
 use crate::journal::{self, Journal, commit, resolve};
+use crate::machines::{self, Selection};
 use crate::proto::state::{WorkflowEvent, WorkflowExecution};
-use crate::table::{MACHINE, TABLE, check_name};
+use crate::requests::{check_name, invalid_token, page_size, wants_data};
+use crate::table::{MACHINE, TABLE};
 use crate::{Failure, VALUE_BYTES_MAX, digest, last_part};
 
 /// Running executions of a region. Further executions are refused.
 const RUNNING_MAX: u64 = 10_000;
-/// A page of history ends once it has this many bytes.
-const PAGE_BYTES_MAX: usize = 2 << 20;
+/// AWS bills an Express execution in steps of this time and this memory. Drydock doesn't measure memory, and reports one step.
+const BILLED_MS: Millis = 100;
+const BILLED_MB: u64 = 64;
+
+impl WorkflowExecution {
+    pub(crate) fn name(&self) -> &str {
+        self.arn.split(':').nth(7).unwrap_or(&self.arn)
+    }
+
+    /// Releases ran Express state machines as standard ones, so their executions don't count.
+    pub(crate) fn is_express(&self) -> bool {
+        is_express(&self.arn)
+    }
+
+    /// The source of the ids that belong to the execution.
+    pub(crate) fn seed(&self) -> u128 {
+        u128::from_str_radix(&self.id, 16).unwrap_or_default()
+    }
+}
+
+pub(crate) fn is_express(execution_arn: &str) -> bool {
+    execution_arn.split(':').nth(5) == Some("express")
+}
 
 pub(crate) fn check_json(text: &str) -> Result<(), String> {
     if text.len() > VALUE_BYTES_MAX {
@@ -27,10 +51,11 @@ pub(crate) fn check_json(text: &str) -> Result<(), String> {
     }
 }
 
-fn find(state: &State, scope: &Scope, given: &Members) -> Result<(String, WorkflowExecution), AwsError> {
+pub(crate) fn find(state: &State, scope: &Scope, given: &Members) -> Result<(String, WorkflowExecution), AwsError> {
     let arn = text(given, "executionArn");
+    let separator = if is_express(arn) { ":express:" } else { ":execution:" };
     let (_, name) =
-        arn.split_once(":execution:").ok_or_else(|| refused("InvalidArn", format!("Invalid Arn: '{arn:.256}'")))?;
+        arn.split_once(separator).ok_or_else(|| refused("InvalidArn", format!("Invalid Arn: '{arn:.256}'")))?;
     let found = state.document::<WorkflowExecution>(scope, name).filter(|own| own.arn == arn);
     Ok((
         name.to_owned(),
@@ -39,7 +64,13 @@ fn find(state: &State, scope: &Scope, given: &Members) -> Result<(String, Workfl
 }
 
 pub(crate) fn start(apply: &mut Apply<'_>, given: &Members) -> Answered {
-    let machine = Records::new(&TABLE, apply.state, apply.scope).named(TABLE.kind(MACHINE), given)?.1.members;
+    let records = Records::new(&TABLE, apply.state, apply.scope);
+    let is_upgraded = apply.schema >= SCHEMA_KEPT_DATA;
+    let Selection { machine, version_arn, alias_arn } = if is_upgraded {
+        machines::select(&records, text(given, "stateMachineArn"), apply.ids.bits())?
+    } else {
+        Selection { machine: records.named(TABLE.kind(MACHINE), given)?.1.members, version_arn: None, alias_arn: None }
+    };
     let (machine_arn, input) =
         (text(&machine, "stateMachineArn"), given.get("input").and_then(Value::as_str).unwrap_or("{}"));
     check_json(input)
@@ -47,13 +78,17 @@ pub(crate) fn start(apply: &mut Apply<'_>, given: &Members) -> Answered {
     // Everything that others get to see is a digest of the secret.
     let secret = apply.ids.hex32();
     let id = digest(&secret);
-    let uuid = drydock_model::ids::uuid(u128::from_str_radix(&id, 16).unwrap_or_default(), 0);
+    let seed = u128::from_str_radix(&id, 16).unwrap_or_default();
+    let uuid = drydock_model::ids::uuid(seed, 0);
     let name = given.get("name").and_then(Value::as_str).unwrap_or(&uuid);
     check_name(name)?;
-    let (key, arn) = (
-        format!("{}:{name}", last_part(machine_arn)),
-        format!("{}:{name}", machine_arn.replacen(":stateMachine:", ":execution:", 1)),
-    );
+    let (resource_type, name) = if is_upgraded && text(&machine, "type") == "EXPRESS" {
+        (":express:", format!("{name}:{}", drydock_model::ids::uuid(seed, 1)))
+    } else {
+        (":execution:", name.to_owned())
+    };
+    let key = format!("{}:{name}", last_part(machine_arn));
+    let arn = format!("{}:{name}", machine_arn.replacen(":stateMachine:", resource_type, 1));
     let response = |at: Millis| Ok(set(json!({ "executionArn": arn, "startDate": seconds(at) })));
     match apply.state.document::<WorkflowExecution>(apply.scope, &key) {
         Some(known)
@@ -81,6 +116,9 @@ pub(crate) fn start(apply: &mut Apply<'_>, given: &Members) -> Answered {
         role_arn,
         id,
         secret,
+        version_arn,
+        alias_arn,
+        revision_id: machine.get("revisionId").and_then(Value::as_str).map(str::to_owned),
         started_at: apply.now,
         trace_header: Context::of_amazon(text(given, "traceHeader"))
             .map(|caller| caller.to_string())
@@ -99,20 +137,31 @@ pub(crate) fn start(apply: &mut Apply<'_>, given: &Members) -> Answered {
 
 /// Starts the execution of StartSyncExecution.
 pub(crate) fn start_express(apply: &mut Apply<'_>, given: &Members) -> Answered {
-    let machine = Records::new(&TABLE, apply.state, apply.scope).named(TABLE.kind(MACHINE), given)?.1.members;
-    if text(&machine, "type") != "EXPRESS" {
-        return Err(refused(
-            "StateMachineTypeNotSupported",
-            "This operation is not supported by this type of state machine",
-        ));
+    let records = Records::new(&TABLE, apply.state, apply.scope);
+    if text(&machines::select(&records, text(given, "stateMachineArn"), 0)?.machine, "type") != "EXPRESS" {
+        return Err(type_not_supported());
     }
-    let mut request = given.clone();
-    // AWS lets Express executions share a name, but here the name is an execution's key.
-    let key = format!("{}:{}", last_part(text(&machine, "stateMachineArn")), text(given, "name"));
-    if apply.state.document::<WorkflowExecution>(apply.scope, &key).is_some() {
-        request.remove("name");
-    }
-    start(apply, &request)
+    start(apply, given)
+}
+
+pub(crate) fn type_not_supported() -> AwsError {
+    refused("StateMachineTypeNotSupported", "This operation is not supported by this type of state machine")
+}
+
+/// The response to StartSyncExecution, once the execution has ended.
+///
+/// # Errors
+/// The execution has been removed.
+pub fn synchronous_response(state: &State, scope: &Scope, arn: &str, request: &Members) -> Answered {
+    let (_, execution) = find(state, scope, &set(json!({ "executionArn": arn })))?;
+    let mut response = requested_description(state, scope, &execution, request);
+    let steps = execution.stopped_at.saturating_sub(execution.started_at).div_ceil(BILLED_MS).max(1);
+    let details = json!({ "included": wants_data(request) });
+    response.extend(set(json!({
+        "inputDetails": details, "outputDetails": details,
+        "billingDetails": { "billedDurationInMilliseconds": steps * BILLED_MS, "billedMemoryUsedInMB": BILLED_MB },
+    })));
+    Ok(response)
 }
 
 /// Whether an execution exists and hasn't ended.
@@ -141,11 +190,12 @@ pub(crate) fn stop(apply: &mut Apply<'_>, given: &Members) -> Answered {
     ))
 }
 
-/// Aborts and removes the executions of a state machine that has been deleted.
+/// Aborts and removes the executions of a state machine that has been deleted, and removes its versions and aliases.
 pub(crate) fn machine_deleted(apply: &mut Apply<'_>, changed: &Changed, _: &mut Members) {
     if apply.state.document::<RecordedResource>(apply.scope, &changed.name).is_some() {
         return;
     }
+    crate::versions::remove_all(apply, last_part(&changed.name));
     for name in
         apply.state.names_of::<WorkflowExecution>(apply.scope, &format!("{}:", last_part(&changed.name)), |_| true)
     {
@@ -159,8 +209,9 @@ pub(crate) fn machine_deleted(apply: &mut Apply<'_>, changed: &Changed, _: &mut 
 fn summary(own: &WorkflowExecution, time: fn(Millis) -> Option<Value>) -> Members {
     let is_running = own.status.is_empty();
     set(json!({
-        "executionArn": own.arn, "stateMachineArn": own.machine_arn, "name": last_part(&own.arn), "startDate": time(own.started_at),
+        "executionArn": own.arn, "stateMachineArn": own.machine_arn, "name": own.name(), "startDate": time(own.started_at),
         "status": if is_running { "RUNNING" } else { &own.status }, "stopDate": time(own.stopped_at).filter(|_| !is_running),
+        "stateMachineVersionArn": own.version_arn, "stateMachineAliasArn": own.alias_arn,
     }))
 }
 
@@ -182,20 +233,51 @@ pub(crate) fn description(
     summary(own, time).into_iter().chain(given).collect()
 }
 
+/// Adds the fields that a [`description`] lacks in entries before [`SCHEMA_KEPT_DATA`].
+pub(crate) fn add_details(execution: &WorkflowExecution, description: &mut Members) {
+    let status = text(description, "status");
+    let has_failed = !matches!(status, "RUNNING" | "SUCCEEDED");
+    let output_details = json!({ "included": description.contains_key("output") });
+    let details = set(json!({
+        "inputDetails": { "included": description.contains_key("input") },
+        "outputDetails": (execution.status == "SUCCEEDED").then_some(output_details),
+        "redriveCount": 0,
+        "redriveStatus": if has_failed { "REDRIVABLE" } else { "NOT_REDRIVABLE" },
+        "redriveStatusReason": (!has_failed).then(|| format!("Execution is {status} and cannot be redriven")),
+    }));
+    description.extend(details);
+}
+
+fn requested_description(state: &State, scope: &Scope, execution: &WorkflowExecution, request: &Members) -> Members {
+    let mut description = description(state, scope, execution, seconds);
+    if !wants_data(request) {
+        description.retain(|name, _| !matches!(name.as_str(), "input" | "output" | "error" | "cause"));
+    }
+    description
+}
+
 pub(crate) fn describe(records: &Records<'_>, given: &Members) -> Answered {
-    Ok(description(records.state, records.scope, &find(records.state, records.scope, given)?.1, seconds))
+    let (_, execution) = find(records.state, records.scope, given)?;
+    let mut description = requested_description(records.state, records.scope, &execution, given);
+    add_details(&execution, &mut description);
+    Ok(description)
 }
 
 pub(crate) fn describe_machine(records: &Records<'_>, given: &Members) -> Answered {
-    let (_, own) = find(records.state, records.scope, given)?;
-    let machine = records.named(records.kind(MACHINE), &set(json!({ "stateMachineArn": own.machine_arn })))?.1.members;
-    let definition = resolve(records.state, records.scope, &own.id, &own.definition);
-    let as_started = set(json!({ "definition": definition, "roleArn": own.role_arn }));
-    Ok(some(&machine, &["stateMachineArn", "name", "updateDate"]).into_iter().chain(as_started).collect())
-}
-
-fn page_size(given: &Members) -> usize {
-    usize::try_from(number(given, "maxResults")).ok().filter(|size| *size > 0).unwrap_or(100).min(1_000)
+    let (_, execution) = find(records.state, records.scope, given)?;
+    let machine = machines::find(records, &execution.machine_arn)?;
+    let definition = if wants_data(given) {
+        resolve(records.state, records.scope, &execution.id, &execution.definition)
+    } else {
+        "{}".to_owned()
+    };
+    let mut response = some(&machine, &["stateMachineArn", "name", "updateDate"]);
+    response.extend(some(&machine, &machines::SETTINGS));
+    response.extend(set(json!({
+        "definition": definition, "roleArn": execution.role_arn, "revisionId": execution.revision_id,
+        "variableReferences": variable_references(&definition),
+    })));
+    Ok(response)
 }
 
 /// The executions of a state machine, the newest first, each with the token at which a page would start with it. A status may
@@ -211,46 +293,28 @@ pub(crate) fn newest<'a>(
 }
 
 pub(crate) fn list(records: &Records<'_>, given: &Members) -> Answered {
-    records.named(records.kind(MACHINE), given)?;
-    let selection = [text(given, "statusFilter"), text(given, "stateMachineArn")].concat();
-    let mut wanted = newest(records.state, records.scope, &selection, text(given, "nextToken"));
-    let page: Vec<Members> = wanted.by_ref().take(page_size(given)).map(|(_, own)| summary(&own, seconds)).collect();
+    let Some(arn) = given.get("stateMachineArn").and_then(Value::as_str) else {
+        return Err(records.invalid("The field stateMachineArn is required. Drydock doesn't support map runs."));
+    };
+    machines::select(records, arn, 0)?;
+    let token = text(given, "nextToken");
+    if !token.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        return Err(invalid_token());
+    }
+    let (machine_arn, qualifier) = machines::split_arn(arn);
+    let selection = [text(given, "statusFilter"), machine_arn].concat();
+    let mut wanted = newest(records.state, records.scope, &selection, token).filter(|(_, execution)| {
+        qualifier.is_none() || [execution.version_arn.as_deref(), execution.alias_arn.as_deref()].contains(&Some(arn))
+    });
+    let mut page = Vec::new();
+    for (_, execution) in wanted.by_ref().take(page_size(given)) {
+        let mut item = summary(&execution, seconds);
+        item.insert("redriveCount".to_owned(), 0.into());
+        page.push(item);
+    }
     Ok(set(json!({ "executions": page, "nextToken": wanted.next().map(|(token, _)| token) })))
 }
 
 pub(crate) fn event(state: &State, scope: &Scope, own: &WorkflowExecution, number: u64) -> WorkflowEvent {
     state.document(scope, &format!("{}/{number:08}", own.id)).unwrap_or_default()
-}
-
-pub(crate) fn history(&Records { state, scope, .. }: &Records<'_>, given: &Members) -> Answered {
-    let (own, is_reversed) = (find(state, scope, given)?.1, given.get("reverseOrder") == Some(&Value::Bool(true)));
-    let has_data = given.get("includeExecutionData") != Some(&Value::Bool(false));
-    let stored = own.dropped_events + 1..=own.events;
-    let mut next = match text(given, "nextToken") {
-        "" if is_reversed => own.events,
-        "" => *stored.start(),
-        token => token.parse().map_err(|_| refused("InvalidToken", "Invalid Token: 'Invalid token'"))?,
-    };
-    let (mut events, mut bytes) = (Vec::new(), 0);
-    while stored.contains(&next) && events.len() < page_size(given) && bytes < PAGE_BYTES_MAX {
-        let WorkflowEvent { r#type: kind, logged_at, previous, details } = event(state, scope, &own, next);
-        let wanted = details.into_iter().filter(|(name, _)| has_data || !matches!(&**name, "input" | "output"));
-        let field = |(name, handle): (String, String)| {
-            let text = resolve(state, scope, &own.id, &handle);
-            bytes += text.len();
-            let value =
-                if matches!(&*name, "index" | "length") { text.parse().unwrap_or_default() } else { Value::from(text) };
-            (name, value)
-        };
-        let details: Members = wanted.map(field).collect();
-        let mut name =
-            ["StateEntered", "StateExited"].into_iter().find(|end| kind.ends_with(end)).unwrap_or(&kind).to_owned();
-        name.get_mut(..1).into_iter().for_each(str::make_ascii_lowercase);
-        events.push(set(json!({
-            "id": next, "previousEventId": previous, "timestamp": seconds(logged_at), "type": kind,
-            name + "EventDetails": (!details.is_empty()).then_some(details),
-        })));
-        next = if is_reversed { next - 1 } else { next + 1 };
-    }
-    Ok(set(json!({ "events": events, "nextToken": stored.contains(&next).then(|| next.to_string()) })))
 }

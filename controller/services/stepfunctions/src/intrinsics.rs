@@ -76,14 +76,35 @@ fn parse(mut text: &str) -> Option<Expression<'_>> {
     expression(&mut text, 0).filter(|whole| matches!(whole, Expression::Call(..)) && text.trim().is_empty())
 }
 
-/// Checks a path or a call.
-pub(crate) fn check(text: &str) -> Result<(), String> {
-    if text.starts_with('$') {
-        return Path::parse(text).map(drop);
+pub(crate) fn is_call(text: &str) -> bool {
+    parse(text).is_some()
+}
+
+/// Whether a call escapes a double quote, which AWS refuses.
+pub(crate) fn has_illegal_escape(text: &str) -> bool {
+    fn escaped(text: &str) -> impl Iterator<Item = &str> {
+        text.split(r"\\").flat_map(|part| part.split('\\').skip(1))
     }
-    parse(text)
-        .map(drop)
-        .ok_or_else(|| format!("The value '{text:.256}' must be a JSONPath or a valid intrinsic function call."))
+    // Paths have escapes of their own.
+    let quotes = |text: &str| escaped(text).filter(|rest| rest.starts_with('"')).count();
+    quotes(text) > paths_in(text).into_iter().map(quotes).sum::<usize>()
+}
+
+/// A path itself, or the paths among the arguments of a call.
+pub(crate) fn paths_in(text: &str) -> Vec<&str> {
+    if text.starts_with('$') {
+        return vec![text];
+    }
+    let mut paths = Vec::new();
+    let mut open = Vec::from_iter(parse(text));
+    while let Some(expression) = open.pop() {
+        match expression {
+            Expression::Path(path) => paths.push(path),
+            Expression::Call(_, arguments) => open.extend(arguments),
+            Expression::Constant(_) | Expression::Text(_) => {}
+        }
+    }
+    paths
 }
 
 pub(crate) fn evaluate(environment: &Environment, text: &str, input: &Value) -> Result<Value, Failure> {
@@ -94,7 +115,14 @@ fn value_of(environment: &Environment, expression: &Expression<'_>, input: &Valu
     let (name, arguments) = match expression {
         Expression::Constant(value) => return Ok(value.clone()),
         Expression::Text(parts) => return Ok(parts.join("{}").into()),
-        Expression::Path(text) => return environment.evaluate(text, input),
+        Expression::Path(text) => {
+            let missing = || {
+                Failure::runtime(format!(
+                    "The JsonPath argument for the field '{text}' could not be found in the input '{input}'"
+                ))
+            };
+            return environment.lookup(text, input)?.ok_or_else(missing);
+        }
         Expression::Call(name, arguments) => (*name, arguments),
     };
     let values = arguments.iter().map(|one| value_of(environment, one, input)).collect::<Result<Vec<_>, _>>()?;
@@ -109,18 +137,34 @@ fn value_of(environment: &Environment, expression: &Expression<'_>, input: &Valu
     environment.charge(result.to_string().len()).map(|()| result)
 }
 
+/// AWS writes an object as Java writes a map.
+fn formatted(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        Value::Object(fields) => {
+            let pairs: Vec<String> =
+                fields.iter().map(|(name, field)| format!("{name}={}", formatted(field))).collect();
+            format!("{{{}}}", pairs.join(", "))
+        }
+        other => other.to_string(),
+    }
+}
+
+/// The nearest whole number. Halves are rounded up, so -1.5 gives -1.
+#[allow(clippy::cast_possible_truncation, reason = "the range is checked")]
+fn rounded(value: &Value) -> Option<i64> {
+    value.as_i64().or_else(|| Some((value.as_f64().filter(|number| number.abs() < 1e18)? + 0.5).floor() as i64))
+}
+
 fn format(parts: &[&str], values: &[Value]) -> Option<Value> {
-    let texts = values
-        .iter()
-        .map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned))
-        .chain([String::new()]);
+    let texts = values.iter().map(formatted).chain([String::new()]);
     (parts.len() == values.len() + 1)
         .then(|| parts.iter().zip(texts).map(|(part, text)| format!("{part}{text}")).collect::<String>().into())
 }
 
 fn call(environment: &Environment, name: &str, arguments: &[Value]) -> Option<Value> {
     use Value::{Array, Bool, Object, String as Text};
-    let size = |value: &Value| usize::try_from(value.as_u64()?).ok();
+    let size = |value: &Value| usize::try_from(rounded(value)?).ok();
     Some(match (name, arguments) {
         ("Array", all) => all.into(),
         ("ArrayContains", [Array(all), item]) => all.contains(item).into(),
@@ -128,8 +172,8 @@ fn call(environment: &Environment, name: &str, arguments: &[Value]) -> Option<Va
         ("ArrayLength", [Array(all)]) => all.len().into(),
         ("ArrayPartition", [Array(all), length]) => all.chunks(size(length).filter(|length| *length > 0)?).collect(),
         ("ArrayRange", [first, last, step]) => {
-            let (last, step) = (last.as_i64()?, step.as_i64().filter(|step| *step != 0)?);
-            let all = std::iter::successors(Some(first.as_i64()?), |number| number.checked_add(step));
+            let (last, step) = (rounded(last)?, rounded(step).filter(|step| *step != 0)?);
+            let all = std::iter::successors(Some(rounded(first)?), |number| number.checked_add(step));
             let all: Vec<i64> = all
                 .take_while(|number| if step > 0 { *number <= last } else { *number >= last })
                 .take(RANGE_MAX + 1)
@@ -147,18 +191,23 @@ fn call(environment: &Environment, name: &str, arguments: &[Value]) -> Option<Va
             Object(one.clone().into_iter().chain(other.clone()).collect())
         }
         ("JsonToString", [value]) => value.to_string().into(),
-        ("StringToJson", [Text(text)]) => text.parse().ok()?,
+        ("StringToJson", [Text(text)]) => match text.trim() {
+            "" => Value::Null,
+            // Serde would make this whole number a fraction.
+            "-0" => json!(0),
+            text => text.parse().ok()?,
+        },
         ("StringSplit", [Text(text), Text(separators)]) if separators.len() <= 256 => {
             text.split(|letter| separators.contains(letter)).filter(|part| !part.is_empty()).collect()
         }
-        ("MathAdd", [one, other]) => one.as_i64()?.checked_add(other.as_i64()?)?.into(),
+        ("MathAdd", [one, other]) => rounded(one)?.checked_add(rounded(other)?)?.into(),
         ("MathRandom", [start, end, seed @ ..]) if seed.len() < 2 => {
-            let span = u128::try_from(end.as_i64()?.checked_sub(start.as_i64()?)?).ok()?;
+            let span = u128::try_from(rounded(end)?.checked_sub(rounded(start)?)?).ok()?;
             let bits = seed
                 .first()
                 .and_then(Value::as_u64)
                 .map_or_else(|| environment.random(), |seed| drydock_model::ids::hash(seed.into(), 0));
-            json!(start.as_i64()? + i64::try_from(bits.checked_rem(span)?).ok()?)
+            json!(rounded(start)? + i64::try_from(bits.checked_rem(span)?).ok()?)
         }
         ("UUID", []) => drydock_model::ids::uuid(environment.random(), 0).into(),
         _ => return None,

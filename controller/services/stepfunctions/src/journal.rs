@@ -15,6 +15,8 @@ use crate::{Failure, VALUE_BYTES_MAX, budget, calls, digest, executions};
 const INLINE_BYTES_MAX: usize = 96;
 /// The size that a value or an event has in addition to its content.
 const OVERHEAD_BYTES: usize = 128;
+/// The fields that an event for EventBridge has even without a value.
+const NULLABLE_IN_EVENTS: &str = "cause error input output outputDetails redriveDate redriveStatusReason stateMachineAliasArn stateMachineVersionArn stopDate";
 
 impl Document for WorkflowExecution {
     const KIND: &'static str = "states:execution";
@@ -127,11 +129,12 @@ impl<'a> Journal<'a> {
             .ok_or_else(Failure::too_large)
     }
 
-    pub(crate) fn failed(&mut self, Failure { error, cause }: &Failure) -> WorkflowResult {
+    pub(crate) fn failed(&mut self, Failure { error, cause, .. }: &Failure) -> WorkflowResult {
         WorkflowResult {
             has_failed: true,
             error: format!("{error:.256}"),
             text: self.keep(&cause[..cause.floor_char_boundary(32_768)]),
+            is_from_service: false,
         }
     }
 
@@ -210,6 +213,12 @@ pub(crate) fn commit(apply: &mut Apply<'_>, scope: &Scope, step: &WorkflowStep) 
 fn announce(apply: &mut Apply<'_>, scope: &Scope, own: &WorkflowExecution) {
     let mut detail = executions::description(apply.state, scope, own, |at| Some(at.into()));
     detail.retain(|_, value| value.as_str().is_none_or(|text| text.len() < VALUE_BYTES_MAX / 4));
+    if apply.schema >= SCHEMA_KEPT_DATA {
+        executions::add_details(own, &mut detail);
+        for field in NULLABLE_IN_EVENTS.split(' ') {
+            detail.entry(field).or_insert(Value::Null);
+        }
+    }
     detail.sort_keys();
     let event = json!({ "Source": "aws.states", "DetailType": "Step Functions Execution Status Change", "Resource": own.arn, "Detail": detail });
     drydock_kit::announce(apply, &event, &own.lineage);

@@ -1,19 +1,29 @@
 //! Step Functions. A table holds state machines and activities. An execution is a document whose timer lets the leader interpret the
 //! definition, and each attempt of a Task state is a document whose timer makes the call.
 
+mod aliases;
 mod budget;
 mod calls;
 mod choices;
 mod definition;
 mod executions;
+mod history;
 mod interpreter;
 mod intrinsics;
 mod journal;
+mod machines;
 mod overview;
 mod paths;
+mod requests;
 mod resource;
+mod resource_types;
+mod restrictions;
+mod results;
+mod sdk;
 mod table;
 pub mod traces;
+mod validation;
+mod versions;
 
 /// The types that are generated from this crate's .proto files.
 pub mod proto {
@@ -22,20 +32,24 @@ pub mod proto {
 
 pub use calls::waiting_task;
 use drydock_kit::{
-    Apply, AwsError, ClockShift, DocumentKind, Integration, Query, SCHEMA_STRICTER, Service, ServiceProblem, Timer,
-    apply_message, hex,
+    Apply, AwsError, ClockShift, DocumentKind, Integration, Outcome, Query, SCHEMA_KEPT_DATA, SCHEMA_STRICTER, Service,
+    ServiceProblem, State, Timer, apply_message, hex,
 };
 use drydock_state::event::Event;
 use drydock_state::query::component::{Category, Component, Flow};
-pub use executions::is_running;
+pub use executions::{is_running, synchronous_response};
 use proto::state::{WorkflowCall, WorkflowEvent, WorkflowExecution, WorkflowStep, WorkflowUsage, WorkflowValue};
+pub use resource_types::substitute;
+pub use sdk::{is_relayed, relayed_response, response_too_large};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
-pub use table::{DEFINITION_OBJECT, substitute};
+pub use table::DEFINITION_OBJECT;
 
 /// Bytes of a definition, and of a state's input, result or output.
-const VALUE_BYTES_MAX: usize = 256 * 1_024;
+pub const VALUE_BYTES_MAX: usize = 256 * 1_024;
 const TIMEOUT: &str = "States.Timeout";
+const DATA_LIMIT: &str = "States.DataLimitExceeded";
+const RUNTIME: &str = "States.Runtime";
 
 /// Step Functions.
 pub static SERVICE: Service = Service {
@@ -43,6 +57,7 @@ pub static SERVICE: Service = Service {
     internal: &[
         (interpreter::STEP, |apply, request| apply_message(apply, request, take_step)),
         (calls::END_BUILD, calls::end_build),
+        (sdk::RESPONSE, |_, response| Ok(Outcome::Answered(response.to_vec()))),
     ],
     kinds: &[
         DocumentKind::of::<WorkflowExecution>(),
@@ -53,8 +68,11 @@ pub static SERVICE: Service = Service {
     ],
     timers: &[Timer::of::<WorkflowExecution>(), Timer::of::<WorkflowCall>()],
     integration: Some(&Workflows),
-    resource_types: &[table::TYPES],
-    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
+    resource_types: &[resource_types::TYPES],
+    restrictions: restrictions::ALL,
+    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |path| {
+        if path == sdk::RESPONSE { SCHEMA_KEPT_DATA } else { SCHEMA_STRICTER }
+    })
 };
 
 #[allow(clippy::unnecessary_wraps, reason = "the signature of a write")]
@@ -92,24 +110,56 @@ impl Integration for Workflows {
 struct Failure {
     error: String,
     cause: String,
+    origin: Origin,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Origin {
+    /// The cause is complete.
+    Reported,
+    /// A path or a template, which doesn't know the state that the cause must name.
+    Evaluation,
+    /// A missed heartbeat, which has the name of any timeout.
+    Heartbeat,
 }
 
 impl Failure {
     fn new(error: &str, cause: impl Into<String>) -> Self {
-        Self { error: error.to_owned(), cause: cause.into() }
+        Self { error: error.to_owned(), cause: cause.into(), origin: Origin::Reported }
     }
 
     /// An error that nothing can catch.
     fn runtime(cause: impl Into<String>) -> Self {
-        Self::new("States.Runtime", cause)
+        Self { origin: Origin::Evaluation, ..Self::new(RUNTIME, cause) }
     }
 
     fn too_large() -> Self {
-        Self::new(
-            "States.DataLimitExceeded",
-            "The state has data with a size exceeding the maximum number of bytes service limit.",
-        )
+        let cause = "The state has data with a size exceeding the maximum number of bytes service limit.";
+        Self { origin: Origin::Evaluation, ..Self::new(DATA_LIMIT, cause) }
     }
+
+    /// `source` is a state's name, a service or a function's ARN.
+    fn result_too_large(source: &str) -> Self {
+        let limit = "with a size exceeding the maximum number of bytes service limit";
+        Self::new(DATA_LIMIT, format!("The state/task '{source}' returned a result {limit}."))
+    }
+
+    /// Completes the cause of an evaluation's failure.
+    fn in_state(self, name: &str, entry_event: u64) -> Self {
+        match self.origin {
+            Origin::Evaluation if self.error == DATA_LIMIT => Self::result_too_large(name),
+            Origin::Evaluation => {
+                let place = format!("the state '{name}' (entered at the event id #{entry_event})");
+                Self::new(&self.error, format!("An error occurred while executing {place}. {}", self.cause))
+            }
+            Origin::Reported | Origin::Heartbeat => self,
+        }
+    }
+}
+
+/// Whether no controller of release 0.3.0 can get the leader's entries any more.
+fn is_upgraded(state: &State) -> bool {
+    state.next_schema(0) >= SCHEMA_KEPT_DATA
 }
 
 /// 32 hexadecimal digits that don't give the text away.
@@ -125,4 +175,9 @@ fn last_part(arn: &str) -> &str {
 /// The milliseconds since 1970 of a timestamp in the format of RFC 3339.
 fn time_of(value: &Value) -> Option<i64> {
     Some(value.as_str()?.parse::<jiff::Timestamp>().ok()?.as_millisecond())
+}
+
+/// Like [`time_of`], for only the form that AWS reads: with hyphens, and with a `T` before the time.
+fn strict_time_of(value: &Value) -> Option<i64> {
+    time_of(value).filter(|_| value.as_str().is_some_and(|text| text.get(10..11) == Some("T")))
 }

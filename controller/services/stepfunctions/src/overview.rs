@@ -141,7 +141,7 @@ pub(crate) fn flows(query: &Query<'_>, arn: &str) -> Vec<Flow> {
             }
         };
         Flow {
-            name: last_part(&own.arn).to_owned(),
+            name: own.name().to_owned(),
             condition,
             status,
             started_at: own.started_at,

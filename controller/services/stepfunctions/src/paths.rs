@@ -17,7 +17,7 @@ const PUNCTUATION_MAX: usize = 10;
 const WORK_BYTES_MAX: usize = 16 * VALUE_BYTES_MAX;
 
 enum Segment<'a> {
-    Field(&'a str),
+    Field(Cow<'a, str>),
     Index(i64),
 }
 
@@ -29,16 +29,74 @@ pub(crate) struct Path<'a> {
     search: Option<JsonPath>,
 }
 
+/// The name before a closing quote, and the text after that quote.
+fn quoted(text: &str, quote: char) -> Option<(String, &str)> {
+    let mut name = String::new();
+    let mut letters = text.chars();
+    loop {
+        match letters.next()? {
+            '\\' if letters.as_str().starts_with(['\\', '\'', '"']) => name.push(letters.next()?),
+            letter if letter == quote => return Some((name, letters.as_str())),
+            letter => name.push(letter),
+        }
+    }
+}
+
+/// A search in the syntax of RFC 9535, which has neither a dot before a bracket nor a hyphen in a bare name.
+fn standardized(mut rest: &str) -> String {
+    let mut search = "$".to_owned();
+    let mut depth = 0;
+    while let Some(letter) = rest.chars().next() {
+        rest = &rest[letter.len_utf8()..];
+        depth += i32::from(letter == '[') - i32::from(letter == ']');
+        if letter != '.' || depth > 0 || rest.is_empty() {
+            search.push(letter);
+            continue;
+        }
+        if let Some(later) = rest.strip_prefix('.') {
+            search.push_str("..");
+            rest = later;
+        }
+        let (name, later) = rest.split_at(rest.find(['.', '[']).unwrap_or(rest.len()));
+        match name {
+            "" => {}
+            "*" => search.push_str("[*]"),
+            // AWS's functions, such as `length()`, must not pass for names.
+            _ if name.contains('(') => search.push_str(name),
+            _ => search.push_str(&format!("[{}]", Value::from(name))),
+        }
+        rest = later;
+    }
+    search
+}
+
+impl Segment<'_> {
+    fn is(&self, field: &str) -> bool {
+        matches!(self, Self::Field(name) if *name == field)
+    }
+
+    fn within<'v>(&self, place: &'v Value) -> Option<&'v Value> {
+        match self {
+            Self::Field(name) => place.get(&**name),
+            Self::Index(index) => {
+                let items = place.as_array()?;
+                let distance = usize::try_from(index.unsigned_abs()).ok()?;
+                items.get(if *index < 0 { items.len().checked_sub(distance)? } else { distance })
+            }
+        }
+    }
+}
+
 /// The segment at the start of a text, and the text after it.
 fn segment(text: &str) -> Option<(Segment<'_>, &str)> {
     if let Some(rest) = text.strip_prefix('.').filter(|rest| !rest.starts_with('[')) {
         let (name, rest) = rest.split_at(rest.find(['.', '[']).unwrap_or(rest.len()));
-        return (!name.is_empty() && name != "*").then_some((Segment::Field(name), rest));
+        return (!name.is_empty() && name != "*").then_some((Segment::Field(Cow::Borrowed(name)), rest));
     }
     let inner = text.strip_prefix('.').unwrap_or(text).strip_prefix('[')?;
     if let Some(quote) = inner.chars().next().filter(|letter| matches!(letter, '\'' | '"')) {
-        let (name, rest) = inner[1..].split_once(quote)?;
-        return Some((Segment::Field(name), rest.strip_prefix(']')?));
+        let (name, rest) = quoted(&inner[1..], quote)?;
+        return Some((Segment::Field(name.into()), rest.strip_prefix(']')?));
     }
     let (number, rest) = inner.split_once(']')?;
     Some((Segment::Index(number.parse().ok()?), rest))
@@ -63,9 +121,14 @@ impl<'a> Path<'a> {
         {
             return Err(format!("The path '{text:.256}' is too complex for Drydock. Split it between several states."));
         }
-        let search =
-            (!rest.is_empty()).then(|| JsonPath::parse(&format!("${rest}"))).transpose().map_err(|_| invalid())?;
+        let parse = || JsonPath::parse(&format!("${rest}")).or_else(|_| JsonPath::parse(&standardized(rest)));
+        let search = (!rest.is_empty()).then(parse).transpose().map_err(|_| invalid())?;
         Ok(Self { root, segments, search })
+    }
+
+    /// The variable at which the path starts.
+    pub(crate) fn variable(&self) -> Option<&'a str> {
+        Some(self.root).filter(|root| !matches!(*root, "" | "$"))
     }
 
     /// Whether the path names one place in the input.
@@ -76,7 +139,7 @@ impl<'a> Path<'a> {
     /// Puts a value at this place, and creates the objects on the way. `None` if something else is in the way.
     pub(crate) fn set(&self, whole: &mut Value, value: Value) -> Option<()> {
         let place = self.segments.iter().try_fold(whole, |place, segment| match segment {
-            Segment::Field(name) => Some(place.as_object_mut()?.entry(*name).or_insert_with(|| Map::new().into())),
+            Segment::Field(name) => Some(place.as_object_mut()?.entry(&**name).or_insert_with(|| Map::new().into())),
             Segment::Index(index) => place.get_mut(usize::try_from(*index).ok()?),
         })?;
         *place = value;
@@ -131,20 +194,14 @@ impl Environment {
         let path = Path::parse(text).map_err(Failure::runtime)?;
         let (root, segments) = match (path.root, &path.segments[..]) {
             ("", all) => (Some(input), all),
-            ("$", [Segment::Field("Execution"), Segment::Field("Input"), rest @ ..]) => {
+            ("$", [first, second, rest @ ..]) if first.is("Execution") && second.is("Input") => {
                 (Some(&*self.execution_input), rest)
             }
-            ("$", all @ ([] | [Segment::Field("Execution")])) => (Some(self.whole_context()), all),
+            ("$", all) if all.iter().all(|segment| segment.is("Execution")) => (Some(self.whole_context()), all),
             ("$", all) => (Some(&self.context), all),
             (name, all) => (self.variables.get(name), all),
         };
-        let found = segments.iter().fold(root, |place, segment| match segment {
-            Segment::Field(name) => place?.get(name),
-            Segment::Index(index) => {
-                let (all, distance) = (place?.as_array()?, usize::try_from(index.unsigned_abs()).ok()?);
-                all.get(if *index < 0 { all.len().checked_sub(distance)? } else { distance })
-            }
-        });
+        let found = root.and_then(|root| segments.iter().try_fold(root, |place, segment| segment.within(place)));
         match (found, path.search) {
             (Some(found), Some(search)) => {
                 let all = search.query(found).into_iter().map(|value| self.copy(value));
@@ -154,19 +211,52 @@ impl Environment {
         }
     }
 
-    /// The value of a path or of an intrinsic function.
-    pub(crate) fn evaluate(&self, text: &str, input: &Value) -> Result<Value, Failure> {
+    /// Like [`Self::find`], but a search below a missing field gives an empty list.
+    pub(crate) fn lookup(&self, text: &str, input: &Value) -> Result<Option<Value>, Failure> {
+        match self.find(text, input)? {
+            Some(value) => self.copy(&value).map(Some),
+            None => Ok(Path::parse(text).map_err(Failure::runtime)?.search.map(|_| Value::Array(Vec::new()))),
+        }
+    }
+
+    /// The value of the path or the intrinsic function in a field.
+    pub(crate) fn evaluate(&self, field: &str, text: &str, input: &Value) -> Result<Value, Failure> {
         if !text.starts_with('$') {
             return intrinsics::evaluate(self, text, input);
         }
-        let missing = || Failure::runtime(format!("The JSONPath '{text}' could not be found in the input."));
-        self.copy(&*self.find(text, input)?.ok_or_else(missing)?)
+        self.lookup(text, input)?.ok_or_else(|| {
+            let source = if text.starts_with("$$") { self.whole_context() } else { input };
+            Failure::runtime(format!(
+                "The JSONPath '{text}' specified for the field '{field}' could not be found in the input '{source}'"
+            ))
+        })
+    }
+
+    /// The value of a path in one of the state's own fields, such as InputPath.
+    pub(crate) fn follow(&self, text: &str, input: &Value) -> Result<Value, Failure> {
+        if let Some(value) = self.lookup(text, input)? {
+            return Ok(value);
+        }
+        let path = Path::parse(text).map_err(Failure::runtime)?;
+        let mut reached = format!("${}", path.root);
+        let mut reason = "No results for path:";
+        for segment in &path.segments {
+            if !matches!(self.find(&reached, input), Ok(Some(_))) {
+                reason = "Missing property in path";
+                break;
+            }
+            reached.push_str(&match segment {
+                Segment::Field(name) => format!("['{name}']"),
+                Segment::Index(index) => format!("[{index}]"),
+            });
+        }
+        Err(Failure::runtime(format!("Invalid path '{text}' : {reason} {reached}")))
     }
 
     /// Fills a payload template.
     pub(crate) fn fill(&self, template: &Value, input: &Value) -> Result<Value, Failure> {
         let field = |(name, value): (&String, &Value)| match name.strip_suffix(".$").zip(value.as_str()) {
-            Some((name, text)) => Ok((name.to_owned(), self.evaluate(text, input)?)),
+            Some((key, text)) => Ok((key.to_owned(), self.evaluate(name, text, input)?)),
             None => Ok((name.clone(), self.fill(value, input)?)),
         };
         match template {
@@ -180,14 +270,9 @@ impl Environment {
     pub(crate) fn select(&self, path: Option<&Value>, input: Value) -> Result<Value, Failure> {
         match path {
             None => Ok(input),
-            Some(Value::String(text)) => self.evaluate(text, &input),
+            Some(Value::String(text)) => self.follow(text, &input),
             Some(_) => Ok(Map::new().into()),
         }
-    }
-
-    /// The value of a field, or of the path in the field whose name has `Path` at the end. `null` if there is neither.
-    pub(crate) fn field_or_path(&self, body: &Value, name: &str, input: &Value) -> Result<Value, Failure> {
-        body[format!("{name}Path")].as_str().map_or_else(|| Ok(body[name].clone()), |text| self.evaluate(text, input))
     }
 }
 

@@ -13,17 +13,13 @@ use crate::journal::resolve;
 use crate::last_part;
 use crate::proto::state::WorkflowExecution;
 
-fn seed(own: &WorkflowExecution) -> u128 {
-    u128::from_str_radix(&own.id, 16).unwrap_or_default()
-}
-
 fn caller(own: &WorkflowExecution) -> Context {
-    Context::of_amazon(&own.trace_header).unwrap_or(Context { trace: seed(own), span: None, is_sampled: true })
+    Context::of_amazon(&own.trace_header).unwrap_or(Context { trace: own.seed(), span: None, is_sampled: true })
 }
 
 /// The span of the state that was entered with this event, and the position of its children. Event 0 stands for the execution.
 fn begin(own: &WorkflowExecution, parent: Context, entry_event: u64) -> (Span, Context) {
-    parent.child((hash(seed(own), entry_event.try_into().unwrap_or_default()) >> 64) as u64)
+    parent.child((hash(own.seed(), entry_event.try_into().unwrap_or_default()) >> 64) as u64)
 }
 
 /// The position that the calls of a state have in the trace.
@@ -79,7 +75,8 @@ pub fn spans(state: &State, scope: &Scope, name: &str) -> Vec<Span> {
                     break;
                 }
             }
-        } else if matches!(&*event.r#type, "MapIterationFailed" | "ParallelStateFailed") {
+        } else if ["StateFailed", "StateStarted"].iter().any(|end| event.r#type.ends_with(end)) {
+            // A fork has failed or is retried, so the previous event may be that of a failed state inside it.
             let is_fork = |entry: u64| {
                 matches!(&*self::event(state, scope, &own, entry).r#type, "MapStateEntered" | "ParallelStateEntered")
             };

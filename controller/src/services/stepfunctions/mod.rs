@@ -1,16 +1,20 @@
-//! The long polls of activities' workers, definitions in S3, and the spans of executions.
+//! The long polls of activities' workers, definitions in S3, relayed calls, and the spans of executions.
 
+mod objects;
+mod relay;
 mod synchronous;
 
 use std::collections::BTreeSet;
 
 use drydock_access::permissions::Permission;
 use drydock_kit::proto::recorded::WriteResourceRequest;
-use drydock_kit::refused;
+use drydock_kit::{Next, State, refused};
+use drydock_leader::timers::Due;
 use drydock_requests::Request;
 use drydock_services::ALL;
+use drydock_state::Command;
 use drydock_stepfunctions::traces::{closed_since, spans};
-use drydock_stepfunctions::{DEFINITION_OBJECT, substitute, waiting_task};
+use drydock_stepfunctions::{DEFINITION_OBJECT, is_relayed, substitute, waiting_task};
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 use tokio::time::sleep;
@@ -22,7 +26,7 @@ use crate::requests::errors::ApiError;
 use crate::requests::write::Answer;
 use crate::services::host::table_response;
 use crate::services::storage::objects::read_text;
-use crate::services::{Client, Hooks, Host};
+use crate::services::{Client, Hooks, Host, Lane};
 
 pub(super) struct Workflows {
     polls: Semaphore,
@@ -37,7 +41,18 @@ impl Default for Workflows {
 #[tonic::async_trait]
 impl Hooks for Workflows {
     fn packages(&self) -> &'static [&'static str] {
-        &["stepfunctions"]
+        // The kinds of the service's documents begin with the second name.
+        &["stepfunctions", "states"]
+    }
+
+    fn relay_lane(&self, state: &State, due: &Due) -> Option<Lane> {
+        let Next::Call { service, operation, .. } = &due.action else { return None };
+        is_relayed(state, &due.scope, &due.key.name)
+            .then(|| Lane { name: format!("{service}:{operation}"), width: relay::CALLS_MAX })
+    }
+
+    async fn relay(&self, host: &dyn Host, request: Request, caller: &mut Caller) -> Result<Command, ApiError> {
+        relay::carry_out(host, request, caller).await
     }
 
     async fn serve_write(&self, host: &dyn Host, mut request: Request, client: Client<'_>) -> Result<Answer, ApiError> {

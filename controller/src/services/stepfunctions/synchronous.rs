@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use drydock_requests::Request;
-use drydock_stepfunctions::is_running;
-use serde::{Deserialize, Serialize};
-use serde_json::json;
+use drydock_stepfunctions::{is_running, synchronous_response};
+use serde::Deserialize;
+use serde_json::{Value, json};
 
 use crate::requests::errors::ApiError;
-use crate::requests::write::Answer;
+use crate::requests::write::{Answer, unexpected};
 use crate::services::host::table_response;
 use crate::services::{Client, Host};
 
@@ -17,7 +17,7 @@ const EXECUTION_MAX: Duration = Duration::from_mins(5);
 /// The least time between two looks at an execution, so that a busy log doesn't multiply the work.
 const LOOK_PAUSE: Duration = Duration::from_millis(5);
 
-#[derive(Serialize, Deserialize)]
+#[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Execution {
     execution_arn: String,
@@ -47,14 +47,12 @@ pub(super) async fn run(host: &dyn Host, request: Request, client: Client<'_>) -
         let stop = json!({ "executionArn": execution.execution_arn, "error": "States.Timeout" });
         host.call(&controller, "stepfunctions", "StopExecution", stop).await?;
     }
-    let mut description = host.call(&controller, "stepfunctions", "DescribeExecution", json!(execution)).await?;
+    let fields = drydock_kit::table::rows::set(request.fields().map_err(|_| unexpected("StartSyncExecution"))?);
+    let version = host.read_strong().await?;
+    let mut description =
+        Value::Object(synchronous_response(&version.state, &caller.scope, &execution.execution_arn, &fields)?);
     if description["status"] == "ABORTED" {
         description["status"] = if has_timed_out { "TIMED_OUT" } else { "FAILED" }.into();
-    }
-    if request.fields().is_ok_and(|fields| fields["includedData"] == "METADATA_ONLY")
-        && let Some(fields) = description.as_object_mut()
-    {
-        fields.retain(|name, _| !matches!(name.as_str(), "input" | "output" | "error" | "cause"));
     }
     Ok(host.answer(table_response(&request, &description)?))
 }

@@ -41,6 +41,7 @@ pub(super) fn request(
     let scope = account.query.scope;
     let is_elsewhere = |url: &str| url.contains("://") && !url.contains(&scope.account);
     let is_unknown = entries(fields).any(|(field, _)| DYNAMIC_PLACES.contains(&field))
+        || service == "s3" && ["Bucket.$", "Key.$"].iter().any(|field| fields.get(*field).is_some())
         || fields["QueueUrl"].as_str().is_some_and(is_elsewhere);
     if is_unknown {
         calls.iter_mut().for_each(|call| call.resource = None);
