@@ -45,7 +45,7 @@ SERVICES = {
         "TagResource UntagResource ListTagsForResource StartQuery GetQueryResults StopQuery DescribeQueries StartLiveTail",
     }},
     "sts": {"title": "STS", "model": ("sts", "2011-06-15"), "rpcs": "Sts", "operations": {
-        "identity": "GetCallerIdentity AssumeRole",
+        "identity": "GetCallerIdentity AssumeRole GetSessionToken GetFederationToken",
     }},
     "iam": {"title": "IAM", "model": ("iam", "2010-05-08"), "rpcs": "Iam", "operations": {
         "access": "CreateRole GetRole ListRoles UpdateRole UpdateAssumeRolePolicy DeleteRole TagRole UntagRole ListRoleTags "
@@ -149,6 +149,7 @@ RECORDED = {
     "ecr": {"title": "ECR", "model": ("ecr", "2015-09-21")},
     "rds": {"title": "RDS", "model": ("rds", "2014-10-31")},
     "dynamodb": {"title": "DynamoDB", "model": ("dynamodb", "2012-08-10")},
+    "dynamodbstreams": {"title": "DynamoDB Streams", "model": ("dynamodbstreams", "2012-08-10")},
     "s3": {"title": "S3", "model": ("s3", "2006-03-01")},
     "route53": {"title": "Route 53", "model": ("route53", "2013-04-01")},
     "efs": {"title": "EFS", "model": ("efs", "2015-02-01")},

@@ -222,9 +222,9 @@ async fn clients_are_answered_in_the_protocol_that_they_speak() {
     assert_eq!((answer.status, answer.header("content-type"), &answer.body), (200, Some("text/xml"), &xml));
     for (body, code, text) in [
         (
-            "Action=GetSessionToken&Version=2011-06-15",
+            "Action=AssumeRoot&Version=2011-06-15",
             "InvalidAction",
-            "Could not find operation GetSessionToken for version 2011-06-15",
+            "Could not find operation AssumeRoot for version 2011-06-15",
         ),
         ("Action=%3Ca%3E&Version=1", "InvalidAction", "Could not find operation &lt;a&gt; for version 1"),
         ("Version=1", "MissingAction", "The request is missing an action."),

@@ -23,6 +23,8 @@ pub(crate) struct Caller {
     pub(crate) invocation: Invocation,
     pub(crate) rights: Rights,
     pub(crate) origin: Origin,
+    /// The keys that a session of AssumeRole passes on, in lower case. Only STS sees them.
+    pub(crate) transitive_tag_keys: Vec<String>,
 }
 
 /// The source of a caller's permissions.
@@ -44,7 +46,14 @@ pub(crate) enum Rights {
 impl Caller {
     /// A principal, or a part of the control plane.
     pub(crate) fn named(scope: Scope, principal: String) -> Self {
-        Self { scope, principal, invocation: Invocation::default(), rights: Rights::All, origin: Origin::default() }
+        Self {
+            scope,
+            principal,
+            invocation: Invocation::default(),
+            rights: Rights::All,
+            origin: Origin::default(),
+            transitive_tag_keys: Vec::new(),
+        }
     }
 
     /// The account's root user: nobody is told apart from anybody else.

@@ -57,6 +57,7 @@ pub static SERVICE: Service = Service {
     ],
     integration: Some(&Iam),
     resource_types: &[resource_types::TYPES, identity_types::TYPES],
+    restrictions: &[&SESSION_TAGS],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, first_schema)
 };
 
@@ -83,4 +84,19 @@ impl Integration for Iam {
 /// IAM's things are of no region.
 fn everywhere(scope: &Scope) -> Scope {
     Scope { region: "aws-global".to_owned(), account: scope.account.clone() }
+}
+
+/// AssumeRole with session tags that contradict each other.
+pub static SESSION_TAGS: drydock_kit::Restriction = drydock_kit::Restriction {
+    name: "sts-session-tags",
+    resource_type: "AWS::IAM::Role",
+    stands: |_, _| true,
+    ..drydock_kit::Restriction::OF_SHELL
+};
+
+/// The unique id of a role, if the role exists.
+#[must_use]
+pub fn role_id(state: &State, account: &str, name: &str) -> Option<String> {
+    let scope = Scope { region: String::new(), account: account.to_owned() };
+    roles::role(state, &scope, name).ok()?.role_id
 }

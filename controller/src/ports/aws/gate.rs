@@ -105,8 +105,10 @@ impl Gate {
         let task = task_arn.and_then(|arn| task_roles::caller(core, scope.clone(), arn));
         if !self.wants_signatures(core) {
             // Only STS sees the session. For all other services, a cluster has one account, whose root user makes the request.
-            if let Some(session) = token.filter(|_| service == "sts").and_then(crate::services::sts::claimed_session) {
-                return Ok(Caller::named(scope, session.to_owned()));
+            if let Some((session, transitive_tag_keys)) =
+                token.filter(|_| service == "sts").and_then(crate::services::sts::claimed_session)
+            {
+                return Ok(Caller { transitive_tag_keys, ..Caller::named(scope, session.to_owned()) });
             }
             return Ok(task.unwrap_or_else(|| Caller::root(scope)));
         }

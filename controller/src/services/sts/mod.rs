@@ -1,8 +1,9 @@
-//! STS, which answers without the state, and so even while nobody leads.
+//! STS, which answers from the local replica, and so even while nobody leads.
 
 mod identity;
+mod tags;
 
-use drydock_requests::{Request, Response};
+use drydock_requests::{Request, Response, sts};
 pub(crate) use identity::claimed_session;
 
 use crate::requests::caller::Caller;
@@ -24,6 +25,12 @@ impl Hooks for Sts {
         caller: &Caller,
     ) -> Result<Option<Response>, ApiError> {
         let Request::Sts(request) = request else { return Ok(None) };
-        Ok(Some(Response::Sts(identity::read(caller, request, host.clock().wall_ms())?)))
+        let response = identity::read(&host.view().now().state, caller, request, host.clock().wall_ms())?;
+        if let sts::Request::AssumeRole(request) = &*request
+            && let Err(error) = tags::check(caller, request)
+        {
+            host.tolerate(&caller.scope, &drydock_iam::SESSION_TAGS, "sts:AssumeRole", request.role_arn(), error)?;
+        }
+        Ok(Some(Response::Sts(response)))
     }
 }
