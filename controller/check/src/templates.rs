@@ -34,13 +34,19 @@ const EMPTY_VALUE: Rule = Rule {
     meaning: "A property of a template has no value.",
     aws_errors: &["'null' values are not allowed in templates"],
 };
+const MISSHAPEN_MAPPING: Rule = Rule {
+    name: "misshapen-mapping",
+    meaning: "A mapping of a template doesn't have exactly two levels of keys.",
+    aws_errors: &["Every Mappings"],
+};
 const UNKNOWN_PROPERTY: Rule = Rule {
     name: "unknown-property",
     meaning: "A property of a template is misspelled, or newer than Drydock's copy of AWS's schemas.",
     aws_errors: &["extraneous key", "Encountered unsupported property"],
 };
 
-pub(crate) const RULES: &[&Rule] = &[&RACE, &ABSENT_DEPENDENCY, &FIXED_COUNT, &EMPTY_VALUE, &UNKNOWN_PROPERTY];
+pub(crate) const RULES: &[&Rule] =
+    &[&RACE, &ABSENT_DEPENDENCY, &FIXED_COUNT, &EMPTY_VALUE, &MISSHAPEN_MAPPING, &UNKNOWN_PROPERTY];
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
@@ -105,6 +111,18 @@ fn examine_text(account: &Account<'_>, stack: &Outline, report: &mut Report) {
                     "Remove {} from DependsOn. To wait for it when it exists, refer to it inside an Fn::If in the Metadata of {}.",
                     absent.dependency, absent.resource
                 )),
+        );
+    }
+    if let Some(mistake) = &stack.mapping_mistake {
+        let resource = FindingResource {
+            stack: stack.name.clone(),
+            ..account.resource("AWS::CloudFormation::Stack", &stack.id, &stack.name)
+        };
+        report.add(
+            MISSHAPEN_MAPPING
+                .would_fail(resource, "A mapping has a function, or a wrong number of levels.")
+                .symptom(format!("The template is refused with \"{mistake}\"."))
+                .fix("Give each mapping two levels of keys, with texts or lists as values."),
         );
     }
     let empty_values = stack.empty_values.iter().filter_map(|path| path.split_first());

@@ -18,6 +18,7 @@ pub(crate) fn refusal(view: &State, definition: &DefinitionRow, overrides: Optio
     let execution_role = overrides
         .and_then(|overrides| overrides.execution_role_arn.as_deref())
         .or(document.execution_role_arn.as_deref());
-    let distrusts = |role: &&str| view.ask(|service| service.distrusts_tasks(view, scope, role)) == Some(true);
+    let distrusts =
+        |role: &&str| view.ask(|service| service.distrusts(view, scope, role, "ecs-tasks.amazonaws.com")) == Some(true);
     task_role.into_iter().chain(execution_role).find(distrusts).map(unusable_role)
 }

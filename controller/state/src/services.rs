@@ -61,8 +61,8 @@ pub trait Integration: Sync {
         None
     }
 
-    /// Whether the trust policy of the role with this name or ARN is certain to refuse ECS's tasks. Writes must not depend on the answer.
-    fn distrusts_tasks(&self, state: &State, scope: &Scope, role: &str) -> Option<bool> {
+    /// Whether the trust policy of the role with this name or ARN is certain to refuse a service. Writes must not depend on the answer.
+    fn distrusts(&self, state: &State, scope: &Scope, role: &str, principal: &str) -> Option<bool> {
         None
     }
 

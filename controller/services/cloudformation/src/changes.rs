@@ -66,8 +66,16 @@ pub(crate) fn between(query: &Query<'_>, stack: &Stack, plan: &StackPlan) -> Vec
     let mut changes = Vec::new();
     for planned in &plan.resources {
         // A resource that can't be evaluated counts as changed, and fails when the change is carried out.
-        let after = values.properties(planned, items(&summary["Tags"])).unwrap_or_else(|_| json(&planned.properties));
+        let mut after =
+            values.properties(planned, items(&summary["Tags"])).unwrap_or_else(|_| json(&planned.properties));
         let old = existing.get(&*planned.logical_id).copied();
+        // A secret becomes public as a name only when somebody executes the change set.
+        if planned.has_secret_name
+            && let Some(kind) = types::find(Registry::of(query.state), &planned.r#type)
+            && old.is_none_or(|old| after[kind.name_property] != old.name)
+        {
+            after[kind.name_property] = "****".into();
+        }
         let actual = old.filter(|_| plan.reverts_drift).map(|old| Actual::of(&values, old, &attached));
         let change = match old.filter(|_| !matches!(actual, Some(Actual::Deleted))) {
             Some(old) => modification(Registry::of(query.state), old, actual.as_ref(), planned, &after, &parameters),
@@ -129,7 +137,7 @@ fn modification(
             .iter()
             .filter_map(|pair| pair.split_once(' '))
             .filter(|(property, used)| property == name && parameters.contains(used));
-        for (source, evaluation, cause) in causes(&after[name], used.map(|(_, used)| used)) {
+        for (source, evaluation, cause) in causes(&after[name], used.map(|(_, used)| used)).into_iter().rev() {
             details.push(set(
                 json!({ "Target": target, "Evaluation": evaluation, "ChangeSource": source, "CausingEntity": cause }),
             ));

@@ -55,9 +55,12 @@ impl WantedFile {
 
     fn in_field(holder: &Value, field: &str, place: Place) -> Result<Self, AwsError> {
         if holder[format!("{field}Body")].is_string() {
-            return Err(invalid(format!("You cannot specify both {field}Body and {field}URL.")));
+            return Err(invalid(format!("You cannot specify both {field}URL and {field}Body")));
         }
         let url = text(&holder[format!("{field}URL")]);
+        if let Some((bucket, _)) = url.strip_prefix("s3://").and_then(|path| path.split_once('/')) {
+            return Err(invalid(format!("S3 error: Domain name specified in {bucket:.255} is not a valid S3 domain")));
+        }
         let (bucket, key) = locate(&url).ok_or_else(|| invalid(format!("{field}URL must be a supported URL.")))?;
         Ok(Self { bucket: bucket.to_owned(), key: key.to_owned(), place })
     }

@@ -20,6 +20,7 @@ pub mod placeholder;
 mod policy;
 mod prepare;
 mod refactor;
+mod restrictions;
 mod sam;
 mod schema;
 mod skipped;
@@ -62,6 +63,7 @@ pub const CALL_KIND: &str = <StackCall as drydock_kit::Document>::KIND;
 pub static SERVICE: Service = Service {
     tables: &[&api::TABLE],
     internal: &[(engine::ROUND, |apply, request| apply_message(apply, request, store::store_round))],
+    restrictions: restrictions::ALL,
     kinds: &[
         DocumentKind::of::<Stack>(),
         DocumentKind::of::<StackPlan>(),

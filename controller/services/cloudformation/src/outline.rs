@@ -31,6 +31,8 @@ pub struct Outline {
     pub hooks: Vec<String>,
     /// See [`Template::empty_values`].
     pub empty_values: Vec<Vec<String>>,
+    /// AWS's refusal of the section `Mappings`.
+    pub mapping_mistake: Option<String>,
     /// The resources that SAM has generated, with the logical ids of their sources.
     pub origins: BTreeMap<String, String>,
 }
@@ -45,6 +47,7 @@ impl Outline {
             body: template.body.to_owned(),
             absent_dependencies: ordering::absent_dependencies(&template.root, &planned),
             hooks: drydock_kit::resources::entries(&template.root["Hooks"]).map(|(name, _)| name.clone()).collect(),
+            mapping_mistake: template.misshapen_mapping().map(|problem| problem.with_line(template.body)),
             empty_values: template.empty_values(),
             origins: template.origins.clone(),
             planned,
@@ -60,7 +63,9 @@ impl Outline {
             let body = inflate_text(&plan.body);
             let mut template = Template::parse(&body).ok()?;
             if !plan.processed.is_empty() {
+                let transform = template.root["Transform"].take();
                 template.root = json(&inflate_text(&plan.processed));
+                template.root["Transform"] = transform;
                 template.origins = plan.origins;
             }
             let mut outline = Self::new(&stack.name, &stack.id, &template, plan.resources);

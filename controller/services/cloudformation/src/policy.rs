@@ -16,10 +16,25 @@ fn one_or_more(value: &Value) -> &[Value] {
 pub(crate) fn check(body: &str) -> Result<(), AwsError> {
     let policy = json(body);
     let is_valid = |statement: &Value| matches!(statement["Effect"].as_str(), Some("Allow" | "Deny"));
-    if body.len() <= POLICY_BYTES_MAX && policy.is_object() && one_or_more(&policy["Statement"]).iter().all(is_valid) {
+    // A bare statement would protect nothing.
+    let has_form = policy.is_object() && policy.get("Effect").is_none();
+    if body.len() <= POLICY_BYTES_MAX && has_form && one_or_more(&policy["Statement"]).iter().all(is_valid) {
         return Ok(());
     }
-    Err(invalid("Error validating stack policy: Invalid stack policy"))
+    Err(refusal())
+}
+
+pub(crate) fn refusal() -> AwsError {
+    invalid("Error validating stack policy: Invalid stack policy")
+}
+
+/// Whether a statement has a principal other than `*`, or an action that isn't an update. Only AWS refuses these.
+pub(crate) fn has_foreign_parts(body: &str) -> bool {
+    one_or_more(&json(body)["Statement"]).iter().any(|statement| {
+        let mut actions = one_or_more(&statement["Action"]).iter().chain(one_or_more(&statement["NotAction"]));
+        statement["Principal"].as_str().is_some_and(|principal| principal != "*")
+            || actions.any(|action| action != "*" && !text(action).starts_with("Update:"))
+    })
 }
 
 /// Why a policy forbids `Modify`, `Replace` or `Delete` on a resource. A stack without statements allows everything.

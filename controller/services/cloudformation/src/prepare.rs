@@ -6,7 +6,7 @@ use base64::engine::general_purpose::STANDARD;
 use drydock_kit::resources::{entries, items, text};
 use drydock_kit::table::Members;
 use drydock_kit::table::rows::set;
-use drydock_kit::{AwsError, Query, Registry, SCHEMA_KEPT_DATA, Scope, refused};
+use drydock_kit::{AwsError, Query, Registry, SCHEMA_KEPT_DATA, Scope, State, refused};
 use drydock_model::arn::partition;
 use drydock_model::wildcard;
 use prost::Message as _;
@@ -70,7 +70,9 @@ pub fn prepare(leader: &Leader<'_>, operation: &str, request: &mut Value) -> Res
     }
     let name = text(&request["StackName"]);
     let proposal = match operation {
-        "CreateStack" | "UpdateStack" | "CreateChangeSet" => leader.propose(operation, request)?,
+        "CreateStack" | "UpdateStack" | "CreateChangeSet" => {
+            leader.propose(operation, request).map_err(|error| worded(state, request.get(FILES).is_some(), error))?
+        }
         "CreateStackRefactor" => {
             StackProposal { refactor: Some(refactor::propose(leader, request)?), ..StackProposal::default() }
         }
@@ -104,6 +106,29 @@ pub fn prepare(leader: &Leader<'_>, operation: &str, request: &mut Value) -> Res
     Ok(())
 }
 
+/// Under the setting `like_aws`, AWS's clients get AWS's own message about a template, without the line or the parser's explanation.
+/// Drydock's command line always sends [`FILES`].
+pub(crate) fn worded(state: &State, has_files: bool, mut error: AwsError) -> AwsError {
+    if state.settings().like_aws
+        && !has_files
+        && let Some((text, rest)) = error.message.rsplit_once(" (line ")
+        && let Some((position, _)) = rest.split_once(')')
+    {
+        // AWS gives a position only for a mistake in the syntax.
+        error.message = if position.contains("column") { format!("{text} (line {position})") } else { text.to_owned() };
+    }
+    error
+}
+
+/// Whether UpdateStack has something to do although the plan is the same. AWS decides that before it runs a transform.
+fn updates_anyway(stack: &Stack, plan: &StackPlan, request: &Value) -> bool {
+    let present = set(json(&stack.options)["RollbackConfiguration"].clone());
+    let has_new_triggers = request["RollbackConfiguration"].as_object().is_some_and(|wanted| {
+        *wanted != present && wanted.values().chain(present.values()).any(|value| *value != json!([]))
+    });
+    has_new_triggers || (!plan.processed.is_empty() && request["ParentId"].is_null())
+}
+
 /// The text of a request's template.
 pub(crate) fn body(request: &Value) -> Result<&str, AwsError> {
     let body = request["TemplateBody"]
@@ -135,10 +160,15 @@ fn unknown_properties(plan: &StackPlan) -> Vec<UnknownProperty> {
     plan.resources.iter().flat_map(PlannedResource::unknown_properties).collect()
 }
 
-/// Runs SAM. Members of release 0.3.0 would drop its results from the plan.
+/// Checks the mappings, and runs SAM. Members of release 0.3.0 would drop its results from the plan.
 fn expand(template: &mut Template<'_>, inputs: &Inputs<'_>) -> Result<(), AwsError> {
     if template.uses_sam() && inputs.query.state.schema() < SCHEMA_KEPT_DATA {
         return Err(invalid("SAM needs a finished upgrade. Run `drydock controller finish-upgrade`."));
+    }
+    if inputs.query.state.settings().like_aws
+        && let Some(problem) = template.misshapen_mapping()
+    {
+        return Err(template.refusal(&problem));
     }
     template.expand(inputs).map_err(|problem| template.refusal(&problem))
 }
@@ -158,7 +188,13 @@ fn check_permissions(template: &Template<'_>, request: &Value, is_direct: bool) 
     match kinds
         .find(|kind| !allowed.is_empty() && !allowed.iter().any(|pattern| wildcard::matches(&text(pattern), kind)))
     {
-        Some(kind) => Err(invalid(format!("Resource type {kind} is not allowed by parameter ResourceTypes."))),
+        Some(kind) => {
+            let patterns: Vec<String> = allowed.iter().map(text).collect();
+            Err(invalid(format!(
+                "Resource type {kind} is not allowed by parameter ResourceTypes [{}]",
+                patterns.join(", ")
+            )))
+        }
         None => Ok(()),
     }
 }
@@ -179,7 +215,7 @@ impl Leader<'_> {
         if known.as_ref().is_some_and(|stack| api::is_repeated(state, scope, stack, operation, request)) {
             return Ok(StackProposal::default());
         }
-        api::check_start(operation, request, known.as_ref())?;
+        api::check_start(state.schema(), operation, request, known.as_ref())?;
         check_upgrade(&self.query, request)?;
         let stack = known.unwrap_or_else(|| self.new_stack(name));
         let earlier = stack.current_plan(state, scope);
@@ -199,7 +235,9 @@ impl Leader<'_> {
                 && !stack.status.ends_with("_FAILED")
                 && (&plan.outputs, &plan.summary) == (&earlier.outputs, &earlier.summary);
             match operation {
-                "UpdateStack" if is_equal => return Err(invalid("No updates are to be performed.")),
+                "UpdateStack" if is_equal && !updates_anyway(&stack, &plan, request) => {
+                    return Err(invalid("No updates are to be performed."));
+                }
                 "UpdateStack" => {}
                 _ if is_equal => NO_CHANGES.clone_into(&mut proposal.failure),
                 _ => proposal.changes = Value::from(changes).to_string(),
@@ -275,7 +313,7 @@ impl Leader<'_> {
             imports: compiled.imports.into_iter().collect(),
             home_region: self.home_region.to_owned(),
             files,
-            processed: template.processed().map(|json| deflate(json.as_bytes())).unwrap_or_default(),
+            processed: template.processed(&inputs).map(|json| deflate(json.as_bytes())).unwrap_or_default(),
             origins: template.origins,
             skips_unsupported,
             reverts_drift,

@@ -140,7 +140,7 @@ impl Part {
         let known = Stack::find(state, scope, name);
         let operation = if known.is_none() && may_create { "CreateStack" } else { "UpdateStack" };
         let mut request = json!({ "StackName": name, FROM_FILE: true, "Capabilities": ["CAPABILITY_NAMED_IAM"] });
-        api::check_start(operation, &request, known.as_ref())?;
+        api::check_start(state.schema(), operation, &request, known.as_ref())?;
         let stack = known.unwrap_or_else(|| leader.new_stack(name.clone()));
         if stack.status.ends_with("_FAILED") || !stack.policy.is_empty() {
             return Err(invalid(format!(

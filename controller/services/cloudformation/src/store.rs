@@ -4,7 +4,7 @@ use std::io::{Read as _, Write as _};
 
 use drydock_kit::resources::{items, text};
 use drydock_kit::table::write_by_name;
-use drydock_kit::{Apply, AwsError, ClockShift, Document, Keys, Millis, Scope, State};
+use drydock_kit::{Apply, AwsError, ClockShift, Document, Keys, Millis, SCHEMA_KEPT_DATA, Scope, State};
 use serde_json::{Value, json};
 
 use crate::proto::state::{
@@ -174,6 +174,11 @@ impl Stack {
         self.plan_by_number(state, scope, if self.status.contains("_ROLLBACK") { self.plan } else { self.target })
     }
 
+    /// The description, the parameters, the tags and the topics, also of a deleted stack.
+    pub(crate) fn summary(&self, state: &State, scope: &Scope) -> Value {
+        if self.status == DELETED { json(&self.final_summary) } else { json(&self.current_plan(state, scope).summary) }
+    }
+
     /// The resources that haven't been replaced.
     pub(crate) fn resources(&self, state: &State, scope: &Scope) -> Vec<StackResource> {
         state.documents::<StackResource>(scope, &self.path("")).into_iter().filter(|one| !one.is_retired).collect()
@@ -211,7 +216,11 @@ impl Stack {
         }
         if self.status == DELETED {
             self.deleted_at = apply.now;
-            self.remove_all::<StackChangeSet>(apply, "");
+            let is_upgraded = apply.schema >= SCHEMA_KEPT_DATA;
+            self.close_change_sets(apply, |set| is_upgraded && set.is_executed);
+            if is_upgraded {
+                self.final_summary = self.current_plan(apply.state, apply.scope).summary;
+            }
             self.remove_all::<StackDrift>(apply, "");
         }
         let is_needed = |name: &str| {
@@ -228,6 +237,18 @@ impl Stack {
         apply.put_document(apply.scope, self.key(), &self);
         if self.status == DELETED {
             forget_oldest(apply);
+        }
+    }
+
+    /// Keeps the descriptions of some change sets, which can no longer be executed, and removes the other change sets.
+    pub(crate) fn close_change_sets(&self, apply: &mut Apply<'_>, is_kept: impl Fn(&StackChangeSet) -> bool) {
+        let sets = apply.state.documents::<StackChangeSet>(apply.scope, &self.path(""));
+        self.remove_all::<StackChangeSet>(apply, "");
+        for mut set in sets.into_iter().filter(is_kept) {
+            set.is_obsolete = !set.is_executed;
+            set.plan =
+                set.plan.map(|plan| StackPlan { body: plan.body, summary: plan.summary, ..StackPlan::default() });
+            apply.put_document(apply.scope, &self.path(&set.name), &set);
         }
     }
 
@@ -270,6 +291,7 @@ fn forget_oldest(apply: &mut Apply<'_>) {
         .filter(|_| deleted.len() > DELETED_MAX)
         .and_then(|name| apply.state.document::<Stack>(apply.scope, name));
     if let Some(stack) = oldest {
+        stack.remove_all::<StackChangeSet>(apply, "");
         stack.remove_all::<StackEvent>(apply, "");
         apply.remove_document::<Stack>(apply.scope, stack.key());
     }

@@ -72,8 +72,8 @@ impl Integration for Iam {
         state.document::<iam::Role>(&everywhere(scope), name)?.arn
     }
 
-    fn distrusts_tasks(&self, state: &State, scope: &Scope, role: &str) -> Option<bool> {
-        Some(RolePolicies::of(state, scope, role)?.distrusts_tasks(scope))
+    fn distrusts(&self, state: &State, scope: &Scope, role: &str, principal: &str) -> Option<bool> {
+        Some(RolePolicies::of(state, scope, role)?.distrusts(scope, principal))
     }
 
     fn is_role(&self, state: &State, arn: &str) -> Option<bool> {

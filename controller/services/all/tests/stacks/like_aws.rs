@@ -45,8 +45,11 @@ fn a_dependency_with_a_false_condition_is_refused() {
 Resources:
   Absent: { Type: AWS::SQS::Queue, Condition: Never }
   Queue: { Type: AWS::SQS::Queue, DependsOn: Absent }";
-    let request = Cloud::request("shop", template, &[]);
+    let mut request = Cloud::request("shop", template, &[]);
     assert_eq!(cloud(false).run("CreateStack", request.clone())["StackStatus"], "CREATE_COMPLETE");
+    let for_aws_clients = cloud(true).ask("CreateStack", request.clone()).unwrap_err();
+    assert!(for_aws_clients.ends_with("in the Resources block of the template"), "{for_aws_clients}");
+    request[drydock_cloudformation::FILES] = serde_json::json!({});
     let refusal = cloud(true).ask("CreateStack", request).unwrap_err();
     assert!(
         refusal.contains("Unresolved resource dependencies [Absent]") && refusal.ends_with("(line 4)"),

@@ -358,7 +358,7 @@ fn a_rollback_resets_the_settings_that_the_update_has_added_to_a_service() {
 }
 
 #[test]
-fn a_no_echo_value_is_escaped_in_json_and_refused_as_a_name() {
+fn a_no_echo_value_is_escaped_in_json_and_can_be_a_name() {
     let mut cloud = Cloud::new();
     let template = |properties: &str| {
         format!(
@@ -368,7 +368,14 @@ fn a_no_echo_value_is_escaped_in_json_and_refused_as_a_name() {
     };
     let stack =
         cloud.run("CreateStack", Cloud::request("s", &template("Properties: {QueueName: !Ref P}"), &[("P", "a")]));
-    assert!(cloud.events(&stack["StackId"])[1].contains("QueueName can't be a NoEcho parameter"));
+    assert_eq!(stack["Parameters"][0]["ParameterValue"], "****");
+    assert_eq!(cloud.queues(), ["a"]);
+    let renamed = json!({ "Parameters": [{ "ParameterKey": "P", "ParameterValue": "hidden" }] });
+    let set = cloud.change_set("s", &template("Properties: {QueueName: !Ref P}"), renamed).unwrap();
+    let request = json!({ "ChangeSetName": set["ChangeSetId"], "IncludePropertyValues": true });
+    assert!(!cloud.done("DescribeChangeSet", request).to_string().contains("hidden"));
+    cloud.execute(&set);
+    assert_eq!(cloud.queues(), ["hidden"]);
     let in_json = template("Properties: {KmsMasterKeyId: {Fn::ToJsonString: [!Ref P]}}");
     cloud.run("CreateStack", Cloud::request("t", &in_json, &[("P", "a\"b")]));
     let request = json!({ "QueueUrl": cloud.physical_id("t", "Queue"), "AttributeNames": ["All"] });

@@ -67,7 +67,7 @@ fn a_changed_function_gets_a_new_version_behind_its_alias() {
     let created = succeed(cloud, "CreateStack", request(FUNCTIONS));
     assert!(output(&created, "Alias").ends_with(":live"));
     assert_eq!(output(&created, "Version"), "1");
-    assert!(cloud.ask("UpdateStack", request(FUNCTIONS)).unwrap_err().contains("No updates"));
+    assert_eq!(succeed(cloud, "UpdateStack", request(FUNCTIONS))["Outputs"], created["Outputs"]);
 
     let updated = succeed(cloud, "UpdateStack", request(&FUNCTIONS.replace("LEVEL: debug", "LEVEL: trace")));
     assert_eq!((output(&updated, "Version"), output(&updated, "Alias")), ("2", output(&created, "Alias")));

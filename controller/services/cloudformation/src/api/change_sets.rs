@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::writes::{accept, deploy, options};
 use super::{answer, check_updatable, field, is_repeated, page, some};
 use crate::proto::state::{Stack, StackChangeSet};
-use crate::store::{IMPORTED, REVIEW};
+use crate::store::{DELETED, IMPORTED, REVIEW};
 use crate::{invalid, json};
 
 /// Change sets of a stack. More are refused.
@@ -37,7 +37,7 @@ pub(super) fn create(apply: &mut Apply<'_>, given: &Members) -> Answered {
     let Some(proposal) = proposal else {
         return Ok(answer(json!({ "Id": known.map(|set| set.id), "StackId": stack.id })));
     };
-    if known.is_some_and(|set| !set.is_executed) {
+    if known.is_some_and(|set| !set.is_executed && !set.is_obsolete) {
         return Err(refused(
             "AlreadyExistsException",
             format!("ChangeSet {name} cannot be created due to a mismatch with existing attribute ClientToken"),
@@ -55,6 +55,7 @@ pub(super) fn create(apply: &mut Apply<'_>, given: &Members) -> Answered {
         changes: proposal.changes,
         failure: proposal.failure,
         is_executed: false,
+        is_obsolete: false,
         name,
     };
     apply.put_document(apply.scope, &stack.path(&set.name), &set);
@@ -66,8 +67,11 @@ pub(super) fn create(apply: &mut Apply<'_>, given: &Members) -> Answered {
 }
 
 fn statuses(stack: &Stack, set: &StackChangeSet) -> (&'static str, &'static str) {
-    let execution = match &*stack.status {
+    let options = json(&stack.options);
+    let before_deletion = options["PreviousStatus"].as_str().filter(|_| stack.status == DELETED);
+    let execution = match before_deletion.unwrap_or(&stack.status) {
         _ if !set.failure.is_empty() => return ("FAILED", "UNAVAILABLE"),
+        _ if set.is_obsolete => "OBSOLETE",
         _ if !set.is_executed => "AVAILABLE",
         "CREATE_COMPLETE" | "UPDATE_COMPLETE" | IMPORTED => "EXECUTE_COMPLETE",
         _ if stack.is_busy() => "EXECUTE_IN_PROGRESS",
@@ -153,10 +157,13 @@ pub(super) fn describe(records: &Records<'_>, given: &Members) -> Answered {
         response["StackDriftStatus"] = if changes.iter().any(has_drifted) { "DRIFTED" } else { "IN_SYNC" }.into();
     }
     let (plan, options) = (json(&set.plan.unwrap_or_default().summary), json(&set.options));
-    ["Parameters", "Tags", "NotificationARNs"].iter().for_each(|name| response[name] = plan[name].clone());
-    ["Capabilities", "RollbackConfiguration", "OnStackFailure"]
-        .iter()
-        .for_each(|name| response[name] = options[name].clone());
+    for list in ["Parameters", "Tags"].into_iter().filter(|list| !items(&plan[list]).is_empty()) {
+        response[list] = plan[list].clone();
+    }
+    response["NotificationARNs"] = items(&plan["NotificationARNs"]).into();
+    response["Capabilities"] = items(&options["Capabilities"]).into();
+    response["RollbackConfiguration"] = rows::set(options["RollbackConfiguration"].clone()).into();
+    response["OnStackFailure"] = options["OnStackFailure"].clone();
     response["Changes"] = changes.into();
     Ok(answer(response))
 }

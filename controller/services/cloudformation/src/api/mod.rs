@@ -166,7 +166,12 @@ pub(crate) fn is_repeated(state: &State, scope: &Scope, stack: &Stack, operation
 }
 
 /// Checks that CreateStack, UpdateStack or CreateChangeSet fits the stack's status.
-pub(crate) fn check_start(operation: &str, request: &Value, known: Option<&Stack>) -> Result<(), AwsError> {
+pub(crate) fn check_start(
+    schema: u32,
+    operation: &str,
+    request: &Value,
+    known: Option<&Stack>,
+) -> Result<(), AwsError> {
     let (name, change_set) = (text(&request["StackName"]), text(&request["ChangeSetName"]));
     if operation == "CreateChangeSet" {
         check_name("changeSetName", &change_set)?;
@@ -174,6 +179,7 @@ pub(crate) fn check_start(operation: &str, request: &Value, known: Option<&Stack
     let imports_into_new = request["ChangeSetType"] == "IMPORT" && known.is_none_or(|stack| stack.status == REVIEW);
     match (operation == "CreateStack" || request["ChangeSetType"] == "CREATE" || imports_into_new, known) {
         (true, None) => check_name("stackName", &name),
+        (true, Some(stack)) if stack.status == REVIEW && schema >= SCHEMA_KEPT_DATA => Ok(()),
         (true, Some(_)) if operation == "CreateStack" => {
             Err(refused("AlreadyExistsException", format!("Stack [{name}] already exists")))
         }

@@ -5,14 +5,15 @@ use std::collections::BTreeSet;
 use drydock_kit::resources::{entries, text};
 use drydock_kit::table::template::seconds;
 use drydock_kit::table::{Answered, Members, Records, rows};
-use drydock_kit::{AwsError, Millis, Registry};
+use drydock_kit::{AwsError, Millis, Registry, time_text};
+use drydock_model::ids;
 use serde_json::{Value, json};
 
 use super::{answer, change_sets, field, page, some};
 use crate::proto::state::{Stack, StackDrift, StackEvent, StackResource, StackSet};
-use crate::store::{DELETED, inflate_text};
+use crate::store::{DELETED, UPDATING, inflate_text};
 use crate::template::{Template, iam_capability, parameters};
-use crate::{Unsupported, adoption, invalid, json, prepare};
+use crate::{FILES, Unsupported, adoption, invalid, json, prepare};
 
 fn named(records: &Records<'_>, given: &Members) -> Result<Stack, AwsError> {
     Stack::named(records.state, records.scope, &field(given, "StackName"))
@@ -48,12 +49,14 @@ pub(super) fn describe(records: &Records<'_>, given: &Members) -> Answered {
     };
     page(given, "Stacks", found, |stack| {
         let (mut shown, plan, options) =
-            (brief(&stack), json(&stack.current_plan(records.state, records.scope).summary), json(&stack.options));
+            (brief(&stack), stack.summary(records.state, records.scope), json(&stack.options));
+        let exists = stack.status != DELETED;
         let outputs = stack.outputs.iter().map(|one| {
             json!({ "OutputKey": one.key, "OutputValue": one.value, "Description": some(&one.description), "ExportName": some(&one.export_name) })
         });
         let more = json!({
-            "Description": plan["Description"], "ChangeSetId": some(&stack.change_set_id), "EnableTerminationProtection": stack.is_protected,
+            "Description": plan["Description"], "ChangeSetId": some(&stack.change_set_id).filter(|_| exists),
+            "EnableTerminationProtection": exists.then_some(stack.is_protected),
             "Parameters": Some(&plan["Parameters"]).filter(|all| all.get(0).is_some()), "Outputs": Some(outputs.collect::<Vec<_>>()).filter(|all| !all.is_empty()),
             "Tags": plan.get("Tags").unwrap_or(&json!([])), "NotificationARNs": plan.get("NotificationARNs").unwrap_or(&json!([])),
             "DisableRollback": options["DisableRollback"] == true || options["OnFailure"] == "DO_NOTHING",
@@ -72,8 +75,7 @@ pub(super) fn list(records: &Records<'_>, given: &Members) -> Answered {
     let found = all(records).filter(|(_, stack)| wanted.is_empty() || wanted.contains(&stack.status.as_str().into()));
     page(given, "StackSummaries", found, |stack| {
         let mut shown = brief(&stack);
-        shown["TemplateDescription"] =
-            json(&stack.current_plan(records.state, records.scope).summary)["Description"].clone();
+        shown["TemplateDescription"] = stack.summary(records.state, records.scope)["Description"].clone();
         shown
     })
 }
@@ -87,9 +89,18 @@ fn events_of(records: &Records<'_>, stack: &Stack) -> impl Iterator<Item = (Stri
         .map(|(number, event)| (format!("{:020}", u64::MAX - number), (number, event)))
 }
 
+/// No two events of a stack have the same time.
+fn event_id(stack: &Stack, number: u64, event: &StackEvent) -> String {
+    if event.physical_id != stack.id {
+        return format!("{}-{}-{}", event.logical_id, event.status, time_text(event.at, "Z"));
+    }
+    let bits = stack.key().bytes().fold(u128::from(number), |bits, byte| ids::hash(bits, byte.into()));
+    ids::uuid(bits, 0)
+}
+
 fn event(stack: &Stack, (number, event): &(u64, StackEvent)) -> Value {
     json!({
-        "StackId": stack.id, "StackName": stack.name, "EventId": format!("{}-{}-{number}", event.logical_id, event.status),
+        "StackId": stack.id, "StackName": stack.name, "EventId": event_id(stack, *number, event),
         "OperationId": some(&event.operation_id), "LogicalResourceId": event.logical_id, "PhysicalResourceId": event.physical_id,
         "ResourceType": event.r#type, "Timestamp": seconds(event.at), "ResourceStatus": event.status, "ResourceStatusReason": some(&event.reason),
         "ResourceProperties": some(&event.properties), "ClientRequestToken": some(&event.token),
@@ -142,9 +153,11 @@ fn shown(records: &Records<'_>, stack: &Stack, resource: &StackResource, time_fi
 }
 
 pub(super) fn resource(records: &Records<'_>, given: &Members) -> Answered {
-    let (stack, name) = (named(records, given)?, field(given, "LogicalResourceId"));
+    let stack_name = field(given, "StackName");
+    let stack = named(records, given).map_err(|_| invalid(format!("Stack '{stack_name}' does not exist")))?;
+    let name = field(given, "LogicalResourceId");
     let found = stack.resources(records.state, records.scope).into_iter().find(|one| one.logical_id == name);
-    let resource = found.ok_or_else(|| invalid(format!("Resource {name} does not exist for stack {}", stack.name)))?;
+    let resource = found.ok_or_else(|| invalid(format!("Resource {name} does not exist for stack {stack_name}")))?;
     let mut detail = shown(records, &stack, &resource, "LastUpdatedTimestamp");
     detail["Metadata"] = json(&resource.attributes).get("Metadata").map_or_else(|| "{}".to_owned(), text).into();
     Ok(answer(json!({ "StackResourceDetail": detail })))
@@ -178,10 +191,20 @@ pub(super) fn list_resources(records: &Records<'_>, given: &Members) -> Answered
 }
 
 pub(super) fn policy(records: &Records<'_>, given: &Members) -> Answered {
-    Ok(answer(json!({ "StackPolicyBody": some(&named(records, given)?.policy) })))
+    let stack = named(records, given)?;
+    let options = json(&stack.options);
+    let temporary = options["StackPolicyDuringUpdateBody"].as_str().filter(|_| stack.status == UPDATING);
+    Ok(answer(json!({ "StackPolicyBody": temporary.or(some(&stack.policy)) })))
 }
 
 pub(super) fn template(records: &Records<'_>, given: &Members) -> Answered {
+    let change_set = field(given, "ChangeSetName");
+    if !given.contains_key("StackName") && !change_set.starts_with("arn:") {
+        return Err(invalid(match change_set.as_str() {
+            "" => "StackName is required if ChangeSetName is not specified.",
+            _ => "StackName is a required parameter.",
+        }));
+    }
     let plan = match given.contains_key("ChangeSetName") {
         true => change_sets::find(records.state, records.scope, given)?.1.plan.unwrap_or_default(),
         false => named(records, given)?.current_plan(records.state, records.scope),
@@ -194,6 +217,10 @@ pub(super) fn template(records: &Records<'_>, given: &Members) -> Answered {
 
 /// GetTemplateSummary and ValidateTemplate.
 pub(super) fn summary(records: &Records<'_>, given: &Members) -> Answered {
+    summarize(records, given).map_err(|error| prepare::worded(records.state, given.contains_key(FILES), error))
+}
+
+fn summarize(records: &Records<'_>, given: &Members) -> Answered {
     let body = match (given.contains_key("StackName"), given.get("StackSetName").map(text)) {
         (true, _) => inflate_text(&named(records, given)?.current_plan(records.state, records.scope).body),
         (false, Some(name)) => {

@@ -3,12 +3,12 @@
 use drydock_kit::resources::{items, text};
 use drydock_kit::table::template::seconds;
 use drydock_kit::table::{Answered, Members, rows};
-use drydock_kit::{Apply, AwsError, refused};
+use drydock_kit::{Apply, AwsError, SCHEMA_KEPT_DATA, refused};
 use serde_json::{Value, json};
 
 use super::{answer, check_start, field, is_repeated};
 use crate::prepare::proposal;
-use crate::proto::state::{Stack, StackChangeSet, StackDrift, StackEvent, StackPlan, StackProposal, StackResource};
+use crate::proto::state::{Stack, StackDrift, StackEvent, StackPlan, StackProposal, StackResource};
 use crate::store::{
     CREATING, DELETED, DELETING, IMPORT_UNDONE, IMPORTED, IMPORTING, REVERTING, REVIEW, ROLLING_BACK, UPDATING,
 };
@@ -62,7 +62,7 @@ pub(super) fn accept(
     {
         return Ok((stack, None));
     }
-    check_start(operation, &request, known.as_ref())?;
+    check_start(apply.schema, operation, &request, known.as_ref())?;
     if known.is_none() && apply.state.keys_from::<Stack>(apply.scope, "name ", "").count() >= STACKS_MAX {
         return Err(refused("LimitExceededException", format!("Limit for stack has been exceeded: {STACKS_MAX}")));
     }
@@ -103,10 +103,13 @@ pub(super) fn deploy(apply: &mut Apply<'_>, mut stack: Stack, plan: &StackPlan, 
         "" | REVIEW => CREATING,
         _ => UPDATING,
     };
-    if status != CREATING {
+    let is_direct = stack.change_set_id.is_empty();
+    let is_upgraded = apply.schema >= SCHEMA_KEPT_DATA;
+    // The execution of a change set updates the stack that was in review.
+    if status != CREATING || (is_upgraded && !is_direct) {
         stack.updated_at = apply.now;
     }
-    stack.remove_all::<StackChangeSet>(apply, "");
+    stack.close_change_sets(apply, |set| is_upgraded && is_direct && !set.is_executed && !set.is_obsolete);
     // Passes only ever rise, so no earlier plan has had this number.
     stack.target = stack.pass + 1;
     apply.put_document(apply.scope, &stack.path(stack.target), plan);
@@ -125,9 +128,15 @@ fn create_or_update(apply: &mut Apply<'_>, operation: &str, given: &Members) -> 
         (stack.parent_id, stack.parent_pass) = (parent.id, parent.pass);
     }
     stack.is_protected |= given.get("EnableTerminationProtection") == Some(&true.into());
-    stack.policy = given.get("StackPolicyBody").map_or(stack.policy, text);
+    let mut options = options(operation, given);
+    if operation == "UpdateStack" && apply.schema >= SCHEMA_KEPT_DATA {
+        // The new policy applies once the update has succeeded.
+        options.extend(rows::some(given, &["StackPolicyBody"]));
+    } else {
+        stack.policy = given.get("StackPolicyBody").map_or(stack.policy, text);
+    }
     stack.change_set_id.clear();
-    Ok(deploy(apply, stack, &plan, options(operation, given)))
+    Ok(deploy(apply, stack, &plan, options))
 }
 
 pub(super) fn create(apply: &mut Apply<'_>, given: &Members) -> Answered {

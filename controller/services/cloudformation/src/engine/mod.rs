@@ -301,10 +301,16 @@ impl<'a> Round<'a> {
         }
     }
 
+    /// An operation that changes no resource leaves nothing to monitor.
+    fn has_changed_resources(&self) -> bool {
+        self.resources.len() != self.plan.resources.len()
+            || self.resources.values().any(|resource| resource.updated_at >= self.stack.started_at)
+    }
+
     fn succeed(&mut self) -> Result<(), String> {
         let minutes = self.options["RollbackConfiguration"]["MonitoringTimeInMinutes"]
             .as_u64()
-            .filter(|_| self.stack.status != REVERTING);
+            .filter(|_| self.stack.status != REVERTING && self.has_changed_resources());
         if let (Some(minutes @ 1..), 0) = (minutes, self.stack.monitored_until) {
             self.stack.monitored_until =
                 self.query.now + self.query.state.settings().shortened(minutes.min(180) * 60_000);
@@ -354,6 +360,9 @@ impl<'a> Round<'a> {
     fn rest(&mut self, status: &str, reason: &str) {
         if !matches!(&*self.stack.status, CLEANING_REVERTED | UNDOING_IMPORT) {
             self.stack.plan = self.stack.target;
+            if let Some(policy) = self.options["StackPolicyBody"].as_str() {
+                policy.clone_into(&mut self.stack.policy);
+            }
         }
         (self.stack.target, self.stack.imports) = (self.stack.plan, self.plan.imports.clone());
         // Every list of stacks shows the reason.

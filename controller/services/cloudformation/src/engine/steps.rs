@@ -266,7 +266,7 @@ impl Round<'_> {
         }
         if wanted[kind.name_property].as_str().is_some_and(|name| name.contains(deferred::REFERENCE)) {
             return Err(format!(
-                "{} can't be a NoEcho parameter or a secret, because names are public.",
+                "Drydock must know {} when the operation starts, but it refers to a secret that couldn't be read then.",
                 kind.name_property
             ));
         }

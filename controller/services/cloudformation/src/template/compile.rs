@@ -4,9 +4,9 @@
 use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 
-use drydock_kit::Query;
 use drydock_kit::resources::{entries, items, text};
 use drydock_kit::table::Members;
+use drydock_kit::{Query, Registry, SCHEMA_KEPT_DATA};
 use drydock_model::arn::partition;
 use drydock_model::regions;
 use serde_json::{Value, json};
@@ -350,7 +350,7 @@ impl<'a> Names<'a> {
         if !self.is_present(entry)? {
             return Ok(());
         }
-        let mut evaluated = evaluator.evaluate(entry)?;
+        let mut evaluated = evaluator.evaluate(entry).map_err(|problem| in_block(section, problem))?;
         // An `Fn::If` remains only during validation, where just one of its branches may count.
         let mut needs = references(&evaluated, false);
         needs.retain(|other| self.root()["Resources"].get(other).is_some());
@@ -391,10 +391,8 @@ impl<'a> Names<'a> {
         }
         let mut properties =
             Some(evaluated["Properties"].take()).filter(|given| !given.is_null()).unwrap_or_else(|| json!({}));
-        if let Some(inputs) = self.inputs {
-            deferred::resolve_parameters(inputs.keys, &mut properties)
-                .map_err(|error| Problem::from(error).within("Properties"))?;
-        }
+        let has_secret_name =
+            self.inputs.map_or(Ok(false), |inputs| inputs.resolve(&text(&entry["Type"]), &mut properties))?;
         let uses = entries(&entry["Properties"]).flat_map(|(property, value)| {
             references(value, true)
                 .into_iter()
@@ -412,6 +410,7 @@ impl<'a> Names<'a> {
             attributes: Value::Object(kept.map(|(field, value)| (field.clone(), value.clone())).collect()).to_string(),
             needs: needs.into_iter().collect(),
             uses: uses.collect(),
+            has_secret_name,
         });
         Ok(())
     }
@@ -471,7 +470,30 @@ pub(crate) fn unresolved(name: &str) -> Problem {
     Problem::format(format!("Unresolved resource dependencies [{name}] in the Resources block of the template"))
 }
 
+/// AWS words an unresolved reference in an output differently.
+fn in_block(section: &str, mut problem: Problem) -> Problem {
+    if section == "Outputs" && problem.text.contains("in the Resources block") {
+        problem.text =
+            problem.text.trim_start_matches("Template format error: ").replace("Resources block", "Outputs block");
+    }
+    problem
+}
+
 impl Inputs<'_> {
+    /// Resolves the plain parameters in a resource's properties, and every reference in its name, which the resource will show anyway.
+    /// Returns whether the name was secret. A name that can't be resolved yet fails its resource later.
+    fn resolve(&self, type_name: &str, properties: &mut Value) -> Result<bool, Problem> {
+        deferred::resolve_parameters(self.keys, properties)
+            .map_err(|error| Problem::from(error).within("Properties"))?;
+        if self.keys.is_dry() || self.query.state.schema() < SCHEMA_KEPT_DATA {
+            return Ok(false);
+        }
+        let kind = types::find(Registry::of(self.query.state), type_name);
+        let Some(name) = kind.and_then(|kind| properties.get_mut(kind.name_property)) else { return Ok(false) };
+        let is_secret = name.as_str().is_some_and(|name| name.contains(deferred::REFERENCE));
+        Ok(is_secret && deferred::resolve(self.keys, name).is_ok())
+    }
+
     fn pseudo_parameter(&self, name: &str) -> Value {
         let scope = self.query.scope;
         match name {

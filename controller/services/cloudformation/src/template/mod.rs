@@ -197,6 +197,15 @@ impl<'a> Template<'a> {
     }
 
     fn check_sections(&self) -> Result<(), Problem> {
+        if !self.root.is_object() && !self.root.is_null() {
+            return Err(Problem::format("unsupported structure."));
+        }
+        if !self.root["Resources"].is_object() && !self.root["Resources"].is_null() {
+            return Err(Problem::format("Any Resources member must be an object.").within("Resources"));
+        }
+        if self.transforms().iter().any(|transform| transform.is_object() && !transform["Name"].is_string()) {
+            return Err(Problem::new("Key Name of transform definition must be a string.").within("Transform"));
+        }
         let is_supported =
             |name: &Value| SUPPORTED_TRANSFORMS.contains(&text(name).as_str()) || name["Name"] == include::INCLUDE;
         if let Some(other) = self.transforms().iter().find(|name| !is_supported(name)) {
@@ -290,6 +299,9 @@ fn check_entry(section: &str, name: &str, entry: &Value, uses_sam: bool) -> Resu
         }
         ("Resources", Some(field)) => {
             Problem::new(format!("Invalid template resource property '{field}'")).within(field)
+        }
+        ("Outputs", _) if entry.get("Value") == Some(&Value::Null) => {
+            Problem::new(format!("[/Outputs/{name}/Value] 'null' values are not allowed in templates"))
         }
         ("Outputs", _) if entry["Value"].is_null() => {
             Problem::format("Every Outputs member must contain a Value object")

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use drydock_kit::AwsError;
 use drydock_kit::resources::{entries, text};
 use drydock_kit::table::Members;
+use drydock_kit::{AwsError, SCHEMA_KEPT_DATA};
 use drydock_model::arn::partition;
 use serde_json::Value;
 
 use super::compile::{Inputs, with_extensions};
-use super::functions::Evaluator;
+use super::functions::{Evaluator, function};
 use super::{LANGUAGE_EXTENSIONS, Problem, Template, check_entries, parameters};
 use crate::deferred;
 use crate::sam::{self, Surroundings};
@@ -128,13 +128,34 @@ impl Template<'_> {
         Ok(())
     }
 
-    /// The stage `Processed` of a template that SAM has expanded.
-    pub(crate) fn processed(&self) -> Option<String> {
-        let sections = entries(&self.root).filter(|(name, _)| *name != "Transform");
-        self.uses_sam().then(|| {
-            let root: Value = sections.map(|(name, section)| (name.clone(), masked(section))).collect();
-            root.to_string()
-        })
+    /// The stage `Processed` of a valid template that has a transform. Members of release 0.3.0 would drop it from the plan.
+    pub(crate) fn processed(&self, inputs: &Inputs<'_>) -> Option<String> {
+        let root = if self.uses_sam() {
+            masked(&self.root)
+        } else if self.uses_extensions() && inputs.query.state.schema() >= SCHEMA_KEPT_DATA {
+            let (values, _) =
+                parameters::bind(&self.root["Parameters"], inputs.parameters, inputs.previous_parameters, inputs.keys)
+                    .ok()?;
+            masked(&with_extensions(self, Some(inputs), values, evaluate_extensions).ok()?)
+        } else {
+            return None;
+        };
+        let sections = entries(&root).filter(|(name, _)| *name != "Transform");
+        Some(sections.map(|(name, section)| (name.clone(), section.clone())).collect::<Value>().to_string())
+    }
+}
+
+/// Evaluates the functions that only `AWS::LanguageExtensions` has. A function may fail in a part of the template that isn't used.
+fn evaluate_extensions(value: &Value, evaluator: &Evaluator<'_>) -> Value {
+    match value {
+        _ if matches!(function(value), Some(("Fn::Length" | "Fn::ToJsonString", _))) => {
+            evaluator.evaluate(value).unwrap_or_else(|_| value.clone())
+        }
+        Value::Array(all) => all.iter().map(|item| evaluate_extensions(item, evaluator)).collect(),
+        Value::Object(fields) => {
+            fields.iter().map(|(name, field)| (name.clone(), evaluate_extensions(field, evaluator))).collect()
+        }
+        other => other.clone(),
     }
 }
 

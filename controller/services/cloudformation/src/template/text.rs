@@ -42,7 +42,8 @@ pub(crate) fn parse(text: &str) -> Result<(Value, Vec<String>), String> {
     let parsed = match text.trim_start().starts_with('{').then(|| serde_json::from_str(text)) {
         Some(Ok(value)) => (value, Vec::new()),
         Some(Err(error)) => {
-            return Err(format!("JSON not well-formed. (line {}, column {})", error.line(), error.column()));
+            // AWS gives the position after the wrong character.
+            return Err(format!("JSON not well-formed. (line {}, column {})", error.line(), error.column() + 1));
         }
         None => yaml()?,
     };

@@ -3,7 +3,7 @@
 use drydock_kit::resources::{entries, items};
 use serde_json::Value;
 
-use super::{Problem, Template, compile};
+use super::{Problem, Template, compile, include};
 use crate::ordering;
 
 /// Warnings of one kind. Further ones are left out, because the search for each line reads the whole text.
@@ -20,6 +20,24 @@ impl Template<'_> {
             }
         }
         paths
+    }
+
+    /// AWS's objection to the first mapping that doesn't have exactly two levels of keys. A transform may still rewrite the mappings.
+    pub(crate) fn misshapen_mapping(&self) -> Option<Problem> {
+        let mappings = &self.root["Mappings"];
+        if !self.transforms().is_empty() || !self.macros.is_empty() || mappings.to_string().contains(include::FUNCTION)
+        {
+            return None;
+        }
+        entries(mappings).find_map(|(name, mapping)| {
+            let (key, member) = entries(mapping)
+                .find(|(_, member)| !member.is_object() || entries(member).any(|(_, value)| value.is_object()))?;
+            let text = match member {
+                Value::Object(_) => "Every Mappings attribute must be a String or a List.".to_owned(),
+                _ => format!("Every Mappings member {key} must be a map"),
+            };
+            Some(Problem::format(text).within(key).within(name).within("Mappings"))
+        })
     }
 
     /// Sentences about repeated keys and empty values, with their lines.

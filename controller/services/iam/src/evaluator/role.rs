@@ -78,12 +78,12 @@ impl RolePolicies {
             .flat_map(|statement| statement.malformed_resources().map(|resource| (statement.label.as_str(), resource)))
     }
 
-    /// Whether the trust policy certainly keeps ECS from assuming the role for tasks of any cluster in a region.
+    /// Whether the trust policy certainly keeps a service from assuming the role for any of its resources in a region.
     #[must_use]
-    pub fn distrusts_tasks(&self, scope: &Scope) -> bool {
+    pub fn distrusts(&self, scope: &Scope, service: &str) -> bool {
         let mut context = Context::default();
         context.set("aws:SourceAccount", &scope.account);
-        let principal = Principal::Service { name: "ecs-tasks.amazonaws.com", region: &scope.region };
+        let principal = Principal::Service { name: service, region: &scope.region };
         let request = Request { principal, action: "sts:AssumeRole", resource: Some(&self.arn), context: &context };
         matches!(request.decide(&self.trust), Decision::Denied(_))
     }

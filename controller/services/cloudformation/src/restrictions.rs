@@ -1,0 +1,94 @@
+//! The requests about stacks that only AWS refuses.
+
+use drydock_kit::resources::{items, text};
+use drydock_kit::{AwsError, Concern, Query, Restriction};
+use serde_json::Value;
+
+use crate::proto::state::Stack;
+use crate::store::REVIEW;
+use crate::types::NESTED_STACK;
+use crate::{invalid, json, policy};
+
+pub(crate) const ALL: &[&Restriction] = &[&POLICY, &TRIGGERS, &ROLE, &SUMMARY_IN_REVIEW];
+
+const DEPLOYMENTS: &[&str] =
+    &["cloudformation:CreateChangeSet", "cloudformation:CreateStack", "cloudformation:UpdateStack"];
+
+const POLICY: Restriction = Restriction {
+    name: "cloudformation-stack-policy",
+    operations: &["cloudformation:CreateStack", "cloudformation:SetStackPolicy", "cloudformation:UpdateStack"],
+    resource_type: NESTED_STACK,
+    resource: |_, request| stack_with(request, "StackPolicyBody"),
+    judge: |_, request| {
+        if policy::has_foreign_parts(&text(&request["StackPolicyBody"])) { Err(policy::refusal()) } else { Ok(()) }
+    },
+    concerns: Concern::Setting,
+    stands: |query, name| find(query, name).is_some_and(|stack| policy::has_foreign_parts(&stack.policy)),
+};
+
+const TRIGGERS: Restriction = Restriction {
+    name: "cloudformation-rollback-triggers",
+    operations: DEPLOYMENTS,
+    resource_type: NESTED_STACK,
+    resource: |_, request| stack_with(request, "RollbackConfiguration"),
+    judge: |_, request| judge_triggers(request),
+    concerns: Concern::Setting,
+    stands: |query, name| find(query, name).is_some_and(|stack| judge_triggers(&json(&stack.options)).is_err()),
+};
+
+const ROLE: Restriction = Restriction {
+    name: "cloudformation-role",
+    operations: DEPLOYMENTS,
+    resource_type: NESTED_STACK,
+    resource: |_, request| stack_with(request, "RoleARN"),
+    judge: judge_role,
+    concerns: Concern::Setting,
+    stands: |query, name| find(query, name).is_some_and(|stack| judge_role(query, &json(&stack.options)).is_err()),
+};
+
+const SUMMARY_IN_REVIEW: Restriction = Restriction {
+    name: "cloudformation-summary-in-review",
+    operations: &["cloudformation:GetTemplateSummary"],
+    resource_type: NESTED_STACK,
+    resource: |_, request| stack_with(request, "StackName"),
+    judge: |query, request| match find(query, &text(&request["StackName"])) {
+        Some(stack) if stack.status == REVIEW => {
+            Err(invalid("GetTemplateSummary cannot be called on REVIEW_IN_PROGRESS stacks."))
+        }
+        _ => Ok(()),
+    },
+    concerns: Concern::Request,
+    stands: |query, name| find(query, name).is_some(),
+};
+
+fn find(query: &Query<'_>, name: &str) -> Option<Stack> {
+    Stack::find(query.state, query.scope, name)
+}
+
+/// The name of the stack, if the request has a field.
+fn stack_with(request: &Value, field: &str) -> Option<String> {
+    let name_or_arn = request.get(field).and(request["StackName"].as_str())?;
+    Some(name_or_arn.split('/').nth(1).unwrap_or(name_or_arn).to_owned())
+}
+
+fn judge_triggers(options: &Value) -> Result<(), AwsError> {
+    for trigger in items(&options["RollbackConfiguration"]["RollbackTriggers"]) {
+        if trigger["Type"] != "AWS::CloudWatch::Alarm" && trigger["Type"] != "AWS::CloudWatch::CompositeAlarm" {
+            return Err(invalid("Rollback Trigger Type not supported"));
+        }
+        if text(&trigger["Arn"]).split(':').nth(5) != Some("alarm") {
+            return Err(invalid("RelativeId of a Rollback Trigger's ARN is incorrect"));
+        }
+    }
+    Ok(())
+}
+
+/// A role that doesn't exist here may exist on AWS.
+fn judge_role(query: &Query<'_>, options: &Value) -> Result<(), AwsError> {
+    let role = text(&options["RoleARN"]);
+    match query.state.ask(|service| service.distrusts(query.state, query.scope, &role, "cloudformation.amazonaws.com"))
+    {
+        Some(true) => Err(invalid(format!("Role {role} is invalid or cannot be assumed"))),
+        _ => Ok(()),
+    }
+}
