@@ -31,8 +31,8 @@ const CONFIGURATION_KINDS: &[&str] = &[
     "lambda:version",
     "recorded:resource",
 ];
-/// The starts of the names of recorded resources that are the data of applications.
-const DATA_NAMES: &[&str] = &["dynamodb/item/", "s3/object/", "s3/version/"];
+/// The starts of the names of recorded resources that are the data of applications. A bucket's own row counts its objects.
+const DATA_NAMES: &[&str] = &["dynamodb/item/", "s3/bucket/", "s3/object/", "s3/version/"];
 
 /// AWS's message for each target that refuses a source, by the target's ARN.
 pub type Denials = BTreeMap<String, String>;

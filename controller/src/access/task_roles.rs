@@ -96,14 +96,13 @@ fn is_refused(state: &State, scope: &Scope, role: &str, lack: &Denial) -> bool {
     drydock_check::permissions::is_refused(&Account::new(Query::new(state, scope)), role, lack)
 }
 
-/// Whether the policy of a queue, a topic or a function lets the rule with this ARN deliver to it.
-pub(super) fn admits_rule(policy: &Value, rule: &str, action: &str, resource: &str) -> bool {
-    let account = rule.split(':').nth(4).unwrap_or_default();
-    let region = rule.split(':').nth(3).unwrap_or_default();
+/// Whether the policy of a queue, a topic or a function lets the rule or the bucket with this ARN deliver to it.
+pub(super) fn admits_source(policy: &Value, scope: &Scope, source: &str, action: &str, resource: &str) -> bool {
     let mut context = Context::default();
-    context.set("aws:SourceArn", rule);
-    context.set("aws:SourceAccount", account);
-    let principal = Principal::Service { name: "events.amazonaws.com", region };
+    context.set("aws:SourceArn", source);
+    context.set("aws:SourceAccount", scope.account.as_str());
+    let name = if source.split(':').nth(2) == Some("s3") { "s3.amazonaws.com" } else { "events.amazonaws.com" };
+    let principal = Principal::Service { name, region: &scope.region };
     // A delivery inside the cluster has no transport that such statements could test.
     let policy = Policy::parse("the resource's policy", &policy.to_string()).without_guardrails();
     Request { principal, action, resource: Some(resource), context: &context }.decide(&policy) == Decision::Allowed

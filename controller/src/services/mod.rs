@@ -58,7 +58,7 @@ impl Services {
         Self { traces: traces::Traces::new(traces), ..Self::default() }
     }
 
-    pub(crate) fn all(&self) -> [&dyn Hooks; 21] {
+    pub(crate) fn all(&self) -> [&dyn Hooks; 22] {
         [
             &self.certificates,
             &self.cloudwatch,
@@ -78,6 +78,7 @@ impl Services {
             &parameters::Parameters,
             &secrets::Secrets,
             &storage::Storage,
+            &storage::buckets::Buckets,
             &streams::Kinesis,
             &sts::Sts,
             &tagging::Tagging,

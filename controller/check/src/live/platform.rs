@@ -12,8 +12,8 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::rules::{
-    AGENT_DISCONNECTED, EVENT_LOOP, INTERNAL_FAULT, LIMIT_REACHED, ONLY_RECORDED, SNAPSHOT_FAILED, SPLIT_FILE_SYSTEM,
-    TASK_NOT_PLACED,
+    AGENT_DISCONNECTED, EVENT_LOOP, INTERNAL_FAULT, INVOCATION_FAILED, LIMIT_REACHED, ONLY_RECORDED, SNAPSHOT_FAILED,
+    SPLIT_FILE_SYSTEM, TASK_NOT_PLACED,
 };
 use super::{Facts, List, components, service_resource, services_in};
 use crate::{Account, Draft, Unreadable};
@@ -164,6 +164,9 @@ fn of_problem(account: &Account<'_>, problem: &ServiceProblem) -> Option<Draft> 
             .failing(resource, message)
             .symptom("The rule fires without end, which causes charges and throttling.")
             .fix("Exclude the events that the rule's own targets cause from its pattern."),
+        "delivery" => {
+            INVOCATION_FAILED.failing(resource, message).symptom("AWS drops such a notification without a trace.")
+        }
         "limit" => LIMIT_REACHED
             .found(verdict, resource, message)
             .symptom("AWS has other limits, but the backlog grows there too."),

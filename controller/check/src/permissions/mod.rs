@@ -48,6 +48,12 @@ pub fn is_exec_denied(account: &Account<'_>, workload: &Workload<'_>) -> bool {
     !channels.is_empty() && channels.iter().all(|call| judge::certain_denial(account, call).is_some())
 }
 
+/// Whether a queue, a topic or a function certainly refuses the notifications of a bucket.
+#[must_use]
+pub fn refuses_bucket(account: &Account<'_>, bucket: &str, target: &str) -> bool {
+    judge::certain_denial(account, &calls::of_bucket(account, bucket, target)).is_some()
+}
+
 /// AWS's message for each delivery that is certainly denied, by the ARNs of its source and its target. An API is named by its id.
 /// If a source reaches a target by several routes, all of them must be denied.
 #[must_use]

@@ -62,7 +62,6 @@ pub(super) const KINDS: &[Kind] = &[
         id: "Name",
         name: "Name",
         settings: &[
-            Setting::at("NotificationConfiguration", "no notification is sent"),
             Setting::at("LifecycleConfiguration.Rules", "only noncurrent versions expire, and no object moves"),
             Setting::at("Logging", "no access is logged"),
             Setting::at("Replication", "no object is copied"),
@@ -128,8 +127,7 @@ pub(super) const KINDS: &[Kind] = &[
 ];
 
 fn buckets(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
-    const SETTINGS: [&str; 6] =
-        ["Encryption", "LifecycleConfiguration", "Logging", "NotificationConfiguration", "Replication", "Website"];
+    const SETTINGS: [&str; 5] = ["Encryption", "LifecycleConfiguration", "Logging", "Replication", "Website"];
     const UNSET: [&str; 3] =
         ["NoSuchLifecycleConfiguration", "NoSuchWebsiteConfiguration", "ReplicationConfigurationNotFoundError"];
     let mut buckets: Vec<Value> = account.list("s3:ListBuckets", json!({}), "Buckets")?;
@@ -140,10 +138,6 @@ fn buckets(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
                 Err(refusal) if UNSET.iter().any(|exception| refusal.is(exception)) => {}
                 response => bucket[setting] = response?,
             }
-        }
-        // An empty structure turns these notifications on.
-        if let Some(to_bus) = bucket.pointer_mut("/NotificationConfiguration/EventBridgeConfiguration") {
-            *to_bus = true.into();
         }
     }
     Ok(buckets)

@@ -19,7 +19,6 @@ fn each_setting_is_listed_once() {
     let replica = format!("{TABLE}, Replicas: [{{ Region: us-east-1, {backups} }}]");
     for (resource_type, properties, consequence) in [
         ("S3::Bucket", "LifecycleConfiguration: { Rules: [{ Status: Enabled, ExpirationInDays: 7 }] }", "expires"),
-        ("S3::Bucket", "NotificationConfiguration: { EventBridgeConfiguration: { EventBridgeEnabled: true } }", "sent"),
         ("DynamoDB::Table", &stream, "the stream has no records"),
         ("DynamoDB::GlobalTable", &replica, "no backup"),
         ("ECR::Repository", "ImageScanningConfiguration: { ScanOnPush: true }", "no image is scanned"),

@@ -82,11 +82,17 @@ fn for_versions<'a>(operation: &'a str, request: &Value) -> &'a str {
 
 /// Deleting one of these settings needs the permission to put it.
 fn action_for_bucket(operation: &str) -> Option<String> {
-    let verbs = [("Get", "Get"), ("Put", "Put"), ("Delete", "Put")];
+    let verbs = [("Get", "Get"), ("List", "Get"), ("Put", "Put"), ("Delete", "Put")];
     let (verb, setting) = verbs.into_iter().find_map(|(prefix, verb)| Some((verb, operation.strip_prefix(prefix)?)))?;
     let noun = match setting {
         "PublicAccessBlock" => "BucketPublicAccessBlock",
         "BucketAccelerateConfiguration" => "AccelerateConfiguration",
+        "BucketAnalyticsConfiguration" | "BucketAnalyticsConfigurations" => "AnalyticsConfiguration",
+        "BucketIntelligentTieringConfiguration" | "BucketIntelligentTieringConfigurations" => {
+            "IntelligentTieringConfiguration"
+        }
+        "BucketInventoryConfiguration" | "BucketInventoryConfigurations" => "InventoryConfiguration",
+        "BucketMetricsConfiguration" | "BucketMetricsConfigurations" => "MetricsConfiguration",
         "BucketEncryption" => "EncryptionConfiguration",
         "BucketLifecycle" | "BucketLifecycleConfiguration" => "LifecycleConfiguration",
         "BucketNotificationConfiguration" => "BucketNotification",

@@ -121,6 +121,44 @@ impl Gate {
             .map(|key| Caller::user(scope, &key.profile))
     }
 
+    /// Like [`Self::caller`], for S3's presigned URLs and forms. `check` verifies the signature with the key's secret, unless the port
+    /// takes any credentials and doesn't know the key.
+    pub(super) async fn presigner(
+        &self,
+        core: &Core,
+        head: &Parts,
+        id: &str,
+        token: Option<&str>,
+        check: &(dyn Fn(&str) -> Result<(), Failure> + Sync),
+    ) -> Result<Caller, Failure> {
+        let identify = || {
+            let scope = core.scope.clone();
+            if let Some((user, secret)) = core.user_key(id) {
+                return check(&secret).map(|()| Caller::of_user(scope, user));
+            }
+            let task_arn = token.and_then(|token| token.strip_prefix(TASK_TOKEN_PREFIX));
+            let task = task_arn.and_then(|arn| task_roles::caller(core, scope.clone(), arn));
+            if !self.wants_signatures(core) {
+                return Ok(task.unwrap_or_else(|| Caller::root(scope)));
+            }
+            if let Some((task, secret)) =
+                task.filter(|_| core.is_closed()).zip(task_arn.and_then(|arn| task_roles::secret(core, arn)))
+            {
+                return check(&secret).map(|()| task);
+            }
+            let key = self.keys.as_ref().and_then(|keys| keys.get(id)).ok_or(Refused::Unrecognized)?;
+            check(&key.secret)?;
+            let has_token = key.token.as_deref() == token.filter(|token| !token.is_empty());
+            if has_token { Ok(Caller::user(scope, &key.profile)) } else { Err(Refused::Unrecognized.into()) }
+        };
+        let client = head.extensions.get().copied();
+        let caller = core.authenticate(identify).await?.inspect_err(|_| {
+            let stranger = Caller::named(core.scope.clone(), "anonymous".to_owned()).at(client);
+            core.refuse(&stranger, &Permission::on("s3:*", "*"), "");
+        })?;
+        Ok(caller.at(client))
+    }
+
     /// Whether only signed requests are taken.
     pub(super) fn wants_signatures(&self, core: &Core) -> bool {
         self.keys.is_some() || core.is_closed()

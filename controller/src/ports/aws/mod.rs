@@ -138,7 +138,12 @@ async fn before_routes(State(port): State<Arc<Port>>, mut request: Request, next
     }
     // Health and figures are nobody else's either, and a page may open a WebSocket anywhere.
     if let Err(refusal) = browsers::check(&port.core.public_names, request.uri(), request.headers()) {
-        return refuse_page(&port.core, refusal.into());
+        let (mut head, body) = request.into_parts();
+        if !Box::pin(s3::admits_page(&port, &head)).await {
+            return refuse_page(&port.core, refusal.into());
+        }
+        head.extensions.insert(s3::FromPage);
+        request = Request::from_parts(head, body);
     }
     match port.core.standstill.check_client(&port.core.clock, request.extensions().get().copied()) {
         Ok(()) => fallback::first(&port, request, next).await,
@@ -196,10 +201,14 @@ async fn any(State(port): State<Port>, request: Request) -> Response {
         return Box::pin(dashboard::answer(&port, asked, request)).await;
     }
     // A request that names no service may be for a public object.
-    if port.fallbacks.serves("s3") && is_anybody_s(&request) {
+    let is_unsaid = !request.headers().contains_key("x-amz-target") && is_anybody_s(&request);
+    if is_unsaid && port.fallbacks.serves("s3") {
         return Box::pin(fallback::answer(&port, "", request)).await;
     }
     let (head, body) = request.into_parts();
+    if is_unsaid && Box::pin(s3::names_bucket(&port, &head)).await {
+        return Box::pin(s3::answer(&port, Request::from_parts(head, body))).await;
+    }
     let (id, begun) = (request_id(&port.core), Instant::now());
     let mut address = Address::of(&head.method, &head.uri, &head.headers);
     let answered = match (&head.method, head.uri.path()) {

@@ -113,7 +113,7 @@ pub(super) fn verify<'a>(
 }
 
 /// In time that doesn't depend on how much of it is the same.
-fn same(a: &str, b: &str) -> bool {
+pub(super) fn same(a: &str, b: &str) -> bool {
     a.as_bytes().ct_eq(b.as_bytes()).to_bool()
 }
 
@@ -171,7 +171,7 @@ fn parameters(header: &str, dated: bool) -> Result<Parameters<'_>, Refused> {
 }
 
 /// The time of `20150830T123600Z`.
-fn time(basic: &str) -> Option<SystemTime> {
+pub(super) fn time(basic: &str) -> Option<SystemTime> {
     let shape = |(at, byte): (usize, u8)| match at {
         8 => byte == b'T',
         15 => byte == b'Z',

@@ -18,6 +18,7 @@ pub(super) async fn first(port: &Port, request: Request, next: Next) -> Response
         request.uri().path().strip_prefix("/v2").is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
     // As if there were another cloud, since that names the service.
     match Destination::of(request.uri(), request.headers(), |_| true) {
+        _ if request.extensions().get::<s3::FromPage>().is_some() => Box::pin(s3::answer(port, request)).await,
         Destination::Elsewhere(service) if service == "s3" => Box::pin(s3::answer(port, request)).await,
         Destination::Here | Destination::Unsaid if is_registry_s => Box::pin(registry::answer(port, request)).await,
         Destination::Unsaid if !port.fallbacks.serves("s3") && s3::is_form(request.method(), request.headers()) => {

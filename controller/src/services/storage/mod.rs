@@ -1,5 +1,6 @@
 //! S3, ECR and DynamoDB. The protocols that stream objects and layers are in `ports::aws`.
 
+pub(crate) mod buckets;
 pub(crate) mod images;
 pub(super) mod objects;
 

@@ -14,6 +14,7 @@ mod task_start;
 mod workflows;
 
 pub(super) use instances::Fleet;
+pub(super) use notifications::of_bucket;
 pub(super) use task_role::{exec_channels, task_actors};
 
 use super::call::{Actor, Arn, Call, Purpose, regional_arn};

@@ -108,10 +108,14 @@ struct Bucket {
     name: String,
 }
 
+pub(in crate::permissions) fn of_bucket(account: &Account<'_>, bucket: &str, target: &str) -> Call {
+    let owner = account.resource("AWS::S3::Bucket", &s3_arn(account, bucket), bucket);
+    let s3 = Actor::service(account, &owner, "s3.amazonaws.com").source(&owner.id);
+    send(&s3.delivering(&owner.id, target, ""), &BUCKET, target)
+}
+
 pub(super) fn of_buckets(account: &Account<'_>, calls: &mut Vec<Call>) -> Result<(), Unreadable> {
     for bucket in account.list::<Bucket>("s3:ListBuckets", json!({}), "Buckets")? {
-        let owner = account.resource("AWS::S3::Bucket", &s3_arn(account, &bucket.name), &bucket.name);
-        let s3 = Actor::service(account, &owner, "s3.amazonaws.com").source(&owner.id);
         let configuration: Value =
             account.read("s3:GetBucketNotificationConfiguration", &json!({ "Bucket": bucket.name }))?;
         for kind in ["Queue", "Topic", "LambdaFunction"] {
@@ -119,7 +123,7 @@ pub(super) fn of_buckets(account: &Account<'_>, calls: &mut Vec<Call>) -> Result
             let targets = entries.filter_map(|entry| entry[format!("{kind}Arn")].as_str());
             // All regions list a bucket, but its destinations are in its own region.
             let is_here = |target: &&str| Arn::parse(target).is_none_or(|arn| arn.region == account.query.scope.region);
-            calls.extend(targets.filter(is_here).map(|target| send(&s3, &BUCKET, target)));
+            calls.extend(targets.filter(is_here).map(|target| of_bucket(account, &bucket.name, target)));
         }
     }
     Ok(())

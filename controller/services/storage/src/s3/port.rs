@@ -7,14 +7,15 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::buckets::Bucket;
-pub use super::buckets::{arn_of, is_name};
+use super::buckets::arn_of;
+pub use super::buckets::is_name;
 pub use super::grants::read_grants;
 pub use super::notifications::{Requester, validate_destinations};
 pub use super::object_restrictions::TRANSFER;
 use super::object_restrictions::invalid_storage_class;
 pub use super::objects::precondition_failed;
-pub use super::setting_rules::invalid_argument;
 use super::setting_rules::{MALFORMED, acceleration, blocks, bucket_in, exists, has, stored};
+pub use super::setting_rules::{invalid_argument, malformed};
 pub use super::uploads::invalid_part;
 use super::{TABLE, settings};
 
@@ -35,6 +36,26 @@ pub fn region_of(query: &Query<'_>, bucket: &str) -> Option<String> {
 #[must_use]
 pub fn is_private(query: &Query<'_>, bucket: &str) -> bool {
     blocks(query, bucket, "IgnorePublicAcls") && !has(query, bucket, &settings::POLICY)
+}
+
+/// Gives a response the form that S3 has today. The state keeps the form that released entries have stored.
+pub fn complete(operation: &str, request: &Value, response: &mut Value) {
+    let remove = |value: &mut Value, field: &str| drop(value.as_object_mut().and_then(|fields| fields.remove(field)));
+    match operation {
+        "CreateBucket" => {
+            let bucket = text(&request["Bucket"]);
+            response["BucketArn"] = arn_of(&text(&request["Region"]), &bucket).into();
+            if !text(&request["CreateBucketConfiguration"]["LocationConstraint"]).is_empty() {
+                response["Location"] = format!("http://{bucket}.s3.amazonaws.com/").into();
+            }
+        }
+        "GetBucketAcl" | "GetObjectAcl" => {
+            remove(&mut response["Owner"], "DisplayName");
+            let grants = response["Grants"].as_array_mut().into_iter().flatten();
+            grants.filter_map(|grant| grant.get_mut("Grantee")).for_each(|grantee| remove(grantee, "DisplayName"));
+        }
+        _ => {}
+    }
 }
 
 /// One of a bucket's CORS rules.

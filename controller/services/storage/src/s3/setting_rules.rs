@@ -135,7 +135,9 @@ fn is_versioned(query: &Query<'_>, name: &str) -> bool {
     stored(query, name, &settings::VERSIONING)["Status"] == "Enabled"
 }
 
-pub(super) fn malformed() -> AwsError {
+/// The exception for a body that breaks S3's schema.
+#[must_use]
+pub fn malformed() -> AwsError {
     refused("MalformedXML", MALFORMED)
 }
 
@@ -202,6 +204,18 @@ fn lifecycle(_: &Query<'_>, request: &Value) -> Verdict {
             let date = u32::try_from(seconds)
                 .map_or_else(|_| seconds.to_string(), |at| drydock_kit::time_text(u64::from(at) * 1_000, "Z"));
             return Err(invalid_argument("Date", &date, "'Date' must be at midnight GMT"));
+        }
+        if let Some(days) =
+            items(&rule["Transitions"]).iter().filter_map(|step| step["Days"].as_i64()).find(|days| *days < 0)
+        {
+            return Err(invalid_argument("Days", &days.to_string(), "'Days' in Transition action must be nonnegative"));
+        }
+        if let Some(days) = expiration["Days"].as_i64().filter(|days| *days < 0) {
+            return Err(invalid_argument(
+                "Days",
+                &days.to_string(),
+                "'Days' for Expiration action must be a positive integer",
+            ));
         }
         let tags = items(&rule["Filter"]["And"]["Tags"]);
         let keys: BTreeSet<_> = tags.iter().map(|tag| tag["Key"].as_str()).collect();

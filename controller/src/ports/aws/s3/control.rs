@@ -80,7 +80,7 @@ async fn carry_out(
     let mut caller = Caller { scope: core.scope.clone(), ..caller(port, head, upload.is_missing()).await? };
     let mut share = core.held.share();
     let body = body_of(Body::new(upload), core, &mut share).await?;
-    let mut members = members(&MODEL, operation, head, head.uri.path(), &body)?;
+    let mut members = members(port, &MODEL, operation, head, head.uri.path(), &body)?;
     if members["AccountId"] != *core.scope.account {
         return Err(refused("AccessDenied", "Access Denied"));
     }

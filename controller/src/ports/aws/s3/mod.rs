@@ -4,17 +4,24 @@
 
 mod checksum;
 mod control;
+mod cors;
+mod form_data;
+mod form_policy;
+mod forms;
 mod multipart;
 mod objects;
 mod payload;
+mod presigned;
 mod route;
 
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::request::Parts;
-use axum::http::{HeaderValue, header};
+use axum::http::{HeaderValue, Method, header};
 use axum::response::Response;
+pub(super) use cors::{FromPage, admits_page};
 use drydock_access::permissions::Permission;
+use drydock_kit::Query;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_protocols::{Answer, Model, Protocol, Sent};
 pub(super) use route::{is_form, is_link};
@@ -30,6 +37,7 @@ use crate::blobs::{BlobError, Kept};
 use crate::metrics::{Face, UNKNOWN};
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
+use crate::services::storage::buckets::{self, Requester};
 
 const S3: &str = "s3";
 /// The exception of a controller whose disk is full.
@@ -37,10 +45,16 @@ const NO_ROOM: &str = "InsufficientStorage";
 /// Where a request says what of its body is signed.
 const SIGNED: &str = "x-amz-content-sha256";
 /// What S3 calls the elements that its model has under other names. Some clients look.
-const ROOTS: [(&str, &str); 11] = [
+const ROOTS: [(&str, &str); 17] = [
     ("CompleteMultipartUpload", "CompleteMultipartUploadResult"),
     ("CreateMultipartUpload", "InitiateMultipartUploadResult"),
     ("DeleteObjects", "DeleteResult"),
+    ("GetBucketAcl", "AccessControlPolicy"),
+    ("GetBucketCors", "CORSConfiguration"),
+    ("GetBucketLifecycleConfiguration", "LifecycleConfiguration"),
+    ("GetBucketTagging", "Tagging"),
+    ("GetBucketWebsite", "WebsiteConfiguration"),
+    ("GetObjectAcl", "AccessControlPolicy"),
     ("GetBucketVersioning", "VersioningConfiguration"),
     ("GetObjectTagging", "Tagging"),
     ("ListBuckets", "ListAllMyBucketsResult"),
@@ -49,6 +63,15 @@ const ROOTS: [(&str, &str); 11] = [
     ("ListObjects", "ListBucketResult"),
     ("ListObjectsV2", "ListBucketResult"),
     ("ListParts", "ListPartsResult"),
+];
+/// The operations that S3 answers with 204, although its model says 200.
+const WITHOUT_CONTENT: [&str; 6] = [
+    "PutBucketAnalyticsConfiguration",
+    "PutBucketIntelligentTieringConfiguration",
+    "PutBucketInventoryConfiguration",
+    "PutBucketMetricsConfiguration",
+    "PutBucketPolicy",
+    "PutBucketTagging",
 ];
 
 fn refused(exception: &'static str, message: impl Into<String>) -> Failure {
@@ -90,17 +113,23 @@ pub(super) async fn answer(port: &Port, request: Request) -> Response {
     let found =
         services::signed(S3).and_then(|service| Some((service, route::operation(service.model(), &head, &path)?)));
     let answered = match found {
+        Some((service, route::POST_OBJECT)) => Box::pin(forms::upload(port, service, &head, &path, upload))
+            .await
+            .map(|answer| response_of(port, &head, answer)),
         Some((service, operation)) => carry_out(port, (service, operation), &head, &path, upload).await,
-        None if is_form(&head.method, &head.headers) => {
-            Err(refused("NotImplemented", "Uploads through a form (presigned POST) aren't supported: presign a PUT."))
-        }
+        None if head.method == Method::OPTIONS => cors::preflight(port, &head, &path).await,
         None => Err(refused("NotImplemented", "This operation isn't supported: Drydock implements only part of S3.")),
     };
-    let counted = found.and_then(|(service, operation)| service.name_of(operation)).unwrap_or(UNKNOWN);
+    let name_of = |(service, operation): (&'static Service, &str)| {
+        service.name_of(if operation == route::POST_OBJECT { "PutObject" } else { operation })
+    };
+    let counted = found.and_then(name_of).unwrap_or(UNKNOWN);
+    let host_id = id.replace('-', "");
     let exception = answered.as_ref().err().map(Failure::exception);
     port.core.metrics.requests.answered(Face::Aws, counted, exception, begun.elapsed());
     let is_full = exception == Some(NO_ROOM);
-    let mut response = answered.unwrap_or_else(|failure| failure.with_fault("InternalError").told_by_s3(&id));
+    let mut response = answered
+        .unwrap_or_else(|failure| failure.with_fault("InternalError").with("HostId", host_id.as_str()).told_by_s3(&id));
     // On a new connection, the retry may reach a controller that has room.
     if is_full {
         response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
@@ -108,10 +137,64 @@ pub(super) async fn answer(port: &Port, request: Request) -> Response {
     if found.is_some_and(|(service, operation)| service.only_remembers(operation)) {
         response.headers_mut().insert(recorded::HEADER, HeaderValue::from_static("true"));
     }
-    response
-        .headers_mut()
-        .extend(HeaderValue::try_from(&id).map(|id| (header::HeaderName::from_static("x-amz-request-id"), id)));
+    let bucket = route::bucket(&path);
+    let is_listing =
+        found.is_some_and(|(_, operation)| operation.starts_with("ListObjects")) && response.status().is_success();
+    let region = is_listing.then(|| region_of(port, bucket)).flatten();
+    for (name, value) in
+        [("x-amz-request-id", Some(&id)), ("x-amz-id-2", Some(&host_id)), ("x-amz-bucket-region", region.as_ref())]
+    {
+        if let Some(Ok(value)) = value.map(HeaderValue::try_from) {
+            response.headers_mut().insert(name, value);
+        }
+    }
+    if let Some(headers) = cors::headers(port, &head, bucket) {
+        response.headers_mut().extend(headers);
+    }
     with_id(response, &id)
+}
+
+fn region_of(port: &Port, bucket: &str) -> Option<String> {
+    buckets::region_of(&Query::new(&port.core.view.now().state, &port.core.scope), bucket)
+}
+
+/// Whether a request that names no service is for a bucket, as a public object's URL is.
+pub(super) async fn names_bucket(port: &Port, head: &Parts) -> bool {
+    let path = route::path(head, &port.core.public_names);
+    let bucket = route::bucket(&path);
+    if !buckets::is_name(bucket) {
+        return false;
+    }
+    port.core.catch_up().await;
+    head.method == Method::OPTIONS || region_of(port, bucket).is_some()
+}
+
+fn response_of(port: &Port, head: &Parts, answer: Answer) -> Response {
+    let has_content = !answer.body.is_empty() || head.method == Method::HEAD;
+    let mut response = rendered(&port.core, answer, Protocol::RestXml);
+    response.headers_mut().remove(header::CONTENT_TYPE);
+    if has_content {
+        response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/xml"));
+    }
+    response
+}
+
+/// Like [`caller`], for the requests to a bucket, which may also be presigned or unsigned.
+async fn sender(port: &Port, head: &Parts, operation: &str, path: &str) -> Result<Caller, Failure> {
+    if let Some(url) = presigned::Url::of(head) {
+        return Box::pin(url.signer(port, operation, path)).await;
+    }
+    let caller = caller(port, head, false).await?;
+    if !head.headers.contains_key(header::AUTHORIZATION) {
+        let core = &port.core;
+        let bucket = route::bucket(path);
+        core.catch_up().await;
+        if buckets::is_private(&Query::new(&core.view.now().state, &core.scope), bucket) {
+            let error = drydock_kit::refused("AccessDenied", "Access Denied");
+            core.host().tolerate(&core.scope, &buckets::ANONYMOUS, &format!("s3:{operation}"), bucket, error)?;
+        }
+    }
+    Ok(caller)
 }
 
 /// Who sent a request, if it is let in.
@@ -130,14 +213,52 @@ fn authorize(port: &Port, caller: &mut Caller, operation: &str, members: &Value)
 }
 
 /// The members of a request.
-fn members(model: &Model<'_>, operation: &str, head: &Parts, path: &str, body: &[u8]) -> Result<Value, Failure> {
-    let headers = route::headers(head);
+fn members(
+    port: &Port,
+    model: &Model<'_>,
+    operation: &str,
+    head: &Parts,
+    path: &str,
+    body: &[u8],
+) -> Result<Value, Failure> {
+    let sent = Sent { path, query: head.uri.query().unwrap_or_default(), headers: &[], body };
+    read(port, model, operation, &sent, &route::headers(head))
+}
+
+/// Like [`members`], with headers from any source.
+fn read(
+    port: &Port,
+    model: &Model<'_>,
+    operation: &str,
+    sent: &Sent<'_>,
+    headers: &[(String, String)],
+) -> Result<Value, Failure> {
     let headers: Vec<(&str, &str)> = headers.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
-    let sent = Sent { path, query: head.uri.query().unwrap_or_default(), headers: &headers, body };
-    let document = Protocol::RestXml.read(model, operation, &sent)?;
+    let document = Protocol::RestXml.read(model, operation, &Sent { headers: &headers, ..*sent })?;
     model.held(operation, &document).map_err(|misfit| {
-        drydock_requests::entrance::Rejection::misfit(misfit, ExceptionName::Own("InvalidArgument")).into()
+        let state = &port.core.view.now().state;
+        let request = serde_json::from_slice(&document).ok();
+        match request.and_then(|request| {
+            buckets::misfit(&Query::new(state, &port.core.scope), operation, &request, &misfit.path)
+        }) {
+            Some(error) => error.into(),
+            None => drydock_requests::entrance::Rejection::misfit(misfit, ExceptionName::Own("InvalidArgument")).into(),
+        }
     })
+}
+
+fn check_owner(members: &Value, account: &str) -> Result<(), Failure> {
+    match members["ExpectedBucketOwner"].as_str().filter(|owner| *owner != account) {
+        None => Ok(()),
+        Some(owner) if owner.len() == 12 && owner.bytes().all(|digit| digit.is_ascii_digit()) => {
+            Err(refused("AccessDenied", "Access Denied"))
+        }
+        Some(owner) => {
+            let message =
+                format!("The value of the expected bucket owner parameter must be an AWS Account ID... [{owner:.256}]");
+            Err(refused("InvalidBucketOwnerAWSAccountID", message))
+        }
+    }
 }
 
 async fn carry_out(
@@ -147,20 +268,18 @@ async fn carry_out(
     path: &str,
     upload: Upload,
 ) -> Result<Response, Failure> {
-    let (core, caller) = (&port.core, caller(port, head, upload.is_missing()).await?);
+    let core = &port.core;
+    let caller = sender(port, head, operation, path).await?;
+    if upload.is_missing() {
+        return Err(Interrupted::NotAsSigned.into());
+    }
     let mut share = core.held.share();
     let (body, upload) = match operation {
         "PutObject" | "UploadPart" => (Vec::new(), Some(upload)),
         _ => (body_of(Body::new(upload), core, &mut share).await?, None),
     };
-    let mut members = members(service.model(), operation, head, path, &body)?;
-    if members.get("ExpectedBucketOwner").is_some_and(|owner| *owner != *core.scope.account) {
-        return Err(refused("AccessDenied", "Access Denied"));
-    }
-    members["Region"] = json!(caller.scope.region);
-    let mut caller = Caller { scope: core.scope.clone(), ..caller };
-    authorize(port, &mut caller, operation, &members)?;
-    let mut call = Call { port, service, operation, head, caller, members, kept: None };
+    let members = members(port, service.model(), operation, head, path, &body)?;
+    let mut call = Call::authorized(port, (service, operation), head, caller, members)?;
     match (operation, upload) {
         (_, Some(upload)) => objects::take(&mut call, upload).await?,
         ("GetObject" | "HeadObject", _) => return objects::give(&call).await,
@@ -168,14 +287,48 @@ async fn carry_out(
         ("CompleteMultipartUpload", _) => multipart::complete(&mut call).await?,
         _ => {}
     }
-    let answer = call.ask(operation, call.members.clone()).await?;
-    if let Some(kept) = call.kept.take() {
-        core.confirm_blob(kept).await?;
-    }
-    Ok(rendered(core, call.written(&answer)?, Protocol::RestXml))
+    let answer = call.finish().await?;
+    Ok(response_of(port, head, call.written(&answer)?))
 }
 
-impl Call<'_> {
+impl<'a> Call<'a> {
+    /// Checks the caller's permission, and adds the facts that only the port knows.
+    fn authorized(
+        port: &'a Port,
+        (service, operation): (&'static Service, &'static str),
+        head: &'a Parts,
+        caller: Caller,
+        mut members: Value,
+    ) -> Result<Self, Failure> {
+        let home = &port.core.scope;
+        check_owner(&members, &home.account)?;
+        buckets::read_grants(operation, &mut members, &home.account)?;
+        members["Region"] = json!(caller.scope.region);
+        let mut caller = Caller { scope: home.clone(), ..caller };
+        authorize(port, &mut caller, operation, &members)?;
+        if !head.method.is_safe() {
+            let trace_header = streams::header(&head.headers, "x-amzn-trace-id")
+                .filter(|header| drydock_model::traces::is_header(header));
+            let requester = Requester {
+                address: head.extensions.get::<std::net::SocketAddr>().map(|client| client.ip().to_string()),
+                trace_header: trace_header.unwrap_or("").to_owned(),
+                is_form: is_form(&head.method, &head.headers),
+            };
+            members[Requester::FIELD] = json!(requester);
+        }
+        Ok(Self { port, service, operation, head, caller, members, kept: None })
+    }
+
+    /// Has the table carry out the request, and returns the members of the response.
+    async fn finish(&mut self) -> Result<Value, Failure> {
+        let mut answer = self.ask(self.operation, self.members.clone()).await?;
+        if let Some(kept) = self.kept.take() {
+            self.port.core.confirm_blob(kept).await?;
+        }
+        buckets::complete(self.operation, &self.members, &mut answer);
+        Ok(answer)
+    }
+
     async fn ask(&self, operation: &str, members: Value) -> Result<Value, Failure> {
         Ok(self.port.core.host().call(&self.caller, S3, operation, members).await?)
     }
@@ -185,6 +338,9 @@ impl Call<'_> {
         let (operation, document) = (self.operation, members.to_string().into_bytes());
         let answer = Protocol::RestXml.answer(self.service.model(), operation, document, "");
         let mut answer = answer.map_err(|error| Failure::internal(error.to_string()))?;
+        if WITHOUT_CONTENT.contains(&operation) {
+            answer.status = 204;
+        }
         let text = || String::from_utf8_lossy(&answer.body);
         // Texts have `<` escaped, so these are tags.
         let renamed = |text: &str, root: &str| {
@@ -197,7 +353,7 @@ impl Call<'_> {
         } else if operation == "GetBucketLocation" {
             // Its one member is the whole answer.
             let inner = text().replace("<LocationConstraint>", "").replace("</LocationConstraint>", "");
-            answer.body = renamed(&inner, "LocationConstraint").into_bytes();
+            answer.body = renamed(&inner, "LocationConstraint").replace("></LocationConstraint>", "/>").into_bytes();
         } else if !matches!(self.head.method.as_str(), "GET" | "POST") && !operation.contains("Copy") {
             answer.body.clear();
         }

@@ -4,6 +4,8 @@
 use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use drydock_model::browsers::PublicNames;
 use drydock_protocols::Model;
 use percent_encoding::percent_decode_str;
@@ -11,6 +13,15 @@ use percent_encoding::percent_decode_str;
 use super::super::destination::Destination;
 use super::super::streams::{header, parameter};
 
+/// An upload through a form, which S3's model lacks.
+pub(super) const POST_OBJECT: &str = "PostObject";
+/// The operations that share a path. The first has the parameter `id`.
+const BY_ID: [[&str; 2]; 4] = [
+    ["GetBucketAnalyticsConfiguration", "ListBucketAnalyticsConfigurations"],
+    ["GetBucketIntelligentTieringConfiguration", "ListBucketIntelligentTieringConfigurations"],
+    ["GetBucketInventoryConfiguration", "ListBucketInventoryConfigurations"],
+    ["GetBucketMetricsConfiguration", "ListBucketMetricsConfigurations"],
+];
 /// The operations that no parameter names, and that a request for an unknown one would be taken for.
 const PLAIN: [&str; 14] = [
     "AbortMultipartUpload",
@@ -53,10 +64,31 @@ pub(super) fn path(head: &Parts, names: &PublicNames) -> String {
     }
 }
 
+/// The bucket in a [`path`], or an empty text.
+pub(super) fn bucket(path: &str) -> &str {
+    path.split('/').nth(1).unwrap_or("")
+}
+
+pub(super) fn has_key(path: &str) -> bool {
+    path.splitn(3, '/').nth(2).is_some_and(|key| !key.is_empty())
+}
+
+/// Whether a signature of version 2 covers a parameter.
+pub(super) fn is_signed_parameter(name: &str) -> bool {
+    name.starts_with("response-")
+        || SUBRESOURCES.split(' ').chain(["partNumber", "uploadId", "versionId"]).any(|known| known == name)
+}
+
 /// `None` where it is none that is here.
 pub(super) fn operation(model: &Model<'static>, head: &Parts, path: &str) -> Option<&'static str> {
     let query = head.uri.query().unwrap_or_default();
-    let found = model.operation_at(head.method.as_str(), path, query)?;
+    let is_post = head.method == Method::POST && !bucket(path).is_empty() && !has_key(path);
+    let Some(found) = model.operation_at(head.method.as_str(), path, query) else {
+        return (is_post && (query.is_empty() || is_form(&head.method, &head.headers))).then_some(POST_OBJECT);
+    };
+    if let Some([get, list]) = BY_ID.into_iter().find(|pair| pair.contains(&found)) {
+        return Some(if parameter(query, "id").is_some() { get } else { list });
+    }
     if !PLAIN.contains(&found) {
         return Some(found);
     }
@@ -85,8 +117,20 @@ pub(super) fn operation(model: &Model<'static>, head: &Parts, path: &str) -> Opt
     })
 }
 
-fn is_amz(name: &str) -> bool {
+pub(super) fn is_amz(name: &str) -> bool {
     name.get(..6).is_some_and(|prefix| prefix.eq_ignore_ascii_case("x-amz-"))
+}
+
+/// A header from a query or a form. Metadata that no header could carry literally becomes an encoded word of RFC 2047.
+pub(super) fn as_header(name: &str, value: &str) -> (String, String) {
+    let name = name.to_ascii_lowercase();
+    let is_literal = !value.starts_with("=?") && value.bytes().all(|byte| matches!(byte, b'\t' | b' '..=b'~'));
+    let is_encoded = !is_literal && name.starts_with("x-amz-meta-");
+    (name, if is_encoded { format!("=?UTF-8?B?{}?=", STANDARD.encode(value)) } else { value.to_owned() })
+}
+
+fn is_hoisted(name: &str) -> bool {
+    is_amz(name) || name.eq_ignore_ascii_case("if-match") || name.eq_ignore_ascii_case("if-none-match")
 }
 
 /// The headers of a request as text, followed by the `x-amz-` headers that a presigned URL carries in its query. A value that isn't
@@ -99,8 +143,8 @@ pub(super) fn headers(head: &Parts) -> Vec<(String, String)> {
     let sent = head.headers.iter().map(|(name, value)| (name.to_string(), text(value.as_bytes())));
     let pairs = head.uri.query().unwrap_or_default().split('&').filter_map(|pair| pair.split_once('='));
     let hoisted = pairs
-        .filter(|(name, _)| is_amz(name) && !head.headers.contains_key(*name))
-        .map(|(name, value)| (name.to_ascii_lowercase(), percent_decode_str(value).decode_utf8_lossy().into_owned()));
+        .filter(|(name, _)| is_hoisted(name) && !head.headers.contains_key(*name))
+        .map(|(name, value)| as_header(name, &percent_decode_str(value).decode_utf8_lossy()));
     sent.chain(hoisted).collect()
 }
 
@@ -111,7 +155,7 @@ pub(in super::super) fn is_form(method: &Method, headers: &HeaderMap) -> bool {
 }
 
 /// Whether a browser reads a presigned URL because a page links to it, or because a page of the same site embeds it. A request whose
-/// answer a script could read has an `Origin`. Signatures aren't checked, so other sites must not embed objects.
+/// answer a script could read has an `Origin`. An open port can't verify signatures, so other sites must not embed objects.
 pub(in super::super) fn is_link(request: &Request) -> bool {
     let (uri, headers) = (request.uri(), request.headers());
     let is_presigned = |name: &&str| parameter(uri.query().unwrap_or_default(), name).is_some();

@@ -3,7 +3,7 @@
 
 use drydock_kit::Query;
 use drydock_kit::managed::{hosts_for_code, is_simulated};
-use drydock_kit::resources::{Run, Step, Stop, text};
+use drydock_kit::resources::{Run, Step, Stop, items, text};
 use serde_json::{Value, json};
 
 use super::exchange::{Provider, timeout_ms};
@@ -54,6 +54,7 @@ pub(super) fn finish(run: &Run<'_>) -> Step {
 fn substitute(run: &Run<'_>) -> Step<Substitute> {
     match run.type_name.trim_start_matches("Custom::") {
         "EnvControllerFunction" => copilot::control_environment(run),
+        "S3BucketNotifications" => bucket_notifications(run),
         _ if requests_certificate(run) => certificate(run),
         _ if is_deletion(run) => Ok(""),
         "RulePriorityFunction" => copilot::choose_priorities(run),
@@ -83,6 +84,40 @@ fn certificate(run: &Run<'_>) -> Step<Substitute> {
         run.created(response["CertificateArn"].take(), "Arn");
     }
     Ok("Drydock has issued a certificate for the names that the resource had at its creation.")
+}
+
+/// The CDK sets a bucket's notifications through a custom resource. A bucket of another stack keeps the rules that aren't this stack's.
+fn bucket_notifications(run: &Run<'_>) -> Step<Substitute> {
+    let is_deleted = is_deletion(run);
+    let declared = run.get("NotificationConfiguration");
+    let wanted = if is_deleted { &Value::Null } else { declared };
+    let mut request = json!({ "Bucket": run.get("BucketName") });
+    // If the bucket can't be read, the write below says why.
+    let is_shared = text(run.get("Managed")) == "false";
+    let existing = is_shared
+        .then(|| run.read("s3:GetBucketNotificationConfiguration", &request, "").ok())
+        .flatten()
+        .unwrap_or_default();
+    let mut configuration = json!({ "EventBridgeConfiguration": wanted.get("EventBridgeConfiguration").or(existing.get("EventBridgeConfiguration")) });
+    let own_prefix = format!("{}-", run.stack_id);
+    for list in ["LambdaFunctionConfigurations", "QueueConfigurations", "TopicConfigurations"] {
+        let mut rules = items(&existing[list]).to_vec();
+        rules.retain(|rule| !text(&rule["Id"]).starts_with(&own_prefix));
+        for mut rule in items(&wanted[list]).iter().filter(|rule| rule.is_object()).cloned() {
+            rule["Id"] = format!("{own_prefix}{list:.1}{}", rules.len()).into();
+            rules.push(rule);
+        }
+        configuration[list] = rules.into();
+    }
+    request["NotificationConfiguration"] = configuration;
+    request["SkipDestinationValidation"] = (is_deleted || text(run.get("SkipDestinationValidation")) == "true").into();
+    let operation = "s3:PutBucketNotificationConfiguration";
+    if is_deleted {
+        run.remove(operation, request)?
+    } else {
+        drop(run.call(operation, request)?)
+    }
+    Ok("Drydock has set the bucket's notifications.")
 }
 
 /// The CDK's `CfnJson` builds structures whose keys are only known during the deployment.

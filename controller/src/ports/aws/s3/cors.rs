@@ -1,0 +1,141 @@
+//! Web pages of other origins. The port refuses all their requests, except those for objects that a bucket's CORS rules allow.
+//!
+//! S3 itself carries out any request, and leaves CORS to the browser. That isn't enough here: an open cluster can't verify signatures,
+//! so any page could forge one and post a form.
+
+use crate::services::storage::buckets::{self, CorsRule};
+use axum::body::Body;
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, HeaderValue, Method};
+use axum::response::Response;
+use drydock_kit::Query;
+use drydock_model::browsers::Way;
+
+use super::super::destination::Destination;
+use super::super::failure::Failure;
+use super::super::streams::header;
+use super::super::{Port, services};
+use super::{S3, control, refused, route};
+
+/// The operations that rules can allow. Settings are missing because they would widen the rules, and copies because they read other
+/// buckets.
+const FOR_PAGES: [&str; 21] = [
+    "AbortMultipartUpload",
+    "CompleteMultipartUpload",
+    "CreateMultipartUpload",
+    "DeleteObject",
+    "DeleteObjectTagging",
+    "DeleteObjects",
+    "GetBucketLocation",
+    "GetObject",
+    "GetObjectAttributes",
+    "GetObjectTagging",
+    "HeadBucket",
+    "HeadObject",
+    "ListMultipartUploads",
+    "ListObjectVersions",
+    "ListObjects",
+    "ListObjectsV2",
+    "ListParts",
+    route::POST_OBJECT,
+    "PutObject",
+    "PutObjectTagging",
+    "UploadPart",
+];
+const REQUESTED_METHOD: &str = "access-control-request-method";
+/// The headers that a preflight request may name. A request that names more matches no rule.
+const REQUESTED_HEADERS_MAX: usize = 100;
+
+/// Marks a request that [`admits_page`] has admitted. Only S3 may answer it.
+#[derive(Clone, Copy)]
+pub(in super::super) struct FromPage;
+
+fn rules(port: &Port, bucket: &str) -> Vec<CorsRule> {
+    CorsRule::of_bucket(&Query::new(&port.core.view.now().state, &port.core.scope), bucket)
+}
+
+/// Whether S3 may answer a request that the port's guard against other origins has refused.
+pub(in super::super) async fn admits_page(port: &Port, head: &Parts) -> bool {
+    let Some(origin) = header(&head.headers, "origin") else { return false };
+    let names = &port.core.public_names;
+    let way = Way::of(head.uri.authority().map(|authority| authority.as_str()), |name| {
+        head.headers.get(name).map(HeaderValue::as_bytes)
+    });
+    let has_own_host = names.check(&Way { origin: None, site: None, ..way }).is_ok();
+    let path = route::path(head, names);
+    let bucket = route::bucket(&path);
+    let names_s3 = match Destination::of(&head.uri, &head.headers, |_| true) {
+        Destination::Elsewhere(service) if service == S3 => true,
+        Destination::Unsaid => false,
+        _ => return false,
+    };
+    if !has_own_host || !buckets::is_name(bucket) || port.fallbacks.serves(S3) || control::is_asked(head) {
+        return false;
+    }
+    if head.method == Method::OPTIONS {
+        return true;
+    }
+    let operation = services::signed(S3).and_then(|service| route::operation(service.model(), head, &path));
+    let Some(operation) = operation.filter(|operation| FOR_PAGES.contains(operation)) else { return false };
+    port.core.catch_up().await;
+    if !names_s3 && super::region_of(port, bucket).is_none() {
+        return false;
+    }
+    // A browser hides the response to a read with an `Origin` unless a rule matches, and a verified signature needs no rule.
+    matches!(operation, "GetObject" | "HeadObject")
+        || port.gate.wants_signatures(&port.core)
+        || rules(port, bucket).iter().any(|rule| rule.allows(origin, head.method.as_str(), &[]))
+}
+
+/// The headers with which the first matching rule allows a request. `None` if no rule matches.
+pub(super) fn headers(port: &Port, head: &Parts, bucket: &str) -> Option<HeaderMap> {
+    let origin = header(&head.headers, "origin")?;
+    let method = header(&head.headers, REQUESTED_METHOD).unwrap_or(head.method.as_str());
+    let listed = header(&head.headers, "access-control-request-headers").into_iter().flat_map(|names| names.split(','));
+    let requested: Vec<String> =
+        listed.map(|name| name.trim().to_ascii_lowercase()).filter(|name| !name.is_empty()).collect();
+    if requested.len() > REQUESTED_HEADERS_MAX {
+        return None;
+    }
+    let rule = rules(port, bucket).into_iter().find(|rule| rule.allows(origin, method, &requested))?;
+    let (allowed_origin, credentials) = if rule.is_for_anyone() { ("*", "") } else { (origin, "true") };
+    let mut headers = HeaderMap::new();
+    for (name, value) in [
+        ("access-control-allow-origin", allowed_origin.to_owned()),
+        ("access-control-allow-credentials", credentials.to_owned()),
+        ("access-control-allow-methods", rule.allowed_methods.join(", ")),
+        ("access-control-allow-headers", requested.join(", ")),
+        ("access-control-expose-headers", rule.expose_headers.join(", ")),
+        ("access-control-max-age", rule.max_age_seconds.map_or_else(String::new, |seconds| seconds.to_string())),
+        ("vary", "Origin, Access-Control-Request-Headers, Access-Control-Request-Method".to_owned()),
+    ] {
+        if let Some(value) = HeaderValue::try_from(value).ok().filter(|value| !value.is_empty()) {
+            headers.insert(name, value);
+        }
+    }
+    Some(headers)
+}
+
+/// Answers a preflight request. The caller adds the [`headers`], as to any other response.
+pub(super) async fn preflight(port: &Port, head: &Parts, path: &str) -> Result<Response, Failure> {
+    if !head.headers.contains_key("origin") {
+        return Err(refused("BadRequest", "Insufficient information. Origin request header needed."));
+    }
+    port.core.catch_up().await;
+    let bucket = route::bucket(path);
+    if headers(port, head, bucket).is_some() {
+        return Ok(Response::new(Body::empty()));
+    }
+    let (reason, is_about_object) = if super::region_of(port, bucket).is_none() {
+        ("Bucket not found", false)
+    } else if rules(port, bucket).is_empty() {
+        ("CORS is not enabled for this bucket.", false)
+    } else {
+        let reason = "This CORS request is not allowed. This is usually because the evalution of Origin, request method / \
+                      Access-Control-Request-Method or Access-Control-Request-Headers are not whitelisted by the resource's CORS spec.";
+        (reason, route::has_key(path))
+    };
+    Err(refused("AccessForbidden", format!("CORSResponse: {reason}"))
+        .with("Method", header(&head.headers, REQUESTED_METHOD).unwrap_or("OPTIONS"))
+        .with("ResourceType", if is_about_object { "OBJECT" } else { "BUCKET" }))
+}
