@@ -161,6 +161,7 @@ RECORDED = {
     "stepfunctions": {"title": "Step Functions", "model": ("stepfunctions", "2016-11-23")},
     "codebuild": {"title": "CodeBuild", "model": ("codebuild", "2016-10-06")},
     "codepipeline": {"title": "CodePipeline", "model": ("codepipeline", "2015-07-09")},
+    "firehose": {"title": "Firehose", "model": ("firehose", "2015-08-04")},
     "xray": {"title": "X-Ray", "model": ("xray", "2016-04-12")},
     "codestar-connections": {"title": "CodeStar Connections", "model": ("codestar-connections", "2019-12-01")},
 }

@@ -58,7 +58,7 @@ impl Services {
         Self { traces: traces::Traces::new(traces), ..Self::default() }
     }
 
-    pub(crate) fn all(&self) -> [&dyn Hooks; 22] {
+    pub(crate) fn all(&self) -> [&dyn Hooks; 23] {
         [
             &self.certificates,
             &self.cloudwatch,
@@ -74,6 +74,7 @@ impl Services {
             &databases::Databases,
             &ec2::Ec2,
             &elb::Ingress,
+            &logs::firehose::Firehose,
             &outbox::Outbox,
             &parameters::Parameters,
             &secrets::Secrets,

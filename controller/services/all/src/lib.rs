@@ -29,6 +29,7 @@ pub static ALL: Registry = Registry::new(&[
     &drydock_ingress::SERVICE,
     &drydock_daemons::SERVICE,
     &drydock_recorded::SERVICE,
+    &drydock_logs::SERVICE,
     &drydock_cloudformation::SERVICE,
     &drydock_tagging::SERVICE,
     &drydock_access::SERVICE,

@@ -7,7 +7,6 @@ mod codestar_connections;
 mod descriptions;
 mod efs;
 mod kms;
-mod logs;
 mod redshift;
 mod resource_types;
 mod ssm;
@@ -19,11 +18,8 @@ pub mod proto {
     include!(concat!(env!("OUT_DIR"), "/proto.rs"));
 }
 
-use std::collections::BTreeMap;
-
 use drydock_kit::{Apply, AwsError, Integration, SCHEMA_CALLS, Scope, Service, State, refused};
 use drydock_proto::agent::RootCreation;
-use drydock_proto::logs::LogGroup;
 use drydock_proto::ssm::{ResourceTypeForTagging, Tag};
 
 /// The recorded services.
@@ -37,12 +33,11 @@ pub static SERVICE: Service = Service {
         &codestar_connections::TABLE,
         &codepipeline::TABLE,
         &xray::TABLE,
-        &logs::TABLE,
         &ssm::TABLE,
     ],
     integration: Some(&Recorded),
     described: descriptions::DESCRIBED,
-    resource_types: &[cloudfront::TYPES, ssm::TYPES, logs::TYPES, resource_types::TYPES],
+    resource_types: &[cloudfront::TYPES, ssm::TYPES, resource_types::TYPES],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };
 
@@ -71,21 +66,5 @@ impl Integration for Recorded {
 
     fn root_of_access_point(&self, state: &State, scope: &Scope, id: &str) -> Option<(String, Option<RootCreation>)> {
         efs::root_of_access_point(state, scope, id)
-    }
-
-    fn complete_log_group(&self, state: &State, scope: &Scope, group: &mut LogGroup) {
-        logs::complete_group(state, scope, group);
-    }
-
-    fn log_resource_tags(&self, state: &State, scope: &Scope, arn: &str) -> Option<BTreeMap<String, String>> {
-        logs::tags(state, scope, arn)
-    }
-
-    fn set_log_resource_tags(&self, apply: &mut Apply<'_>, arn: &str, tags: &BTreeMap<String, String>) {
-        logs::set_tags(apply, arn, tags);
-    }
-
-    fn log_group_deleted(&self, apply: &mut Apply<'_>, group: &str) {
-        logs::remove_with_group(apply, group);
     }
 }

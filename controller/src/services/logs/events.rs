@@ -231,6 +231,11 @@ impl Asking<'_> {
     /// The groups, each with what the agents keep of it. As in AWS that may be told late: one that is away isn't waited for.
     async fn groups(&self, request: &DescribeLogGroupsRequest) -> Result<DescribeLogGroupsResponse, ApiError> {
         let mut answer = StateQuery::new(self.state(), self.scope).describe_log_groups(request)?;
+        if request.log_group_name_pattern.is_some() {
+            // A search by pattern returns fewer fields.
+            answer.log_groups.iter_mut().for_each(|group| group.deletion_protection_enabled = None);
+            return Ok(answer);
+        }
         let sizes = answer.log_groups.iter().map(|group| self.stored_bytes(group.log_group_name()));
         let sizes = join_all(sizes).await;
         for (group, bytes) in answer.log_groups.iter_mut().zip(sizes) {
@@ -277,7 +282,10 @@ impl Asking<'_> {
         let stream = self.state().log_stream(&group.key, name).ok_or_else(requests::no_stream)?;
         let now = number(self.host.clock().wall_ms()).unwrap_or(i64::MAX);
         let (taken, rejected_log_events_info) = requests::put_events(&request.log_events, now, group.retention_days)?;
-        let answer = PutLogEventsResponse { rejected_log_events_info, ..PutLogEventsResponse::default() };
+        // AWS no longer checks tokens, but older clients still read the next one.
+        let next_sequence_token = Some(format!("49{now:054}"));
+        let answer =
+            PutLogEventsResponse { next_sequence_token, rejected_log_events_info, ..PutLogEventsResponse::default() };
         let event = |event: &drydock_proto::logs::InputLogEvent| LogEvent {
             timestamp: u64::try_from(event.timestamp()).unwrap_or(0),
             message: event.message().to_owned(),
@@ -291,11 +299,13 @@ impl Asking<'_> {
         for instance in self.places(stream) {
             let take = Query::Take(TakeLogEvents { stream: name.to_owned() });
             match self.host.ask_about_logs(instance, &arn, take, events.clone()).await {
-                Ok(_) if stream.instance == Some(instance) => return Ok(answer),
                 Ok(_) => {
-                    let (group, stream) = (group.key.name.to_string(), name.to_owned());
-                    let place = Command::Logs(LogChange::Place { group, stream, instance });
-                    self.host.propose(caller.clone(), place).await?;
+                    if stream.instance != Some(instance) {
+                        let (group, stream) = (group.key.name.to_string(), name.to_owned());
+                        let place = Command::Logs(LogChange::Place { group, stream, instance });
+                        self.host.propose(caller.clone(), place).await?;
+                    }
+                    self.host.services().logs.flows.hurry(self.state(), self.scope, &group.key.name, instance).await;
                     return Ok(answer);
                 }
                 Err(error) => refused = Some(error),

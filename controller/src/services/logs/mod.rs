@@ -1,9 +1,14 @@
-//! CloudWatch Logs. The state has the groups and streams, and the agents have the events.
+//! CloudWatch Logs and Firehose. The state has the groups and streams, and the agents have the events.
 
+mod calls;
 mod events;
+pub(super) mod firehose;
+mod flows;
 pub(crate) mod live_tail;
+mod loops;
 mod queries;
 mod scan;
+mod subscriptions;
 
 use drydock_model::arn::Scope;
 use drydock_proto::logs::{FilterLogEventsRequest, FilterLogEventsResponse};
@@ -21,6 +26,7 @@ use crate::services::{Client, Hooks, Host, Lane};
 
 #[derive(Default)]
 pub(super) struct Logs {
+    flows: flows::Flows,
     queries: queries::Queries,
     tails: live_tail::Quota,
 }
@@ -65,6 +71,17 @@ impl Hooks for Logs {
             return Ok(Some(Response::Logs(response)));
         }
         Ok(events::serve(host, request, caller).await.transpose()?.map(Response::Logs))
+    }
+
+    async fn prepare(&self, host: &dyn Host, request: &Request, caller: &Caller) -> Result<Option<Request>, ApiError> {
+        if request.name().1 == "PutSubscriptionFilter" {
+            subscriptions::test_destination(host, request, caller).await?;
+        }
+        Ok(None)
+    }
+
+    async fn lead(&self, host: &dyn Host) {
+        self.flows.run(host).await;
     }
 
     fn read(&self, host: &dyn Host, state: &State, scope: &Scope, request: &Request) -> Result<Response, ApiError> {

@@ -107,6 +107,13 @@ pub fn set_retention(apply: &mut Apply<'_>, stream: &str, retention_ms: Millis) 
     }
 }
 
+/// Discards the records before a position, for a stream that has only one consumer.
+pub fn discard_before(apply: &mut Apply<'_>, stream: &str, number: u32, position: u64) {
+    if let Some(mut shard) = get(apply.state, apply.scope, stream, number) {
+        trimming::discard_while(apply, apply.scope, &mut shard, &|record, _| record.position < position);
+    }
+}
+
 /// Removes a stream's shards at once. Their records are discarded with them.
 pub fn remove(apply: &mut Apply<'_>, stream: &str) {
     for mut shard in list(apply.state, apply.scope, stream) {

@@ -1,19 +1,17 @@
-//! CloudFormation's types for the recorded resources of CloudWatch Logs.
+//! CloudFormation's types for the filters and the recorded resources of CloudWatch Logs.
 
 use drydock_kit::resources::{ResourceType, Run, Step, camel, items, text};
 use serde_json::{Value, json};
 
 pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::Logs::MetricFilter", |run| put_filter(run, "Metric"), |run| delete_filter(run, "Metric"))
-        .named("FilterName", 512)
-        .recorded(),
+        .named("FilterName", 512),
     ResourceType::new(
         "AWS::Logs::SubscriptionFilter",
         |run| put_filter(run, "Subscription"),
         |run| delete_filter(run, "Subscription"),
     )
-    .named("FilterName", 512)
-    .recorded(),
+    .named("FilterName", 512),
     ResourceType::new("AWS::Logs::ResourcePolicy", put_log_policy, |run| {
         run.remove("logs:DeleteResourcePolicy", json!({ "policyName": run.id() }))
     })

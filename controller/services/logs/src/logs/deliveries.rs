@@ -1,7 +1,7 @@
 //! The destinations of subscriptions, and the deliveries of other services' logs.
 
 use drydock_kit::table::template::text;
-use drydock_kit::table::{Kind, Members, Records};
+use drydock_kit::table::{Answered, Kind, Members, Records};
 use drydock_kit::{AwsError, refused};
 use serde_json::json;
 
@@ -10,13 +10,12 @@ const VALIDATION: &str = "ValidationException";
 pub(super) const POLICY_RESPONSE: &str =
     r#"{ "policy": { "deliveryDestinationPolicy": "{deliveryDestinationPolicy}" } }"#;
 
-const TAGGED: Kind = Kind { arn: "arn", shown_tags: "tags", promises: "no log event is delivered", ..Kind::PLAIN };
+const TAGGED: Kind = Kind { arn: "arn", promises: "no log event is delivered", ..Kind::PLAIN };
 
 pub(super) const DESTINATION: Kind = Kind {
     name: "destination",
     key: &["destinationName"],
     made: r#"{ "arn": "arn:{partition}:logs:{region}:{account}:destination:{destinationName}", "creationTime": "{millis}" }"#,
-    shown_tags: "",
     ..TAGGED
 };
 
@@ -26,6 +25,7 @@ pub(super) const DELIVERY_SOURCE: Kind = Kind {
     made: r#"{ "arn": "arn:{partition}:logs:{region}:{account}:delivery-source:{name}", "status": "ACTIVE" }"#,
     changed: r#"{ "resourceArns": ["{resourceArn}"] }"#,
     completed: complete_source,
+    missing: (super::MISSING, "Requested Delivery Source does not exist in this account."),
     ..TAGGED
 };
 
@@ -34,6 +34,7 @@ pub(super) const DELIVERY_DESTINATION: Kind = Kind {
     key: &["deliveryDestinationName|name"],
     made: r#"{ "arn": "arn:{partition}:logs:{region}:{account}:delivery-destination:{name}" }"#,
     completed: complete_destination,
+    missing: (super::MISSING, "Requested Delivery Destination does not exist in this account."),
     ..TAGGED
 };
 
@@ -98,6 +99,13 @@ fn complete_delivery(records: &Records<'_>, delivery: &mut Members) -> Result<()
         destination_type.ok_or_else(|| refused(super::MISSING, "The delivery destination does not exist."))?;
     delivery.insert("deliveryDestinationType".to_owned(), destination_type);
     Ok(())
+}
+
+/// GetDeliveryDestinationPolicy, which also succeeds for a destination without a policy.
+pub(super) fn policy(records: &Records<'_>, request: &Members) -> Answered {
+    records.named(&DELIVERY_DESTINATION, request)?;
+    let policy = records.get(&records.name(&DELIVERY_POLICY, request)?).unwrap_or_default();
+    Ok(records.filling(&[&policy.members]).members(POLICY_RESPONSE))
 }
 
 pub(super) fn require_unused_destination(records: &Records<'_>, request: &mut Members) -> Result<(), AwsError> {

@@ -1,4 +1,4 @@
-//! CloudWatch Logs: the filters, policies, saved queries and deliveries around log groups. None of them sees a log event.
+//! The table of CloudWatch Logs. Its [`filters`] act, and its policies, saved queries and deliveries are only recorded.
 
 mod deliveries;
 mod groups;
@@ -13,15 +13,17 @@ use drydock_kit::table::template::{items, text};
 use drydock_kit::table::{
     By, Change, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging, WHOLE, make,
 };
-use drydock_kit::{Apply, AwsError, SCHEMA_KEPT_DATA, Scope, State, refused};
+use drydock_kit::{Apply, AwsError, Query, SCHEMA_KEPT_DATA, Scope, State, refused};
 use drydock_proto::logs::{DataProtectionStatus, LogGroup, LogGroupClass};
 use policies::{ACCOUNT_POLICY, DATA_PROTECTION, INDEX_POLICY, RESOURCE_POLICY, TRANSFORMER};
 use queries::{DEFINITION, DETECTOR};
 pub(crate) use resource_types::TYPES;
 use serde_json::json;
 
-const METRIC_FILTER: &str = "metric filter";
-const SUBSCRIPTION_FILTER: &str = "subscription filter";
+use crate::filters;
+
+pub(crate) const METRIC_FILTER: &str = "metric filter";
+pub(crate) const SUBSCRIPTION_FILTER: &str = "subscription filter";
 const GROUP: &str = "log group";
 const MISSING: &str = "ResourceNotFoundException";
 const INVALID: &str = "InvalidParameterException";
@@ -29,12 +31,13 @@ const INVALID: &str = "InvalidParameterException";
 const METRIC_FILTERS_MAX: usize = 100;
 const SUBSCRIPTION_FILTERS_MAX: usize = 2;
 /// Characters of a filter's pattern, as on AWS.
-const PATTERN_CHARS_MAX: usize = 1_024;
+pub(crate) const PATTERN_CHARS_MAX: usize = 1_024;
 
 const FILTER: Kind = Kind {
     key: &["logGroupName", "filterName"],
     made: r#"{ "creationTime": "{millis}" }"#,
     missing: (MISSING, "The specified resource does not exist."),
+    acts: true,
     ..Kind::PLAIN
 };
 
@@ -43,11 +46,17 @@ pub(super) const TABLE: Table = Table {
     title: "CloudWatch Logs",
     endpoint: Endpoint::SHARED,
     kinds: &[
-        Kind { name: METRIC_FILTER, completed: with_metric, promises: "no metric is published", ..FILTER },
+        Kind {
+            name: METRIC_FILTER,
+            completed: with_metric,
+            promises: "matching events [publish a metric](../services/log-filters.md)",
+            ..FILTER
+        },
         Kind {
             name: SUBSCRIPTION_FILTER,
             defaults: r#"{ "distribution": "ByLogStream" }"#,
-            promises: "no log event is delivered",
+            makes_calls: true,
+            promises: "matching events [go to a function or a stream](../services/log-filters.md)",
             ..FILTER
         },
         // The state has a table of its own for log groups.
@@ -74,14 +83,8 @@ pub(super) const TABLE: Table = Table {
         )
         .prepared(policies::prepare_resource_policy)
         .since(SCHEMA_KEPT_DATA, None),
-        Operation::new(
-            "DescribeResourcePolicies",
-            Does::List,
-            RESOURCE_POLICY.name,
-            r#"{ "resourcePolicies": ["{*}"] }"#,
-        )
-        .prepared(policies::default_scope)
-        .by(&[By::Is("policyScope", "policyScope"), By::Is("resourceArn", "resourceArn")]),
+        Operation::new("DescribeResourcePolicies", Does::Answer(policies::describe), RESOURCE_POLICY.name, "{}")
+            .prepared(policies::default_scope),
         Operation::added("DeleteResourcePolicy", Does::Delete, RESOURCE_POLICY.name, "{}")
             .prepared(|records, request| policies::revision(records, request).map(drop))
             .since(SCHEMA_KEPT_DATA, None),
@@ -91,6 +94,7 @@ pub(super) const TABLE: Table = Table {
             .since(SCHEMA_KEPT_DATA, None),
         Operation::added("TagLogGroup", Does::Apply(groups::tag), GROUP, "{}").since(SCHEMA_KEPT_DATA, None),
         Operation::added("UntagLogGroup", Does::Apply(groups::untag), GROUP, "{}").since(SCHEMA_KEPT_DATA, None),
+        Operation::new("ListLogGroups", Does::Answer(groups::list), GROUP, "{}"),
         Operation::new("ListTagsLogGroup", Does::Answer(groups::list_tags), GROUP, "{}"),
         Operation::added("PutDataProtectionPolicy", Does::Put, DATA_PROTECTION.name, WHOLE)
             .prepared(policies::require_group)
@@ -191,7 +195,7 @@ pub(super) const TABLE: Table = Table {
             .since(SCHEMA_KEPT_DATA, None),
         Operation::added("PutDeliveryDestinationPolicy", Does::Put, DELIVERY_POLICY.name, deliveries::POLICY_RESPONSE)
             .since(SCHEMA_KEPT_DATA, None),
-        Operation::new("GetDeliveryDestinationPolicy", Does::Get, DELIVERY_POLICY.name, deliveries::POLICY_RESPONSE),
+        Operation::new("GetDeliveryDestinationPolicy", Does::Answer(deliveries::policy), DELIVERY_POLICY.name, "{}"),
         Operation::added("DeleteDeliveryDestinationPolicy", Does::Delete, DELIVERY_POLICY.name, "{}")
             .since(SCHEMA_KEPT_DATA, None),
         Operation::added("CreateDelivery", Does::Create, DELIVERY.name, r#"{ "delivery": "{*}" }"#)
@@ -203,27 +207,36 @@ pub(super) const TABLE: Table = Table {
             .since(SCHEMA_KEPT_DATA, None),
         Operation::added("DeleteDelivery", Does::Delete, DELIVERY.name, "{}").since(SCHEMA_KEPT_DATA, None),
         Operation::added("PutMetricFilter", Does::Put, METRIC_FILTER, "{}")
-            .prepared(|records, given| fits(records, METRIC_FILTER, METRIC_FILTERS_MAX, given)),
+            .prepared(|records, given| fits(records, METRIC_FILTER, METRIC_FILTERS_MAX, given))
+            .rewritten(complete_filter)
+            .then(filters::changed),
+        Operation::new("TestMetricFilter", Does::Answer(filters::test_pattern), METRIC_FILTER, "{}"),
         Operation::new("DescribeMetricFilters", Does::List, METRIC_FILTER, r#"{ "metricFilters": ["{*}"] }"#)
-            .prepared(|records, given| has_group(records, given))
+            .prepared(check_listing)
             .by(&[
                 OF_GROUP,
                 BY_PREFIX,
                 By::Is("metricName", "metricName"),
                 By::Is("metricNamespace", "metricNamespace"),
             ]),
-        Operation::added("DeleteMetricFilter", Does::Delete, METRIC_FILTER, "{}"),
+        Operation::added("DeleteMetricFilter", Does::Delete, METRIC_FILTER, "{}")
+            .screened(|_, request| filters::check_fields(request))
+            .then(filters::changed),
         Operation::added("PutSubscriptionFilter", Does::Put, SUBSCRIPTION_FILTER, "{}")
-            .prepared(|records, given| fits(records, SUBSCRIPTION_FILTER, SUBSCRIPTION_FILTERS_MAX, given)),
+            .prepared(|records, given| fits(records, SUBSCRIPTION_FILTER, SUBSCRIPTION_FILTERS_MAX, given))
+            .rewritten(complete_filter)
+            .then(filters::changed),
         Operation::new(
             "DescribeSubscriptionFilters",
             Does::List,
             SUBSCRIPTION_FILTER,
             r#"{ "subscriptionFilters": ["{*}"] }"#,
         )
-        .prepared(|records, given| has_group(records, given))
+        .prepared(check_listing)
         .by(&[OF_GROUP, BY_PREFIX]),
-        Operation::added("DeleteSubscriptionFilter", Does::Delete, SUBSCRIPTION_FILTER, "{}"),
+        Operation::added("DeleteSubscriptionFilter", Does::Delete, SUBSCRIPTION_FILTER, "{}")
+            .screened(filters::screen_deletion)
+            .then(filters::changed),
     ],
     tagging: Tagging { arn: "", pair: None, keys: "", missing: (MISSING, "") },
     pages: Pages { size: "limit", from: "nextToken", next: "nextToken" },
@@ -262,14 +275,28 @@ pub(crate) fn set_tags(apply: &mut Apply<'_>, arn: &str, tags: &BTreeMap<String,
 pub(crate) fn remove_with_group(apply: &mut Apply<'_>, group: &str) {
     let scope = apply.scope;
     let records = Records { service: &TABLE, state: apply.state, scope, now: apply.now, bits: 0 };
-    let names = [METRIC_FILTER, SUBSCRIPTION_FILTER]
+    let names: Vec<String> = [METRIC_FILTER, SUBSCRIPTION_FILTER]
         .into_iter()
-        .flat_map(|kind| records.names_under(records.kind(kind), group));
+        .flat_map(|kind| records.names_under(records.kind(kind), group))
+        .collect();
     let policy_names = [DATA_PROTECTION, INDEX_POLICY, RESOURCE_POLICY, TRANSFORMER]
         .map(|kind| policies::name_for_group(&records, &kind, group));
     let existing_policies = policy_names.into_iter().filter(|name| records.get(name).is_some());
-    let changes = names.chain(existing_policies).map(Change::Remove).collect();
+    let changes = names.iter().cloned().chain(existing_policies).map(Change::Remove).collect();
     make(apply, scope, changes);
+    for name in names {
+        filters::forget(apply, &name);
+    }
+}
+
+fn check_listing(records: &Records<'_>, request: &mut Members) -> Result<(), AwsError> {
+    filters::check_fields(request)?;
+    has_group(records, request)
+}
+
+fn complete_filter(_: &Query<'_>, request: &mut Members) -> Result<(), AwsError> {
+    request.entry("applyOnTransformedLogs").or_insert(false.into());
+    filters::check_fields(request)
 }
 
 fn has_group(records: &Records<'_>, given: &Members) -> Result<(), AwsError> {

@@ -1,12 +1,15 @@
 //! The policies and transformers of log groups, and the policies of the account.
 
-use drydock_kit::AwsError;
 use drydock_kit::table::rows::text;
-use drydock_kit::table::{Answered, Kind, Members, Records};
+use drydock_kit::table::{Answered, By, Does, Kind, Members, Operation, Records, reads};
+use drydock_kit::{AwsError, refused};
 use drydock_model::requests::logs as requests;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{INVALID, MISSING};
+
+/// Resource policies for the whole account, as on AWS. One more is refused.
+const ACCOUNT_WIDE_POLICIES_MAX: usize = 10;
 
 /// A group has at most one resource of such a kind, which is stored under the group's ARN.
 const OF_GROUP: Kind = Kind {
@@ -79,7 +82,7 @@ pub(super) fn name_for_group(records: &Records<'_>, kind: &Kind, group: &str) ->
 }
 
 fn require_json(records: &Records<'_>, policy: &Members) -> Result<(), AwsError> {
-    let document = serde_json::from_str::<serde_json::Value>(text(policy, "policyDocument"));
+    let document = serde_json::from_str::<Value>(text(policy, "policyDocument"));
     document.map(drop).map_err(|_| records.invalid("policyDocument must be JSON."))
 }
 
@@ -130,6 +133,39 @@ pub(super) fn prepare_resource_policy(records: &Records<'_>, request: &mut Membe
     if request.contains_key("resourceArn") {
         find_group(records, text(request, "resourceArn"))?;
         request.insert("revisionId".to_owned(), next_revision.to_string().into());
+    } else {
+        let mut others = records.all(&RESOURCE_POLICY);
+        others.retain(|policy| {
+            !policy.members.contains_key("resourceArn") && policy.members.get("policyName") != request.get("policyName")
+        });
+        if others.len() >= ACCOUNT_WIDE_POLICIES_MAX {
+            return Err(refused("LimitExceededException", "Resource limit exceeded."));
+        }
     }
     default_scope(records, request)
+}
+
+/// DescribeResourcePolicies. AWS returns each document with a version, and without lists of one text.
+pub(super) fn describe(records: &Records<'_>, request: &Members) -> Answered {
+    const LIST: Operation = Operation::new("", Does::List, RESOURCE_POLICY.name, r#"{ "resourcePolicies": ["{*}"] }"#)
+        .by(&[By::Is("policyScope", "policyScope"), By::Is("resourceArn", "resourceArn")]);
+    let mut response = reads::answer(records, &LIST, request)?;
+    for policy in response.get_mut("resourcePolicies").and_then(Value::as_array_mut).into_iter().flatten() {
+        let Some(Ok(mut document)) = policy["policyDocument"].as_str().map(serde_json::from_str::<Members>) else {
+            continue;
+        };
+        document.entry("Version").or_insert_with(|| "2008-10-17".into());
+        document.values_mut().for_each(unwrap_single_texts);
+        policy["policyDocument"] = Value::Object(document).to_string().into();
+    }
+    Ok(response)
+}
+
+fn unwrap_single_texts(value: &mut Value) {
+    match value {
+        Value::Array(items) if matches!(items[..], [Value::String(_)]) => *value = items.remove(0),
+        Value::Array(items) => items.iter_mut().for_each(unwrap_single_texts),
+        Value::Object(fields) => fields.values_mut().for_each(unwrap_single_texts),
+        _ => {}
+    }
 }

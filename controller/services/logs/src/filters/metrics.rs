@@ -1,0 +1,182 @@
+//! Turns a page of log events into requests of PutMetricData.
+
+use std::collections::BTreeMap;
+
+use drydock_kit::table::typed;
+use drydock_kit::{AwsError, Millis, State};
+use drydock_model::filter_pattern::{FilterPattern, Match, Message, Selector};
+use drydock_proto::agent::LogAnswer;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::checks::parse_pattern;
+use super::{METRICS, Reader, load};
+use crate::proto::state::ActiveLogFilter;
+
+/// Values in one request. More go into further requests.
+const DATA_MAX: usize = 200;
+/// An event that is at most this old counts for the present. An alarm may have just evaluated the event's own period, and would miss it.
+const RECENT_MS: Millis = 5_000;
+/// CloudWatch takes no older data (two weeks, less a minute for the request), and no data further ahead.
+const AGE_MAX_MS: Millis = 14 * 86_400_000 - 60_000;
+const AHEAD_MAX_MS: Millis = 2 * 3_600_000;
+/// CloudWatch's bounds for a value, and for the bytes of a dimension's value. An event beyond them publishes nothing.
+const VALUE_MAX: f64 = 1e108;
+const DIMENSION_BYTES_MAX: usize = 1_024;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Definition {
+    pub(super) filter_name: String,
+    filter_pattern: String,
+    metric_transformations: [Transformation; 1],
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Transformation {
+    metric_name: String,
+    metric_namespace: String,
+    metric_value: String,
+    pub(super) default_value: Option<f64>,
+    #[serde(default)]
+    dimensions: BTreeMap<String, String>,
+    unit: Option<String>,
+}
+
+pub(super) struct MetricFilter {
+    pattern_text: String,
+    pub(super) pattern: FilterPattern,
+    pub(super) metric: Transformation,
+    /// `None` if the value is a constant.
+    value: Option<Selector>,
+    /// In the order of the dimensions' names.
+    pub(super) dimensions: Vec<Selector>,
+}
+
+/// Equal samples are counted, so that a page of lines makes few data.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Sample {
+    second: u64,
+    dimensions: Vec<String>,
+    value_bits: u64,
+}
+
+fn number(text: &str) -> Option<f64> {
+    text.trim().parse().ok().filter(|number: &f64| number.abs() <= VALUE_MAX)
+}
+
+fn second_of(timestamp: Millis, now: Millis) -> Option<u64> {
+    let is_recent = (now.saturating_sub(RECENT_MS)..now).contains(&timestamp);
+    let time = if is_recent { now } else { timestamp };
+    (now.saturating_sub(AGE_MAX_MS)..now + AHEAD_MAX_MS).contains(&time).then_some(time / 1_000)
+}
+
+impl MetricFilter {
+    pub(super) fn new(definition: Definition) -> Result<Self, AwsError> {
+        let invalid = |text: &str| AwsError::invalid_parameter(format!("Invalid metric transformation: {text}"));
+        let [metric] = definition.metric_transformations;
+        let pattern = parse_pattern(&definition.filter_pattern)?;
+        let value = Selector::parse(&metric.metric_value);
+        if value.is_none() && number(&metric.metric_value).is_none() {
+            return Err(invalid("metric value must be a number or a valid selector"));
+        }
+        let dimensions: Option<Vec<Selector>> = metric.dimensions.values().map(|text| Selector::parse(text)).collect();
+        let dimensions = dimensions.ok_or_else(|| invalid("dimension values must be valid selector"))?;
+        Ok(Self { pattern_text: definition.filter_pattern, pattern, metric, value, dimensions })
+    }
+
+    /// `None` if the event lacks the value or a dimension.
+    fn sample(&self, found: &Match<'_>, second: u64) -> Option<Sample> {
+        let value = match &self.value {
+            Some(selector) => number(&selector.select(found)?)?,
+            None => number(&self.metric.metric_value)?,
+        };
+        let is_valid =
+            |text: &String| (1..=DIMENSION_BYTES_MAX).contains(&text.len()) && !text.contains(char::is_control);
+        let dimensions = self.dimensions.iter().map(|selector| selector.select(found).filter(is_valid));
+        Some(Sample { second, dimensions: dimensions.collect::<Option<_>>()?, value_bits: value.to_bits() })
+    }
+
+    fn default_sample(&self, second: u64) -> Option<Sample> {
+        Some(Sample { second, dimensions: Vec::new(), value_bits: self.metric.default_value?.to_bits() })
+    }
+
+    fn datum(&self, sample: &Sample, count: u32) -> Value {
+        let dimensions = self.metric.dimensions.keys().zip(&sample.dimensions);
+        let dimensions: Value = dimensions.map(|(name, value)| json!({ "Name": name, "Value": value })).collect();
+        json!({
+            "MetricName": self.metric.metric_name, "Dimensions": dimensions, "Unit": self.metric.unit.as_deref().unwrap_or("None"),
+            "Timestamp": sample.second, "Values": [f64::from_bits(sample.value_bits)], "Counts": [count],
+        })
+    }
+}
+
+struct Active {
+    key: String,
+    since: Millis,
+    filter: MetricFilter,
+}
+
+/// The active metric filters of one group.
+pub struct MetricFilters(Vec<Active>);
+
+impl MetricFilters {
+    /// The filters that are valid.
+    #[must_use]
+    pub fn find(state: &State, reader: &Reader) -> Self {
+        let marks = state.documents_from::<ActiveLogFilter>(&reader.scope, &format!("{METRICS}{}\0", reader.group), "");
+        let filters = marks.filter_map(|(key, mark)| {
+            let filter = typed(&load(state, &reader.scope, key)?).and_then(MetricFilter::new).ok()?;
+            Some(Active { key: key.to_owned(), since: mark.since, filter })
+        });
+        Self(filters.collect())
+    }
+
+    /// The time from which any of the filters wants events. `None` without filters.
+    #[must_use]
+    pub fn since(&self) -> Option<Millis> {
+        self.0.iter().map(|active| active.since).min()
+    }
+
+    /// The filters' patterns.
+    #[must_use]
+    pub fn patterns(&self) -> Vec<String> {
+        self.0.iter().map(|active| active.filter.pattern_text.clone()).collect()
+    }
+
+    /// The requests of PutMetricData for a page, as JSON, each after its filter's name in the state.
+    #[must_use]
+    pub fn publish(&self, page: &LogAnswer, now: Millis) -> Vec<(String, String)> {
+        let messages: Vec<Message<'_>> = page.events.iter().map(|event| Message::new(&event.message)).collect();
+        let mut requests = Vec::new();
+        for Active { key, since, filter } in &self.0 {
+            let mut counts = BTreeMap::<Sample, u32>::new();
+            for (event, message) in
+                page.events.iter().zip(&messages).filter(|(event, _)| event.ingestion_time >= *since)
+            {
+                let sample = second_of(event.timestamp, now).and_then(|second| match filter.pattern.find(message) {
+                    Some(found) => filter.sample(&found, second),
+                    None => filter.default_sample(second),
+                });
+                if let Some(sample) = sample {
+                    *counts.entry(sample).or_default() += 1;
+                }
+            }
+            for (second, count) in &page.unmatched {
+                if let Some(sample) =
+                    second_of(second.saturating_mul(1_000), now).and_then(|second| filter.default_sample(second))
+                {
+                    let total = counts.entry(sample).or_default();
+                    *total = total.saturating_add(*count);
+                }
+            }
+            let data: Vec<Value> = counts.iter().map(|(sample, count)| filter.datum(sample, *count)).collect();
+            for part in data.chunks(DATA_MAX) {
+                let request = json!({ "Namespace": filter.metric.metric_namespace, "MetricData": part });
+                requests.push((key.clone(), request.to_string()));
+            }
+        }
+        requests
+    }
+}

@@ -1,0 +1,80 @@
+//! CloudFormation's type for a Firehose stream.
+
+use drydock_kit::resources::{ResourceType, Run, Step, entries, text};
+use drydock_kit::table::Members;
+use serde_json::{Value, json};
+
+use super::configuration::{DESTINATION_ID, ENCRYPTION_INPUT};
+use super::{NAME, Plan};
+
+const PAIR: [&str; 2] = ["Key", "Value"];
+/// The handler's note of the version that the current step updates.
+const VERSION: &str = "UpdatedVersion";
+
+pub(crate) const TYPES: &[ResourceType] = &[ResourceType::new("AWS::KinesisFirehose::DeliveryStream", put, |run| {
+    run.remove("firehose:DeleteDeliveryStream", json!({ NAME: run.id() }))
+})
+.named(NAME, 64)];
+
+fn put(run: &Run<'_>) -> Step {
+    if run.is_new() {
+        let request = run.request("*", json!({ NAME: run.name, "Tags": run.tag_list(PAIR) }));
+        let response = run.call("firehose:CreateDeliveryStream", request)?;
+        run.created(run.name, "");
+        run.set("Arn", response["DeliveryStreamARN"].clone());
+    } else {
+        update(run)?;
+    }
+    if let Some(Err(unsupported)) = Plan::find(run.query.state, run.query.scope, &run.id()) {
+        run.remark(format!("{unsupported}, so this stream is only recorded."));
+    }
+    Ok(())
+}
+
+fn update(run: &Run<'_>) -> Step {
+    let stream = json!({ NAME: run.id() });
+    // The handler runs again after its own update, and must then build the same request.
+    if run.is_first {
+        run.set(VERSION, run.read("firehose:DescribeDeliveryStream", &stream, "/DeliveryStreamDescription/VersionId")?);
+    }
+    for (property, fields) in entries(run.properties).filter(|(property, _)| run.changed(property)) {
+        let Some(kind) = property.strip_suffix("DestinationConfiguration") else { continue };
+        let version = text(&run.attribute(VERSION));
+        let mut request =
+            json!({ NAME: run.id(), "DestinationId": DESTINATION_ID, "CurrentDeliveryStreamVersionId": version });
+        request[format!("{kind}DestinationUpdate")] = as_update(fields, &run.before[property]).into();
+        run.call("firehose:UpdateDestination", request)?;
+    }
+    if run.changed(ENCRYPTION_INPUT) {
+        let verb = if run.has(ENCRYPTION_INPUT) { "Start" } else { "Stop" };
+        run.call(&format!("firehose:{verb}DeliveryStreamEncryption"), run.request(ENCRYPTION_INPUT, stream.clone()))?;
+    }
+    run.retag(&stream, ["firehose:TagDeliveryStream", "Tags"], ["firehose:UntagDeliveryStream", "TagKeys"], Some(PAIR))
+}
+
+/// UpdateDestination keeps the fields that it isn't given, so a removed property needs its default.
+fn as_update(fields: &Value, before: &Value) -> Members {
+    let mut update = Members::new();
+    for (name, _) in entries(before) {
+        let default = match name.as_str() {
+            "Prefix" | "ErrorOutputPrefix" | "FileExtension" => json!(""),
+            "CustomTimeZone" => json!("UTC"),
+            "CompressionFormat" => json!("UNCOMPRESSED"),
+            "IndexRotationPeriod" => json!("OneDay"),
+            "BufferingHints" | "RetryOptions" => json!({}),
+            "ProcessingConfiguration" | "CloudWatchLoggingOptions" | "DataFormatConversionConfiguration" => {
+                json!({ "Enabled": false })
+            }
+            _ => continue,
+        };
+        update.insert(name.clone(), default);
+    }
+    for (name, value) in entries(fields) {
+        if matches!(name.as_str(), "S3Configuration" | "S3BackupConfiguration") {
+            update.insert(name.replace("Configuration", "Update"), as_update(value, &before[name]).into());
+        } else {
+            update.insert(name.clone(), value.clone());
+        }
+    }
+    update
+}
