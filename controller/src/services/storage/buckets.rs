@@ -7,8 +7,8 @@ use drydock_kit::proto::recorded::WriteResourceRequest;
 use drydock_requests::Request;
 use drydock_storage::buckets::validate_destinations;
 pub(crate) use drydock_storage::buckets::{
-    ANONYMOUS, CorsRule, PRESIGNED_URL, Requester, complete, is_name, is_private, malformed, misfit, read_grants,
-    region_of,
+    ANONYMOUS, CorsRule, PRESIGNED_URL, Requester, TRANSFER, complete, invalid_argument, invalid_part, is_name,
+    is_private, malformed, misfit, precondition_failed, read_grants, region_of,
 };
 use serde_json::Value;
 

@@ -4,18 +4,29 @@ use std::hash::Hasher as _;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use crc::{CRC_64_NVME, Crc};
+use crc::{CRC_64_NVME, Crc, Table};
 use md5::Md5;
+use serde_json::Value;
 use sha2::{Digest as _, Sha256, Sha512};
 use twox_hash::{XxHash3_64, XxHash3_128, XxHash64};
 
-static CRC64: Crc<u64> = Crc::<u64>::new(&CRC_64_NVME);
+/// S3 computes this checksum for an object whose writer names none.
+pub(super) const DEFAULT_ALGORITHM: &str = "CRC64NVME";
+
+static CRC64: Crc<u64, Table<16>> = Crc::<u64, Table<16>>::new(&CRC_64_NVME);
+
+/// The checksums among some fields, by their algorithms.
+pub(super) fn checksums(fields: &Value) -> impl Iterator<Item = (&str, &str)> {
+    let all = fields.as_object().into_iter().flatten();
+    let named = all.filter_map(|(name, sum)| Some((name.strip_prefix("Checksum")?, sum.as_str()?)));
+    named.filter(|(name, _)| !matches!(*name, "Type" | "Algorithm"))
+}
 
 /// A checksum so far.
 pub(super) enum Sum {
     Crc32(crc32fast::Hasher),
     Crc32c(u32),
-    Crc64(crc::Digest<'static, u64>),
+    Crc64(crc::Digest<'static, u64, Table<16>>),
     Sha1(sha1_smol::Sha1),
     Sha256(Sha256),
     Sha512(Sha512),

@@ -4,10 +4,13 @@
 
 mod checksum;
 mod control;
+mod copies;
 mod cors;
+mod fields;
 mod form_data;
 mod form_policy;
 mod forms;
+mod metadata;
 mod multipart;
 mod objects;
 mod payload;
@@ -45,7 +48,7 @@ const NO_ROOM: &str = "InsufficientStorage";
 /// Where a request says what of its body is signed.
 const SIGNED: &str = "x-amz-content-sha256";
 /// What S3 calls the elements that its model has under other names. Some clients look.
-const ROOTS: [(&str, &str); 17] = [
+const ROOTS: [(&str, &str); 18] = [
     ("CompleteMultipartUpload", "CompleteMultipartUploadResult"),
     ("CreateMultipartUpload", "InitiateMultipartUploadResult"),
     ("DeleteObjects", "DeleteResult"),
@@ -56,6 +59,7 @@ const ROOTS: [(&str, &str); 17] = [
     ("GetBucketWebsite", "WebsiteConfiguration"),
     ("GetObjectAcl", "AccessControlPolicy"),
     ("GetBucketVersioning", "VersioningConfiguration"),
+    ("GetObjectAttributes", "GetObjectAttributesResponse"),
     ("GetObjectTagging", "Tagging"),
     ("ListBuckets", "ListAllMyBucketsResult"),
     ("ListMultipartUploads", "ListMultipartUploadsResult"),
@@ -221,7 +225,8 @@ fn members(
     path: &str,
     body: &[u8],
 ) -> Result<Value, Failure> {
-    let sent = Sent { path, query: head.uri.query().unwrap_or_default(), headers: &[], body };
+    let query = fields::query(head.uri.query().unwrap_or_default());
+    let sent = Sent { path, query: &query, headers: &[], body };
     read(port, model, operation, &sent, &route::headers(head))
 }
 
@@ -235,16 +240,7 @@ fn read(
 ) -> Result<Value, Failure> {
     let headers: Vec<(&str, &str)> = headers.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
     let document = Protocol::RestXml.read(model, operation, &Sent { headers: &headers, ..*sent })?;
-    model.held(operation, &document).map_err(|misfit| {
-        let state = &port.core.view.now().state;
-        let request = serde_json::from_slice(&document).ok();
-        match request.and_then(|request| {
-            buckets::misfit(&Query::new(state, &port.core.scope), operation, &request, &misfit.path)
-        }) {
-            Some(error) => error.into(),
-            None => drydock_requests::entrance::Rejection::misfit(misfit, ExceptionName::Own("InvalidArgument")).into(),
-        }
-    })
+    fields::checked(port, model, operation, &document)
 }
 
 fn check_owner(members: &Value, account: &str) -> Result<(), Failure> {
@@ -283,7 +279,7 @@ async fn carry_out(
     match (operation, upload) {
         (_, Some(upload)) => objects::take(&mut call, upload).await?,
         ("GetObject" | "HeadObject", _) => return objects::give(&call).await,
-        ("CopyObject" | "UploadPartCopy", _) => objects::copy(&mut call).await?,
+        ("CopyObject" | "UploadPartCopy", _) => Box::pin(copies::prepare(&mut call)).await?,
         ("CompleteMultipartUpload", _) => multipart::complete(&mut call).await?,
         _ => {}
     }
@@ -306,6 +302,13 @@ impl<'a> Call<'a> {
         members["Region"] = json!(caller.scope.region);
         let mut caller = Caller { scope: home.clone(), ..caller };
         authorize(port, &mut caller, operation, &members)?;
+        if members["BypassGovernanceRetention"] == true {
+            for object in members["Delete"]["Objects"].as_array().map_or(std::slice::from_ref(&members), Vec::as_slice)
+            {
+                let named = json!({ "Bucket": members["Bucket"], "Key": object["Key"] });
+                authorize(port, &mut caller.clone(), "BypassGovernanceRetention", &named)?;
+            }
+        }
         if !head.method.is_safe() {
             let trace_header = streams::header(&head.headers, "x-amzn-trace-id")
                 .filter(|header| drydock_model::traces::is_header(header));
@@ -326,6 +329,7 @@ impl<'a> Call<'a> {
             self.port.core.confirm_blob(kept).await?;
         }
         buckets::complete(self.operation, &self.members, &mut answer);
+        fields::complete(self, &mut answer);
         Ok(answer)
     }
 
@@ -340,6 +344,8 @@ impl<'a> Call<'a> {
         let mut answer = answer.map_err(|error| Failure::internal(error.to_string()))?;
         if WITHOUT_CONTENT.contains(&operation) {
             answer.status = 204;
+        } else if members["IsAccepted"] == true {
+            answer.status = 202;
         }
         let text = || String::from_utf8_lossy(&answer.body);
         // Texts have `<` escaped, so these are tags.
@@ -354,7 +360,9 @@ impl<'a> Call<'a> {
             // Its one member is the whole answer.
             let inner = text().replace("<LocationConstraint>", "").replace("</LocationConstraint>", "");
             answer.body = renamed(&inner, "LocationConstraint").replace("></LocationConstraint>", "/>").into_bytes();
-        } else if !matches!(self.head.method.as_str(), "GET" | "POST") && !operation.contains("Copy") {
+        } else if operation == "RestoreObject"
+            || !(matches!(self.head.method.as_str(), "GET" | "POST") || operation.contains("Copy"))
+        {
             answer.body.clear();
         }
         Ok(answer)

@@ -6,9 +6,11 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::super::failure::Failure;
-use super::checksum::{composite, full_object};
-use super::payload::etag_of_parts;
+use super::checksum::{DEFAULT_ALGORITHM, checksums, composite, full_object};
+use super::objects::{invalid_request, tolerate};
+use super::payload::{Payload, etag_of_parts};
 use super::{Call, refused};
+use crate::services::storage::buckets::invalid_part;
 
 /// Parts of the largest object, if all have the least size that S3 allows, and the last is empty.
 const PARTS_MAX: usize = 1_025;
@@ -20,11 +22,26 @@ fn named(call: &Call<'_>) -> Value {
     json!({ "Bucket": call.members["Bucket"], "Key": call.members["Key"], "UploadId": call.members["UploadId"] })
 }
 
-/// The checksum algorithm of the upload that a part is for, if it has one.
-pub(super) async fn algorithm(call: &Call<'_>) -> Result<Option<String>, Failure> {
+/// Lets a part's payload compute the checksum from which that of the object will be made.
+pub(super) async fn prepare_part(call: &mut Call<'_>, payload: &mut Payload) -> Result<(), Failure> {
     let mut request = named(call);
     request["MaxParts"] = json!(0);
-    Ok(call.ask("ListParts", request).await?["ChecksumAlgorithm"].as_str().map(str::to_owned))
+    let upload = call.ask("ListParts", request).await?;
+    let chosen = upload["ChecksumAlgorithm"].as_str();
+    let expected = chosen.unwrap_or(DEFAULT_ALGORITHM).to_ascii_lowercase();
+    payload.compute(&expected);
+    match (chosen, payload.announced()) {
+        (_, Some(actual)) if actual == expected => {}
+        (None, _) => call.members["HiddenChecksum"] = json!(format!("Checksum{DEFAULT_ALGORITHM}")),
+        (Some(_), None) => {}
+        (Some(_), Some(actual)) => {
+            let message = format!(
+                "Checksum Type mismatch occurred, expected checksum Type: {expected}, actual checksum Type: {actual}"
+            );
+            tolerate(call, invalid_request(message))?;
+        }
+    }
+    Ok(())
 }
 
 /// What ListParts says about the upload, and all of its parts by their numbers.
@@ -54,74 +71,95 @@ pub(super) async fn complete(call: &mut Call<'_>) -> Result<(), Failure> {
         Err(failure) if failure.exception() == "NoSuchUpload" => return Ok(()),
         listed => listed?,
     };
-    let parts: Vec<&Value> = asked.iter().map(|part| verified(part, &upload, &stored)).collect::<Result<_, _>>()?;
+    check_type(call, &upload)?;
+    let parts: Vec<&Value> =
+        asked.iter().map(|item| verified(call, item, &upload, &stored)).collect::<Result<_, _>>()?;
     if !parts.is_empty() {
-        let checksum = of_object(&call.members, &upload, &parts)?;
+        let checksum = of_object(call, &upload, &parts)?;
         call.members["Checksum"] = checksum;
     }
     Ok(())
 }
 
-/// The checksums among some members, by their algorithms.
-fn checksums(members: &Value) -> impl Iterator<Item = (&str, &str)> {
-    let all = members.as_object().into_iter().flatten();
-    all.filter_map(|(name, sum)| Some((name.strip_prefix("Checksum").filter(|name| *name != "Type")?, sum.as_str()?)))
+fn check_type(call: &Call<'_>, upload: &Value) -> Result<(), Failure> {
+    let kind = upload["ChecksumType"].as_str();
+    if call.members["ChecksumType"].as_str().is_none_or(|asked| Some(asked) == kind) {
+        return Ok(());
+    }
+    let error = invalid_request(format!(
+        "The upload was created using the {} checksum mode. The complete request must use the same checksum mode.",
+        kind.unwrap_or("null")
+    ));
+    if kind.is_some() { Err(error.into()) } else { tolerate(call, error) }
 }
 
 /// The stored part that an item of the request means, if it has the ETag and the checksums that the item says.
-fn verified<'a>(asked: &Value, upload: &Value, stored: &'a BTreeMap<u64, Value>) -> Result<&'a Value, Failure> {
-    let number = asked["PartNumber"].as_u64().unwrap_or_default();
+fn verified<'a>(
+    call: &Call<'_>,
+    item: &Value,
+    upload: &Value,
+    stored: &'a BTreeMap<u64, Value>,
+) -> Result<&'a Value, Failure> {
+    let number = item["PartNumber"].as_u64().unwrap_or_default();
+    let invalid = || invalid_part(call.members["UploadId"].as_str().unwrap_or_default(), item);
     let etag = |part: &Value| part["ETag"].as_str().map(|etag| etag.trim_matches('"').to_owned());
-    let part = stored.get(&number).filter(|part| etag(part) == etag(asked));
-    let part =
-        part.ok_or_else(|| refused("InvalidPart", format!("Part {number} could not be found, or has another ETag.")))?;
-    if let Some((name, _)) = checksums(asked).find(|(name, sum)| part[format!("Checksum{name}")] != *sum) {
-        return Err(refused("InvalidPart", format!("Part {number} wasn't uploaded with this {name} checksum.")));
+    let part = stored.get(&number).filter(|part| etag(part) == etag(item)).ok_or_else(invalid)?;
+    let algorithm = upload["ChecksumAlgorithm"].as_str();
+    for (name, sum) in checksums(item) {
+        let error = || match algorithm {
+            Some(algorithm) if algorithm != name => {
+                let name = name.to_ascii_lowercase();
+                let message = format!("The {name} you specified for part {number} did not match what we received.");
+                drydock_kit::refused("BadDigest", message)
+            }
+            _ => invalid(),
+        };
+        if part["Checksum"][format!("Checksum{name}")] != *sum {
+            return Err(error().into());
+        }
+        // S3 forgets a part's checksum in any other algorithm than the upload's.
+        if name != algorithm.unwrap_or(DEFAULT_ALGORITHM) {
+            tolerate(call, error())?;
+        }
     }
-    match upload["ChecksumAlgorithm"].as_str().filter(|_| upload["ChecksumType"] == COMPOSITE) {
-        Some(algorithm) if checksums(asked).all(|(name, _)| name != algorithm) => Err(refused(
+    match algorithm.filter(|_| upload["ChecksumType"] == COMPOSITE) {
+        Some(algorithm) if checksums(item).all(|(name, _)| name != algorithm) => Err(refused(
             "InvalidRequest",
             format!(
-                "The upload was created using a {algorithm} checksum. The complete request must include the checksum for each \
-                 part. It was missing for part {number} in the request."
+                "The upload was created using a {} checksum. The complete request must include the checksum for each \
+                 part. It was missing for part {number} in the request.",
+                algorithm.to_ascii_lowercase()
             ),
         )),
         _ => Ok(part),
     }
 }
 
-/// The members with the checksum of the whole object. There are none if neither the upload nor the request names an algorithm.
-fn of_object(request: &Value, upload: &Value, parts: &[&Value]) -> Result<Value, Failure> {
-    let said = checksums(request).next();
-    let Some(algorithm) = upload["ChecksumAlgorithm"].as_str().or(said.map(|(name, _)| name)) else {
-        return Ok(json!({}));
-    };
-    if let Some((other, _)) = checksums(request).find(|(name, _)| *name != algorithm) {
-        return Err(refused(
-            "InvalidRequest",
-            format!("The upload has a {algorithm} checksum, not a {other} checksum."),
-        ));
-    }
-    let is_whole = algorithm.starts_with("CRC") && said.is_some_and(|(_, sum)| !sum.contains('-'));
-    let asked = request["ChecksumType"].as_str();
-    let kind = upload["ChecksumType"].as_str().or(asked).unwrap_or(if is_whole { FULL_OBJECT } else { COMPOSITE });
-    if asked.is_some_and(|asked| asked != kind) {
-        return Err(refused("BadDigest", format!("The upload was created with the checksum type {kind}.")));
-    }
-    let (member, name) = (format!("Checksum{algorithm}"), algorithm.to_ascii_lowercase());
+/// The fields with the checksum of the whole object.
+fn of_object(call: &Call<'_>, upload: &Value, parts: &[&Value]) -> Result<Value, Failure> {
+    let chosen = upload["ChecksumAlgorithm"].as_str();
+    let algorithm = chosen.unwrap_or(DEFAULT_ALGORITHM);
+    let kind = upload["ChecksumType"].as_str().unwrap_or(FULL_OBJECT);
+    let field = format!("Checksum{algorithm}");
+    let name = algorithm.to_ascii_lowercase();
     let sums: Option<Vec<(&str, u64)>> =
-        parts.iter().map(|part| Some((part[&member].as_str()?, part["Size"].as_u64()?))).collect();
+        parts.iter().map(|part| Some((part["Checksum"][&field].as_str()?, part["Size"].as_u64()?))).collect();
     let sum = sums.and_then(|sums| if kind == COMPOSITE { composite(&name, &sums) } else { full_object(&name, &sums) });
-    let sum = sum.ok_or_else(|| {
-        let why = format!("The upload has no {kind} {algorithm} checksum: name it in CreateMultipartUpload.");
-        refused("InvalidRequest", why)
-    })?;
+    // Releases computed no default checksum for parts.
+    let Some(sum) = sum else { return Ok(json!({})) };
     let shown = if kind == COMPOSITE { format!("{sum}-{}", parts.len()) } else { sum.clone() };
-    if said.is_some_and(|(_, said)| said != sum && said != shown) {
-        return Err(refused(
-            "BadDigest",
-            format!("The {algorithm} you specified did not match the calculated checksum."),
-        ));
+    let mismatch = || {
+        drydock_kit::refused("BadDigest", format!("The {name} you specified did not match the calculated checksum."))
+    };
+    // S3 ignores other algorithms if the upload has chosen none.
+    for (other, said) in checksums(&call.members).filter(|(other, _)| chosen.is_some() || *other == algorithm) {
+        if other != algorithm || (said != sum && said != shown) {
+            return Err(mismatch().into());
+        }
+        // S3 takes a checksum without a type as composite, if the algorithm has that type.
+        if kind == FULL_OBJECT && algorithm != DEFAULT_ALGORITHM && call.members["ChecksumType"].is_null() {
+            tolerate(call, mismatch())?;
+        }
     }
-    Ok(json!({ member: shown, "ChecksumType": kind }))
+    Ok(json!({ field: shown, "ChecksumType": kind }))
 }

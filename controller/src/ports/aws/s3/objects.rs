@@ -1,27 +1,41 @@
 //! The bytes of objects, between clients and blobs. What a write has taken is added to its members before the state sees them.
 
 use std::ops::Range;
+use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use bytes::Bytes;
+use drydock_kit::AwsError;
 use drydock_kit::blobs::{BLOB_BYTES_MAX, Blob};
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _};
-use percent_encoding::percent_decode_str;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::super::failure::Failure;
 use super::super::passage::{Interrupted, Upload};
-use super::super::streams::{self, content_range, header, parameter};
+use super::super::streams::{self, content_range, header};
+use super::checksum::{DEFAULT_ALGORITHM, checksums};
 use super::payload::Payload;
-use super::{Call, multipart, refused};
+use super::{Call, fields, multipart, refused};
 use crate::blobs::BlobError;
+use crate::services::storage::buckets::{TRANSFER, precondition_failed};
 
 /// The headers of an answer that its request can set, by `ResponseContentType` and so on.
 const OVERRIDDEN: [&str; 6] =
     ["CacheControl", "ContentDisposition", "ContentEncoding", "ContentLanguage", "ContentType", "Expires"];
+
+/// Reports a request that S3 refuses and a release accepted. Fails under the setting `like_aws`.
+pub(super) fn tolerate(call: &Call<'_>, error: AwsError) -> Result<(), Failure> {
+    let operation = format!("s3:{}", call.operation);
+    let bucket = call.members["Bucket"].as_str().unwrap_or_default();
+    Ok(call.port.core.host().tolerate(&call.caller.scope, &TRANSFER, &operation, bucket, error)?)
+}
+
+pub(super) fn invalid_request(message: impl Into<String>) -> AwsError {
+    drydock_kit::refused("InvalidRequest", message)
+}
 
 /// Takes the body of an object, or of a part.
 pub(super) async fn take(call: &mut Call<'_>, upload: Upload) -> Result<(), Failure> {
@@ -29,6 +43,12 @@ pub(super) async fn take(call: &mut Call<'_>, upload: Upload) -> Result<(), Fail
     let length = header(headers, "x-amz-decoded-content-length").or_else(|| header(headers, "content-length"));
     if length.and_then(|length| length.parse::<u64>().ok()).is_some_and(|length| length > BLOB_BYTES_MAX) {
         return Err(BlobError::TooLarge.into());
+    }
+    if checksums(&call.members).count() > 1 {
+        tolerate(
+            call,
+            invalid_request("Expecting a single x-amz-checksum- header. Multiple checksum Types are not allowed."),
+        )?;
     }
     let payload = Payload::of(headers)?;
     let parts = Body::new(upload).into_data_stream().map_err(|error| {
@@ -43,7 +63,8 @@ pub(super) async fn take(call: &mut Call<'_>, upload: Upload) -> Result<(), Fail
     Ok(())
 }
 
-async fn keep(
+/// Stores the bytes as a blob, and adds it to the request.
+pub(super) async fn keep(
     call: &mut Call<'_>,
     mut payload: Payload,
     parts: impl Stream<Item = Result<Bytes, Failure>>,
@@ -51,12 +72,15 @@ async fn keep(
     // Both reads also refuse a request that has nowhere to go, before its bytes are stored.
     if call.operation == "PutObject" {
         call.ask("HeadBucket", json!({ "Bucket": call.members["Bucket"] })).await?;
-    } else if let Some(algorithm) = multipart::algorithm(call).await? {
-        payload.compute(&algorithm);
+        if payload.announced().is_none() {
+            payload.compute(DEFAULT_ALGORITHM);
+        }
+    } else {
+        multipart::prepare_part(call, &mut payload).await?;
     }
     let core = &call.port.core;
     let incoming = core.blobs.begin().await?.with_all(parts.map(|part| payload.take(part?))).await?;
-    let (etag, checksum) = payload.end()?;
+    let (etag, checksum) = payload.end(call.operation)?;
     let kept = core.keep_blob(incoming, None).await?;
     call.members["Blobs"] = json!([kept.blob]);
     call.kept = Some(kept);
@@ -64,58 +88,25 @@ async fn keep(
     Ok(())
 }
 
-/// Looks at the source of a copy. An object shares its blobs; a part is a new one.
-pub(super) async fn copy(call: &mut Call<'_>) -> Result<(), Failure> {
-    let source = call.members["CopySource"].as_str().unwrap_or_default();
-    let (path, query) = source.split_once('?').unwrap_or((source, ""));
-    let path = percent_decode_str(path).decode_utf8_lossy();
-    let (bucket, key) = path.trim_start_matches('/').split_once('/').ok_or_else(|| {
-        refused("InvalidArgument", "Copy Source must mention the source bucket and key: sourcebucket/sourcekey")
-    })?;
-    let version = parameter(query, "versionId").unwrap_or_else(|| "null".to_owned());
-    let mut source = json!({ "Bucket": bucket, "Key": key, "VersionId": version });
-    super::authorize(call.port, &mut call.caller.clone(), "GetObject", &source)?;
-    let object = call.ask("GetObject", source.clone()).await?;
-    if !is_wanted(&call.members, "CopySource", &object)? {
-        return Err(precondition_failed());
-    }
-    if call.operation == "CopyObject" {
-        // By which the state knows that it is still the one that was looked at.
-        source["ETag"] = object["ETag"].clone();
-        call.members["Source"] = source;
-        return Ok(());
-    }
-    let (blobs, size) = blobs(&object);
-    let range = match call.members["CopySourceRange"].as_str() {
-        Some(asked) => streams::range(asked, size).filter(|range| !range.is_empty()).ok_or_else(invalid_range)?,
-        None => 0..size,
-    };
-    let parts = call.port.core.read_blobs(&blobs, range).await?;
-    keep(call, Payload::default(), parts.map_err(Failure::from)).await
-}
-
 /// Answers with an object, a range of it, or its headers alone.
 pub(super) async fn give(call: &Call<'_>) -> Result<Response, Failure> {
     let mut object = call.ask(call.operation, call.members.clone()).await?;
     let (blobs, size) = blobs(&object);
-    let is_wanted = is_wanted(&call.members, "", &object)?;
-    let range = if is_wanted { asked_range(&call.members, &blobs, size)? } else { None };
+    let is_wanted = unchanged_by(call, ("", ""), &object)?.is_none();
+    let range = if is_wanted { asked_range(call, &object, &blobs, size)? } else { None };
+    fields::complete(call, &mut object);
     for name in OVERRIDDEN {
         if let Some(value) = call.members.get(format!("Response{name}")) {
             object[name] = value.clone();
         }
     }
-    match &range {
-        Some(range) => object["ContentRange"] = json!(content_range(range, size)),
-        None if is_wanted && call.members["ChecksumMode"] == "ENABLED" => {
-            for (name, sum) in object["Checksum"].as_object().cloned().unwrap_or_default() {
-                object[name] = sum;
-            }
-        }
-        None => {}
+    if let Some(range) = &range {
+        object["ContentRange"] = json!(content_range(range, size));
     }
-    // Only the ETag of an object that came in parts ends with their number.
-    if call.members.get("PartNumber").is_some() && object["ETag"].as_str().is_some_and(|etag| etag.contains('-')) {
+    if is_wanted && call.members["ChecksumMode"] == "ENABLED" {
+        add_checksum(&mut object, range.as_ref().is_none_or(|range| *range == (0..size)));
+    }
+    if call.members.get("PartNumber").is_some() && came_in_parts(&object) {
         object["PartsCount"] = json!(blobs.len());
     }
     let status = match range {
@@ -139,48 +130,80 @@ pub(super) async fn give(call: &Call<'_>) -> Result<Response, Failure> {
 }
 
 /// The blobs of an object, and its size.
-fn blobs(object: &Value) -> (Vec<Blob>, u64) {
+pub(super) fn blobs(object: &Value) -> (Vec<Blob>, u64) {
     let blobs = Vec::<Blob>::deserialize(&object["Blobs"]).unwrap_or_default();
     let size = blobs.iter().fold(0, |size: u64, blob| size.saturating_add(blob.size));
     (blobs, size)
 }
 
-/// `None`: all of it.
-fn asked_range(members: &Value, blobs: &[Blob], size: u64) -> Result<Option<Range<u64>>, Failure> {
-    if let Some(number) = members.get("PartNumber") {
-        let at = number.as_u64().and_then(|number| usize::try_from(number).ok()?.checked_sub(1));
-        let (before, rest) = at.and_then(|at| blobs.split_at_checked(at)).ok_or_else(invalid_range)?;
-        let begin: u64 = before.iter().map(|blob| blob.size).sum();
-        let range = begin..begin + rest.first().ok_or_else(invalid_range)?.size;
-        return Ok(Some(range).filter(|range| !range.is_empty()));
-    }
-    match members["Range"].as_str().and_then(|asked| streams::range(asked, size)) {
-        Some(range) if range.is_empty() => Err(invalid_range()),
-        range => Ok(range),
+/// Only the ETag of an object that came in parts ends with their number. A copy has its blobs, but only one part.
+pub(super) fn came_in_parts(object: &Value) -> bool {
+    object["ETag"].as_str().is_some_and(|etag| etag.contains('-'))
+}
+
+/// Clients verify the checksum of a response, so it must be that of the bytes which they get.
+fn add_checksum(object: &mut Value, is_whole: bool) {
+    let sums = object["PartChecksum"].as_object().or(object["Checksum"].as_object().filter(|_| is_whole));
+    let Some(sums) = sums.cloned() else { return };
+    object["ChecksumType"] = object["Checksum"]["ChecksumType"].clone();
+    for (name, sum) in sums {
+        object[name] = sum;
     }
 }
 
-/// HTTP's conditions, in the members that begin with `prefix`: whether the client lacks the object as it is.
+/// `None`: all of it.
+fn asked_range(call: &Call<'_>, object: &Value, blobs: &[Blob], size: u64) -> Result<Option<Range<u64>>, Failure> {
+    let asked = call.members["Range"].as_str();
+    let Some(number) = call.members["PartNumber"].as_i64() else {
+        let range = asked.and_then(|asked| streams::range(asked, size));
+        if range.as_ref().is_some_and(|range| range.is_empty()) {
+            let failure = refused("InvalidRange", "The requested range is not satisfiable");
+            return Err(failure.with("RangeRequested", asked).with("ActualObjectSize", size));
+        }
+        return Ok(range);
+    };
+    if asked.is_some() {
+        tolerate(call, invalid_request("Cannot specify both Range header and partNumber query parameter"))?;
+    }
+    let sizes: Vec<u64> = if came_in_parts(object) { blobs.iter().map(|blob| blob.size).collect() } else { vec![size] };
+    let Some((length, before)) = usize::try_from(number).ok().and_then(|count| sizes.get(..count)?.split_last()) else {
+        let failure = refused("InvalidPartNumber", "The requested partnumber is not satisfiable");
+        return Err(failure.with("PartNumberRequested", number).with("ActualPartCount", sizes.len()));
+    };
+    let begin: u64 = before.iter().sum();
+    Ok(Some(begin..begin + length).filter(|range| !range.is_empty()))
+}
+
+/// Evaluates HTTP's conditions, whose fields and headers begin with these prefixes. Returns the header by which the client says that
+/// it has the object already.
 ///
 /// # Errors
-/// It isn't the one that the client asks for.
-fn is_wanted(members: &Value, prefix: &str, object: &Value) -> Result<bool, Failure> {
-    let member = |name: &str| &members[format!("{prefix}{name}")];
+/// The object isn't the one that the client asks for.
+pub(super) fn unchanged_by(
+    call: &Call<'_>,
+    (field_prefix, header_prefix): (&str, &str),
+    object: &Value,
+) -> Result<Option<String>, Failure> {
+    let field = |name: &str| &call.members[format!("{field_prefix}{name}")];
     let own = object["ETag"].as_str().unwrap_or_default().trim_matches('"');
     let is_among = |name: &str| {
-        Some(member(name).as_str()?.split(',').any(|etag| ["*", own].contains(&etag.trim().trim_matches('"'))))
+        Some(field(name).as_str()?.split(',').any(|etag| ["*", own].contains(&etag.trim().trim_matches('"'))))
     };
-    let is_newer = |name: &str| Some(object["LastModified"].as_f64()? > member(name).as_f64()?);
-    if is_among("IfMatch").or_else(|| is_newer("IfUnmodifiedSince").map(|is_newer| !is_newer)) == Some(false) {
-        return Err(precondition_failed());
+    let is_newer = |name: &str| Some(object["LastModified"].as_f64()? > field(name).as_f64()?);
+    // RFC 9110, 13.2.2: a condition on the ETag overrules its counterpart on the time.
+    let failed = match is_among("IfMatch") {
+        Some(matches) => (!matches).then_some("If-Match"),
+        None => (is_newer("IfUnmodifiedSince") == Some(true)).then_some("If-Unmodified-Since"),
+    };
+    if let Some(name) = failed {
+        return Err(precondition_failed(&format!("{header_prefix}{name}")).into());
     }
-    Ok(is_among("IfNoneMatch").map(|is_known| !is_known).or_else(|| is_newer("IfModifiedSince")).unwrap_or(true))
-}
-
-fn precondition_failed() -> Failure {
-    refused("PreconditionFailed", "At least one of the pre-conditions you specified did not hold")
-}
-
-fn invalid_range() -> Failure {
-    refused("InvalidRange", "The requested range is not satisfiable")
+    // S3 ignores a time in the future.
+    let now = Duration::from_millis(call.port.core.host().clock().now_ms()).as_secs_f64();
+    let is_past = field("IfModifiedSince").as_f64().is_some_and(|since| since <= now);
+    let unchanged = match is_among("IfNoneMatch") {
+        Some(matches) => matches.then_some("If-None-Match"),
+        None => (is_past && is_newer("IfModifiedSince") == Some(false)).then_some("If-Modified-Since"),
+    };
+    Ok(unchanged.map(|name| format!("{header_prefix}{name}")))
 }

@@ -70,15 +70,26 @@ pub(super) struct Payload {
     chunks: Option<Chunks>,
     md5: Md5,
     /// What `Content-MD5` says.
-    said_md5: Option<String>,
+    said_md5: Option<Vec<u8>>,
     /// By their names, each with what a header says of it.
     sums: BTreeMap<String, (Sum, Option<String>)>,
-    /// The checksum that a part needs for its upload, by its name in upper case, if the request doesn't bring it.
+    /// The checksum that the object or its upload needs, by its name in upper case, if the request doesn't bring it.
     unannounced: Option<(String, Sum)>,
 }
 
 fn incomplete() -> Failure {
     refused("IncompleteBody", "The body isn't whole, or isn't in the chunks that its headers announce.")
+}
+
+/// Whether a text can't be a checksum of a known algorithm.
+fn is_malformed(algorithm: &str, text: &str) -> bool {
+    let length = |text: &str| STANDARD.decode(text).ok().map(|bytes| bytes.len());
+    Sum::called(algorithm).is_some_and(|sum| length(&sum.text()) != length(text))
+}
+
+fn decode_md5(text: &str) -> Result<Vec<u8>, Failure> {
+    let invalid = || refused("InvalidDigest", "The Content-MD5 you specified was invalid.").with("Content-MD5", text);
+    STANDARD.decode(text).ok().filter(|_| !is_malformed("md5", text)).ok_or_else(invalid)
 }
 
 impl Payload {
@@ -87,17 +98,26 @@ impl Payload {
         let trailing = header(headers, "x-amz-trailer").unwrap_or_default().to_ascii_lowercase();
         let names = headers.keys().map(|name| name.as_str()).chain(trailing.split(',').map(str::trim));
         let mut sums = BTreeMap::new();
-        for name in
-            names.filter_map(|name| name.strip_prefix(CHECKSUM)).filter(|name| !["algorithm", "type"].contains(name))
+        for name in names
+            .filter_map(|name| name.strip_prefix(CHECKSUM))
+            .filter(|name| !["algorithm", "mode", "type"].contains(name))
         {
             let unknown = || refused("NotImplemented", format!("The checksum algorithm {name:.32} is unknown."));
             let said = header(headers, &format!("{CHECKSUM}{name}")).map(str::to_owned);
+            if said.as_deref().is_some_and(|said| is_malformed(name, said)) {
+                return Err(refused("InvalidRequest", format!("Value for {CHECKSUM}{name} header is invalid.")));
+            }
             sums.insert(name.to_owned(), (Sum::called(name).ok_or_else(unknown)?, said));
         }
         let chunks =
             header(headers, SIGNED).filter(|signed| signed.starts_with("STREAMING-")).map(|_| Chunks::default());
-        let said_md5 = header(headers, "content-md5").map(str::to_owned);
+        let said_md5 = header(headers, "content-md5").map(decode_md5).transpose()?;
         Ok(Self { chunks, md5: Md5::new(), said_md5, sums, unannounced: None })
+    }
+
+    /// The algorithm of the checksum that the request brings, in lower case.
+    pub(super) fn announced(&self) -> Option<&str> {
+        self.sums.keys().next().map(String::as_str)
     }
 
     /// Also computes the checksum of this algorithm, whether the request announces it or not.
@@ -120,15 +140,17 @@ impl Payload {
     }
 
     /// The object's ETag, and its checksums as members.
-    pub(super) fn end(self) -> Result<(String, Map<String, Value>), Failure> {
+    pub(super) fn end(self, operation: &str) -> Result<(String, Map<String, Value>), Failure> {
         let trailers =
             self.chunks.map(|chunks| chunks.trailers.ok_or_else(incomplete)).transpose()?.unwrap_or_default();
         let wrong = |name: &str| {
             refused("BadDigest", format!("The {name} you specified did not match the calculated checksum."))
         };
         let md5 = self.md5.finalize();
-        if self.said_md5.is_some_and(|said| said != STANDARD.encode(md5)) {
-            return Err(wrong("Content-MD5"));
+        if let Some(said) = self.said_md5.filter(|said| said[..] != md5[..]) {
+            let expected = if operation == "UploadPart" { STANDARD.encode(said) } else { hex(&said) };
+            let failure = refused("BadDigest", "The Content-MD5 you specified did not match what we received.");
+            return Err(failure.with("ExpectedDigest", expected).with("CalculatedDigest", STANDARD.encode(md5)));
         }
         let mut members = Map::new();
         members.extend(self.unannounced.map(|(name, sum)| (format!("Checksum{name}"), json!(sum.text()))));
