@@ -34,6 +34,9 @@ const FORMAT_STRICTER: u32 = 4;
 /// A chunk ends with the row that takes it to this many bytes; it is larger by at most one row.
 pub const CHUNK_BYTES: usize = 256 * 1024;
 
+/// The longest chunk that snapshots and backups take. A longer chunk is exported in pieces.
+const CHUNK_BYTES_MAX: usize = 1024 * 1024;
+
 /// Tasks of a chunk from which on other threads read and file them.
 const MANY_TASKS: usize = 256;
 
@@ -100,7 +103,7 @@ impl State {
     pub fn export(&self) -> impl Iterator<Item = Vec<u8>> + '_ {
         let trailer = wire::Trailer { rows: self.row_count(), digest: self.digest() };
         std::iter::once(encode(Part::Header(self.header())))
-            .chain(Chunks { tables: self.feeds().peekable(), chunk: wire::EncodedRows::default() })
+            .chain(Chunks { tables: self.feeds().peekable(), chunk: wire::EncodedRows::default() }.flat_map(in_pieces))
             .chain(std::iter::once(encode(Part::Trailer(trailer))))
     }
 
@@ -137,20 +140,37 @@ impl State {
     /// [`ImportError`]; then nothing of the chunks may be used.
     pub fn import<C: AsRef<[u8]>>(chunks: impl IntoIterator<Item = C>) -> Result<Self, ImportError> {
         let mut import = Import::default();
+        let mut pieces = Vec::new();
         for (at, chunk) in chunks.into_iter().enumerate() {
             let unreadable = |reason: String| ImportError::Unreadable { chunk: at, reason };
-            let chunk = wire::Chunk::decode(chunk.as_ref()).map_err(|error| unreadable(error.to_string()))?;
+            let decode = |bytes: &[u8]| wire::Chunk::decode(bytes).map_err(|error| unreadable(error.to_string()));
+            let mut chunk = decode(chunk.as_ref())?;
+            if let Some(Part::LastPiece(piece)) = &chunk.chunk {
+                pieces.extend_from_slice(piece);
+                chunk = decode(&std::mem::take(&mut pieces))?;
+            }
             match chunk.chunk.ok_or_else(|| unreadable("it is empty".to_owned()))? {
                 Part::Header(header) if at == 0 => import.header(header)?,
                 _ if at == 0 => return Err(ImportError::Incomplete("it doesn't begin with its header")),
                 _ if import.trailer.is_some() => return Err(ImportError::Incomplete("it goes on after its trailer")),
                 Part::Header(_) => return Err(ImportError::Incomplete("it has two headers")),
+                Part::Piece(piece) => pieces.extend_from_slice(&piece),
+                Part::LastPiece(_) => return Err(unreadable("its pieces contain a piece".to_owned())),
                 Part::Rows(rows) => import.part(at, rows)?,
                 Part::Trailer(trailer) => import.trailer = Some(trailer),
             }
         }
         import.finish()
     }
+}
+
+fn in_pieces(chunk: Vec<u8>) -> Vec<Vec<u8>> {
+    if chunk.len() <= CHUNK_BYTES_MAX {
+        return vec![chunk];
+    }
+    let (start, end) = chunk.split_at(chunk.len() - CHUNK_BYTES);
+    let pieces = start.chunks(CHUNK_BYTES).map(|piece| Part::Piece(piece.to_vec()));
+    pieces.chain([Part::LastPiece(end.to_vec())]).map(encode).collect()
 }
 
 fn encode(chunk: Part) -> Vec<u8> {
