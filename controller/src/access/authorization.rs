@@ -16,9 +16,15 @@ use crate::limits::AUDIT_TEXT_CHARS_MAX;
 use crate::requests::caller::{Caller, Rights};
 
 /// Like CloudTrail, the audit trail leaves out the traffic of applications.
-const DATA_EVENTS: [&str; 15] = [
+const DATA_EVENTS: &[&str] = &[
+    "dynamodb:BatchExecuteStatement",
+    "dynamodb:BatchWriteItem",
     "dynamodb:DeleteItem",
+    "dynamodb:ExecuteStatement",
+    "dynamodb:ExecuteTransaction",
     "dynamodb:PutItem",
+    "dynamodb:TransactWriteItems",
+    "dynamodb:UpdateItem",
     "ecr:UploadLayerPart",
     "events:PutEvents",
     "lambda:InvokeFunction",
@@ -65,6 +71,10 @@ impl Core {
             Err(error) if caller.rights != Rights::All => return Err(AwsError::client(error.to_string())),
             fields => fields.unwrap_or_default(),
         };
+        let on_items = crate::services::dynamodb::permissions(&caller.scope, request.name(), &fields);
+        if !on_items.is_empty() {
+            return on_items.iter().try_for_each(|permission| self.authorize(&mut caller.clone(), permission));
+        }
         let state = &self.view.now().state;
         self.authorize(caller, &Permission::of(state, &caller.scope, signing, operation, &fields))?;
         // A user's role has no policies, and includes the passing of any role in the operations that it allows.

@@ -115,6 +115,11 @@ impl Host for Core {
         Ok(self.propose_for(stamp, caller, command).await?.outcome)
     }
 
+    fn earlier_outcome(&self, caller: &Caller) -> Option<Outcome> {
+        let earlier = caller.invocation.is_retry.then(|| self.invocations.find(caller.invocation.number))??;
+        Some(earlier.outcome)
+    }
+
     async fn tell_leader(&self, caller: &Caller, method: &'static str, body: Vec<u8>) -> Result<(), ApiError> {
         self.send_to_leader(caller, method, body).await
     }

@@ -62,6 +62,8 @@ pub(crate) trait Host: Send + Sync {
     async fn dry_run(&self, request: &Request, caller: &Caller) -> Result<(), ApiError>;
     /// Proposes a command. It fails unless this controller leads.
     async fn propose(&self, caller: Caller, command: Command) -> Result<Outcome, ApiError>;
+    /// If the caller repeats a call, the outcome of the attempt that was carried out.
+    fn earlier_outcome(&self, caller: &Caller) -> Option<Outcome>;
     /// Has the leader run [`super::Hooks::control`].
     async fn tell_leader(&self, caller: &Caller, method: &'static str, body: Vec<u8>) -> Result<(), ApiError>;
     /// Ends an upgrade if all controllers have this release.

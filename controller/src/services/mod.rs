@@ -6,6 +6,7 @@ mod cloudformation;
 pub(crate) mod cloudwatch;
 mod codedeploy;
 mod databases;
+pub(crate) mod dynamodb;
 mod ec2;
 pub(crate) mod elb;
 mod hooks;
@@ -39,6 +40,7 @@ pub(crate) struct Services {
     pub(crate) traces: traces::Traces,
     pub(crate) like_aws: crate::like_aws::LikeAws,
     logs: logs::Logs,
+    dynamodb: dynamodb::DynamoDb,
     messaging: messaging::Messaging,
     restrictions: restrictions::Restrictions,
     workflows: stepfunctions::Workflows,
@@ -58,10 +60,11 @@ impl Services {
         Self { traces: traces::Traces::new(traces), ..Self::default() }
     }
 
-    pub(crate) fn all(&self) -> [&dyn Hooks; 23] {
+    pub(crate) fn all(&self) -> [&dyn Hooks; 24] {
         [
             &self.certificates,
             &self.cloudwatch,
+            &self.dynamodb,
             &self.functions,
             &self.logs,
             &self.messaging,

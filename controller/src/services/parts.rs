@@ -22,7 +22,16 @@ pub(crate) async fn in_parts(host: &dyn Host, request: &Request, caller: &Caller
     // The parts of a refused request would take the room of other requests until they expire.
     host.dry_run(request, caller).await?;
     let Some(write) = as_logged(host, request, caller)? else { return Ok(None) };
-    let Some((parts, last)) = parts::split(&write, host.seed()) else { return Ok(None) };
+    store(host, &write, caller).await
+}
+
+/// Like [`in_parts`], for a write that the leader has composed.
+pub(super) async fn store(
+    host: &dyn Host,
+    write: &WriteResourceRequest,
+    caller: &Caller,
+) -> Result<Option<Request>, ApiError> {
+    let Some((parts, last)) = parts::split(write, host.seed()) else { return Ok(None) };
     for part in parts {
         let caller = Caller::named(caller.scope.clone(), caller.principal.clone());
         if let Outcome::Refused(error) = host.propose(caller, Command::Call(part)).await? {

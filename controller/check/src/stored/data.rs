@@ -75,10 +75,7 @@ pub(super) const KINDS: &[Kind] = &[
         id: "TableName",
         name: "TableName",
         settings: &[
-            Setting::at("LatestStreamArn", "the stream has no records"),
-            Setting::at("GlobalSecondaryIndexes", "the indexes can't be queried"),
             Setting::at("SSEDescription", "the items aren't encrypted"),
-            Setting::at("TimeToLiveStatus", "no item expires").unless(&["DISABLED"]),
             Setting::at("PointInTimeRecoveryStatus", "no backup is taken").unless(&["DISABLED"]),
         ],
     },
@@ -148,8 +145,6 @@ fn tables(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
     for name in account.list::<String>("dynamodb:ListTables", json!({}), "TableNames")? {
         let read = |operation: &str| account.read::<Value>(operation, &json!({ "TableName": name }));
         let mut table = read("dynamodb:DescribeTable")?["Table"].take();
-        table["TimeToLiveStatus"] =
-            read("dynamodb:DescribeTimeToLive")?["TimeToLiveDescription"]["TimeToLiveStatus"].take();
         let backups = read("dynamodb:DescribeContinuousBackups")?["ContinuousBackupsDescription"].take();
         table["PointInTimeRecoveryStatus"] =
             backups["PointInTimeRecoveryDescription"]["PointInTimeRecoveryStatus"].clone();

@@ -277,6 +277,12 @@ impl Reader<'_> {
                 let named = self.texts(&["projectName", "name", "names", "id", "ids"]);
                 named.map(|name| self.arn("project/", short_name(name).split(':').next().unwrap_or(name))).collect()
             }
+            ("dynamodb", "ListStreams") => Vec::new(),
+            ("dynamodb", "DescribeStream" | "GetShardIterator") => self.arns("", &["StreamArn"]),
+            ("dynamodb", "GetRecords") => {
+                let streams = self.texts(&["ShardIterator"]).filter_map(|iterator| iterator.split('|').next());
+                streams.map(|stream| self.arn("", stream)).collect()
+            }
             ("dynamodb", _) => self.arns("table/", &["TableName", "ResourceArn"]),
             ("kinesis", _) => self.of_kinesis(),
             ("ecr", _) => self.arns("repository/", &["repositoryName", "repositoryNames", "resourceArn"]),

@@ -34,6 +34,7 @@ const READS: [&str; 11] = [
 /// Reads of secrets and of applications' data. A template's URL can name any object in S3. A final `*` stands for any ending.
 const CONFIDENTIAL: &str = "apigateway:GetApiKey* apigateway:GetUsagePlanKey* states:DescribeExecution states:GetActivityTask states:GetExecutionHistory \
     cloudformation:GetTemplateSummary cloudformation:ValidateTemplate codepipeline:ListWebhooks dynamodb:BatchGetItem dynamodb:GetItem \
+    dynamodb:GetRecords dynamodb:Query dynamodb:Scan \
     kinesis:GetRecords \
     lambda:GetFunction lambda:GetFunctionConfiguration lambda:ListFunctions lambda:ListVersionsByFunction \
     s3:GetObject s3:GetObjectVersion secretsmanager:BatchGetSecretValue secretsmanager:GetSecretValue ssm:GetParameter*";

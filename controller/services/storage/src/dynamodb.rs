@@ -1,10 +1,22 @@
-//! DynamoDB: tables, and as much of their items as a lock needs.
+//! DynamoDB's tables and their items. The controller's engine evaluates the requests about items, and [`commit`] stores their effects.
 
+pub mod access;
+pub mod adoption;
+pub mod commit;
+pub mod definition;
+mod description;
+mod destinations;
+mod events;
 mod expression;
 mod items;
 mod reserved;
 mod resource_types;
+pub(crate) mod restrictions;
 mod settings;
+mod statement;
+pub mod store;
+mod tables;
+mod upkeep;
 mod validation;
 
 use drydock_kit::table::template::join;
@@ -25,7 +37,7 @@ pub(super) const TABLE: Table = Table {
         Kind {
             name: TABLE_KIND,
             key: &["TableName"],
-            canonical: |_, name| name.rsplit('/').next().unwrap_or_default().to_owned(),
+            canonical: |_, name| definition::table_name(name).to_owned(),
             made: r#"{
             "TableArn": "arn:{partition}:dynamodb:{region}:{account}:table/{TableName}",
             "TableId": "{uuid}",
@@ -45,7 +57,7 @@ pub(super) const TABLE: Table = Table {
             missing: ("ResourceNotFoundException", "Requested resource not found: Table: {key} not found"),
             exists: ("ResourceInUseException", "Table already exists: {TableName}"),
             acts: true,
-            promises: "the table stores items; indexes, streams, backups and TTL have no effect",
+            promises: "[the table](../services/dynamodb.md) has items, indexes, TTL and a stream; capacity and backups have no effect",
             ..Kind::PLAIN
         },
         Kind {
@@ -53,35 +65,47 @@ pub(super) const TABLE: Table = Table {
             key: &["TableName", "Key"],
             of: Some(TABLE_KIND),
             acts: true,
-            promises: "items can be written, read and deleted by key, [as needed for locking](../services/s3.md#dynamodb)",
+            promises: "items can be written, read, queried and scanned, also in batches and transactions",
             ..Kind::PLAIN
         },
         settings::POLICY,
         settings::INSIGHTS,
     ],
     operations: &[
-        Operation::new("CreateTable", Does::Create, TABLE_KIND, DESCRIPTION),
-        Operation::new("DescribeTable", Does::Answer(settings::describe_table), TABLE_KIND, ""),
-        Operation::new("UpdateTable", Does::Change, TABLE_KIND, DESCRIPTION),
-        Operation::new("DeleteTable", Does::Delete, TABLE_KIND, DESCRIPTION).prepared(check_unprotected),
+        tables::extend(&tables::CREATE, tables::create).rewritten(tables::resolve_key),
+        Operation::new("DescribeTable", Does::Answer(description::describe_table), TABLE_KIND, ""),
+        tables::extend(&tables::UPDATE, tables::update).rewritten(tables::resolve_key),
+        tables::extend(&tables::DELETE, tables::delete),
         Operation::new("ListTables", Does::List, TABLE_KIND, r#"{ "TableNames": ["{TableName}"] }"#),
         Operation::new("DescribeContinuousBackups", Does::Answer(settings::describe_backups), TABLE_KIND, ""),
-        Operation::new("UpdateContinuousBackups", Does::Change, TABLE_KIND, BACKUPS),
+        tables::extend(&tables::UPDATE_BACKUPS, tables::update_backups),
         Operation::new(
             "DescribeTimeToLive",
             Does::Get,
             TABLE_KIND,
             r#"{ "TimeToLiveDescription": "{TimeToLiveDescription}" }"#,
         ),
-        Operation::new(
-            "UpdateTimeToLive",
-            Does::Change,
-            TABLE_KIND,
-            r#"{ "TimeToLiveSpecification": "{TimeToLiveSpecification}" }"#,
-        ),
-        Operation::new("PutItem", Does::Decide(items::put), ITEM, "{}").prepared(validation::check),
-        Operation::new("GetItem", Does::Answer(items::get), ITEM, "{}").prepared(validation::check),
-        Operation::new("DeleteItem", Does::Decide(items::delete), ITEM, "{}").prepared(validation::check),
+        tables::extend(&tables::UPDATE_TTL, tables::update_ttl),
+        Operation::new("PutItem", Does::Decide(items::put), ITEM, "{}").prepared(adoption::check_released),
+        Operation::new("GetItem", Does::Answer(items::get), ITEM, "{}").prepared(adoption::check_released),
+        Operation::new("DeleteItem", Does::Decide(items::delete), ITEM, "{}").prepared(adoption::check_released),
+        Operation::new("Query", ENGINE_READS, ITEM, ""),
+        Operation::new("Scan", ENGINE_READS, ITEM, ""),
+        Operation::new("BatchGetItem", ENGINE_READS, ITEM, ""),
+        Operation::new("TransactGetItems", ENGINE_READS, ITEM, ""),
+        after_upgrade("UpdateItem", ENGINE_WRITES, ITEM),
+        after_upgrade("BatchWriteItem", ENGINE_WRITES, ITEM),
+        after_upgrade("TransactWriteItems", ENGINE_WRITES, ITEM),
+        after_upgrade("ExecuteStatement", ENGINE_WRITES, ITEM),
+        after_upgrade("BatchExecuteStatement", ENGINE_WRITES, ITEM),
+        after_upgrade("ExecuteTransaction", ENGINE_WRITES, ITEM),
+        after_upgrade(commit::OPERATION, Does::Apply(commit::commit_items), TABLE_KIND).internal(),
+        after_upgrade(adoption::OPERATION, Does::Apply(adoption::adopt_table), TABLE_KIND).internal(),
+        after_upgrade(upkeep::OPERATION, Does::Apply(upkeep::step), TABLE_KIND).internal(),
+        after_upgrade("EnableKinesisStreamingDestination", Does::Decide(destinations::enable), TABLE_KIND),
+        after_upgrade("UpdateKinesisStreamingDestination", Does::Decide(destinations::update), TABLE_KIND),
+        after_upgrade("DisableKinesisStreamingDestination", Does::Decide(destinations::disable), TABLE_KIND),
+        Operation::new("DescribeKinesisStreamingDestination", Does::Answer(destinations::describe), TABLE_KIND, ""),
         Operation::added("PutResourcePolicy", Does::Put, settings::POLICY.name, WHOLE)
             .screened(|_, request| crate::screen_policy(request, "Policy", "ValidationException"))
             .prepared(settings::find_policy)
@@ -112,6 +136,15 @@ pub(super) const TABLE: Table = Table {
     invalid: "ValidationException",
     limit: "LimitExceededException",
 };
+
+/// The controller takes these requests before they reach the state.
+const ENGINE_READS: Does = Does::Answer(|records, _| Err(records.invalid(NO_ENGINE)));
+const ENGINE_WRITES: Does = Does::Decide(|records, _| Err(records.invalid(NO_ENGINE)));
+const NO_ENGINE: &str = "Drydock supports this operation only in a running cluster.";
+
+const fn after_upgrade(name: &'static str, does: Does, kind: &'static str) -> Operation {
+    Operation::added(name, does, kind, "").since(SCHEMA_KEPT_DATA, None)
+}
 
 const DESCRIPTION: &str = r#"{ "TableDescription": "{*}" }"#;
 const BACKUPS: &str = r#"{
@@ -146,8 +179,11 @@ fn described(records: &Records<'_>, members: &mut Members) -> Result<(), AwsErro
     let sealed = json!({ "Status": "ENABLED", "SSEType": "KMS", "KMSMasterKeyArn": key });
     let class = members.get("TableClass").map(|class| json!({ "TableClass": class }));
     let billing = json!({ "BillingMode": members.get("BillingMode") });
-    // The time at which it was made stands for the stream's own.
-    let label = members.get("CreationDateTime").map(ToString::to_string).unwrap_or_default();
+    let label = match members.get(tables::STREAM_LABEL) {
+        Some(Value::String(label)) => label.clone(),
+        // Earlier releases label the stream with the table's time of creation.
+        _ => members.get("CreationDateTime").map(ToString::to_string).unwrap_or_default(),
+    };
     let stream = records.filling(&[members]).text("{TableArn}/stream/") + &label;
     for (name, value) in [
         ("TimeToLiveDescription", lives),

@@ -2,7 +2,8 @@
 //! layers never enter the state: the controllers keep them, and learn from [`blobs`] which bytes are in use.
 
 pub mod blobs;
-mod dynamodb;
+pub mod dynamodb;
+mod dynamodb_streams;
 mod ecr;
 mod resource_types;
 mod s3;
@@ -14,15 +15,32 @@ pub mod proto {
 
 use drydock_kit::table::Members;
 use drydock_kit::table::rows::text;
-use drydock_kit::{AwsError, DocumentKind, SCHEMA_CALLS, Service, Timer, refused};
-use proto::state::{BucketNotification, BucketNotifier, NotificationBacklog, NotificationChannel};
+use drydock_kit::{AwsError, DocumentKind, SCHEMA_KEPT_DATA, Service, Timer, refused};
+use proto::state::{
+    BucketNotification, BucketNotifier, NotificationBacklog, NotificationChannel, TableContents, TableItem,
+    TableStream, TableToken, TableUpkeep, TableUsage,
+};
 pub use s3::port as buckets;
 
 /// S3, ECR and DynamoDB.
 pub static SERVICE: Service = Service {
-    tables: &[&ecr::TABLE, &dynamodb::TABLE, &s3::TABLE],
-    timers: &[Timer::of::<NotificationChannel>(), ecr::images::EXPIRY, s3::expiry::TIMER],
+    tables: &[&ecr::TABLE, &dynamodb::TABLE, &dynamodb_streams::TABLE, &s3::TABLE],
+    internal: &[(dynamodb::commit::ATTEMPT, dynamodb::commit::attempt)],
+    timers: &[
+        Timer::of::<TableStream>(),
+        Timer::of::<TableUpkeep>(),
+        dynamodb::adoption::TIMER,
+        Timer::of::<NotificationChannel>(),
+        ecr::images::EXPIRY,
+        s3::expiry::TIMER,
+    ],
     kinds: &[
+        DocumentKind::of::<TableContents>(),
+        DocumentKind::of::<TableItem>(),
+        DocumentKind::of::<TableStream>(),
+        DocumentKind::of::<TableToken>(),
+        DocumentKind::of::<TableUpkeep>(),
+        DocumentKind::of::<TableUsage>(),
         DocumentKind::of::<BucketNotifier>(),
         DocumentKind::of::<NotificationChannel>(),
         DocumentKind::of::<NotificationBacklog>(),
@@ -30,6 +48,8 @@ pub static SERVICE: Service = Service {
     ],
     activatable: &[s3::notifications::ACTIVATABLE],
     restrictions: &[
+        &dynamodb::restrictions::DEFINITION,
+        &dynamodb::restrictions::UPDATE,
         &s3::buckets::LOCATION,
         &s3::grants::RESTRICTION,
         &s3::notifications::RESTRICTION,
@@ -62,7 +82,7 @@ pub static SERVICE: Service = Service {
     ],
     integration: Some(&blobs::Stored),
     resource_types: &[resource_types::TYPES, dynamodb::TYPES, ecr::TYPES],
-    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
+    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)
 };
 
 /// Refuses a field that isn't a policy, with the service's own exception.

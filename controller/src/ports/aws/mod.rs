@@ -273,7 +273,12 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     let document = translated.map_err(|error| Failure::internal(error.to_string()))?;
     let answer = encoded(core, protocol, service.model(), &operation.name, document, id);
     let answer = answer.map_err(|error| service.words(Failure::internal(error.to_string())))?;
-    Ok(rendered(core, answer, protocol))
+    let checksum = (service.signing == "dynamodb").then(|| crc32fast::hash(&answer.body));
+    let mut response = rendered(core, answer, protocol);
+    if let Some(checksum) = checksum {
+        response.headers_mut().insert("x-amz-crc32", HeaderValue::from(checksum));
+    }
+    Ok(response)
 }
 
 /// Encodes a response. A stored value that doesn't fit AWS's model is left out and reported, so that it doesn't break a whole list.

@@ -1,4 +1,4 @@
-//! S3, ECR and DynamoDB. The protocols that stream objects and layers are in `ports::aws`.
+//! S3 and ECR. The protocols that stream objects and layers are in `ports::aws`.
 
 pub(crate) mod buckets;
 pub(crate) mod images;
@@ -17,7 +17,7 @@ pub(super) struct Storage;
 #[tonic::async_trait]
 impl Hooks for Storage {
     fn packages(&self) -> &'static [&'static str] {
-        &["ecr", "dynamodb"]
+        &["ecr"]
     }
 
     async fn serve_read(
@@ -27,8 +27,6 @@ impl Hooks for Storage {
         _: &Caller,
     ) -> Result<Option<Response>, ApiError> {
         match request.name() {
-            // A lock must never be read from an old state, even while there is no leader.
-            ("dynamodb", "GetItem") => host.read_strong().await.map(|_| None),
             // This tells a gRPC client where the registry is. The AWS port replaces the response with a login.
             ("ecr", "GetAuthorizationToken") => {
                 table_response(request, &json!({ "authorizationData": [{ "proxyEndpoint": host.aws_url() }] }))

@@ -1,4 +1,4 @@
-//! The items of DynamoDB's tables, one at a time and by their keys: what a lock needs.
+//! The items of DynamoDB's tables, as releases up to 0.3 store them. Only their entries and unfinished upgrades use this code.
 
 use drydock_kit::table::changes::{RESOURCE_BYTES_MAX, RESOURCES_MAX};
 use drydock_kit::table::rows::{items, set, text, typed};

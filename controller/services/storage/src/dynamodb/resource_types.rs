@@ -5,11 +5,17 @@ use std::cell::RefCell;
 use drydock_kit::SCHEMA_KEPT_DATA;
 use drydock_kit::resources::{ResourceType, Run, Step, Stop, entries, items, text};
 use drydock_kit::table::rows::set;
+use serde::Deserialize as _;
 use serde_json::{Value, json};
+
+use super::definition::{Definition, Index};
 
 const SETTINGS: &str =
     "BillingMode DeletionProtectionEnabled OnDemandThroughput ProvisionedThroughput TableClass WarmThroughput";
 const INDEXES: &str = "GlobalSecondaryIndexes";
+const RECOVERY: &str = "PointInTimeRecoverySpecification";
+const TTL: &str = "TimeToLiveSpecification";
+const DESTINATION: &str = "KinesisStreamSpecification";
 
 pub(crate) const TYPES: &[ResourceType] = &[
     as_table(ResourceType::new("AWS::DynamoDB::Table", put_table, delete_table)),
@@ -17,10 +23,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
 ];
 
 const fn as_table(resource_type: ResourceType) -> ResourceType {
-    resource_type
-        .named("TableName", 255)
-        .replaced_by("KeySchema LocalSecondaryIndexes")
-        .note("Drydock's tables support only GetItem, PutItem and DeleteItem.")
+    resource_type.named("TableName", 255).replaced_by("KeySchema LocalSecondaryIndexes")
 }
 
 fn delete_table(run: &Run<'_>) -> Step {
@@ -36,30 +39,29 @@ fn put_table(run: &Run<'_>) -> Step {
     } else if run.changed(SETTINGS) {
         run.call("dynamodb:UpdateTable", run.changes(SETTINGS, table.clone()))?;
     }
-    update_features(run)?;
+    // A rollback follows an update that has made only some of its changes, and DynamoDB refuses to undo a change that wasn't made.
+    let current = Definition::find(run.query.state, run.query.scope, run.name).ok_or_else(Stop::missing)?;
+    update_features(run, &current)?;
     let description = run.read("dynamodb:DescribeTable", &table, "/Table")?;
     for (attribute, field) in [("Arn", "TableArn"), ("StreamArn", "LatestStreamArn"), ("TableId", "TableId")] {
         if let Some(value) = description.get(field) {
             run.set(attribute, value.clone());
         }
     }
-    for (property, operation) in [
-        ("PointInTimeRecoverySpecification", "UpdateContinuousBackups"),
-        ("TimeToLiveSpecification", "UpdateTimeToLive"),
-    ] {
-        if run.changed(property) && run.has(property) {
-            run.call(&format!("dynamodb:{operation}"), run.request(property, table.clone()))?;
-        }
+    if run.changed(RECOVERY) && run.has(RECOVERY) {
+        run.call("dynamodb:UpdateContinuousBackups", run.request(RECOVERY, table))?;
     }
+    update_ttl(run, &current)?;
     // Earlier releases ignore these properties, and such a template must keep working during an upgrade.
     if run.query.state.schema() >= SCHEMA_KEPT_DATA {
         update_policy_and_insights(run)?;
+        update_destination(run, &current)?;
     }
     run.retag_as_usual("dynamodb", &json!({ "ResourceArn": run.attribute("Arn") }))
 }
 
 /// Brings the stream, the encryption and the global indexes up to date.
-fn update_features(run: &Run<'_>) -> Step {
+fn update_features(run: &Run<'_>, current: &Definition) -> Step {
     let update = |field: &str, value: Value| {
         run.call(
             "dynamodb:UpdateTable",
@@ -67,8 +69,14 @@ fn update_features(run: &Run<'_>) -> Step {
         )
     };
     if run.changed("StreamSpecification") {
-        let view = &run.get("StreamSpecification")["StreamViewType"];
-        update("StreamSpecification", json!({ "StreamEnabled": !view.is_null(), "StreamViewType": view }))?;
+        let old_view = current.latest_stream_arn.as_ref().map(|_| crate::dynamodb_streams::view_type(current));
+        let view = run.get("StreamSpecification")["StreamViewType"].as_str();
+        if view != old_view && old_view.is_some() {
+            update("StreamSpecification", json!({ "StreamEnabled": false }))?;
+        }
+        if view != old_view && view.is_some() {
+            update("StreamSpecification", json!({ "StreamEnabled": true, "StreamViewType": view }))?;
+        }
     }
     if run.changed("SSESpecification") {
         let encryption = run.get("SSESpecification");
@@ -78,11 +86,48 @@ fn update_features(run: &Run<'_>) -> Step {
         )?;
     }
     if run.updated(INDEXES) {
-        // An index has no data here, so a changed index can be replaced.
-        let changed = run.removed(INDEXES).into_iter().chain(run.added(INDEXES));
-        let deletions = changed.map(|index| json!({ "Delete": { "IndexName": index["IndexName"] } }));
-        let creations = run.added(INDEXES).into_iter().map(|index| json!({ "Create": index }));
-        update(super::UPDATES, deletions.chain(creations).collect())?;
+        let updates = index_updates(run, &current.layout.global_secondary_indexes);
+        if !updates.is_empty() {
+            update(super::UPDATES, updates.into())?;
+        }
+    }
+    Ok(())
+}
+
+/// An index whose key or projection has changed is replaced.
+fn index_updates(run: &Run<'_>, current: &[Index]) -> Vec<Value> {
+    let existing = |index: &Value| Index::deserialize(index).ok().filter(|index| current.contains(index));
+    let kept: Vec<Index> = items(run.get(INDEXES)).iter().filter_map(existing).collect();
+    let removed = run.removed(INDEXES).into_iter().filter_map(existing).filter(|index| !kept.contains(index));
+    let deletions = removed.map(|index| json!({ "Delete": { "IndexName": index.index_name } }));
+    let changes = run.added(INDEXES).into_iter().map(|index| {
+        let verb = if existing(index).is_some() { "Update" } else { "Create" };
+        json!({ verb: index })
+    });
+    deletions.chain(changes).collect()
+}
+
+fn update_ttl(run: &Run<'_>, current: &Definition) -> Step {
+    let old = current.expiry_attribute();
+    let new = run.get(TTL)["AttributeName"].as_str().filter(|_| run.get(TTL)["Enabled"] == true);
+    if run.changed(TTL) && old != new {
+        let setting = json!({ "Enabled": new.is_some(), "AttributeName": new.or(old) });
+        run.call("dynamodb:UpdateTimeToLive", json!({ "TableName": run.name, TTL: setting }))?;
+    }
+    Ok(())
+}
+
+fn update_destination(run: &Run<'_>, current: &Definition) -> Step {
+    let old = current.destination().unwrap_or(&Value::Null);
+    let new = run.get(DESTINATION);
+    let differs = ["StreamArn", super::destinations::PRECISION].into_iter().any(|field| old[field] != new[field]);
+    for (verb, destination) in [("Disable", old), ("Enable", new)] {
+        if run.changed(DESTINATION) && differs && !destination.is_null() {
+            let request = json!({
+                "TableName": run.name, "StreamArn": destination["StreamArn"], "EnableKinesisStreamingConfiguration": destination,
+            });
+            run.call(&format!("dynamodb:{verb}KinesisStreamingDestination"), request)?;
+        }
     }
     Ok(())
 }
@@ -112,7 +157,25 @@ fn in_region(properties: &Value, region: &str) -> Option<Value> {
     for (name, value) in entries(replica) {
         table.entry(name).or_insert_with(|| value.clone());
     }
-    Some(table.into())
+    let mut table = Value::Object(table);
+    add_throughput(&mut table, replica);
+    for index in table.get_mut(INDEXES).and_then(Value::as_array_mut).into_iter().flatten() {
+        let regional = items(&replica[INDEXES]).iter().find(|other| other["IndexName"] == index["IndexName"]);
+        add_throughput(index, regional.unwrap_or(replica));
+    }
+    Some(table)
+}
+
+/// A provisioned global table or index has the least capacity that its scaling allows.
+fn add_throughput(table_or_index: &mut Value, replica: &Value) {
+    let reads = &replica["ReadProvisionedThroughputSettings"];
+    let reads = reads.get("ReadCapacityUnits").unwrap_or(&reads["ReadCapacityAutoScalingSettings"]["MinCapacity"]);
+    let writes =
+        &table_or_index["WriteProvisionedThroughputSettings"]["WriteCapacityAutoScalingSettings"]["MinCapacity"];
+    if !reads.is_null() && !writes.is_null() {
+        let throughput = json!({ "ReadCapacityUnits": reads, "WriteCapacityUnits": writes });
+        table_or_index["ProvisionedThroughput"] = throughput;
+    }
 }
 
 fn put_global_table(run: &Run<'_>) -> Step {

@@ -1,15 +1,13 @@
-//! The settings of tables that are only recorded: resource policies, Contributor Insights, warm throughput and backups.
+//! The settings of tables that are only recorded: resource policies, Contributor Insights and backups.
 
 use drydock_kit::AwsError;
-use drydock_kit::table::template::{at, text};
+use drydock_kit::table::template::{at, seconds, text};
 use drydock_kit::table::{Answered, Kind, Members, Records};
 use serde_json::{Value, json};
 
 use super::{BACKUPS, TABLE_KIND};
 
-/// AWS's defaults.
-const WARM_READS_PER_SECOND: u32 = 12_000;
-const WARM_WRITES_PER_SECOND: u32 = 4_000;
+/// AWS's default.
 const RECOVERY_DAYS: u32 = 35;
 
 pub(super) const POLICY: Kind = Kind {
@@ -55,24 +53,6 @@ pub(super) fn describe_insights(records: &Records<'_>, request: &Members) -> Ans
     Ok(setting)
 }
 
-pub(super) fn describe_table(records: &Records<'_>, request: &Members) -> Answered {
-    let mut table = records.named(records.kind(TABLE_KIND), request)?.1.members;
-    add_warm_throughput(&mut table);
-    if let Some(Value::Array(indexes)) = table.get_mut("GlobalSecondaryIndexes") {
-        indexes.iter_mut().filter_map(Value::as_object_mut).for_each(add_warm_throughput);
-    }
-    Ok(Members::from_iter([("Table".to_owned(), table.into())]))
-}
-
-/// Version 6 of Terraform's provider waits for this status after it has created any table.
-fn add_warm_throughput(table_or_index: &mut Members) {
-    if let Value::Object(throughput) = table_or_index.entry("WarmThroughput").or_insert(json!({})) {
-        throughput.entry("ReadUnitsPerSecond").or_insert(json!(WARM_READS_PER_SECOND));
-        throughput.entry("WriteUnitsPerSecond").or_insert(json!(WARM_WRITES_PER_SECOND));
-        throughput.insert("Status".to_owned(), json!("ACTIVE"));
-    }
-}
-
 pub(super) fn describe_backups(records: &Records<'_>, request: &Members) -> Answered {
     let mut table = records.named(records.kind(TABLE_KIND), request)?.1.members;
     let days = at(&table, "PointInTimeRecoverySpecification.RecoveryPeriodInDays").cloned();
@@ -80,6 +60,10 @@ pub(super) fn describe_backups(records: &Records<'_>, request: &Members) -> Answ
         && text(recovery, "PointInTimeRecoveryStatus") == "ENABLED"
     {
         recovery.insert("RecoveryPeriodInDays".to_owned(), days.unwrap_or(json!(RECOVERY_DAYS)));
+        // No backup is taken, so the period contains only the present.
+        for field in ["EarliestRestorableDateTime", "LatestRestorableDateTime"] {
+            recovery.insert(field.to_owned(), json!(seconds(records.now)));
+        }
     }
     Ok(records.filling(&[&table]).members(BACKUPS))
 }

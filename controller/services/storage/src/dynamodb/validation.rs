@@ -59,7 +59,7 @@ fn check_set(kind: &str, items: &[&str]) -> Result<(), String> {
 }
 
 /// A number in a form that is the same for all of its spellings.
-fn number(text: &str) -> Result<String, String> {
+pub(super) fn number(text: &str) -> Result<String, String> {
     let malformed = || format!("The parameter cannot be converted to a numeric value: {text}");
     let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
     let exponent: i32 = exponent.parse().map_err(|_| malformed())?;

@@ -1,0 +1,71 @@
+//! Takes over a table that an earlier release has stored: its items move into the [`store`], and its stream begins.
+
+use drydock_kit::proto::state::RecordedResource;
+use drydock_kit::table::rows::text;
+use drydock_kit::table::{self, Answered, Members, Records};
+use drydock_kit::{Apply, AwsError, Millis, Next, SCHEMA_KEPT_DATA, Scope, State, Timer, refused};
+use serde_json::{Value, json};
+
+use super::definition::{Definition, TABLES};
+use super::{store, validation};
+use crate::dynamodb_streams;
+
+/// The internal operation, which takes a `TableName`.
+pub const OPERATION: &str = "AdoptTable";
+/// How often a table with a stream looks whether the upgrade has ended.
+const UPGRADE_POLL_MS: Millis = 10_000;
+
+/// A table is adopted by the first request for its items. The readers of a stream can't wait for that request.
+pub(crate) const TIMER: Timer = table::timer(TABLES, |row, query| {
+    let Some(table) = Definition::find(query.state, query.scope, &row.key.name) else { return Next::Idle };
+    if !dynamodb_streams::is_missing(query.state, query.scope, &table) {
+        Next::Idle
+    } else if query.state.schema() < SCHEMA_KEPT_DATA {
+        Next::At(query.now + UPGRADE_POLL_MS)
+    } else {
+        Next::call("dynamodb", OPERATION, json!({ "TableName": table.table_name }))
+    }
+});
+
+fn prefix(table: &Definition) -> String {
+    format!("dynamodb/item/{}\0", table.table_name)
+}
+
+/// Whether a table must be adopted before its items are used.
+#[must_use]
+pub fn is_needed(state: &State, scope: &Scope, table: &Definition) -> bool {
+    let has_old_items = state.documents_from::<RecordedResource>(scope, &prefix(table), "").next().is_some();
+    has_old_items || dynamodb_streams::is_missing(state, scope, table)
+}
+
+pub(super) fn adopt_table(apply: &mut Apply<'_>, request: &Members) -> Answered {
+    if let Some(table) = Definition::find(apply.state, apply.scope, text(request, "TableName")) {
+        adopt(apply, &table);
+    }
+    Ok(Members::new())
+}
+
+/// The items get no time of expiry, because TTL had no effect when they were written, and an upgrade must delete nothing.
+pub(super) fn adopt(apply: &mut Apply<'_>, table: &Definition) {
+    for name in apply.state.names_of::<RecordedResource>(apply.scope, &prefix(table), |_| true) {
+        let row = apply.state.document::<RecordedResource>(apply.scope, &name);
+        if let Some(mut fields) = row.and_then(|row| serde_json::from_str::<Members>(&row.json).ok()) {
+            let attributes = fields.remove("Item").unwrap_or(Value::Null);
+            let key = table.layout.key_of(&attributes).unwrap_or_else(|| text(&fields, "Key").to_owned());
+            store::replace(apply, &table.table_id, &key, Some(&mut store::Encoded::new(attributes).into_document()));
+        }
+        apply.remove_document::<RecordedResource>(apply.scope, &name);
+    }
+    dynamodb_streams::open(apply, table);
+}
+
+/// Checks a request for the released code. The request may have been decided just before the upgrade ended, and that code wouldn't see
+/// the items in the store. Clients repeat a throttled request.
+pub(super) fn check_released(records: &Records<'_>, request: &mut Members) -> Result<(), AwsError> {
+    validation::check(records, request)?;
+    let table = Definition::find(records.state, records.scope, text(request, "TableName"));
+    if table.is_some_and(|table| store::contents(records.state, records.scope, &table.table_id).version > 0) {
+        return Err(refused("ThrottlingException", "The table was upgraded during the request. Retry."));
+    }
+    Ok(())
+}

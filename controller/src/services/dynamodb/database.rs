@@ -1,0 +1,252 @@
+//! A dynoxide database in memory. This is the only file that knows that library.
+
+use drydock_kit::{AwsError, ExceptionName, refused};
+use drydock_storage::dynamodb::definition::{Index, KeyElement, Layout};
+use dynoxide::storage::{CreateTableMetadata, Storage, compute_hash_prefix};
+use dynoxide::{AttributeValue, DynoxideError, ImportOptions, Item, actions};
+use futures_util::FutureExt as _;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::json;
+
+pub(super) type Result<T> = dynoxide::Result<T>;
+
+/// AWS's quotas for the values of a partition key and a sort key.
+const PARTITION_KEY_BYTES_MAX: usize = 2_048;
+const SORT_KEY_BYTES_MAX: usize = 1_024;
+
+pub(super) struct Database(Storage);
+
+/// An item that a request has written or deleted. The key and the item are JSON.
+pub(super) struct Effect {
+    pub(super) table: String,
+    pub(super) key: String,
+    pub(super) item: Option<String>,
+}
+
+pub(super) fn fault(message: &str) -> DynoxideError {
+    DynoxideError::InternalServerError(message.to_owned())
+}
+
+/// The library's functions are asynchronous only for its backend in browsers.
+fn finish<T>(call: impl Future<Output = Result<T>>) -> Result<T> {
+    call.now_or_never().unwrap_or_else(|| Err(fault("the engine is waiting for something")))
+}
+
+/// The library validates while it parses, and marks AWS's messages with a prefix.
+pub(super) fn parse<T: DeserializeOwned>(json: &str) -> Result<T> {
+    serde_json::from_str(json).map_err(|error| parse_failure(&error))
+}
+
+fn parse_failure(error: &serde_json::Error) -> DynoxideError {
+    let text = error.to_string();
+    let text = text.trim_end_matches(&format!(" at line {} column {}", error.line(), error.column()));
+    match text.split_once(':') {
+        Some(("VALIDATION_REQUEST", message)) => DynoxideError::EnvelopedValidation(message.to_owned()),
+        Some(("VALIDATION" | "VALIDATION_AS_READ", message)) => DynoxideError::ValidationException(message.to_owned()),
+        Some(("SERIALIZATION" | "SERIALIZATION_AS_READ", message)) => {
+            DynoxideError::SerializationException(message.to_owned())
+        }
+        _ if text.starts_with("empty AttributeValue") => DynoxideError::ValidationException(
+            "Supplied AttributeValue is empty, must contain exactly one of the supported datatypes".to_owned(),
+        ),
+        _ => DynoxideError::ValidationException(text.to_owned()),
+    }
+}
+
+fn render<T: Serialize>(value: &T) -> Result<String> {
+    serde_json::to_string(value).map_err(|error| fault(&error.to_string()))
+}
+
+pub(super) fn aws_error(error: DynoxideError) -> AwsError {
+    let message = error.to_string();
+    if error.status_code() >= 500 {
+        return AwsError::new(ExceptionName::Server, format!("DynamoDB's engine has failed: {message}"));
+    }
+    let qualified = error.error_type();
+    let refusal = refused(qualified.rsplit_once('#').map_or(qualified, |(_, name)| name), &message);
+    // AWS capitalizes the field with the message in these two responses.
+    match error {
+        DynoxideError::ConditionalCheckFailedException(_, Some(item))
+        | DynoxideError::StatementConditionalCheckFailed(_, item) => {
+            refusal.with("Item", json!(item)).with("Message", message)
+        }
+        DynoxideError::TransactionCanceledException(_, reasons) => {
+            refusal.with("CancellationReasons", json!(reasons)).with("Message", message)
+        }
+        _ => refusal,
+    }
+}
+
+fn key_value<'a>(layout: &Layout, item: &'a Item, key_type: &str) -> Option<&'a AttributeValue> {
+    item.get(&layout.key_schema.iter().find(|element| element.key_type == key_type)?.attribute_name)
+}
+
+/// The partition key and the sort key as the library stores them. An absent sort key is empty.
+fn row_key(layout: &Layout, item: &Item) -> [String; 2] {
+    ["HASH", "RANGE"]
+        .map(|kind| key_value(layout, item, kind).and_then(AttributeValue::to_key_string).unwrap_or_default())
+}
+
+fn fits(layout: &Layout, index: &Index, item: &Item) -> bool {
+    index.key_schema.iter().all(|KeyElement { attribute_name, key_type }| {
+        let bytes_max = if key_type == "HASH" { PARTITION_KEY_BYTES_MAX } else { SORT_KEY_BYTES_MAX };
+        item.get(attribute_name).is_some_and(|value| {
+            layout.type_of(attribute_name) == Some(value.type_name()) && (1..=bytes_max).contains(&value.size())
+        })
+    })
+}
+
+fn render_indexes(indexes: &[Index]) -> Result<Option<String>> {
+    (!indexes.is_empty()).then(|| render(&indexes)).transpose()
+}
+
+impl Database {
+    pub(super) fn new() -> Result<Self> {
+        Storage::memory().map(Self)
+    }
+
+    /// The library's own CreateTable would refuse tables that earlier releases have accepted.
+    pub(super) fn create_table(&self, table: &str, layout: &Layout) -> Result<()> {
+        self.0.insert_table_metadata(&CreateTableMetadata {
+            table_name: table,
+            key_schema: &render(&layout.key_schema)?,
+            attribute_definitions: &render(&layout.attribute_definitions)?,
+            gsi_definitions: render_indexes(&layout.global_secondary_indexes)?.as_deref(),
+            lsi_definitions: render_indexes(&layout.local_secondary_indexes)?.as_deref(),
+            ..CreateTableMetadata::default()
+        })?;
+        self.0.create_data_table(table)?;
+        for index in &layout.global_secondary_indexes {
+            self.0.create_gsi_table(table, &index.index_name)?;
+        }
+        for index in &layout.local_secondary_indexes {
+            self.0.create_lsi_table(table, &index.index_name)?;
+        }
+        // The library's stream tells which items a request has changed.
+        self.0.enable_stream(table, "NEW_IMAGE", table)
+    }
+
+    /// Without this index, each page of a scan would sort the whole table.
+    pub(super) fn prepare_for_scans(&self, table: &str) -> Result<()> {
+        Ok(self.0.conn().execute_batch(&format!("CREATE INDEX {table}_scans ON {table} (hash_prefix, pk, sk)"))?)
+    }
+
+    pub(super) fn drop_table(&self, table: &str, layout: &Layout) -> Result<()> {
+        for index in &layout.global_secondary_indexes {
+            self.0.drop_gsi_table(table, &index.index_name)?;
+        }
+        for index in &layout.local_secondary_indexes {
+            self.0.drop_lsi_table(table, &index.index_name)?;
+        }
+        self.0.drop_data_table(table)?;
+        self.0.delete_table_metadata(table).map(drop)
+    }
+
+    fn import(&self, table: &str, items: Vec<Item>) -> Result<()> {
+        finish(actions::import_items::execute(&self.0, table, items, &ImportOptions::default())).map(drop)
+    }
+
+    /// Adds or replaces stored items, which are JSON.
+    pub(super) fn load(&self, table: &str, layout: &Layout, items: &[String]) -> Result<()> {
+        let parsed: Result<Vec<Item>> = items.iter().map(|json| parse(json)).collect();
+        if items.is_empty() || parsed.and_then(|items| self.import(table, items)).is_ok() {
+            return Ok(());
+        }
+        items.iter().try_for_each(|json| self.load_leniently(table, layout, json))
+    }
+
+    /// An item can be older than an index whose key it violates. As on AWS, only that index lacks the item.
+    fn load_leniently(&self, table: &str, layout: &Layout, json: &str) -> Result<()> {
+        let Ok(item) = parse::<Item>(json) else {
+            tracing::warn!("An item of an earlier release has a value that DynamoDB doesn't allow, and is left out.");
+            return Ok(());
+        };
+        self.remove(table, layout, json)?;
+        let attributes = render(&layout.attribute_definitions)?;
+        let mut indexes = layout.global_secondary_indexes.clone();
+        indexes.retain(|index| fits(layout, index, &item));
+        self.0.update_table_metadata(table, &attributes, render_indexes(&indexes)?.as_deref())?;
+        let imported = self.import(table, vec![item.clone()]);
+        self.0.update_table_metadata(
+            table,
+            &attributes,
+            render_indexes(&layout.global_secondary_indexes)?.as_deref(),
+        )?;
+        // Earlier releases checked neither the keys of local indexes nor the length of a sort key.
+        if imported.is_err()
+            && let Some(hash) = key_value(layout, &item, "HASH").map(compute_hash_prefix)
+        {
+            let [partition, sort] = row_key(layout, &item);
+            self.0.put_item_with_hash(table, &partition, &sort, json, dynoxide::types::item_size(&item), &hash)?;
+        }
+        Ok(())
+    }
+
+    /// Removes the item whose key is in this JSON.
+    pub(super) fn remove(&self, table: &str, layout: &Layout, json: &str) -> Result<()> {
+        // An item that can't be parsed was never loaded.
+        let Ok(item) = parse::<Item>(json) else { return Ok(()) };
+        let [partition, sort] = row_key(layout, &item);
+        for index in &layout.global_secondary_indexes {
+            self.0.delete_gsi_item(table, &index.index_name, &partition, &sort)?;
+        }
+        for index in &layout.local_secondary_indexes {
+            self.0.delete_lsi_item(table, &index.index_name, &partition, &sort)?;
+        }
+        let mut deletion = self.0.conn().prepare_cached(&format!("DELETE FROM {table} WHERE pk = ?1 AND sk = ?2"))?;
+        deletion.execute([&partition, &sort])?;
+        Ok(())
+    }
+
+    /// The changes since the last call, in their order.
+    pub(super) fn take_effects(&self) -> Result<Vec<Effect>> {
+        let connection = self.0.conn();
+        let mut selection =
+            connection.prepare_cached("SELECT table_name, keys_json, new_image FROM _stream_records ORDER BY id")?;
+        let rows =
+            selection.query_map([], |row| Ok(Effect { table: row.get(0)?, key: row.get(1)?, item: row.get(2)? }))?;
+        let effects = rows.collect::<std::result::Result<Vec<_>, _>>()?;
+        if !effects.is_empty() {
+            connection.prepare_cached("DELETE FROM _stream_records")?.execute([])?;
+        }
+        Ok(effects)
+    }
+
+    /// Runs a request, and returns the JSON of its response.
+    pub(super) fn execute(&self, operation: &str, body: &str) -> Result<String> {
+        self.dispatch(operation, body).map_err(|error| match (operation, error) {
+            ("PutItem" | "UpdateItem" | "DeleteItem", DynoxideError::EnvelopedValidation(message)) => {
+                DynoxideError::ValidationException(format!("1 validation error detected: {message}"))
+            }
+            ("ExecuteTransaction", error) if error.to_string().contains("EXISTS can only be used") => {
+                let text =
+                    "Drydock doesn't support EXISTS in ExecuteTransaction. Use a ConditionCheck in TransactWriteItems.";
+                DynoxideError::ValidationException(text.to_owned())
+            }
+            (_, error) => error,
+        })
+    }
+
+    fn dispatch(&self, operation: &str, body: &str) -> Result<String> {
+        let storage = &self.0;
+        match operation {
+            "PutItem" => render(&finish(actions::put_item::execute(storage, parse(body)?))?),
+            "GetItem" => render(&finish(actions::get_item::execute(storage, parse(body)?))?),
+            "UpdateItem" => render(&finish(actions::update_item::execute(storage, parse(body)?))?),
+            "DeleteItem" => render(&finish(actions::delete_item::execute(storage, parse(body)?))?),
+            "Query" => render(&finish(actions::query::execute(storage, parse(body)?))?),
+            "Scan" => render(&finish(actions::scan::execute(storage, parse(body)?))?),
+            "BatchGetItem" => render(&finish(actions::batch_get_item::execute(storage, parse(body)?))?),
+            "BatchWriteItem" => render(&finish(actions::batch_write_item::execute(storage, parse(body)?))?),
+            "TransactGetItems" => render(&finish(actions::transact_get_items::execute(storage, parse(body)?))?),
+            "TransactWriteItems" => render(&finish(actions::transact_write_items::execute(storage, parse(body)?))?),
+            "ExecuteStatement" => render(&finish(actions::execute_statement::execute(storage, parse(body)?))?),
+            "BatchExecuteStatement" => {
+                render(&finish(actions::batch_execute_statement::execute(storage, parse(body)?))?)
+            }
+            "ExecuteTransaction" => render(&finish(actions::execute_transaction::execute(storage, parse(body)?))?),
+            _ => Err(fault("the engine has no such operation")),
+        }
+    }
+}

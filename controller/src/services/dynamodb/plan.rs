@@ -1,0 +1,162 @@
+//! A request about items, with its tables and keys looked up.
+//!
+//! The engine knows each table by an alias. It has no regions and no ARNs, and SQLite ignores the case of names and reserves some.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use drydock_kit::{AwsError, Scope, State, hex, refused};
+use drydock_storage::dynamodb::commit::{Commit, TableCommit};
+use drydock_storage::dynamodb::definition::{Definition, Index, Layout};
+use drydock_storage::dynamodb::{access, store};
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+
+use super::locks::Mode;
+
+/// The keys and tables that are looked up for a request. AWS allows 100, and the engine refuses more in AWS's words.
+const LOOKUPS_MAX: usize = 1_000;
+
+pub(super) struct Plan {
+    pub(super) operation: String,
+    pub(super) scope: Scope,
+    /// The request's JSON, with aliases.
+    pub(super) body: String,
+    /// The tables that exist, by alias.
+    pub(super) tables: BTreeMap<String, Target>,
+    /// The alias for each name or ARN in the request.
+    aliases: BTreeMap<String, String>,
+    /// The request names the keys of all items that it uses.
+    pub(super) is_keyed: bool,
+    pub(super) lacks_table: bool,
+    /// A transaction's token, and the digest of its parts.
+    pub(super) token: Option<(String, String)>,
+}
+
+pub(super) struct Target {
+    pub(super) definition: Definition,
+    pub(super) keys: BTreeSet<String>,
+}
+
+fn digest(text: &str) -> String {
+    hex(&Sha256::digest(text)[..12])
+}
+
+/// All controllers use the same alias, because the tokens of PartiQL's pages depend on it.
+pub(super) fn alias(table_id: &str) -> String {
+    format!("t{}", digest(table_id))
+}
+
+/// The engine refuses a malformed name in AWS's words, so such a name is kept.
+fn alias_of_missing(reference: &str) -> String {
+    let is_plain = reference.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_.-".contains(&byte));
+    let is_valid = reference.starts_with("arn:") || (is_plain && (3..=255).contains(&reference.len()));
+    if is_valid { format!("m{}", digest(reference)) } else { reference.replace(['"', '\''], " ") }
+}
+
+impl Plan {
+    pub(super) fn new(state: &State, scope: &Scope, operation: &str, mut request: Value) -> Result<Self, AwsError> {
+        let accesses = access::of(operation, &request);
+        if accesses.iter().map(|access| 1 + access.keys.as_ref().map_or(0, Vec::len)).sum::<usize>() > LOOKUPS_MAX {
+            return Err(refused("ValidationException", format!("Too many items requested for the {operation} call")));
+        }
+        let mut plan = Self {
+            operation: operation.to_owned(),
+            scope: scope.clone(),
+            body: String::new(),
+            tables: BTreeMap::new(),
+            aliases: BTreeMap::new(),
+            is_keyed: accesses.iter().all(|access| access.keys.is_some()),
+            lacks_table: false,
+            token: token_of(&request).filter(|_| !accesses.iter().all(access::Access::is_select)),
+        };
+        for access in accesses {
+            if let Some(target) = plan.look_up(state, access.table) {
+                let keys = access.keys.into_iter().flatten();
+                target.keys.extend(keys.filter_map(|key| target.definition.layout.key_of(key)));
+            }
+        }
+        if request.get("RequestItems").is_some() && !plan.lacks_table && plan.tables.len() < plan.aliases.len() {
+            return Err(refused("ValidationException", "A batch can't name a table both by its name and by its ARN."));
+        }
+        let rename =
+            |reference: &str| plan.aliases.get(reference).cloned().unwrap_or_else(|| alias_of_missing(reference));
+        access::rename_tables(&mut request, &rename);
+        plan.body = request.to_string();
+        Ok(plan)
+    }
+
+    fn look_up(&mut self, state: &State, reference: &str) -> Option<&mut Target> {
+        if !self.aliases.contains_key(reference) {
+            let Some(mut definition) = Definition::find(state, &self.scope, reference) else {
+                self.lacks_table = true;
+                self.aliases.insert(reference.to_owned(), alias_of_missing(reference));
+                return None;
+            };
+            drop_unusable_indexes(&mut definition.layout);
+            let alias = alias(&definition.table_id);
+            self.aliases.insert(reference.to_owned(), alias.clone());
+            self.tables.entry(alias).or_insert(Target { definition, keys: BTreeSet::new() });
+        }
+        self.tables.get_mut(self.aliases.get(reference)?)
+    }
+
+    /// Puts the request's own names back into a response or a message. No item has an alias, because clients never see one.
+    pub(super) fn restore_names(&self, mut text: String) -> String {
+        for (reference, alias) in &self.aliases {
+            if alias != reference && !alias.contains(' ') && text.contains(alias) {
+                let quoted = Value::from(reference.as_str()).to_string();
+                text = text.replace(alias, &quoted[1..quoted.len() - 1]);
+            }
+        }
+        text
+    }
+
+    pub(super) fn locks(&self) -> BTreeMap<String, Mode> {
+        let mut locks = BTreeMap::new();
+        for (alias, target) in &self.tables {
+            locks.insert(alias.clone(), if self.is_keyed { Mode::Shared } else { Mode::Exclusive });
+            locks.extend(target.keys.iter().map(|key| (format!("{alias}/{key}"), Mode::Exclusive)));
+        }
+        locks
+    }
+
+    /// A commit without effects, with the versions of everything that the request can read.
+    pub(super) fn versions(&self, state: &State) -> Commit {
+        let mut commit = Commit::default();
+        for Target { definition, keys } in self.tables.values() {
+            let id = &definition.table_id;
+            let version_of = |key: &str| store::item(state, &self.scope, id, key).map(|item| item.version);
+            let table = TableCommit {
+                id: id.clone(),
+                version: (!self.is_keyed).then(|| store::contents(state, &self.scope, id).version),
+                read: keys.iter().map(|key| (key.clone(), version_of(key))).collect(),
+                writes: Vec::new(),
+            };
+            commit.tables.insert(definition.table_name.clone(), table);
+        }
+        commit
+    }
+}
+
+/// Without `--like-aws`, a table can have an index that AWS refuses. Such an index must not keep the table's items from being used.
+fn drop_unusable_indexes(layout: &mut Layout) {
+    let global = std::mem::take(&mut layout.global_secondary_indexes);
+    let local = std::mem::take(&mut layout.local_secondary_indexes);
+    let mut names = BTreeSet::new();
+    let mut is_usable = |index: &Index| {
+        index.key_schema.iter().any(|element| element.key_type == "HASH")
+            && index.key_schema.iter().all(|element| layout.type_of(&element.attribute_name).is_some())
+            && names.insert(index.index_name.to_ascii_lowercase())
+    };
+    let global: Vec<Index> = global.into_iter().filter(&mut is_usable).collect();
+    let local: Vec<Index> = local.into_iter().filter(&mut is_usable).collect();
+    layout.global_secondary_indexes = global;
+    layout.local_secondary_indexes = local;
+}
+
+fn token_of(request: &Value) -> Option<(String, String)> {
+    let token = request["ClientRequestToken"].as_str()?;
+    let mut parts = request.get("TransactItems").or_else(|| request.get("TransactStatements"))?.clone();
+    parts.sort_all_objects();
+    Some((token.to_owned(), digest(&parts.to_string())))
+}
