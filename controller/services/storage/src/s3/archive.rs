@@ -7,12 +7,13 @@ use drydock_kit::{AwsError, Millis, refused};
 use serde_json::{Value, json};
 
 use super::expiry::midnight_after;
+use super::notifications::{self, Event, EventKind};
 use super::objects::Object;
 use super::unsupported;
 use super::versions::{IfDeleted, Named};
 
-fn is_archived(object: &Object) -> bool {
-    matches!(object.properties.storage_class(), "GLACIER" | "DEEP_ARCHIVE")
+fn archive_class(object: &Object) -> Option<&'static str> {
+    ["GLACIER", "DEEP_ARCHIVE"].into_iter().find(|class| *class == object.properties.storage_class())
 }
 
 /// When the restored copy expires, if there is one.
@@ -21,7 +22,7 @@ pub(super) fn restored_until(object: &Object, now: Millis) -> Option<Millis> {
 }
 
 pub(super) fn check_readable(object: &Object, now: Millis) -> Result<(), AwsError> {
-    if is_archived(object) && restored_until(object, now).is_none() {
+    if archive_class(object).is_some() && restored_until(object, now).is_none() {
         let error = refused("InvalidObjectState", "The operation is not valid for the object's storage class");
         return Err(error.with("StorageClass", object.properties.storage_class()));
     }
@@ -34,13 +35,26 @@ pub(super) fn restore(records: &Records<'_>, request: &Members) -> Result<Decide
     if at(request, "RestoreRequest.Type").is_some() {
         return Err(unsupported("A restore with a query"));
     }
-    if !is_archived(&named.object) {
+    let Some(class) = archive_class(&named.object) else {
         let error = refused("InvalidObjectState", "Restore is not allowed for the object's current storage class");
         return Err(error.with("Key", text(request, "Key")));
-    }
+    };
     let days = at(request, "RestoreRequest.Days").and_then(Value::as_u64).filter(|days| *days > 0);
     let days = days.ok_or_else(|| records.invalid("A restore needs a positive number of Days."))?;
     let is_new = restored_until(&named.object, records.now).is_none();
-    named.object.restored_until = Some(midnight_after(records.now, days));
-    Ok((vec![named.update()], set(json!({ "IsAccepted": is_new }))))
+    let until = midnight_after(records.now, days);
+    named.object.restored_until = Some(until);
+    let mut changes = vec![named.update()];
+    if is_new {
+        let object = &named.object;
+        let events = [EventKind::RestorePost(class), EventKind::RestoreCompleted(class, until)].map(|kind| Event {
+            kind,
+            key: text(request, "Key"),
+            size: Some(object.size()),
+            etag: Some(&object.etag),
+            version: object.stamp.id.as_deref(),
+        });
+        changes.extend(notifications::emit(records, &named.bucket, request, &events)?);
+    }
+    Ok((changes, set(json!({ "IsAccepted": is_new }))))
 }

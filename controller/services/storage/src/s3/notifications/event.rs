@@ -2,7 +2,7 @@
 
 use drydock_kit::table::rows::{set, typed};
 use drydock_kit::table::{Members, Records};
-use drydock_kit::time_text;
+use drydock_kit::{Millis, time_text, timestamp};
 use drydock_model::ids;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::{Deserialize, Serialize};
@@ -25,6 +25,10 @@ pub(in super::super) enum EventKind {
     TaggingPut,
     TaggingDelete,
     AclPut,
+    /// With the storage class.
+    RestorePost(&'static str),
+    /// With the storage class, and the expiry of the restored copy.
+    RestoreCompleted(&'static str, Millis),
 }
 
 impl EventKind {
@@ -41,6 +45,8 @@ impl EventKind {
             Self::DeleteMarkerCreated => ("ObjectRemoved:DeleteMarkerCreated", "Object Deleted", Some("DeleteObject")),
             Self::TaggingPut => ("ObjectTagging:Put", "Object Tags Added", None),
             Self::TaggingDelete => ("ObjectTagging:Delete", "Object Tags Deleted", None),
+            Self::RestorePost(_) => ("ObjectRestore:Post", "Object Restore Initiated", None),
+            Self::RestoreCompleted(..) => ("ObjectRestore:Completed", "Object Restore Completed", None),
             Self::AclPut => ("ObjectAcl:Put", "Object ACL Updated", None),
         }
     }
@@ -76,7 +82,7 @@ impl Event<'_> {
     }
 
     fn shown_size(&self) -> Option<u64> {
-        self.size.filter(|_| self.kind.name().starts_with("ObjectCreated"))
+        self.size.filter(|_| self.kind.changes_content())
     }
 }
 
@@ -141,7 +147,7 @@ impl<'a> Occasion<'a> {
         let owner = json!({ "principalId": format!("A0{account}") });
         let bucket = json!({ "name": self.bucket.name, "ownerIdentity": owner, "arn": self.bucket.arn() });
         let version = if event.kind.changes_content() { "2.1" } else { "2.3" };
-        let record = json!({
+        let mut record = json!({
             "eventVersion": version,
             "eventSource": "aws:s3",
             "awsRegion": self.bucket.region(),
@@ -152,6 +158,13 @@ impl<'a> Occasion<'a> {
             "responseElements": { "x-amz-request-id": self.request_id(), "x-amz-id-2": ids::hex32(self.records.bits, 1) },
             "s3": { "s3SchemaVersion": "1.0", "configurationId": rule_id, "bucket": bucket, "object": object },
         });
+        if let EventKind::RestoreCompleted(class, until) = event.kind {
+            let restore = json!({ "lifecycleRestorationExpiryTime": time_text(until, "Z"), "lifecycleRestoreStorageClass": class });
+            record["glacierEventData"] = json!({ "restoreEventData": restore });
+            // S3 itself completes a restore.
+            record["userIdentity"]["principalId"] = json!(format!("AmazonCustomer:A0{account}"));
+            record["requestParameters"]["sourceIPAddress"] = json!("s3.amazonaws.com");
+        }
         render(json!({ "Records": [record] }))
     }
 
@@ -166,9 +179,14 @@ impl<'a> Occasion<'a> {
     /// The event for the default bus.
     pub(super) fn announcement(&self, event: &Event<'_>, position: usize) -> Value {
         let (_, detail_type, reason) = event.kind.names();
+        let (class, restored_until) = match event.kind {
+            EventKind::RestorePost(class) => (Some(class), None),
+            EventKind::RestoreCompleted(class, until) => (Some(class), Some(timestamp(until).to_string())),
+            _ => (None, None),
+        };
         let object = set(json!({
             "key": event.key, "size": event.shown_size(), "etag": event.shown_etag(), "version-id": event.version,
-            "sequencer": self.sequencer(event, position),
+            "sequencer": self.sequencer(event, position).filter(|_| class.is_none()),
         }));
         let deletion = match event.kind {
             EventKind::Delete => Some("Permanently Deleted"),
@@ -177,7 +195,9 @@ impl<'a> Occasion<'a> {
         };
         let detail = set(json!({
             "version": "0", "bucket": { "name": self.bucket.name }, "object": object, "request-id": self.request_id(),
-            "requester": self.records.scope.account, "source-ip-address": self.address(), "reason": reason, "deletion-type": deletion,
+            "requester": self.records.scope.account, "reason": reason, "deletion-type": deletion,
+            "source-ip-address": restored_until.is_none().then(|| self.address()),
+            "source-storage-class": class, "restore-expiry-time": restored_until,
         }));
         json!({ "Source": "aws.s3", "DetailType": detail_type, "Resource": self.bucket.arn(), "Detail": detail })
     }
