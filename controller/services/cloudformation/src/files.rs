@@ -20,6 +20,8 @@ pub struct WantedFile {
     pub bucket: String,
     /// The object's key, as the URL encodes it.
     pub key: String,
+    /// The URL's `versionId`.
+    pub version: Option<String>,
     place: Place,
 }
 
@@ -62,7 +64,9 @@ impl WantedFile {
             return Err(invalid(format!("S3 error: Domain name specified in {bucket:.255} is not a valid S3 domain")));
         }
         let (bucket, key) = locate(&url).ok_or_else(|| invalid(format!("{field}URL must be a supported URL.")))?;
-        Ok(Self { bucket: bucket.to_owned(), key: key.to_owned(), place })
+        let query = url.split_once('?').map_or("", |(_, query)| query);
+        let version = query.split('&').find_map(|pair| pair.strip_prefix("versionId=")).map(str::to_owned);
+        Ok(Self { bucket: bucket.to_owned(), key: key.to_owned(), version, place })
     }
 }
 
@@ -115,6 +119,7 @@ fn wanted_snippet(query: &Query<'_>, request: &Value) -> Result<Option<WantedFil
     Ok(Some(WantedFile {
         bucket: bucket.to_owned(),
         key: key.to_owned(),
+        version: None,
         place: Place::Snippet(includes, location.clone()),
     }))
 }

@@ -67,8 +67,7 @@ fn put_machine(run: &Run<'_>) -> Step {
     ));
     if run.has("DefinitionS3Location") {
         let location = run.get("DefinitionS3Location");
-        request[DEFINITION_OBJECT] =
-            json!({ "Bucket": location["Bucket"], "Key": location["Key"], "Substitutions": substitutions });
+        request[DEFINITION_OBJECT] = json!({ "Bucket": location["Bucket"], "Key": location["Key"], "Version": location["Version"], "Substitutions": substitutions });
     }
     let response = if run.is_new() {
         (request["name"], request["type"]) = (name.into(), run.or("StateMachineType", "STANDARD"));

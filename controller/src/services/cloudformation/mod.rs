@@ -21,7 +21,7 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
-use crate::services::storage::objects::read_text;
+use crate::services::storage::objects::{object_request, read_text};
 use crate::services::{Draft, Hooks, Host, Link, LinkResponse, parameters, secrets};
 
 /// The place for which the values of NoEcho parameters are sealed.
@@ -169,7 +169,7 @@ async fn with_templates(host: &dyn Host, request: &Request, caller: &Caller) -> 
     loop {
         let Some(wanted) = wanted_file(&query(), &fields)? else { return Ok(completed) };
         let key = percent_decode_str(&wanted.key).decode_utf8_lossy();
-        let object = json!({ "Bucket": wanted.bucket, "Key": key });
+        let object = object_request(&wanted.bucket, &key, wanted.version.as_deref());
         // As on AWS, the caller reads the template, and not the stack's role.
         let reader = Caller::acting_for(
             caller.scope.clone(),

@@ -25,7 +25,7 @@ use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::requests::write::Answer;
 use crate::services::host::table_response;
-use crate::services::storage::objects::read_text;
+use crate::services::storage::objects::{object_request, read_text};
 use crate::services::{Client, Hooks, Host, Lane};
 
 pub(super) struct Workflows {
@@ -78,7 +78,7 @@ impl Hooks for Workflows {
             return Ok(None);
         };
         let [bucket, key] = ["Bucket", "Key"].map(|field| drydock_kit::resources::text(&location[field]));
-        let object = json!({ "Bucket": bucket, "Key": key });
+        let object = object_request(&bucket, &key, location["Version"].as_str());
         host.authorize(caller, &Permission::of(&host.view().now().state, &caller.scope, "s3", "GetObject", &object))?;
         let refuse = |problem: String| invalid(format!("The definition in s3://{bucket:.64}/{key:.1024} {problem}"));
         let (source, _) = read_text(host, &object, refuse).await?;

@@ -3,7 +3,8 @@
 use drydock_kit::blobs::Blob;
 use drydock_requests::{Request, answer};
 use drydock_services::ALL;
-use serde_json::Value;
+use drydock_storage::buckets::is_version_id;
+use serde_json::{Value, json};
 
 use crate::blobs::BlobError;
 use crate::requests::errors::ApiError;
@@ -11,6 +12,14 @@ use crate::services::Host;
 
 /// A larger text is refused unread.
 const TEXT_BYTES_MAX: u64 = 1_024 * 1_024;
+
+/// The request for an object that a template names. An id from AWS means the current version, because releases ignored these ids.
+pub(crate) fn object_request(bucket: &str, key: &str, version: Option<&str>) -> Value {
+    match version.filter(|id| is_version_id(id)) {
+        Some(id) => json!({ "Bucket": bucket, "Key": key, "VersionId": id }),
+        None => json!({ "Bucket": bucket, "Key": key }),
+    }
+}
 
 /// The text and the ETag of the object that a request for GetObject names. `refuse` gets the end of a sentence about the object.
 pub(crate) async fn read_text(

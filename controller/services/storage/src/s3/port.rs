@@ -17,6 +17,7 @@ pub use super::objects::precondition_failed;
 use super::setting_rules::{MALFORMED, acceleration, blocks, bucket_in, exists, has, stored};
 pub use super::setting_rules::{invalid_argument, malformed};
 pub use super::uploads::invalid_part;
+pub use super::versions::is_version_id;
 use super::{TABLE, settings};
 
 /// A presigned URL that has expired, is incomplete, or is sent with other headers than it was signed for.

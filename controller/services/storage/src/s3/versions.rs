@@ -78,6 +78,12 @@ pub(super) fn sequence_of(id: &str) -> Option<u64> {
     u64::try_from(bits >> 48).ok().filter(|_| id_of(bits) == id)
 }
 
+/// Whether a version can have this id here.
+#[must_use]
+pub fn is_version_id(id: &str) -> bool {
+    id == NULL || sequence_of(id).is_some()
+}
+
 pub(super) fn check_id(records: &Records<'_>, id: &str) -> Result<(), AwsError> {
     if id == NULL {
         return Ok(());
