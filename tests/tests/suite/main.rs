@@ -67,6 +67,7 @@ mod messaging;
 mod metrics;
 mod names;
 mod networks;
+mod object_versions;
 mod operations;
 mod order;
 mod overlay;
