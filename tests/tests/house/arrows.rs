@@ -24,7 +24,6 @@ const SERVICE: &str = "a service";
 const OF_SERVICES: &[&str] = &[
     "base64",
     "croner",
-    "ferrokinesis-core",
     "flate2",
     "jiff",
     "md-5",
