@@ -13,6 +13,7 @@ mod mutation;
 mod network;
 mod offline;
 mod permissions;
+mod restrictions;
 mod sam;
 mod stored;
 mod support;

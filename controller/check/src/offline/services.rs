@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use drydock_cloudformation::{dry, placeholder, resolve};
 use drydock_databases::provision::{Keys as _, Order};
 use drydock_kit::proto::recorded::WriteResourceRequest;
-use drydock_kit::{AwsError, Outcome, Query, refused};
+use drydock_kit::{AwsError, Call, Outcome, Query, refused};
 use drydock_lambda::proto::lambda::CreateFunctionRequest;
 use drydock_lambda::proto::state::LambdaCode;
 use drydock_lambda::provision::{Source, WithCode as _, seal_variables};
@@ -62,13 +62,28 @@ impl Deployment {
     fn carry_out(&mut self, mut request: Request) -> Result<Outcome, AwsError> {
         references::check(&request, &self.scope)?;
         stores::check(&request)?;
-        let records = restrictions::judge(&self.query(), &request)?;
+        let records = self.certain_records(&request)?;
         self.provide(&mut request)?;
         let outcome = self.apply(stores::command(&Unencrypted, &self.state, &self.scope, request, self.seed())?)?;
         for record in records {
             self.apply(Command::Call(record))?;
         }
         Ok(outcome)
+    }
+
+    /// The records of the restrictions that a request breaks even without the fields that have placeholders.
+    fn certain_records(&self, request: &Request) -> Result<Vec<Call>, AwsError> {
+        let mut records = restrictions::judge(&self.query(), request)?;
+        if !records.is_empty()
+            && let Value::Object(mut fields) = request.fields().map_err(defect)?
+        {
+            fields.retain(|_, value| !placeholder::is_placeholder(&value.to_string()));
+            let (package, operation) = request.name();
+            let known_part = Request::by_name(&ALL, package, operation, &fields.into())?;
+            let certain = restrictions::judge(&self.query(), &known_part)?;
+            records.retain(|record| certain.contains(record));
+        }
+        Ok(records)
     }
 
     /// Gives a database its password, and a function its variables. No function runs, so its code stays unread.

@@ -1,0 +1,67 @@
+//! Findings about the requests and mappings that only AWS refuses.
+
+use drydock_check::{Finding, is_failure};
+use serde_json::json;
+
+use crate::support::{Deployed, deploy, deploy_with};
+
+const ZONE: &str = "
+Parameters:
+  Network: { Type: String }
+  Text: { Type: String }
+Resources:
+  Zone:
+    Type: AWS::Route53::HostedZone
+    Properties: { Name: shop.test, VPCs: [{ VPCId: !Ref Network, VPCRegion: us-east-1 }] }
+  Proof:
+    Type: AWS::Route53::RecordSet
+    Properties: { HostedZoneId: !Ref Zone, Name: proof.shop.test, Type: TXT, TTL: 60, ResourceRecords: [!Ref Text] }
+";
+const UNQUOTED: &[(&str, &str)] = &[("Network", "vpc-1"), ("Text", "mine")];
+
+fn refusals(deployed: &Deployed) -> Vec<Finding> {
+    deployed.findings().into_iter().filter(|finding| finding.name == "refused-on-aws").collect()
+}
+
+#[test]
+fn a_finding_has_the_operation_the_resource_and_aws_s_message_until_the_correction() {
+    let mut deployed = deploy_with(ZONE, UNQUOTED);
+    let [finding] = &refusals(&deployed)[..] else { panic!("{:#?}", deployed.findings()) };
+    assert!(is_failure(finding), "{finding:#?}");
+    assert!(finding.cause.contains("route53:ChangeResourceRecordSets") && finding.cause.contains("quotation marks"));
+    assert!(finding.symptom.contains("InvalidChangeBatch"));
+    let resource = finding.resource.as_ref().unwrap();
+    assert_eq!((resource.logical_id.as_str(), resource.line), ("Proof", 9));
+
+    let set =
+        json!({ "Name": "proof.shop.test", "Type": "TXT", "TTL": 60, "ResourceRecords": [{ "Value": "\"mine\"" }] });
+    let batch = json!({ "Changes": [{ "Action": "UPSERT", "ResourceRecordSet": set }] });
+    let request = json!({ "HostedZoneId": deployed.id("Zone"), "ChangeBatch": batch });
+    deployed.call("route53:ChangeResourceRecordSets", request);
+    assert!(refusals(&deployed).is_empty());
+}
+
+#[test]
+fn a_template_can_dismiss_the_finding() {
+    let template = format!("{ZONE}    Metadata: {{ drydock: {{ dismiss: refused-on-aws }} }}\n");
+    assert!(refusals(&deploy_with(&template, UNQUOTED))[0].dismissed);
+}
+
+#[test]
+fn an_unknown_value_breaks_no_restriction() {
+    let found = refusals(&deploy(ZONE));
+    assert!(found.is_empty(), "{found:#?}");
+}
+
+#[test]
+fn a_mapping_needs_two_levels_of_keys() {
+    for (mapping, fails) in [("{ a: { b: [c] } }", false), ("{ a: b }", true), ("{ a: { b: { Ref: Queue } } }", true)] {
+        let template = format!("Mappings: {{ Sizes: {mapping} }}\nResources: {{ Queue: {{ Type: AWS::SQS::Queue }} }}");
+        let findings = deploy(&template).findings();
+        assert_eq!(
+            findings.iter().any(|finding| finding.name == "misshapen-mapping" && is_failure(finding)),
+            fails,
+            "{mapping}"
+        );
+    }
+}
