@@ -329,3 +329,31 @@ proptest! {
         prop_assert_eq!(State::import(&chunks).unwrap(), world.state);
     }
 }
+
+#[test]
+fn a_new_value_drops_the_pending_label_only_of_a_finished_rotation() {
+    for (between, is_pending) in [("restore db", true), ("move db AWSCURRENT v1 v2", false)] {
+        let mut world = World::default();
+        for line in ["create db v1=one", "put db v2=two AWSPENDING", between, "put db v3=three"] {
+            assert!(world.apply(secret(line)).refused().is_none(), "{line}");
+        }
+        assert_eq!(versions(&world.state, "db").contains("AWSPENDING"), is_pending);
+    }
+}
+
+#[test]
+fn a_search_of_all_fields_matches_words_in_any_case() {
+    let mut world = World::default();
+    world.apply(secret("create prod/Orders-db"));
+    for (key, value, count) in [
+        (sm::FilterNameStringType::All, "db order", 1),
+        (sm::FilterNameStringType::All, "!orders", 0),
+        (sm::FilterNameStringType::All, "rders", 0),
+        (sm::FilterNameStringType::Name, "Orders", 0),
+    ] {
+        let filters = vec![sm::Filter { key: Some(key.into()), values: vec![value.to_owned()] }];
+        let found =
+            Query::new(&world.state, &scope()).list_secrets(&sm::ListSecretsRequest { filters, ..Default::default() });
+        assert_eq!(found.unwrap().secret_list.len(), count, "{value}");
+    }
+}

@@ -19,6 +19,7 @@ mod managed_providers;
 mod messages;
 mod registries;
 mod replay;
+mod restrictions;
 mod stacks;
 mod stricter;
 mod survey;

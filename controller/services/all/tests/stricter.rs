@@ -203,3 +203,27 @@ fn the_launch_type_external_is_for_definitions_that_support_it() {
     };
     assert_eq!(accepted(task_set), [false, true]);
 }
+
+#[test]
+fn targets_behind_weights_can_become_sticky_only_after_their_groups() {
+    use drydock_world::elb;
+
+    let world = &mut crate::world();
+    let balancer = elb::load_balancer(world, "web");
+    let groups = ["blue", "green"].map(|name| elb::target_group(world, name));
+    let listener = elb::listener(world, &balancer, &groups[0]);
+    let sticky =
+        json!({ "TargetGroupArn": groups[0], "Attributes": [{ "Key": "stickiness.enabled", "Value": "true" }] });
+    for are_groups_sticky in [false, true] {
+        let forward = json!({
+            "TargetGroups": [{ "TargetGroupArn": groups[0] }, { "TargetGroupArn": groups[1] }],
+            "TargetGroupStickinessConfig": { "Enabled": are_groups_sticky, "DurationSeconds": 60 },
+        });
+        elb::done(
+            world,
+            "ModifyListener",
+            json!({ "ListenerArn": listener, "DefaultActions": [{ "Type": "forward", "ForwardConfig": forward }] }),
+        );
+        assert_eq!(elb::ask(world, "ModifyTargetGroupAttributes", &sticky).is_ok(), are_groups_sticky);
+    }
+}

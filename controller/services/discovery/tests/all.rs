@@ -3,6 +3,7 @@
 
 mod instances;
 mod proxy_logs;
+mod recordings;
 mod service_connect;
 mod tasks;
 mod traffic_shifts;

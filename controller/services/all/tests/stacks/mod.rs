@@ -9,6 +9,7 @@ mod like_aws;
 mod networks;
 mod omissions;
 mod operations;
+mod recordings;
 mod refactors;
 mod sam;
 mod sam_translator;
