@@ -99,7 +99,9 @@ impl Model<'_> {
                     let path = format!("{at}.{name}");
                     Ok((name, self.value(of, value, &path)?))
                 };
-                Value::Object(entries.into_iter().map(each).collect::<Result<_, _>>()?)
+                // As in a structure, a null stands for a missing text.
+                let present = entries.into_iter().filter(|(_, value)| !value.is_null() || **of != Type::Text);
+                Value::Object(present.map(each).collect::<Result<_, _>>()?)
             }
             (Type::Time, Value::String(text)) => match seconds(&text) {
                 Some(seconds) => seconds,

@@ -101,7 +101,9 @@ fn rest_apis(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
         api["stages"] = stages.into();
         api["requestValidators"] =
             account.list::<Value>("apigateway:GetRequestValidators", key.clone(), "items")?.into();
-        api["gatewayResponses"] = account.list::<Value>("apigateway:GetGatewayResponses", key, "items")?.into();
+        let responses = account.list::<Value>("apigateway:GetGatewayResponses", key, "items")?;
+        api["gatewayResponses"] =
+            responses.into_iter().filter(|response| response["defaultResponse"] == false).collect();
         mark_closed_routes(account, api, "id");
     }
     Ok(apis)

@@ -211,7 +211,8 @@ pub(crate) fn protect(records: &Records<'_>, fields: &Members, route: GatewayRou
         "CUSTOM" | "COGNITO_USER_POOLS" | "JWT" => {
             let found = records.named(records.kind(AUTHORIZER), fields);
             let (_, record) = found.map_err(|_| {
-                invalid("Invalid authorizer ID specified. This authorization type requires a valid authorizer.")
+                let types = if is_rest(records) { "CUSTOM or COGNITO_USER_POOLS" } else { "CUSTOM or JWT" };
+invalid(format!("Invalid authorizer ID specified. Setting the authorization type to {types} requires a valid authorizer."))
             })?;
             compile(records, &record.members)
         }

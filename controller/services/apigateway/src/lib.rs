@@ -38,6 +38,15 @@ pub static SERVICE: Service = Service {
     tables: &[&rest::TABLE, &http::TABLE],
     kinds: &[DocumentKind::of::<proto::state::ApiSnapshot>()],
     integration: Some(&Apis),
+    restrictions: &[
+        &rest::resources::SIBLINGS,
+        &rest::restrictions::NEW_API,
+        &rest::restrictions::METHODS,
+        &rest::restrictions::TEMPLATES,
+        &rest::restrictions::NEW_LINK,
+        &rest::patch_rules::PATCHES,
+        &http::restrictions::VARIABLES,
+    ],
     resource_types: &[resource_types::TYPES, resource_types::parts::TYPES, resource_types::domains::TYPES],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
 };

@@ -141,7 +141,7 @@ pub(crate) fn screen(
 }
 
 /// The new values of the fields that a request's patches touch.
-fn changed_fields(
+pub(crate) fn changed_fields(
     state: &State,
     mut resource: Value,
     kind: &str,
@@ -169,6 +169,14 @@ fn changed_fields(
             ))
         })?;
         changes.insert(steps[0].clone(), resource[&steps[0]].clone());
+    }
+    if kind.starts_with("method") && is_upgraded(state) {
+        // AWS drops a map that has lost its last entry, and ignores the authorizer of an open method.
+        for (name, value) in &mut changes {
+            if *value == json!({}) || name == "authorizerId" && resource["authorizationType"] == "NONE" {
+                *value = Value::Null;
+            }
+        }
     }
     Ok(changes)
 }

@@ -1,6 +1,7 @@
 //! The table of HTTP APIs.
 
 mod import;
+pub(crate) mod restrictions;
 mod routes;
 
 use drydock_kit::Protocol;

@@ -263,9 +263,9 @@ fn endpoint_changes(run: &Run<'_>) -> Vec<Value> {
     let mut patches = vec![assignment("endpointConfiguration", &Value::Null)];
     for (name, value) in entries(run.get("EndpointConfiguration")) {
         let values = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
-        patches.extend(
-            values.iter().map(|item| operation("add", &format!("endpointConfiguration/{}", lower(name)), item)),
-        );
+        let op = if value.is_array() { "add" } else { "replace" };
+        patches
+            .extend(values.iter().map(|item| operation(op, &format!("endpointConfiguration/{}", lower(name)), item)));
     }
     patches
 }
@@ -291,14 +291,21 @@ fn put_api(run: &Run<'_>) -> Step {
     // The properties win over the definition.
     let is_due = |property: &str| if has_imported { run.has(property) } else { run.updated(property) };
     let due = scalars.split(' ').chain(["Policy"]).filter(|property| is_due(property));
-    let mut patches: Vec<Value> = due.map(|property| assignment(&lower(property), run.get(property))).collect();
+    let patch = |property: &str| match property {
+        // AWS refuses to remove this field, and an empty value turns compression off.
+        "MinimumCompressionSize" => operation("replace", &lower(property), run.get(property)),
+        _ => assignment(&lower(property), run.get(property)),
+    };
+    let mut patches: Vec<Value> = due.map(patch).collect();
     if is_due("ApiKeySourceType") {
         patches.push(assignment("apiKeySource", &run.or("ApiKeySourceType", "HEADER")));
     }
-    patches.extend(list_changes(run, "BinaryMediaTypes", text));
-    if has_imported {
-        patches
-            .extend(items(run.get("BinaryMediaTypes")).iter().map(|kind| operation("add", "binaryMediaTypes", kind)));
+    let media_type = |op: &str, name: &Value| {
+        operation(op, &format!("binaryMediaTypes/{}", text(name).replace('~', "~0").replace('/', "~1")), &Value::Null)
+    };
+    if has_imported || run.updated("BinaryMediaTypes") {
+        patches.extend(run.removed("BinaryMediaTypes").into_iter().map(|name| media_type("remove", name)));
+        patches.extend(items(run.get("BinaryMediaTypes")).iter().map(|name| media_type("add", name)));
     }
     patches.extend(endpoint_changes(run));
     update(run, "RestApi", json!({ "restApiId": run.id() }), patches, &format!("restapis/{}", run.id()))

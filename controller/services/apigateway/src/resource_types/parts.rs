@@ -3,7 +3,10 @@
 use drydock_kit::resources::{ResourceType, Run, Step, text};
 use serde_json::{Value, json};
 
-use super::{assignment, changes, create, delete, delete_http, list_changes, lowered, put_http, request, resets};
+use super::{
+    assignment, changes, create, delete, delete_http, list_changes, lower, lowered, operation, put_http, request,
+    resets,
+};
 
 pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::ApiGatewayV2::Authorizer", put_http_authorizer, |run| {
@@ -41,6 +44,12 @@ fn patch(run: &Run<'_>, noun: &str, id: &str, patches: &[Value]) -> Step {
     run.call(&format!("apigateway:Update{noun}"), request(run, "RestApiId", fixed)).map(drop)
 }
 
+/// Like [`changes`], for the parts whose fields can't be removed.
+fn replacements(run: &Run<'_>, properties: &str) -> Vec<Value> {
+    let updated = properties.split(' ').filter(|property| run.updated(property));
+    updated.map(|property| operation("replace", &lower(property), run.get(property))).collect()
+}
+
 fn put_http_authorizer(run: &Run<'_>) -> Step {
     let defaults =
         json!({ "AuthorizerResultTtlInSeconds": 0, "EnableSimpleResponses": false, "AuthorizerCredentialsArn": "" });
@@ -59,14 +68,14 @@ fn put_authorizer(run: &Run<'_>) -> Step {
 fn put_model(run: &Run<'_>) -> Step {
     if run.is_new() {
         // A generated name has hyphens, which the name of a model can't have.
-        let fixed = json!({ "Name": run.name.replace('-', ""), "ContentType": "application/json" });
+        let fixed = json!({ "Name": run.name.replace('-', ""), "ContentType": "application/json", "Schema": "{}" });
         let mut model =
             run.call("apigateway:CreateModel", request(run, "RestApiId Name ContentType Description Schema$", fixed))?;
         run.created(model["name"].take(), "");
     }
-    let mut patches = changes(run, "Description");
+    let mut patches = replacements(run, "Description");
     if run.updated("Schema") {
-        patches.push(assignment("schema", run.get("Schema")));
+        patches.push(assignment("schema", &run.or("Schema", "{}")));
     }
     patch(run, "Model", "modelName", &patches)
 }
@@ -75,7 +84,7 @@ fn put_validator(run: &Run<'_>) -> Step {
     let flags = "ValidateRequestBody ValidateRequestParameters";
     let fields = request(run, &format!("RestApiId {flags}"), json!({ "Name": run.name }));
     create(run, "RequestValidator", fields, "RequestValidatorId")?;
-    patch(run, "RequestValidator", "requestValidatorId", &changes(run, flags))
+    patch(run, "RequestValidator", "requestValidatorId", &replacements(run, flags))
 }
 
 fn put_gateway_response(run: &Run<'_>) -> Step {
@@ -87,7 +96,7 @@ fn put_gateway_response(run: &Run<'_>) -> Step {
 fn put_documentation_part(run: &Run<'_>) -> Step {
     let fields = request(run, "RestApiId Properties", json!({ "Location": lowered(run.get("Location")) }));
     create(run, "DocumentationPart", fields, "DocumentationPartId")?;
-    patch(run, "DocumentationPart", "documentationPartId", &changes(run, "Properties"))
+    patch(run, "DocumentationPart", "documentationPartId", &replacements(run, "Properties"))
 }
 
 fn put_documentation_version(run: &Run<'_>) -> Step {

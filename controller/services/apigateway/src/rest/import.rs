@@ -93,7 +93,8 @@ fn add_resources(writer: &mut Writer<'_, '_>, paths: &BTreeSet<String>) -> Resul
     for path in paths {
         let Some((parent, part)) = path.rsplit_once('/').filter(|_| !ids.contains_key(path)) else { continue };
         let parent_id = ids.get(if parent.is_empty() { "/" } else { parent });
-        let request = set(json!({ "parentId": parent_id, "pathPart": part }));
+        let request = set(json!({ "restApiId": writer.api_id, "parentId": parent_id, "pathPart": part }));
+        super::resources::check_variable(&writer.records(), &request).map_err(|error| located(path, &error))?;
         let resource = writer.call("CreateResource", request).map_err(|error| located(path, &error))?;
         ids.insert(path.clone(), field(&resource, "id").clone());
     }

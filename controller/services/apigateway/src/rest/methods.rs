@@ -34,6 +34,18 @@ pub(super) fn check_new_api(records: &Records<'_>, given: &mut Members) -> Resul
     publishing::check_room(records, API, "", 1)
 }
 
+#[allow(clippy::unnecessary_wraps, reason = "the signature of a rewrite")]
+pub(super) fn complete_new_api(_: &Query<'_>, request: &mut Members) -> Result<(), AwsError> {
+    table::omit_empty(request, "binaryMediaTypes");
+    if let Some(endpoint) = request.get_mut("endpointConfiguration")
+        && endpoint["types"][0] == "PRIVATE"
+        && endpoint["ipAddressType"].is_null()
+    {
+        endpoint["ipAddressType"] = "dualstack".into();
+    }
+    Ok(())
+}
+
 pub(super) fn check_api(records: &Records<'_>, api: &mut Members) -> Result<(), AwsError> {
     if is_upgraded(records.state) {
         refuse_any(&[(
@@ -123,7 +135,7 @@ fn add_parts(to: &mut Members, name: &str, by: &str, parts: Vec<(String, Members
     to.extend((!map.is_empty()).then(|| (name.to_owned(), map.into())));
 }
 
-fn with_methods(records: &Records<'_>, mut resource: Members) -> Members {
+pub(super) fn with_methods(records: &Records<'_>, mut resource: Members) -> Members {
     let all = parts(records, METHOD, &resource, &OF_METHOD[..2]).into_iter();
     add_parts(
         &mut resource,
@@ -183,13 +195,12 @@ pub(super) fn check_method(records: &Records<'_>, own: &mut Members) -> Result<(
     ])
 }
 
-pub(super) fn screen_model(_: &Query<'_>, given: &Members) -> Result<(), AwsError> {
-    let name = text(given, "name");
-    let needs_json = has(given, "schema") && text(given, "contentType") == "application/json";
-    refuse_any(&[
-        (name.is_empty() || !name.bytes().all(|byte| byte.is_ascii_alphanumeric()), "Model name must be alphanumeric"),
-        (needs_json && serde_json::from_str::<Value>(text(given, "schema")).is_err(), "Invalid model schema specified"),
-    ])
+pub(super) fn screen_new_method(query: &Query<'_>, request: &Members) -> Result<(), AwsError> {
+    super::view(query).named(TABLE.kind(RESOURCE), request)?;
+    refuse_any(&[(
+        !backends::METHODS.contains(&text(request, "httpMethod")),
+        "Invalid HttpMethod specified. Valid options are GET,PUT,POST,DELETE,PATCH,OPTIONS,HEAD,ANY",
+    )])
 }
 
 pub(super) fn check_has_method(records: &Records<'_>, own: &mut Members) -> Result<(), AwsError> {

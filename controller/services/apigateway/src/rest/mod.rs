@@ -1,11 +1,17 @@
 //! The table of REST APIs.
 
+mod absence;
+mod gateway_responses;
 mod import;
 mod methods;
+mod models;
+pub(crate) mod patch_rules;
+pub(crate) mod resources;
+pub(crate) mod restrictions;
 mod stages;
 
-use drydock_kit::Protocol;
-use drydock_kit::table::{By, Does, Endpoint, Kind, Operation, Pages, Table, Tagging, WHOLE};
+use drydock_kit::table::{By, Does, Endpoint, Kind, Operation, Pages, Records, Table, Tagging, WHOLE};
+use drydock_kit::{Protocol, Query};
 
 use crate::authorizers::{self, AUTHORIZER};
 use crate::domains::{self, DOMAIN, MAPPING};
@@ -26,7 +32,8 @@ macro_rules! patched {
     };
     ($name:literal, $does:expr, $kind:ident, $answer:ident, $fields:literal $(, $later:literal)?) => {
         Operation::added($name, $does, $kind, $answer)
-            .screened(|query, given| patches::screen(query, $name, $kind, patched!(@fields query, $fields $(, $later)?), given))
+            .screened(|query, given| patch_rules::screen(query, $name, $kind, patched!(@fields query, $fields $(, $later)?), given))
+            .rewritten(patch_rules::normalize)
             .prepared(|records, given| patches::resolve(records, $kind, patched!(@fields records, $fields $(, $later)?), given))
     };
 }
@@ -62,10 +69,14 @@ const TAGGED: Kind = Kind { arn: "arn", shown_tags: "tags", ..ACTS };
 const OF_METHOD: &[&str] = &["restApiId", "resourceId", "httpMethod"];
 const OF_STATUS: &[&str] = &["restApiId", "resourceId", "httpMethod", "statusCode"];
 
+fn view<'a>(query: &Query<'a>) -> Records<'a> {
+    Records::new(&TABLE, query.state, query.scope)
+}
+
 pub(crate) static TABLE: Table = Table {
     name: "apigateway",
     title: "API Gateway's REST APIs",
-    endpoint: Endpoint::new(&[Protocol::RestJson], "apigateway", ""),
+    endpoint: Endpoint::new(&[Protocol::RestJson], "apigateway", "").invalid("ValidationException"),
     kinds: &[
         Kind {
             name: API,
@@ -223,6 +234,7 @@ pub(crate) static TABLE: Table = Table {
             name: MODEL,
             key: &["restApiId", "modelName|name"],
             id: Some(("id", "{hex10}")),
+            completed: models::complete,
             missing: (MISSING, "Invalid model name specified: {key}"),
             exists: ("ConflictException", "Model name already exists for this REST API"),
             promises: "requests aren't validated",
@@ -242,6 +254,7 @@ pub(crate) static TABLE: Table = Table {
             name: GATEWAY_RESPONSE,
             key: &["restApiId", "responseType"],
             defaults: r#"{ "defaultResponse": false, "responseParameters": {}, "responseTemplates": {} }"#,
+            completed: gateway_responses::complete,
             missing: (MISSING, "Gateway response type not defined on api"),
             promises: "errors keep AWS's default responses",
             ..STORED
@@ -266,60 +279,84 @@ pub(crate) static TABLE: Table = Table {
         },
     ],
     operations: &[
-        Operation::added("CreateRestApi", Does::Create, API, WHOLE).prepared(methods::check_new_api).then(methods::api_changed),
-        Operation::new("GetRestApi", Does::Get, API, WHOLE),
-        Operation::new("GetRestApis", Does::List, API, ITEMS),
+        Operation::added("CreateRestApi", Does::Create, API, WHOLE).prepared(methods::check_new_api).then(methods::api_changed)
+            .omitting(&["tags"])
+            .rewritten(methods::complete_new_api),
+        Operation::new("GetRestApi", Does::Get, API, WHOLE).omitting(&["tags"]),
+        Operation::new("GetRestApis", Does::List, API, ITEMS).omitting(&["items.tags"]),
         patched!("UpdateRestApi", Does::Change, API, WHOLE, "name description version policy binaryMediaTypes minimumCompressionSize apiKeySource disableExecuteApiEndpoint endpointConfiguration", "securityPolicy endpointAccessMode").then(stages::changed),
         Operation::added("DeleteRestApi", Does::Delete, API, "{}").then(methods::api_changed),
-        Operation::added("CreateResource", Does::Create, RESOURCE, WHOLE).prepared(methods::check_new_resource),
+        Operation::added("CreateResource", Does::Create, RESOURCE, WHOLE).prepared(methods::check_new_resource)
+            .screened(resources::screen_new),
         Operation::new("GetResource", Does::Answer(methods::resource), RESOURCE, "{}"),
         Operation::new("GetResources", Does::Answer(methods::resources), RESOURCE, "{}"),
+        after_upgrade("UpdateResource", Does::Decide(resources::update), RESOURCE, "{}"),
         Operation::added("DeleteResource", Does::Decide(methods::delete_resource), RESOURCE, "{}"),
-        Operation::added("PutMethod", Does::Create, METHOD, WHOLE).prepared(methods::check_new_method),
-        Operation::new("GetMethod", Does::Answer(methods::method), METHOD, "{}"),
+        Operation::added("PutMethod", Does::Create, METHOD, WHOLE).prepared(methods::check_new_method)
+            .screened(methods::screen_new_method),
+        Operation::new("GetMethod", Does::Answer(methods::method), METHOD, "{}")
+            .prepared(|records, given| absence::explain(records, METHOD, given)),
         patched!("UpdateMethod", Does::Change, METHOD, WHOLE, "authorizationType authorizerId apiKeyRequired operationName requestParameters requestModels requestValidatorId authorizationScopes"),
-        Operation::added("DeleteMethod", Does::Decide(methods::delete_method), METHOD, "{}"),
-        Operation::added("PutMethodResponse", Does::Create, METHOD_RESPONSE, WHOLE),
-        Operation::new("GetMethodResponse", Does::Get, METHOD_RESPONSE, WHOLE),
+        Operation::added("DeleteMethod", Does::Decide(methods::delete_method), METHOD, "{}")
+            .screened(|query, given| absence::explain(&view(query), METHOD, given)),
+        Operation::added("PutMethodResponse", Does::Create, METHOD_RESPONSE, WHOLE)
+            .screened(|query, given| absence::explain(&view(query), METHOD_RESPONSE, given)),
+        Operation::new("GetMethodResponse", Does::Get, METHOD_RESPONSE, WHOLE)
+            .prepared(|records, given| absence::explain(records, METHOD_RESPONSE, given)),
         patched!("UpdateMethodResponse", Does::Change, METHOD_RESPONSE, WHOLE, "responseParameters responseModels"),
-        Operation::added("DeleteMethodResponse", Does::Delete, METHOD_RESPONSE, "{}"),
-        Operation::added("PutIntegration", Does::Put, INTEGRATION, INTEGRATION_FIELDS),
-        Operation::new("GetIntegration", Does::Answer(methods::integration), INTEGRATION, "{}"),
+        Operation::added("DeleteMethodResponse", Does::Delete, METHOD_RESPONSE, "{}")
+            .screened(|query, given| absence::explain(&view(query), METHOD_RESPONSE, given)),
+        Operation::added("PutIntegration", Does::Put, INTEGRATION, INTEGRATION_FIELDS)
+            .screened(|query, given| absence::explain(&view(query), INTEGRATION, given)),
+        Operation::new("GetIntegration", Does::Answer(methods::integration), INTEGRATION, "{}")
+            .prepared(|records, given| absence::explain(records, INTEGRATION, given)),
         patched!("UpdateIntegration", Does::Change, INTEGRATION, INTEGRATION_FIELDS, "uri connectionType connectionId requestParameters requestTemplates cacheNamespace cacheKeyParameters contentHandling passthroughBehavior timeoutInMillis tlsConfig", "credentials integrationTarget responseTransferMode"),
-        Operation::added("DeleteIntegration", Does::Delete, INTEGRATION, "{}"),
-        Operation::added("PutIntegrationResponse", Does::Put, INTEGRATION_RESPONSE, WHOLE),
-        Operation::new("GetIntegrationResponse", Does::Get, INTEGRATION_RESPONSE, WHOLE),
-        Operation::added("DeleteIntegrationResponse", Does::Delete, INTEGRATION_RESPONSE, "{}"),
+        Operation::added("DeleteIntegration", Does::Delete, INTEGRATION, "{}")
+            .screened(|query, given| absence::explain(&view(query), INTEGRATION, given)),
+        Operation::added("PutIntegrationResponse", Does::Put, INTEGRATION_RESPONSE, WHOLE)
+            .screened(|query, given| absence::explain(&view(query), INTEGRATION_RESPONSE, given)),
+        Operation::new("GetIntegrationResponse", Does::Get, INTEGRATION_RESPONSE, WHOLE)
+            .prepared(|records, given| absence::explain(records, INTEGRATION_RESPONSE, given)),
+        Operation::added("DeleteIntegrationResponse", Does::Delete, INTEGRATION_RESPONSE, "{}")
+            .screened(|query, given| absence::require(&view(query), &[RESOURCE, INTEGRATION], given)),
         Operation::added("CreateDeployment", Does::Create, DEPLOYMENT, WHOLE).prepared(stages::check_new_deployment).then(stages::deployed),
         Operation::new("GetDeployment", Does::Get, DEPLOYMENT, WHOLE),
         Operation::new("GetDeployments", Does::List, DEPLOYMENT, ITEMS).by(&[By::Owner]),
         patched!("UpdateDeployment", Does::Change, DEPLOYMENT, WHOLE, "description"),
         Operation::added("DeleteDeployment", Does::Delete, DEPLOYMENT, "{}").prepared(stages::check_deployment_is_unused).then(stages::deployed),
-        Operation::added("CreateStage", Does::Create, STAGE, WHOLE).prepared(stages::check_new_stage).then(stages::changed),
-        Operation::new("GetStage", Does::Get, STAGE, WHOLE),
-        Operation::new("GetStages", Does::List, STAGE, r#"{ "item": ["{*}"] }"#).by(&[By::Owner]),
-        patched!("UpdateStage", Does::Change, STAGE, WHOLE, "deploymentId description variables cacheClusterEnabled cacheClusterSize tracingEnabled accessLogSettings methodSettings", "canarySettings documentationVersion").then(stages::changed),
+        Operation::added("CreateStage", Does::Create, STAGE, WHOLE).prepared(stages::check_new_stage).then(stages::changed)
+            .omitting(&["tags"]),
+        Operation::new("GetStage", Does::Get, STAGE, WHOLE).omitting(&["tags"]),
+        Operation::new("GetStages", Does::List, STAGE, r#"{ "item": ["{*}"] }"#)
+            .by(&[By::Owner, By::Is("deploymentId", "deploymentId")])
+            .omitting(&["item.tags"]),
+        patched!("UpdateStage", Does::Change, STAGE, WHOLE, "deploymentId description variables cacheClusterEnabled cacheClusterSize tracingEnabled accessLogSettings methodSettings", "canarySettings documentationVersion").then(stages::changed)
+            .omitting(&["tags"]),
         Operation::added("DeleteStage", Does::Delete, STAGE, "{}").then(stages::changed),
         Operation::added("FlushStageCache", Does::Change, STAGE, "{}").sets(r#"{ "flushedAt": "{millis}" }"#).then(stages::changed),
         Operation::added("CreateApiKey", Does::Create, KEY, WHOLE).prepared(stages::check_new_key),
+        // Without its own route, this request would be taken for CreateApiKey.
+        Operation::new("ImportApiKeys", Does::Answer(stages::refuse_import), KEY, "{}"),
         Operation::new("GetApiKey", Does::Answer(stages::key), KEY, "{}"),
         Operation::new("GetApiKeys", Does::Answer(stages::keys), KEY, "{}"),
         patched!("UpdateApiKey", Does::Change, KEY, WHOLE, "name description enabled customerId").then(stages::plans_changed),
         Operation::added("DeleteApiKey", Does::Decide(stages::delete_key), KEY, "{}").then(stages::plans_changed),
         Operation::added("CreateUsagePlan", Does::Create, PLAN, WHOLE),
         Operation::new("GetUsagePlan", Does::Get, PLAN, WHOLE),
-        Operation::new("GetUsagePlans", Does::List, PLAN, ITEMS),
+        Operation::new("GetUsagePlans", Does::Answer(stages::plans), PLAN, "{}"),
         patched!("UpdateUsagePlan", Does::Change, PLAN, WHOLE, "name description productCode apiStages throttle quota").then(stages::plans_changed),
         Operation::added("DeleteUsagePlan", Does::Delete, PLAN, "{}").then(stages::plans_changed),
         Operation::added("CreateUsagePlanKey", Does::Create, PLAN_KEY, WHOLE).then(stages::plans_changed),
         Operation::new("GetUsagePlanKey", Does::Get, PLAN_KEY, WHOLE),
-        Operation::new("GetUsagePlanKeys", Does::List, PLAN_KEY, ITEMS).by(&[By::Owner]),
+        Operation::new("GetUsagePlanKeys", Does::List, PLAN_KEY, ITEMS).by(&[By::Owner, By::Begins("nameQuery", "name")]),
         Operation::added("DeleteUsagePlanKey", Does::Delete, PLAN_KEY, "{}").then(stages::plans_changed),
-        Operation::added("CreateVpcLink", Does::Create, LINK, WHOLE),
-        Operation::new("GetVpcLink", Does::Get, LINK, WHOLE),
-        Operation::new("GetVpcLinks", Does::List, LINK, ITEMS),
+        Operation::added("CreateVpcLink", Does::Create, LINK, WHOLE).omitting(&["tags"]),
+        Operation::new("GetVpcLink", Does::Get, LINK, WHOLE)
+            .prepared(|records, given| absence::explain(records, LINK, given)),
+        Operation::new("GetVpcLinks", Does::List, LINK, ITEMS).omitting(&["items.tags"]),
         patched!("UpdateVpcLink", Does::Change, LINK, WHOLE, "name description"),
-        Operation::added("DeleteVpcLink", Does::Delete, LINK, "{}"),
+        Operation::added("DeleteVpcLink", Does::Delete, LINK, "{}")
+            .screened(|query, given| absence::explain(&view(query), LINK, given)),
         Operation::new("GetAccount", Does::Answer(stages::account), ACCOUNT, "{}"),
         patched!("UpdateAccount", Does::Merge, ACCOUNT, WHOLE, "cloudwatchRoleArn"),
         after_upgrade("ImportRestApi", Does::Apply(import::import), API, WHOLE).rewritten(openapi::rest::translate),
@@ -356,26 +393,30 @@ pub(crate) static TABLE: Table = Table {
         after_upgrade("UpdateBasePathMapping", Does::Decide(domains::update_base_path_mapping), MAPPING, WHOLE)
             .then(domains::mapping_changed),
         after_upgrade("DeleteBasePathMapping", Does::Delete, MAPPING, "{}").then(domains::mapping_changed),
-        after_upgrade("CreateModel", Does::Create, MODEL, WHOLE).screened(methods::screen_model),
-        Operation::new("GetModel", Does::Get, MODEL, WHOLE),
-        Operation::new("GetModels", Does::List, MODEL, ITEMS).by(&[By::Owner]),
+        after_upgrade("CreateModel", Does::Create, MODEL, WHOLE).screened(models::screen_new),
+        Operation::new("GetModel", Does::Answer(models::get), MODEL, "{}"),
+        Operation::new("GetModels", Does::Answer(models::list), MODEL, "{}"),
         patched!(after_upgrade "UpdateModel", MODEL, "description schema"),
-        after_upgrade("DeleteModel", Does::Delete, MODEL, "{}"),
-        after_upgrade("CreateRequestValidator", Does::Create, VALIDATOR, WHOLE),
+        after_upgrade("DeleteModel", Does::Delete, MODEL, "{}").prepared(models::check_is_unused),
+        after_upgrade("CreateRequestValidator", Does::Create, VALIDATOR, WHOLE)
+            .screened(absence::screen_new_validator),
         Operation::new("GetRequestValidator", Does::Get, VALIDATOR, WHOLE),
         Operation::new("GetRequestValidators", Does::List, VALIDATOR, ITEMS).by(&[By::Owner]),
-        patched!(after_upgrade "UpdateRequestValidator", VALIDATOR, "name validateRequestBody validateRequestParameters"),
+        patched!(after_upgrade "UpdateRequestValidator", VALIDATOR, "name validateRequestParameters validateRequestBody"),
         after_upgrade("DeleteRequestValidator", Does::Delete, VALIDATOR, "{}"),
         after_upgrade("PutGatewayResponse", Does::Put, GATEWAY_RESPONSE, WHOLE),
-        Operation::new("GetGatewayResponse", Does::Get, GATEWAY_RESPONSE, WHOLE),
-        Operation::new("GetGatewayResponses", Does::List, GATEWAY_RESPONSE, ITEMS).by(&[By::Owner]),
-        patched!(after_upgrade "UpdateGatewayResponse", GATEWAY_RESPONSE, "statusCode responseParameters responseTemplates"),
-        after_upgrade("DeleteGatewayResponse", Does::Delete, GATEWAY_RESPONSE, "{}"),
+        Operation::new("GetGatewayResponse", Does::Answer(gateway_responses::get), GATEWAY_RESPONSE, "{}"),
+        Operation::new("GetGatewayResponses", Does::Answer(gateway_responses::list), GATEWAY_RESPONSE, "{}"),
+        after_upgrade("UpdateGatewayResponse", Does::Put, GATEWAY_RESPONSE, WHOLE).prepared(gateway_responses::patch),
+        after_upgrade("DeleteGatewayResponse", Does::Delete, GATEWAY_RESPONSE, "{}")
+            .screened(|query, given| absence::explain(&view(query), GATEWAY_RESPONSE, given)),
         after_upgrade("CreateDocumentationPart", Does::Create, DOCUMENTATION_PART, WHOLE),
         Operation::new("GetDocumentationPart", Does::Get, DOCUMENTATION_PART, WHOLE),
-        Operation::new("GetDocumentationParts", Does::List, DOCUMENTATION_PART, ITEMS).by(&[By::Owner]),
+        Operation::new("GetDocumentationParts", Does::List, DOCUMENTATION_PART, ITEMS)
+            .by(&[By::Owner, By::Is("type", "location.type"), By::Is("path", "location.path"), By::Begins("nameQuery", "location.name")]),
         patched!(after_upgrade "UpdateDocumentationPart", DOCUMENTATION_PART, "properties"),
-        after_upgrade("DeleteDocumentationPart", Does::Delete, DOCUMENTATION_PART, "{}"),
+        after_upgrade("DeleteDocumentationPart", Does::Delete, DOCUMENTATION_PART, "{}")
+            .screened(|query, given| absence::require(&view(query), &[API], given)),
         after_upgrade("CreateDocumentationVersion", Does::Create, DOCUMENTATION_VERSION, WHOLE),
         Operation::new("GetDocumentationVersion", Does::Get, DOCUMENTATION_VERSION, WHOLE),
         Operation::new("GetDocumentationVersions", Does::List, DOCUMENTATION_VERSION, ITEMS).by(&[By::Owner]),

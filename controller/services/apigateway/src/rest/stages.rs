@@ -131,9 +131,27 @@ pub(super) fn key(records: &Records<'_>, given: &Members) -> Answered {
 pub(super) fn keys(records: &Records<'_>, given: &Members) -> Answered {
     let mut all = records.all(records.kind(KEY));
     all.retain(|key| text(&key.members, "name").starts_with(text(given, "nameQuery")));
+    all.retain(|key| !has(given, "customerId") || key.members.get("customerId") == given.get("customerId"));
     let (page, position) = reads::page(records, records.kind(KEY), given, all)?;
     let shown: Vec<Members> =
         page.iter().map(|key| shown_key(records, key, field(given, "includeValues") == true)).collect();
+    Ok(set(json!({ "items": shown, "position": position })))
+}
+
+pub(super) fn refuse_import(_: &Records<'_>, _: &Members) -> Answered {
+    Err(invalid("Drydock doesn't support ImportApiKeys. Create each key with CreateApiKey."))
+}
+
+pub(super) fn plans(records: &Records<'_>, request: &Members) -> Answered {
+    let kind = records.kind(PLAN);
+    let mut plans = records.all(kind);
+    if let Some(key) = request.get("keyId") {
+        plans.retain(|plan| {
+            find(records, PLAN_KEY, json!({ "usagePlanId": text(&plan.members, "id"), "keyId": key })).is_ok()
+        });
+    }
+    let (page, position) = reads::page(records, kind, request, plans)?;
+    let shown: Vec<Members> = page.iter().map(|plan| records.shown(kind, plan)).collect();
     Ok(set(json!({ "items": shown, "position": position })))
 }
 
