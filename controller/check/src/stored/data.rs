@@ -17,6 +17,17 @@ const DATABASE: &[Setting] = &[
 
 pub(super) const KINDS: &[Kind] = &[
     Kind {
+        resource_type: "AWS::Kinesis::Stream",
+        source: Source::Function(streams),
+        id: "StreamName",
+        name: "StreamName",
+        settings: &[
+            Setting::at("KeyId", "the records aren't encrypted"),
+            Setting::at("EnhancedMonitoring", "shards have no metrics"),
+            Setting::at("WarmThroughput", "no throughput is reserved or limited"),
+        ],
+    },
+    Kind {
         resource_type: "AWS::RDS::DBInstance",
         source: Source::List { operation: "rds:DescribeDBInstances", field: "DBInstances" },
         id: "DBInstanceArn",
@@ -151,4 +162,13 @@ fn tables(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
         tables.push(table);
     }
     Ok(tables)
+}
+
+fn streams(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
+    let mut summaries = Vec::new();
+    for name in account.list::<String>("kinesis:ListStreams", json!({}), "StreamNames")? {
+        let mut response: Value = account.read("kinesis:DescribeStreamSummary", &json!({ "StreamName": name }))?;
+        summaries.push(response["StreamDescriptionSummary"].take());
+    }
+    Ok(summaries)
 }

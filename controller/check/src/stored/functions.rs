@@ -32,6 +32,7 @@ pub(super) const KINDS: &[Kind] = &[
         name: "UUID",
         settings: &[
             Setting::at("KMSKeyArn", "the filters aren't encrypted"),
+            Setting::at("ParallelizationFactor", "each shard has one batch at a time").unless(&["1"]),
             Setting::at("MetricsConfig", "the mapping has no metrics"),
             Setting::at("ProvisionedPollerConfig", "the number of pollers doesn't change"),
         ],

@@ -86,7 +86,9 @@ impl Setting {
             }
             Value::Object(fields) => fields.values().any(|field| self.is_used_at("", field)),
             Value::String(text) => !text.is_empty() && !self.neutral_values.contains(&text.as_str()),
-            Value::Number(number) => number.as_u64() != Some(0),
+            Value::Number(number) => {
+                number.as_u64() != Some(0) && !self.neutral_values.contains(&number.to_string().as_str())
+            }
             Value::Bool(is_enabled) => *is_enabled,
             Value::Null => false,
         }

@@ -18,7 +18,7 @@ use crate::{events, invalid, not_found, versions};
 /// The condition of an event whose function has succeeded.
 pub(crate) const SUCCESS: &str = "Success";
 /// Bytes of a destination's ARN. A longer ARN is refused.
-const ARN_BYTES_MAX: usize = 350;
+pub(crate) const ARN_BYTES_MAX: usize = 350;
 /// Bytes of a record for another function. Each record contains the previous one, so functions in a circle would let it grow forever.
 const RECORD_BYTES_MAX: usize = 1_024 * 1_024;
 
@@ -60,7 +60,7 @@ fn local<'a>(scope: &Scope, arn: &'a str) -> Option<(&'a str, &'a str)> {
 }
 
 /// A bucket can be the destination of failures, but Drydock only stores that setting.
-fn is_bucket(arn: &str) -> bool {
+pub(crate) fn is_bucket(arn: &str) -> bool {
     arn.split(':').nth(2) == Some("s3")
 }
 
@@ -204,7 +204,7 @@ pub(crate) fn deliver(
 }
 
 /// The last argument has the detail type and the resource of an event for a bus.
-fn send(
+pub(crate) fn send(
     apply: &mut Apply<'_>,
     arn: &str,
     body: &str,

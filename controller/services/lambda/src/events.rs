@@ -49,6 +49,15 @@ fn update_backlog(apply: &mut Apply<'_>, function: &str, change: impl Fn(&mut La
     apply.put_document(apply.scope, function, &backlog);
 }
 
+/// Notes that an event for the function with this ARN was given up without reaching a destination.
+pub(crate) fn count_loss(apply: &mut Apply<'_>, arn: &str, problem: &str) {
+    let Ok(name) = Name::parse(apply.scope, arn, None) else { return };
+    update_backlog(apply, name.function, |backlog| {
+        backlog.dropped += 1;
+        problem.clone_into(&mut backlog.problem);
+    });
+}
+
 /// Controllers carry out synchronous invocations themselves, so only events get here.
 pub(crate) fn invoke(apply: &mut Apply<'_>, request: &InvocationRequest) -> Result<InvocationResponse, AwsError> {
     if request.invocation_type() != InvocationType::Event {
@@ -187,7 +196,7 @@ impl Timed for LambdaEvent {
         self.report_attempt(apply, &reply, true);
         self.remove(apply, key, name.function);
         if let Err(problem) = destinations::deliver(apply, name, &self, condition, &reply) {
-            update_backlog(apply, name.function, |own| (own.dropped, own.problem) = (own.dropped + 1, problem.clone()));
+            count_loss(apply, &arn, &problem);
         }
     }
 }

@@ -20,6 +20,7 @@ pub mod runtimes;
 mod safeguards;
 mod settings;
 mod signing;
+pub mod streams;
 mod target;
 mod task;
 mod urls;
@@ -45,7 +46,7 @@ use permissions::*;
 use proto::lambda::{self, AliasConfiguration, FunctionEventInvokeConfig, FunctionUrlConfig};
 use proto::state::{
     LambdaBacklog, LambdaEvent, LambdaFunction, LambdaLayer, LambdaLayerVersion, LambdaMapping, LambdaPolicy,
-    LambdaPool, LambdaSigningConfig, LambdaVersion,
+    LambdaPool, LambdaProgress, LambdaSigningConfig, LambdaVersion,
 };
 use provisioned_concurrency::*;
 use safeguards::*;
@@ -66,7 +67,10 @@ pub static SERVICE: Service = Service {
         ..Api::new("Lambda", "lambda", &[Protocol::RestJson], "lambda", "")
     }],
     operations: &[OPERATIONS],
-    internal: &[(pool::GROW, |apply, request| apply_message(apply, request, pool::grow))],
+    internal: &[
+        (pool::GROW, |apply, request| apply_message(apply, request, pool::grow)),
+        (streams::CHECKPOINT, |apply, request| apply_message(apply, request, streams::checkpoint)),
+    ],
     kinds: &[
         DocumentKind::of::<LambdaFunction>(),
         DocumentKind::of::<LambdaVersion>(),
@@ -77,6 +81,7 @@ pub static SERVICE: Service = Service {
         DocumentKind::of::<LambdaBacklog>(),
         DocumentKind::of::<FunctionEventInvokeConfig>(),
         DocumentKind::of::<LambdaMapping>(),
+        DocumentKind::of::<LambdaProgress>(),
         DocumentKind::of::<FunctionUrlConfig>(),
         DocumentKind::of::<LambdaLayer>(),
         DocumentKind::of::<LambdaLayerVersion>(),
@@ -92,8 +97,14 @@ pub static SERVICE: Service = Service {
 };
 
 fn first_schema(write: &str) -> u32 {
-    let later_nouns =
-        ["LayerVersion", "CodeSigningConfig", "ProvisionedConcurrency", "RecursionConfig", "RuntimeManagement"];
+    let later_nouns = [
+        "LayerVersion",
+        "CodeSigningConfig",
+        "ProvisionedConcurrency",
+        "RecursionConfig",
+        "RuntimeManagement",
+        "StreamCheckpoint",
+    ];
     if later_nouns.iter().any(|noun| write.contains(noun)) { SCHEMA_KEPT_DATA } else { SCHEMA_STRICTER }
 }
 

@@ -1,8 +1,9 @@
-//! Event source mappings, which connect a queue to a function. The leader polls the queues, as [`crate::batches`] says.
+//! Event source mappings, which connect a queue or a stream to a function. The leader reads them, as [`crate::batches`] and
+//! [`crate::streams`] say.
 
 use drydock_kit::pattern::Pattern;
 use drydock_kit::table::{read_by_name, template};
-use drydock_kit::{Apply, AwsError, Document, Keys, Query, Scope, State, timestamp};
+use drydock_kit::{Apply, AwsError, Document, Keys, Query, SCHEMA_KEPT_DATA, Scope, State, timestamp};
 use drydock_model::arn::partition;
 use serde_json::json;
 
@@ -13,8 +14,8 @@ use crate::proto::lambda::{
     GetEventSourceMappingRequest, ListEventSourceMappingsRequest, ListEventSourceMappingsResponse,
     UpdateEventSourceMappingRequest,
 };
-use crate::proto::state::LambdaMapping;
-use crate::{Target, conflict, invalid, not_found, settings, versions};
+use crate::proto::state::{LambdaMapping, LambdaProgress};
+use crate::{Target, conflict, invalid, not_found, settings, streams, versions};
 
 pub(crate) const ENABLED: &str = "Enabled";
 /// Mappings of a region. Each holds a long poll on the leader, so more are refused.
@@ -51,6 +52,8 @@ pub(crate) fn problem(state: &State, scope: &Scope, own: &Configuration) -> Opti
     let why = match Target::find(state, scope, own.function_arn(), None, 0.0).and_then(|target| target.check_state()) {
         _ if own.state() != ENABLED => return None,
         Err(error) => error.message,
+        Ok(()) if streams::exists(state, scope, own.event_source_arn()) => return None,
+        Ok(()) if own.reads_stream() => "The stream does not exist.".to_owned(),
         Ok(()) if visibility_of(state, scope, own.event_source_arn()).is_some() => return None,
         Ok(()) => "The queue does not exist.".to_owned(),
     };
@@ -58,13 +61,33 @@ pub(crate) fn problem(state: &State, scope: &Scope, own: &Configuration) -> Opti
 }
 
 fn with_problem(query: &Query<'_>, own: Configuration) -> Configuration {
-    Configuration { last_processing_result: problem(query.state, query.scope, &own), ..own }
+    let problem = problem(query.state, query.scope, &own);
+    Configuration { last_processing_result: streams::last_result(query.state, query.scope, &own, problem), ..own }
 }
 
-/// Refuses the fields that are only valid for streams and brokers.
+impl Configuration {
+    fn reads_stream(&self) -> bool {
+        streams::stream_of(self.event_source_arn()).is_some()
+    }
+
+    /// The response to a write. Programs that were written for a release expect the final state instead of AWS's `passing_state`.
+    fn written(mut self, apply: &Apply<'_>, passing_state: &str) -> Self {
+        self.last_processing_result = streams::last_result(apply.state, apply.scope, &self, None);
+        if apply.state.settings().like_aws {
+            self.state = Some(passing_state.to_owned());
+        }
+        self
+    }
+}
+
+/// Refuses the fields of other sources. The first list has the fields of streams, and the second has those of brokers.
 macro_rules! refuse_streams {
-    ($request:expr; $($field:ident)*) => {
-        if $($request.$field.is_some() ||)* !$request.source_access_configurations.is_empty() {
+    ($request:expr, $is_stream:expr; $($field:ident)*; $($broker:ident)*) => {
+        let is_for_brokers = $($request.$broker.is_some() ||)* !$request.source_access_configurations.is_empty();
+        if $is_stream && is_for_brokers {
+            return Err(invalid("The request has a field for brokers, which isn't supported for a stream."));
+        }
+        if !$is_stream && ($($request.$field.is_some() ||)* is_for_brokers) {
             return Err(invalid("The request has a field for streams or brokers, which isn't supported for an SQS queue."));
         }
     };
@@ -76,13 +99,15 @@ fn check_batches(own: &Configuration) -> Result<(), AwsError> {
     check_range("maximumBatchingWindowInSeconds", window, &(0..=300))?;
     let concurrency = own.scaling_config.and_then(|scaling| scaling.maximum_concurrency);
     check_range("scalingConfig.maximumConcurrency", concurrency.unwrap_or(2), &(2..=1_000))?;
-    let (is_fifo, filters) =
-        (own.event_source_arn().ends_with(".fifo"), own.filter_criteria.clone().unwrap_or_default());
+    let (is_fifo, filters) = (
+        !own.reads_stream() && own.event_source_arn().ends_with(".fifo"),
+        own.filter_criteria.clone().unwrap_or_default(),
+    );
     refuse_unsupported(&[
         (is_fifo && window > 0, "Batching window is not supported for FIFO queues"),
         (is_fifo && size > 10, "Maximum batch size for FIFO queues is 10"),
         (
-            size > 10 && window == 0,
+            size > 10 && window == 0 && !own.reads_stream(),
             "Maximum batch window in seconds must be greater than 0 if maximum batch size is greater than 10",
         ),
         (filters.filters.len() > FILTERS_MAX, "A mapping can have at most 10 filters."),
@@ -95,36 +120,57 @@ fn check_batches(own: &Configuration) -> Result<(), AwsError> {
     wrong.map_or(Ok(()), |why| Err(invalid(format!("Invalid filter pattern definition. {why}"))))
 }
 
+fn check_queue(apply: &Apply<'_>, queue: &str, timeout: i32) -> Result<(), AwsError> {
+    let visibility = visibility_of(apply.state, apply.scope, queue)
+        .ok_or_else(|| invalid(format!("The queue {queue:.256} does not exist in the function's region.")))?;
+    if visibility < timeout.unsigned_abs() {
+        return Err(invalid(format!(
+            "Queue visibility timeout: {visibility} seconds is less than Function timeout: {timeout} seconds"
+        )));
+    }
+    Ok(())
+}
+
 fn store(apply: &mut Apply<'_>, mut mapping: LambdaMapping, enabled: bool) -> Result<Configuration, AwsError> {
     let own = mapping.configuration.get_or_insert_default();
     own.filter_criteria.take_if(|criteria| criteria.filters.is_empty());
     own.scaling_config.take_if(|scaling| scaling.maximum_concurrency.is_none());
     check_batches(own)?;
+    if own.reads_stream() {
+        streams::settings::check(own)?;
+    }
     let (queue, function) = (own.event_source_arn(), own.function_arn());
     // A mapping whose queue or function is gone can still be disabled.
     if enabled || apply.state.document::<LambdaMapping>(apply.scope, own.uuid()).is_none() {
         let version = Name::parse(apply.scope, function, None)?.version(apply.state);
         let timeout =
             version.map_err(|_| invalid("Function does not exist"))?.configuration.unwrap_or_default().timeout();
-        let visibility = visibility_of(apply.state, apply.scope, queue)
-            .ok_or_else(|| invalid(format!("The queue {queue:.256} does not exist in the function's region.")))?;
-        if visibility < timeout.unsigned_abs() {
-            return Err(invalid(format!(
-                "Queue visibility timeout: {visibility} seconds is less than Function timeout: {timeout} seconds"
-            )));
+        if own.reads_stream() {
+            streams::settings::check_source(&Query::new(apply.state, apply.scope), queue)?;
+        } else {
+            check_queue(apply, queue, timeout)?;
         }
     }
     let others = apply.state.documents_by::<LambdaMapping>(apply.scope, queue);
     let mut others = others.into_iter().filter_map(|(_, other)| other.configuration);
     if let Some(other) = others.find(|other| other.uuid != own.uuid && other.function_arn() == function) {
+        let name = function
+            .split_once(":function:")
+            .filter(|_| apply.schema >= SCHEMA_KEPT_DATA)
+            .map_or(function, |(_, name)| name);
+        let pair = format!("arn (\" {queue} \") and function (\" {name} \")");
+        let subject = match own.reads_stream() {
+            true => format!("The event source {pair} provided mapping"),
+            false => format!("An event source mapping with SQS {pair}"),
+        };
+        let uuid = other.uuid();
         return Err(conflict(format!(
-            "An event source mapping with SQS arn (\" {queue} \") and function (\" {function} \") already exists. Please update or \
-             delete the existing mapping with UUID {}",
-            other.uuid()
+            "{subject} already exists. Please update or delete the existing mapping with UUID {uuid}"
         )));
     }
     own.state = Some(if enabled { ENABLED } else { "Disabled" }.to_owned());
-    (own.state_transition_reason, own.last_modified) = (Some("USER_INITIATED".to_owned()), Some(timestamp(apply.now)));
+    own.state_transition_reason = Some(if own.reads_stream() { "User action" } else { "USER_INITIATED" }.to_owned());
+    own.last_modified = Some(timestamp(apply.now));
     let stored = own.clone();
     apply.put_document(apply.scope, stored.uuid(), &mapping);
     Ok(stored)
@@ -134,13 +180,17 @@ pub(crate) fn create_event_source_mapping(
     apply: &mut Apply<'_>,
     request: &CreateEventSourceMappingRequest,
 ) -> Result<Configuration, AwsError> {
-    if request.event_source_arn().split(':').nth(2) != Some("sqs") {
-        return Err(invalid(
-            "Drydock supports only SQS queues as event sources. Read a stream or a broker with an ECS service.",
-        ));
+    let has_streams = apply.schema >= SCHEMA_KEPT_DATA;
+    let is_stream = has_streams && streams::stream_of(request.event_source_arn()).is_some();
+    if !is_stream && request.event_source_arn().split(':').nth(2) != Some("sqs") {
+        return Err(invalid(if has_streams {
+            "Drydock supports only SQS, Kinesis and DynamoDB as event sources. Read a broker with an ECS service."
+        } else {
+            "Drydock supports only SQS queues as event sources. Read a stream or a broker with an ECS service."
+        }));
     }
-    refuse_streams!(request; starting_position starting_position_timestamp parallelization_factor destination_config
-        maximum_record_age_in_seconds bisect_batch_on_function_error maximum_retry_attempts tumbling_window_in_seconds
+    refuse_streams!(request, is_stream; starting_position starting_position_timestamp parallelization_factor destination_config
+        maximum_record_age_in_seconds bisect_batch_on_function_error maximum_retry_attempts tumbling_window_in_seconds;
         self_managed_event_source amazon_managed_kafka_event_source_config self_managed_kafka_event_source_config
         document_db_event_source_config logging_config);
     settings::check_tags(&request.tags)?;
@@ -148,7 +198,7 @@ pub(crate) fn create_event_source_mapping(
         return Err(invalid(format!("A region can have at most {MAPPINGS_MAX} event source mappings in Drydock.")));
     }
     let (Scope { region, account }, uuid, given) = (apply.scope, apply.ids.uuid(), request.clone());
-    let own = Configuration {
+    let mut own = Configuration {
         event_source_mapping_arn: Some(format!(
             "arn:{}:lambda:{region}:{account}:event-source-mapping:{uuid}",
             partition(region)
@@ -166,7 +216,13 @@ pub(crate) fn create_event_source_mapping(
         provisioned_poller_config: given.provisioned_poller_config,
         ..Configuration::default()
     };
-    store(apply, LambdaMapping { configuration: Some(own), tags: given.tags }, request.enabled != Some(false))
+    if is_stream {
+        streams::settings::create(&mut own, request);
+    }
+    let created =
+        store(apply, LambdaMapping { configuration: Some(own), tags: given.tags }, request.enabled != Some(false))?;
+    streams::settings::start(apply, &created);
+    Ok(created.written(apply, "Creating"))
 }
 
 pub(crate) fn update_event_source_mapping(
@@ -174,10 +230,11 @@ pub(crate) fn update_event_source_mapping(
     request: &UpdateEventSourceMappingRequest,
 ) -> Result<Configuration, AwsError> {
     let (mut mapping, given) = (find(apply.state, apply.scope, request.uuid())?, request.clone());
-    refuse_streams!(request; parallelization_factor destination_config maximum_record_age_in_seconds
-        bisect_batch_on_function_error maximum_retry_attempts tumbling_window_in_seconds amazon_managed_kafka_event_source_config
-        self_managed_kafka_event_source_config document_db_event_source_config logging_config);
     let own = mapping.configuration.get_or_insert_default();
+    refuse_streams!(request, own.reads_stream(); parallelization_factor destination_config maximum_record_age_in_seconds
+        bisect_batch_on_function_error maximum_retry_attempts tumbling_window_in_seconds; amazon_managed_kafka_event_source_config
+        self_managed_kafka_event_source_config document_db_event_source_config logging_config);
+    streams::settings::update(own, request);
     if let Some(name) = &given.function_name {
         own.function_arn = Some(Name::parse(apply.scope, name, None)?.arn());
     }
@@ -195,7 +252,12 @@ pub(crate) fn update_event_source_mapping(
         own.function_response_types = given.function_response_types;
     }
     let enabled = given.enabled.unwrap_or(own.state() == ENABLED);
-    store(apply, mapping, enabled)
+    let passing_state = match (own.state() == ENABLED, enabled) {
+        (false, true) => "Enabling",
+        (true, false) => "Disabling",
+        _ => "Updating",
+    };
+    Ok(store(apply, mapping, enabled)?.written(apply, passing_state))
 }
 
 pub(crate) fn delete_event_source_mapping(
@@ -203,6 +265,8 @@ pub(crate) fn delete_event_source_mapping(
     request: &DeleteEventSourceMappingRequest,
 ) -> Result<Configuration, AwsError> {
     let own = find(apply.state, apply.scope, request.uuid())?.configuration.unwrap_or_default();
+    let own = own.written(apply, "Deleting");
+    apply.remove_document::<LambdaProgress>(apply.scope, request.uuid());
     apply.remove_document::<LambdaMapping>(apply.scope, request.uuid());
     Ok(Configuration { state: Some("Deleting".to_owned()), ..own })
 }

@@ -54,7 +54,9 @@ fn qualified_arns(state: &State, name: Name<'_>) -> Vec<Reference> {
 pub(crate) fn components(&Query { state, scope, .. }: &Query<'_>) -> Vec<Component> {
     let mut queues = BTreeMap::<String, Vec<String>>::new();
     for own in state.documents::<LambdaMapping>(scope, "").into_iter().filter_map(|mapping| mapping.configuration) {
-        let (function, queue) = (own.function_arn().split(':').nth(6), own.event_source_arn().rsplit(':').next());
+        let function = own.function_arn().split(':').nth(6);
+        // The ARN of a stream has the stream's or the table's name after a slash.
+        let queue = own.event_source_arn().split('/').nth(1).or_else(|| own.event_source_arn().rsplit(':').next());
         let status = if mappings::problem(state, scope, &own).is_some() { "not polled" } else { own.state() };
         let queue = format!("{} ({})", queue.unwrap_or_default(), status.to_lowercase());
         queues.entry(function.unwrap_or_default().to_owned()).or_default().push(queue);
@@ -80,7 +82,7 @@ pub(crate) fn components(&Query { state, scope, .. }: &Query<'_>) -> Vec<Compone
                 ("Memory", format!("{} MiB", own.memory_size())),
                 ("Environments", format!("{environments} of at most {}", function.limit())),
                 ("URL", urls.iter().map(FunctionUrlConfig::function_url).collect::<Vec<_>>().join(", ")),
-                ("Queues", queues.get(name.function).map(|names| names.join(", ")).unwrap_or_default()),
+                ("Sources", queues.get(name.function).map(|names| names.join(", ")).unwrap_or_default()),
                 ("Waiting events", backlog.events.to_string()),
                 ("Dropped events", dropped.unwrap_or_default()),
             ],

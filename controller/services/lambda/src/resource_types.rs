@@ -1,14 +1,16 @@
 //! CloudFormation's `AWS::Lambda::*`.
 
-use drydock_kit::SCHEMA_KEPT_DATA;
 use drydock_kit::resources::{ResourceType, Run, Step, Stop, entries, items, text};
+use drydock_kit::{Query, SCHEMA_KEPT_DATA};
 use serde_json::{Value, json};
 
 use crate::names::Name;
-use crate::{layers, versions};
+use crate::{layers, streams, versions};
 
 const CONFIGURATION: &str = "Role Handler Runtime Description Timeout MemorySize VpcConfig Environment DeadLetterConfig \
                              TracingConfig ImageConfig EphemeralStorage SnapStart LoggingConfig";
+const MAPPING: &str = "FunctionName Enabled BatchSize MaximumBatchingWindowInSeconds FilterCriteria ScalingConfig FunctionResponseTypes \
+                       KmsKeyArn>KMSKeyArn MetricsConfig ProvisionedPollerConfig";
 
 pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::Lambda::Function", put_function, delete_function).named("FunctionName", 64),
@@ -217,23 +219,53 @@ fn retag(run: &Run<'_>, arn: &Value) -> Step {
     run.retag(&json!({ "Resource": arn }), ["lambda:TagResource", "Tags"], ["lambda:UntagResource", "TagKeys"], None)
 }
 
+/// Why a mapping is only recorded. Releases recorded all mappings of streams, and their stacks must neither fail nor start to invoke.
+fn reason_to_record(run: &Run<'_>, source: &str) -> Option<&'static str> {
+    if source.split(':').nth(2) == Some("sqs") {
+        None
+    } else if streams::stream_of(source).is_none() {
+        Some("Drydock reads only SQS, Kinesis and DynamoDB")
+    } else if !run.is_new() {
+        (!text(&run.attribute("EventSourceMappingArn")).starts_with("arn:"))
+            .then_some("only a replacement can start a recorded mapping")
+    } else if run.or("TumblingWindowInSeconds", 0) != 0 {
+        Some("Drydock doesn't support tumbling windows")
+    } else {
+        let Query { state, scope, .. } = run.query;
+        let is_tolerated = run.is_first && !state.settings().like_aws && !streams::exists(state, scope, source);
+        is_tolerated.then_some("Drydock doesn't have the stream")
+    }
+}
+
 fn put_mapping(run: &Run<'_>) -> Step {
-    let queue = text(run.get("EventSourceArn"));
-    if queue.split(':').nth(2) != Some("sqs") {
+    let source = text(run.get("EventSourceArn"));
+    if let Some(reason) = reason_to_record(run, &source) {
         drop(run.request("*", json!({ "Tags": run.tags() })));
         run.created(run.name, "Id EventSourceMappingArn");
-        run.remark("Recorded only: Drydock reads only SQS queues, so this mapping has no effect.");
+        run.remark(format!("Recorded only: {reason}, so this mapping has no effect."));
         return Ok(());
     }
-    let fields = "FunctionName Enabled BatchSize MaximumBatchingWindowInSeconds FilterCriteria ScalingConfig FunctionResponseTypes \
-                  KmsKeyArn>KMSKeyArn MetricsConfig ProvisionedPollerConfig";
-    let defaults = json!({
+    let mut fields = MAPPING.to_owned();
+    let mut defaults = json!({
         "UUID": run.id(), "Enabled": true, "BatchSize": 10, "MaximumBatchingWindowInSeconds": 0, "FilterCriteria": {},
         "ScalingConfig": {}, "FunctionResponseTypes": [],
     });
+    if streams::stream_of(&source).is_some() {
+        let of_streams = json!({
+            "BatchSize": 100, "BisectBatchOnFunctionError": false, "DestinationConfig": {}, "MaximumRecordAgeInSeconds": -1,
+            "MaximumRetryAttempts": -1, "ParallelizationFactor": 1, "TumblingWindowInSeconds": 0,
+            "StartingPosition": null, "StartingPositionTimestamp": null,
+        });
+        for (field, default) in entries(&of_streams) {
+            fields = format!("{fields} {field}");
+            defaults[field] = default.clone();
+        }
+    }
     let mut mapping = match run.is_new() {
-        true => run.call("lambda:CreateEventSourceMapping", run.request(fields, json!({ "EventSourceArn": queue })))?,
-        false => run.call("lambda:UpdateEventSourceMapping", run.request(fields, defaults))?,
+        true => {
+            run.call("lambda:CreateEventSourceMapping", run.request(&fields, json!({ "EventSourceArn": source })))?
+        }
+        false => run.call("lambda:UpdateEventSourceMapping", run.request(&fields, defaults))?,
     };
     run.created(mapping["UUID"].take(), "Id");
     run.set("EventSourceMappingArn", mapping["EventSourceMappingArn"].clone());

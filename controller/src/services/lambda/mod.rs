@@ -7,6 +7,7 @@ pub(crate) mod edges;
 pub(crate) mod lifecycle;
 pub(crate) mod overview;
 mod pollers;
+mod shard_readers;
 mod spans;
 mod usage;
 mod waiting;
@@ -97,12 +98,7 @@ impl Hooks for Functions {
             ApiError::Aws(error) => error,
             other => refused("ServiceException", other.to_string()),
         })?;
-        let reply = FunctionReply {
-            is_error: response.function_error.is_some(),
-            payload: response.payload.unwrap_or_default(),
-            version: response.executed_version.unwrap_or_default(),
-        };
-        Ok(Some(Command::Call(reply.into_call())))
+        Ok(Some(Command::Call(reply_of(response).into_call())))
     }
 
     async fn control(
@@ -158,6 +154,14 @@ fn call_of(request: &mut InvocationRequest) -> Result<FunctionCall, AwsError> {
         wants_log: request.log_type() == LogType::Tail,
         ..FunctionCall::default()
     })
+}
+
+fn reply_of(response: InvocationResponse) -> FunctionReply {
+    FunctionReply {
+        is_error: response.function_error.is_some(),
+        payload: response.payload.unwrap_or_default(),
+        version: response.executed_version.unwrap_or_default(),
+    }
 }
 
 fn response_of(result: FunctionResult, target: &Target) -> InvocationResponse {

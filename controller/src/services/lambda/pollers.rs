@@ -1,5 +1,5 @@
 //! Polls the queues of event source mappings, as any client would, and invokes their functions. A new leader starts afresh, and the
-//! messages of lost batches return when their visibility timeout ends.
+//! messages of lost batches return when their visibility timeout ends. The mappings of streams get [`super::shard_readers`].
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,9 +9,10 @@ use drydock_kit::Document as _;
 use drydock_lambda::batches::{Batch, Source};
 use drydock_lambda::proto::lambda::InvocationRequest;
 use drydock_lambda::proto::state::LambdaMapping;
+use drydock_lambda::streams;
 use drydock_requests::Request;
 use drydock_services::ALL;
-use drydock_state::{DocumentKey, Documents};
+use drydock_state::{DocumentKey, Documents, KindName};
 use serde_json::{Value, json};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
@@ -37,7 +38,15 @@ pub(super) async fn run(host: &dyn Host) {
         {
             let state = &host.view().now().state;
             let documents = state.all_documents();
-            for key in documents.changed_since(&seen).filter(|key| *key.kind == *LambdaMapping::KIND) {
+            for key in documents.changed_since(&seen) {
+                for uuid in streams::readers(state, key) {
+                    let reader =
+                        DocumentKey { scope: key.scope, kind: KindName::Known(LambdaMapping::KIND), name: uuid.into() };
+                    pollers.get(&reader).inspect(|changed| changed.notify_one());
+                }
+                if *key.kind != *LambdaMapping::KIND {
+                    continue;
+                }
                 pollers.get(key).inspect(|changed| changed.notify_one());
                 match state.document_row(key).and(state.scope(key.scope)) {
                     None => drop(pollers.remove(key)),
@@ -45,7 +54,12 @@ pub(super) async fn run(host: &dyn Host) {
                     Some(scope) => {
                         let caller = Caller::root((**scope).clone());
                         let changed = Arc::clone(pollers.entry(key.clone()).or_default());
-                        tasks.spawn(Arc::new(Poller { host: host.shared(), caller, key: key.clone(), changed }).run());
+                        let poller = Arc::new(Poller { host: host.shared(), caller, key: key.clone(), changed });
+                        if streams::reads_stream(state, scope, &key.name) {
+                            tasks.spawn(poller.read_stream());
+                        } else {
+                            tasks.spawn(poller.run());
+                        }
                     }
                 }
             }
@@ -58,12 +72,12 @@ pub(super) async fn run(host: &dyn Host) {
     }
 }
 
-struct Poller {
-    host: Arc<dyn Host>,
-    caller: Caller,
-    key: DocumentKey,
-    /// Ends a long poll when the mapping has changed.
-    changed: Arc<Notify>,
+pub(super) struct Poller {
+    pub(super) host: Arc<dyn Host>,
+    pub(super) caller: Caller,
+    pub(super) key: DocumentKey,
+    /// Ends a wait when the mapping or its stream has changed.
+    pub(super) changed: Arc<Notify>,
 }
 
 impl Poller {
@@ -73,7 +87,9 @@ impl Poller {
         while self.host.view().now().state.document_row(&self.key).is_some() {
             while batches.try_join_next().map(joined).is_some() {}
             let source = Source::find(&self.host.view().now().state, &self.caller.scope, &self.key.name);
-            match source.filter(|source| source.concurrency > 0 && !self.is_denied(source)) {
+            match source
+                .filter(|source| source.concurrency > 0 && !self.is_denied(&source.queue_arn, &source.function_arn))
+            {
                 None => drop(timeout(POLLER_PAUSE, self.changed.notified()).await),
                 // Nothing is received that can't be started, because each receive counts towards the dead-letter queue.
                 Some(source) if batches.len() >= source.concurrency => {
@@ -89,13 +105,9 @@ impl Poller {
         batches.join_all().await;
     }
 
-    fn is_denied(&self, source: &Source) -> bool {
+    pub(super) fn is_denied(&self, source_arn: &str, function_arn: &str) -> bool {
         let state = &self.host.view().now().state;
-        self.host
-            .services()
-            .like_aws
-            .denial(state, &self.caller.scope, &source.queue_arn, &source.function_arn)
-            .is_some()
+        self.host.services().like_aws.denial(state, &self.caller.scope, source_arn, function_arn).is_some()
     }
 
     async fn call(

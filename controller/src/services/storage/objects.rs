@@ -1,12 +1,15 @@
-//! Reads an object of the cluster's own S3, for requests that name an AppSpec, a template or a function's zip.
+//! Reads and writes objects of the cluster's own S3, such as an AppSpec, a template or a function's zip.
 
+use bytes::Bytes;
 use drydock_kit::blobs::Blob;
 use drydock_requests::{Request, answer};
 use drydock_services::ALL;
 use drydock_storage::buckets::is_version_id;
+use md5::{Digest as _, Md5};
 use serde_json::{Value, json};
 
 use crate::blobs::BlobError;
+use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::services::Host;
 
@@ -51,4 +54,22 @@ pub(crate) async fn read_object(
     let unread = |error: BlobError| ApiError::Unavailable(error.to_string());
     let bytes = host.load_blobs(&blobs).await.map_err(unread)?;
     Ok((bytes, object["ETag"].as_str().unwrap_or_default().trim_matches('"').to_owned()))
+}
+
+/// Stores an object that the controller has composed. The caller's permission isn't checked.
+pub(crate) async fn write_object(
+    host: &dyn Host,
+    caller: &Caller,
+    bucket: &str,
+    key: &str,
+    content: Bytes,
+) -> Result<(), ApiError> {
+    let unstored = |error: BlobError| ApiError::Unavailable(error.to_string());
+    let etag = format!("\"{}\"", drydock_kit::hex(&Md5::digest(&content)));
+    let kept = host.store_blob(content).await.map_err(unstored)?;
+    // The controllers' own region has the buckets of all regions.
+    let caller = Caller::named(host.home().clone(), caller.principal.clone());
+    host.call(&caller, "s3", "PutObject", json!({ "Bucket": bucket, "Key": key, "Blobs": [kept.blob], "ETag": etag }))
+        .await?;
+    host.confirm_blob(kept).await.map_err(unstored)
 }

@@ -63,6 +63,10 @@ struct Mapping {
     event_source_arn: String,
     #[serde(alias = "FunctionName")]
     function_arn: String,
+    #[serde(rename = "UUID")]
+    uuid: Option<String>,
+    #[serde(default)]
+    destination_config: Value,
 }
 
 impl Function {
@@ -119,9 +123,12 @@ pub(super) fn of_functions(account: &Account<'_>, calls: &mut Vec<Call>) -> Resu
 pub(super) fn of_mappings(account: &Account<'_>, calls: &mut Vec<Call>) -> Result<(), Unreadable> {
     let mut mappings: Vec<Mapping> =
         account.list("lambda:ListEventSourceMappings", json!({}), "EventSourceMappings")?;
-    // Lambda has only the mappings of queues here. Those of streams exist only in their stacks.
+    // A mapping that is only recorded exists only in its stack.
     let resources = account.stacks().iter().flat_map(|stack| stack.resources.values());
     for resource in resources.filter(|resource| resource.r#type == "AWS::Lambda::EventSourceMapping") {
+        if mappings.iter().any(|mapping| mapping.uuid.as_ref() == Some(&resource.physical_id)) {
+            continue;
+        }
         let mapping = serde_json::from_str::<Mapping>(&resource.properties).ok();
         mappings.extend(mapping.filter(|mapping| !mapping.event_source_arn.contains(":sqs:")));
     }
@@ -134,6 +141,8 @@ pub(super) fn of_mappings(account: &Account<'_>, calls: &mut Vec<Call>) -> Resul
         };
         let source = &mapping.event_source_arn;
         let actor = Actor::role(account, &function.resource(account), &function.role);
+        let destination = mapping.destination_config["OnFailure"]["Destination"].as_str().filter(|arn| !arn.is_empty());
+        calls.extend(destination.map(|arn| send(&actor, &DESTINATION, arn)));
         let actor = actor.delivering(source, &mapping.function_arn, "");
         let actions = match Arn::parse(source).map(|arn| arn.service) {
             Some("sqs") => "sqs:ReceiveMessage sqs:DeleteMessage sqs:GetQueueAttributes",
