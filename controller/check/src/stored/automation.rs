@@ -83,7 +83,6 @@ pub(super) const KINDS: &[Kind] = &[
         name: "name",
         settings: &[
             Setting::at("definition", "it needs a feature that Drydock lacks, which StartExecution names"),
-            Setting::at("loggingConfiguration.level", "executions write no logs").unless(&["OFF"]),
             Setting::at("encryptionConfiguration.kmsKeyId", "executions aren't encrypted"),
         ],
     },

@@ -125,6 +125,9 @@ pub(crate) fn start(apply: &mut Apply<'_>, given: &Members) -> Answered {
             .unwrap_or_default(),
         ..WorkflowExecution::default()
     };
+    if is_upgraded {
+        crate::logging::open(apply, &machine, &key, &own.id);
+    }
     let mut journal = Journal::new(apply.state, apply.scope, apply.now, &key, own);
     let [definition, input, role] =
         [text(&machine, "definition"), input, text(&machine, "roleArn")].map(|text| journal.keep(text));

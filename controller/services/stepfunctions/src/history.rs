@@ -1,5 +1,6 @@
-//! GetExecutionHistory.
+//! An execution's events, as GetExecutionHistory and log groups show them.
 
+use drydock_kit::Millis;
 use drydock_kit::resources::entries;
 use drydock_kit::table::rows::{set, text};
 use drydock_kit::table::template::seconds;
@@ -33,6 +34,27 @@ pub(crate) fn get(records: &Records<'_>, request: &Members) -> Answered {
     Ok(set(json!({ "events": events, "nextToken": stored.contains(&next).then(|| next.to_string()) })))
 }
 
+/// An event as a log group gets it, with the details under one name and with numbers as strings.
+pub(crate) fn for_log(
+    records: &Records<'_>,
+    execution: &WorkflowExecution,
+    id: u64,
+    has_data: bool,
+) -> (Millis, Value) {
+    let event = event(records.state, records.scope, execution, id);
+    let details = Reader { records, execution, has_data, bytes: 0 }.details(&event);
+    let message = json!({
+        "id": id.to_string(), "type": event.r#type, "details": details, "previous_event_id": previous(&event).to_string(),
+        "event_timestamp": event.logged_at.to_string(), "execution_arn": execution.arn, "redrive_count": "0",
+    });
+    (event.logged_at, message)
+}
+
+fn previous(event: &WorkflowEvent) -> u64 {
+    // These ends come from outside, so no event leads to them.
+    if matches!(event.r#type.as_str(), "ExecutionAborted" | "ExecutionTimedOut") { 0 } else { event.previous }
+}
+
 struct Reader<'a> {
     records: &'a Records<'a>,
     execution: &'a WorkflowExecution,
@@ -45,10 +67,9 @@ impl Reader<'_> {
     fn event(&mut self, id: u64) -> Members {
         let event = event(self.records.state, self.records.scope, self.execution, id);
         let kind = event.r#type.as_str();
-        // These ends come from outside, so no event leads to them.
-        let previous = if matches!(kind, "ExecutionAborted" | "ExecutionTimedOut") { 0 } else { event.previous };
-        let mut shown =
-            set(json!({ "id": id, "previousEventId": previous, "timestamp": seconds(event.logged_at), "type": kind }));
+        let mut shown = set(
+            json!({ "id": id, "previousEventId": previous(&event), "timestamp": seconds(event.logged_at), "type": kind }),
+        );
         if let Some(name) = name_of_details(kind) {
             shown.insert(name, self.details(&event).into());
         }

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::proto::state::{
     WorkflowEvent, WorkflowExecution, WorkflowResult, WorkflowStep, WorkflowUsage, WorkflowValue,
 };
-use crate::{Failure, VALUE_BYTES_MAX, budget, calls, digest, executions};
+use crate::{Failure, VALUE_BYTES_MAX, budget, calls, digest, executions, logging};
 
 /// A handle has a text of up to this length itself.
 const INLINE_BYTES_MAX: usize = 96;
@@ -195,6 +195,7 @@ pub(crate) fn commit(apply: &mut Apply<'_>, scope: &Scope, step: &WorkflowStep) 
     for (event, number) in step.events.iter().rev().zip((0..=own.events).rev()) {
         apply.put_document(scope, &format!("{}/{number:08}", own.id), event);
     }
+    logging::wake(apply, scope, own);
     step.calls.iter().for_each(|call| calls::open(apply, scope, &own.id, call));
     step.cancelled_calls.iter().for_each(|number| calls::cancel(apply, scope, &own.id, *number));
     if before.is_none() || !own.status.is_empty() {
@@ -256,6 +257,7 @@ pub(crate) fn remove(apply: &mut Apply<'_>, scope: &Scope, name: &str) {
     (1..=own.events)
         .for_each(|number| apply.remove_document::<WorkflowEvent>(scope, &format!("{}/{number:08}", own.id)));
     apply.remove_document::<WorkflowExecution>(scope, name);
+    logging::remove(apply, scope, &own.id);
     let totals = usage(apply.state, scope);
     apply.put_document(scope, "", &WorkflowUsage { bytes: totals.bytes.saturating_sub(own.bytes), ..totals });
 }

@@ -11,6 +11,7 @@ mod history;
 mod interpreter;
 mod intrinsics;
 mod journal;
+mod logging;
 mod machines;
 mod overview;
 mod paths;
@@ -38,7 +39,9 @@ use drydock_kit::{
 use drydock_state::event::Event;
 use drydock_state::query::component::{Category, Component, Flow};
 pub use executions::{is_running, synchronous_response};
-use proto::state::{WorkflowCall, WorkflowEvent, WorkflowExecution, WorkflowStep, WorkflowUsage, WorkflowValue};
+use proto::state::{
+    WorkflowCall, WorkflowEvent, WorkflowExecution, WorkflowLog, WorkflowStep, WorkflowUsage, WorkflowValue,
+};
 pub use resource_types::substitute;
 pub use sdk::{is_relayed, relayed_response, response_too_large};
 use serde_json::Value;
@@ -65,8 +68,9 @@ pub static SERVICE: Service = Service {
         DocumentKind::of::<WorkflowEvent>(),
         DocumentKind::of::<WorkflowCall>(),
         DocumentKind::of::<WorkflowUsage>(),
+        DocumentKind::of::<WorkflowLog>(),
     ],
-    timers: &[Timer::of::<WorkflowExecution>(), Timer::of::<WorkflowCall>()],
+    timers: &[Timer::of::<WorkflowExecution>(), Timer::of::<WorkflowCall>(), Timer::of::<WorkflowLog>()],
     integration: Some(&Workflows),
     resource_types: &[resource_types::TYPES],
     restrictions: restrictions::ALL,

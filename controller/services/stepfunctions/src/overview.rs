@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use drydock_kit::Query;
 use drydock_kit::resources::{items, text};
-use drydock_kit::table::{Record, Records, rows, template};
+use drydock_kit::table::{Record, Records, rows};
 use drydock_model::arn::partition;
 use drydock_state::query::component::{Component, Condition, Flow, FlowState};
 use serde_json::Value;
@@ -69,7 +69,6 @@ pub(crate) fn components(query: &Query<'_>) -> Vec<Component> {
                 text(&parameters["TopicArn"]),
             ]
         });
-        let wants_logs = !matches!(template::text(&members, "loggingConfiguration.level"), "" | "OFF");
         Component {
             kind: "State machine",
             name: last_part(arn).to_owned(),
@@ -81,9 +80,6 @@ pub(crate) fn components(query: &Query<'_>) -> Vec<Component> {
                 1 => "1 state".to_owned(),
                 count => format!("{count} states"),
             },
-            facts: Vec::from_iter(
-                wants_logs.then(|| ("Logs", "None. The logging settings are only stored.".to_owned())),
-            ),
             problem: latest.map(|own| problem(query, &own)).unwrap_or_default(),
             sends_to: named.filter(|arn| arn.starts_with("arn:") && !arn.contains(":::")).collect(),
             ..Component::default()
