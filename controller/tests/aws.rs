@@ -172,7 +172,7 @@ async fn what_is_wrong_is_said_as_aws_says_it() {
     assert_eq!(scope.json()["__type"], "InvalidSignatureException");
     let of_another =
         |target: &str| format!("POST / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n{target}Content-Length: 0\r\n\r\n");
-    for target in ["X-Amz-Target: Kinesis_20131202.CreateStream\r\n", "X-Amz-Target: ListClusters\r\n", ""] {
+    for target in ["X-Amz-Target: AmazonAthena.CreateWorkGroup\r\n", "X-Amz-Target: ListClusters\r\n", ""] {
         let answer = raw(member, of_another(target).as_bytes()).await;
         assert_eq!((answer.status, &answer.json()["__type"]), (400, &json!("UnknownOperationException")), "{target}");
     }
@@ -240,7 +240,7 @@ async fn clients_are_answered_in_the_protocol_that_they_speak() {
     assert_eq!((refused.status, refused.header("content-type")), (400, Some("application/cbor")));
     assert_eq!(refused.header("smithy-protocol"), Some("rpc-v2-cbor"));
     assert!(refused.body.contains("UnknownOperationException"), "{}", refused.body);
-    let older = "application/x-amz-json-1.0\r\nX-Amz-Target: Kinesis_20131202.CreateStream";
+    let older = "application/x-amz-json-1.0\r\nX-Amz-Target: AmazonAthena.CreateWorkGroup";
     let refused = raw(member, post("/", older, "{}").as_bytes()).await;
     assert_eq!((refused.status, refused.header("content-type")), (400, Some("application/x-amz-json-1.0")));
     cluster.stop().await;

@@ -6,8 +6,6 @@ use drydock_kit::shards::{self, Shard};
 use drydock_kit::table::rows::set;
 use drydock_kit::table::{Answered, Members, Records, typed};
 use drydock_kit::{AwsError, Millis, refused, time_text};
-use ferrokinesis_core::sequence::{resolve_shard_id, shard_id_name};
-use ferrokinesis_core::shard_iterator::{create_shard_iterator, decode_shard_iterator};
 use serde::Deserialize;
 use serde_json::{Number, Value, json};
 
@@ -32,19 +30,19 @@ struct Cursor {
 
 impl Cursor {
     fn text(&self) -> String {
-        // The library decodes only tokens whose position is as long as a sequence number.
-        let position = format!("{:056}", self.position);
-        let token = create_shard_iterator(&self.stream, &shard_id_name(self.shard.into()), &position, self.issued_at);
-        format!("{}/{token}", self.stream)
+        format!("{}/{}/{}/{}", self.stream, self.shard, self.position, self.issued_at)
     }
 
     /// AWS ignores the quotes that a script has copied from JSON.
     fn parse(text: &str) -> Option<Self> {
-        let (authorized, token) = text.trim_matches('"').split_once('/')?;
-        let (issued_at, stream, shard_id, position) = decode_shard_iterator(token).ok()?;
-        let (_, number) = resolve_shard_id(&shard_id).ok()?;
-        let cursor = Self { stream, shard: number.try_into().ok()?, position: position.parse().ok()?, issued_at };
-        (cursor.stream == authorized).then_some(cursor)
+        let parts: Vec<&str> = text.trim_matches('"').splitn(4, '/').collect();
+        let [stream, shard, position, issued_at] = parts[..] else { return None };
+        Some(Self {
+            stream: stream.to_owned(),
+            shard: shard.parse().ok()?,
+            position: position.parse().ok()?,
+            issued_at: issued_at.parse().ok()?,
+        })
     }
 }
 

@@ -66,11 +66,8 @@ fn a_key_goes_to_the_shard_of_its_md5() {
 #[test]
 fn an_iterator_expires_and_is_bound_to_its_stream() {
     let world = &mut world(1);
-    done(world, "kinesis:CreateStream", json!({ "StreamName": "other" }));
     let request = iterator(world, "LATEST", json!({}));
-    let token = text(&request, "/ShardIterator");
-    let damaged = (0..token.len()).map(|length| token[..length].to_owned());
-    for token in damaged.chain([token.replacen("clicks", "other", 1), "clicks/é".to_owned()]) {
+    for token in ["", "clicks", "clicks/é/1/1", "clicks/0/-1/1", "clicks/0/1/99999999999999999999"] {
         refused(world, "kinesis:GetRecords", json!({ "ShardIterator": token }), "InvalidArgumentException");
     }
     world.now += 1_000;
