@@ -124,7 +124,7 @@ SERVICES = {
         "ListProvisionedConcurrencyConfigs PutFunctionRecursionConfig GetFunctionRecursionConfig "
         "PutRuntimeManagementConfig GetRuntimeManagementConfig "
         "CreateCodeSigningConfig GetCodeSigningConfig UpdateCodeSigningConfig DeleteCodeSigningConfig ListCodeSigningConfigs "
-        "PutFunctionCodeSigningConfig DeleteFunctionCodeSigningConfig",
+        "PutFunctionCodeSigningConfig DeleteFunctionCodeSigningConfig ListFunctionsByCodeSigningConfig GetAccountSettings",
     }},
     "resourcegroupstaggingapi": {
         "title": "the Resource Groups Tagging API", "model": ("resourcegroupstaggingapi", "2017-01-26"),

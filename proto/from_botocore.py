@@ -33,6 +33,7 @@ EXTRA_VALUES = {
     # Of internet gateways.
     "AttachmentStatus": ["available"],
     "BucketCannedACL": ["aws-exec-read", "bucket-owner-read", "bucket-owner-full-control", "log-delivery-write"],
+    "LastUpdateStatusReasonCode": ["Creating"],
     "TaskStopCode": ["InfrastructureHealth"],
     "ContainerInstanceStatus": ["INACTIVE"],
     # A stage of the hooks' own enum and of the guide (rule 2.3), missing in that of the answers.
@@ -91,6 +92,10 @@ EMIT_EMPTY = {
     "Rule": "Conditions",
     "TagDescription": "Tags",
     "TargetGroup": "LoadBalancerArns",
+    # Lambda's.
+    "EnvironmentResponse": "Variables",
+    "EventSourceMappingConfiguration": "FunctionResponseTypes",
+    "ListTagsResponse": "Tags",
     # Parameter Store's.
     "ParameterHistory": "Labels Policies",
     "ParameterMetadata": "Policies",
@@ -104,12 +109,16 @@ EMIT_EMPTY = {
 }
 # Lists of answers that are left out where they are empty, unlike all others.
 OMIT_EMPTY = {
+    "GetLayerVersionResponse": "CompatibleArchitectures CompatibleRuntimes",
+    "PublishLayerVersionResponse": "CompatibleArchitectures CompatibleRuntimes",
     "CreateSecretResponse": "ReplicationStatus",
     "DescribeSecretResponse": "CrossAccountReplicas ExternalSecretRotationMetadata ReplicationStatus Tags",
 }
 # Messages in which an empty list or map differs from an absent one. They note the empty ones in a member that AWS doesn't have.
 KEEP_EMPTY = (
     "ContainerInstance",
+    "PublishLayerVersionRequest",
+    "PublishLayerVersionResponse",
     "RegisterTaskDefinitionRequest",
     "TaskDefinition",
     "UpdateDeploymentGroupInput",

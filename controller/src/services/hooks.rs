@@ -65,10 +65,14 @@ pub(crate) struct Link {
     pub(crate) body_bytes_max: usize,
 }
 
-/// The response of the operation that a link stands for.
-pub(crate) struct LinkResponse {
-    pub(crate) operation: String,
-    pub(crate) fields: Value,
+/// The response to a link.
+pub(crate) enum LinkResponse {
+    /// The response of the operation that the link stands for.
+    Operation {
+        operation: String,
+        fields: Value,
+    },
+    File(Vec<u8>),
 }
 
 /// Requests arrive here after the entrance and the authorization. A write passes `serve_write` or `serve_timer`, and then `check`,

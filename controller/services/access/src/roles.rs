@@ -35,7 +35,7 @@ const READS: [&str; 11] = [
 const CONFIDENTIAL: &str = "apigateway:GetApiKey* apigateway:GetUsagePlanKey* states:DescribeExecution states:GetActivityTask states:GetExecutionHistory \
     cloudformation:GetTemplateSummary cloudformation:ValidateTemplate codepipeline:ListWebhooks dynamodb:BatchGetItem dynamodb:GetItem \
     dynamodb:GetRecords dynamodb:Query dynamodb:Scan \
-    kinesis:GetRecords \
+    kinesis:GetRecords lambda:GetLayerVersion \
     lambda:GetFunction lambda:GetFunctionConfiguration lambda:ListFunctions lambda:ListVersionsByFunction \
     s3:GetObject s3:GetObjectVersion secretsmanager:BatchGetSecretValue secretsmanager:GetSecretValue ssm:GetParameter*";
 /// A deployer's writes that belong to no cluster.

@@ -8,13 +8,13 @@ use crate::configuration::{self, refuse_unsupported};
 use crate::names::{LATEST, Name, is_version};
 use crate::proto::lambda::{
     AliasConfiguration, Concurrency, CreateFunctionRequest, DeleteFunctionRequest, DeleteFunctionResponse,
-    FunctionCodeLocation, FunctionConfiguration, FunctionEventInvokeConfig, GetFunctionConfigurationRequest,
-    GetFunctionRequest, GetFunctionResponse, GetRuntimeManagementConfigResponse, PackageType,
-    ProvisionedConcurrencyConfigListItem, UpdateFunctionCodeRequest, UpdateFunctionConfigurationRequest,
+    EnvironmentResponse, FunctionCodeLocation, FunctionConfiguration, FunctionEventInvokeConfig,
+    GetFunctionConfigurationRequest, GetFunctionRequest, GetFunctionResponse, GetRuntimeManagementConfigResponse,
+    PackageType, ProvisionedConcurrencyConfigListItem, UpdateFunctionCodeRequest, UpdateFunctionConfigurationRequest,
 };
 use crate::proto::state::{LambdaFunction, LambdaPolicy, LambdaPool, LambdaVersion};
 use crate::provision::{decoded, secret_of, store_variables};
-use crate::{check_revision, conflict, invalid, layers, pool, settings, signing, versions};
+use crate::{check_revision, conflict, invalid, layers, pool, settings, signing, transitions, versions};
 
 pub(crate) const NO_PUBLISH_TO: &str = "Drydock doesn't support PublishTo. Publish a numbered version instead.";
 
@@ -84,7 +84,9 @@ pub(crate) fn create_function(
     }
     let mut latest = LambdaVersion { configuration: Some(own), code: Some(code), ..LambdaVersion::default() };
     layers::attach(apply, &mut latest, &request.layers)?;
-    latest.configuration.get_or_insert_default().environment = store_variables(apply, provision.variables)?;
+    // AWS returns an empty environment if the request has one.
+    let empty = (request.environment.is_some() && apply.schema >= SCHEMA_KEPT_DATA).then(EnvironmentResponse::default);
+    latest.configuration.get_or_insert_default().environment = store_variables(apply, provision.variables)?.or(empty);
     let function = LambdaFunction {
         name: name.function.to_owned(),
         tags: request.tags.clone(),
@@ -108,9 +110,11 @@ fn put_latest(apply: &mut Apply<'_>, name: Name<'_>, mut latest: LambdaVersion) 
         code.unpacked_size = None;
     }
     configuration::revise(apply, latest.configuration.get_or_insert_default());
+    latest.transition = transitions::begin(apply, previous.is_none());
+    latest.public_revision = None;
     apply.put_document(name.scope, &name.with(LATEST).key(), &latest);
     release(apply, name, previous.as_slice())?;
-    Ok(latest.described(name))
+    Ok(latest.shown(name, apply.now))
 }
 
 /// Stops the environments of versions that are no longer stored, and removes the secrets that no other version has.
@@ -132,8 +136,8 @@ pub(crate) fn update_function_configuration(
 ) -> Result<FunctionConfiguration, Fail> {
     let name = Name::unqualified(apply.scope, request.function_name())?;
     let mut latest = name.version(apply.state)?;
+    check_revision(request.revision_id.as_deref(), latest.revision(apply.now))?;
     let own = latest.configuration.get_or_insert_default();
-    check_revision(request.revision_id.as_deref(), own.revision_id())?;
     configuration::change(apply, own, request)?;
     if !request.layers.is_empty() || request.given_empty.iter().any(|list| list == "Layers[]") {
         layers::attach(apply, &mut latest, &request.layers)?;
@@ -152,8 +156,8 @@ pub(crate) fn update_function_code(
     let name = Name::unqualified(apply.scope, request.function_name())?;
     refuse_unsupported(&[(request.publish_to.is_some(), NO_PUBLISH_TO)])?;
     let mut latest = name.version(apply.state)?;
+    check_revision(request.revision_id.as_deref(), latest.revision(apply.now))?;
     let (own, code) = (latest.configuration.get_or_insert_default(), decoded(request.provision.as_deref()).code);
-    check_revision(request.revision_id.as_deref(), own.revision_id())?;
     let had_code = own.state_reason.is_none();
     latest.code = Some(configuration::with_code(own, code, &request.architectures, request.may_lack_code())?);
     // A stack's update must not break a function that works.
@@ -162,7 +166,7 @@ pub(crate) fn update_function_code(
     }
     layers::check_total_size(&latest)?;
     if request.dry_run() {
-        return Ok(latest.described(name));
+        return Ok(latest.shown(name, apply.now));
     }
     let updated = put_latest(apply, name, latest)?;
     Ok(if request.publish() { versions::publish(apply, name, None)? } else { updated })
@@ -223,7 +227,7 @@ pub(crate) fn get_function_configuration(
     request: &GetFunctionConfigurationRequest,
 ) -> Result<FunctionConfiguration, AwsError> {
     let name = Name::parse(query.scope, request.function_name(), request.qualifier.as_deref())?;
-    Ok(name.version(query.state)?.described(name))
+    Ok(name.version(query.state)?.shown(name, query.now))
 }
 
 pub(crate) fn get_function(query: &Query<'_>, request: &GetFunctionRequest) -> Result<GetFunctionResponse, AwsError> {
@@ -238,7 +242,7 @@ pub(crate) fn get_function(query: &Query<'_>, request: &GetFunctionRequest) -> R
     };
     let reserved = function.reserved_concurrency.and_then(|count| i32::try_from(count).ok());
     Ok(GetFunctionResponse {
-        configuration: Some(version.described(name)),
+        configuration: Some(version.shown(name, query.now)),
         code: Some(code),
         tags: function.tags,
         tags_error: None,

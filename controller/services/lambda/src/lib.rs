@@ -1,6 +1,7 @@
 //! Lambda: functions with their versions, aliases and permissions, and the managed tasks that are their execution environments.
 //! Synchronous invocations never enter the log. A controller finds their [`Target`], and asks for more environments with a [`pool`]'s demand.
 
+mod account;
 mod aliases;
 pub mod batches;
 mod configuration;
@@ -16,6 +17,7 @@ pub mod pool;
 pub mod provision;
 mod provisioned_concurrency;
 mod resource_types;
+pub mod restrictions;
 pub mod runtimes;
 mod safeguards;
 mod settings;
@@ -23,19 +25,22 @@ mod signing;
 pub mod streams;
 mod target;
 mod task;
+pub mod transitions;
 mod urls;
 mod versions;
+pub mod wording;
 
 /// The types that are generated from this crate's .proto files.
 pub mod proto {
     include!(concat!(env!("OUT_DIR"), "/proto.rs"));
 }
 
+use account::get_account_settings;
 use aliases::*;
 use destinations::*;
 use drydock_kit::{
-    Api, Apply, AwsError, Document, DocumentKind, ExceptionName, Integration, Protocol, Query, Rpc, SCHEMA_KEPT_DATA,
-    SCHEMA_STRICTER, Scope, Service, State, Timer, apply_message, operations, refused,
+    Api, Apply, AwsError, ClockShift, Document, DocumentKind, ExceptionName, Integration, Protocol, Query, Rpc,
+    SCHEMA_KEPT_DATA, SCHEMA_STRICTER, Scope, Service, State, Timer, apply_message, operations, refused,
 };
 use drydock_state::query::component::{Category, Component};
 use events::invoke;
@@ -92,6 +97,7 @@ pub static SERVICE: Service = Service {
     timers: &[Timer::of::<LambdaEvent>()],
     integration: Some(&Functions),
     tagged,
+    restrictions: &restrictions::ALL,
     resource_types: &[resource_types::TYPES],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, first_schema)
 };
@@ -114,6 +120,12 @@ impl Document for LambdaFunction {
 
 impl Document for LambdaVersion {
     const KIND: &'static str = "lambda:version";
+
+    fn shift_times(&mut self, shift: &ClockShift) {
+        if let Some(transition) = &mut self.transition {
+            shift.due(&mut transition.ends_at);
+        }
+    }
 }
 
 impl Document for AliasConfiguration {

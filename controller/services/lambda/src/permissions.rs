@@ -1,6 +1,6 @@
 //! The resource policies of functions. They are stored, and never enforced.
 
-use drydock_kit::{Apply, AwsError, Query, Scope, State, refused};
+use drydock_kit::{Apply, AwsError, Query, SCHEMA_KEPT_DATA, Scope, State, refused};
 use drydock_model::arn::partition;
 use drydock_proto::json::WireEnum as _;
 use serde_json::{Value, json};
@@ -11,7 +11,7 @@ use crate::proto::lambda::{
     RemovePermissionRequest, RemovePermissionResponse,
 };
 use crate::proto::state::LambdaPolicy;
-use crate::{check_revision, conflict, invalid, not_found, violation};
+use crate::{check_revision, conflict, invalid, not_found, transitions, violation};
 
 /// Bytes of a policy. A statement that would exceed them is refused.
 const POLICY_BYTES_MAX: usize = 20_480;
@@ -103,7 +103,22 @@ fn statement(name: Name<'_>, request: &AddPermissionRequest) -> Result<String, A
     Ok(statement.to_string())
 }
 
+/// On AWS a policy has the revision of its function, version or alias. Releases gave it one of its own.
+fn check_policy_revision(
+    apply: &Apply<'_>,
+    name: Name<'_>,
+    asked: Option<&str>,
+    policy: &LambdaPolicy,
+) -> Result<(), AwsError> {
+    let of_owner = transitions::revision_of(&Query::at(apply.state, apply.scope, apply.now), name)?;
+    if apply.schema >= SCHEMA_KEPT_DATA && asked == Some(of_owner.as_str()) {
+        return Ok(());
+    }
+    check_revision(asked, &policy.revision_id)
+}
+
 fn store(apply: &mut Apply<'_>, name: Name<'_>, statements: Vec<String>) {
+    transitions::renew_revision(apply, name);
     if statements.is_empty() {
         return apply.remove_document::<LambdaPolicy>(name.scope, &name.key());
     }
@@ -130,7 +145,7 @@ pub(crate) fn add_permission(
     }
     let mut policy = policy(apply.state, name)?;
     let statement = statement(name, request)?;
-    check_revision(request.revision_id.as_deref(), &policy.revision_id)?;
+    check_policy_revision(apply, name, request.revision_id.as_deref(), &policy)?;
     policy.add(id, statement.clone())?;
     store(apply, name, policy.statements);
     Ok(AddPermissionResponse { statement: Some(statement) })
@@ -143,7 +158,7 @@ pub(crate) fn remove_permission(
     let (name, id) =
         (Name::parse(apply.scope, request.function_name(), request.qualifier.as_deref())?, request.statement_id());
     let mut policy = policy(apply.state, name)?;
-    check_revision(request.revision_id.as_deref(), &policy.revision_id)?;
+    check_policy_revision(apply, name, request.revision_id.as_deref(), &policy)?;
     policy.remove(id)?;
     store(apply, name, policy.statements);
     Ok(RemovePermissionResponse {})
@@ -151,6 +166,9 @@ pub(crate) fn remove_permission(
 
 pub(crate) fn get_policy(query: &Query<'_>, request: &GetPolicyRequest) -> Result<GetPolicyResponse, AwsError> {
     let name = Name::parse(query.scope, request.function_name(), request.qualifier.as_deref())?;
-    let policy = policy(query.state, name)?;
+    let mut policy = policy(query.state, name)?;
+    if query.state.settings().like_aws {
+        policy.revision_id = transitions::revision_of(query, name)?;
+    }
     Ok(GetPolicyResponse { policy: Some(policy.to_json()?), revision_id: Some(policy.revision_id) })
 }

@@ -2,6 +2,7 @@
 
 use drydock_kit::{Apply, AwsError, Document, Query, Scope, State, refused, time_text};
 
+use crate::account::{UNRESERVED_MIN, unreserved_concurrency};
 use crate::configuration::check_range;
 use crate::names::{LATEST, Name};
 use crate::proto::lambda::{
@@ -11,7 +12,7 @@ use crate::proto::lambda::{
     ProvisionedConcurrencyConfigListItem as Config, ProvisionedConcurrencyStatusEnum as Status,
     PutProvisionedConcurrencyConfigRequest, PutProvisionedConcurrencyConfigResponse,
 };
-use crate::{invalid, versions};
+use crate::{conflict, invalid, versions};
 
 /// Under NAME:QUALIFIER.
 impl Document for Config {
@@ -21,11 +22,45 @@ impl Document for Config {
 /// The name of an existing version or alias.
 fn existing<'a>(state: &State, scope: &'a Scope, function: &'a str, qualifier: &'a str) -> Result<Name<'a>, AwsError> {
     let name = Name::parse(scope, function, Some(qualifier))?;
+    if qualifier == LATEST {
+        return Err(invalid("The function resource provided must be an alias or a published version."));
+    }
     name.version(state).map(|_| name)
 }
 
 fn configs_of(state: &State, name: Name<'_>) -> Vec<Config> {
     state.documents(name.scope, &name.with("").key())
+}
+
+/// A version has one configuration, either its own or that of an alias.
+fn check_sharing(state: &State, name: Name<'_>) -> Result<(), AwsError> {
+    let version = name.version(state)?.described(name).version;
+    for config in configs_of(state, name) {
+        let other = Name::parse(name.scope, config.function_arn(), None)?;
+        if other.qualifier != name.qualifier && other.version(state)?.described(other).version == version {
+            return Err(conflict(match name.alias(state) {
+                Some(_) => {
+                    "Alias can't be used for Provisioned Concurrency configuration on an already Provisioned version"
+                }
+                None => "Version is pointed by a Provisioned Concurrency alias",
+            }));
+        }
+    }
+    Ok(())
+}
+
+fn check_account(state: &State, name: Name<'_>, total: i32) -> Result<(), AwsError> {
+    let unreserved = unreserved_concurrency(state, name.scope);
+    if name.function(state)?.reserved_concurrency.is_some() || total <= unreserved - UNRESERVED_MIN {
+        return Ok(());
+    }
+    let problem = match total > unreserved {
+        true => format!("is greater than account's unreserved concurrency [{unreserved}]"),
+        false => {
+            format!("decreases account's UnreservedConcurrentExecution below its minimum value of [{UNRESERVED_MIN}]")
+        }
+    };
+    Err(invalid(format!("Specified ConcurrentExecutions for function {problem}.")))
 }
 
 pub(crate) fn put_provisioned_concurrency_config(
@@ -47,6 +82,8 @@ pub(crate) fn put_provisioned_concurrency_config(
             "Requested Provisioned Concurrency should not be greater than the reservedConcurrentExecution for function",
         ));
     }
+    check_sharing(apply.state, name)?;
+    check_account(apply.state, name, total)?;
     let config = Config {
         function_arn: Some(arn),
         requested_provisioned_concurrent_executions: Some(count),

@@ -111,6 +111,9 @@ fn put_function(run: &Run<'_>) -> Step {
         note_foreign_layers(run);
     }
     let version = Name::unqualified(run.query.scope, run.name)?.version(run.query.state);
+    if version.as_ref().is_ok_and(|version| version.transition_at(run.query.now).is_some()) {
+        return Err(Stop::Wait(String::new()));
+    }
     if let Some(reason) = version.ok().and_then(|version| version.configuration?.state_reason) {
         run.remark(format!("The function can't be invoked. {reason}"));
     }

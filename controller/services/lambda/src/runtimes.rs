@@ -2,12 +2,30 @@
 
 use std::collections::BTreeMap;
 
+use drydock_kit::{Scope, hex};
+use drydock_model::arn::partition;
 use drydock_proto::json::WireEnum as _;
+use sha2::{Digest as _, Sha256};
 
-use crate::proto::lambda::Runtime;
+use crate::proto::lambda::{Runtime, RuntimeVersionConfig};
 
 /// The repositories of AWS's base images. A runtime's name starts with the name of its repository.
 const LANGUAGES: [&str; 7] = ["python", "nodejs", "java", "dotnet", "ruby", "provided", "go"];
+/// The runtimes with which AWS creates no function, as of its recorded responses of 2025.
+const RETIRED: &str = "dotnetcore1.0 dotnetcore2.0 dotnetcore2.1 dotnetcore3.1 go1.x java8 nodejs nodejs4.3 nodejs4.3-edge nodejs6.10 \
+    nodejs8.10 nodejs10.x nodejs12.x nodejs14.x provided python2.7 python3.6 python3.7 ruby2.5 ruby2.7";
+
+pub(crate) fn is_retired(name: &str) -> bool {
+    RETIRED.split(' ').any(|retired| retired == name)
+}
+
+/// Each runtime has one version here, whose id follows from the runtime's name.
+#[must_use]
+pub fn version(scope: &Scope, runtime: Runtime) -> RuntimeVersionConfig {
+    let id = hex(&Sha256::digest(name(runtime)));
+    let arn = format!("arn:{}:lambda:{}::runtime:{id}", partition(&scope.region), scope.region);
+    RuntimeVersionConfig { runtime_version_arn: Some(arn), error: None }
+}
 
 /// AWS's name of a runtime, such as `python3.13`.
 pub(crate) fn name(runtime: Runtime) -> &'static str {

@@ -14,7 +14,7 @@ use crate::proto::lambda::{
 };
 use crate::proto::state::LambdaFunction;
 use crate::signing::{SIGNING_ARN_MARK, signing_config};
-use crate::{invalid, mappings, pool, violation};
+use crate::{invalid, mappings, pool, transitions, violation};
 
 /// An account has 1,000 concurrent executions, of which AWS keeps 100 unreserved.
 const RESERVED_MAX: u32 = 900;
@@ -55,7 +55,8 @@ fn retag(apply: &mut Apply<'_>, arn: &str, change: impl FnOnce(&mut BTreeMap<Str
             change(&mut function.tags);
             check_tags(&function.tags)
         });
-        return changed.map(drop);
+        transitions::renew_revision(apply, Name::unqualified(apply.scope, &changed?.name)?);
+        return Ok(());
     };
     let mut mapping = mappings::find(apply.state, apply.scope, uuid)?;
     change(&mut mapping.tags);

@@ -10,8 +10,9 @@ use crate::proto::lambda::{
     DeleteCodeSigningConfigRequest, DeleteCodeSigningConfigResponse, DeleteFunctionCodeSigningConfigRequest,
     DeleteFunctionCodeSigningConfigResponse, GetCodeSigningConfigRequest, GetCodeSigningConfigResponse,
     GetFunctionCodeSigningConfigRequest, GetFunctionCodeSigningConfigResponse, ListCodeSigningConfigsRequest,
-    ListCodeSigningConfigsResponse, PutFunctionCodeSigningConfigRequest, PutFunctionCodeSigningConfigResponse,
-    UpdateCodeSigningConfigRequest, UpdateCodeSigningConfigResponse,
+    ListCodeSigningConfigsResponse, ListFunctionsByCodeSigningConfigRequest, ListFunctionsByCodeSigningConfigResponse,
+    PutFunctionCodeSigningConfigRequest, PutFunctionCodeSigningConfigResponse, UpdateCodeSigningConfigRequest,
+    UpdateCodeSigningConfigResponse,
 };
 use crate::proto::state::{LambdaFunction, LambdaSigningConfig};
 use crate::{check_length, conflict, not_found, settings, versions, violation};
@@ -34,7 +35,9 @@ pub(crate) fn signing_config(state: &State, scope: &Scope, arn: &str) -> Result<
 /// Checks the configuration that a function names.
 pub(crate) fn check_signing_config(apply: &Apply<'_>, arn: &str) -> Result<(), AwsError> {
     let config = signing_config(apply.state, apply.scope, arn);
-    config.map(drop).map_err(|error| refused("CodeSigningConfigNotFoundException", error.message))
+    let message =
+        "The code signing configuration cannot be found. Check that the provided configuration is not deleted";
+    config.map(drop).map_err(|_| refused("CodeSigningConfigNotFoundException", format!("{message}: {arn:.256}.")))
 }
 
 fn store(apply: &mut Apply<'_>, mut stored: LambdaSigningConfig) -> Result<Option<CodeSigningConfig>, AwsError> {
@@ -154,7 +157,21 @@ pub(crate) fn get_function_code_signing_config(
 ) -> Result<GetFunctionCodeSigningConfigResponse, AwsError> {
     let function = Name::parse(query.scope, request.function_name(), None)?.function(query.state)?;
     Ok(GetFunctionCodeSigningConfigResponse {
+        function_name: function.code_signing_config_arn.is_some().then_some(function.name),
         code_signing_config_arn: function.code_signing_config_arn,
-        function_name: Some(function.name),
     })
+}
+
+pub(crate) fn list_functions_by_code_signing_config(
+    query: &Query<'_>,
+    request: &ListFunctionsByCodeSigningConfigRequest,
+) -> Result<ListFunctionsByCodeSigningConfigResponse, AwsError> {
+    let arn = request.code_signing_config_arn();
+    signing_config(query.state, query.scope, arn)?;
+    let names =
+        query.state.names_of::<LambdaFunction>(query.scope, "", |function| function.code_signing_config_arn() == arn);
+    let arns = names.iter().map(|function| Name { scope: query.scope, function, qualifier: None }.arn());
+    let (function_arns, next_marker) =
+        versions::page(arns, arn, (request.marker.as_deref(), request.max_items), String::clone)?;
+    Ok(ListFunctionsByCodeSigningConfigResponse { next_marker, function_arns })
 }

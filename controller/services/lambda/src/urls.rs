@@ -88,6 +88,11 @@ fn store(apply: &mut Apply<'_>, name: Name<'_>, mut own: FunctionUrlConfig) -> R
     Ok(own)
 }
 
+/// A write's response has the mode only if its request does.
+fn echoed(apply: &Apply<'_>, stored: FunctionUrlConfig, invoke_mode: Option<i32>) -> FunctionUrlConfig {
+    if apply.schema < SCHEMA_KEPT_DATA { stored } else { FunctionUrlConfig { invoke_mode, ..stored } }
+}
+
 /// A response with these fields of a configuration, in addition to those that all responses have.
 macro_rules! response {
     ($kind:ident, $own:expr $(, $field:ident)?) => {{
@@ -114,7 +119,7 @@ pub(crate) fn create_function_url_config(
     }
     let (auth_type, cors, invoke_mode) = (request.auth_type, request.cors.clone(), request.invoke_mode);
     let own = store(apply, name, FunctionUrlConfig { auth_type, cors, invoke_mode, ..Default::default() })?;
-    Ok(response!(CreateFunctionUrlConfigResponse, own))
+    Ok(response!(CreateFunctionUrlConfigResponse, echoed(apply, own, invoke_mode)))
 }
 
 pub(crate) fn update_function_url_config(
@@ -126,7 +131,8 @@ pub(crate) fn update_function_url_config(
     own.auth_type = request.auth_type.or(own.auth_type);
     own.invoke_mode = request.invoke_mode.or(own.invoke_mode);
     own.cors = request.cors.clone().or(own.cors);
-    Ok(response!(UpdateFunctionUrlConfigResponse, store(apply, name, own)?, last_modified_time))
+    let stored = store(apply, name, own)?;
+    Ok(response!(UpdateFunctionUrlConfigResponse, echoed(apply, stored, request.invoke_mode), last_modified_time))
 }
 
 pub(crate) fn delete_function_url_config(

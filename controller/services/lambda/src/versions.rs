@@ -11,7 +11,7 @@ use crate::proto::lambda::{
     ListVersionsByFunctionResponse, PublishVersionRequest,
 };
 use crate::proto::state::LambdaVersion;
-use crate::{check_revision, invalid};
+use crate::{check_revision, invalid, transitions};
 
 /// Items of a page. AWS accepts a larger size, and returns no more.
 const PAGE_MAX: usize = 50;
@@ -57,9 +57,13 @@ pub(crate) fn publish(
     own.version = Some(number.clone());
     own.description = description.map(str::to_owned).or(own.description.take());
     own.revision_id = Some(apply.ids.uuid());
+    version.public_revision = None;
+    let is_changing = version.transition_at(apply.now).is_some();
+    version.transition = if is_changing { transitions::begin(apply, true) } else { None };
+    transitions::renew_revision(apply, name);
     apply.put_document(name.scope, name.function, &function);
     apply.put_document(name.scope, &name.with(&number).key(), &version);
-    Ok(version.described(name.with(&number)))
+    Ok(version.shown(name.with(&number), apply.now))
 }
 
 pub(crate) fn publish_version(
@@ -69,7 +73,7 @@ pub(crate) fn publish_version(
     let name = Name::unqualified(apply.scope, request.function_name())?;
     refuse_unsupported(&[(request.publish_to.is_some(), NO_PUBLISH_TO)])?;
     configuration::check_description(request.description())?;
-    let latest = name.version(apply.state)?.described(name);
+    let latest = name.version(apply.state)?.shown(name, apply.now);
     check_revision(request.revision_id.as_deref(), latest.revision_id())?;
     if let Some(other) = request.code_sha256.as_deref().filter(|given| *given != latest.code_sha256()) {
         return Err(invalid(format!(
@@ -80,12 +84,20 @@ pub(crate) fn publish_version(
     publish(apply, name, request.description.as_deref())
 }
 
-/// A configuration with its qualified ARN, or else with the function's ARN.
+/// A configuration with its qualified ARN, or else with the function's ARN. Lists have no states.
 fn listed(query: &Query<'_>, version: LambdaVersion, is_qualified: bool) -> FunctionConfiguration {
+    let revision_id = Some(version.revision(query.now).to_owned());
     let own = version.configuration.unwrap_or_default();
     let name =
         Name { scope: query.scope, function: own.function_name(), qualifier: is_qualified.then(|| own.version()) };
-    FunctionConfiguration { function_arn: Some(name.arn()), ..own }
+    FunctionConfiguration {
+        function_arn: Some(name.arn()),
+        revision_id,
+        state: None,
+        state_reason: None,
+        last_update_status: None,
+        ..own
+    }
 }
 
 pub(crate) fn list_versions_by_function(

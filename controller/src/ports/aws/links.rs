@@ -2,13 +2,15 @@
 
 use axum::Router;
 use axum::extract::{Request, State};
+use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
 use drydock_protocols::{NO_WIRE, Protocol};
 
 use super::failure::{Failure, with_id};
 use super::{Port, body_up_to, rendered, request_id};
 use crate::core::Core;
-use crate::services::Link;
+use crate::requests::errors::ApiError;
+use crate::services::{Link, LinkResponse};
 
 pub(super) fn routes(core: &Core) -> Router<Port> {
     let mut router = Router::new();
@@ -28,10 +30,17 @@ async fn follow(port: Port, package: &'static str, body_bytes_max: usize, reques
     let respond = async {
         let body = body_up_to(body, body_bytes_max, core, &mut core.held.share()).await?;
         let work = core.services.of_package(package).follow_link(core, &head.uri, &body);
-        let Some(response) = core.metrics.incidents.contain(package, work).await? else {
-            return Ok(().into_response());
+        let (operation, fields) = match core.metrics.incidents.contain(package, work).await? {
+            None => return Ok(().into_response()),
+            Some(LinkResponse::File(_)) if !core.held.has_room() => {
+                return Err(ApiError::Overloaded("too many bytes are held".to_owned()).into());
+            }
+            Some(LinkResponse::File(bytes)) => {
+                return Ok(([(CONTENT_TYPE, "application/octet-stream")], core.held.answer(bytes)).into_response());
+            }
+            Some(LinkResponse::Operation { operation, fields }) => (operation, fields),
         };
-        let answer = Protocol::Query.answer(model, &response.operation, response.fields.to_string().into_bytes(), &id);
+        let answer = Protocol::Query.answer(model, &operation, fields.to_string().into_bytes(), &id);
         Ok(rendered(core, answer.map_err(|error| Failure::internal(error.to_string()))?, Protocol::Query))
     };
     with_id(respond.await.unwrap_or_else(|failure: Failure| failure.told(Protocol::Query, model, &id)), &id)

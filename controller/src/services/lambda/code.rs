@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use drydock_access::permissions::Permission;
-use drydock_lambda::invalid;
+use drydock_kit::{Restriction, refused};
 use drydock_lambda::proto::lambda::{
     CreateFunctionRequest, FunctionConfiguration, GetFunctionResponse, ListFunctionsResponse,
     ListVersionsByFunctionResponse, PublishLayerVersionRequest, UpdateFunctionCodeRequest,
@@ -10,6 +10,8 @@ use drydock_lambda::proto::lambda::{
 };
 use drydock_lambda::proto::state::LambdaCode;
 use drydock_lambda::provision::{self, Source, WithCode};
+use drydock_lambda::restrictions::{MISSING_CODE, MISSING_LAYER};
+use drydock_lambda::{invalid, runtimes};
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_model::{ids, zip};
@@ -43,6 +45,24 @@ fn with_code(request: &mut Request) -> Option<&mut (dyn WithCode + Send)> {
     Some(request.message_mut::<UpdateFunctionCodeRequest>()?)
 }
 
+/// The rule that a missing zip breaks, with the operation and its resource. An update that lacks its zip fails, or changes nothing.
+fn rule_for_code(request: &Request) -> Option<(&'static Restriction, &'static str, String)> {
+    if let Some(layer) = request.message::<PublishLayerVersionRequest>() {
+        return Some((&MISSING_LAYER, "lambda:PublishLayerVersion", layer.layer_name().to_owned()));
+    }
+    let function = request.message::<CreateFunctionRequest>()?;
+    Some((&MISSING_CODE, "lambda:CreateFunction", function.function_name().to_owned()))
+}
+
+/// `problem` is the end of a sentence about the object. AWS's words don't name the object, so a stack's event adds its location.
+fn unreadable(location: &str, problem: &str, is_for_stack: bool) -> AwsError {
+    let Some((code, message)) = problem.strip_prefix("can't be read: ").and_then(|error| error.split_once(": ")) else {
+        return invalid(format!("The code in {location} {problem}"));
+    };
+    let error = format!("Error occurred while GetObject. S3 Error Code: {code}. S3 Error Message: {message}");
+    invalid(if is_for_stack { format!("{error} ({location})") } else { error })
+}
+
 /// The configurations in a response.
 fn configurations(response: &mut Response) -> Option<&mut [FunctionConfiguration]> {
     if response.message_mut::<GetFunctionResponse>().is_some() {
@@ -66,6 +86,7 @@ pub(super) async fn store_code(
     request: &mut Request,
     caller: &Caller,
 ) -> Result<Option<Kept>, ApiError> {
+    let rule = rule_for_code(request);
     let Some(request) = with_code(request) else { return Ok(None) };
     *request.provision_mut() = None;
     let bytes = match request.take_source()? {
@@ -75,10 +96,8 @@ pub(super) async fn store_code(
             return Ok(None);
         }
         Some(Source::Zip(bytes)) if bytes.len() > FUNCTION_ZIP_BYTES_MAX => {
-            return Err(invalid(format!(
-                "A ZipFile can have at most {FUNCTION_ZIP_BYTES_MAX} bytes. Put a larger zip into S3."
-            ))
-            .into());
+            let message = format!("Zipped size must be smaller than {FUNCTION_ZIP_BYTES_MAX} bytes");
+            return Err(refused("RequestEntityTooLargeException", message).into());
         }
         Some(Source::Zip(bytes)) => bytes,
         Some(Source::Inline(file, text)) => {
@@ -90,9 +109,13 @@ pub(super) async fn store_code(
             let (bucket, key) =
                 (object["Bucket"].as_str().unwrap_or_default(), object["Key"].as_str().unwrap_or_default());
             host.authorize(caller, &Permission::on("s3:GetObject", &format!("arn:aws:s3:::{bucket}/{key}")))?;
-            let refuse = |problem| invalid(format!("The code in s3://{bucket:.64}/{key:.1024} {problem}")).into();
+            let location = format!("s3://{bucket:.64}/{key:.1024}");
+            let refuse = |problem: String| unreadable(&location, &problem, may_lack).into();
             match read_object(host, &object, zip::UNPACKED_BYTES_MAX, refuse).await {
                 Err(ApiError::Aws(AwsError { message, .. })) if may_lack => {
+                    if let Some((rule, operation, resource)) = &rule {
+                        host.tolerate(&caller.scope, rule, operation, resource, invalid(message.as_str()))?;
+                    }
                     request.set_code(LambdaCode { problem: message, ..LambdaCode::default() });
                     return Ok(None);
                 }
@@ -167,11 +190,16 @@ pub(super) fn seal_variables(
     Ok(())
 }
 
-/// Gives the functions in a response their variables.
-pub(super) fn open_variables(host: &dyn Host, state: &State, scope: &Scope, response: &mut Response) {
+/// Gives the functions in a response their variables, their runtime's version and the URL of their code.
+pub(super) fn complete(host: &dyn Host, state: &State, scope: &Scope, response: &mut Response) {
     for configuration in configurations(response).into_iter().flatten() {
         open_configuration(host, state, scope, configuration);
+        // The items of lists have neither a state nor this field.
+        if configuration.state.is_some() && configuration.runtime.is_some() {
+            configuration.runtime_version_config = Some(runtimes::version(scope, configuration.runtime()));
+        }
     }
+    super::downloads::add_location(host, response);
 }
 
 pub(super) fn open_configuration(

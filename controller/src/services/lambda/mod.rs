@@ -3,7 +3,9 @@
 
 pub(crate) mod agents;
 mod code;
+mod downloads;
 pub(crate) mod edges;
+mod haste;
 pub(crate) mod lifecycle;
 pub(crate) mod overview;
 mod pollers;
@@ -15,9 +17,9 @@ mod waiting;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use drydock_kit::functions::{FunctionReply, Invocation, PAYLOAD_BYTES_MAX};
-use drydock_kit::{Lineage, refused};
+use drydock_kit::{Lineage, Query, refused};
 use drydock_lambda::proto::lambda::{InvocationRequest, InvocationResponse, InvocationType, LogType};
-use drydock_lambda::{Target, invalid};
+use drydock_lambda::{Target, invalid, wording};
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_model::lambda::{error_payload, invocation_seconds_max};
@@ -25,8 +27,9 @@ use drydock_model::traces;
 use drydock_proto::agent::{FunctionCall, FunctionOutcome, FunctionResult};
 use drydock_requests::{Request, Response};
 use drydock_state::{Command, State};
+use http::Uri;
 use serde::de::IgnoredAny;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::sync::Notify;
 use waiting::{Turn, Waiter};
 
@@ -34,7 +37,7 @@ use crate::limits::{FUNCTION_CONTEXT_BYTES_MAX, TIMER_INVOCATIONS_PER_FUNCTION_M
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::requests::write::{Answer, unexpected};
-use crate::services::{Client, Draft, Hooks, Host, Lane};
+use crate::services::{Client, Draft, Hooks, Host, Lane, Link, LinkResponse};
 
 /// One controller's invocations.
 #[derive(Debug, Default)]
@@ -42,6 +45,8 @@ pub(crate) struct Functions {
     agents: agents::Agents,
     lines: waiting::Lines,
     usage: usage::Usage,
+    unread_changes: haste::UnreadChanges,
+    downloading: tokio::sync::Mutex<()>,
     /// Wakes the invocations that wait, because an environment may have become available.
     changed: Notify,
 }
@@ -52,8 +57,26 @@ impl Hooks for Functions {
         &["lambda"]
     }
 
-    async fn serve_write(&self, host: &dyn Host, request: Request, client: Client<'_>) -> Result<Answer, ApiError> {
-        write(host, request, client).await
+    async fn serve_write(&self, host: &dyn Host, mut request: Request, client: Client<'_>) -> Result<Answer, ApiError> {
+        let scope = &client.caller.scope;
+        let operation = request.name().1.to_owned();
+        // The fields are read after the zip has left the request.
+        let stored = code::store_code(host, &mut request, client.caller).await;
+        let fields = fields_of(&request)?;
+        let function = fields["FunctionName"].as_str().unwrap_or("");
+        let written = async {
+            let kept = stored?;
+            self.unread_changes.check(host, scope, &operation, function)?;
+            let answer = Box::pin(write(host, request, client)).await?;
+            if let Some(kept) = kept {
+                host.confirm_blob(kept).await.map_err(|error| code::unstored(&error))?;
+            }
+            if fields["DryRun"] != true {
+                self.unread_changes.follow(scope, &operation, function);
+            }
+            Ok::<_, ApiError>(answer)
+        };
+        written.await.map_err(|error| reworded(&host.view().now().state, scope, &operation, &fields, error))
     }
 
     fn has_own_budget(&self, request: &Request) -> bool {
@@ -73,9 +96,22 @@ impl Hooks for Functions {
     }
 
     fn read(&self, host: &dyn Host, state: &State, scope: &Scope, request: &Request) -> Result<Response, ApiError> {
-        let mut response = host.read_state(state, scope, request)?;
-        code::open_variables(host, state, scope, &mut response);
+        let (_, operation) = request.name();
+        let fields = fields_of(request)?;
+        let mut response = host
+            .read_state(state, scope, request)
+            .map_err(|error| reworded(state, scope, operation, &fields, error))?;
+        self.unread_changes.follow(scope, operation, fields["FunctionName"].as_str().unwrap_or(""));
+        code::complete(host, state, scope, &mut response);
         Ok(response)
+    }
+
+    fn link(&self) -> Option<Link> {
+        Some(downloads::link())
+    }
+
+    async fn follow_link(&self, host: &dyn Host, uri: &Uri, _: &[u8]) -> Result<Option<LinkResponse>, ApiError> {
+        Ok(Some(LinkResponse::File(downloads::load(host, uri).await?)))
     }
 
     fn lane(&self, operation: &str, fields: &Value) -> Option<Lane> {
@@ -125,6 +161,21 @@ impl ApiError {
     /// Whether Lambda has refused an invocation because too many are under way.
     pub(crate) fn is_throttled(&self) -> bool {
         matches!(self, Self::Aws(error) if error.name.as_str() == "TooManyRequestsException")
+    }
+}
+
+/// A request as JSON, without the payload of an invocation.
+fn fields_of(request: &Request) -> Result<Value, ApiError> {
+    match request.message::<InvocationRequest>() {
+        Some(invocation) => Ok(json!({ "FunctionName": invocation.function_name, "Qualifier": invocation.qualifier })),
+        None => request.fields().map_err(|_| unexpected(request.name().1)),
+    }
+}
+
+fn reworded(state: &State, scope: &Scope, operation: &str, fields: &Value, error: ApiError) -> ApiError {
+    match error {
+        ApiError::Aws(error) => wording::reworded(&Query::new(state, scope), operation, fields, error).into(),
+        other => other,
     }
 }
 
@@ -197,12 +248,8 @@ async fn write(host: &dyn Host, mut request: Request, client: Client<'_>) -> Res
         *response.message_mut().ok_or_else(|| unexpected("Invoke"))? = invoke(host, invocation, &caller.scope).await?;
         return Ok(Answer { response, index: host.view().index() });
     }
-    let kept = code::store_code(host, &mut request, caller).await?;
     let mut answer = host.write(request, caller).await?;
-    if let Some(kept) = kept {
-        host.confirm_blob(kept).await.map_err(|error| code::unstored(&error))?;
-    }
-    code::open_variables(host, &host.view().now().state, &caller.scope, &mut answer.response);
+    code::complete(host, &host.view().now().state, &caller.scope, &mut answer.response);
     Ok(answer)
 }
 

@@ -44,5 +44,5 @@ pub(super) async fn follow(host: &dyn Host, uri: &Uri) -> Result<LinkResponse, A
     let request = json!({ field: arn, "Token": value("Token"), BY_LINK: true });
     host.dry_run(&Request::by_name(&ALL, "sns", &action, &request)?, &caller).await?;
     let document = host.call(&caller, "sns", &action, request).await?;
-    Ok(LinkResponse { operation: action, fields: document })
+    Ok(LinkResponse::Operation { operation: action, fields: document })
 }

@@ -109,6 +109,20 @@ pub(crate) fn find(state: &State, scope: &Scope, arn: &str) -> Result<LambdaLaye
     layer.within(scope)?.version(state, scope, number)
 }
 
+/// Whether the zip of any version of a layer was missing.
+pub(crate) fn lacks_files(query: &Query<'_>, name: &str) -> bool {
+    let versions: Vec<LambdaLayerVersion> = query.state.documents(query.scope, &format!("{name}:"));
+    versions.iter().filter_map(|version| version.code.as_ref()).any(|code| !code.problem.is_empty())
+}
+
+fn details(query: &Query<'_>, layer: LayerName<'_>, number: i64) -> Result<GetLayerVersionResponse, AwsError> {
+    if number < 1 {
+        return Err(invalid("Layer Version Cannot be less than 1"));
+    }
+    let version = layer.within(query.scope)?.version(query.state, query.scope, number).ok();
+    version.and_then(|version| version.details).ok_or_else(|| not_found("The resource you requested does not exist."))
+}
+
 pub(crate) fn publish_layer_version(
     apply: &mut Apply<'_>,
     request: &PublishLayerVersionRequest,
@@ -158,6 +172,7 @@ pub(crate) fn publish_layer_version(
         compatible_architectures: details.compatible_architectures,
         compatible_runtimes: details.compatible_runtimes,
         license_info: details.license_info,
+        given_empty: request.given_empty.clone(),
     })
 }
 
@@ -179,14 +194,16 @@ pub(crate) fn get_layer_version(
     request: &GetLayerVersionRequest,
 ) -> Result<GetLayerVersionResponse, AwsError> {
     let layer = LayerName::parse_own(query.scope, request.layer_name())?;
-    Ok(layer.version(query.state, query.scope, request.version_number())?.details.unwrap_or_default())
+    details(query, layer, request.version_number())
 }
 
 pub(crate) fn get_layer_version_by_arn(
     query: &Query<'_>,
     request: &GetLayerVersionByArnRequest,
 ) -> Result<GetLayerVersionResponse, AwsError> {
-    Ok(find(query.state, query.scope, request.arn())?.details.unwrap_or_default())
+    let parsed = LayerName::parse_version(query.scope, request.arn());
+    let (layer, number) = parsed.ok_or_else(|| violation("arn", request.arn(), "be the ARN of a layer's version"))?;
+    details(query, layer, number)
 }
 
 impl GetLayerVersionResponse {

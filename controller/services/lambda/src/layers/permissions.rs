@@ -9,7 +9,7 @@ use crate::proto::lambda::{
     AddLayerVersionPermissionRequest, AddLayerVersionPermissionResponse, GetLayerVersionPolicyRequest,
     GetLayerVersionPolicyResponse, RemoveLayerVersionPermissionRequest, RemoveLayerVersionPermissionResponse,
 };
-use crate::{check_revision, violation};
+use crate::{check_revision, not_found, violation};
 
 /// The only action that such a policy can allow.
 const ACTION: &str = "lambda:GetLayerVersion";
@@ -62,5 +62,6 @@ pub(crate) fn get_layer_version_policy(
 ) -> Result<GetLayerVersionPolicyResponse, AwsError> {
     let layer = LayerName::parse_own(query.scope, request.layer_name())?;
     let policy = layer.version(query.state, query.scope, request.version_number())?.policy.unwrap_or_default();
-    Ok(GetLayerVersionPolicyResponse { policy: Some(policy.to_json()?), revision_id: Some(policy.revision_id) })
+    let json = policy.to_json().map_err(|_| not_found("No policy is associated with the given resource."))?;
+    Ok(GetLayerVersionPolicyResponse { policy: Some(json), revision_id: Some(policy.revision_id) })
 }
