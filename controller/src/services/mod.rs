@@ -5,6 +5,7 @@ pub(crate) mod apigateway;
 mod cloudformation;
 pub(crate) mod cloudwatch;
 mod codedeploy;
+mod codepipeline;
 mod databases;
 pub(crate) mod dynamodb;
 mod ec2;
@@ -12,6 +13,7 @@ pub(crate) mod elb;
 mod hooks;
 mod host;
 pub(crate) mod http;
+mod kms;
 pub(crate) mod lambda;
 pub(crate) mod logs;
 mod messaging;
@@ -41,6 +43,7 @@ pub(crate) struct Services {
     pub(crate) like_aws: crate::like_aws::LikeAws,
     logs: logs::Logs,
     dynamodb: dynamodb::DynamoDb,
+    kms: kms::Kms,
     messaging: messaging::Messaging,
     restrictions: restrictions::Restrictions,
     workflows: stepfunctions::Workflows,
@@ -60,12 +63,13 @@ impl Services {
         Self { traces: traces::Traces::new(traces), ..Self::default() }
     }
 
-    pub(crate) fn all(&self) -> [&dyn Hooks; 24] {
+    pub(crate) fn all(&self) -> [&dyn Hooks; 26] {
         [
             &self.certificates,
             &self.cloudwatch,
             &self.dynamodb,
             &self.functions,
+            &self.kms,
             &self.logs,
             &self.messaging,
             &self.restrictions,
@@ -74,6 +78,7 @@ impl Services {
             &apigateway::Apis,
             &cloudformation::Stacks,
             &codedeploy::CodeDeploy,
+            &codepipeline::Pipelines,
             &databases::Databases,
             &ec2::Ec2,
             &elb::Ingress,

@@ -27,6 +27,8 @@ pub struct Permission {
 pub fn action(signing: &str, operation: &str) -> String {
     let name = match (signing, operation) {
         ("sqs" | "sns", _) => operation.trim_end_matches("Batch"),
+        // The controller also asks for ReEncryptTo on the destination.
+        ("kms", "ReEncrypt") => "ReEncryptFrom",
         ("lambda", "Invoke") => "InvokeFunction",
         ("lambda", "GetLayerVersionByArn") => "GetLayerVersion",
         ("s3", "HeadObject" | "GetObjectAttributes") => "GetObject",
@@ -285,6 +287,13 @@ impl Reader<'_> {
             }
             ("dynamodb", _) => self.arns("table/", &["TableName", "ResourceArn"]),
             ("kinesis", _) => self.of_kinesis(),
+            ("kms", "ListAliases") => Vec::new(),
+            ("kms", _) => self.of_kms(),
+            ("codepipeline", _) => self.of_pipelines(),
+            ("codedeploy", "CreateDeployment") => {
+                let names: Vec<&str> = self.texts(&["applicationName", "deploymentGroupName"]).collect();
+                vec![self.arn("deploymentgroup:", &names.join("/"))]
+            }
             ("ecr", _) => self.arns("repository/", &["repositoryName", "repositoryNames", "resourceArn"]),
             // A change set's ARN selects its own stack, whichever stack the request names.
             ("cloudformation", _) if !self.texts(&["ChangeSetName"]).any(|name| name.starts_with("arn:")) => {
@@ -344,6 +353,23 @@ impl Reader<'_> {
         let mut arns = self.arns("stream/", &["StreamName", "StreamARN", "ConsumerARN", "ResourceARN"]);
         arns.extend(names.map(|name| self.arn("stream/", name)));
         arns
+    }
+
+    /// Permissions name the key itself, even if the request has only an alias or a ciphertext.
+    fn of_kms(&self) -> Vec<String> {
+        let located = drydock_kit::resources::read(&Query::new(self.state, self.scope), "kms:LocateKey", self.request);
+        let mut arns = self.arns("", &["AliasName"]);
+        arns.extend(located.ok().and_then(|key| key["Arn"].as_str().map(str::to_owned)));
+        arns
+    }
+
+    /// A stage and an action have ARNs below that of their pipeline.
+    fn of_pipelines(&self) -> Vec<String> {
+        let declared = ["pipeline", "webhook"].into_iter().filter_map(|field| self.request[field]["name"].as_str());
+        let named = self.texts(&["name", "pipelineName", "resourceArn", "stageName", "actionName"]);
+        let path: Vec<&str> = declared.chain(named).collect();
+        let kind = if self.operation.ends_with("Webhook") { "webhook:" } else { "" };
+        if path.is_empty() { Vec::new() } else { vec![self.arn(kind, &path.join("/"))] }
     }
 
     fn of_events(&self) -> Vec<String> {

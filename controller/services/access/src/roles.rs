@@ -36,6 +36,7 @@ const CONFIDENTIAL: &str = "apigateway:GetApiKey* apigateway:GetUsagePlanKey* st
     cloudformation:GetTemplateSummary cloudformation:ValidateTemplate codepipeline:ListWebhooks dynamodb:BatchGetItem dynamodb:GetItem \
     dynamodb:GetRecords dynamodb:Query dynamodb:Scan \
     kinesis:GetRecords lambda:GetLayerVersion \
+    kms:GetParametersForImport \
     lambda:GetFunction lambda:GetFunctionConfiguration lambda:ListFunctions lambda:ListVersionsByFunction \
     s3:GetObject s3:GetObjectVersion secretsmanager:BatchGetSecretValue secretsmanager:GetSecretValue ssm:GetParameter*";
 /// A deployer's writes that belong to no cluster.

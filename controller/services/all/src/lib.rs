@@ -26,6 +26,8 @@ pub static ALL: Registry = Registry::new(&[
     &drydock_apigateway::SERVICE,
     &drydock_stepfunctions::SERVICE,
     &drydock_codebuild::SERVICE,
+    &drydock_codepipeline::SERVICE,
+    &drydock_kms::SERVICE,
     &drydock_ingress::SERVICE,
     &drydock_daemons::SERVICE,
     &drydock_recorded::SERVICE,

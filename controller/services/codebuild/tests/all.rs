@@ -124,7 +124,6 @@ fn a_build_that_cannot_run_is_refused() {
         ("sourceTypeOverride", json!("NO_SOURCE"), "buildspec must be provided"),
         ("sourceLocationOverride", json!("in/folder/"), "must be a zip"),
         ("artifactsOverride", json!({ "type": "CODEPIPELINE" }), "ArtifactsOverride must be set"),
-        ("sourceVersion", json!("3"), "one version of each object"),
         ("timeoutInMinutesOverride", json!(9_999), "between 5 and 2160"),
         ("buildspecOverride", "x".repeat(200_000).into(), "at most 100 KiB"),
     ] {

@@ -5,18 +5,12 @@ use drydock_kit::table::template::text;
 use drydock_kit::table::{Described, Members, Records};
 use drydock_state::query::catalog::{Entry, Reference};
 
-use crate::{cloudfront, codepipeline, kms, wafv2};
+use crate::{cloudfront, wafv2};
 
 pub(crate) const DESCRIBED: &[Described] = &[
-    Described { service: &kms::TABLE, kind: "key", is_notable: false, describe: key },
     Described { service: &cloudfront::TABLE, kind: "distribution", is_notable: true, describe: distribution },
     Described { service: &wafv2::TABLE, kind: "web ACL association", is_notable: true, describe: firewall },
-    Described { service: &codepipeline::TABLE, kind: codepipeline::PIPELINE, is_notable: true, describe: pipeline },
 ];
-
-fn key(_: &Records<'_>, members: &Members) -> Entry {
-    Entry::new(text(members, "KeyId"), "it can't encrypt or decrypt", vec![arn(members, "Arn")])
-}
 
 fn distribution(_: &Records<'_>, members: &Members) -> Entry {
     let host = text(members, "DomainName");
@@ -26,12 +20,4 @@ fn distribution(_: &Records<'_>, members: &Members) -> Entry {
 fn firewall(_: &Records<'_>, members: &Members) -> Entry {
     let name = text(members, "WebACLArn").rsplit('/').nth(1).unwrap_or_default();
     Entry::new(name, "no request is inspected or blocked", Vec::new())
-}
-
-fn pipeline(_: &Records<'_>, members: &Members) -> Entry {
-    Entry::new(text(members, "name"), "it never runs, so it deploys nothing", Vec::new())
-}
-
-fn arn(members: &Members, path: &str) -> Reference {
-    Reference::Arn(text(members, path).to_owned())
 }

@@ -2,11 +2,9 @@
 //! and has no other effect. Each service is a table (`drydock_kit::table`).
 
 mod cloudfront;
-mod codepipeline;
 mod codestar_connections;
 mod descriptions;
 mod efs;
-mod kms;
 mod redshift;
 mod resource_types;
 mod ssm;
@@ -26,12 +24,10 @@ use drydock_proto::ssm::{ResourceTypeForTagging, Tag};
 pub static SERVICE: Service = Service {
     tables: &[
         &redshift::TABLE,
-        &kms::TABLE,
         &efs::TABLE,
         &wafv2::TABLE,
         &cloudfront::TABLE,
         &codestar_connections::TABLE,
-        &codepipeline::TABLE,
         &xray::TABLE,
         &ssm::TABLE,
     ],

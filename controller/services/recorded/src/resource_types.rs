@@ -1,19 +1,11 @@
 //! CloudFormation's types for the services that are only recorded.
 
 use drydock_kit::SCHEMA_KEPT_DATA;
-use drydock_kit::resources::{ResourceType, Run, Step, camel, entries, items, text};
+use drydock_kit::resources::{ResourceType, Run, Step, items, text};
 use drydock_kit::table::rows::set;
 use serde_json::{Value, json};
 
 pub(crate) const TYPES: &[ResourceType] = &[
-    ResourceType::new("AWS::KMS::Key", put_key, |run| {
-        run.remove("kms:ScheduleKeyDeletion", run.request("PendingWindowInDays", json!({ "KeyId": run.id() })))
-    })
-    .recorded(),
-    ResourceType::new("AWS::KMS::Alias", put_alias, |run| {
-        run.remove("kms:DeleteAlias", json!({ "AliasName": run.id() }))
-    })
-    .recorded(),
     ResourceType::new("AWS::EFS::FileSystem", put_file_system, |run| delete_in_efs(run, "FileSystem")),
     ResourceType::new("AWS::EFS::MountTarget", put_mount_target, |run| delete_in_efs(run, "MountTarget")).recorded(),
     ResourceType::new("AWS::EFS::AccessPoint", put_access_point, |run| delete_in_efs(run, "AccessPoint")),
@@ -46,16 +38,6 @@ pub(crate) const TYPES: &[ResourceType] = &[
         run.remove("codestar-connections:DeleteConnection", json!({ "ConnectionArn": run.id() }))
     })
     .recorded(),
-    ResourceType::new("AWS::CodePipeline::Pipeline", put_pipeline, |run| {
-        run.remove("codepipeline:DeletePipeline", json!({ "name": run.id() }))
-    })
-    .named("Name", 100)
-    .recorded(),
-    ResourceType::new("AWS::CodePipeline::Webhook", put_webhook, |run| {
-        run.remove("codepipeline:DeleteWebhook", json!({ "name": run.id() }))
-    })
-    .named("Name", 100)
-    .recorded(),
     ResourceType::new("AWS::XRay::Group", put_trace_group, |run| {
         run.remove("xray:DeleteGroup", json!({ "GroupARN": run.id() }))
     })
@@ -66,49 +48,6 @@ pub(crate) const TYPES: &[ResourceType] = &[
     })
     .recorded(),
 ];
-
-fn put_key(run: &Run<'_>) -> Step {
-    let _ = (run.get("PendingWindowInDays"), run.get("BypassPolicyLockoutSafetyCheck"));
-    if run.is_new() {
-        let mut created = run.call(
-            "kms:CreateKey",
-            run.request("Description KeyPolicy>Policy$ KeySpec KeyUsage MultiRegion Origin", Value::Null),
-        )?;
-        run.created(created["KeyMetadata"]["KeyId"].take(), "KeyId");
-        run.set("Arn", created["KeyMetadata"]["Arn"].take());
-    }
-    let key = json!({ "KeyId": run.id() });
-    if run.updated("Description") {
-        run.call(
-            "kms:UpdateKeyDescription",
-            run.request("Description", json!({ "KeyId": run.id(), "Description": "" })),
-        )?;
-    }
-    if run.updated("KeyPolicy") && run.has("KeyPolicy") {
-        run.call("kms:PutKeyPolicy", run.request("KeyPolicy>Policy$", key.clone()))?;
-    }
-    for (property, default, noun) in [("EnableKeyRotation", false, "KeyRotation"), ("Enabled", true, "Key")] {
-        if run.changed(property) {
-            run.call(
-                &format!("kms:{}{noun}", if run.or(property, default) == true { "Enable" } else { "Disable" }),
-                key.clone(),
-            )?;
-        }
-    }
-    if run.changed("RotationPeriodInDays") && run.get("EnableKeyRotation") == true {
-        run.call(
-            "kms:EnableKeyRotation",
-            json!({ "KeyId": run.id(), "RotationPeriodInDays": run.or("RotationPeriodInDays", 365) }),
-        )?;
-    }
-    run.retag(&key, ["kms:TagResource", "Tags"], ["kms:UntagResource", "TagKeys"], Some(["TagKey", "TagValue"]))
-}
-
-fn put_alias(run: &Run<'_>) -> Step {
-    run.call(if run.is_new() { "kms:CreateAlias" } else { "kms:UpdateAlias" }, run.request("*", Value::Null))?;
-    run.created(run.get("AliasName").clone(), "");
-    Ok(())
-}
 
 /// Creates a resource of EFS if it is new.
 fn create_in_efs(run: &Run<'_>, noun: &str, request: Value) -> Step {
@@ -276,47 +215,6 @@ fn put_connection(run: &Run<'_>) -> Step {
         );
     }
     run.retag_as_usual("codestar-connections", &json!({ "ResourceArn": run.id() }))
-}
-
-fn put_pipeline(run: &Run<'_>) -> Step {
-    let fields = "RoleArn ArtifactStore Stages ExecutionMode PipelineType Variables Triggers";
-    let mut pipeline = camel(&run.request(fields, json!({ "Name": run.name })));
-    // The keys of an action's configuration keep their capital letters.
-    for (at, stage) in items(run.get("Stages")).iter().enumerate() {
-        for (place, action) in items(&stage["Actions"]).iter().enumerate() {
-            if let Some(configuration) = pipeline.pointer_mut(&format!("/stages/{at}/actions/{place}/configuration")) {
-                *configuration =
-                    entries(&action["Configuration"]).map(|(key, value)| (key.clone(), text(value))).collect();
-            }
-        }
-    }
-    if run.has("ArtifactStores") {
-        let stores = items(run.get("ArtifactStores")).iter();
-        pipeline["artifactStores"] = stores.map(|one| (text(&one["Region"]), camel(&one["ArtifactStore"]))).collect();
-    }
-    let verb = if run.is_new() { "Create" } else { "Update" };
-    let stored = run.call(&format!("codepipeline:{verb}Pipeline"), json!({ "pipeline": pipeline }))?;
-    run.created(run.name, "");
-    run.set("Version", text(&stored["pipeline"]["version"]));
-    run.set("Arn", run.arn("codepipeline", run.name));
-    let (tag, untag) = (["codepipeline:TagResource", "tags"], ["codepipeline:UntagResource", "tagKeys"]);
-    run.retag(&json!({ "resourceArn": run.attribute("Arn") }), tag, untag, Some(["key", "value"]))
-}
-
-fn put_webhook(run: &Run<'_>) -> Step {
-    let _ = (run.get("TargetPipelineVersion"), run.get("RegisterWithThirdParty"));
-    let mut webhook =
-        camel(&run.request("TargetPipeline TargetAction Filters Authentication", json!({ "Name": run.name })));
-    webhook["authenticationConfiguration"] = run.or("AuthenticationConfiguration", json!({}));
-    run.set("Url", run.call("codepipeline:PutWebhook", json!({ "webhook": webhook }))?["webhook"]["url"].take());
-    run.created(run.name, "Id");
-    let webhook = json!({ "resourceArn": run.arn("codepipeline", &format!("webhook:{}", run.name)) });
-    run.retag(
-        &webhook,
-        ["codepipeline:TagResource", "tags"],
-        ["codepipeline:UntagResource", "tagKeys"],
-        Some(["key", "value"]),
-    )
 }
 
 fn put_trace_group(run: &Run<'_>) -> Step {

@@ -2,7 +2,6 @@
 #![allow(clippy::unwrap_used, clippy::needless_pass_by_value, reason = "tests")]
 
 mod front;
-mod pipelines;
 
 fn world() -> drydock_world::World {
     drydock_world::World::with(&[&drydock_recorded::SERVICE])

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::{Purpose, Run, Step, Stop};
 use crate::proto::recorded::{Answer, ReadResourceRequest};
-use crate::{AwsError, Millis, Refusal, Registry, Scope, State};
+use crate::{AwsError, Millis, Query, Refusal, Registry, Scope, State, refused};
 
 /// A deletion is repeated for this long while the resource is in use, because tasks take time to drain and machines take time to stop.
 const IN_USE_MAX_MS: Millis = 600_000;
@@ -39,6 +39,31 @@ pub fn decode_response(state: &State, operation: &str, bytes: &[u8]) -> Value {
         .ok()
         .and_then(|()| serde_json::to_value(response.as_any()).ok())
         .unwrap_or_default()
+}
+
+/// Calls a read of a service beside ECS, such as `codedeploy:GetDeployment`, in AWS's JSON.
+///
+/// # Errors
+/// AWS's exception.
+pub fn read(query: &Query<'_>, operation: &str, request: &Value) -> Result<Value, AwsError> {
+    let (package, name) = operation.split_once(':').unwrap_or_default();
+    let (path, bytes) = match Registry::of(query.state).rpcs().find(|rpc| rpc.name == name && rpc.package == package) {
+        Some(rpc) => {
+            let mut message = (rpc.request)();
+            message
+                .as_blank()
+                .deserialize(request)
+                .map_err(|error| refused("SerializationException", error.to_string()))?;
+            (rpc.path, message.as_any().encode_to_vec())
+        }
+        None => {
+            let (service, operation, request) = (package.to_owned(), name.to_owned(), request.to_string());
+            (ReadResourceRequest::PATH, ReadResourceRequest { service, operation, request }.encode_to_vec())
+        }
+    };
+    let unknown = || refused("UnknownOperationException", format!("{operation} is not a read."));
+    let response = query.state.read(query.scope, query.now, path, &bytes).ok_or_else(unknown)??;
+    Ok(decode_response(query.state, operation, &response))
 }
 
 impl From<AwsError> for Stop {
@@ -102,22 +127,10 @@ impl Run<'_> {
     /// # Errors
     /// The read is refused, or the response lacks that part.
     pub fn read(&self, operation: &str, request: &Value, pointer: &str) -> Step<Value> {
-        let (state, (package, name)) = (self.query.state, operation.split_once(':').unwrap_or_default());
-        let (path, bytes) = match Registry::of(state).rpcs().find(|rpc| rpc.name == name && rpc.package == package) {
-            Some(rpc) => {
-                let mut message = (rpc.request)();
-                message.as_blank().deserialize(request).map_err(|error| Stop::failed(error.to_string()))?;
-                (rpc.path, message.as_any().encode_to_vec())
-            }
-            None => {
-                let (service, operation, request) = (package.to_owned(), name.to_owned(), request.to_string());
-                (ReadResourceRequest::PATH, ReadResourceRequest { service, operation, request }.encode_to_vec())
-            }
-        };
-        let region = if package == "s3" { self.home_region } else { &self.query.scope.region };
+        let region = if operation.starts_with("s3:") { self.home_region } else { &self.query.scope.region };
         let scope = Scope { region: region.to_owned(), account: self.query.scope.account.clone() };
-        let bytes = state.read(&scope, self.query.now, path, &bytes).ok_or_else(Stop::missing)??;
-        decode_response(state, operation, &bytes).pointer_mut(pointer).map(Value::take).ok_or_else(Stop::missing)
+        let mut response = read(&Query::at(self.query.state, &scope, self.query.now), operation, request)?;
+        response.pointer_mut(pointer).map(Value::take).ok_or_else(Stop::missing)
     }
 
     /// Refuses to create a resource that exists, for operations that would silently take it over.

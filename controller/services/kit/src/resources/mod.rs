@@ -10,7 +10,7 @@ mod properties;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
-pub use calls::{decode_response, is_missing};
+pub use calls::{decode_response, is_missing, read};
 pub use properties::{camel, entries, items, text};
 use serde_json::Value;
 

@@ -7,7 +7,8 @@ use drydock_kit::{AwsError, Query, Scope, refused};
 use drydock_model::ids;
 use serde_json::json;
 
-use super::{SYMMETRIC, key_id};
+use crate::specs::SYMMETRIC;
+use crate::table::key_id;
 
 const PREFIX: &str = "alias/aws/";
 const SERVICES: [&str; 24] = [
@@ -37,7 +38,8 @@ const SERVICES: [&str; 24] = [
     "xray",
 ];
 
-/// The id follows from the account, the region and the service, so that it needn't be stored.
+/// The id follows from the account, the region and the service, so that it needn't be stored. Ciphertexts name it, so it can
+/// never change.
 fn id(scope: &Scope, service: &str) -> String {
     let source = format!("{} {} {service}", scope.account, scope.region);
     ids::uuid(source.bytes().fold(0, |bits, byte| ids::hash(bits, byte.into())), 0)
@@ -47,7 +49,7 @@ fn arn(records: &Records<'_>, resource: &str) -> String {
     records.filling(&[]).text("arn:{partition}:kms:{region}:{account}:") + resource
 }
 
-pub(super) fn keys(records: &Records<'_>) -> Vec<Members> {
+pub(crate) fn keys(records: &Records<'_>) -> Vec<Members> {
     let keys = SERVICES.map(|service| {
         let id = id(records.scope, service);
         set(json!({
@@ -72,7 +74,7 @@ fn policy(Scope { region, account }: &Scope, service: &str) -> String {
     json!({ "Version": "2012-10-17", "Statement": [statement] }).to_string()
 }
 
-pub(super) fn aliases(records: &Records<'_>) -> Vec<Members> {
+pub(crate) fn aliases(records: &Records<'_>) -> Vec<Members> {
     let aliases = SERVICES.map(|service| {
         let name = [PREFIX, service].concat();
         set(json!({ "AliasArn": arn(records, &name), "AliasName": name, "TargetKeyId": id(records.scope, service) }))
@@ -81,7 +83,7 @@ pub(super) fn aliases(records: &Records<'_>) -> Vec<Members> {
 }
 
 /// Replaces one of AWS's aliases in a read with the id of its key.
-pub(super) fn resolve_alias(records: &Records<'_>, request: &mut Members) -> Result<(), AwsError> {
+pub(crate) fn resolve_alias(records: &Records<'_>, request: &mut Members) -> Result<(), AwsError> {
     let name = key_id(records, text(request, "KeyId"));
     if let Some(service) = name.strip_prefix(PREFIX).filter(|service| SERVICES.contains(service)) {
         request.insert("KeyId".to_owned(), id(records.scope, service).into());
@@ -89,7 +91,7 @@ pub(super) fn resolve_alias(records: &Records<'_>, request: &mut Members) -> Res
     Ok(())
 }
 
-pub(super) fn screen_alias(_: &Query<'_>, request: &Members) -> Result<(), AwsError> {
+pub(crate) fn screen_alias(_: &Query<'_>, request: &Members) -> Result<(), AwsError> {
     if text(request, "AliasName").starts_with(PREFIX) {
         return Err(refused(
             "NotAuthorizedException",

@@ -1,11 +1,11 @@
-//! CodePipeline's versions and webhooks.
+//! CodePipeline's versions and webhooks. Executions need other services, so `drydock-services` tests them.
 
 use drydock_world::{World, done, refused};
 use serde_json::json;
 
 /// A world whose pipeline `shop` has version 2.
 fn world() -> World {
-    let mut world = crate::world();
+    let mut world = World::with(&[&drydock_codepipeline::SERVICE]);
     let request =
         json!({ "pipeline": { "name": "shop", "roleArn": "arn:aws:iam::123456789012:role/r", "stages": [] } });
     done(&mut world, "codepipeline:CreatePipeline", request.clone());

@@ -1,23 +1,23 @@
-//! CodePipeline: pipelines and their webhooks. No pipeline ever runs.
+//! The table of pipelines and their webhooks.
 
 use drydock_kit::pages::{self, Token};
 use drydock_kit::table::rows::{set, typed};
 use drydock_kit::table::template::{number, text};
 use drydock_kit::table::{Answered, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging};
-use drydock_kit::{AwsError, Protocol, refused};
+use drydock_kit::{AwsError, Protocol, SCHEMA_KEPT_DATA, refused};
 use serde_json::{Value, json};
 
-pub(super) const PIPELINE: &str = "pipeline";
-const WEBHOOK: &str = "webhook";
-const PAGE_MAX: usize = 100;
-const A_PIPELINE: &str = r#"{ "pipeline": "{pipeline}", "tags": "{tags}" }"#;
-const NEVER_RUNS: Does = Does::Answer(|records, _| {
-    Err(records.invalid(
-        "Drydock records pipelines, but doesn't run them. Use StartBuild and `drydock service deploy --images`, or a state machine.",
-    ))
-});
+use crate::{artifacts, control, reads, writes};
 
-pub(super) const TABLE: Table = Table {
+pub(crate) const PIPELINE: &str = "pipeline";
+const WEBHOOK: &str = "webhook";
+pub(crate) const PAGE_MAX: usize = 100;
+/// The field of CreatePipeline in which a stack gives the reasons of disabled transitions, by their stages. A later call could come
+/// after the first execution has passed.
+pub(crate) const DISABLED_TRANSITIONS: &str = "drydockDisabledTransitions";
+const A_PIPELINE: &str = r#"{ "pipeline": "{pipeline}", "tags": "{tags}" }"#;
+
+pub(crate) static TABLE: Table = Table {
     name: "codepipeline",
     title: "CodePipeline",
     endpoint: Endpoint::new(&[Protocol::Cbor, Protocol::Json11], "codepipeline", "CodePipeline_20150709."),
@@ -33,7 +33,9 @@ pub(super) const TABLE: Table = Table {
                 "PipelineNameInUseException",
                 "A pipeline with the name '{name}' already exists in account '{account}'",
             ),
-            promises: "it never runs; see [Builds and pipelines](../services/builds.md#pipelines)",
+            acts: true,
+ makes_calls: true,
+ promises: "see [Pipelines](../services/pipelines.md)",
             ..Kind::PLAIN
         },
         Kind {
@@ -48,8 +50,8 @@ pub(super) const TABLE: Table = Table {
         },
     ],
     operations: &[
-        Operation::added("CreatePipeline", Does::Create, PIPELINE, A_PIPELINE).prepared(next_version),
-        Operation::added("UpdatePipeline", Does::Change, PIPELINE, A_PIPELINE).prepared(next_version),
+        Operation::added("CreatePipeline", Does::Create, PIPELINE, A_PIPELINE).extended(&[(DISABLED_TRANSITIONS, Value::is_object)]).prepared(next_version).then(control::declared),
+        Operation::added("UpdatePipeline", Does::Change, PIPELINE, A_PIPELINE).prepared(next_version).then(control::declared),
         Operation::new(
             "GetPipeline",
             Does::Get,
@@ -66,10 +68,19 @@ pub(super) const TABLE: Table = Table {
                 "executionMode": "{pipeline.executionMode}", "created": "{created}", "updated": "{updated}"
             }] }"#,
         ),
-        Operation::added("DeletePipeline", Does::Forget, PIPELINE, "{}"),
-        Operation::new("StartPipelineExecution", NEVER_RUNS, PIPELINE, "{}"),
-        Operation::new("ListPipelineExecutions", Does::Get, PIPELINE, r#"{ "pipelineExecutionSummaries": [] }"#)
-            .prepared(|_, given| rename(given, "pipelineName", "name")),
+        Operation::added("DeletePipeline", Does::Forget, PIPELINE, "{}").then(control::deleted),
+        Operation::new("StartPipelineExecution", Does::Apply(writes::start), PIPELINE, "{}").screened(writes::screen_start).since(SCHEMA_KEPT_DATA, None),
+        Operation::new("StopPipelineExecution", Does::Apply(writes::stop), PIPELINE, "{}").screened(writes::screen_lengths).since(SCHEMA_KEPT_DATA, None),
+        Operation::new("RetryStageExecution", Does::Apply(writes::retry), PIPELINE, "{}").since(SCHEMA_KEPT_DATA, None),
+        Operation::new("PutApprovalResult", Does::Apply(writes::approve), PIPELINE, "{}").screened(writes::screen_lengths).since(SCHEMA_KEPT_DATA, None),
+        Operation::new("DisableStageTransition", Does::Apply(writes::set_transition), PIPELINE, "{}").screened(writes::screen_lengths).since(SCHEMA_KEPT_DATA, None),
+        Operation::new("EnableStageTransition", Does::Apply(writes::set_transition), PIPELINE, "{}").since(SCHEMA_KEPT_DATA, None),
+        Operation::new("GetPipelineState", Does::Answer(reads::state), PIPELINE, "{}"),
+        Operation::new("GetPipelineExecution", Does::Answer(reads::get_execution), PIPELINE, "{}"),
+        Operation::new("ListPipelineExecutions", Does::Answer(reads::list_executions), PIPELINE, "{}"),
+        Operation::new("ListActionExecutions", Does::Answer(reads::list_actions), PIPELINE, "{}"),
+        Operation::new(artifacts::ACCESS_FILE, Does::Apply(artifacts::return_text), PIPELINE, "{}").internal().since(SCHEMA_KEPT_DATA, None),
+        Operation::new(artifacts::COPY, Does::Apply(artifacts::copy), PIPELINE, "{}").internal().since(SCHEMA_KEPT_DATA, None),
         Operation::added("PutWebhook", Does::Put, WEBHOOK, r#"{ "webhook": "{*}" }"#).prepared(|records, given| {
             records.named(records.kind(PIPELINE), &set(json!({ "name": text(given, "webhook.targetPipeline") })))?;
             given.insert("name".to_owned(), text(given, "webhook.name").into());

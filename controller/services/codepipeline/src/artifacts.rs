@@ -1,0 +1,78 @@
+//! The internal operations on artifacts, which are zips in the pipeline's bucket.
+
+use drydock_kit::resources::text;
+use drydock_kit::table::rows::{set, some};
+use drydock_kit::table::{Answered, Members, read_by_name, typed, write_by_name};
+use drydock_kit::{Apply, AwsError, Query, Scope, refused};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::invalid;
+
+/// The operation whose request is a [`FileRequest`]. The leader does the work, and adds the field `text`.
+pub const ACCESS_FILE: &str = "AccessArtifactFile";
+/// The operation that makes an artifact of a source's object, without moving bytes.
+pub(crate) const COPY: &str = "CopyArtifact";
+
+/// Work on one file of an artifact.
+#[derive(Serialize, Deserialize)]
+pub struct FileRequest {
+    /// The artifact's bucket.
+    pub bucket: String,
+    /// The artifact's key.
+    pub key: String,
+    /// The file's path in the zip.
+    pub path: String,
+    /// What is done with the file.
+    pub access: Access,
+}
+
+/// What is done with a file.
+#[derive(Serialize, Deserialize)]
+pub enum Access {
+    /// The file's text is returned.
+    Read,
+    /// The file becomes the object with this key, in the same bucket.
+    Extract(String),
+    /// The artifact is created, with this text as its only file.
+    Write(String),
+}
+
+pub(crate) fn return_text(_: &mut Apply<'_>, request: &Members) -> Answered {
+    if request.contains_key("text") {
+        Ok(some(request, &["text"]))
+    } else {
+        Err(invalid("Only a controller can open an artifact."))
+    }
+}
+
+/// The controllers' own region holds all buckets, but the state doesn't say which region that is.
+fn scope_of_bucket(query: &Query<'_>, bucket: &str) -> Result<Scope, AwsError> {
+    let request = json!({ "Bucket": bucket }).to_string();
+    let mut scopes = query.state.scopes().map(|scope| &**scope);
+    let home = scopes.find(|scope| read_by_name(&Query::new(query.state, scope), "s3", "HeadBucket", &request).is_ok());
+    home.cloned().ok_or_else(|| refused("NoSuchBucket", format!("The bucket {bucket:.64} does not exist.")))
+}
+
+pub(crate) fn read_s3(query: &Query<'_>, operation: &str, request: &Value) -> Answered {
+    let scope = scope_of_bucket(query, &text(&request["Bucket"]))?;
+    read_by_name(&Query::at(query.state, &scope, query.now), "s3", operation, &request.to_string())
+}
+
+#[derive(Deserialize)]
+struct CopyRequest {
+    /// A request for GetObject.
+    source: Value,
+    bucket: String,
+    key: String,
+}
+
+pub(crate) fn copy(apply: &mut Apply<'_>, request: &Members) -> Answered {
+    let CopyRequest { source, bucket, key } = typed(request)?;
+    let query = Query::new(apply.state, apply.scope);
+    let scope = scope_of_bucket(&query, &bucket)?;
+    let mut object = some(&read_s3(&query, "GetObject", &source)?, &["Blobs", "ETag"]);
+    object.extend(set(json!({ "Bucket": bucket, "Key": key })));
+    apply.in_scope(&scope, |apply| write_by_name(apply, "s3", "PutObject", &Value::Object(object).to_string()))?;
+    Ok(Members::new())
+}

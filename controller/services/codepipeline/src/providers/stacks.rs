@@ -1,0 +1,234 @@
+//! CloudFormation's five action modes.
+
+use std::collections::BTreeMap;
+
+use drydock_kit::Refusal;
+use drydock_kit::resources::{is_missing, items, read, text};
+use drydock_kit::table::Members;
+use drydock_kit::table::rows::{set, some};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::job::parse;
+use super::{Job, Progress, Stop, Success};
+use crate::artifacts::Access;
+use crate::proto::state::PipelineArtifact;
+
+const SERVICE: &str = "cloudformation";
+/// The statuses in which REPLACE_ON_FAILURE deletes the stack first.
+const BROKEN: [&str; 5] =
+    ["ROLLBACK_COMPLETE", "ROLLBACK_FAILED", "CREATE_FAILED", "DELETE_FAILED", "UPDATE_ROLLBACK_FAILED"];
+
+/// The file that `TemplateConfiguration` names.
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase")]
+struct Configuration {
+    parameters: Members,
+    tags: BTreeMap<String, String>,
+    stack_policy: Option<Value>,
+}
+
+struct Stack<'a> {
+    job: &'a Job<'a>,
+    name: &'a str,
+    /// The resource of permissions.
+    arn: String,
+}
+
+pub(super) fn run(job: &Job<'_>) -> Progress<Success> {
+    let name = job.required("StackName")?;
+    let stack = Stack { job, name, arn: job.arn(SERVICE, &format!("stack/{name}/*")) };
+    let before = job.observe("cloudformation:DescribeStacks", &stack.arn, &|| stack.describe(name))?;
+    let status = before["StackStatus"].as_str();
+    match job.required("ActionMode")? {
+        "REPLACE_ON_FAILURE" if status.is_some_and(|status| BROKEN.contains(&status)) => {
+            // A template that can't be read must not cost the stack.
+            let request = stack.request()?;
+            stack.delete(&before)?;
+            stack.deploy("CreateStack", &request)
+        }
+        "CREATE_UPDATE" | "REPLACE_ON_FAILURE" => {
+            stack.deploy(if status.is_some() { "UpdateStack" } else { "CreateStack" }, &stack.request()?)
+        }
+        "DELETE_ONLY" => stack.delete(&before).map(|()| Success::default()),
+        "CHANGE_SET_REPLACE" => stack.replace_change_set(status.is_none_or(|status| status == "REVIEW_IN_PROGRESS")),
+        "CHANGE_SET_EXECUTE" => stack.execute_change_set(),
+        other => Err(Stop::Misconfigured(format!("{other} is not an ActionMode."))),
+    }
+}
+
+/// CloudFormation calls a change set without changes a failure, but a pipeline doesn't.
+fn is_empty(change_set: &Value) -> bool {
+    let reason = text(&change_set["StatusReason"]);
+    change_set["Status"] == "FAILED" && (reason.contains("didn't contain changes") || reason.starts_with("No updates"))
+}
+
+impl<'a> Stack<'a> {
+    /// The response to a read, or `null` if the resource doesn't exist.
+    fn find(&self, operation: &str, request: &Value) -> Progress<Value> {
+        match read(&self.job.query, operation, request).map_err(Refusal::from) {
+            Err(refusal) if is_missing(&refusal) => Ok(Value::Null),
+            result => result.map_err(Stop::Refused),
+        }
+    }
+
+    fn describe(&self, name: &str) -> Progress<Value> {
+        let found = self.find("cloudformation:DescribeStacks", &json!({ "StackName": name }))?;
+        Ok(json!(found["Stacks"][0].as_object().map(|stack| some(stack, &["StackId", "StackStatus", "Outputs"]))))
+    }
+
+    /// Waits until the stack is at rest, and fails unless it then has one of these statuses.
+    fn settle(&self, id: &str, wanted: &[&str]) -> Progress<Value> {
+        self.job.identify(id)?;
+        self.job.observe("cloudformation:DescribeStacks", &self.arn, &|| {
+            let stack = self.describe(id)?;
+            let status = stack["StackStatus"].as_str().unwrap_or("DELETE_COMPLETE").to_owned();
+            match status.as_str() {
+                status if wanted.contains(&status) => Ok(stack),
+                status if status.ends_with("_IN_PROGRESS") => Err(Stop::Wait),
+                status => Err(Stop::Failed(format!(
+                    "The stack {} has the status {status}. Its events have the reason.",
+                    self.name
+                ))),
+            }
+        })
+    }
+
+    /// The artifact and the path in `ARTIFACT::PATH`.
+    fn file(&self, setting: &str) -> Progress<(&'a PipelineArtifact, &'a str)> {
+        let parts = self.job.required(setting)?.split_once("::");
+        let (artifact, path) =
+            parts.ok_or_else(|| Stop::Misconfigured(format!("{setting} must have the form ARTIFACT::FILE.")))?;
+        Ok((self.job.input(Some(artifact))?, path))
+    }
+
+    fn url(&self, key: &str) -> String {
+        format!("https://s3.{}.amazonaws.com/{}/{key}", self.job.query.scope.region, self.job.action.bucket)
+    }
+
+    /// Evaluates `Fn::GetArtifactAtt` and `Fn::GetParam`.
+    fn parameter(&self, value: &Value) -> Progress<String> {
+        let Some((function, arguments)) = value.as_object().and_then(|call| call.iter().next()) else {
+            return Ok(text(value));
+        };
+        let arguments: Vec<&str> = items(arguments).iter().filter_map(Value::as_str).collect();
+        let artifact = self.job.input(arguments.first().copied())?;
+        match (function.as_str(), arguments.as_slice()) {
+            ("Fn::GetArtifactAtt", [_, "BucketName"]) => Ok(self.job.action.bucket.clone()),
+            ("Fn::GetArtifactAtt", [_, "ObjectKey"]) => Ok(artifact.key.clone()),
+            ("Fn::GetArtifactAtt", [_, "URL"]) => Ok(self.url(&artifact.key)),
+            ("Fn::GetParam", [_, path, key]) => {
+                let document: Value = parse(path, &self.job.read_file(artifact, path)?)?;
+                document.get(*key).map(text).ok_or_else(|| Stop::Misconfigured(format!("{path} has no key {key}.")))
+            }
+            _ => Err(Stop::Misconfigured(format!("{value} is not a valid value of a parameter."))),
+        }
+    }
+
+    /// The fields that CreateStack, UpdateStack and CreateChangeSet share.
+    fn request(&self) -> Progress<Value> {
+        let job = self.job;
+        let (artifact, path) = self.file("TemplatePath")?;
+        // As an object, the template may be larger than a request, and stays out of the journal.
+        let template_key = format!("{}.{}", artifact.key, job.action.id);
+        job.permit("s3:GetObject", artifact)?;
+        job.access(&artifact.key, path, Access::Extract(template_key.clone()))?;
+        let mut configuration = Configuration::default();
+        if job.optional("TemplateConfiguration").is_some() {
+            let (artifact, path) = self.file("TemplateConfiguration")?;
+            configuration = parse(path, &job.read_file(artifact, path)?)?;
+        }
+        if let Some(overrides) = job.optional("ParameterOverrides") {
+            configuration.parameters.extend(parse::<Members>("ParameterOverrides", overrides)?);
+        }
+        let mut parameters = Vec::new();
+        for (name, value) in &configuration.parameters {
+            parameters.push(json!({ "ParameterKey": name, "ParameterValue": self.parameter(value)? }));
+        }
+        let tags: Vec<Value> =
+            configuration.tags.iter().map(|(key, value)| json!({ "Key": key, "Value": value })).collect();
+        let capabilities: Option<Vec<&str>> =
+            job.optional("Capabilities").map(|list| list.split(',').map(str::trim).collect());
+        Ok(Value::Object(set(json!({
+            "StackName": self.name, "TemplateURL": self.url(&template_key), "Parameters": parameters, "Capabilities": capabilities,
+            "Tags": (!tags.is_empty()).then_some(tags), "RoleARN": job.optional("RoleArn"),
+            "StackPolicyBody": configuration.stack_policy.as_ref().map(Value::to_string),
+        }))))
+    }
+
+    /// Waits for the deployment of the stack with this id, if there is one. The outputs become the action's variables and its file.
+    fn finish(&self, deployed: Option<&str>) -> Progress<Success> {
+        let stack = match deployed {
+            Some(id) => self.settle(id, &["CREATE_COMPLETE", "UPDATE_COMPLETE"])?,
+            None => self.job.observe("cloudformation:DescribeStacks", &self.arn, &|| self.describe(self.name))?,
+        };
+        let outputs = items(&stack["Outputs"]).iter();
+        let variables: BTreeMap<String, String> =
+            outputs.map(|output| (text(&output["OutputKey"]), text(&output["OutputValue"]))).collect();
+        if let Some(file) = self.job.optional("OutputFileName") {
+            self.job.write_file(file, &json!(variables))?;
+        }
+        let verb = if deployed.is_some() { "was deployed" } else { "has no changes" };
+        Ok(Success { summary: format!("The stack {} {verb}.", self.name), variables })
+    }
+
+    fn deploy(&self, operation: &str, request: &Value) -> Progress<Success> {
+        match self.job.call(SERVICE, operation, request) {
+            Err(Stop::Refused(refusal)) if refusal.message.starts_with("No updates") => self.finish(None),
+            response => self.finish(Some(&text(&response?["StackId"]))),
+        }
+    }
+
+    fn delete(&self, stack: &Value) -> Progress {
+        let Some(id) = stack["StackId"].as_str() else { return Ok(()) };
+        self.job.call(
+            SERVICE,
+            "DeleteStack",
+            &set(json!({ "StackName": id, "RoleARN": self.job.optional("RoleArn") })).into(),
+        )?;
+        self.settle(id, &["DELETE_COMPLETE"]).map(drop)
+    }
+
+    fn change_set_name(&self) -> Progress<Value> {
+        Ok(json!({ "StackName": self.name, "ChangeSetName": self.job.required("ChangeSetName")? }))
+    }
+
+    /// The change set once its creation has ended, or `null`.
+    fn change_set(&self) -> Progress<Value> {
+        self.job.observe("cloudformation:DescribeChangeSet", &self.arn, &|| {
+            let found = self.find("cloudformation:DescribeChangeSet", &self.change_set_name()?)?;
+            if matches!(found["Status"].as_str(), Some("CREATE_PENDING" | "CREATE_IN_PROGRESS")) {
+                return Err(Stop::Wait);
+            }
+            Ok(json!(
+                found.as_object().map(|fields| some(fields, &["StackId", "Status", "StatusReason", "ExecutionStatus"]))
+            ))
+        })
+    }
+
+    fn replace_change_set(&self, is_new_stack: bool) -> Progress<Success> {
+        let name = self.job.required("ChangeSetName")?;
+        let mut request = self.request()?;
+        request["ChangeSetName"] = name.into();
+        request["ChangeSetType"] = if is_new_stack { "CREATE" } else { "UPDATE" }.into();
+        // A change set that was executed has given up its name.
+        if self.change_set()?["ExecutionStatus"].as_str().is_some_and(|status| !status.starts_with("EXECUTE_")) {
+            self.job.call(SERVICE, "DeleteChangeSet", &self.change_set_name()?)?;
+        }
+        self.job.identify(&text(&self.job.call(SERVICE, "CreateChangeSet", &request)?["Id"]))?;
+        let created = self.change_set()?;
+        if created["Status"] != "CREATE_COMPLETE" && !is_empty(&created) {
+            return Err(Stop::Failed(format!("The change set {name} has failed: {}", text(&created["StatusReason"]))));
+        }
+        Ok(Success { summary: format!("The change set {name} was created."), ..Success::default() })
+    }
+
+    fn execute_change_set(&self) -> Progress<Success> {
+        let change_set = self.change_set()?;
+        if is_empty(&change_set) {
+            return self.finish(None);
+        }
+        self.job.call(SERVICE, "ExecuteChangeSet", &self.change_set_name()?)?;
+        self.finish(Some(&text(&change_set["StackId"])))
+    }
+}
