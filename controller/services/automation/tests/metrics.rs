@@ -49,6 +49,21 @@ fn tasks_are_measured_against_their_reservations_and_insights_add_detail() {
 }
 
 #[test]
+fn each_unit_has_its_own_datapoints() {
+    let mut cloud = Cloud::new();
+    let data = [(2, "Seconds"), (500, "Milliseconds")]
+        .map(|(value, unit)| json!({ "MetricName": "m", "Value": value, "Unit": unit }));
+    cloud.metrics_call("PutMetricData", json!({ "Namespace": "app", "MetricData": data })).unwrap();
+    cloud.pass(1);
+    for (unit, expected) in [(Some("Seconds"), "2"), (Some("Count"), ""), (None, "500")] {
+        let wanted = json!({ "Metric": metric("app", "m", &[]), "Stat": "Sum", "Period": 60, "Unit": unit });
+        assert_eq!(values(&mut cloud, 1, json!([{ "Id": "m", "MetricStat": wanted }])).unwrap(), expected);
+    }
+    let listed = cloud.metrics_call("ListMetrics", json!({ "Namespace": "app" })).unwrap();
+    assert_eq!(listed["Metrics"], json!([metric("app", "m", &[])]));
+}
+
+#[test]
 fn custom_metrics_have_statistics_and_percentiles() {
     let mut cloud = Cloud::new();
     let put = |more| json!({ "Namespace": "app", "MetricData": [with(json!({ "MetricName": "m", "Values": [10, 100, 1_000] }), more)] });

@@ -1,10 +1,11 @@
 //! Reads and checks a request of PutMetricData.
 
 use drydock_kit::table::Members;
-use drydock_kit::{Millis, Scope};
+use drydock_kit::{AwsError, Millis, Scope, refused};
 use serde_json::Value;
 
 use super::queries::dimensions;
+use super::reads::invalid;
 use super::store::{Point, Source};
 use crate::resource::{Fields as _, first_problem};
 
@@ -32,7 +33,7 @@ pub(super) fn read<'a>(
     request: &'a Members,
     now: Millis,
     minute: u64,
-) -> Result<Vec<Datum<'a>>, String> {
+) -> Result<Vec<Datum<'a>>, AwsError> {
     let namespace = request.text("Namespace");
     let of_entities = request.list("EntityMetricData").iter().flat_map(|entity| entity.list("MetricData"));
     let data: Vec<&Value> = request.list("MetricData").iter().chain(of_entities).collect();
@@ -40,22 +41,38 @@ pub(super) fn read<'a>(
         (!is_name(namespace, 255), "The parameter Namespace must have 1 to 255 printable characters."),
         (namespace.starts_with("AWS/"), "The value AWS/ for parameter Namespace is invalid."),
         (!(1..=1_000).contains(&data.len()), "The collection MetricData must have 1 to 1000 members."),
-    ])?;
+    ])
+    .map_err(invalid)?;
     let read = |(at, datum): (usize, &'a Value)| {
         let source = Source::new(scope, namespace, &dimensions(datum));
-        let points =
-            points(datum, now, minute).map_err(|why| format!("The parameter MetricData.member.{}.{why}", at + 1))?;
+        let member = format!("MetricData.member.{}", at + 1);
+        check_combination(datum, &member)?;
+        let points = points(datum, now, minute).map_err(|why| invalid(format!("The parameter {member}.{why}")))?;
         let unit = UNITS.split(' ').find(|unit| *unit == datum.text("Unit")).unwrap_or("None");
         Ok(Datum { source, name: datum.text("MetricName"), unit, points })
     };
     data.into_iter().enumerate().map(read).collect()
 }
 
+fn check_combination(datum: &Value, member: &str) -> Result<(), AwsError> {
+    let values = datum.list("Values");
+    for (other, is_given) in [("Values", !values.is_empty()), ("StatisticValues", datum.has("StatisticValues"))] {
+        if is_given && datum.has("Value") {
+            let text = format!(
+                "The parameters {member}.Value and {member}.{other} are mutually exclusive and you have specified both."
+            );
+            return Err(refused("InvalidParameterCombinationException", text));
+        }
+    }
+    if ![0, values.len()].contains(&datum.list("Counts").len()) {
+        return Err(invalid(format!("The parameters {member}.Values and {member}.Counts must be of the same size.")));
+    }
+    Ok(())
+}
+
 fn points(datum: &Value, now: Millis, minute: u64) -> Result<Vec<Point>, String> {
     let (time, dimensions) = (datum.time("Timestamp").unwrap_or(now), dimensions(datum));
     let (values, counts, set) = (datum.list("Values"), datum.list("Counts"), &datum["StatisticValues"]);
-    let forms =
-        [datum.has("Value"), !values.is_empty(), !set.is_null()].into_iter().filter(|is_given| *is_given).count();
     first_problem(&[
         (!is_name(datum.text("MetricName"), 255), "MetricName must have 1 to 255 printable characters."),
         (dimensions.len() > 30, "Dimensions must not have more than 30 members."),
@@ -65,9 +82,8 @@ fn points(datum: &Value, now: Millis, minute: u64) -> Result<Vec<Point>, String>
         ),
         (time + 14 * 24 * HOUR_MS < now, "Timestamp must specify a time within the past two weeks."),
         (time > now + 2 * HOUR_MS, "Timestamp must specify a time no more than two hours in the future."),
-        (forms != 1, "Value, Values or StatisticValues is required, and they are mutually exclusive."),
+        (!datum.has("Value") && values.is_empty() && set.is_null(), "Value, Values or StatisticValues is required."),
         (values.len() > 150, "Values must not have more than 150 members."),
-        (!counts.is_empty() && counts.len() != values.len(), "Counts must have as many members as Values."),
         (
             datum.has("StorageResolution") && !matches!(datum.count("StorageResolution"), Some(1 | 60)),
             "StorageResolution must be 1 or 60.",
@@ -83,7 +99,8 @@ fn points(datum: &Value, now: Millis, minute: u64) -> Result<Vec<Point>, String>
         let mut point = Point::new(time, resolution, number(&set["Maximum"])?, count(&set["SampleCount"])?);
         (point.sum, point.min) = (number(&set["Sum"])?, number(&set["Minimum"])?);
         first_problem(&[(point.min > point.max, "StatisticValues.Maximum must not be less than Minimum.")])?;
-        points.push(point);
+        // A statistic set beside `Values` summarizes the same samples.
+        points.extend(values.is_empty().then_some(point));
     }
     for (at, value) in values.iter().chain(datum.get("Value")).enumerate() {
         points.push(Point::new(time, resolution, number(value)?, counts.get(at).map_or(Ok(1.0), count)?));

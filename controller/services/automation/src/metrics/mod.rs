@@ -200,17 +200,24 @@ impl Metrics {
         minutes: u64,
     ) -> Vec<Option<f64>> {
         let minute = shortened(query.state, 60);
-        let series = self.store.get(&Source::new(query.scope, name.namespace, &name.dimensions), name.metric);
+        let source = Source::new(query.scope, name.namespace, &name.dimensions);
         let starts = (1..=count).rev().map(|age| (query.now / 1_000 / minute).saturating_sub(age * minutes) * minute);
-        starts.map(|start| queries::statistic(statistic, series?.within(start..start + minutes * minute))).collect()
+        starts
+            .map(|start| {
+                queries::statistic(
+                    statistic,
+                    self.store.points(&source, name.metric, "", start..start + minutes * minute),
+                )
+            })
+            .collect()
     }
 
     /// The metrics that have data in the latest complete minute.
     pub fn latest(&self, state: &State, now: Millis) -> impl Iterator<Item = Latest<'_>> {
         let minute = shortened(state, 60);
         let end = now / 1_000 / minute * minute;
-        self.store.all("").filter_map(move |(key, series)| {
-            let total = Point::total(series.within(end.saturating_sub(minute)..end))?;
+        self.store.all("", end.saturating_sub(minute)..end).filter_map(|(key, points)| {
+            let total = Point::total(points)?;
             Some(Latest { name: Name::of(key), average: total.mean(), sum: total.sum, maximum: total.max })
         })
     }

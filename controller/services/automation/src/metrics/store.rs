@@ -15,6 +15,8 @@ const SERIES_BYTES: usize = 128;
 const RETENTION_SECONDS: u64 = 15 * 24 * 3_600;
 /// A pool that has no room for new series drops the series that have had no data for this long.
 const STALE_SECONDS: u64 = 20 * 60;
+/// Separates a metric's name from the unit in the key of a series. Names have no control characters.
+const BEFORE_UNIT: &str = "\x01";
 pub(super) const INSIGHTS: &str = "ECS/ContainerInsights";
 
 /// The statistics of the values in one period. A series with percentiles has a point for each range of values.
@@ -91,6 +93,10 @@ impl Source {
     pub(super) fn key(&self, metric: &str) -> String {
         [&self.prefix, metric].concat()
     }
+
+    fn series_key(&self, metric: &str, unit: &str) -> String {
+        [&self.prefix, metric, BEFORE_UNIT, unit].concat()
+    }
 }
 
 /// Everything that names a metric.
@@ -120,7 +126,7 @@ impl<'a> Name<'a> {
 
 #[derive(Debug)]
 pub(super) struct Series {
-    /// The unit of the latest datapoint.
+    /// Each unit of a metric has a series of its own.
     pub(super) unit: &'static str,
     /// Ordered by time, and then by bin.
     points: Vec<Point>,
@@ -180,21 +186,21 @@ pub(super) struct Store {
 }
 
 impl Store {
-    pub(super) fn has_room_for(&self, source: &Source, metric: &str) -> bool {
-        !self.pools[source.pool].is_full(POOL_BYTES[source.pool]) || self.get(source, metric).is_some()
+    pub(super) fn has_room_for(&self, source: &Source, metric: &str, unit: &str) -> bool {
+        let pool = &self.pools[source.pool];
+        !pool.is_full(POOL_BYTES[source.pool]) || pool.series.contains_key(&*source.series_key(metric, unit))
     }
 
     pub(super) fn add(&mut self, source: &Source, metric: &str, unit: &'static str, point: Point) {
-        if !self.has_room_for(source, metric) {
+        if !self.has_room_for(source, metric, unit) {
             self.dropped += 1;
             return;
         }
         let (pool, budget) = (&mut self.pools[source.pool], POOL_BYTES[source.pool]);
-        let series = pool.series.entry(source.key(metric).into()).or_insert_with_key(|key| {
+        let series = pool.series.entry(source.series_key(metric, unit).into()).or_insert_with_key(|key| {
             pool.fixed_bytes += key.len() + SERIES_BYTES;
             Series { unit, points: Vec::new() }
         });
-        series.unit = unit;
         let has_percentiles = source.pool == 1 || metric == "TargetResponseTime";
         let order = |point: &Point| (point.at, has_percentiles.then(|| point.bin()));
         match series.points.binary_search_by_key(&order(&point), order) {
@@ -225,21 +231,36 @@ impl Store {
         }
     }
 
-    pub(super) fn get(&self, source: &Source, metric: &str) -> Option<&Series> {
-        self.pools[source.pool].series.get(&*source.key(metric))
+    /// The series of a metric that have data in a time range, in the order of their units. An empty `unit` matches any unit.
+    pub(super) fn series(&self, source: &Source, metric: &str, unit: &str, seconds: &Range<u64>) -> Vec<&Series> {
+        let prefix = source.series_key(metric, "");
+        let range = self.pools[source.pool].series.range::<str, _>((Bound::Included(&*prefix), Bound::Unbounded));
+        let of_metric = range.take_while(|(key, _)| key.starts_with(&prefix)).map(|(_, series)| series);
+        of_metric
+            .filter(|series| (unit.is_empty() || series.unit == unit) && !series.within(seconds.clone()).is_empty())
+            .collect()
     }
 
-    /// The datapoints of a metric. An empty `unit` matches any unit.
+    /// The datapoints of a metric. Without a `unit`, they are those of the first unit, as on AWS.
     pub(super) fn points(&self, source: &Source, metric: &str, unit: &str, seconds: Range<u64>) -> &[Point] {
-        let series = self.get(source, metric).filter(|series| unit.is_empty() || series.unit == unit);
-        series.map(|series| series.within(seconds)).unwrap_or_default()
+        self.series(source, metric, unit, &seconds).into_iter().next().map_or(&[], |series| series.within(seconds))
     }
 
-    /// The series whose keys start with `prefix`, pool by pool.
-    pub(super) fn all<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = (&'a str, &'a Series)> {
-        self.pools.iter().flat_map(move |pool| {
+    /// The metrics whose keys start with `prefix` and that have data in a time range, pool by pool, each with its first unit's data.
+    pub(super) fn all<'a>(
+        &'a self,
+        prefix: &'a str,
+        seconds: Range<u64>,
+    ) -> impl Iterator<Item = (&'a str, &'a [Point])> {
+        let series = self.pools.iter().flat_map(move |pool| {
             let range = pool.series.range::<str, _>((Bound::Included(prefix), Bound::Unbounded));
-            range.map(|(key, series)| (&**key, series)).take_while(move |(key, _)| key.starts_with(prefix))
+            range.take_while(move |(key, _)| key.starts_with(prefix))
+        });
+        let mut previous = None;
+        series.filter_map(move |(key, series)| {
+            let (metric, _) = key.rsplit_once(BEFORE_UNIT)?;
+            let points = series.within(seconds.clone());
+            (!points.is_empty() && previous.replace(metric) != Some(metric)).then_some((metric, points))
         })
     }
 
