@@ -66,6 +66,7 @@ fn only_a_change_of_state_is_written_and_notifies() {
     assert_eq!(cloud.world.log.len(), entries + 2);
     let [message] = cloud.inbox().try_into().unwrap();
     assert_eq!([&message["OldStateValue"], &message["NewStateValue"]], ["OK", "ALARM"]);
+    assert_eq!([&message["Trigger"]["StatisticType"], &message["Region"]], ["Statistic", "EU (Ireland)"]);
     assert!(
         text(&message, "/NewStateReason").contains("[91.0 (01/01/27 00:02:00)] was greater than the threshold (50.0)"),
         "{message}"

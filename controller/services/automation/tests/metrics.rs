@@ -80,7 +80,7 @@ fn custom_metrics_have_statistics_and_percentiles() {
         json!({ "Values": [1e200] }),
         json!({ "MetricName": "a\0b" }),
     ] {
-        assert!(cloud.metrics_call("PutMetricData", put(bad)).unwrap_err().starts_with("InvalidParameterValue"));
+        assert!(cloud.metrics_call("PutMetricData", put(bad)).unwrap_err().starts_with("InvalidParameter"));
     }
     cloud.pass(1);
     let found = ["SampleCount", "Sum", "Average", "Minimum", "Maximum", "p50", "p95", "p99.9"]

@@ -3,7 +3,7 @@
 use drydock_kit::table::rows::set;
 use drydock_kit::table::template::seconds;
 use drydock_kit::table::{Answered, Changed, Members, Records, reads};
-use drydock_kit::{Apply, AwsError, Scope, State, refused};
+use drydock_kit::{Apply, AwsError, SCHEMA_KEPT_DATA, Scope, State, refused};
 use drydock_state::services::Alarm;
 use serde_json::{Value, json};
 
@@ -111,10 +111,18 @@ pub(super) fn changed(apply: &mut Apply<'_>, changed: &Changed, _: &mut Members)
 pub(crate) fn watch(apply: &mut Apply<'_>, name: &str) {
     let Some(alarm) = load_alarm(apply.state, apply.scope, name) else { return };
     let policies = all_actions(&alarm).filter_map(policy_in).map(str::to_owned).collect();
+    let is_composite = apply.schema >= SCHEMA_KEPT_DATA && alarm.has(composite::RULE);
     apply.put_document(
         apply.scope,
         name,
-        &AlarmWatch { configured_at: apply.now, settled_until: apply.now, policies, is_forced: false },
+        &AlarmWatch {
+            configured_at: apply.now,
+            settled_until: apply.now,
+            policies,
+            is_forced: false,
+            is_composite,
+            child_changed_at: None,
+        },
     );
 }
 
@@ -159,6 +167,14 @@ pub(crate) fn for_deployments(state: &State, scope: &Scope, name: &str) -> Optio
     Some(Alarm { is_firing: alarm["StateValue"] == "ALARM", reaction_ms })
 }
 
+/// AWS returns a threshold as a double, even if the request had an integer.
+fn shown(mut alarm: Members) -> Members {
+    if let Some(threshold) = alarm.get_mut("Threshold") {
+        *threshold = threshold.as_f64().into();
+    }
+    alarm
+}
+
 pub(super) fn describe(records: &Records<'_>, given: &Members) -> Answered {
     let mut names: Vec<&str> = given.list("AlarmNames").iter().filter_map(Value::as_str).collect();
     names.sort_unstable();
@@ -186,8 +202,18 @@ pub(super) fn describe(records: &Records<'_>, given: &Members) -> Answered {
     });
     let (page, next) = reads::page(records, records.kind(ALARM), given, found)?;
     let (composites, alarms): (Vec<_>, Vec<_>) =
-        page.into_iter().map(|record| record.members).partition(|alarm| alarm.has(composite::RULE));
+        page.into_iter().map(|record| shown(record.members)).partition(|alarm| alarm.has(composite::RULE));
     Ok(set(json!({ "MetricAlarms": alarms, "CompositeAlarms": composites, "NextToken": next })))
+}
+
+/// ListTagsForResource. As on AWS, an alarm that doesn't exist has no tags.
+pub(super) fn list_tags(records: &Records<'_>, given: &Members) -> Answered {
+    let arn = given.text("ResourceARN");
+    let tags = match records.with_arn(arn) {
+        Err(_) if arn.contains(":alarm:") => json!([]),
+        found => records.tags(&found?.2),
+    };
+    Ok(set(json!({ "Tags": tags })))
 }
 
 pub(super) fn for_metric(records: &Records<'_>, given: &Members) -> Answered {
@@ -197,7 +223,7 @@ pub(super) fn for_metric(records: &Records<'_>, given: &Members) -> Answered {
             && wanted.iter().all(|one| alarm.list("Dimensions").contains(one));
         same_dimensions && given.iter().all(|(name, value)| name == "Dimensions" || alarm.field(name) == value)
     });
-    Ok(set(json!({ "MetricAlarms": alarms.collect::<Value>() })))
+    Ok(set(json!({ "MetricAlarms": alarms.map(shown).collect::<Value>() })))
 }
 
 pub(super) fn describe_history(records: &Records<'_>, given: &Members) -> Answered {

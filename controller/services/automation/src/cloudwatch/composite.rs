@@ -1,15 +1,22 @@
 //! Composite alarms. They share the table of metric alarms, and have an `AlarmRule` instead of a metric. Only the leader reads rules.
 
-use drydock_kit::table::Members;
-use drydock_kit::{AwsError, Millis, Next, Query, State, refused};
-use serde_json::Value;
+use std::cmp::Reverse;
 
+use drydock_kit::table::Members;
+use drydock_kit::{Apply, AwsError, Millis, Next, Query, State, refused};
+use serde_json::{Value, json};
+
+use super::evaluation::TIME_FORMAT;
 use super::{TRANSITION, load_alarm};
 use crate::metrics::shortened;
 use crate::proto::state::{AlarmTransition, AlarmWatch};
-use crate::resource::{Fields, first_problem};
+use crate::resource::{Fields, first_problem, format_time};
 
 pub(super) const RULE: &str = "AlarmRule";
+/// The secondary key of the watches of composite alarms.
+pub(super) const KEY: &str = "composite";
+/// The alarms that a change of state names as its cause. Others are left out.
+const TRIGGERS_MAX: usize = 10;
 /// Seconds between two evaluations, before `--fast` shortens them. This also slows alarms that flip each other.
 const INTERVAL_SECONDS: u64 = 10;
 /// Seconds that a deployment allows for the alarms in a rule to react.
@@ -75,26 +82,63 @@ pub(super) fn has_child(parent: &impl Fields, child: &str) -> bool {
     is_named
 }
 
+/// Has the leader evaluate the rules that may name a metric alarm now, instead of at their next interval.
+pub(super) fn wake_parents(apply: &mut Apply<'_>, child: &str) {
+    let watches = apply.state.documents_by::<AlarmWatch>(apply.scope, KEY).into_iter();
+    let parents: Vec<(String, AlarmWatch)> = watches
+        .filter(|(name, _)| {
+            load_alarm(apply.state, apply.scope, name).is_some_and(|alarm| alarm.text(RULE).contains(child))
+        })
+        .map(|(name, watch)| (name.to_owned(), AlarmWatch { child_changed_at: Some(apply.now), ..watch }))
+        .collect();
+    for (name, watch) in parents {
+        apply.put_document(apply.scope, &name, &watch);
+    }
+}
+
 pub(super) fn next(watch: &AlarmWatch, alarm: &Value, query: &Query<'_>) -> Next {
     let interval = shortened(query.state, INTERVAL_SECONDS) * 1_000;
-    if query.now < watch.settled_until + interval {
+    if watch.child_changed_at.is_none() && query.now < watch.settled_until + interval {
         return Next::At(watch.settled_until + interval);
     }
+    let mut changed_children = Vec::new();
     let mut is_in_state = |name: &str, state: &str| {
-        load_alarm(query.state, query.scope, name).is_some_and(|child| child["StateValue"] == state)
+        let Some(child) = load_alarm(query.state, query.scope, name) else { return false };
+        let holds = child["StateValue"] == state;
+        if changed_at(&child) > watch.settled_until && !changed_children.contains(&child) {
+            changed_children.push(child);
+        }
+        holds
     };
     let Some(holds) = evaluate(alarm.text(RULE), &mut is_in_state) else { return Next::Idle };
     let state = if holds { "ALARM" } else { "OK" };
     if alarm["StateValue"] == state {
         return Next::At(query.now + interval);
     }
-    let transition = AlarmTransition {
-        name: alarm.text("AlarmName").to_owned(),
-        state: state.to_owned(),
-        reason: format!("The alarm rule is {holds}: {:.900}", alarm.text(RULE)),
-        reason_data: String::new(),
+    changed_children.sort_by_key(|child| Reverse(changed_at(child)));
+    changed_children.truncate(TRIGGERS_MAX);
+    crate::write(TRANSITION, &transition(alarm, state, &changed_children))
+}
+
+fn changed_at(alarm: &Value) -> Millis {
+    alarm.time("StateTransitionedTimestamp").unwrap_or(0)
+}
+
+/// `causes` are the rule's alarms that have changed, the latest first.
+fn transition(alarm: &Value, state: &str, causes: &[Value]) -> AlarmTransition {
+    let reason = match causes.first() {
+        None => format!("The alarm rule of {} evaluates to {state}", alarm.text("AlarmArn")),
+        Some(child) => {
+            let time = format_time("%A %d %B, %Y %H:%M:%S UTC", changed_at(child));
+            format!("{} transitioned to {} at {time}", child.text("AlarmArn"), child.text("StateValue"))
+        }
     };
-    crate::write(TRANSITION, &transition)
+    let triggers = causes.iter().map(|child| {
+        let time = format_time(TIME_FORMAT, changed_at(child));
+        json!({ "arn": child["AlarmArn"], "state": { "value": child["StateValue"], "timestamp": time } })
+    });
+    let reason_data = json!({ "triggeringAlarms": triggers.collect::<Value>() }).to_string();
+    AlarmTransition { name: alarm.text("AlarmName").to_owned(), state: state.to_owned(), reason, reason_data }
 }
 
 /// The value of a rule, or `None` if it is malformed. `is_in_state` gets the name of every alarm in the rule, with the state in question.

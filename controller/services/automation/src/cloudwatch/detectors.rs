@@ -33,6 +33,7 @@ pub(super) fn identify(records: &Records<'_>, given: &mut Members) -> Result<(),
     if !given.has(MATH) {
         let mut metric = if given.has(SINGLE) { set(given.field(SINGLE).clone()) } else { some(given, &FLAT) };
         metric.entry("Dimensions").or_insert_with(|| json!([]));
+        metric.entry("AccountId").or_insert_with(|| json!(records.scope.account));
         if let Some(missing) = FLAT.iter().find(|name| !metric.has(name)) {
             return Err(records.invalid(format!("{missing} must be specified.")));
         }

@@ -1,5 +1,6 @@
 //! The leader's evaluation of an alarm against its metrics. Only a change of the state becomes a write.
 
+use drydock_kit::table::rows::set;
 use drydock_kit::{ClockShift, Document, Keys, Millis, Next, Query, Scope, State, Timed};
 use serde_json::{Value, json};
 
@@ -18,7 +19,8 @@ pub(super) const TIME_FORMAT: &str = "%Y-%m-%dT%H:%M:%S%.3f+0000";
 
 impl Document for AlarmWatch {
     const KIND: &'static str = "cloudwatch:watch";
-    const KEYS: Option<Keys<Self>> = Some(|watch| watch.policies.clone());
+    const KEYS: Option<Keys<Self>> =
+        Some(|watch| if watch.is_composite { vec![composite::KEY.to_owned()] } else { watch.policies.clone() });
 
     fn shift_times(&mut self, shift: &ClockShift) {
         shift.past(&mut self.configured_at);
@@ -126,55 +128,93 @@ impl Condition {
         }
     }
 
-    fn transition(&self, alarm: &Value, state: &str, points: &[Datapoint], now: Millis) -> AlarmTransition {
-        let (Self { periods, threshold, comparison, .. }, fires) = (self, state == "ALARM");
-        let (not, change, needed) = match fires {
-            true => ("", "OK -> ALARM", self.breaches_needed),
-            false => ("not ", "ALARM -> OK", periods - self.breaches_needed + 1),
+    fn transition(&self, alarm: &Value, state: &str, points: &[Datapoint], query: &Query<'_>) -> AlarmTransition {
+        let fires = state == "ALARM";
+        let agreeing = points.iter().filter(|point| self.is_breached_by(point.value) == fires);
+        let deciding: Vec<Datapoint> = agreeing.take(self.needed_for(fires)).copied().collect();
+        let reason = if state == "INSUFFICIENT_DATA" {
+            format!("Insufficient Data: {} {} unknown.", counted(self.periods, "datapoint"), verb(self.periods))
+        } else {
+            format!("Threshold Crossed: {}.", self.crossing(alarm, fires, points.len(), &deciding))
         };
-        let deciding: Vec<_> =
-            points.iter().filter(|point| self.is_breached_by(point.value) == fires).take(needed).collect();
-        let listed = || deciding.iter().take(LISTED_MAX);
-        let shown: Vec<_> = listed()
-            .map(|point| format!("{:?} ({})", point.value, format_time("%d/%m/%y %H:%M:%S", point.at)))
-            .collect();
-        let noun = |count: usize| if count == 1 { "datapoint" } else { "datapoints" };
-        let verb = |count: usize| if count == 1 { "was" } else { "were" };
-        let reason = match (deciding.len(), periods - points.len()) {
-            _ if state == "INSUFFICIENT_DATA" => {
-                format!("Insufficient Data: {periods} {} {} unknown.", noun(*periods), verb(*periods))
-            }
-            (0, missing) => {
-                let treated = if fires { "Breaching" } else { "NonBreaching" };
-                format!(
-                    "Threshold Crossed: {missing} missing {} {} treated as [{treated}].",
-                    noun(missing),
-                    verb(missing)
-                )
-            }
-            (count, _) => format!(
-                "Threshold Crossed: {count} out of the last {periods} datapoints [{}] {} {not}{comparison} the threshold ({threshold:?}) \
-                 (minimum {needed} {} for {change} transition).",
-                shown.join(", "),
-                verb(count),
-                noun(needed)
-            ),
-        };
-        let evaluated: Value = listed()
-            .map(|point| json!({ "timestamp": format_time(TIME_FORMAT, point.at), "value": point.value }))
-            .collect();
-        let recent: Value = points.iter().take(LISTED_MAX).rev().map(|point| point.value).collect();
-        let data = json!({
-            "version": "1.0", "queryDate": format_time(TIME_FORMAT, now), "statistic": alarm["Statistic"], "period": self.period,
-            "recentDatapoints": recent, "threshold": threshold, "evaluatedDatapoints": evaluated,
-        });
+        let recent: Vec<&Datapoint> = points.iter().take(LISTED_MAX).rev().collect();
+        let data = set(json!({
+            "version": "1.0", "queryDate": format_time(TIME_FORMAT, query.now), "statistic": alarm["Statistic"], "unit": alarm["Unit"],
+            "startDate": recent.first().map(|point| format_time(TIME_FORMAT, point.at)), "period": self.period,
+            "recentDatapoints": recent.iter().map(|point| point.value).collect::<Value>(), "threshold": self.threshold,
+            "evaluatedDatapoints": self.evaluated(alarm, &deciding, query),
+        }));
         AlarmTransition {
             name: alarm.text("AlarmName").to_owned(),
             state: state.to_owned(),
             reason,
-            reason_data: data.to_string(),
+            reason_data: Value::Object(data).to_string(),
         }
     }
+
+    /// The datapoints that it takes to enter ALARM, or to leave it.
+    const fn needed_for(&self, fires: bool) -> usize {
+        if fires { self.breaches_needed } else { self.periods - self.breaches_needed + 1 }
+    }
+
+    fn crossing(&self, alarm: &Value, fires: bool, received: usize, deciding: &[Datapoint]) -> String {
+        let Self { periods, threshold, comparison, .. } = self;
+        if deciding.is_empty() {
+            let missing = periods - received;
+            return format!(
+                "{} {} received for {} and {} {} treated as [{}]",
+                counted(received, "datapoint"),
+                verb(received),
+                counted(*periods, "period"),
+                counted(missing, "missing datapoint"),
+                verb(missing),
+                if fires { "Breaching" } else { "NonBreaching" }
+            );
+        }
+        let count = deciding.len();
+        let show = |point: &Datapoint| format!("{:?} ({})", point.value, format_time("%d/%m/%y %H:%M:%S", point.at));
+        let shown: Vec<String> = deciding.iter().take(LISTED_MAX).map(show).collect();
+        let negation = if fires { "" } else { "not " };
+        let finding =
+            format!("[{}] {} {negation}{comparison} the threshold ({threshold:?})", shown.join(", "), verb(count));
+        if *periods == 1 && !alarm.has("DatapointsToAlarm") {
+            return format!("1 datapoint {finding}");
+        }
+        let change = if fires { "OK -> ALARM" } else { "ALARM -> OK" };
+        let minimum = counted(self.needed_for(fires), "datapoint");
+        format!("{count} out of the last {periods} datapoints {finding} (minimum {minimum} for {change} transition)")
+    }
+
+    /// The datapoints that have decided. Without any, AWS lists the times of the periods.
+    fn evaluated(&self, alarm: &Value, deciding: &[Datapoint], query: &Query<'_>) -> Value {
+        if deciding.is_empty() {
+            let period_ms = shortened(query.state, self.period) * 1_000;
+            let starts = (1..=self.periods.min(LISTED_MAX) as u64)
+                .map(|age| self.newest_end(query).saturating_sub(age * period_ms));
+            return starts.map(|at| json!({ "timestamp": format_time(TIME_FORMAT, at) })).collect();
+        }
+        let mut counting_alarm = alarm.clone();
+        counting_alarm["ExtendedStatistic"] = "SampleCount".into();
+        let counting = Self::of(&counting_alarm).ok().filter(|_| alarm.has("MetricName"));
+        let counts = counting.map_or_else(Vec::new, |condition| condition.datapoints(query));
+        let listed = deciding.iter().take(LISTED_MAX).map(|point| {
+            let count = counts.iter().find(|count| count.at == point.at).map(|count| count.value);
+            set(json!({ "timestamp": format_time(TIME_FORMAT, point.at), "sampleCount": count, "value": point.value }))
+        });
+        listed.collect()
+    }
+}
+
+fn counted(count: usize, noun: &str) -> String {
+    match count {
+        0 => format!("no {noun}s"),
+        1 => format!("1 {noun}"),
+        _ => format!("{count} {noun}s"),
+    }
+}
+
+const fn verb(count: usize) -> &'static str {
+    if count == 1 { "was" } else { "were" }
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -206,7 +246,7 @@ impl Timed for AlarmWatch {
         let points = condition.datapoints(query);
         match condition.state(&points, if is_blind { "ignore" } else { alarm.text("TreatMissingData") }) {
             Some(state) if state != alarm["StateValue"] => {
-                crate::write(TRANSITION, &condition.transition(&alarm, state, &points, query.now))
+                crate::write(TRANSITION, &condition.transition(&alarm, state, &points, query))
             }
             _ => later,
         }

@@ -4,17 +4,20 @@ mod alarms;
 mod composite;
 mod detectors;
 mod evaluation;
+mod notification;
 mod transition;
 
 pub(crate) use alarms::{
     ALARMS, all_actions, check, current_actions, for_deployments, forget_policy, load_alarm, policy_in, watch,
 };
 use drydock_kit::table::{By, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging};
-use drydock_kit::{AwsError, Protocol, SCHEMA_KEPT_DATA};
+use drydock_kit::{AwsError, Concern, Protocol, Restriction, SCHEMA_KEPT_DATA, refused};
 use drydock_model::error::ExceptionName;
 pub(crate) use evaluation::Condition;
 use serde_json::{Value, json};
 pub(crate) use transition::{TRANSITION, is_supported, take_transition};
+
+use crate::resource::{self, Fields as _};
 
 const ALARM: &str = "alarm";
 const DETECTOR: &str = detectors::KIND.name;
@@ -113,7 +116,7 @@ pub(crate) static TABLE: Table = Table {
         Operation::new("ListDashboards", Does::List, DASHBOARD, r#"{ "DashboardEntries": ["{*}"] }"#)
             .by(&[By::Begins("DashboardNamePrefix", "DashboardName")]),
         Operation::new("DeleteDashboards", Does::Forget, DASHBOARD, "{}").each("DashboardNames", "DashboardName"),
-        Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "Tags": "{tags}" }"#),
+        Operation::new("ListTagsForResource", Does::Answer(alarms::list_tags), "", "{}"),
         Operation::new("TagResource", Does::Tag, "", "{}"),
         Operation::new("UntagResource", Does::Untag, "", "{}"),
     ],
@@ -126,6 +129,22 @@ pub(crate) static TABLE: Table = Table {
     pages: Pages { size: "MaxRecords", from: "NextToken", next: "NextToken" },
     invalid: "InvalidParameterValueException",
     limit: "LimitExceededFault",
+};
+
+pub(crate) static DASHBOARD_NAME: Restriction = Restriction {
+    name: "cloudwatch-dashboard-name",
+    operations: &["cloudwatch:PutDashboard"],
+    resource_type: "AWS::CloudWatch::Dashboard",
+    resource: |_, request| request["DashboardName"].as_str().map(str::to_owned),
+    judge: |_, request| {
+        let is_valid =
+            request.text("DashboardName").bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
+        let text = "The value for field DashboardName contains invalid characters. It can only contain alphanumerics, dash (-) and \
+                    underscore (_).\n";
+        if is_valid { Ok(()) } else { Err(refused("InvalidParameterValueException", text)) }
+    },
+    concerns: Concern::Setting,
+    stands: |query, name| resource::load(query.state, query.scope, &format!("cloudwatch/{DASHBOARD}/{name}")).is_some(),
 };
 
 /// A dashboard's body is JSON, kept as it came.

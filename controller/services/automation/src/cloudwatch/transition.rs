@@ -1,15 +1,15 @@
 //! A change of an alarm's state, and everything that follows in the same entry: actions, an event, and failed deployments.
 
-use drydock_kit::table::rows::{set, some};
+use drydock_kit::table::rows::set;
 use drydock_kit::table::template::seconds;
 use drydock_kit::table::{Answered, Members, write_by_name};
-use drydock_kit::{Apply, AwsError, functions, refused};
+use drydock_kit::{Apply, AwsError, SCHEMA_KEPT_DATA, functions, refused};
 use serde_json::{Value, json};
 
 use super::alarms::note;
-use super::composite::RULE;
+use super::composite::{self, RULE};
 use super::evaluation::TIME_FORMAT;
-use super::{ALARMS, Condition, current_actions, load_alarm, policy_in};
+use super::{ALARMS, Condition, current_actions, load_alarm, notification, policy_in};
 use crate::proto::state::{AlarmTransition, AlarmWatch};
 use crate::resource::{self, Arn, Fields as _, first_problem, format_time, render};
 use crate::{events, scaling};
@@ -53,7 +53,14 @@ fn change_state(apply: &mut Apply<'_>, transition: &AlarmTransition, is_forced: 
     })));
     let new = Value::Object(new);
     resource::save(apply, &[ALARMS, name].concat(), &new);
-    let brief = |alarm: &Value| json!({ "stateValue": alarm["StateValue"], "stateReason": alarm["StateReason"] });
+    let keeps_data = apply.schema >= SCHEMA_KEPT_DATA;
+    let brief = |alarm: &Value| {
+        let mut summary = json!({ "stateValue": alarm["StateValue"], "stateReason": alarm["StateReason"] });
+        if keeps_data && let Ok(data) = alarm.text("StateReasonData").parse::<Value>() {
+            summary["stateReasonData"] = data;
+        }
+        summary
+    };
     let summary = format!("Alarm updated from {} to {state}", old.text("StateValue"));
     note(
         apply,
@@ -65,7 +72,15 @@ fn change_state(apply: &mut Apply<'_>, transition: &AlarmTransition, is_forced: 
     let Some(watch) = apply.state.document::<AlarmWatch>(apply.scope, name) else { return Ok(()) };
     // A state that was set by hand lasts for at least one interval, so that the caller can see it.
     let hold = Condition::of(&new).ok().filter(|_| is_forced).map_or(0, |condition| condition.interval_ms(apply.state));
-    apply.put_document(apply.scope, name, &AlarmWatch { settled_until: apply.now + hold, is_forced, ..watch });
+    apply.put_document(
+        apply.scope,
+        name,
+        &AlarmWatch { settled_until: apply.now + hold, is_forced, child_changed_at: None, ..watch },
+    );
+    // Composite alarms may name each other, so they keep their interval.
+    if !new.has(RULE) {
+        composite::wake_parents(apply, name);
+    }
     current_actions(&new).for_each(|action| act(apply, action, &old, &new));
     events::announce(
         apply,
@@ -96,9 +111,7 @@ fn act(apply: &mut Apply<'_>, action: &str, old: &Value, new: &Value) {
             functions::send_event(apply, action, &render(event)).map_err(|error| error.message)
         }
         None if is_supported(action) => {
-            let subject =
-                format!("{}: \"{}\" in {}", new.text("StateValue"), new.text("AlarmName"), apply.scope.region);
-            let request = json!({ "TopicArn": action, "Subject": format!("{subject:.100}"), "Message": notification(apply, old, new) });
+            let request = notification::request(apply, action, old, new);
             write_by_name(apply, "sns", "Publish", &request.to_string()).map(drop).map_err(|error| error.message)
         }
         None => {
@@ -117,30 +130,6 @@ fn act(apply: &mut Apply<'_>, action: &str, old: &Value, new: &Value) {
         &summary,
         json!({ "actionState": state, "notificationResource": action }),
     );
-}
-
-/// The message for SNS.
-fn notification(apply: &Apply<'_>, old: &Value, new: &Value) -> String {
-    let alarm = set(new.clone());
-    let names = "MetricName Namespace ExtendedStatistic Unit Period Metrics EvaluationPeriods DatapointsToAlarm ComparisonOperator Threshold TreatMissingData";
-    let mut trigger = some(&alarm, &names.split(' ').collect::<Vec<_>>());
-    let dimensions: Value =
-        new.list("Dimensions").iter().map(|one| json!({ "name": one["Name"], "value": one["Value"] })).collect();
-    trigger.extend(set(
-        json!({ "Statistic": new["Statistic"].as_str().map(str::to_uppercase), "Dimensions": dimensions }),
-    ));
-    let mut message = json!({
-        "AlarmName": new["AlarmName"], "AlarmDescription": new["AlarmDescription"], "AlarmArn": new["AlarmArn"],
-        "AWSAccountId": apply.scope.account, "Region": apply.scope.region, "Trigger": trigger,
-        "NewStateValue": new["StateValue"], "NewStateReason": new["StateReason"], "OldStateValue": old["StateValue"],
-        "StateChangeTime": format_time(TIME_FORMAT, apply.now),
-        "AlarmActions": new["AlarmActions"], "OKActions": new["OKActions"], "InsufficientDataActions": new["InsufficientDataActions"],
-    });
-    if let Some((rule, fields)) = new.get(RULE).zip(message.as_object_mut()) {
-        fields.remove("Trigger");
-        fields.insert(RULE.to_owned(), rule.clone());
-    }
-    render(message)
 }
 
 /// The detail of the event.
