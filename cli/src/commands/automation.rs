@@ -14,11 +14,11 @@ const BATCH: usize = 50;
 /// The verbs of the command.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// Lists scaling policies, alarms, rules and schedules in all regions, with their next runs and latest failures.
+    /// Lists scaling policies, alarms, rules, schedules, pipelines, log filters and bucket notifications, with their latest failures.
     List,
-    /// Lists the resources that release 0.2.0 only recorded. With --yes, activates them.
+    /// Lists the resources that an earlier release only recorded. With --yes, activates them.
     Activate {
-        /// Activates the listed resources. Services may be scaled, and tasks started, at once.
+        /// Activates the listed resources. Services may be scaled, tasks started and pipelines run at once.
         #[arg(long)]
         yes: bool,
     },
@@ -34,7 +34,9 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
     all.retain(|one| one["state"] == "RECORDED");
     show(context, &all)?;
     for batch in all.chunks(BATCH).filter(|_| yes) {
-        tables::call(&context.client, Kind::Idempotent, "events", "Activate", &json!({ "resources": batch })).await?;
+        // Newer kinds name an operation that earlier controllers lack, and that activates the older kinds too.
+        let operation = batch.iter().find_map(|resource| resource["activatedBy"].as_str()).unwrap_or("Activate");
+        tables::call(&context.client, Kind::Idempotent, "events", operation, &json!({ "resources": batch })).await?;
     }
     context.screen.note(match (all.is_empty(), yes) {
         (true, _) => "Nothing is waiting to be activated.",

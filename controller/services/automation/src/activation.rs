@@ -1,10 +1,11 @@
 //! Resources that don't act. Release 0.2.0 only recorded alarms, scalable targets, rules and schedules, and an upgrade must not start to
 //! scale services or run tasks by surprise, so those resources wait for an explicit activation.
 
+use drydock_kit::activation::{Activatable, WAITS};
 use drydock_kit::pattern::Pattern;
 use drydock_kit::table::rows::set;
 use drydock_kit::table::{Answered, Described, Members, Records, write_by_name};
-use drydock_kit::{Apply, Registry, Scope, State};
+use drydock_kit::{Apply, Registry, SCHEMA_KEPT_DATA, Scope, State};
 use drydock_state::query::catalog::{Entry, Reference};
 use serde_json::{Value, json};
 
@@ -17,7 +18,8 @@ use crate::scaling::{self, TARGETS};
 use crate::scheduler::{self, SCHEDULES};
 
 pub(crate) const ACTIVATE: &str = "Activate";
-const WAITS: &str = "an earlier release stored it, and it does nothing until `drydock automation activate`";
+/// The same write, for the kinds of other services. An earlier schema refuses it, where [`ACTIVATE`] would skip them in silence.
+pub(crate) const ACTIVATE_ANY: &str = "ActivateAnyKind";
 
 /// Whether a resource acts, given its name in the state.
 pub(crate) fn is_active(state: &State, scope: &Scope, name: &str) -> bool {
@@ -30,12 +32,20 @@ pub(crate) fn is_active(state: &State, scope: &Scope, name: &str) -> bool {
     }
 }
 
-/// Activates the listed resources. Each has the `region` and the `key` that the overview gives it.
+/// The kinds that other services activate themselves.
+pub(crate) fn other_kinds(state: &State) -> impl Iterator<Item = &'static Activatable> + use<> {
+    Registry::of(state).services().flat_map(|service| service.activatable)
+}
+
+/// Activates the listed resources. Each has the `kind`, the `region` and the `key` that the overview gives it.
 pub(crate) fn activate(apply: &mut Apply<'_>, given: &Members) -> Answered {
     let mut count = 0;
     for item in given.list("resources") {
         let (scope, name) = (Scope { region: item.text("region").to_owned(), ..apply.scope.clone() }, item.text("key"));
-        if let Some(fields) =
+        let other_kind = other_kinds(apply.state).find(|kind| kind.kind == item.text("kind"));
+        if let Some(kind) = other_kind.filter(|_| apply.schema >= SCHEMA_KEPT_DATA) {
+            count += u32::from(apply.in_scope(&scope, |apply| (kind.activate)(apply, name)));
+        } else if let Some(fields) =
             resource::load(apply.state, &scope, name).filter(|_| !is_active(apply.state, &scope, name))
         {
             apply.in_scope(&scope, |apply| activate_one(apply, name, &fields));

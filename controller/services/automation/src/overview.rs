@@ -1,4 +1,4 @@
-//! The list behind `drydock automation`: the alarms, scaling, rules and schedules of all regions.
+//! The list behind `drydock automation`: the alarms, scaling, rules and schedules of all regions, and the kinds that other services add.
 
 use drydock_kit::table::rows::set;
 use drydock_kit::table::{Answered, Members, Records};
@@ -6,7 +6,7 @@ use drydock_kit::{Millis, Query, Scope, State};
 use drydock_state::query::component::{Component, Condition};
 use serde_json::{Value, json};
 
-use crate::activation::{is_active, syntax_problem};
+use crate::activation::{ACTIVATE_ANY, is_active, other_kinds, syntax_problem};
 use crate::cloudwatch::ALARMS;
 use crate::events::{RULES, targets_of};
 use crate::proto::state::{Timetable, Trigger};
@@ -38,7 +38,10 @@ pub(crate) fn list(records: &Records<'_>, given: &Members) -> Answered {
     let all = kinds
         .flat_map(|(scope, kind)| load_all(state, scope, kind.0).into_iter().map(move |found| (scope, kind, found)));
     let own = all.filter(|(_, _, (_, fields))| !fields.text("AlarmName").starts_with("TargetTracking-"));
-    let page = own.skip(given.count("skip").unwrap_or(0) as usize).take(PAGE_MAX).map(|(scope, (prefix, kind, name), (key, fields))| {
+    let own: Vec<_> = own.collect();
+    let skipped = given.count("skip").unwrap_or(0) as usize;
+    let others = of_other_services(records).into_iter().skip(skipped.saturating_sub(own.len()));
+    let page = own.into_iter().skip(skipped).take(PAGE_MAX).map(|(scope, (prefix, kind, name), (key, fields))| {
         let invalid = syntax_problem(&fields);
         let own_state = invalid.as_ref().map(|_| "INVALID").or(fields["StateValue"].as_str()).or(fields["State"].as_str()).unwrap_or("ENABLED");
         let trigger = state.document::<Trigger>(scope, &key);
@@ -51,7 +54,23 @@ pub(crate) fn list(records: &Records<'_>, given: &Members) -> Answered {
             "problem": invalid.or(problem),
         }))
     });
-    Ok(set(json!({ "resources": page.collect::<Value>() })))
+    Ok(set(json!({ "resources": page.chain(others).take(PAGE_MAX).collect::<Value>() })))
+}
+
+fn of_other_services(records: &Records<'_>) -> Vec<Members> {
+    let mut listed = Vec::new();
+    for scope in records.state.scopes().filter(|scope| scope.account == records.scope.account) {
+        for kind in other_kinds(records.state) {
+            listed.extend((kind.list)(records.state, scope).into_iter().map(|resource| {
+                set(json!({
+                    "region": scope.region, "kind": kind.kind, "name": resource.name, "key": resource.key, "summary": resource.summary,
+                    "state": if resource.is_active { "ENABLED" } else { "RECORDED" }, "problem": resource.problem,
+                    "activatedBy": (!resource.is_active).then_some(ACTIVATE_ANY),
+                }))
+            }));
+        }
+    }
+    listed
 }
 
 /// The schedules, rules and scheduled actions of a region.

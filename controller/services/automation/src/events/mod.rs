@@ -102,6 +102,9 @@ pub(crate) static TABLE: Table = Table {
         Operation::new(overview::LIST, Does::Answer(overview::list), RULE, "{}").for_grpc(&[("skip", Value::is_u64)]),
         Operation::added(activation::ACTIVATE, Does::Apply(activation::activate), RULE, "{}")
             .for_grpc(&[("resources", Value::is_array)]),
+        Operation::added(activation::ACTIVATE_ANY, Does::Apply(activation::activate), RULE, "{}")
+            .since(drydock_kit::SCHEMA_KEPT_DATA, None)
+            .for_grpc(&[("resources", Value::is_array)]),
         Operation::new("PutRule", Does::Put, RULE, r#"{ "RuleArn": "{Arn}" }"#)
             .screened(rules::screen_rule)
             .prepared(rules::check_rule)
