@@ -27,6 +27,8 @@ const DATA_EVENTS: &[&str] = &[
     "dynamodb:UpdateItem",
     "ecr:UploadLayerPart",
     "events:PutEvents",
+    "firehose:PutRecord",
+    "firehose:PutRecordBatch",
     "lambda:InvokeFunction",
     "logs:PutLogEvents",
     "s3:AbortMultipartUpload",

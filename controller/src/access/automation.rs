@@ -25,16 +25,19 @@ pub(super) fn objection(core: &Core, actor: &Actor, permission: &Permission) -> 
     (!automation.is_exempt(&core.view.now().state)).then_some(reason)
 }
 
-/// As on AWS, a bucket or a rule without a role may deliver to a resource whose own policy allows that, whoever has set it up.
+/// As on AWS, a bucket, a log group or a rule without a role may deliver to a resource whose own policy allows that.
 fn is_invited(state: &State, source: &str, permission: &Permission) -> bool {
-    let Some(service @ ("events" | "s3")) = source.split(':').nth(2) else { return false };
+    let Some(service @ ("events" | "logs" | "s3")) = source.split(':').nth(2) else { return false };
+    let source_in_policies = if service == "logs" { format!("{source}:*") } else { source.to_owned() };
     permission.resources.iter().all(|resource| {
         // A bucket's ARN has no region, but its destinations are in the bucket's region.
         let located = if service == "s3" { resource.as_str() } else { source };
         let ["arn", _, _, region, account, ..] = located.split(':').collect::<Vec<_>>()[..] else { return false };
         let scope = Scope { region: region.to_owned(), account: account.to_owned() };
         let policy = policy_of(state, &scope, &permission.action, resource);
-        policy.is_some_and(|policy| task_roles::admits_source(&policy, &scope, source, &permission.action, resource))
+        policy.is_some_and(|policy| {
+            task_roles::admits_source(&policy, &scope, &source_in_policies, &permission.action, resource)
+        })
     })
 }
 

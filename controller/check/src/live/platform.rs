@@ -162,11 +162,11 @@ fn of_problem(account: &Account<'_>, problem: &ServiceProblem) -> Option<Draft> 
         "daemon" => return None,
         "loop" => EVENT_LOOP
             .failing(resource, message)
-            .symptom("The rule fires without end, which causes charges and throttling.")
-            .fix("Exclude the events that the rule's own targets cause from its pattern."),
-        "delivery" => {
-            INVOCATION_FAILED.failing(resource, message).symptom("AWS drops such a notification without a trace.")
-        }
+            .symptom("The rule or filter fires without end, which causes charges and throttling.")
+            .fix("Exclude the events that its own targets cause from its pattern."),
+        "delivery" => INVOCATION_FAILED
+            .failing(resource, message)
+            .symptom("Such a delivery fails without an error for the sender."),
         "limit" => LIMIT_REACHED
             .found(verdict, resource, message)
             .symptom("AWS has other limits, but the backlog grows there too."),

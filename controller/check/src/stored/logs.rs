@@ -1,5 +1,6 @@
-//! The stored-only settings of CloudWatch Logs.
+//! The stored-only settings of CloudWatch Logs and Firehose.
 
+use drydock_kit::resources::entries;
 use serde_json::{Value, json};
 
 use super::{Kind, Setting, Source};
@@ -20,6 +21,42 @@ pub(super) const KINDS: &[Kind] = &[
             Setting::at("dataProtectionStatus", "nothing is masked or audited"),
             Setting::at("indexPolicy", "queries read every event"),
             Setting::at("transformer", "queries see the original events"),
+        ],
+    },
+    Kind {
+        resource_type: "AWS::Logs::MetricFilter",
+        source: Source::List { operation: "logs:DescribeMetricFilters", field: "metricFilters" },
+        id: "filterName",
+        name: "filterName",
+        settings: &[
+            Setting::at("applyOnTransformedLogs", "the filter sees the original events"),
+            Setting::at("fieldSelectionCriteria", "the filter sees all events"),
+            Setting::at("emitSystemFieldDimensions", "the account and the region aren't added"),
+        ],
+    },
+    Kind {
+        resource_type: "AWS::Logs::SubscriptionFilter",
+        source: Source::List { operation: "logs:DescribeSubscriptionFilters", field: "subscriptionFilters" },
+        id: "filterName",
+        name: "filterName",
+        settings: &[
+            Setting::at("applyOnTransformedLogs", "the filter sees the original events"),
+            Setting::at("fieldSelectionCriteria", "the filter sees all events"),
+            Setting::at("emitSystemFields", "the account and the region aren't added"),
+        ],
+    },
+    Kind {
+        resource_type: "AWS::KinesisFirehose::DeliveryStream",
+        source: Source::Function(firehose_settings),
+        id: "DeliveryStreamARN",
+        name: "DeliveryStreamName",
+        settings: &[
+            Setting::at("DeliveryStreamEncryptionConfiguration.KeyType", "the records aren't encrypted"),
+            Setting::at(
+                "EncryptionConfiguration.KMSEncryptionConfig",
+                "the objects get the bucket's own encryption settings",
+            ),
+            Setting::at("VpcConfigurationDescription", "the leader connects to OpenSearch from its own machine"),
         ],
     },
     Kind {
@@ -75,6 +112,31 @@ fn groups(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
         groups.push(group);
     }
     Ok(groups)
+}
+
+/// The descriptions of the region's Firehose streams.
+pub(crate) fn firehose_streams(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
+    let names: Vec<String> =
+        account.list("firehose:ListDeliveryStreams", json!({ "Limit": 10_000 }), "DeliveryStreamNames")?;
+    let mut streams = Vec::new();
+    for name in names {
+        let mut response: Value =
+            account.read("firehose:DescribeDeliveryStream", &json!({ "DeliveryStreamName": name }))?;
+        streams.push(response["DeliveryStreamDescription"].take());
+    }
+    Ok(streams)
+}
+
+/// Each stream with the fields of its destination, whatever the destination's kind.
+fn firehose_settings(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
+    let mut streams = firehose_streams(account)?;
+    for stream in &mut streams {
+        let destinations = stream["Destinations"].take();
+        for (name, value) in entries(&destinations[0]).flat_map(|(_, fields)| entries(fields)) {
+            stream[name] = value.clone();
+        }
+    }
+    Ok(streams)
 }
 
 fn account_policies(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {

@@ -13,6 +13,7 @@ mod protection;
 mod table;
 
 use crate::{Account, Report, Rule, Unreadable};
+pub(crate) use logs::firehose_streams;
 use table::{Kind, Setting, Source};
 
 pub(crate) const RULES: &[&Rule] = &[&STORED_ONLY];

@@ -41,6 +41,7 @@ pub(crate) fn of(state: &State, scope: &Scope, signing: &str, operation: &str, r
         }
         // The other requests of these services are about roles, and pass none.
         ("iam" | "sts", _) => {}
+        ("firehose", _) => collect_for_firehose(request, &mut fields),
         _ => collect(request, &mut fields),
     }
     if signing == "ecs" {
@@ -79,6 +80,16 @@ fn collect<'a>(value: &'a Value, found: &mut Vec<(&'a str, String)>) {
             _ if NESTED.contains(&field.as_str()) => collect(value, found),
             _ => {}
         }
+    }
+}
+
+/// Firehose has roles at every depth, also among the parameters of its processors.
+fn collect_for_firehose(value: &Value, found: &mut Vec<(&str, String)>) {
+    let field = if value["ParameterName"] == "RoleArn" { "ParameterValue" } else { "RoleARN" };
+    found.extend(value[field].as_str().map(|role| (field, role.to_owned())));
+    let fields = value.as_object().into_iter().flat_map(|fields| fields.values());
+    for inner in fields.chain(value.as_array().into_iter().flatten()) {
+        collect_for_firehose(inner, found);
     }
 }
 

@@ -286,6 +286,7 @@ impl Reader<'_> {
                 streams.map(|stream| self.arn("", stream)).collect()
             }
             ("dynamodb", _) => self.arns("table/", &["TableName", "ResourceArn"]),
+            ("firehose", _) => self.arns("deliverystream/", &["DeliveryStreamName"]),
             ("kinesis", _) => self.of_kinesis(),
             ("kms", "ListAliases") => Vec::new(),
             ("kms", _) => self.of_kms(),

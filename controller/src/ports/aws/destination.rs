@@ -10,7 +10,7 @@ use super::{address, scope, services};
 const NAME_CHARS_MAX: usize = 64;
 
 /// Services of which something acts here, and another cloud has more. RDS always stays, because it names Drydock's subnets.
-const IN_PART: [&str; 18] = [
+const IN_PART: [&str; 19] = [
     "apigateway",
     "application-autoscaling",
     "cloudformation",
@@ -18,6 +18,7 @@ const IN_PART: [&str; 18] = [
     "dynamodb",
     "elasticache",
     "events",
+    "firehose",
     "kinesis",
     "lambda",
     "monitoring",

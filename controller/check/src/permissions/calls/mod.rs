@@ -3,6 +3,7 @@
 mod apis;
 mod builds;
 mod deployments;
+mod firehose;
 mod functions;
 mod infrastructure;
 mod instances;
@@ -35,6 +36,7 @@ const LISTS: &[List] = &[
     notifications::of_alarms,
     notifications::of_buckets,
     notifications::of_log_subscriptions,
+    firehose::of_streams,
     notifications::of_target_groups,
     notifications::of_access_logs,
     deployments::of_codedeploy,

@@ -148,10 +148,10 @@ pub(super) fn of_log_subscriptions(account: &Account<'_>, calls: &mut Vec<Call>)
                 calls.push(logs.calls(&LOG_FILTER, "logs:PutSubscriptionFilter", destination))
             }
             Some(role) => {
-                calls.push(logs.source(&arn).assumes(&LOG_FILTER, &role));
+                calls.push(logs.source(&arn).delivering(&arn, destination, &role).assumes(&LOG_FILTER, &role));
                 calls.push(send(&Actor::role(account, &group, &role), &LOG_FILTER, destination));
             }
-            None => calls.push(send(&logs, &LOG_FILTER, destination)),
+            None => calls.push(send(&logs.delivering(&arn, destination, ""), &LOG_FILTER, destination)),
         }
     }
     Ok(())
