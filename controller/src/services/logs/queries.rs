@@ -120,7 +120,7 @@ impl Queries {
         let info = QueryInfo {
             query_language: Some(QueryLanguage::Cwli.into()),
             query_id: Some(id.clone()),
-            query_string: request.query_string.clone(),
+            query_string: Some(scan.with_sources(request.query_string())),
             status: Some(QueryStatus::Scheduled.into()),
             create_time: i64::try_from(host.clock().wall_ms()).ok(),
             log_group_name: groups.first().cloned(),

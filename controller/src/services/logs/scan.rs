@@ -65,6 +65,13 @@ impl Scan {
         })
     }
 
+    /// The query as DescribeQueries shows it, after its groups and its time range.
+    pub(super) fn with_sources(&self, text: &str) -> String {
+        let range = format!("START={} END={}", self.search.start_time(), self.search.end_time());
+        let sources: Vec<String> = self.groups.iter().map(|group| format!("SOURCE \"{group}\" {range}")).collect();
+        format!("{} | {text}", sources.join(" | "))
+    }
+
     pub(super) async fn run(self, host: &dyn Host) -> Result<Results, ApiError> {
         let Self { groups, scope, mut search, mut execution } = self;
         let mut records = 0_usize;
