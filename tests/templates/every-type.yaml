@@ -413,7 +413,7 @@ Resources:
       BillingMode: PAY_PER_REQUEST
       AttributeDefinitions: [{AttributeName: id, AttributeType: S}]
       KeySchema: [{AttributeName: id, KeyType: HASH}]
-      GlobalSecondaryIndexes: [{IndexName: !Sub 'index${Version}', KeySchema: [{AttributeName: id, KeyType: HASH}], Projection: {ProjectionType: ALL}}]
+      GlobalSecondaryIndexes: !If [Next, [{IndexName: added, KeySchema: [{AttributeName: id, KeyType: HASH}], Projection: {ProjectionType: ALL}}], !Ref AWS::NoValue]
       StreamSpecification: !If [Next, !Ref AWS::NoValue, {StreamViewType: NEW_IMAGE}]
       SSESpecification: {SSEEnabled: true}
       Replicas:

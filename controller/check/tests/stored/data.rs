@@ -14,12 +14,12 @@ fn deploy_one(resource_type: &str, properties: &str) -> Deployed {
 
 #[test]
 fn each_setting_is_listed_once() {
-    let stream = format!("{TABLE}, StreamSpecification: {{ StreamViewType: NEW_IMAGE }}");
+    let encrypted = format!("{TABLE}, SSESpecification: {{ SSEEnabled: true }}");
     let backups = "PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true }";
     let replica = format!("{TABLE}, Replicas: [{{ Region: us-east-1, {backups} }}]");
     for (resource_type, properties, consequence) in [
         ("S3::Bucket", "LifecycleConfiguration: { Rules: [{ Status: Enabled, ExpirationInDays: 7 }] }", "expires"),
-        ("DynamoDB::Table", &stream, "the stream has no records"),
+        ("DynamoDB::Table", &encrypted, "aren't encrypted"),
         ("DynamoDB::GlobalTable", &replica, "no backup"),
         ("ECR::Repository", "ImageScanningConfiguration: { ScanOnPush: true }", "no image is scanned"),
         ("EFS::FileSystem", "BackupPolicy: { Status: ENABLED }", "no backup"),

@@ -4,6 +4,7 @@
 use drydock_access::permissions::Permission;
 use drydock_kit::resources::camel;
 use drydock_proto::ecs::{PropagateTags, RunTaskRequest};
+use drydock_storage::dynamodb::access;
 use serde_json::{Value, json};
 
 use super::unknown_action;
@@ -12,7 +13,7 @@ use crate::workload::find_definition;
 use crate::{Account, is_placeholder};
 
 /// If the input decides one of these fields, the mapping would take its default for the resource.
-const DYNAMIC_PLACES: [&str; 4] = ["Entries.$", "EventBusName.$", "Qualifier.$", "Cluster.$"];
+const DYNAMIC_PLACES: [&str; 5] = ["Entries.$", "IndexName.$", "EventBusName.$", "Qualifier.$", "Cluster.$"];
 
 /// The calls for an operation such as `sqs:sendMessage`, whose fields are in PascalCase.
 pub(super) fn request(
@@ -64,6 +65,18 @@ fn of_permissions(
 ) -> Vec<Call> {
     let query = &account.query;
     let mut permissions = vec![Permission::of(query.state, query.scope, signing, operation, request)];
+    if signing == "dynamodb" && access::is_about_items(operation) {
+        let accesses = access::of(operation, request);
+        if !accesses.is_empty() {
+            let permission = |access: &access::Access<'_>| {
+                Permission::on(&format!("dynamodb:{}", access.action), &access.resource(query.scope))
+            };
+            permissions = accesses.iter().map(permission).collect();
+        } else if operation.contains("Transact") || operation.contains("Statement") {
+            // The actions follow from parts of the request that only an execution knows.
+            return vec![unknown_action(actor, purpose, &format!("dynamodb:{operation}"))];
+        }
+    }
     permissions.extend(Permission::to_pass_roles(query.state, query.scope, signing, operation, request));
     let mut calls = Vec::new();
     for permission in permissions {
