@@ -12,6 +12,7 @@ pub mod cluster;
 pub mod console;
 pub mod disk;
 pub mod docker;
+pub mod dynamodb;
 pub mod ecs_client;
 pub mod engines;
 pub mod etcd;

@@ -37,6 +37,7 @@ mod discovery;
 mod documents;
 mod drivers;
 mod durability;
+mod dynamodb;
 mod early_refusals;
 mod evidence;
 mod exec;

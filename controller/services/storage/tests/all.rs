@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::needless_pass_by_value, reason = "tests")]
 
 mod operations;
+mod tables;
 mod versions;
 
 fn world() -> drydock_world::World {

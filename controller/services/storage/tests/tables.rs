@@ -1,0 +1,127 @@
+//! What the state does with DynamoDB's items: commits, expiry, deletion and the tables of earlier releases.
+
+use drydock_kit::{SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
+use drydock_storage::dynamodb::definition::Definition;
+use drydock_storage::dynamodb::{access, store};
+use drydock_world::{World, ask_as_controller, done, refused};
+use serde_json::{Value, json};
+
+fn create(world: &mut World) -> Definition {
+    let request = json!({
+        "TableName": "jobs", "BillingMode": "PAY_PER_REQUEST", "KeySchema": [{ "AttributeName": "id", "KeyType": "HASH" }],
+        "AttributeDefinitions": [{ "AttributeName": "id", "AttributeType": "N" }],
+        "StreamSpecification": { "StreamEnabled": true, "StreamViewType": "KEYS_ONLY" },
+    });
+    done(world, "dynamodb:CreateTable", request);
+    Definition::find(&world.state, &world.scope, "jobs").unwrap()
+}
+
+fn job(id: u32, until: u64) -> Value {
+    json!({ "id": { "N": id.to_string() }, "until": { "N": until.to_string() } })
+}
+
+/// Stores items on the condition that none of them exists.
+fn insert(world: &mut World, table: &Definition, items: &[Value]) -> Result<Value, String> {
+    let writes: Vec<_> =
+        items.iter().map(|item| (table.layout.key_of(item).unwrap(), store::Encoded::new(item.clone()))).collect();
+    let read: Value = writes.iter().map(|(key, _)| (key.clone(), Value::Null)).collect();
+    let commit =
+        json!({ "tables": { "jobs": { "id": table.table_id, "read": read, "writes": writes } }, "response": {} });
+    ask_as_controller(world, "dynamodb:CommitItems", &commit)
+}
+
+fn count_after(world: &mut World, table: &Definition, seconds: u64) -> usize {
+    world.now += seconds * 1_000;
+    world.run_timers();
+    store::items(&world.state, &world.scope, &table.table_id, "").count()
+}
+
+fn set_ttl(world: &mut World, is_enabled: bool) {
+    let setting = json!({ "Enabled": is_enabled, "AttributeName": "until" });
+    done(world, "dynamodb:UpdateTimeToLive", json!({ "TableName": "jobs", "TimeToLiveSpecification": setting }));
+}
+
+fn records(world: &mut World) -> Value {
+    let mut request = done(world, "dynamodbstreams:ListStreams", json!({}))["Streams"][0].take();
+    let stream = done(world, "dynamodbstreams:DescribeStream", request.clone());
+    request["ShardId"] = stream["StreamDescription"]["Shards"][0]["ShardId"].clone();
+    request["ShardIteratorType"] = json!("TRIM_HORIZON");
+    let iterator = done(world, "dynamodbstreams:GetShardIterator", request);
+    done(world, "dynamodbstreams:GetRecords", iterator)["Records"].take()
+}
+
+#[test]
+fn an_outdated_commit_stores_none_of_its_items() {
+    let world = &mut crate::world();
+    let table = create(world);
+    insert(world, &table, &[job(1, 0)]).unwrap();
+    assert!(insert(world, &table, &[job(2, 0), job(1, 0)]).unwrap_err().starts_with("TransactionConflict"));
+    assert_eq!(count_after(world, &table, 0), 1);
+    done(world, "dynamodb:DeleteTable", json!({ "TableName": "jobs" }));
+    create(world);
+    assert!(insert(world, &table, &[job(3, 0)]).unwrap_err().starts_with("TransactionConflict"));
+}
+
+#[test]
+fn items_expire_in_order_while_ttl_is_enabled() {
+    let world = &mut crate::world();
+    let table = create(world);
+    let now = world.now / 1_000;
+    insert(world, &table, &[job(1, now + 100), job(2, now + 1_000)]).unwrap();
+    set_ttl(world, true);
+    assert_eq!(count_after(world, &table, 0), 2);
+    insert(world, &table, &[job(3, now + 10)]).unwrap();
+    assert_eq!([9, 3, 100].map(|seconds| count_after(world, &table, seconds)), [3, 2, 1]);
+    let removal = records(world)[3].take();
+    assert_eq!(removal["dynamodb"]["Keys"], json!({ "id": { "N": "3" } }));
+    assert_eq!(removal["userIdentity"], json!({ "Type": "Service", "PrincipalId": "dynamodb.amazonaws.com" }));
+    set_ttl(world, false);
+    assert_eq!(count_after(world, &table, 2_000), 1);
+}
+
+#[test]
+fn a_deleted_table_loses_its_items_in_several_entries() {
+    let world = &mut crate::world();
+    let table = create(world);
+    insert(world, &table, &(0..1_500).map(|id| job(id, 0)).collect::<Vec<_>>()).unwrap();
+    done(world, "dynamodb:DeleteTable", json!({ "TableName": "jobs" }));
+    assert_eq!(world.run_timers(), 2);
+    assert_eq!(count_after(world, &table, 0), 0);
+}
+
+#[test]
+fn an_upgrade_keeps_expired_items_and_begins_the_stream() {
+    let mut world = crate::world().at_schema(SCHEMA_STRICTER);
+    let table = create(&mut world);
+    set_ttl(&mut world, true);
+    let put = json!({ "TableName": "jobs", "Item": { "id": { "N": "1.0" }, "until": { "N": "1" } } });
+    done(&mut world, "dynamodb:PutItem", put.clone());
+    let world = &mut world.at_schema(SCHEMA_KEPT_DATA);
+    world.cluster("first-entry-of-the-new-schema");
+    assert_eq!(count_after(world, &table, 60), 1);
+    assert!(
+        store::item(&world.state, &world.scope, &table.table_id, &table.layout.key_of(&job(1, 0)).unwrap()).is_some()
+    );
+    assert_eq!(records(world), json!([]));
+    refused(world, "dynamodb:PutItem", put, "ThrottlingException");
+}
+
+#[test]
+fn each_part_of_a_request_needs_its_own_permission() {
+    let statement = |text: &str| ("ExecuteStatement", json!({ "Statement": text }));
+    let parts = json!([{ "ConditionCheck": { "TableName": "a" } }, { "Update": { "TableName": "arn:table/b" } }]);
+    for ((operation, request), expected) in [
+        (("Query", json!({ "TableName": "a", "IndexName": "i" })), "Query a/index/i"),
+        (("BatchGetItem", json!({ "RequestItems": { "a": {}, "b": {} } })), "BatchGetItem a, BatchGetItem b"),
+        (("TransactWriteItems", json!({ "TransactItems": parts })), "ConditionCheckItem a, UpdateItem b"),
+        (statement(r#"select "from", é /* from x */ from "a.b"."i""#), "PartiQLSelect a.b/index/i"),
+        (statement("-- SELECT\nDELETE FROM a WHERE id = 'FROM b'"), "PartiQLDelete a"),
+        (statement("UPDATE a SET x = 1"), "PartiQLUpdate a"),
+        (statement("INSERT INTO \"a"), ""),
+    ] {
+        let shown = |access: &access::Access<'_>| {
+            format!("{} {}", access.action, access.resource(&drydock_world::scope()).split_once('/').unwrap().1)
+        };
+        assert_eq!(access::of(operation, &request).iter().map(shown).collect::<Vec<_>>().join(", "), expected);
+    }
+}

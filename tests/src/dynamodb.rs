@@ -1,0 +1,70 @@
+//! A client of DynamoDB that keeps its connection, for tests and for load on Drydock and on moto.
+
+use anyhow::{Result, ensure};
+use serde_json::{Value, json};
+
+use crate::http::{Connection, json_request};
+use crate::wire::closes;
+
+/// A client of one table, whose keys are the text `pk` and the number `sk`.
+#[derive(Debug)]
+pub struct Table {
+    address: String,
+    name: String,
+    connection: Option<Connection>,
+}
+
+/// An item that has only its key.
+#[must_use]
+pub fn key(partition: &str, number: u64) -> Value {
+    json!({ "pk": { "S": partition }, "sk": { "N": number.to_string() } })
+}
+
+impl Table {
+    /// A client that connects with its first call.
+    #[must_use]
+    pub fn at(address: &str, name: &str) -> Self {
+        Self { address: address.to_owned(), name: name.to_owned(), connection: None }
+    }
+
+    /// Creates the table.
+    ///
+    /// # Errors
+    /// See [`Self::call`].
+    pub async fn create(address: &str, name: &str) -> Result<Self> {
+        let request = json!({
+            "BillingMode": "PAY_PER_REQUEST",
+            "KeySchema": [{ "AttributeName": "pk", "KeyType": "HASH" }, { "AttributeName": "sk", "KeyType": "RANGE" }],
+            "AttributeDefinitions": [{ "AttributeName": "pk", "AttributeType": "S" }, { "AttributeName": "sk", "AttributeType": "N" }],
+        });
+        let mut table = Self::at(address, name);
+        table.call("CreateTable", request).await?;
+        Ok(table)
+    }
+
+    /// The response or the exception of an operation on the table.
+    ///
+    /// # Errors
+    /// The connection fails.
+    pub async fn ask(&mut self, operation: &str, mut request: Value) -> Result<Value> {
+        request["TableName"] = json!(self.name);
+        let mut connection = match self.connection.take() {
+            Some(connection) => connection,
+            None => Connection::dial(&self.address).await?,
+        };
+        let target = format!("DynamoDB_20120810.{operation}");
+        let answer = connection.call(&json_request("dynamodb", "1.0", &target, &request.to_string())).await?;
+        self.connection = (!closes(&answer)).then_some(connection);
+        Ok(serde_json::from_slice(&answer.body)?)
+    }
+
+    /// Like [`Self::ask`], for an operation that must succeed.
+    ///
+    /// # Errors
+    /// The connection fails, or the request is refused.
+    pub async fn call(&mut self, operation: &str, request: Value) -> Result<Value> {
+        let response = self.ask(operation, request).await?;
+        ensure!(response.get("__type").is_none(), "{operation}: {response}");
+        Ok(response)
+    }
+}
